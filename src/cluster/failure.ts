@@ -3,6 +3,7 @@
 // gathered over time and by each node for itself; its purpose is only that a failed master's replica finds most
 // voters of the same mind. Safety comes from the votes and epochs, not from here.
 import { FLAG_FAIL, FLAG_PFAIL, type NodeId } from "./bus/message.ts";
+import { tellFailureInTurn } from "./gossip/failures.ts";
 import {
   addFlags,
   dropFlags,
@@ -86,19 +87,22 @@ function suspect(turn: Turn, node: ClusterNode): void {
   failIfAgreed(turn, node);
 }
 
-/** Turns our suspicion into FAIL when enough masters share it, and tells everybody. */
+/** Turns our suspicion into FAIL when enough masters share it, and sees to it that everybody is told. */
 export function failIfAgreed(turn: Turn, node: ClusterNode): void {
   const { state } = turn;
   if (!isSuspected(node) || hasFailed(node)) return;
-  const suspecting = countFailureReports(turn, node) + (isMaster(state.myself) ? 1 : 0);
-  if (suspecting < quorum(turn)) return;
+  const needed = quorum(turn) - (isMaster(state.myself) ? 1 : 0);
+  // This is asked at each report, and counting goes through all of them: it waits until there may be enough.
+  if ((node.reports?.size ?? 0) < needed || countFailureReports(turn, node) < needed) return;
   turn.log("notice", `Marking node ${node.id} as failing (quorum reached).`);
   markFailed(turn, node);
-  turn.broadcast({ type: "fail", node: node.id });
+  tellFailureInTurn(turn, node);
 }
 
 /** Somebody saw the quorum. */
 export function hearFail(turn: Turn, sender: ClusterNode, failing: NodeId): void {
+  // Everybody has been told, then; but a replica says so of its master to the voters alone, when it asks them.
+  if (sender.masterId !== failing) turn.state.untoldFailures.delete(failing);
   const node = turn.state.nodes.get(failing);
   if (node === undefined || node === turn.state.myself || hasFailed(node)) return;
   // A replica that wants its master's place may have stood still, or be cut off: it is not believed by those who hear that master.
