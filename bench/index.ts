@@ -11,7 +11,11 @@ import { dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { run as bigkey, runLarge as bigfields } from "./bigkey.ts";
-import { run as bus } from "./bus.ts";
+import { run as bus } from "./cluster/bus.ts";
+import { run as crowd } from "./cluster/crowd.ts";
+import { run as failover } from "./cluster/failover.ts";
+import { run as large } from "./cluster/large.ts";
+import { run as acks } from "./cluster/write-acks.ts";
 import { run as commands, runBits as bits } from "./commands.ts";
 import { compareRuns, readSaved } from "./compare.ts";
 import { run as crc16 } from "./crc16.ts";
@@ -20,9 +24,7 @@ import { run as elements } from "./elements.ts";
 import { run as drops } from "./drops.ts";
 import { run as eviction } from "./eviction.ts";
 import { run as expiry } from "./expiry.ts";
-import { run as failover } from "./failover.ts";
 import { run as heap } from "./heap.ts";
-import { run as large } from "./large.ts";
 import { run as memory } from "./memory.ts";
 import { run as migration, runHandover as handover } from "./migration.ts";
 import { run as pauses } from "./pauses.ts";
@@ -37,7 +39,6 @@ import { run as sentinel } from "./sentinel.ts";
 import { run as start } from "./start.ts";
 import { run as table } from "./table.ts";
 import { run as wire } from "./wire.ts";
-import { run as acks } from "./write-acks.ts";
 
 interface Case {
   readonly run: (options: Options) => Promise<Findings>;
@@ -51,6 +52,7 @@ const CASES: Readonly<Record<string, Case>> = {
   decoder: { run: decoder, needs: [] },
   bus: { run: bus, needs: [] },
   large: { run: large, needs: [] },
+  crowd: { run: crowd, needs: [] },
   wire: { run: wire, needs: ["redis-server", "redis-benchmark"] },
   commands: { run: commands, needs: ["redis-server", "redis-benchmark"] },
   bits: { run: bits, needs: ["redis-server", "redis-benchmark"] },

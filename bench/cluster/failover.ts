@@ -1,20 +1,20 @@
 // How long can nobody write to a shard whose master is killed, in a cluster of ours and in one of redis-servers, and what
 // is that time spent on? The logs say when each step was taken.
-import { Scope } from "../test/support/cleanup.ts";
-import { Client } from "../test/support/client.ts";
-import { ClusterLoad } from "../test/support/cluster-load.ts";
+import { Scope } from "../../test/support/cleanup.ts";
+import { Client } from "../../test/support/client.ts";
+import { ClusterLoad } from "../../test/support/cluster-load.ts";
 import {
   createWithCli,
   type NodeLine,
   untilAgreed,
   untilOk,
   untilReplicating,
-} from "../test/support/cluster.ts";
-import { tagsFor } from "../test/support/load/slots.ts";
-import { freePorts } from "../test/support/ports.ts";
-import { type Flags, type Server, startOurs } from "../test/support/servers.ts";
-import { KINDS, type Start } from "./masters.ts";
-import { type Findings, median, type Options } from "./report.ts";
+} from "../../test/support/cluster.ts";
+import { tagsFor } from "../../test/support/load/slots.ts";
+import { freePorts } from "../../test/support/ports.ts";
+import { type Flags, type Server, startOurs } from "../../test/support/servers.ts";
+import { KINDS, type Start } from "../masters.ts";
+import { type Findings, median, type Options } from "../report.ts";
 
 const NODE_TIMEOUT_MS = 2000;
 const NODES = 6;

@@ -1,8 +1,8 @@
 // How a large cluster gets on, in virtual time: how soon all of its nodes agree once they have met, what they say to stay in touch,
 // and how soon every slot is served again when some of its masters die in the same moment.
-import { hasFailed } from "../src/cluster/node.ts";
+import { hasFailed } from "../../src/cluster/node.ts";
 import { type LargeCluster, sizesOr, strangers } from "./large-cluster.ts";
-import { compact, type Findings, type Options } from "./report.ts";
+import { compact, type Findings, type Options } from "../report.ts";
 
 /** Of 300 nodes some minutes, and 3 GB. */
 const SIZES = [6, 30, 100, 300];

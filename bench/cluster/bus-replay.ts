@@ -1,10 +1,10 @@
 // The part of `bun bench bus` that is measured: what one node said, written and read in both formats.
-import { encodeMessage } from "../src/cluster/bus/codec.ts";
-import { Profiles } from "../src/cluster/bus/compact/profiles.ts";
-import { CompactReader } from "../src/cluster/bus/compact/reader.ts";
-import { CompactWriter } from "../src/cluster/bus/compact/writer.ts";
-import { FrameDecoder } from "../src/cluster/bus/frames.ts";
-import type { BusMessage } from "../src/cluster/bus/message.ts";
+import { encodeMessage } from "../../src/cluster/bus/codec.ts";
+import { Profiles } from "../../src/cluster/bus/compact/profiles.ts";
+import { CompactReader } from "../../src/cluster/bus/compact/reader.ts";
+import { CompactWriter } from "../../src/cluster/bus/compact/writer.ts";
+import { FrameDecoder } from "../../src/cluster/bus/frames.ts";
+import type { BusMessage } from "../../src/cluster/bus/message.ts";
 
 export interface Said {
   readonly link: number;

@@ -1,12 +1,12 @@
 // What does it cost a node to stay in touch? A cluster is simulated, what one of its nodes says is noted message by message,
 // and both formats of the bus then write and read all of it. A node hears as much as it says.
 import { fileURLToPath } from "node:url";
-import type { GossipEntry, Header, NodeId } from "../src/cluster/bus/message.ts";
-import { isInHandshake } from "../src/cluster/node.ts";
-import { DEFAULT_OPTIONS } from "../src/cluster/options.ts";
+import type { GossipEntry, Header, NodeId } from "../../src/cluster/bus/message.ts";
+import { isInHandshake } from "../../src/cluster/node.ts";
+import { DEFAULT_OPTIONS } from "../../src/cluster/options.ts";
 import type { Costs, Order, Said, Stretch } from "./bus-replay.ts";
 import { acquainted, type Node, sizesOr } from "./large-cluster.ts";
-import { compact, type Findings, median, type Options, type Table, times } from "./report.ts";
+import { compact, type Findings, median, type Options, type Table, times } from "../report.ts";
 
 const SIZES = [6, 100, 300];
 const NODE_TIMEOUT_MS = 15_000;

@@ -1,11 +1,11 @@
 // What does it cost that a write is answered only once a replica has it? A master with one replica, and the same load with
 // `cluster-write-acks` 0 and 1.
-import { Scope } from "../test/support/cleanup.ts";
-import { Client } from "../test/support/client.ts";
-import { untilAgreed, untilReplicating } from "../test/support/cluster.ts";
-import { startOurs } from "../test/support/servers.ts";
-import { fill, type Load, type Measured, ourTarget, runBenchmark, type Target } from "./load.ts";
-import { compact, type Findings, median, type Options, pairedRatio, times } from "./report.ts";
+import { Scope } from "../../test/support/cleanup.ts";
+import { Client } from "../../test/support/client.ts";
+import { untilAgreed, untilReplicating } from "../../test/support/cluster.ts";
+import { startOurs } from "../../test/support/servers.ts";
+import { fill, type Load, type Measured, ourTarget, runBenchmark, type Target } from "../load.ts";
+import { compact, type Findings, median, type Options, pairedRatio, times } from "../report.ts";
 
 const REQUESTS: Readonly<Record<number, number>> = { 1: 100_000, 16: 1_000_000 };
 const KEYS = 100_000;

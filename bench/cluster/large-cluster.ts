@@ -1,18 +1,18 @@
 // A cluster of up to a thousand nodes in one process, for figures: its machines run as they do in a server, but hand each other
 // messages as they are, for a million pairs of nodes have no room for what a link keeps. Nothing is lost here, and nobody writes.
-import { CompactWriter } from "../src/cluster/bus/compact/writer.ts";
-import { Profiles } from "../src/cluster/bus/compact/profiles.ts";
-import { encodeMessage } from "../src/cluster/bus/codec.ts";
-import { TICK_MS } from "../src/cluster/bus/bus.ts";
-import type { BusMessage, LinkId, NodeId } from "../src/cluster/bus/message.ts";
-import type { ClusterEffect, ClusterEvent } from "../src/cluster/events.ts";
-import { createMachine, type ClusterMachine } from "../src/cluster/machine.ts";
-import { isMaster } from "../src/cluster/node.ts";
-import { parseNodesConf } from "../src/cluster/nodes-conf.ts";
-import { DEFAULT_OPTIONS } from "../src/cluster/options.ts";
-import type { ClusterRequest } from "../src/cluster/requests/request.ts";
-import { Random } from "../test/support/random.ts";
-import { EventQueue } from "../test/sim/event-queue.ts";
+import { CompactWriter } from "../../src/cluster/bus/compact/writer.ts";
+import { Profiles } from "../../src/cluster/bus/compact/profiles.ts";
+import { encodeMessage } from "../../src/cluster/bus/codec.ts";
+import { TICK_MS } from "../../src/cluster/bus/bus.ts";
+import type { BusMessage, LinkId, NodeId } from "../../src/cluster/bus/message.ts";
+import type { ClusterEffect, ClusterEvent } from "../../src/cluster/events.ts";
+import { createMachine, type ClusterMachine } from "../../src/cluster/machine.ts";
+import { isMaster } from "../../src/cluster/node.ts";
+import { parseNodesConf } from "../../src/cluster/nodes-conf.ts";
+import { DEFAULT_OPTIONS } from "../../src/cluster/options.ts";
+import type { ClusterRequest } from "../../src/cluster/requests/request.ts";
+import { Random } from "../../test/support/random.ts";
+import { EventQueue } from "../../test/sim/event-queue.ts";
 
 const SLOT_COUNT = 16_384;
 const START_MS = 1_700_000_000_000;

@@ -1,0 +1,53 @@
+// What do many nodes in one process cost, on real sockets: how soon are they ready, how many files do they hold open, and how much of
+// a processor do they take while nobody asks them for anything? Each cluster has a fresh process, as the first of a test run has.
+import { readdirSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import { Scope } from "../../test/support/cleanup.ts";
+import { spawn } from "../../test/support/process.ts";
+import { processorMs } from "../load.ts";
+import { type Findings, median, type Options } from "../report.ts";
+
+const SIZES = [60, 100];
+const HOST = fileURLToPath(new URL("crowd-host.ts", import.meta.url));
+const PATIENCE_MS = 60_000;
+/** Two node timeouts: each node has pinged each other. The first such stretch also compiles the code that does it. */
+const STRETCH_MS = 30_000;
+
+const COLUMNS = ["ready, ms", "open files", "% of a core at first", "% of a core at rest"] as const;
+
+/** @returns a figure for each of the columns */
+async function measure(size: number, stretchMs: number): Promise<readonly number[]> {
+  const scope = new Scope();
+  try {
+    const host = spawn(scope, [process.execPath, HOST, String(size / 2)]);
+    const ready = /ready in (\d+) ms/;
+    await host.waitForOutput(ready, PATIENCE_MS);
+    const files = readdirSync(`/proc/${host.pid}/fd`).length;
+    const percentOfCore = async (): Promise<number> => {
+      const beforeMs = processorMs(host.pid);
+      await Bun.sleep(stretchMs);
+      return (100 * (processorMs(host.pid) - beforeMs)) / stretchMs;
+    };
+    return [Number(ready.exec(host.output)![1]), files, await percentOfCore(), await percentOfCore()];
+  } finally {
+    await scope.close();
+  }
+}
+
+export async function run({ isQuick, rounds }: Options): Promise<Findings> {
+  const stretchMs = isQuick ? STRETCH_MS / 10 : STRETCH_MS;
+  const figures: Record<string, number> = {};
+  const rows: string[][] = [];
+  for (const size of isQuick ? SIZES.slice(0, 1) : SIZES) {
+    const runs: (readonly number[])[] = [];
+    for (let round = 0; round < rounds; round++) runs.push(await measure(size, stretchMs));
+    const medians = COLUMNS.map((_, i) => median(runs.map((each) => each[i]!)));
+    for (const [i, column] of COLUMNS.entries()) figures[`crowd.${size}: ${column}`] = medians[i]!;
+    rows.push([String(size), ...medians.map((value) => value.toFixed(value < 100 ? 1 : 0))]);
+  }
+  const note = `half masters and half replicas, medians of ${rounds} processes; the first ${stretchMs / 1000} s, and as many after them`;
+  return {
+    tables: [{ title: "many nodes in one process", note, columns: ["nodes", ...COLUMNS], rows }],
+    figures,
+  };
+}
