@@ -3,7 +3,7 @@
 // gathered over time and by each node for itself; its purpose is only that a failed master's replica finds most
 // voters of the same mind. Safety comes from the votes and epochs, not from here.
 import { FLAG_FAIL, FLAG_PFAIL, type NodeId } from "./bus/message.ts";
-import { tellFailureInTurn } from "./gossip/failures.ts";
+import { cancelDelayedFail, spreadFail } from "./gossip/fail-broadcast.ts";
 import {
   addFlags,
   dropFlags,
@@ -96,13 +96,12 @@ export function failIfAgreed(turn: Turn, node: ClusterNode): void {
   if ((node.reports?.size ?? 0) < needed || countFailureReports(turn, node) < needed) return;
   turn.log("notice", `Marking node ${node.id} as failing (quorum reached).`);
   markFailed(turn, node);
-  tellFailureInTurn(turn, node);
+  spreadFail(turn, node);
 }
 
 /** Somebody saw the quorum. */
 export function hearFail(turn: Turn, sender: ClusterNode, failing: NodeId): void {
-  // Everybody has been told, then; but a replica says so of its master to the voters alone, when it asks them.
-  if (sender.masterId !== failing) turn.state.untoldFailures.delete(failing);
+  cancelDelayedFail(turn, sender, failing);
   const node = turn.state.nodes.get(failing);
   if (node === undefined || node === turn.state.myself || hasFailed(node)) return;
   // A replica that wants its master's place may have stood still, or be cut off: it is not believed by those who hear that master.

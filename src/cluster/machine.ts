@@ -306,7 +306,7 @@ class Machine implements ClusterMachine {
     if (this.#clock.sleptMs > 0) {
       forgetStandings(turn);
       this.state.reservations.clear(); // they are older than they look
-      this.state.untoldFailures.clear(); // so are these: the node may have been back for long
+      this.state.delayedFails.clear(); // so are these: the node may have been back for long
       ageElection(turn, this.#clock.sleptMs);
       ageManual(turn, this.#clock.sleptMs);
     }

@@ -145,8 +145,8 @@ export class ClusterState {
   readonly slots = new SlotTable();
   readonly links = new Map<LinkId, Link>();
   readonly blacklist = new Map<NodeId, number>();
-  /** Nodes whose failure we have seen the quorum for, and when it is our turn to tell (see gossip/failures.ts). */
-  readonly untoldFailures = new Map<NodeId, number>();
+  /** Nodes whose failure we have seen the quorum for, and when we are to broadcast it (see gossip/fail-broadcast.ts). */
+  readonly delayedFails = new Map<NodeId, number>();
   readonly sent: MessageCounts = new Map();
   readonly received: MessageCounts = new Map();
   malformed = 0;

@@ -1,7 +1,7 @@
 // What happens ten times a second whether or not anything was heard: links made anew, PINGs, suspicion.
 import { owesOffset } from "./election.ts";
 import { suspectIfSilent } from "./failure.ts";
-import { tellDueFailures } from "./gossip/failures.ts";
+import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
 import { ping, tellNews } from "./gossip/heartbeats.ts";
 import { recover } from "./heirs/recovery.ts";
 import { expireWithholding } from "./heirs/standing.ts";
@@ -44,7 +44,7 @@ export function tick(turn: Turn, tickNumber: number): void {
     pingRandom(turn);
   }
   for (const node of turn.state.peers()) if (!hasNoAddress(node)) tendNode(turn, node);
-  tellDueFailures(turn);
+  sendDelayedFails(turn);
   tellNews(turn);
   endAnswers(turn);
   if (turn.state.isLoading) return;

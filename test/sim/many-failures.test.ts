@@ -1,7 +1,7 @@
-// Many masters of a large cluster die in the same moment: all learn of it, and the bus is not flooded with the news.
+// Masters of a large cluster fail: all who need to learn of it, and the bus is not flooded with the news.
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { FIRST_TELLERS } from "../../src/cluster/gossip/failures.ts";
-import { hasFailed } from "../../src/cluster/node.ts";
+import { FIRST_RANKS } from "../../src/cluster/gossip/fail-broadcast.ts";
+import { hasFailed, isMaster } from "../../src/cluster/node.ts";
 import type { SimNode } from "./sim-node.ts";
 import { World } from "./world.ts";
 
@@ -19,10 +19,27 @@ test("each failure is told by a few nodes, not by all to all", () => {
     dead.every(({ id }) => hasFailed(state.nodes.get(id)!));
   world.runUntil(() => living.every(knows), TIMEOUT_MS + 250);
   world.runUntil("agreed", 1000);
-  world.run(1000); // whoever waits for its turn has had it
+  world.run(1000); // every wait for a broadcast is over
   const sent = (type: "fail" | "authRequest"): number =>
     living.reduce((sum, { machine }) => sum + (machine.state.sent.get(type) ?? 0), 0);
   // A candidate says FAIL before each request for a vote.
-  const broadcasts = (sent("fail") - sent("authRequest")) / (living.length - 1);
-  expect(broadcasts).toBeWithin(dead.length, dead.length * FIRST_TELLERS + 1);
+  const forEachFailure = (sent("fail") - sent("authRequest")) / dead.length;
+  const others = living.length - 1;
+  // Those of the first ranks tell all others, and the rest tell its replica.
+  expect(forEachFailure).toBeWithin(others, FIRST_RANKS * others + living.length);
+});
+
+test("a replica that still hears its master, and none of the nodes that broadcast its failure, takes over", () => {
+  for (let seed = 1; seed <= 4; seed++) {
+    const world = new World({ seed, masters: 10, replicas: 10, nodeTimeoutMs: TIMEOUT_MS, compact: true });
+    const separate = (a: string, b: string): void => {
+      world.cut(a, b);
+      world.cut(b, a);
+    };
+    world.run(2000);
+    for (const { name } of world.nodes) if (name !== "m9" && name !== "r9") separate("m9", name);
+    // Their ids follow that of m9.
+    for (let i = 0; i < FIRST_RANKS; i++) separate("r9", `r${i}`);
+    world.runUntil(() => isMaster(world.node("r9").machine.state.myself), 2 * TIMEOUT_MS);
+  }
 });

@@ -1,43 +1,47 @@
-// When a node that has seen the quorum for a failure tells the others, by its place in the row.
+// When a node that has seen the quorum for a failure broadcasts it, by its rank.
 import { describe, expect, test } from "bun:test";
 import { FLAG_MASTER, FLAG_PFAIL } from "../../../../src/cluster/bus/message.ts";
 import { Heard, pong, report } from "../heard.ts";
 
 const COUNT = 40;
 const idOf = (index: number): string => (index + 1).toString(16).padStart(40, "0");
-/** Three masters; the first is the one that fails, and all other nodes are its replicas. */
+/** Three masters; the first is the one that fails, and one other node is its replica. */
 const MASTERS = [20, 21, 22];
 const SLOTS = ["0-5460", "5461-10922", "10923-16383"];
 const [DEAD, SECOND, THIRD] = MASTERS.map(idOf) as [string, string, string];
-/** The node at this place behind the one that fails. */
-const behind = (place: number): string => idOf((MASTERS[0]! + place) % COUNT);
+/** The node at this rank behind the one that fails. */
+const behind = (rank: number): string => idOf((MASTERS[0]! + rank) % COUNT);
+const HEIR = behind(4);
 
 function lineOf(index: number, myself: string): string {
   const slots = SLOTS[MASTERS.indexOf(index)];
-  const role = slots === undefined ? `slave,nofailover ${DEAD}` : "master -";
+  const role = slots === undefined ? `slave ${idOf(index) === HEIR ? DEAD : SECOND}` : "master -";
   const flags = idOf(index) === myself ? `myself,${role}` : role;
   const epoch = Math.max(0, MASTERS.indexOf(index)) + 1;
   return `${idOf(index)} 10.0.0.${index + 1}:7001@17001 ${flags} 0 1 ${epoch} connected ${slots ?? ""}`.trim();
 }
 
-/** A node at this place of the row that has just seen the quorum. @param silent who else has not answered for long */
-function agreedAt(place: number, silent: readonly string[] = []): Heard {
-  const lines = Array.from({ length: COUNT }, (_, index) => lineOf(index, behind(place)));
-  const node = new Heard(`${lines.join("\n")}\nvars currentEpoch 3 lastVoteEpoch 0\n`, { noFailover: true });
+/** A node of this rank that has just seen the quorum. @param silent who else has not answered for long */
+function agreedAt(rank: number, silent: readonly string[] = []): Heard {
+  const lines = Array.from({ length: COUNT }, (_, index) => lineOf(index, behind(rank)));
+  const node = new Heard(`${lines.join("\n")}\nvars currentEpoch 3 lastVoteEpoch 0\n`);
   node.live(1800, [DEAD, ...silent]);
   for (const master of [SECOND, THIRD]) node.hear(master, report(DEAD, FLAG_MASTER | FLAG_PFAIL));
   expect(node.saw(DEAD)).toBe("fail");
   return node;
 }
 
-/** How many have been sent FAIL since the last look. */
-const told = (node: Heard): number =>
-  node.take("send").filter(({ message }) => message.body.type === "fail").length;
+/** Who has been sent FAIL since the last look. */
+const told = (node: Heard): (string | undefined)[] =>
+  node
+    .take("send")
+    .filter(({ message }) => message.body.type === "fail")
+    .map(({ link }) => node.state.links.get(link)?.node?.id);
 
-/** @returns after how many milliseconds it tells; undefined = not within a second */
+/** @returns after how many milliseconds it broadcasts; undefined = not within a second */
 function waitOf(node: Heard): number | undefined {
   for (let waitedMs = 0; waitedMs <= 1000; waitedMs += 100) {
-    if (told(node) > 0) return waitedMs;
+    if (told(node).includes(THIRD)) return waitedMs;
     node.live(100, [DEAD]);
   }
   return undefined;
@@ -49,23 +53,28 @@ test.each([
   [9, 100],
   [16, 100],
   [17, 200],
-  [32, 200], // its id is smaller than that of the failed node: the row is a ring
+  [32, 200], // its id is smaller than that of the failed node: ids form a ring
   [33, 300],
-])("the node at place %d tells after %d ms", (place, waitMs) => {
-  expect(waitOf(agreedAt(place))).toBe(waitMs);
+])("the node of rank %d broadcasts after %d ms", (rank, waitMs) => {
+  expect(waitOf(agreedAt(rank))).toBe(waitMs);
 });
 
-test("those that are silent themselves have no place in the row", () => {
+test("those that are silent themselves have no rank", () => {
   expect(waitOf(agreedAt(9, [behind(5)]))).toBe(0);
 });
 
-test("whose turn has come tells everybody, once", () => {
+test("whose wait is over tells everybody, once", () => {
   const node = agreedAt(9);
+  node.effects = [];
   node.live(1000, [DEAD]);
-  expect(told(node)).toBeWithin(COUNT - 2, COUNT); // the link to the failed one may be up
+  expect(told(node).length).toBeWithin(COUNT - 2, COUNT); // the link to the failed one may be up
 });
 
-describe("who waits for its turn", () => {
+describe("a node that waits", () => {
+  test("tells the replica of the failed node at once", () => {
+    expect(told(agreedAt(17))).toEqual([HEIR]);
+  });
+
   test("keeps quiet once it has been told", () => {
     const node = agreedAt(17);
     node.hear(SECOND, { type: "fail", node: DEAD });
@@ -74,7 +83,7 @@ describe("who waits for its turn", () => {
 
   test("but not for a replica of the failed master, which may have told the voters alone", () => {
     const node = agreedAt(17);
-    node.hear(behind(3), { type: "fail", node: DEAD });
+    node.hear(HEIR, { type: "fail", node: DEAD });
     expect(waitOf(node)).toBe(200);
   });
 
