@@ -93,6 +93,43 @@ test.each([{ ours: 6 }, { ours: 3, redis: 3 }])(
   },
 );
 
+test.each<[string, (replica: Server) => Promise<unknown>]>([
+  ["is dead", (replica) => replica.stop("SIGKILL")],
+  ["refuses", (replica) => redisCli(["-p", replica.port, "config", "set", "requirepass", "unknown"])],
+  ["stands still", async (replica) => replica.child.kill("SIGSTOP")],
+])("a master that ends has its second replica take over when the first %s", async (_, spoil) => {
+  const flags = {
+    "auto-failover-on-shutdown": "yes",
+    "cluster-node-timeout": 60_000,
+    "shutdown-timeout": 30,
+  };
+  const servers = await startNodes(scope, { ours: 3 }, flags);
+  const [master, ...replicas] = servers as [Server, Server, Server];
+  const client = await master.connect();
+  await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
+  for (const { port } of replicas) await client.ok("CLUSTER", "MEET", "127.0.0.1", port);
+  await untilAgreed(servers.map(({ port }) => port));
+  const masterId = await client.text("CLUSTER", "MYID");
+  for (const { port } of replicas) await redisCli(["-p", port, "cluster", "replicate", masterId]);
+  await untilReplicating(replicas.map(({ port }) => port));
+  // Once the master has heard that both have all there is, it asks them in the order of their ids.
+  await client.ok("SET", "key", "value");
+  await client.ok("CONFIG", "SET", "repl-ping-replica-period", 3600);
+  await eventually(async () => {
+    const offsets = (await redisCli(["-p", master.port, "cluster", "shards"])).match(/offset\n\d+/g);
+    return offsets?.length === 3 && new Set(offsets).size === 1;
+  }, LIMIT_MS);
+  const [first, second] = (await nodesOf(master.port))
+    .filter(isReplica)
+    .toSorted((a, b) => (a.id < b.id ? -1 : 1));
+  const spoiled = replicas.find(({ port }) => port === first!.port)!;
+  await spoil(spoiled);
+  void client.ask("SHUTDOWN").catch(() => {});
+  await master.child.exited;
+  await spoiled.stop("SIGKILL");
+  expect(isReplica(await lineOf(second!.port, second!.id))).toBe(false);
+});
+
 test("a master that was stopped and replaced acknowledges nothing it had not run before", async () => {
   const { servers, nodes } = await start({ ours: 6 });
   const heir = nodes.find(isReplica)!;

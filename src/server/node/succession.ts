@@ -1,59 +1,72 @@
 // A master that ends on purpose gives its slots to its best replica first (`auto-failover-on-shutdown`): clients wait for some
 // milliseconds, where they would for the node timeout. It asks the replica for what an operator would, so that any will do, a
-// redis-server too.
+// redis-server too. If that one does not take over, the next best is asked.
 import type { ClusterState } from "../../cluster/state.ts";
 import { isBarredFromFailover, isMaster, isSuspectedOrFailed, type ClusterNode } from "../../cluster/node.ts";
+import { after, type Timer } from "../../io/clock.ts";
 import { PeerLink } from "../migration/peer-link.ts";
 import type { Node } from "./node.ts";
 
 /** A replica gives up after so long. */
 const LONGEST_MS = 5000;
 
-/** The replica that has most of this master's data; undefined = there is none, or nothing to take over. */
-function heirOf(state: Readonly<ClusterState>): ClusterNode | undefined {
+/** The replicas that may take over from this master; none if it has no slots. Those it has a link to come first, then those with most data. */
+function heirsOf(state: Readonly<ClusterState>): ClusterNode[] {
   const { myself } = state;
-  if (!isMaster(myself) || myself.slotCount === 0) return undefined;
+  if (!isMaster(myself) || myself.slotCount === 0) return [];
   return state
     .replicasOf(myself)
     .filter((node) => node.replicationOffset > 0 && !isSuspectedOrFailed(node) && !isBarredFromFailover(node))
-    .toSorted((a, b) => b.replicationOffset - a.replicationOffset)[0];
+    .toSorted((a, b) => Number(b.linkUp) - Number(a.linkUp) || b.replicationOffset - a.replicationOffset);
 }
 
 export class Succession {
-  readonly #link: PeerLink;
-  #hasFailed = false;
+  /** The replica that is being asked; undefined = none is left. */
+  #attempt: { readonly link: PeerLink; readonly timer: Timer } | undefined;
 
   /** @returns undefined = nobody is to take over, or nobody can */
   static begin(node: Node): Succession | undefined {
     const { cluster, config } = node;
     if (cluster === undefined || !config.flag("auto-failover-on-shutdown")) return undefined;
-    const heir = heirOf(cluster.state);
-    return heir && new Succession(node, cluster.state, heir);
+    const heirs = heirsOf(cluster.state);
+    return heirs.length === 0 ? undefined : new Succession(node, cluster.state, heirs);
   }
 
+  /** @param heirs those that are yet to be asked */
   private constructor(
-    { config, log }: Node,
+    private readonly node: Node,
     private readonly state: Readonly<ClusterState>,
-    heir: ClusterNode,
+    private readonly heirs: ClusterNode[],
   ) {
-    log.write("notice", `Replica ${heir.id} is asked to take over before this master ends.`);
-    const fail = (reason: string): void => {
-      this.#hasFailed = true;
-      log.write("warning", `It does not take over: ${reason}`);
-    };
-    this.#link = new PeerLink(config, heir, LONGEST_MS, {
-      connected: () => this.#link.request("CLUSTER", "FAILOVER"),
-      heard: (line) => line.startsWith("-") && fail(line.slice(1)),
-      closed: fail,
-    });
+    this.#askNext();
   }
 
-  /** The replica has taken over, or will not. */
+  /** A replica has taken over, or none will. */
   get isOver(): boolean {
-    return this.#hasFailed || !isMaster(this.state.myself);
+    return this.#attempt === undefined || !isMaster(this.state.myself);
   }
 
   end(): void {
-    this.#link.close();
+    this.#attempt?.link.close();
+    this.#attempt?.timer.stop();
+    this.#attempt = undefined;
+  }
+
+  #askNext(): void {
+    const { config, log } = this.node;
+    const heir = this.heirs.shift();
+    if (heir === undefined || !isMaster(this.state.myself)) return;
+    log.write("notice", `Replica ${heir.id} is asked to take over before this master ends.`);
+    const fail = (reason: string): void => {
+      log.write("warning", `It does not take over: ${reason}`);
+      this.end();
+      this.#askNext();
+    };
+    const link: PeerLink = new PeerLink(config, heir, LONGEST_MS, {
+      connected: () => link.request("CLUSTER", "FAILOVER"),
+      heard: (line) => line.startsWith("-") && fail(line.slice(1)),
+      closed: fail,
+    });
+    this.#attempt = { link, timer: after(LONGEST_MS, () => fail("its time is over")) };
   }
 }
