@@ -40,9 +40,10 @@ const LASTING_MS = 1000;
 /** A link is gone. One that has lasted is made anew at once: so the node shows whether it is still there. */
 export function loseLink(turn: Turn, id: number, isRefused = false): void {
   const { state } = turn;
-  const node = state.links.get(id)?.node;
+  const link = state.links.get(id);
   state.links.delete(id);
-  if (node === undefined) return;
+  const node = link?.node;
+  if (link === undefined || node === undefined) return;
   if (node.link === id) {
     const hasLasted = node.linkUp && turn.nowMs - node.linkCreatedAtMs >= LASTING_MS;
     node.link = undefined;
@@ -51,6 +52,9 @@ export function loseLink(turn: Turn, id: number, isRefused = false): void {
     if (node.pingSentAtMs === 0) node.pingSentAtMs = turn.nowMs;
     if (hasLasted) turn.openLink(node);
     if (isRefused) suspectIfDead(turn, node);
+  } else if (link.isShareable) {
+    // The node has given it up for ours. What it said there is older than what it says on ours, but may have been read later.
+    ping(turn, node);
   }
   if (node.inbound === id) node.inbound = undefined;
 }

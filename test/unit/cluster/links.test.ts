@@ -1,0 +1,22 @@
+// What a node does when two connections with another node of ours become one.
+import { expect, test } from "bun:test";
+import type { LinkId } from "../../../src/cluster/bus/message.ts";
+import { Heard, pong } from "./heard.ts";
+import { D, THREE_MASTERS } from "./one-node.ts";
+
+test("a node that has given up its connection is asked again: its last words there may be read after newer ones", () => {
+  const node = new Heard(THREE_MASTERS);
+  const replica = node.state.nodes.get(D)!;
+  const say = (link: LinkId, type: "ping" | "pong", offset: number): void => {
+    const body = { type, gossip: [], extensions: { readsCompact: true } } as const;
+    node.feed({ type: "received", link, message: { header: node.header(D, { offset }), body } });
+  };
+  node.hear(D, pong([]));
+  const [ours, its] = [replica.link!, replica.inbound!];
+  say(ours, "pong", 14);
+  say(its, "ping", 0);
+  expect(replica.replicationOffset).toBe(0);
+  node.effects = [];
+  node.feed({ type: "unlinked", link: its });
+  expect(node.take("send").map(({ link, message }) => [link, message.body.type])).toEqual([[ours, "ping"]]);
+});
