@@ -108,15 +108,22 @@ const NOBODY: readonly Taker[] = [];
 /** A thousand nodes that know each other hold a million of these: what few of them need is made when it is needed. */
 export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: number): ClusterNode {
   return {
+    // What each tick reads of every node comes first, and so lies side by side in memory.
+    flags,
+    link: undefined,
+    linkUp: false,
+    pingSentAtMs: 0,
+    pongReceivedAtMs: 0,
+    masterId: null,
+    untold: undefined,
+
     id,
     ordinal,
-    flags,
     ip: "",
     port: 0,
     otherPort: 0,
     busPort: 0,
     hostname: "",
-    masterId: null,
     configEpoch: 0,
     slots: NO_SLOTS,
     areSlotsShared: true,
@@ -124,8 +131,6 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     slotsVersion: 0,
     createdAtMs: nowMs,
     knownSinceMs: nowMs,
-    pingSentAtMs: 0,
-    pongReceivedAtMs: 0,
     metAtMs: 0,
     dataReceivedAtMs: 0,
     failedAtMs: 0,
@@ -139,13 +144,10 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     replicationOffsetAtMs: 0,
     orphanedAtMs: 0,
     reports: undefined,
-    link: undefined,
-    linkUp: false,
     linkCreatedAtMs: 0,
     inbound: undefined,
     isToForget: false,
     gossiped: undefined,
-    untold: undefined,
   };
 }
 

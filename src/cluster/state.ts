@@ -186,6 +186,8 @@ export class ClusterState {
   /** Subscriptions of clients here, as they are numbered: the last, and the last that all who publish know of. */
   lastSubscription = 0;
   knownSubscription = 0;
+  /** Ticks until the last answer about subscriptions ends; 0 = no link has one (see bus/publications.ts). */
+  answerTicksLeft = 0;
   election: Election = { phase: "idle" };
   manual: ManualFailover = { phase: "idle" };
   /** What siblings have of our master's stream, and when they were asked last; 0 = they were not (see heirs/standing.ts). */

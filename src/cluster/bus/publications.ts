@@ -100,8 +100,12 @@ export function addSubscription(turn: Turn, mark: Mark): void {
 
 /** Answers of ours end. */
 export function endAnswers(turn: Turn): void {
-  for (const link of turn.state.links.values())
-    if (link.told !== undefined && --link.told.ticksLeft === 0) delete link.told;
+  const { state } = turn;
+  if (state.answerTicksLeft > 0) {
+    state.answerTicksLeft--;
+    for (const link of state.links.values())
+      if (link.told !== undefined && --link.told.ticksLeft === 0) delete link.told;
+  }
   noteKnown(turn);
 }
 
@@ -151,5 +155,6 @@ function tellInterest(turn: Turn, link: Link, askedAtMs: number): void {
     addedNumber: lastSubscription,
     heardNumber: lastSubscription,
   };
+  turn.state.answerTicksLeft = HOLDS_TICKS;
   turn.send(link.id, { type: "interestTold", askedAtMs, interest });
 }
