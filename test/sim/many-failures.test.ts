@@ -43,3 +43,14 @@ test("a replica that still hears its master, and none of the nodes that broadcas
     world.runUntil(() => isMaster(world.node("r9").machine.state.myself), 2 * TIMEOUT_MS);
   }
 });
+
+test("a replica that was cut off while its master failed takes over once it is back", () => {
+  for (let seed = 1; seed <= 2; seed++) {
+    const world = new World({ seed, masters: 15, replicas: 15, nodeTimeoutMs: TIMEOUT_MS, compact: true });
+    world.partition(["r0"]);
+    world.crash("m0");
+    world.run(4 * TIMEOUT_MS);
+    world.heal();
+    world.runUntil(() => isMaster(world.node("r0").machine.state.myself), TIMEOUT_MS);
+  }
+});

@@ -1,14 +1,18 @@
 // Who broadcasts that a node has failed. Suspicions are told to all at once, so all see the quorum in the same moment. If each
 // then sent FAIL to each, one death would cost a thousand nodes a million messages, and a third of their masters a hundred million.
 // So nodes have a rank: the first few broadcast at once, and the others wait, and do so only if they have heard no broadcast.
+// A node that was away at that time is told when it shows that it does not know.
 import type { NodeId } from "../bus/message.ts";
-import { hasFailed, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
+import { hasFailed, isMaster, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import type { Turn } from "../turn.ts";
+import { addNews } from "./heartbeats.ts";
 
 /** So many broadcast at once: some of them may not see the quorum, or not reach everybody. */
 export const FIRST_RANKS = 8;
 /** Ranks up to 16 wait this long, up to 32 twice as long, up to 64 three times: 0.7 s for the last of a thousand. */
 const WAIT_STEP_MS = 100;
+/** After so long all broadcasts of a failure have arrived. */
+const SPREAD_MS = 1000;
 
 /** We have seen the quorum for a node's failure: all are to hear of it, from us or from another. */
 export function spreadFail(turn: Turn, node: ClusterNode): void {
@@ -36,6 +40,15 @@ export function sendDelayedFails(turn: Turn): void {
     const isStillSilent = node !== undefined && hasFailed(node) && node.dataReceivedAtMs <= node.failedAtMs;
     if (isStillSilent) turn.broadcast({ type: "fail", node: id });
   }
+}
+
+/**
+ * A peer merely suspects a node that has failed: it has missed the broadcast. It needs the reports of most masters, and gossip drawn
+ * at random would take minutes to bring them in a large cluster. So each master that still waits for the node sends its own.
+ */
+export function confirmSuspicion({ state, nowMs }: Turn, peer: ClusterNode, node: ClusterNode): void {
+  const isOldFailure = hasFailed(node) && nowMs - node.failedAtMs >= SPREAD_MS;
+  if (isOldFailure && node.pingSentAtMs !== 0 && isMaster(state.myself)) addNews(peer, node);
 }
 
 /**

@@ -18,6 +18,7 @@ import {
   suspectIfSilent,
 } from "../failure.ts";
 import { connectInTurn } from "../links.ts";
+import { confirmSuspicion } from "./fail-broadcast.ts";
 import { addNews } from "./heartbeats.ts";
 import {
   dropFlags,
@@ -54,6 +55,7 @@ function hearOfKnown(turn: Turn, sender: ClusterNode, node: ClusterNode, entry: 
     if (isMaster(sender)) addFailureReport(turn, node, sender);
     suspectIfSilent(turn, node); // for us too its time may be up, and the next tick is a while off
     failIfAgreed(turn, node);
+    if (!hasFailed(entry)) confirmSuspicion(turn, sender, node);
   } else if (isMaster(sender)) dropFailureReport(turn, node, sender);
   // 1. Its last PONG to somebody else spares us a PING, if nobody doubts it and no PING of ours waits. Whom we doubt ourselves only
   //    an answer of its own can clear.
