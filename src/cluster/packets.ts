@@ -3,7 +3,7 @@ import { byteText } from "../resp/byte-text.ts";
 import { hearAuthAck, hearAuthRequest, hearElectionDenied } from "./election.ts";
 import { hearFail, trustAgain } from "./failure.ts";
 import { hearClaims, hearHeader, hearUpdate, updateAddress } from "./claims.ts";
-import { introduce, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
+import { introduce, noteAnswer, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { FORGET_SPREADS_MS, hearExtensions, hearGossip } from "./gossip/hearsay.ts";
 import { isOurs, KINDS, type ModuleMessage } from "./heirs/messages.ts";
 import { hearAsk, hearSucceed, hearTell, release } from "./heirs/standing.ts";
@@ -165,6 +165,7 @@ function hearHeartbeat(
     sender.pongReceivedAtMs = turn.nowMs;
     sender.pingSentAtMs = 0;
     trustAgain(turn, sender);
+    noteAnswer(turn, sender);
   }
   hearClaims(turn, sender, header);
   hearGossip(turn, sender, body.gossip);

@@ -147,6 +147,8 @@ export class ClusterState {
   readonly blacklist = new Map<NodeId, number>();
   /** Nodes whose failure we have seen the quorum for, and when we are to broadcast it (see gossip/fail-broadcast.ts). */
   readonly delayedFails = new Map<NodeId, number>();
+  /** Who has answered us last, oldest first (see gossip/heartbeats.ts). */
+  readonly lastAnswered: NodeId[] = [];
   readonly sent: MessageCounts = new Map();
   readonly received: MessageCounts = new Map();
   malformed = 0;

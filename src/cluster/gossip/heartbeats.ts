@@ -4,11 +4,16 @@
 // somebody has just come to know. Whoever met it in person tells all at once; whoever heard of it passes it on to a
 // few at the next tick (hearsay.ts), so that chains of introductions close too. Each peer is told of each node at most once
 // by each other, so what is sent is bounded by what changed.
-import { FLAG_MEET, type Extensions, type GossipEntry, type Header } from "../bus/message.ts";
+//
+// A heartbeat tells of a tenth of all nodes, as Redis's does. Only three of them are drawn at random; the others are those that have
+// answered us last. To hear of a fresh answer spares the receiver a PING, and a quarter of all heartbeats are saved so.
+import { FLAG_MEET, type Extensions, type GossipEntry, type Header, type NodeId } from "../bus/message.ts";
 import { hasNoAddress, isInHandshake, isSuspected, type ClusterNode } from "../node.ts";
-import type { Link } from "../state.ts";
+import type { ClusterState, Link } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
+/** Gossip entries that are drawn at random, at least. */
+const RANDOM_ENTRIES = 3;
 /** Gossip entries a newcomer gets in one packet. */
 const WELCOME_ENTRIES = 64;
 /** For how long a node counts as a newcomer. */
@@ -64,16 +69,20 @@ function selectGossip(turn: Turn, to: ClusterNode | undefined, atLeast: number):
   const { state } = turn;
   const { all } = state.nodes;
   const chosen = new Set<ClusterNode>();
-  if (to?.untold !== undefined) {
-    for (const id of to.untold) {
+  const choose = (ids: Iterable<NodeId>): void => {
+    for (const id of ids) {
       const node = state.nodes.get(id);
       if (node !== undefined && node !== to && isWorthTelling(node)) chosen.add(node);
     }
+  };
+  if (to?.untold !== undefined) {
+    choose(to.untold);
     to.untold = undefined;
   }
   // Who has just started knows of others only what it had saved.
-  const usual = turn.isStarting ? 0 : Math.max(3, Math.floor(all.length / 10));
+  const usual = turn.isStarting ? 0 : usualEntries(state);
   const wanted = chosen.size + Math.min(all.length - 2, Math.max(usual, atLeast));
+  if (usual > 0) choose(state.lastAnswered);
   const start = Math.floor(state.random() * all.length);
   // A newcomer gets a whole round; otherwise random picks, so that nobody is favoured for standing beside another.
   for (let i = 0; i < (atLeast > 0 ? all.length : wanted * 3) && chosen.size < wanted; i++) {
@@ -87,6 +96,16 @@ function selectGossip(turn: Turn, to: ClusterNode | undefined, atLeast: number):
   turn.suspects ??= all.filter((node) => isSuspected(node) && isWorthTelling(node));
   for (const node of turn.suspects) chosen.add(node);
   return Array.from(chosen, toEntry);
+}
+
+const usualEntries = ({ nodes }: ClusterState): number =>
+  Math.max(RANDOM_ENTRIES, Math.floor(nodes.size / 10));
+
+/** A node has answered us: our next heartbeats tell of it. */
+export function noteAnswer({ state }: Turn, { id }: ClusterNode): void {
+  const { lastAnswered } = state;
+  lastAnswered.push(id);
+  while (lastAnswered.length > usualEntries(state) - RANDOM_ENTRIES) lastAnswered.shift();
 }
 
 function isWorthTelling(node: ClusterNode): boolean {

@@ -1,0 +1,34 @@
+// What the nodes of a cluster say while nothing happens. The bytes are those of real frames, and the same in each run.
+import { beforeAll, expect, test } from "bun:test";
+import { World } from "./world.ts";
+
+const NODES = 60;
+const TIMEOUT_MS = 15_000;
+/** Each frame of Redis's format has this much of its sender, before any gossip. */
+const REDIS_HEADER_BYTES = 2256;
+
+let messages = 0;
+let bytes = 0;
+
+beforeAll(() => {
+  const world = new World({
+    seed: 1,
+    masters: NODES / 2,
+    replicas: NODES / 2,
+    nodeTimeoutMs: TIMEOUT_MS,
+    compact: true,
+  });
+  world.run(2 * TIMEOUT_MS);
+  const { sentMessages, sentBytes } = world;
+  world.run(2 * TIMEOUT_MS);
+  messages = world.sentMessages - sentMessages;
+  bytes = world.sentBytes - sentBytes;
+}, 120_000);
+
+test("compact frames have less than a tenth of the bytes of Redis's", () => {
+  expect(bytes / messages).toBeLessThan(REDIS_HEADER_BYTES / 10);
+});
+
+test("gossip of fresh answers spares PINGs: a node sends 4.6 messages a second, and 5.6 if all gossip is drawn at random", () => {
+  expect(messages / NODES / ((2 * TIMEOUT_MS) / 1000)).toBeWithin(1, 5.1);
+});
