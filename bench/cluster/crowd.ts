@@ -10,8 +10,8 @@ import { type Findings, median, type Options } from "../report.ts";
 const SIZES = [60, 100];
 const HOST = fileURLToPath(new URL("crowd-host.ts", import.meta.url));
 const PATIENCE_MS = 60_000;
-/** Two node timeouts: each node has pinged each other. The first such stretch also compiles the code that does it. */
-const STRETCH_MS = 30_000;
+/** In the first such stretch links tell each other of every node, and the runtime compiles what is done at rest. */
+const STRETCH_MS = 60_000;
 
 const COLUMNS = ["ready, ms", "open files", "% of a core at first", "% of a core at rest"] as const;
 
@@ -35,7 +35,7 @@ async function measure(size: number, stretchMs: number): Promise<readonly number
 }
 
 export async function run({ isQuick, rounds }: Options): Promise<Findings> {
-  const stretchMs = isQuick ? STRETCH_MS / 10 : STRETCH_MS;
+  const stretchMs = isQuick ? STRETCH_MS / 20 : STRETCH_MS;
   const figures: Record<string, number> = {};
   const rows: string[][] = [];
   for (const size of isQuick ? SIZES.slice(0, 1) : SIZES) {

@@ -4,12 +4,12 @@ import { hasFailed } from "../../src/cluster/node.ts";
 import { type LargeCluster, sizesOr, strangers } from "./large-cluster.ts";
 import { compact, type Findings, type Options } from "../report.ts";
 
-/** Of 300 nodes some minutes, and 3 GB. */
+/** Of 300 nodes a minute, and 2 GB; a thousand are for SLOTMESH_NODES to ask for. */
 const SIZES = [6, 30, 100, 300];
 const NODE_TIMEOUT_MS = 15_000;
 const IDLE_MS = 10_000;
 const LONGEST_MS = 300_000;
-/** Percent of the masters that die, one strike after another. SLOTMESH_STRIKES names others: with a thousand nodes there is room for one. */
+/** Percent of the masters that die, one strike after another. SLOTMESH_STRIKES names others. */
 const STRIKES = (process.env["SLOTMESH_STRIKES"] ?? "1,10,33").split(",").map(Number);
 
 const seconds = (ms: number): string => (ms / 1000).toFixed(1);

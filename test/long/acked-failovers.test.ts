@@ -40,7 +40,7 @@ test.each(BLOWS)(
   "of masters that are %s",
   async (blow) => {
     const count = Math.ceil(FAILOVERS / BLOWS.length);
-    await failOver(0, blow, Math.ceil(count / 10)); // what is lost without it
+    await failOver(0, blow, count); // what is lost without it
     await failOver(1, blow, count, (report) =>
       expect(report).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0, findings: [] }),
     );
