@@ -108,8 +108,6 @@ const isPast = (turn: Turn, epoch: number): boolean =>
 /** A redis-server that has voted for us in one epoch would not do so again soon in another. */
 const hasForeignVoter = (turn: Turn): boolean => votersOf(turn).some((node) => isForeign(turn.state, node));
 
-const hasForeignPeer = (state: ClusterState): boolean => state.peers().some((node) => isForeign(state, node));
-
 /** A redis-server: it has a connection of its own to us, on which it has offered no more than Redis's protocol. */
 export const isForeign = ({ links }: ClusterState, { link, inbound }: ClusterNode): boolean =>
   inbound !== undefined && inbound !== link && links.get(inbound)?.isShareable !== true;
@@ -171,10 +169,10 @@ function mastersAhead(state: ClusterState, master: ClusterNode): number {
 
 /**
  * How long others go first.
- * 1. A sibling with more of the master's data, or with as much and a smaller id: a short turn, lest two ask at once. So, too, one
+ * 1. A sibling with more of the master's data, if it is well: as long as a redis-server would wait. One of ours asks at once as a
+ *    rule; but it may be late, or take turns itself, and whoever overtakes it costs the shard writes.
+ * 2. One with more data that does not answer, or with as much and a smaller id: a short turn, lest two ask at once. So, too, one
  *    that has not said how much it has since the master fell silent.
- * 2. Beside redis-servers, one with more data that is well is given the time that they wait: it may be one of them, and as voters
- *    they do not vote again soon after two have halved their votes.
  * 3. Replicas of other failed masters: a voter has one vote an epoch, and two that ask under the same one halve them.
  */
 function delayOf({ state }: Turn, master: ClusterNode): number {
@@ -185,7 +183,7 @@ function delayOf({ state }: Turn, master: ClusterNode): number {
     if (node.masterId !== master.id || isBarredFromFailover(node)) continue;
     const leadBytes = node.replicationOffset - replication.offset;
     const isUnheard = node.replicationOffsetAtMs < master.pingSentAtMs;
-    if (leadBytes > 0 && !isSuspectedOrFailed(node) && hasForeignPeer(state)) rank++;
+    if (leadBytes > 0 && !isSuspectedOrFailed(node)) rank++;
     else if (leadBytes > 0 || isUnheard || (leadBytes === 0 && node.id < myself.id)) turns++;
   }
   const turnMs = Math.min(TURN_MAX_MS, options.nodeTimeoutMs / TURNS_IN_TIMEOUT);

@@ -43,20 +43,7 @@ test("the best-placed replica asks as soon as it hears of the failure, and tells
   for (const types of told) expect(types).toEqual(["fail", "authRequest"]);
 });
 
-test("among nodes of ours a sibling that has more data goes first by a thirtieth of the node timeout", () => {
-  const node = replica(OFFSET + 1);
-  const offer = { type: "pong", gossip: [], extensions: { readsCompact: true } } as const;
-  for (const id of [A, B, C, E]) node.hear(id, offer, { offset: OFFSET + 1 });
-  node.hear(C, { type: "fail", node: B });
-  const asksAfter = (waitMs: number): boolean => {
-    node.nowMs += waitMs;
-    node.feed({ type: "tick" });
-    return spoken(node).flat().includes("authRequest");
-  };
-  expect([asksAfter(33), asksAfter(1)]).toEqual([false, true]);
-});
-
-test("beside redis-servers a sibling that has more data and answers is given the time a redis-server takes", () => {
+test("a sibling that has more data and answers is given the time a redis-server takes", () => {
   const node = replica(OFFSET + 1);
   node.hear(C, { type: "fail", node: B });
   for (let ms = 0; ms < 1400; ms += 100) {

@@ -1,4 +1,4 @@
-// Masters of a large cluster fail: all who need to learn of it, and the bus is not flooded with the news.
+// How the news of a failure spreads: all who need it learn of it, late or not, and the bus is not flooded with it.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { FIRST_RANKS } from "../../src/cluster/gossip/fail-broadcast.ts";
 import { hasFailed, isMaster } from "../../src/cluster/node.ts";
@@ -52,5 +52,23 @@ test("a replica that was cut off while its master failed takes over once it is b
     world.run(4 * TIMEOUT_MS);
     world.heal();
     world.runUntil(() => isMaster(world.node("r0").machine.state.myself), TIMEOUT_MS);
+  }
+});
+
+test("the replica with most data wins though it stands still for a moment when its master is failed", () => {
+  for (let seed = 1; seed <= 4; seed++) {
+    const world = new World({ seed, masters: 3, replicas: 6, nodeTimeoutMs: TIMEOUT_MS, compact: true });
+    world.node("m0").offset = 1000;
+    world.run(2500);
+    world.node("r0").stuck = true;
+    world.node("m0").offset = 5000;
+    world.run(TIMEOUT_MS);
+    world.crash("m0", false);
+    world.run(TIMEOUT_MS - 20);
+    world.pause("r3");
+    world.run(300);
+    world.resume("r3");
+    world.runUntil("agreed", TIMEOUT_MS);
+    expect(world.ownerOf(0)).toBe("r3");
   }
 });
