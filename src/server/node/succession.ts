@@ -23,20 +23,19 @@ function heirsOf(state: Readonly<ClusterState>): ClusterNode[] {
 export class Succession {
   /** The replica that is being asked; undefined = none is left. */
   #attempt: { readonly link: PeerLink; readonly timer: Timer } | undefined;
+  readonly #asked = new Set<ClusterNode>();
 
   /** @returns undefined = nobody is to take over, or nobody can */
   static begin(node: Node): Succession | undefined {
     const { cluster, config } = node;
     if (cluster === undefined || !config.flag("auto-failover-on-shutdown")) return undefined;
-    const heirs = heirsOf(cluster.state);
-    return heirs.length === 0 ? undefined : new Succession(node, cluster.state, heirs);
+    const succession = new Succession(node, cluster.state);
+    return succession.isOver ? undefined : succession;
   }
 
-  /** @param heirs those that are yet to be asked */
   private constructor(
     private readonly node: Node,
     private readonly state: Readonly<ClusterState>,
-    private readonly heirs: ClusterNode[],
   ) {
     this.#askNext();
   }
@@ -54,8 +53,10 @@ export class Succession {
 
   #askNext(): void {
     const { config, log } = this.node;
-    const heir = this.heirs.shift();
-    if (heir === undefined || !isMaster(this.state.myself)) return;
+    // Chosen anew each time: one that has moved to another master meanwhile would replace that one.
+    const heir = heirsOf(this.state).find((replica) => !this.#asked.has(replica));
+    if (heir === undefined) return;
+    this.#asked.add(heir);
     log.write("notice", `Replica ${heir.id} is asked to take over before this master ends.`);
     const fail = (reason: string): void => {
       log.write("warning", `It does not take over: ${reason}`);
