@@ -1,9 +1,11 @@
 // How a replica takes its failed master's place: it asks the masters that own slots for their votes under a fresh
 // epoch, and wins with more than half. A master votes once per epoch, and remembers its vote on disk before it speaks
-// it; so no epoch has two winners, whatever is lost, delayed or restarted.
+// it; so no epoch has two winners, whatever is lost, delayed or restarted. The exception is Redis's too: a master that was just replaced
+// and does not know it votes beside its successor. If a partition then halves the other voters exactly, each half has a majority, and
+// the two winners get epochs of their own when they meet (claims.ts).
+import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { hasNextEpoch } from "./door.ts";
 import { broadcastPong } from "./gossip/heartbeats.ts";
-import { quorum } from "./failure.ts";
 import { endManual, MANUAL_LIMIT_MS, mayElectManually } from "./manual-failover.ts";
 import type { Header, NodeId } from "./bus/message.ts";
 import { sendToPeer } from "./heirs/messages.ts";
@@ -203,7 +205,7 @@ export function owesOffset({ state, nowMs }: Turn, node: ClusterNode): boolean {
 }
 
 function awaitTurn(turn: Turn, master: ClusterNode, sinceMs: number, manual: boolean): void {
-  if (votersOf(turn).length < quorum(turn)) return; // nobody could elect it
+  if (votersOf(turn).length < votesNeeded(turn)) return; // nobody could elect it
   if (!lacksNothing(turn)) return; // siblings are being asked
   if (manual || turn.nowMs - sinceMs >= delayOf(turn, master)) requestVotes(turn, master, manual);
 }
@@ -229,6 +231,24 @@ function requestVotes(turn: Turn, master: ClusterNode, manual: boolean): void {
 
 /** Masters that own slots have votes. */
 export const isVoter = (node: ClusterNode): boolean => isMaster(node) && node.slotCount > 0;
+
+/**
+ * More than half of the voters, those included that we have yet to hear of. A master that says it follows its replica has no slots any
+ * more, and that replica has none until we hear it. If we counted neither, a minority could elect us.
+ */
+export function votesNeeded({ state }: Turn): number {
+  const unheard =
+    state.slots.assigned === SLOT_COUNT ? 0 : state.nodes.all.filter((node) => leadsRing(state, node)).length;
+  return Math.floor((state.size + unheard) / 2) + 1;
+}
+
+/** Whether a node has the smallest id of replicas that follow each other in a ring, as far as we know: one of them is a master by now. */
+function leadsRing(state: ClusterState, first: ClusterNode): boolean {
+  let node = state.masterOf(first);
+  for (let left = state.nodes.size; left > 0 && node !== undefined && node.id > first.id; left--)
+    node = state.masterOf(node);
+  return node === first;
+}
 
 /** Those that can be reached. */
 export function votersOf({ state }: Turn): ClusterNode[] {
@@ -261,7 +281,7 @@ export function hearAuthAck(turn: Turn, sender: ClusterNode, header: Header): vo
   if (election.phase !== "voting" || turn.nowMs > election.endAtMs) return;
   if (!isVoter(sender) || header.currentEpoch < election.epoch) return;
   election.votes.add(sender.id);
-  if (election.votes.size < quorum(turn) || turn.state.saveFault !== undefined) return;
+  if (election.votes.size < votesNeeded(turn) || turn.state.saveFault !== undefined) return;
   turn.promise();
   turn.log("notice", `Failover election won: I'm the new master.`);
   takeOver(turn, election.epoch);
@@ -286,7 +306,7 @@ export function hearElectionDenied(turn: Turn, sender: ClusterNode, epoch: numbe
 
 export const canStillWin = (turn: Turn, denials: ReadonlySet<NodeId>): boolean =>
   votersOf(turn).filter(({ id }) => !denials.has(id)).length + (isVoter(turn.state.myself) ? 1 : 0) >=
-  quorum(turn);
+  votesNeeded(turn);
 
 /** Two that halve the votes do not ask again at the same time. */
 export const backoffMs = ({ state }: Turn): number => state.random() * MOST_BACKOFF_MS;

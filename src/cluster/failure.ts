@@ -27,7 +27,7 @@ function windowMs(turn: Turn): number {
   return turn.state.options.nodeTimeoutMs * WINDOW_IN_TIMEOUTS;
 }
 
-/** Votes or masters needed to decide: more than half of the masters that own slots. */
+/** Masters needed to agree on a failure, or to go on serving: more than half of the masters that own slots. */
 export function quorum(turn: Turn): number {
   return Math.floor(turn.state.size / 2) + 1;
 }

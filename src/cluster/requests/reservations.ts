@@ -22,6 +22,7 @@ import {
   reasonToKeepVote,
   usableMs,
   votersOf,
+  votesNeeded,
 } from "../election.ts";
 import { quorum } from "../failure.ts";
 import { sendToPeer } from "../heirs/messages.ts";
@@ -98,7 +99,7 @@ export function reserveEpoch(turn: Turn, moved: readonly number[], from: NodeId)
     votes.add(myself.id);
     if (source !== undefined) noteTaker(turn, source, myself.id, epoch);
   }
-  const isGranted = votes.size >= quorum(turn) || !canBeElected(turn);
+  const isGranted = votes.size >= votesNeeded(turn) || !canBeElected(turn);
   const againAtMs = nowMs + limitMs * ASKED_AGAIN_AFTER;
   const denials = new Set<NodeId>();
   reservations.set(epoch, { slots, from, votes, denials, askedAtMs: nowMs, againAtMs, isGranted });
@@ -162,7 +163,7 @@ export function hearGrant(turn: Turn, sender: ClusterNode, epoch: number): void 
   const reservation = turn.state.reservations.get(epoch);
   if (reservation === undefined || reservation.isGranted || !isVoter(sender)) return;
   reservation.votes.add(sender.id);
-  if (reservation.votes.size < quorum(turn)) return;
+  if (reservation.votes.size < votesNeeded(turn)) return;
   reservation.isGranted = true;
   turn.do({ type: "epochReserved" });
 }

@@ -1,0 +1,34 @@
+// A replica counts the masters that it knows of. Where it has missed failovers, a minority must not look like a majority to it.
+import { expect, test } from "bun:test";
+import { isMaster } from "../../src/cluster/node.ts";
+import { World } from "./world.ts";
+
+/** Of five masters two have changed places with their replicas, which r2 cannot hear: it sees three masters. */
+function afterUnheardFailovers(): World {
+  const world = new World({ seed: 1, masters: 5, replicas: 5, nodeTimeoutMs: 2000, compact: true });
+  world.run(2000);
+  for (const heir of ["r0", "r1"]) {
+    world.cut(heir, "r2");
+    world.cut("r2", heir);
+    world.ask(heir, { type: "failover", how: "normal" });
+    world.run(1500);
+  }
+  expect(world.node("r2").machine.state.size).toBe(3);
+  return world;
+}
+
+test("two masters of five do not elect a replica that sees three", () => {
+  const world = afterUnheardFailovers();
+  world.partition(["r2", "m3", "m4", "r3", "r4"]);
+  world.run(8000);
+  expect(isMaster(world.node("r2").machine.state.myself)).toBe(false);
+  world.heal();
+  world.runUntil("agreed", 10_000);
+  expect(world.ownerOf(8000)).toBe("m2");
+});
+
+test("three of them do", () => {
+  const world = afterUnheardFailovers();
+  world.ask("r2", { type: "failover", how: "normal" });
+  world.runUntil(() => isMaster(world.node("r2").machine.state.myself), 2000);
+});
