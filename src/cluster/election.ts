@@ -81,10 +81,7 @@ export function driveElection(turn: Turn): void {
         if (lacksNothing(turn)) requestVotes(turn, master, manual);
       } else if (turn.nowMs > election.endAtMs) {
         turn.log("notice", `Failover election of epoch ${election.epoch} expired.`);
-        // Voters that stayed with a sibling are free again by now, and the first to ask has them. Siblings that ask at the same pace
-        // would halve them for ever.
-        const restMs = state.random() * state.options.nodeTimeoutMs;
-        state.election = { phase: "resting", untilMs: election.endAtMs + restMs };
+        state.election = { phase: "resting", untilMs: election.endAtMs + restMs(turn, master) };
       } else if (turn.nowMs - election.askedAtMs < ASK_EVERY_MS) return;
       // Another has won it, or a later one was voted for. Those who voted there are free to vote in the next.
       else if (isTaken(state, election.epoch) || isPast(turn, election.epoch)) {
@@ -101,6 +98,15 @@ export function driveElection(turn: Turn): void {
     default:
       election satisfies never;
   }
+}
+
+/**
+ * How long a candidate rests after an election that nobody won. Voters that stayed with a sibling are free again by then, and the first
+ * to ask has them; two that ask together halve them again. So the one that goes first has a head start, and chance parts the others.
+ */
+function restMs(turn: Turn, master: ClusterNode): number {
+  const chance = turn.state.random();
+  return turn.state.options.nodeTimeoutMs * (delayOf(turn, master) === 0 ? chance / 4 : 0.5 + chance);
 }
 
 /** Whether nobody votes in this epoch any more. */

@@ -64,6 +64,28 @@ test("a sibling that has more data and does not answer is not waited for", () =>
   expect(spoken(node).flat()).toContain("authRequest");
 });
 
+test.each([
+  ["goes first", OFFSET - 1, 0, 250],
+  ["has a sibling before it", OFFSET + 1, 500, 1500],
+])(
+  "after an election that nobody won, the rest of a candidate that %s",
+  (_, siblingsOffset, leastMs, mostMs) => {
+    const node = replica(siblingsOffset);
+    node.live(1900, [B, E]);
+    if (siblingsOffset < OFFSET) node.hear(E, pong([]), { offset: siblingsOffset }); // or it might have more by now
+    node.hear(C, { type: "fail", node: B });
+    node.live(100, [B, E]);
+    const voting = node.state.election;
+    if (voting.phase !== "voting") throw new Error(`it is ${voting.phase}`);
+    node.live(voting.endAtMs - node.nowMs - 99, [B, E]);
+    node.nowMs = voting.endAtMs + 1;
+    node.feed({ type: "tick" });
+    const resting = node.state.election;
+    if (resting.phase !== "resting") throw new Error(`it is ${resting.phase}`);
+    expect(resting.untilMs - voting.endAtMs).toBeWithin(leastMs, mostMs);
+  },
+);
+
 test("a sibling is asked for its offset while the master is silent, before anybody fails it", () => {
   const node = replica(OFFSET);
   const { link } = node.state.nodes.get(B)!;
