@@ -4,7 +4,7 @@ import { hasFailed } from "../../src/cluster/node.ts";
 import { type LargeCluster, sizesOr, strangers } from "./large-cluster.ts";
 import { compact, type Findings, type Options } from "../report.ts";
 
-/** Of 300 nodes a minute, and 2 GB; a thousand are for SLOTMESH_NODES to ask for. */
+/** Of 300 nodes a minute or two; a thousand are for SLOTMESH_NODES to ask for. */
 const SIZES = [6, 30, 100, 300];
 const NODE_TIMEOUT_MS = 15_000;
 const IDLE_MS = 10_000;
