@@ -123,6 +123,9 @@ describe("BullMQ on a cluster whose replicas take over", () => {
     expect(done.map(({ data }) => data.n).toSorted((a, b) => a - b)).toEqual(
       Array.from({ length: 100 }, (_, n) => n),
     );
+    // Without force the worker waits for the end of its blocking client, which may not know of the new master yet:
+    // ioredis 6.0.0 never ends a Cluster that is answered MOVED while it disconnects.
+    await worker.close(true);
     await queues.close();
   });
 });
