@@ -9,41 +9,49 @@ import { seeded } from "../support/random.ts";
 
 const FAILOVERS = Number(process.env["SLOTMESH_FAILOVERS"] ?? 200);
 const HOURS_MS = 4 * 3_600_000;
-const BLOWS: readonly Blow[] = canBreakNetwork ? ["killed", "cut off"] : ["killed"];
+/** Of each of the two kinds. */
+const ROUNDS = Math.ceil(FAILOVERS / 2);
 
-/** @param check of what the clients saw */
-function failOver(
-  copies: number,
-  blow: Blow,
-  count: number,
-  check?: (report: Report) => void,
-): Promise<void> {
+/** @returns what the clients saw */
+function failOver(copies: number, blow: Blow): Promise<Report> {
   return seeded(async (random) => {
     const scope = new Scope();
     try {
       const failovers = await AckedFailovers.begin(scope, random, copies);
-      for (let round = 0; round < count; round++) await failovers.strike(blow);
+      for (let round = 0; round < ROUNDS; round++) await failovers.strike(blow);
       const report = await failovers.end();
       const { lost, stale, wrong, findings } = report;
       console.log(
-        `cluster-write-acks ${copies}, ${count} masters ${blow}: acknowledged writes missing ${lost + stale} times, ` +
+        `cluster-write-acks ${copies}, ${ROUNDS} masters ${blow}: acknowledged writes missing ${lost + stale} times, ` +
           `wrong ${wrong} times${findings.length === 0 ? "" : `, such as ${findings[0]}`}`,
       );
-      check?.(report);
+      return report;
     } finally {
       await scope.close();
     }
   });
 }
 
-test.each(BLOWS)(
-  "of masters that are %s",
-  async (blow) => {
-    const count = Math.ceil(FAILOVERS / BLOWS.length);
-    await failOver(0, blow, count); // what is lost without it
-    await failOver(1, blow, count, (report) =>
-      expect(report).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0, findings: [] }),
-    );
+function expectNothingLost(report: Report): void {
+  expect(report).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0, findings: [] });
+}
+
+test(
+  "of masters that are killed",
+  async () => {
+    // On one machine this seldom loses a write: the system still delivers what a killed master has sent.
+    await failOver(0, "killed");
+    expectNothingLost(await failOver(1, "killed"));
+  },
+  HOURS_MS,
+);
+
+test.skipIf(!canBreakNetwork)(
+  "of masters that are cut off",
+  async () => {
+    const { lost, stale } = await failOver(0, "cut off");
+    expect(lost + stale).toBeGreaterThan(0); // the clients would notice a loss
+    expectNothingLost(await failOver(1, "cut off"));
   },
   HOURS_MS,
 );
