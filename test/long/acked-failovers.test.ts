@@ -9,11 +9,11 @@ import { seeded } from "../support/random.ts";
 
 const FAILOVERS = Number(process.env["SLOTMESH_FAILOVERS"] ?? 200);
 const HOURS_MS = 4 * 3_600_000;
-/** Of each of the two kinds. */
-const ROUNDS = Math.ceil(FAILOVERS / 2);
+/** Of each kind that can be tried. */
+const ROUNDS = canBreakNetwork ? Math.ceil(FAILOVERS / 2) : FAILOVERS;
 
-/** @returns what the clients saw */
-function failOver(copies: number, blow: Blow): Promise<Report> {
+/** @param check of what the clients saw */
+function failOver(copies: number, blow: Blow, check?: (report: Report) => void): Promise<void> {
   return seeded(async (random) => {
     const scope = new Scope();
     try {
@@ -25,7 +25,7 @@ function failOver(copies: number, blow: Blow): Promise<Report> {
         `cluster-write-acks ${copies}, ${ROUNDS} masters ${blow}: acknowledged writes missing ${lost + stale} times, ` +
           `wrong ${wrong} times${findings.length === 0 ? "" : `, such as ${findings[0]}`}`,
       );
-      return report;
+      check?.(report);
     } finally {
       await scope.close();
     }
@@ -41,7 +41,7 @@ test(
   async () => {
     // On one machine this seldom loses a write: the system still delivers what a killed master has sent.
     await failOver(0, "killed");
-    expectNothingLost(await failOver(1, "killed"));
+    await failOver(1, "killed", expectNothingLost);
   },
   HOURS_MS,
 );
@@ -49,9 +49,9 @@ test(
 test.skipIf(!canBreakNetwork)(
   "of masters that are cut off",
   async () => {
-    const { lost, stale } = await failOver(0, "cut off");
-    expect(lost + stale).toBeGreaterThan(0); // the clients would notice a loss
-    expectNothingLost(await failOver(1, "cut off"));
+    // The clients would notice a loss.
+    await failOver(0, "cut off", ({ lost, stale }) => expect(lost + stale).toBeGreaterThan(0));
+    await failOver(1, "cut off", expectNothingLost);
   },
   HOURS_MS,
 );

@@ -86,9 +86,12 @@ export class Random {
 }
 
 /** Runs `body` with a fresh generator; a failure is rethrown with the seed that repeats it. */
-export async function seeded<T>(body: (random: Random) => T | Promise<T>, seed = pickSeed()): Promise<T> {
+export async function seeded(
+  body: (random: Random) => void | Promise<void>,
+  seed = pickSeed(),
+): Promise<void> {
   try {
-    return await body(new Random(seed));
+    await body(new Random(seed));
   } catch (error) {
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
     throw new Error(`${text}\nrepeat with SLOTMESH_SEED=${seed}`, { cause: error });
