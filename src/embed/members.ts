@@ -3,7 +3,7 @@
 import { absolute, exists, isVersionOf, listDirectory, remove, replaceFile } from "../io/disk.ts";
 import { randomFraction } from "../io/random.ts";
 import { BUS_OFFSET } from "../cluster/options.ts";
-import { dropSpareEngines, prepareEngines } from "../engine/instances.ts";
+import { dropSpareMemories, prepareMemories } from "../engine/instances.ts";
 import { reachableHost } from "../launch/cluster-plan.ts";
 import { newNodesConfs } from "../launch/new-cluster.ts";
 import { listenOnAll } from "../server/client/listen.ts";
@@ -134,7 +134,7 @@ async function startAll(
   const isLasting = dir !== undefined;
   const nodes: EmbeddedNode[] = [];
   try {
-    prepareEngines(configs.length);
+    prepareMemories(configs.length);
     for (const [i, config] of configs.entries()) {
       const remake = (): Node => makeNode(configure(i), isLasting);
       nodes.push(new EmbeddedNode(makeNode(config, isLasting), remake, dirs[i]!, false, onCrash));
@@ -143,7 +143,7 @@ async function startAll(
     await killAll(nodes);
     throw error;
   } finally {
-    dropSpareEngines();
+    dropSpareMemories();
   }
   const results = await Promise.allSettled(nodes.map((node) => node.start()));
   const failed = results.find((result) => result.status === "rejected");

@@ -1,53 +1,34 @@
-// Instances of the engine. From the fifth on, Bun looks for garbage in the whole process before it makes one: whoever starts many
-// nodes has all of them made first, while there is little to look at.
-import { type EngineBuild, chosenEngine, engineModule } from "./binary.ts";
+// Instances of the engine, each with a linear memory of its own. From the fifth memory on, Bun looks for garbage in the whole process
+// before it makes one: whoever starts many nodes has all memories made first, while there is little to look at.
+import { engineModule } from "./binary.ts";
 import type { Exports } from "./exports.ts";
 
 /** Who is told of what happens inside an instance. */
 export interface EngineUser {
   /** Linear memory has another buffer. */
-  grown(): void;
+  readonly grown: () => void;
   /** An assertion has failed; throws. */
-  abort(message: number, file: number, line: number): never;
+  readonly abort: (message: number, file: number, line: number) => never;
 }
 
-interface Instance {
-  readonly build: EngineBuild;
-  readonly exports: Exports;
-  user: EngineUser | undefined;
+/** In pages of 64 KiB: room for the heap's own tables and for first keys, and all that 32 bits can address. */
+const MEMORY_SIZE = { initial: 112, maximum: 65_536 };
+
+const spare: WebAssembly.Memory[] = [];
+
+/** Makes the memories of as many engines as are about to be made. */
+export function prepareMemories(count: number): void {
+  while (spare.length < count) spare.push(new WebAssembly.Memory(MEMORY_SIZE));
 }
 
-const spare: Instance[] = [];
-
-/** Makes as many as are about to be taken. */
-export function prepareEngines(count: number): void {
-  while (spare.length < count) spare.push(makeInstance());
-}
-
-/** Those that nobody has taken are gone. */
-export function dropSpareEngines(): void {
+/** Those that no engine has taken are gone. */
+export function dropSpareMemories(): void {
   spare.length = 0;
 }
 
-export function takeEngine(user: EngineUser): Exports {
-  const prepared = spare.pop();
-  const instance = prepared?.build === chosenEngine() ? prepared : makeInstance();
-  instance.user = user;
-  return instance.exports;
-}
-
-function makeInstance(): Instance {
-  // While it is made it may grow; whoever takes it looks at its memory then.
-  let made: Instance | undefined;
-  const { exports } = new WebAssembly.Instance(engineModule(), {
-    env: {
-      grown: () => made?.user?.grown(),
-      abort: (message: number, file: number, line: number) => {
-        if (made?.user === undefined) throw new Error("the engine cannot be made");
-        made.user.abort(message, file, line);
-      },
-    },
-  });
-  made = { build: chosenEngine(), exports: exports as unknown as Exports, user: undefined };
-  return made;
+/** An instance of the chosen build; it calls its user from `init` on. Throws EngineMissing. */
+export function makeEngine({ grown, abort }: EngineUser): Exports {
+  const memory = spare.pop() ?? new WebAssembly.Memory(MEMORY_SIZE);
+  const { exports } = new WebAssembly.Instance(engineModule(), { env: { memory, grown, abort } });
+  return exports as unknown as Exports;
 }

@@ -9,7 +9,7 @@ import { chosenEngine } from "./binary.ts";
 import { checked, failedAssertion } from "./checked.ts";
 import { isChange } from "./events.ts";
 import type { Exports } from "./exports.ts";
-import { takeEngine } from "./instances.ts";
+import { makeEngine } from "./instances.ts";
 
 /** The highest ceiling linear memory can have, bytes: one node can never hold more. */
 export const MEMORY_CEILING = 2 ** 32 - 65536;
@@ -42,7 +42,7 @@ export class Memory {
   readonly wasm: Exports;
 
   constructor(options: MemoryOptions) {
-    const exports = takeEngine({
+    const exports = makeEngine({
       grown: () => this.refresh(),
       abort: (message, file, line) => {
         throw failedAssertion(this.bytes, message, file, line);
