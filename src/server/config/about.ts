@@ -83,7 +83,7 @@ export const ABOUT: Readonly<Record<Name, string>> = {
   "maxmemory-eviction-tenacity": "how long a request may wait for room",
   "lfu-log-factor": "how many uses one count stands for",
   "lfu-decay-time": "minutes after which a count falls by one",
-  hz: "how often a second the server looks after itself",
+  hz: "how often a second the server looks after itself; once while it has nothing to do",
   "dynamic-hz": "what is to be done is done in small steps, however many clients there are",
   activerehashing: "tables grow in small steps, with each request",
   "active-expire-effort": "how hard expired keys are looked for",

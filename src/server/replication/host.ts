@@ -30,6 +30,7 @@ export interface ReplicationHost {
   readonly backlog: Backlog;
   readonly changes: Changes;
   readonly config: Config;
+  readonly cron: { readonly rest: { readonly isOn: boolean } };
   readonly gates: Gates;
   readonly snapshots: Snapshots;
   readonly persistence: NodePersistence;

@@ -1,8 +1,11 @@
 // What a node does by itself, `hz` times a second: it keeps the access clock, samples rates, closes idle clients, and
-// wakes the background tasks, which delete expired keys and free memory. None keeps requests waiting for long.
+// wakes the background tasks, which delete expired keys and free memory. None keeps requests waiting for long. While there is
+// nothing to do, once a second is enough (rest.ts).
+import { ALL_DATABASES } from "../../../assembly/abi.ts";
+import type { CommandTable } from "../../commands/table.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
-import { every, monotonicUs, type Timer } from "../../io/clock.ts";
+import { every, monotonicUs, nowMs, type Timer } from "../../io/clock.ts";
 import type { Changes } from "../writes/changes.ts";
 import { BackgroundTasks } from "./background-tasks.ts";
 import type { LatencyMonitor } from "../node/latency-monitor.ts";
@@ -22,6 +25,7 @@ import type { Eviction } from "../writes/eviction.ts";
 import type { ArrivedKeys } from "../subscribe/arrived-keys.ts";
 import type { KeyTracking } from "../subscribe/tracking.ts";
 import { IdleMemory } from "./idle-memory.ts";
+import { Rest } from "./rest.ts";
 import type { Stats } from "../node/stats.ts";
 
 /** What one call of the expiry sweep may cost, in bucket lines looked at: some tens of microseconds. */
@@ -46,6 +50,7 @@ const WORTHWHILE_STEP = 0.005;
 
 export interface CronParts {
   readonly config: Config;
+  readonly table: CommandTable;
   readonly memory: Memory;
   readonly keys: Keys;
   readonly changes: Changes;
@@ -73,6 +78,7 @@ export class Cron {
   isPaused = false;
   readonly idleMemory: IdleMemory;
   readonly defrag: Defrag;
+  readonly rest: Rest;
   #timer: Timer | undefined;
   readonly #tasks: BackgroundTasks;
   /** Time the sweep of this round may still take; 0 = it is done. */
@@ -82,6 +88,7 @@ export class Cron {
     const { keys, memory } = parts;
     const idle = (this.idleMemory = new IdleMemory(memory));
     const defrag = (this.defrag = new Defrag(parts));
+    this.rest = new Rest(parts);
     this.#tasks = new BackgroundTasks(
       [
         () => keys.release(RELEASE_BLOCKS),
@@ -102,7 +109,7 @@ export class Cron {
   start(): void {
     this.parts.config.watch("hz", () => {
       this.#timer?.stop();
-      this.#timer = every(this.#periodMs, () => this.run());
+      this.#timer = every(this.#periodMs, () => this.tick());
     });
   }
 
@@ -111,10 +118,16 @@ export class Cron {
     this.#tasks.stop();
   }
 
+  /** A round is due. */
+  tick(): void {
+    if (!this.rest.skipsRound(nowMs())) this.run();
+  }
+
   run(): void {
     if (this.isPaused) return;
     this.parts.frame.run(() => {
       this.#round();
+      if (this.#hasWork) this.rest.end();
       this.#tasks.wake();
     });
   }
@@ -143,7 +156,16 @@ export class Cron {
 
   /** There is work for the background tasks. */
   wake(): void {
+    this.rest.end();
     this.#tasks.wakeSoon();
+  }
+
+  /** Work that no request announces, and that gets its share of time round by round. */
+  get #hasWork(): boolean {
+    if (this.idleMemory.isDue || this.defrag.percent > 0) return true;
+    for (let database = 0; database < ALL_DATABASES; database++)
+      if (this.parts.keys.expiring(database) > 0) return true;
+    return false;
   }
 
   get #periodMs(): number {

@@ -27,6 +27,11 @@ export class IdleMemory {
     this.#dueBytes = surplus <= 0 ? 0 : Math.max((surplus * SHARE) / rate, LEAST_BYTES);
   }
 
+  /** Whether this round has something to give back. */
+  get isDue(): boolean {
+    return this.isPossible && this.#dueBytes > 0;
+  }
+
   /** Gives back a little of what is due; whether more is. */
   step(): boolean {
     if (this.#dueBytes <= 0) return false;
