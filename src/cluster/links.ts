@@ -46,8 +46,7 @@ export function loseLink(turn: Turn, id: number, isRefused = false): void {
   if (link === undefined || node === undefined) return;
   if (node.link === id) {
     const hasLasted = node.linkUp && turn.nowMs - node.linkCreatedAtMs >= LASTING_MS;
-    node.link = undefined;
-    node.linkUp = false;
+    state.unlink(node);
     if (isInHandshake(node)) return;
     if (node.pingSentAtMs === 0) node.pingSentAtMs = turn.nowMs;
     if (hasLasted) turn.openLink(node);

@@ -45,6 +45,7 @@ import { addFlags, type ClusterNode, hasFailed, isMaster, isReplica, setAddress 
 import type { NodesConf, SavedNode } from "./nodes-conf.ts";
 import type { ClusterOptions, KeyspaceView, Random } from "./options.ts";
 import { hearPacket } from "./packets.ts";
+import { intern } from "./bus/interning.ts";
 import { addSubscription } from "./bus/publications.ts";
 import type { Answer, ClusterRequest } from "./requests/request.ts";
 import { followMaster } from "./roles.ts";
@@ -415,7 +416,7 @@ function recallNode(state: ClusterState, saved: SavedNode, isSelf: boolean, nowM
   setAddress(node, { ...saved, otherPort: 0 });
   node.hostname = saved.hostname;
   node.knownSinceMs = 0;
-  node.masterId = isReplica(node) ? saved.masterId : null;
+  node.masterId = isReplica(node) && saved.masterId !== null ? intern(saved.masterId) : null;
   node.configEpoch = saved.configEpoch;
   node.pongReceivedAtMs = Math.min(saved.pongReceivedAtMs, nowMs - 1);
   if (hasFailed(node)) node.failedAtMs = nowMs;

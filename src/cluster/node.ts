@@ -12,6 +12,7 @@ import {
   type NodeId,
   type SlotBitmap,
 } from "./bus/message.ts";
+import { intern } from "./bus/interning.ts";
 import { emptyBitmap } from "./bus/slot-bitmap.ts";
 
 /** The replica of a failed master that a voter stays with for a while. */
@@ -70,8 +71,6 @@ export interface ClusterNode {
   vouchedEpoch: number;
   replicationOffset: number;
   replicationOffsetAtMs: number;
-  /** Since when a master with slots has had no working replica; 0 = it has one. */
-  orphanedAtMs: number;
   /** Masters that report it as failing, and when they last did. */
   reports: Map<NodeId, number> | undefined;
   /** Our link to it, being made or up. */
@@ -117,7 +116,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     masterId: null,
     untold: undefined,
 
-    id,
+    id: intern(id),
     ordinal,
     ip: "",
     port: 0,
@@ -142,7 +141,6 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     vouchedEpoch: 0,
     replicationOffset: 0,
     replicationOffsetAtMs: 0,
-    orphanedAtMs: 0,
     reports: undefined,
     linkCreatedAtMs: 0,
     inbound: undefined,
@@ -152,7 +150,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
 }
 
 export function setAddress(node: ClusterNode, address: NodeAddress): void {
-  node.ip = address.ip;
+  node.ip = intern(address.ip);
   node.port = address.port;
   node.otherPort = address.otherPort;
   node.busPort = address.busPort;

@@ -22,6 +22,7 @@ import {
   isReplica,
   type ClusterNode,
 } from "./node.ts";
+import { intern } from "./bus/interning.ts";
 import type { Holdings } from "./heirs/recovery.ts";
 import { NodeMap } from "./node-map.ts";
 import type { Reservation } from "./requests/reservations.ts";
@@ -149,6 +150,13 @@ export class ClusterState {
   readonly delayedFails = new Map<NodeId, number>();
   /** Who has answered us last, oldest first (see gossip/heartbeats.ts). */
   readonly lastAnswered: NodeId[] = [];
+  /**
+   * Ticks have nothing to do for other nodes before this moment (see tick.ts). Whoever adds a node, takes its link, gives it news or
+   * changes the timeout sets it to 0.
+   */
+  peersDueAtMs = 0;
+  /** Masters with slots that have no working replica, and since when we see that (see replica-migration.ts). */
+  orphanedAtMs = new Map<NodeId, number>();
   readonly sent: MessageCounts = new Map();
   readonly received: MessageCounts = new Map();
   malformed = 0;
@@ -215,7 +223,8 @@ export class ClusterState {
   addNode(id: NodeId, flags: number, nowMs: number): ClusterNode {
     const node = createNode(id, this.slots.takeOrdinal(), flags, nowMs);
     this.slots.enroll(node);
-    this.nodes.set(id, node);
+    this.nodes.set(node.id, node);
+    this.peersDueAtMs = 0;
     return node;
   }
 
@@ -234,8 +243,8 @@ export class ClusterState {
 
   renameNode(node: ClusterNode, id: NodeId): void {
     this.nodes.delete(node.id);
-    node.id = id;
-    this.nodes.set(id, node);
+    node.id = intern(id);
+    this.nodes.set(node.id, node);
   }
 
   /**
@@ -294,7 +303,7 @@ export class ClusterState {
     if (isMaster(node)) this.slots.clear(node);
     dropFlags(node, FLAG_MASTER | FLAG_MIGRATE_TO);
     addFlags(node, FLAG_REPLICA);
-    node.masterId = masterId;
+    node.masterId = intern(masterId);
     const master = this.nodes.get(masterId);
     if (master !== undefined) addFlags(master, FLAG_MIGRATE_TO);
     // Slots we hand over to it go to whoever took its place, and so do clients of the keys that are there already.
@@ -355,6 +364,13 @@ export class ClusterState {
     return false;
   }
 
+  /** Our link to a node is gone. */
+  unlink(node: ClusterNode): void {
+    node.link = undefined;
+    node.linkUp = false;
+    this.peersDueAtMs = 0;
+  }
+
   /** Somebody else answers where this node was. */
   loseAddress(node: ClusterNode): void {
     addFlags(node, FLAG_NOADDR);
@@ -380,6 +396,7 @@ export class ClusterState {
     if (options.announceIp !== "") myself.ip = options.announceIp;
     else if (this.options.announceIp !== "") myself.ip = reachedAt(this.links.values());
     this.options = options;
+    this.peersDueAtMs = 0;
     myself.port = options.announcePort || options.port;
     myself.otherPort = options.announceOtherPort || options.otherPort;
     myself.busPort = options.announceBusPort || options.busPort;

@@ -2,24 +2,18 @@
 import { owesOffset } from "./election.ts";
 import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
-import { ping, tellNews } from "./gossip/heartbeats.ts";
+import { hasNews, ping, tellNews } from "./gossip/heartbeats.ts";
 import { recover } from "./heirs/recovery.ts";
 import { expireWithholding } from "./heirs/standing.ts";
 import { connectInTurn } from "./links.ts";
 import { deleteLostKeys } from "./lost-slots.ts";
 import { driveManual, pingSuccessor } from "./manual-failover.ts";
-import { FLAG_MEET, FLAG_MIGRATE_TO } from "./bus/message.ts";
-import {
-  hasFailed,
-  hasNoAddress,
-  isInHandshake,
-  isMaster,
-  isReplica,
-  isSuspectedOrFailed,
-  type ClusterNode,
-} from "./node.ts";
+import { FLAG_MEET } from "./bus/message.ts";
+import { hasNoAddress, isInHandshake, isReplica, type ClusterNode } from "./node.ts";
 import { endAnswers } from "./bus/publications.ts";
-import { becomeReplicaOf, followMaster, followMastersMaster } from "./roles.ts";
+import { moveToOrphan } from "./replica-migration.ts";
+import { followMaster, followMastersMaster } from "./roles.ts";
+import type { ClusterState } from "./state.ts";
 import type { Turn } from "./turn.ts";
 
 const HANDSHAKE_MIN_MS = 1000;
@@ -33,19 +27,11 @@ const SILENCE_MIN_MS = 10_000;
 const TICKS_PER_SECOND = 10;
 /** Then a random PING goes out, to the longest unheard of this many nodes. */
 const PING_CANDIDATES = 5;
-/** How long a master must be without a replica before one moves to it. */
-const ORPHAN_DELAY_MS = 5000;
 
 export function tick(turn: Turn, tickNumber: number): void {
-  tendLinks(turn);
   const isSecondOver = tickNumber % TICKS_PER_SECOND === 0;
-  if (isSecondOver) {
-    closeSilent(turn);
-    pingRandom(turn);
-  }
-  for (const node of turn.state.peers()) if (!hasNoAddress(node)) tendNode(turn, node);
+  if (isSecondOver || turn.nowMs >= turn.state.peersDueAtMs) tendPeers(turn, isSecondOver);
   sendDelayedFails(turn);
-  tellNews(turn);
   endAnswers(turn);
   if (turn.state.isLoading) return;
   pingSuccessor(turn);
@@ -58,6 +44,35 @@ export function tick(turn: Turn, tickNumber: number): void {
   }
   if (isSecondOver) moveToOrphan(turn);
   deleteLostKeys(turn);
+}
+
+/** Goes through all nodes. In a large cluster that is most of what a tick costs, so it is left out until one of them is due. */
+function tendPeers(turn: Turn, isSecondOver: boolean): void {
+  const { state } = turn;
+  tendLinks(turn);
+  if (isSecondOver) {
+    closeSilent(turn);
+    pingRandom(turn);
+  }
+  for (const node of state.peers()) if (!hasNoAddress(node)) tendNode(turn, node);
+  tellNews(turn);
+  state.peersDueAtMs = firstDueAtMs(state, turn.nowMs);
+}
+
+/**
+ * The first moment at which a tick may have something to do for another node; 0 = at once. One that is linked, knows us and has no news
+ * to hear needs nothing for half the timeout: from the PING that waits for it, or else from its last PONG.
+ * @param nowMs a PING that is sent later waits from no earlier than this
+ */
+export function firstDueAtMs(state: Readonly<ClusterState>, nowMs: number): number {
+  let oldestMs = nowMs;
+  for (const node of state.nodes.all) {
+    if (node === state.myself) continue;
+    const isSettled = node.linkUp && !isInHandshake(node) && (node.flags & FLAG_MEET) === 0;
+    if (!isSettled || hasNews(node)) return 0;
+    oldestMs = Math.min(oldestMs, node.pingSentAtMs || node.pongReceivedAtMs);
+  }
+  return oldestMs + state.options.nodeTimeoutMs / 2;
 }
 
 /** Ends handshakes that came to nothing, and makes missing links. */
@@ -135,64 +150,4 @@ function introduceAgain(turn: Turn, node: ClusterNode): void {
 
 function handshakeMs(turn: Turn): number {
   return Math.max(turn.state.options.nodeTimeoutMs, HANDSHAKE_MIN_MS);
-}
-
-// --- Spare replicas -------------------------------------------------------------------------------------------
-
-/** Working replicas of every master. */
-function countWorkingReplicas(turn: Turn): Map<ClusterNode, number> {
-  const counts = new Map<ClusterNode, number>();
-  for (const node of turn.state.peers()) {
-    const master = isReplica(node) && !isSuspectedOrFailed(node) ? turn.state.masterOf(node) : undefined;
-    if (master !== undefined) counts.set(master, (counts.get(master) ?? 0) + 1);
-  }
-  const { myself } = turn.state;
-  const mine = isReplica(myself) ? turn.state.masterOf(myself) : undefined;
-  if (mine !== undefined) counts.set(mine, (counts.get(mine) ?? 0) + 1);
-  return counts;
-}
-
-/**
- * Moves this replica to a master that lost all of its own, when
- * 1. the cluster is well and the configuration allows it,
- * 2. our master has the most working replicas, and keeps more than the migration barrier asks for,
- * 3. we have the smallest id among the working replicas of such masters, so that one moves and not all,
- * 4. no master counts on what its replicas hold (cluster-write-acks).
- */
-function moveToOrphan(turn: Turn): void {
-  const { state, nowMs } = turn;
-  const { myself, options } = state;
-  const counts = countWorkingReplicas(turn);
-  const orphan = noteOrphans(turn, counts);
-  if (!isReplica(myself) || orphan === undefined || !state.ok || !options.allowReplicaMigration) return;
-  if (options.writeAcks > 0) return;
-  const most = Math.max(...counts.values());
-  const master = state.masterOf(myself);
-  const own = master === undefined ? 0 : (counts.get(master) ?? 0);
-  if (own < 2 || own < most || own <= options.migrationBarrier) return;
-  if (nowMs - orphan.orphanedAtMs < ORPHAN_DELAY_MS) return;
-  for (const node of state.peers()) {
-    if (!isReplica(node) || isSuspectedOrFailed(node) || node.id > myself.id) continue;
-    const other = state.masterOf(node);
-    if (other !== undefined && counts.get(other) === most) return;
-  }
-  turn.log("notice", `Migrating to orphaned master ${orphan.id}`);
-  becomeReplicaOf(turn, orphan);
-}
-
-/** Keeps `orphanedAtMs` of all masters. @returns the first working one with slots that had replicas and has none */
-function noteOrphans(turn: Turn, counts: Map<ClusterNode, number>): ClusterNode | undefined {
-  let orphan: ClusterNode | undefined;
-  for (const node of turn.state.peers()) {
-    const isOrphan =
-      isMaster(node) &&
-      node.slotCount > 0 &&
-      !hasFailed(node) &&
-      (node.flags & FLAG_MIGRATE_TO) !== 0 &&
-      (counts.get(node) ?? 0) === 0;
-    if (!isOrphan) node.orphanedAtMs = 0;
-    else if (node.orphanedAtMs === 0) node.orphanedAtMs = turn.nowMs;
-    if (isOrphan) orphan ??= node;
-  }
-  return orphan;
 }

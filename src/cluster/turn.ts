@@ -123,6 +123,7 @@ export class Turn {
     const undo = (): void => {
       putBack();
       venture?.undo();
+      this.state.peersDueAtMs = 0;
       this.followed = followed;
       this.notes.announce = announce;
       this.noteTopology();
@@ -214,8 +215,7 @@ export class Turn {
     const { link } = node;
     if (link === undefined) return;
     this.state.links.delete(link);
-    node.link = undefined;
-    node.linkUp = false;
+    this.state.unlink(node);
     if (node.inbound === link) node.inbound = undefined;
     this.do(isReplaced ? { type: "disconnect", link, isReplaced } : { type: "disconnect", link });
   }

@@ -5,6 +5,7 @@ import { isReplica } from "../../src/cluster/node.ts";
 import { parseNodesConf } from "../../src/cluster/nodes-conf.ts";
 import { route, servesAsking } from "../../src/cluster/route.ts";
 import { hasSlot, slotRanges, slotsIn } from "../../src/cluster/bus/slot-bitmap.ts";
+import { firstDueAtMs } from "../../src/cluster/tick.ts";
 import { plainRequest } from "./requests.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { Surroundings } from "./surroundings.ts";
@@ -55,6 +56,8 @@ export class Invariants {
     if (myself.configEpoch > currentEpoch) this.world.fail(`${node.name}: configEpoch above currentEpoch`);
     if (node.epochSeen > currentEpoch) this.world.fail(`${node.name}: currentEpoch fell`);
     node.epochSeen = currentEpoch;
+    if (state.peersDueAtMs > firstDueAtMs(state, Infinity))
+      this.world.fail(`${node.name}: ticks pass over a peer that is due`);
     this.#checkCounts(node);
     this.#checkClaim(node);
     this.#checkOpen(node);

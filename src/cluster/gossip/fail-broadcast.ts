@@ -46,9 +46,10 @@ export function sendDelayedFails(turn: Turn): void {
  * A peer merely suspects a node that has failed: it has missed the broadcast. It needs the reports of most masters, and gossip drawn
  * at random would take minutes to bring them in a large cluster. So each master that still waits for the node sends its own.
  */
-export function confirmSuspicion({ state, nowMs }: Turn, peer: ClusterNode, node: ClusterNode): void {
+export function confirmSuspicion(turn: Turn, peer: ClusterNode, node: ClusterNode): void {
+  const { state, nowMs } = turn;
   const isOldFailure = hasFailed(node) && nowMs - node.failedAtMs >= SPREAD_MS;
-  if (isOldFailure && node.pingSentAtMs !== 0 && isMaster(state.myself)) addNews(peer, node);
+  if (isOldFailure && node.pingSentAtMs !== 0 && isMaster(state.myself)) addNews(turn, peer, node);
 }
 
 /**

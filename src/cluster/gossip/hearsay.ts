@@ -141,7 +141,7 @@ function passOn(turn: Turn, newcomer: ClusterNode, teller: ClusterNode): void {
   for (let i = 0; i < peers.length && left > 0; i++) {
     const node = peers[(start + i) % peers.length]!;
     if (node === newcomer || node === teller) continue;
-    addNews(node, newcomer);
+    addNews(turn, node, newcomer);
     left--;
   }
 }

@@ -148,16 +148,19 @@ export function broadcastPong(turn: Turn, among?: Iterable<ClusterNode>): void {
 // --- News -----------------------------------------------------------------------------------------------------
 
 /** Has a peer hear of a node as soon as its link is up. */
-export function addNews(peer: ClusterNode, node: ClusterNode): void {
+export function addNews({ state }: Turn, peer: ClusterNode, node: ClusterNode): void {
   (peer.untold ??= new Set()).add(node.id);
+  state.peersDueAtMs = 0;
 }
+
+export const hasNews = ({ untold }: ClusterNode): boolean => untold !== undefined && untold.size > 0;
 
 /** We spoke with this node ourselves: everybody hears of it, and it of everybody. */
 export function introduce(turn: Turn, newcomer: ClusterNode): void {
   for (const node of turn.state.peers()) {
     if (node === newcomer) continue;
-    addNews(node, newcomer);
-    addNews(newcomer, node);
+    addNews(turn, node, newcomer);
+    addNews(turn, newcomer, node);
   }
   turn.notes.news = true;
 }
@@ -165,9 +168,7 @@ export function introduce(turn: Turn, newcomer: ClusterNode): void {
 /** Sends a PONG to linked peers that have news to hear; those beyond the allowance wait for the next tick. */
 export function tellNews(turn: Turn): void {
   const eager: ClusterNode[] = [];
-  for (const node of turn.state.peers()) {
-    const hasNews = node.untold !== undefined && node.untold.size > 0;
-    if (hasNews && node.linkUp && eager.length < turn.allowance) eager.push(node);
-  }
+  for (const node of turn.state.peers())
+    if (hasNews(node) && node.linkUp && eager.length < turn.allowance) eager.push(node);
   broadcastPong(turn, eager);
 }

@@ -2,6 +2,7 @@
 // heard, last: one that has changed since is another object, so to compare them is to compare two references.
 import { Buffer } from "node:buffer";
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
+import { intern } from "../interning.ts";
 import { IP_BYTES } from "../layout.ts";
 import type { GossipEntry, NodeId } from "../message.ts";
 import { readUint, writeUint } from "./frame.ts";
@@ -88,8 +89,8 @@ function unpackProfile(bytes: Uint8Array): Facts | undefined {
   if (end > bytes.length || end >= FIXED_BYTES + IP_BYTES) return undefined;
   const integer = (index: number): number => readUint(bytes, ID_BYTES + 2 * index, 2);
   return {
-    id: Buffer.from(bytes.buffer, bytes.byteOffset, ID_BYTES).toString("hex"),
-    ip: byteText(bytes, FIXED_BYTES, end),
+    id: intern(Buffer.from(bytes.buffer, bytes.byteOffset, ID_BYTES).toString("hex")),
+    ip: intern(byteText(bytes, FIXED_BYTES, end)),
     port: integer(0),
     otherPort: integer(1),
     busPort: integer(2),

@@ -3,6 +3,7 @@ import { Buffer } from "node:buffer";
 import { Unpackr } from "msgpackr/unpack";
 import type { Malformed } from "../codec.ts";
 import { type Interest, isTable, type Mark } from "../interest.ts";
+import { intern } from "../interning.ts";
 import { HOSTNAME_MAX, ID_BYTES, IP_BYTES, TYPES } from "../layout.ts";
 import type { Body, BusMessage, Extensions, Header, NodeId, SlotBitmap } from "../message.ts";
 import {
@@ -72,7 +73,7 @@ class Values {
   id(): NodeId {
     const bytes = this.buffer();
     if (bytes.length !== ID_BYTES / 2) throw new Error("no node id");
-    return bytes.toString("hex");
+    return intern(bytes.toString("hex"));
   }
 
   /** What stands for a subscription. */
