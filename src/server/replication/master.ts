@@ -258,6 +258,7 @@ export class ReplicationMaster {
     this.#copies.leave(link);
     link.wasClosed(this.host.backlog);
     this.acks.look();
+    this.host.gates.refresh(); // min-replicas-to-write
   }
 
   /** How many replicas that follow the stream have not acknowledged it up to here. */

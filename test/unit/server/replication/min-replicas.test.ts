@@ -1,0 +1,18 @@
+// min-replicas-to-write follows replicas as they come and go, not at the next tick.
+import { expect, test } from "bun:test";
+import { fileScope } from "../../../support/cleanup.ts";
+import { bareNode, Peer } from "../../../support/node.ts";
+
+const scope = fileScope();
+
+test("no write is taken once the last replica has left", () => {
+  const node = bareNode(scope);
+  const [client, replica] = [new Peer(node), new Peer(node)];
+  const { history } = node.replication;
+  node.backlog.window = 1024;
+  expect(replica.ask("PSYNC", history.replId, String(node.backlog.end + 1))).toStartWith("+CONTINUE");
+  expect(client.ask("CONFIG", "SET", "min-replicas-to-write", "1")).toStartWith("+OK");
+  expect(client.ask("SET", "k", "v")).toStartWith("+OK");
+  replica.close();
+  expect(client.ask("SET", "k", "v")).toStartWith("-NOREPLICAS");
+});
