@@ -25,14 +25,14 @@
 import { answerRequest } from "./requests/answers.ts";
 import { SteadyClock } from "./clock.ts";
 import { packetFlaw } from "./door.ts";
-import { ageElection, driveElection } from "./election.ts";
+import { ageElection, driveElection } from "./failover/election.ts";
 import type { ClusterEffect, ClusterEvent } from "./events.ts";
 import { broadcastPong, tellNews } from "./gossip/heartbeats.ts";
 import { Health } from "./health.ts";
-import { endRecovery, mustRecover } from "./heirs/recovery.ts";
-import { answerCandidates, forgetStandings, withholdAgain } from "./heirs/standing.ts";
+import { endRecovery, mustRecover } from "./failover/heirs/recovery.ts";
+import { answerCandidates, forgetStandings, withholdAgain } from "./failover/heirs/standing.ts";
 import { connectInTurn, greet, loseLink } from "./links.ts";
-import { ageManual, catchUp, pingSuccessor } from "./manual-failover.ts";
+import { ageManual, catchUp, pingSuccessor } from "./failover/manual-failover.ts";
 import {
   FLAG_FAIL,
   FLAG_HANDSHAKE,
@@ -45,7 +45,7 @@ import { addFlags, type ClusterNode, hasFailed, isMaster, isReplica, setAddress 
 import type { NodesConf, SavedNode } from "./nodes-conf.ts";
 import type { ClusterOptions, KeyspaceView, Random } from "./options.ts";
 import { hearPacket } from "./packets.ts";
-import { intern } from "./bus/interning.ts";
+import { intern } from "./interning.ts";
 import { addSubscription } from "./bus/publications.ts";
 import type { Answer, ClusterRequest } from "./requests/request.ts";
 import { followMaster } from "./roles.ts";

@@ -1,4 +1,4 @@
-// The nodes of a cluster by id, and lists of them. A heartbeat goes through them all, ten times a second for each node, so a list
+// The nodes of a cluster by id, and lists of them. Ticks and heartbeats go through them all, again and again, so a list
 // is made once and kept until somebody comes, goes or becomes known.
 import { FLAG_HANDSHAKE, FLAG_MYSELF, type NodeId } from "./bus/message.ts";
 import type { ClusterNode } from "./node.ts";

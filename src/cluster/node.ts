@@ -12,7 +12,7 @@ import {
   type NodeId,
   type SlotBitmap,
 } from "./bus/message.ts";
-import { intern } from "./bus/interning.ts";
+import { intern } from "./interning.ts";
 import { emptyBitmap } from "./bus/slot-bitmap.ts";
 
 /** The replica of a failed master that a voter stays with for a while. */

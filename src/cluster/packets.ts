@@ -1,14 +1,14 @@
 // What each packet of the bus does. One function a message; the decisions are in the files these call.
 import { byteText } from "../resp/byte-text.ts";
-import { hearAuthAck, hearAuthRequest, hearElectionDenied } from "./election.ts";
+import { hearAuthAck, hearAuthRequest, hearElectionDenied } from "./failover/election.ts";
 import { hearFail, trustAgain } from "./failure.ts";
 import { hearClaims, hearHeader, hearUpdate, updateAddress } from "./claims.ts";
 import { introduce, noteAnswer, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { FORGET_SPREADS_MS, hearExtensions, hearGossip } from "./gossip/hearsay.ts";
-import { isOurs, KINDS, type ModuleMessage } from "./heirs/messages.ts";
-import { hearAsk, hearSucceed, hearTell, release } from "./heirs/standing.ts";
+import { isOurs, KINDS, type ModuleMessage } from "./failover/heirs/messages.ts";
+import { hearAsk, hearSucceed, hearTell, release } from "./failover/heirs/standing.ts";
 import { claimInbound, senderAddress } from "./links.ts";
-import { hearManualStart, hearPaused } from "./manual-failover.ts";
+import { hearManualStart, hearPaused } from "./failover/manual-failover.ts";
 import {
   FLAG_HANDSHAKE,
   FLAG_MASTER,

@@ -1,6 +1,6 @@
 // This node's own role: whom it follows, and becoming a master again.
-import { endWithholding } from "./heirs/standing.ts";
-import { endManual } from "./manual-failover.ts";
+import { endWithholding } from "./failover/heirs/standing.ts";
+import { endManual } from "./failover/manual-failover.ts";
 import { type ClusterNode, hasFailed, isMaster } from "./node.ts";
 import { NOTHING_REPLICATED } from "./state.ts";
 import type { Turn } from "./turn.ts";

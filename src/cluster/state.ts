@@ -22,8 +22,8 @@ import {
   isReplica,
   type ClusterNode,
 } from "./node.ts";
-import { intern } from "./bus/interning.ts";
-import type { Holdings } from "./heirs/recovery.ts";
+import { intern } from "./interning.ts";
+import type { Holdings } from "./failover/heirs/recovery.ts";
 import { NodeMap } from "./node-map.ts";
 import type { Reservation } from "./requests/reservations.ts";
 import type { ClusterOptions, Random } from "./options.ts";

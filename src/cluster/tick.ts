@@ -1,17 +1,17 @@
 // What happens ten times a second whether or not anything was heard: links made anew, PINGs, suspicion.
-import { owesOffset } from "./election.ts";
+import { owesOffset } from "./failover/election.ts";
 import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
 import { hasNews, ping, tellNews } from "./gossip/heartbeats.ts";
-import { recover } from "./heirs/recovery.ts";
-import { expireWithholding } from "./heirs/standing.ts";
+import { recover } from "./failover/heirs/recovery.ts";
+import { expireWithholding } from "./failover/heirs/standing.ts";
 import { connectInTurn } from "./links.ts";
 import { deleteLostKeys } from "./lost-slots.ts";
-import { driveManual, pingSuccessor } from "./manual-failover.ts";
+import { driveManual, pingSuccessor } from "./failover/manual-failover.ts";
 import { FLAG_MEET } from "./bus/message.ts";
 import { hasNoAddress, isInHandshake, isReplica, type ClusterNode } from "./node.ts";
 import { endAnswers } from "./bus/publications.ts";
-import { moveToOrphan } from "./replica-migration.ts";
+import { moveToOrphan } from "./failover/replica-migration.ts";
 import { followMaster, followMastersMaster } from "./roles.ts";
 import type { ClusterState } from "./state.ts";
 import type { Turn } from "./turn.ts";
@@ -61,7 +61,8 @@ function tendPeers(turn: Turn, isSecondOver: boolean): void {
 
 /**
  * The first moment at which a tick may have something to do for another node; 0 = at once. One that is linked, knows us and has no news
- * to hear needs nothing for half the timeout: from the PING that waits for it, or else from its last PONG.
+ * to hear needs nothing for half the timeout: from the PING that waits for it, or else from its last PONG. A sibling's offset is
+ * asked for no sooner either: when the PING to our master has waited for as long.
  * @param nowMs a PING that is sent later waits from no earlier than this
  */
 export function firstDueAtMs(state: Readonly<ClusterState>, nowMs: number): number {

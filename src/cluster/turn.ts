@@ -4,7 +4,7 @@ import type { SteadyClock } from "./clock.ts";
 import type { ClusterEffect, LogLevel } from "./events.ts";
 import type { Body, BusMessage, Header, LinkId } from "./bus/message.ts";
 import { removeSlot } from "./bus/slot-bitmap.ts";
-import { standsStill } from "./manual-failover.ts";
+import { standsStill } from "./failover/manual-failover.ts";
 import { useInbound } from "./links.ts";
 import { hasNoAddress, type ClusterNode } from "./node.ts";
 import type { KeyspaceView } from "./options.ts";

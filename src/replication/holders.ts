@@ -2,7 +2,7 @@
 // is lost. A write is held when `copies` of the *holders* have it: replicas that can be asked once their master is gone.
 //
 // 1. Of R holders any R - copies + 1 include one that has a given held write, so a replica that has as much of the stream as
-//    each of so many, itself included, has them all (cluster/heirs/standing.ts).
+//    each of so many, itself included, has them all (cluster/failover/heirs/standing.ts).
 // 2. For that all must mean the same holders. They stand in the stream itself, as a remark that means nothing to redis-server:
 //
 //      ECHO slotmesh:holders copies epoch id/session id/session …

@@ -607,6 +607,7 @@ test("a spare replica waits five seconds each time a master has none: its own ma
     world.run(2000);
     world.restart("r1");
     world.run(10_000);
+    expect(spares.map(({ machine }) => machine.state.orphanedAtMs.size)).toEqual([0, 0]);
     expect(spares.map(({ following }) => following)).not.toContain(orphan);
   }
 });

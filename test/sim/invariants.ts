@@ -1,6 +1,6 @@
 // What must hold after every event, whatever went wrong.
 import type { BusMessage, NodeId } from "../../src/cluster/bus/message.ts";
-import { isOurs, KINDS } from "../../src/cluster/heirs/messages.ts";
+import { isOurs, KINDS } from "../../src/cluster/failover/heirs/messages.ts";
 import { isReplica } from "../../src/cluster/node.ts";
 import { parseNodesConf } from "../../src/cluster/nodes-conf.ts";
 import { route, servesAsking } from "../../src/cluster/route.ts";

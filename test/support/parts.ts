@@ -19,10 +19,10 @@ export interface Parts {
 
 /** An instance of `assembly/<name>.ts` for each name; the state block lies below 4096 as in the engine. */
 export function compileParts(...names: readonly string[]): Parts {
+  const memory = new WebAssembly.Memory({ initial: 32, maximum: 65_536 });
   const instance = new WebAssembly.Instance(new WebAssembly.Module(readFileSync(compiled(names))), {
-    env: { grown: () => undefined },
+    env: { memory, grown: () => undefined },
   });
-  const memory = instance.exports["memory"] as WebAssembly.Memory;
   return {
     memory,
     get bytes() {
@@ -33,15 +33,16 @@ export function compileParts(...names: readonly string[]): Parts {
   };
 }
 
-/** The module's path; it is compiled again only when a source has changed. */
+/** The module's path; it is compiled again only when a source or the configuration has changed. */
 function compiled(names: readonly string[]): string {
   const hash = createHash("sha256").update(names.join());
-  for (const file of sourcesBelow("assembly")) hash.update(file).update(readFileSync(`${root}${file}`));
+  for (const file of ["asconfig.json", ...sourcesBelow("assembly")])
+    hash.update(file).update(readFileSync(`${root}${file}`));
   const path = `${cache}/${hash.digest("hex")}.wasm`;
   if (existsSync(path)) return path;
   mkdirSync(cache, { recursive: true });
   const fresh = `${cache}/${process.pid}.wasm`;
-  const options = ["--runtime", "stub", "--memoryBase", "4096", "--initialMemory", "32", "-O3", "--noAssert"];
+  const options = ["--runtime", "stub", "--memoryBase", "4096", "-O3", "--noAssert"];
   const features = ["--enable", "simd", "--enable", "relaxed-simd", "--use", "abort="];
   const sources = names.map((name) => `assembly/${name}.ts`);
   const asc = ["node_modules/assemblyscript/bin/asc.js", ...sources, ...options, ...features, "-o", fresh];

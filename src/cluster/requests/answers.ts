@@ -1,11 +1,11 @@
 // Requests of operators: everything that can refuse one is checked before its first change. The texts are Redis's.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { holdsImported } from "../claims.ts";
-import { takeOver, driveElection } from "../election.ts";
+import { takeOver, driveElection } from "../failover/election.ts";
 import { hasNextEpoch } from "../door.ts";
 import { giveSlots, holdSlots, releaseSlots, takeSlots } from "./handover.ts";
 import { introduceOurselves } from "../packets.ts";
-import { endManual, startManual } from "../manual-failover.ts";
+import { endManual, startManual } from "../failover/manual-failover.ts";
 import { hasFailed, isMaster, isReplica, type ClusterNode } from "../node.ts";
 import { chosenTwice, OK, refuse, shown, unsaved, type Answer, type ClusterRequest } from "./request.ts";
 import { publish } from "../bus/publications.ts";

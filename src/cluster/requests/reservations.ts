@@ -23,9 +23,9 @@ import {
   usableMs,
   votersOf,
   votesNeeded,
-} from "../election.ts";
+} from "../failover/election.ts";
 import { quorum } from "../failure.ts";
-import { sendToPeer } from "../heirs/messages.ts";
+import { sendToPeer } from "../failover/heirs/messages.ts";
 import { hasFailed, isMaster, type ClusterNode, type Taker } from "../node.ts";
 import { OK, refuse, type Answer } from "./request.ts";
 import type { ClusterState } from "../state.ts";

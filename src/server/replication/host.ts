@@ -30,7 +30,7 @@ export interface ReplicationHost {
   readonly backlog: Backlog;
   readonly changes: Changes;
   readonly config: Config;
-  readonly cron: { readonly rest: { readonly isOn: boolean } };
+  readonly cron: { readonly isIdle: boolean };
   readonly gates: Gates;
   readonly snapshots: Snapshots;
   readonly persistence: NodePersistence;

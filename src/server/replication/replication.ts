@@ -17,8 +17,8 @@ import { ReplicationMaster } from "./master.ts";
 import { ReplicationReplica } from "./replica.ts";
 
 const TICK_MS = 100;
-/** A node at rest looks at its replicas at every fifth tick: what can fall due then counts seconds. */
-const RESTING_TICKS = 5;
+/** An idle node looks at its replicas at every fifth tick: their PINGs and time-outs are set in seconds. */
+const IDLE_TICKS = 5;
 
 export class NodeReplication implements Replication {
   readonly history = new History(randomHex(20));
@@ -94,11 +94,11 @@ export class NodeReplication implements Replication {
     if (this.#isHeldOver && !this.isFollowing) this.history.shift(randomHex(20), this.offset);
     this.#isHeldOver = false;
     this.host.replicationChanged();
-    const { rest } = this.host.cron;
+    const { cron } = this.host;
     let ticks = 0;
     this.#timer = every(TICK_MS, () => {
       this.replica.tick();
-      if (++ticks % RESTING_TICKS !== 0 && rest.isOn) return;
+      if (++ticks % IDLE_TICKS !== 0 && cron.isIdle) return;
       this.master.tick(!this.replica.isFollowing);
       this.host.gates.refresh();
     });

@@ -1,5 +1,5 @@
 // cluster-write-acks: replies wait until so many replicas have what they may tell of. Who counts, and how much that is,
-// is replication/holders.ts; which replica may take over then, cluster/heirs/standing.ts.
+// is replication/holders.ts; which replica may take over then, cluster/failover/heirs/standing.ts.
 //
 // A client's replies come this way from the first time it reads or writes a key. Whoever only asks how the node is never waits.
 import { nowMs, soon } from "../../io/clock.ts";

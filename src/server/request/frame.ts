@@ -15,7 +15,7 @@ import type { Pushes } from "../subscribe/pushes.ts";
 import type { KeyTracking } from "../subscribe/tracking.ts";
 import type { Changes } from "../writes/changes.ts";
 
-/** Nothing has run for so long: the process may have been stopped, or its machine asleep. */
+/** Nothing has run for so long: the process may have been stopped, or its machine asleep, unless the node was only idle. */
 const STANDSTILL_MS = 1000;
 
 export interface FrameParts {

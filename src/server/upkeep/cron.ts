@@ -1,6 +1,6 @@
 // What a node does by itself, `hz` times a second: it keeps the access clock, samples rates, closes idle clients, and
-// wakes the background tasks, which delete expired keys and free memory. None keeps requests waiting for long. While there is
-// nothing to do, once a second is enough (rest.ts).
+// wakes the background tasks, which delete expired keys and free memory. None keeps requests waiting for long.
+// While there is nothing to do, once a second is enough (idleness.ts).
 import { ALL_DATABASES } from "../../../assembly/abi.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Keys } from "../../engine/keys.ts";
@@ -25,7 +25,7 @@ import type { Eviction } from "../writes/eviction.ts";
 import type { ArrivedKeys } from "../subscribe/arrived-keys.ts";
 import type { KeyTracking } from "../subscribe/tracking.ts";
 import { IdleMemory } from "./idle-memory.ts";
-import { Rest } from "./rest.ts";
+import { Idleness } from "./idleness.ts";
 import type { Stats } from "../node/stats.ts";
 
 /** What one call of the expiry sweep may cost, in bucket lines looked at: some tens of microseconds. */
@@ -78,9 +78,11 @@ export class Cron {
   isPaused = false;
   readonly idleMemory: IdleMemory;
   readonly defrag: Defrag;
-  readonly rest: Rest;
   #timer: Timer | undefined;
   readonly #tasks: BackgroundTasks;
+  readonly #idleness: Idleness;
+  /** When a round was last due, unix seconds. */
+  #second = 0;
   /** Time the sweep of this round may still take; 0 = it is done. */
   #sweepUs = 0;
 
@@ -88,7 +90,7 @@ export class Cron {
     const { keys, memory } = parts;
     const idle = (this.idleMemory = new IdleMemory(memory));
     const defrag = (this.defrag = new Defrag(parts));
-    this.rest = new Rest(parts);
+    this.#idleness = new Idleness(parts);
     this.#tasks = new BackgroundTasks(
       [
         () => keys.release(RELEASE_BLOCKS),
@@ -109,7 +111,7 @@ export class Cron {
   start(): void {
     this.parts.config.watch("hz", () => {
       this.#timer?.stop();
-      this.#timer = every(this.#periodMs, () => this.tick());
+      this.#timer = every(this.#periodMs, () => this.tick(nowMs()));
     });
   }
 
@@ -118,16 +120,25 @@ export class Cron {
     this.#tasks.stop();
   }
 
-  /** A round is due. */
-  tick(): void {
-    if (!this.rest.skipsRound(nowMs())) this.run();
+  get isIdle(): boolean {
+    return this.#idleness.isIdle;
+  }
+
+  /** A round is due. An idle node makes the first of each second only: that one moves the access clock. */
+  tick(atMs: number): void {
+    if (this.isPaused) return;
+    this.parts.stats.sample(atMs);
+    this.#idleness.look(atMs);
+    const second = Math.floor(atMs / 1000);
+    if (second !== this.#second || !this.isIdle) this.run();
+    this.#second = second;
   }
 
   run(): void {
     if (this.isPaused) return;
     this.parts.frame.run(() => {
       this.#round();
-      if (this.#hasWork) this.rest.end();
+      if (this.#needsEveryRound) this.#idleness.noteWork();
       this.#tasks.wake();
     });
   }
@@ -137,7 +148,6 @@ export class Cron {
     const { memory, stats } = parts;
     const now = memory.nowMs;
     parts.eviction.tick();
-    stats.sample(now);
     stats.observeMemory(memory.usedBytes);
     this.#closeIdle(now);
     this.#closeOverfull(now);
@@ -156,15 +166,17 @@ export class Cron {
 
   /** There is work for the background tasks. */
   wake(): void {
-    this.rest.end();
+    this.#idleness.noteWork();
     this.#tasks.wakeSoon();
   }
 
-  /** Work that no request announces, and that gets its share of time round by round. */
-  get #hasWork(): boolean {
+  /** Writes are promised to reach the disk or replicas in time, or there is work that no request announces. */
+  get #needsEveryRound(): boolean {
+    const { config, keys } = this.parts;
+    if (config.flag("appendonly")) return true;
+    if (config.number("min-replicas-to-write") > 0 || config.number("cluster-write-acks") > 0) return true;
     if (this.idleMemory.isDue || this.defrag.percent > 0) return true;
-    for (let database = 0; database < ALL_DATABASES; database++)
-      if (this.parts.keys.expiring(database) > 0) return true;
+    for (let database = 0; database < ALL_DATABASES; database++) if (keys.expiring(database) > 0) return true;
     return false;
   }
 

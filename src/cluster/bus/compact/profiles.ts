@@ -2,7 +2,7 @@
 // heard, last: one that has changed since is another object, so to compare them is to compare two references.
 import { Buffer } from "node:buffer";
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
-import { intern } from "../interning.ts";
+import { intern } from "../../interning.ts";
 import { IP_BYTES } from "../layout.ts";
 import type { GossipEntry, NodeId } from "../message.ts";
 import { readUint, writeUint } from "./frame.ts";

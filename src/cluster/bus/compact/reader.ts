@@ -3,7 +3,7 @@ import { Buffer } from "node:buffer";
 import { Unpackr } from "msgpackr/unpack";
 import type { Malformed } from "../codec.ts";
 import { type Interest, isTable, type Mark } from "../interest.ts";
-import { intern } from "../interning.ts";
+import { intern } from "../../interning.ts";
 import { HOSTNAME_MAX, ID_BYTES, IP_BYTES, TYPES } from "../layout.ts";
 import type { Body, BusMessage, Extensions, Header, NodeId, SlotBitmap } from "../message.ts";
 import {

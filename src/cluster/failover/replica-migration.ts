@@ -1,9 +1,9 @@
 // Replica migration: a spare replica moves to a master that has lost all of its own.
-import { FLAG_MIGRATE_TO } from "./bus/message.ts";
-import { hasFailed, isMaster, isReplica, isSuspectedOrFailed, type ClusterNode } from "./node.ts";
-import { becomeReplicaOf } from "./roles.ts";
-import type { ClusterState } from "./state.ts";
-import type { Turn } from "./turn.ts";
+import { FLAG_MIGRATE_TO } from "../bus/message.ts";
+import { hasFailed, isMaster, isReplica, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
+import { becomeReplicaOf } from "../roles.ts";
+import type { ClusterState } from "../state.ts";
+import type { Turn } from "../turn.ts";
 
 /** How long a master must be without a replica before one moves to it. */
 const ORPHAN_DELAY_MS = 5000;
@@ -36,7 +36,7 @@ export function moveToOrphan(turn: Turn): void {
   becomeReplicaOf(turn, orphan);
 }
 
-/** Only a replica with one can be spared: no other node has to look for orphans. */
+/** Only a replica that has a sibling may move, so no other node looks for orphans. */
 const hasSibling = (state: ClusterState): boolean =>
   isReplica(state.myself) && state.peers().some((node) => state.isOfOurShard(node));
 

@@ -10,10 +10,10 @@
 //    names it again.
 //
 // If too few answer the shard stays down: until they are back, or an operator says CLUSTER FAILOVER TAKEOVER.
-import type { NodeId } from "../bus/message.ts";
+import type { NodeId } from "../../bus/message.ts";
 import { startManual } from "../manual-failover.ts";
-import { isMaster, isReplica, type ClusterNode } from "../node.ts";
-import type { Turn } from "../turn.ts";
+import { isMaster, isReplica, type ClusterNode } from "../../node.ts";
+import type { Turn } from "../../turn.ts";
 import { ask, sendToPeer } from "./messages.ts";
 import { HAS_ALL, hearHolding, type Holding } from "./recovery.ts";
 

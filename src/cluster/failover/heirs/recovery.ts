@@ -5,10 +5,10 @@
 //    the stream of the master before, and waits for a copy, has less than any that has ours. Once all have answered nobody can have
 //    more, so it need not ask its siblings, some of whom may have been started anew too.
 // 2. If there is none they were all started anew. What is on its own disk is what there is, and it goes on.
-import type { NodeId } from "../bus/message.ts";
-import { isMaster, type ClusterNode } from "../node.ts";
-import type { ClusterState } from "../state.ts";
-import type { Turn } from "../turn.ts";
+import type { NodeId } from "../../bus/message.ts";
+import { isMaster, type ClusterNode } from "../../node.ts";
+import type { ClusterState } from "../../state.ts";
+import type { Turn } from "../../turn.ts";
 import { ask, sendToPeer } from "./messages.ts";
 
 /** With `succeed`: nobody has more. */

@@ -3,11 +3,11 @@
 // it; so no epoch has two winners, whatever is lost, delayed or restarted. The exception is Redis's too: a master that was just replaced
 // and does not know it votes beside its successor. If a partition then halves the other voters exactly, each half has a majority, and
 // the two winners get epochs of their own when they meet (claims.ts).
-import { SLOT_COUNT } from "../../assembly/abi.ts";
-import { hasNextEpoch } from "./door.ts";
-import { broadcastPong } from "./gossip/heartbeats.ts";
+import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { hasNextEpoch } from "../door.ts";
+import { broadcastPong } from "../gossip/heartbeats.ts";
 import { endManual, MANUAL_LIMIT_MS, mayElectManually } from "./manual-failover.ts";
-import type { Header, NodeId } from "./bus/message.ts";
+import type { Header, NodeId } from "../bus/message.ts";
 import { sendToPeer } from "./heirs/messages.ts";
 import { electionMs, hasEveryWrite, whyItMayLackWrites, withdraw } from "./heirs/standing.ts";
 import {
@@ -19,11 +19,11 @@ import {
   type ClusterNode,
   type Favourite,
   type Taker,
-} from "./node.ts";
-import { becomeMaster } from "./roles.ts";
-import { forEachSlot } from "./bus/slot-bitmap.ts";
-import type { ClusterState } from "./state.ts";
-import type { Turn } from "./turn.ts";
+} from "../node.ts";
+import { becomeMaster } from "../roles.ts";
+import { forEachSlot } from "../bus/slot-bitmap.ts";
+import type { ClusterState } from "../state.ts";
+import type { Turn } from "../turn.ts";
 
 /**
  * Redis's delays: before a replica of redis-server asks for votes it waits for half a second, in which FAIL reaches the
@@ -203,7 +203,7 @@ function delayOf({ state }: Turn, master: ClusterNode): number {
  * the master be replaced, that decides who goes first.
  */
 export function owesOffset({ state, nowMs }: Turn, node: ClusterNode): boolean {
-  if (node.masterId === null || node.masterId !== state.myself.masterId) return false; // asked of all, at every tick
+  if (node.masterId === null || node.masterId !== state.myself.masterId) return false; // asked of all peers
   const master = state.masterOf(node);
   if (master === undefined || master.pingSentAtMs === 0) return false;
   const quietAtMs = master.pingSentAtMs + state.options.nodeTimeoutMs / 2;

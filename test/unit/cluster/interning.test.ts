@@ -1,12 +1,19 @@
 // Interned texts: a peer that makes up ids must not fill the memory with them.
 import { heapStats } from "bun:jsc";
 import { expect, test } from "bun:test";
-import { intern } from "../../../../src/cluster/bus/interning.ts";
+import { intern } from "../../../src/cluster/interning.ts";
 
 function liveStrings(): number {
   Bun.gc(true);
   return heapStats().objectTypeCounts["string"]!;
 }
+
+test("equal ids are one string", () => {
+  const before = liveStrings();
+  const ids = Array.from({ length: 100_000 }, () => intern(Buffer.alloc(20, 7).toString("hex")));
+  expect(liveStrings() - before).toBeLessThan(ids.length / 2);
+  expect(new Set(ids)).toEqual(new Set(["07".repeat(20)]));
+});
 
 test("of 200 000 made-up ids each comes back as it was, and few are kept", () => {
   const before = liveStrings();

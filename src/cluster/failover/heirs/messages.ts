@@ -1,9 +1,9 @@
 // What nodes of ours say to each other about acknowledged writes, and about epochs for slots that move whole. It travels as messages
 // of a module, which redis-server counts and passes over.
-import { byteText, bytesOf } from "../../resp/byte-text.ts";
-import type { Body } from "../bus/message.ts";
-import type { ClusterNode } from "../node.ts";
-import type { Turn } from "../turn.ts";
+import { byteText, bytesOf } from "../../../resp/byte-text.ts";
+import type { Body } from "../../bus/message.ts";
+import type { ClusterNode } from "../../node.ts";
+import type { Turn } from "../../turn.ts";
 
 export type ModuleMessage = Extract<Body, { type: "module" }>;
 

@@ -1,10 +1,10 @@
 // A failover an operator asks for. The master stands still until the replica has all its data, so that nothing is
 // lost; then the replica is elected as if the master had failed, with voters told to answer all the same.
-import type { Header } from "./bus/message.ts";
-import { ping } from "./gossip/heartbeats.ts";
-import { isMaster, isReplica, type ClusterNode } from "./node.ts";
-import type { ClusterState } from "./state.ts";
-import type { Turn } from "./turn.ts";
+import type { Header } from "../bus/message.ts";
+import { ping } from "../gossip/heartbeats.ts";
+import { isMaster, isReplica, type ClusterNode } from "../node.ts";
+import type { ClusterState } from "../state.ts";
+import type { Turn } from "../turn.ts";
 
 /** How long a manual failover may take. */
 export const MANUAL_LIMIT_MS = 5000;

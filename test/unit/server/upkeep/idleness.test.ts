@@ -1,0 +1,121 @@
+// When the cron leaves rounds out, and what has it make all of them again.
+import { describe, expect, spyOn, test } from "bun:test";
+import type { Node } from "../../../../src/server/node/node.ts";
+import { fileScope } from "../../../support/cleanup.ts";
+import { bareNode, Peer } from "../../../support/node.ts";
+
+const scope = fileScope();
+
+/** A node, a client of it, and a timer for its cron that runs in virtual time. */
+class Ticked {
+  readonly node: Node;
+  readonly peer: Peer;
+  readonly #run;
+  #nowMs = 1_000_000;
+
+  constructor(directives: Readonly<Record<string, string>> = {}) {
+    this.node = bareNode(scope, directives);
+    this.peer = new Peer(this.node);
+    this.#run = spyOn(this.node.cron, "run");
+  }
+
+  /** @returns how many rounds the cron makes meanwhile */
+  pass(ms: number): number {
+    const periodMs = 1000 / this.node.config.number("hz");
+    this.#run.mockClear();
+    for (let leftMs = ms; leftMs > 0; leftMs -= periodMs) this.node.cron.tick((this.#nowMs += periodMs));
+    return this.#run.mock.calls.length;
+  }
+
+  /** Rounds a second, after a while. */
+  get rate(): number {
+    this.pass(3000);
+    return this.pass(1000);
+  }
+}
+
+function idle(): Ticked {
+  const ticked = new Ticked();
+  expect(ticked.rate).toBe(1);
+  return ticked;
+}
+
+test.each([1, 10, 100, 500])("at hz %d all rounds of two seconds are made, and then one a second", (hz) => {
+  const ticked = new Ticked({ hz: String(hz) });
+  expect([ticked.pass(2000), ticked.pass(5000)]).toEqual([2 * hz, 5]);
+});
+
+describe("all rounds are made again", () => {
+  test.each<[string, (ticked: Ticked) => unknown]>([
+    ["a command", ({ peer }) => peer.ask("GET", "k")],
+    ["a flood of PINGs", ({ peer }) => peer.chunk("PING\r\n".repeat(50))],
+    ["half a long request", ({ peer }) => peer.chunk(`*2\r\n$4\r\nECHO\r\n$9000\r\n${"x".repeat(1000)}`)],
+    ["a piece of a copy from the master", ({ node }) => (node.stats.totals.replicationInputBytes += 1000)],
+    ["a piece of a copy for a replica", ({ node }) => (node.stats.totals.replicationOutputBytes += 1000)],
+    ["work for the background tasks", ({ node }) => node.cron.wake()],
+  ])("after %s", (_, work) => {
+    const ticked = idle();
+    work(ticked);
+    expect(ticked.pass(2000)).toBe(20);
+  });
+
+  test("after a publication that no client of this node has made", () => {
+    const ticked = new Ticked();
+    ticked.peer.ask("SUBSCRIBE", "news");
+    expect(ticked.rate).toBe(1);
+    ticked.node.pubsub.publish("channel", Buffer.from("news"), Buffer.alloc(1000));
+    expect(ticked.pass(2000)).toBe(20);
+  });
+
+  test("not after what keeps links alive", () => {
+    const ticked = idle();
+    ticked.peer.chunk("PING\r\nREPLCONF ACK 0\r\n");
+    expect(ticked.pass(2000)).toBe(2);
+  });
+});
+
+describe("a node is never idle", () => {
+  test.each<Record<string, string>>([
+    { appendonly: "yes" },
+    { "min-replicas-to-write": "1" },
+    { "cluster-enabled": "yes", "cluster-write-acks": "1" },
+  ])("with %j", (directives) => {
+    expect(new Ticked(directives).rate).toBe(10);
+  });
+
+  test("while a key of any database is to expire", () => {
+    const ticked = idle();
+    ticked.peer.ask("SELECT", "15");
+    ticked.peer.ask("SET", "k", "v", "EX", "1000");
+    expect(ticked.rate).toBe(10);
+    ticked.peer.ask("PERSIST", "k");
+    expect(ticked.rate).toBe(1);
+  });
+
+  test("while it has pages to give back", () => {
+    const ticked = idle();
+    ticked.peer.ask("SETRANGE", "k", String(200 * 2 ** 20), "x");
+    ticked.peer.ask("DEL", "k");
+    expect(ticked.rate).toBe(10);
+  });
+
+  test("while it defragments", () => {
+    const ticked = new Ticked({ activedefrag: "no" }); // so that the pass does not end
+    ticked.node.cron.defrag.percent = 1;
+    expect(ticked.rate).toBe(10);
+  });
+});
+
+test("rates are sampled as often as ever", () => {
+  const ticked = idle();
+  ticked.peer.chunk("GET k\r\n".repeat(1600));
+  ticked.pass(100);
+  expect(ticked.node.stats.rate("commands")).toBe(1000);
+  for (let i = 0; i < 50; i++) {
+    ticked.peer.chunk("PING\r\n".repeat(10));
+    ticked.pass(100);
+  }
+  expect([ticked.node.stats.rate("commands"), ticked.node.cron.isIdle]).toEqual([100, true]);
+  ticked.pass(1600);
+  expect(ticked.node.stats.rate("commands")).toBe(0);
+});
