@@ -7,7 +7,7 @@ import type { ClusterState } from "./state.ts";
 /** Remembers the state as it is. @returns puts it back; for the end of the same step, while its effects still wait */
 export function takePicture(state: ClusterState): () => void {
   const { currentEpoch, lastVoteEpoch, ok, current, size, solo, unsettledSinceMs, election, manual } = state;
-  const { epochSetAside, replacedTicks, askedSiblingsAtMs, withholding, recovery } = state;
+  const { epochSetAside, replacedTicks, askedSiblingsAtMs, withholding, recovery, peersDueAtMs } = state;
   const plain = {
     currentEpoch,
     lastVoteEpoch,
@@ -16,6 +16,7 @@ export function takePicture(state: ClusterState): () => void {
     askedSiblingsAtMs,
     withholding,
     recovery,
+    peersDueAtMs,
     ok,
     current,
     size,

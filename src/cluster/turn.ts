@@ -123,7 +123,6 @@ export class Turn {
     const undo = (): void => {
       putBack();
       venture?.undo();
-      this.state.peersDueAtMs = 0;
       this.followed = followed;
       this.notes.announce = announce;
       this.noteTopology();

@@ -1,4 +1,4 @@
-// min-replicas-to-write follows replicas as they come and go, not at the next tick.
+// min-replicas-to-write refuses writes when a replica leaves, not at the next tick.
 import { expect, test } from "bun:test";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
