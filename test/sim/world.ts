@@ -435,13 +435,14 @@ export class World implements Surroundings {
     this.feed(node, { type: "saved" });
   }
 
+  /** A real node tells its machine each time. To save time, a report without news is left out; never one that siblings may wait for. */
   #reportReplication(node: SimNode): void {
     if (!node.awake) return;
     const facts = this.replication.report(node, this.clockOf(node));
     const { offset, masterLinkUp, writesPaused } = node.machine.state.replication;
     const isAsBefore =
       facts.offset === offset && facts.masterLinkUp === masterLinkUp && facts.writesPaused === writesPaused;
-    if (isAsBefore && (masterLinkUp || node.following === undefined)) return;
+    if (isAsBefore && facts.acked === undefined && (masterLinkUp || node.following === undefined)) return;
     this.feed(node, { type: "replication", facts });
   }
 

@@ -26,6 +26,19 @@ describe("a master that waits for one of its replicas", () => {
     }
   });
 
+  test.each([3, 6])("and stands still, its links open, is replaced (%d replicas in all)", (replicas) => {
+    const shards = begin(1, { seed: 1, replicas });
+    const { world } = shards;
+    untilWritten(shards, 0, 5000);
+    world.run(1000);
+    world.pause("m0");
+    const isHeir = (node: SimNode): boolean => node.name.startsWith("r") && isLeading(node);
+    world.runUntil(() => world.nodes.some(isHeir), FAILOVER_MS + 1000); // its silence is found by the next PING
+    world.resume("m0");
+    world.runUntil("agreed", 5000);
+    untilWritten(shards, 0, 5000);
+  });
+
   test("and is started anew at once is replaced by a replica, since its memory is gone", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const shards = begin(1, { seed, replicas: 3, delayMs: [1, 20] });
