@@ -34,6 +34,8 @@ export class Invariants {
    * Two that do so at a time may draw the same one, and keep it until they hear of each other.
    */
   allowsTwins = false;
+  /** Set this where a master that was replaced votes beside its successor: see two-majorities.test.ts. */
+  allowsTwoWinners = false;
   /** What each master has voted for in each epoch: another node, or itself. */
   readonly #votes = new Map<string, "other" | "self">();
   readonly #winners = new Map<number, NodeId>();
@@ -73,7 +75,7 @@ export class Invariants {
   won(node: SimNode): void {
     const { configEpoch } = node.machine.state.myself;
     const other = this.#winners.get(configEpoch);
-    if ((other ?? node.name) !== node.name)
+    if ((other ?? node.name) !== node.name && !this.allowsTwoWinners)
       this.world.fail(`${node.name} and ${other} both won epoch ${configEpoch}`);
     this.#winners.set(configEpoch, node.name);
   }

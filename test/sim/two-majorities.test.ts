@@ -1,0 +1,51 @@
+// The one case in which an epoch has two winners, in Redis's protocol as here. A replica wins, and the network is cut before some of
+// its voters hear so. They go on counting the old master, the others count its successor, and so each side has a majority.
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { isMaster } from "../../src/cluster/node.ts";
+import { begin, untilWritten } from "./acked-chaos.ts";
+import { SLOTS } from "./acked-streams.ts";
+import { World } from "./world.ts";
+
+// Virtual time is cheap, but not free on a busy machine.
+setDefaultTimeout(120_000);
+
+const OPTIONS = { seed: 1, replicas: 3, delayMs: [10, 10], compact: true } as const;
+
+const selfOf = (world: World, name: string) => world.node(name).machine.state.myself;
+
+/** r0 replaces m0, which m1 never hears. Then m0 and m1 elect r2, while r0 and m2 elect r1. */
+function split(world: World): void {
+  world.invariants.allowsTwoWinners = true;
+  world.run(2000);
+  world.pause("m0");
+  const hasVoted = (name: string): boolean => world.node(name).machine.state.lastVoteEpoch > 0;
+  world.runUntil(() => hasVoted("m1") && hasVoted("m2"), 5000);
+  world.partition(["m0", "m1", "r2"]); // the votes are on their way
+  world.resume("m0");
+  world.run(15_000);
+}
+
+test("a partition in the moment of a promotion gives an epoch two winners, who part when it is healed", () => {
+  const world = new World({ ...OPTIONS, masters: 3 });
+  split(world);
+  const [r1, r2] = [selfOf(world, "r1"), selfOf(world, "r2")];
+  expect([isMaster(r1), isMaster(r2), r1.configEpoch]).toEqual([true, true, r2.configEpoch]);
+  expect(world.nodes.filter(({ machine }) => !machine.state.ok)).toEqual([]);
+  world.heal();
+  world.runUntil("agreed", 10_000);
+  world.runUntil(() => r1.configEpoch !== r2.configEpoch, 2000);
+  expect(SLOTS.map((slot) => world.ownerOf(slot))).toEqual(["r0", "r1", "r2"]);
+});
+
+test("with cluster-write-acks no acknowledged write is lost by it", () => {
+  const shards = begin(1, OPTIONS);
+  const { world, streams } = shards;
+  split(world);
+  expect(["r1", "r2"].map((name) => isMaster(selfOf(world, name)))).toEqual([true, true]);
+  world.heal();
+  world.runUntil("agreed", 20_000);
+  for (const slot of SLOTS) {
+    untilWritten(shards, slot, 20_000);
+    expect(streams.lackOf(world.ledger.ownerOf(slot)!, slot)).toBeUndefined();
+  }
+});
