@@ -1,0 +1,27 @@
+// An idle master looks at its replicas less often, and still does: they would take its silence for a broken link.
+import { expect, test } from "bun:test";
+import { fileScope } from "../../../support/cleanup.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { bareNode, Peer } from "../../../support/node.ts";
+
+const scope = fileScope();
+const LIMIT_MS = 20_000;
+
+test(
+  "an idle master goes on sending PINGs to its replica",
+  async () => {
+    const node = bareNode(scope, { "repl-ping-replica-period": "1" });
+    const { cron, replication, backlog } = node;
+    const replica = new Peer(node);
+    backlog.window = 1024;
+    expect(replica.ask("PSYNC", replication.history.replId, String(backlog.end + 1))).toStartWith(
+      "+CONTINUE",
+    );
+    for (const nowMs of [1_000_000, 1_010_000, 1_020_000]) cron.tick(nowMs);
+    expect(cron.isIdle).toBe(true);
+    replication.start();
+    await eventually(() => replica.peek().includes("PING"), LIMIT_MS, "the replica is sent a PING");
+    expect(cron.isIdle).toBe(true);
+  },
+  2 * LIMIT_MS,
+);
