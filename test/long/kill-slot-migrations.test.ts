@@ -14,28 +14,27 @@ describe.each(VICTIMS)("the %s is", (victim) => {
   /** Nobody goes on with a cluster that has failed. */
   let sound: StruckMoves | undefined;
 
-  const blows = BLOWS.filter((blow) => canBreakNetwork || !blow.startsWith("cut off"));
-
-  test.each(blows)(
-    "%s, and the move ends by itself",
-    (blow) =>
-      seeded(async (random) => {
-        const moves = sound ?? (await StruckMoves.begin(scope, random));
-        sound = undefined;
-        const struck: Struck[] = [];
-        while (struck.length < KILLS) struck.push(await moves.strike(victim, blow, random));
-        await moves.expectNothingOnItsWay();
-        sound = moves;
-        const ends = struck.map(({ phase, hasMoved }) => `${phase}: ${hasMoved ? "moved" : "stayed"}`);
-        const counts = [...Map.groupBy(ends, (end) => end)].map(([end, { length }]) => `${length} ${end}`);
-        const forgone = struck.reduce((sum, each) => sum + each.forgone, 0);
-        const longestMs = Math.round(Math.max(...struck.map(({ endedAfterMs }) => endedAfterMs)));
-        console.log(
-          `the ${victim} ${blow} ${KILLS} times (seed ${random.seed}): ${counts.join(", ")}; over after ${longestMs} ms ` +
-            `at most, ${forgone} acknowledged writes nobody living held`,
-        );
-        expect(struck.length).toBe(KILLS);
-      }),
-    HOUR_MS,
-  );
+  for (const blow of BLOWS)
+    test.skipIf(!canBreakNetwork && blow.startsWith("cut off"))(
+      `${blow}, and the move ends by itself`,
+      () =>
+        seeded(async (random) => {
+          const moves = sound ?? (await StruckMoves.begin(scope, random));
+          sound = undefined;
+          const struck: Struck[] = [];
+          while (struck.length < KILLS) struck.push(await moves.strike(victim, blow, random));
+          await moves.expectNothingOnItsWay();
+          sound = moves;
+          const ends = struck.map(({ phase, hasMoved }) => `${phase}: ${hasMoved ? "moved" : "stayed"}`);
+          const counts = [...Map.groupBy(ends, (end) => end)].map(([end, { length }]) => `${length} ${end}`);
+          const forgone = struck.reduce((sum, each) => sum + each.forgone, 0);
+          const longestMs = Math.round(Math.max(...struck.map(({ endedAfterMs }) => endedAfterMs)));
+          console.log(
+            `the ${victim} ${blow} ${KILLS} times (seed ${random.seed}): ${counts.join(", ")}; over after ${longestMs} ms ` +
+              `at most, ${forgone} acknowledged writes nobody living held`,
+          );
+          expect(struck.length).toBe(KILLS);
+        }),
+      HOUR_MS,
+    );
 });

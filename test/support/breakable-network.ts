@@ -5,8 +5,23 @@ import { run } from "./process.ts";
 
 const BUS = 10_000;
 
+/** The table that marks connections, and has a chain for what is cut. */
+function tableFor(name: string, ports: readonly number[]): string {
+  const marks = ports.map((port) => `${port} : ${port}`).join(", ");
+  return `table inet ${name} {
+    chain opened { type filter hook output priority 0; ct state new ct mark set meta skgid map { ${marks} }; }
+    chain cut { type filter hook input priority 0; }
+  }`;
+}
+
+/** The kernel is asked: root in a container may not filter packets, as a rule. */
+function wouldTakeTable(): boolean {
+  const stdin = Buffer.from(tableFor("slotmesh-test", [1]));
+  return Bun.spawnSync(["nft", "--check", "-f", "-"], { stdin }).success;
+}
+
 export const canBreakNetwork =
-  process.getuid?.() === 0 && Bun.which("nft") !== null && Bun.which("setpriv") !== null;
+  process.getuid?.() === 0 && Bun.which("nft") !== null && Bun.which("setpriv") !== null && wouldTakeTable();
 
 async function nft(script: string): Promise<void> {
   const { code, output } = await run(["nft", "-f", "-"], { stdin: script });
@@ -26,11 +41,7 @@ export class BreakableNetwork {
    */
   static async begin(scope: Scope, ports: readonly number[]): Promise<BreakableNetwork> {
     const network = new BreakableNetwork(ports);
-    const marks = ports.map((port) => `${port} : ${port}`).join(", ");
-    await nft(`table inet ${network.#table} {
-      chain opened { type filter hook output priority 0; ct state new ct mark set meta skgid map { ${marks} }; }
-      chain cut { type filter hook input priority 0; }
-    }`);
+    await nft(tableFor(network.#table, ports));
     scope.defer(() => nft(`delete table inet ${network.#table}`));
     return network;
   }
