@@ -130,7 +130,7 @@ class Machine implements ClusterMachine {
     this.state.configure(options);
     this.state.solo = isAlone(this.state);
     if (mustRecover(this.state)) this.state.recovery = new Map();
-    if (saved.isWithholding === true) withholdAgain(this.#turn, nowMs);
+    if (saved.rivals !== undefined) withholdAgain(this.#turn, saved.rivals);
     this.#routes.refresh(this.state);
     if (self === undefined) this.#turn.saveNow();
   }

@@ -7,6 +7,7 @@
 // `disowned` is there while the owner of a slot, as far as this node knows, does not claim it: one that forgot that would speak for
 // the owner. `given` are slots that were handed over whole: keys of theirs in an older file are not to come back. `leaving` is there while another node may be taking slots of ours whole (see requests/handover.ts); redis-server reads over it.
 // Newer Redis writes more after the host name; that is read over.
+import { rivalsOf } from "./failover/heirs/standing.ts";
 import {
   FLAG_FAIL,
   FLAG_HANDSHAKE,
@@ -99,12 +100,17 @@ export function describeNodes(state: ClusterState): string {
   return text;
 }
 
+function rivalsText(state: ClusterState): string {
+  const rivals = rivalsOf(state);
+  return rivals.length === 0 ? "" : ` rivals ${rivals.join(",")}`;
+}
+
 /** What nodes.conf is to hold. */
 export function formatNodesConf(state: ClusterState): string {
   let text = "";
   for (const node of state.nodes.values()) if (!isInHandshake(node)) text += `${describeNode(state, node)}\n`;
   const { currentEpoch, lastVoteEpoch } = state;
-  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${givenText(state)}${state.withholding === undefined ? "" : " withholding 1"}\n`;
+  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${givenText(state)}${rivalsText(state)}\n`;
 }
 
 function disownedText({ slots: { disowned } }: ClusterState): string {
@@ -153,8 +159,8 @@ export interface NodesConf {
   readonly leaving: ReadonlyMap<number, NodeId>;
   readonly disowned?: readonly SlotRange[];
   readonly given?: readonly SlotRange[];
-  /** A replica that had promised to acknowledge nothing to its master (see heirs/standing.ts). */
-  readonly isWithholding?: true;
+  /** Siblings that this replica had promised to acknowledge nothing to its master (see heirs/standing.ts). */
+  readonly rivals?: readonly NodeId[];
 }
 
 /** nodes.conf cannot be understood: the node must not start, or it would forget votes and slots. */
@@ -176,7 +182,7 @@ export function parseNodesConf(text: string): NodesConf {
   let leaving: ReadonlyMap<number, NodeId> = new Map();
   let disowned: readonly SlotRange[] = [];
   let given: readonly SlotRange[] = [];
-  let isWithholding = false;
+  let rivals: readonly NodeId[] = [];
   for (const [index, raw] of text.split("\n").entries()) {
     const line = raw.trim();
     if (line === "") continue;
@@ -195,10 +201,13 @@ export function parseNodesConf(text: string): NodesConf {
           given = fields[i + 1]!.split(",").map((range) => readRange(index + 1, range));
           continue;
         }
+        if (fields[i] === "rivals") {
+          rivals = fields[i + 1]!.split(",").map((id) => readId(index + 1, id));
+          continue;
+        }
         const value = readNumber(index + 1, fields[i + 1], `variable ${fields[i]}`);
         if (fields[i] === "currentEpoch") currentEpoch = value;
         else if (fields[i] === "lastVoteEpoch") lastVoteEpoch = value;
-        else if (fields[i] === "withholding") isWithholding = value === 1;
       }
       continue;
     }
@@ -215,7 +224,7 @@ export function parseNodesConf(text: string): NodesConf {
     leaving,
     ...(disowned.length > 0 ? { disowned } : {}),
     ...(given.length > 0 ? { given } : {}),
-    ...(isWithholding ? { isWithholding } : {}),
+    ...(rivals.length > 0 ? { rivals } : {}),
   };
 }
 

@@ -6,7 +6,7 @@ import { hearClaims, hearHeader, hearUpdate, updateAddress } from "./claims.ts";
 import { introduce, noteAnswer, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { FORGET_SPREADS_MS, hearExtensions, hearGossip } from "./gossip/hearsay.ts";
 import { isOurs, KINDS, type ModuleMessage } from "./failover/heirs/messages.ts";
-import { hearAsk, hearSucceed, hearTell, release } from "./failover/heirs/standing.ts";
+import { hearAsk, hearInquire, hearSucceed, hearTell, release } from "./failover/heirs/standing.ts";
 import { claimInbound, senderAddress } from "./links.ts";
 import { hearManualStart, hearPaused } from "./failover/manual-failover.ts";
 import {
@@ -130,6 +130,8 @@ function hearModule(turn: Turn, sender: ClusterNode, header: Header, message: Mo
       return hearTell(turn, sender, text);
     case KINDS.withdraw:
       return release(turn, sender.id);
+    case KINDS.inquire:
+      return hearInquire(turn, sender, text);
     case KINDS.vouch:
       sender.vouchedEpoch = header.currentEpoch;
       return;

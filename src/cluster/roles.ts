@@ -25,9 +25,11 @@ export function becomeReplicaOf(turn: Turn, master: ClusterNode, isHeir = false)
   state.lostSlots.clear();
   state.replacedTicks = 0;
   // What we have is another master's, and no reason to take this one's place before its own has come.
-  if (!isHeir) state.replication = NOTHING_REPLICATED;
+  // So it is where our stream names holders without the heir: the old master went on after it was replaced.
+  const sharesHistory = isHeir && state.replication.acked?.holders.includes(master.id) !== false;
+  if (!sharesHistory) state.replication = NOTHING_REPLICATED;
   turn.followed = undefined;
-  followMaster(turn, isHeir);
+  followMaster(turn, sharesHistory);
   turn.saveNow();
   turn.noteTopology();
   turn.notes.announceLater = true;

@@ -99,8 +99,18 @@ export interface AckedWrites {
 export interface Withholding {
   /** Who asked, and the question that was not answered yet. */
   readonly candidates: Map<NodeId, string | undefined>;
-  readonly untilMs: number;
+  /** When they are asked next how their elections ended, and whether they have been. */
+  readonly inquireAtMs: number;
+  readonly isOverdue: boolean;
 }
+
+/**
+ * What the candidate of a manual failover knows of its data.
+ * - `unknown`: it may lack some of its master's.
+ * - `caughtUp`: it has all of it, and its master stands still for a while.
+ * - `final`: nobody has more, and its master, which has lost its memory, does not go on.
+ */
+export type ManualData = "unknown" | "caughtUp" | "final";
 
 /** A replica's try to take its failed master's place. */
 export type Election =
@@ -136,8 +146,8 @@ export type ManualFailover =
   | { readonly phase: "waiting"; readonly endAtMs: number; readonly askedAtMs: number }
   /** Replica: waits until its own data reaches that offset. */
   | { readonly phase: "catchingUp"; readonly offset: number; readonly endAtMs: number }
-  /** Replica: may ask for votes. `hasAll`: all that the master had is here. */
-  | { readonly phase: "ready"; readonly endAtMs: number; readonly hasAll: boolean };
+  /** Replica: may ask for votes. */
+  | { readonly phase: "ready"; readonly endAtMs: number; readonly data: ManualData };
 
 export type MessageCounts = Map<BodyType, number>;
 

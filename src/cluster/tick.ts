@@ -4,7 +4,7 @@ import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
 import { hasNews, ping, tellNews } from "./gossip/heartbeats.ts";
 import { recover } from "./failover/heirs/recovery.ts";
-import { expireWithholding } from "./failover/heirs/standing.ts";
+import { inquire } from "./failover/heirs/standing.ts";
 import { connectInTurn } from "./links.ts";
 import { deleteLostKeys } from "./lost-slots.ts";
 import { driveManual, pingSuccessor } from "./failover/manual-failover.ts";
@@ -36,7 +36,7 @@ export function tick(turn: Turn, tickNumber: number): void {
   if (turn.state.isLoading) return;
   pingSuccessor(turn);
   driveManual(turn);
-  expireWithholding(turn);
+  inquire(turn);
   recover(turn);
   if (isReplica(turn.state.myself)) {
     followMastersMaster(turn);

@@ -58,7 +58,21 @@ function misfortune(world: World, random: Random): void {
     ],
     [1, () => () => world.fillDisk(name)],
     [3, () => () => world.freeDisk(name)],
+    [1, () => () => loseCandidate(world, random)],
   ])();
+}
+
+/** A replica is made to stand, and is cut off in the middle of its election, for longer than anybody waits. Chance alone hardly gets there. */
+function loseCandidate(world: World, random: Random): void {
+  const { awake, name } = random.pick(world.nodes);
+  if (!awake) return;
+  world.ask(name, { type: "failover", how: random.chance(0.5) ? "force" : "normal" });
+  const isVoting = (): boolean => world.node(name).machine.state.election.phase === "voting";
+  for (let leftMs = 1000; leftMs > 0 && !isVoting(); leftMs--) world.run(1);
+  if (!isVoting()) return;
+  world.run(random.below(60));
+  world.partition([name, ...world.nodes.filter(() => random.chance(0.1)).map((node) => node.name)]);
+  world.run(12_000);
 }
 
 /** Throws when a shard is led by a node that lacks what was acknowledged, or by nobody once all is mended. */

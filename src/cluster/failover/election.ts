@@ -22,7 +22,7 @@ import {
 } from "../node.ts";
 import { becomeMaster } from "../roles.ts";
 import { forEachSlot } from "../bus/slot-bitmap.ts";
-import type { ClusterState } from "../state.ts";
+import type { ClusterState, ManualData } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
 /**
@@ -135,7 +135,7 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
  */
 function reasonToStay(turn: Turn, manual: boolean): string | undefined {
   const { options, replication, saveFault } = turn.state;
-  const lack = hasAll(turn) ? undefined : whyItMayLackWrites(turn);
+  const lack = dataOf(turn) === "unknown" ? whyItMayLackWrites(turn) : undefined;
   if (saveFault !== undefined || !hasNextEpoch(turn.state.currentEpoch)) return "it can save no fresh epoch";
   if (lack !== undefined) return lack;
   if (manual) return undefined;
@@ -148,11 +148,11 @@ function reasonToStay(turn: Turn, manual: boolean): string | undefined {
   return "it has not heard its master for too long; CLUSTER FAILOVER FORCE takes over all the same";
 }
 
-/** The master stood still until this replica had caught up. */
-const hasAll = ({ state: { manual } }: Turn): boolean => manual.phase === "ready" && manual.hasAll;
+const dataOf = ({ state: { manual } }: Turn): ManualData =>
+  manual.phase === "ready" ? manual.data : "unknown";
 
-/** Whether every acknowledged write is here for sure; as long as it is not, siblings are asked. */
-const lacksNothing = (turn: Turn): boolean => hasAll(turn) || hasEveryWrite(turn);
+/** Whether every acknowledged write is here for sure, and no other can be added; as long as that is not so, siblings are asked. */
+const lacksNothing = (turn: Turn): boolean => dataOf(turn) === "final" || hasEveryWrite(turn);
 
 function scheduleElection(turn: Turn, master: ClusterNode, manual: boolean): void {
   const { state, nowMs } = turn;

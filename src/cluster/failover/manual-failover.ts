@@ -3,7 +3,7 @@
 import type { Header } from "../bus/message.ts";
 import { ping } from "../gossip/heartbeats.ts";
 import { isMaster, isReplica, type ClusterNode } from "../node.ts";
-import type { ClusterState } from "../state.ts";
+import type { ClusterState, ManualData } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
 /** How long a manual failover may take. */
@@ -17,16 +17,16 @@ export function mayElectManually(state: ClusterState): boolean {
   return state.manual.phase === "ready";
 }
 
-/** Replica: begins, with the master's help (`force` = without). @param hasAll all that there is of the master's data is here */
-export function startManual(turn: Turn, force: boolean, hasAll = false): void {
-  const { state, nowMs } = turn;
+/** Replica: begins, with the master's help. */
+export function startManual(turn: Turn): void {
   endManual(turn);
-  const endAtMs = nowMs + MANUAL_LIMIT_MS;
-  if (force) {
-    state.manual = { phase: "ready", endAtMs, hasAll };
-    return;
-  }
-  askMaster(turn, endAtMs);
+  askMaster(turn, turn.nowMs + MANUAL_LIMIT_MS);
+}
+
+/** Replica: begins without it. */
+export function startForced(turn: Turn, data: ManualData): void {
+  endManual(turn);
+  turn.state.manual = { phase: "ready", endAtMs: turn.nowMs + MANUAL_LIMIT_MS, data };
 }
 
 function askMaster(turn: Turn, endAtMs: number): void {
@@ -84,7 +84,7 @@ export function catchUp(turn: Turn): void {
   const { state } = turn;
   const { manual } = state;
   if (manual.phase !== "catchingUp" || state.replication.offset !== manual.offset) return;
-  state.manual = { phase: "ready", endAtMs: manual.endAtMs, hasAll: true };
+  state.manual = { phase: "ready", endAtMs: manual.endAtMs, data: "caughtUp" };
   turn.log("notice", "All master replication stream processed, manual failover can start.");
 }
 

@@ -5,7 +5,7 @@ import { takeOver, driveElection } from "../failover/election.ts";
 import { hasNextEpoch } from "../door.ts";
 import { giveSlots, holdSlots, releaseSlots, takeSlots } from "./handover.ts";
 import { introduceOurselves } from "../packets.ts";
-import { endManual, startManual } from "../failover/manual-failover.ts";
+import { endManual, startForced, startManual } from "../failover/manual-failover.ts";
 import { hasFailed, isMaster, isReplica, type ClusterNode } from "../node.ts";
 import { chosenTwice, OK, refuse, shown, unsaved, type Answer, type ClusterRequest } from "./request.ts";
 import { publish } from "../bus/publications.ts";
@@ -341,7 +341,8 @@ function failover(turn: Turn, how: "normal" | "force" | "takeover"): Answer {
     takeOver(turn, myself.configEpoch);
     return OK;
   }
-  startManual(turn, how === "force");
+  if (how === "force") startForced(turn, "unknown");
+  else startManual(turn);
   driveElection(turn);
   return OK;
 }

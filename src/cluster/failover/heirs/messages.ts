@@ -28,6 +28,8 @@ export const KINDS = {
   deny: 8,
   /** `epoch`: the sender does not want it any more. */
   forgo: 9,
+  /** `masterId`: you stood for this one's place; say `withdraw` if you did not take it. */
+  inquire: 10,
 } as const;
 
 export function isOurs({ moduleId }: ModuleMessage): boolean {

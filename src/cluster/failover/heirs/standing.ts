@@ -5,14 +5,17 @@
 //    each of R - copies + 1, itself included: one of these has any given write, and the stream has no gaps.
 // 2. The candidate, and a sibling that answers, acknowledge nothing to the old master any more, who may be alive and merely cut
 //    off from the voters. So too few are left to complete a write, or to agree on other holders. They go on when the candidate
-//    has given up, or when its election must be over.
+//    says that it has given up, never because time has passed: it may have won, and been cut off before anybody heard so.
+//    That holds for a manual failover too, whose master goes on after a while.
 // 3. A process that was started anew has lost what it had in memory: it neither stands nor answers until its master's stream
 //    names it again.
 //
-// If too few answer the shard stays down: until they are back, or an operator says CLUSTER FAILOVER TAKEOVER.
+// If too few answer the shard stays down: until they are back, or an operator says CLUSTER FAILOVER TAKEOVER. If a candidate is gone
+// without a word, it takes no writes: until that one is back, or an operator says CLUSTER FORGET.
 import type { NodeId } from "../../bus/message.ts";
-import { startManual } from "../manual-failover.ts";
+import { startForced } from "../manual-failover.ts";
 import { isMaster, isReplica, type ClusterNode } from "../../node.ts";
+import type { ClusterState } from "../../state.ts";
 import type { Turn } from "../../turn.ts";
 import { ask, sendToPeer } from "./messages.ts";
 import { HAS_ALL, hearHolding, type Holding } from "./recovery.ts";
@@ -48,11 +51,15 @@ export function hasEveryWrite(turn: Turn): boolean {
     if (told === undefined || nowMs - told.askedAtMs > electionMs(turn) / 2) return false;
     return told.replId === acked.replId && told.offset <= offset;
   };
-  const isEnough = acked.isWithheld && 1 + siblings.filter(isBehindUs).length >= needed;
+  const ownCount = acked.holders.length - siblings.length;
+  // Our master may have left out one that has taken its place, and has writes of its own acknowledged.
+  const isRivalLeftOut = rivalsOf(state).some((id) => !siblings.includes(id));
+  const isEnough =
+    acked.isWithheld && !isRivalLeftOut && ownCount + siblings.filter(isBehindUs).length >= needed;
   if (nowMs - state.askedSiblingsAtMs < ASK_EVERY_MS) return isEnough;
   state.askedSiblingsAtMs = nowMs;
   withhold(turn, state.myself.id);
-  if (needed === 1) return isEnough;
+  if (needed <= ownCount) return isEnough;
   for (const id of siblings) {
     const node = state.nodes.get(id);
     if (node !== undefined) ask(turn, node);
@@ -70,6 +77,15 @@ export function withdraw(turn: Turn): void {
     const node = state.nodes.get(id);
     if (node !== undefined && node !== state.myself) sendToPeer(turn, node, "withdraw");
   }
+}
+
+/** A sibling that we once asked has not heard how it ended. If we took this master's place, our heartbeats tell it so. */
+export function hearInquire(turn: Turn, sender: ClusterNode, masterId: NodeId): void {
+  const { election, nodes } = turn.state;
+  const isUnreplaced = (nodes.get(masterId)?.slotCount ?? 0) > 0;
+  if (election.phase !== "idle" || !isUnreplaced) return;
+  withdraw(turn); // what it has told us is void from now on
+  sendToPeer(turn, sender, "withdraw");
 }
 
 /** What siblings said does not hold any more: this process may have stood still for longer than they wait. */
@@ -95,7 +111,7 @@ export function hearTell(turn: Turn, sender: ClusterNode, text: string): void {
 export function hearSucceed(turn: Turn, sender: ClusterNode, text: string): void {
   const { state } = turn;
   if (state.masterOf(state.myself) !== sender || state.manual.phase !== "idle") return;
-  if (state.replication.acked?.isHolder === true) startManual(turn, true, text === HAS_ALL);
+  if (state.replication.acked?.isHolder === true) startForced(turn, text === HAS_ALL ? "final" : "unknown");
 }
 
 /** Our master, back without its memory, is told at once; a sibling once nothing is acknowledged any more. */
@@ -113,7 +129,7 @@ export function hearAsk(turn: Turn, sender: ClusterNode, question: string): void
 function withhold(turn: Turn, candidate: NodeId, question?: string): void {
   const { state, nowMs } = turn;
   const candidates = new Map(state.withholding?.candidates).set(candidate, question);
-  state.withholding = { candidates, untilMs: nowMs + 2 * electionMs(turn) };
+  state.withholding = { candidates, inquireAtMs: nowMs + 2 * electionMs(turn), isOverdue: false };
   turn.do({ type: "withholdAcks", on: true });
 }
 
@@ -151,14 +167,36 @@ function parseHolding(text: string): Holding {
   };
 }
 
-/** The last run had promised it, and nobody knows how long ago. */
-export function withholdAgain(turn: Turn, nowMs: number): void {
-  turn.state.withholding = { candidates: new Map(), untilMs: nowMs + 2 * electionMs(turn) };
+/** The siblings that this replica has promised to acknowledge nothing. */
+export function rivalsOf({ myself, withholding }: ClusterState): NodeId[] {
+  return [...(withholding?.candidates.keys() ?? [])].filter((id) => id !== myself.id);
 }
 
-export function expireWithholding(turn: Turn): void {
-  const { withholding } = turn.state;
-  if (withholding !== undefined && turn.nowMs > withholding.untilMs) endWithholding(turn);
+/** The last run had promised it to these. */
+export function withholdAgain({ state }: Turn, rivals: readonly NodeId[]): void {
+  const candidates = new Map(rivals.map((id) => [id, undefined]));
+  state.withholding = { candidates, inquireAtMs: 0, isOverdue: false };
+}
+
+/** At every tick. Once their elections must be over, candidates are asked how they ended: a word of theirs may have been lost. */
+export function inquire(turn: Turn): void {
+  const { state, nowMs } = turn;
+  const { myself, nodes, withholding } = state;
+  if (withholding === undefined || nowMs <= withholding.inquireAtMs) return;
+  state.withholding = { ...withholding, inquireAtMs: nowMs + ASK_EVERY_MS, isOverdue: true };
+  for (const id of withholding.candidates.keys()) {
+    const node = nodes.get(id);
+    if (node === undefined || node === myself || myself.masterId === null) {
+      release(turn, id);
+      continue;
+    }
+    if (!withholding.isOverdue)
+      turn.log(
+        "warning",
+        `Replica ${id} may have taken over: no write is acknowledged until it answers, or CLUSTER FORGET says it is gone for good.`,
+      );
+    sendToPeer(turn, node, "inquire", myself.masterId);
+  }
 }
 
 /** There is another master, or the old one stays. */

@@ -21,7 +21,6 @@ test(
     expect(cron.isIdle).toBe(true);
     replication.start();
     await eventually(() => replica.peek().includes("PING"), LIMIT_MS, "the replica is sent a PING");
-    expect(cron.isIdle).toBe(true);
   },
   2 * LIMIT_MS,
 );

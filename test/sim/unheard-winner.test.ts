@@ -1,0 +1,101 @@
+// cluster-write-acks: a replica wins, and is cut off before anybody hears so. Whenever it is back the slots are its own; so its old
+// master, which has another replica, must not have a write acknowledged meanwhile. The world fails if it has.
+import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { isMaster } from "../../src/cluster/node.ts";
+import { begin, type Shards, untilWritten } from "./acked-chaos.ts";
+import type { World } from "./world.ts";
+
+// Virtual time is cheap, but not free on a busy machine.
+setDefaultTimeout(120_000);
+
+/** Longer than any election, and than a master stands still for a manual failover. */
+const LONG_MS = 20_000;
+
+const stateOf = (world: World, name: string) => world.node(name).machine.state;
+
+/** The votes for r0 are on their way to it. m0 runs, and r3 is its other replica. */
+function voted(how: "failed" | "manual", replicas = 6): Shards {
+  const shards = begin(1, { seed: 1, replicas, delayMs: [10, 10], compact: true });
+  const { world } = shards;
+  untilWritten(shards, 0, 5000);
+  world.run(2000);
+  if (how === "failed") world.pause("m0");
+  else world.ask("r0", { type: "failover", how: "normal" });
+  world.runUntil(() => ["m1", "m2"].every((name) => stateOf(world, name).lastVoteEpoch > 0), 6000);
+  expect(stateOf(world, "r0").election.phase).toBe("voting");
+  return shards;
+}
+
+function expectLedBy(shards: Shards, name: string): void {
+  const { world, streams } = shards;
+  world.runUntil("agreed", LONG_MS);
+  untilWritten(shards, 0, LONG_MS);
+  expect([world.ownerOf(0), streams.lackOf(world.node(name), 0)]).toEqual([name, undefined]);
+}
+
+describe.each(["failed", "manual"] as const)("the winner of a failover (%s)", (how) => {
+  test.each([false, true])(
+    "loses no write when it is back (its sibling was started anew: %p)",
+    (isRestarted) => {
+      const shards = voted(how);
+      const { world } = shards;
+      world.partition(["r0"]);
+      world.resume("m0");
+      world.run(1000);
+      expect(isMaster(stateOf(world, "r0").myself)).toBe(true);
+      if (isRestarted) world.crash("r3", true);
+      world.restart("r3");
+      world.run(LONG_MS);
+      world.heal();
+      expectLedBy(shards, "r0");
+    },
+  );
+
+  test("is not replaced by a sibling that the old master takes for its only replica", () => {
+    const shards = voted(how, 9);
+    const { world } = shards;
+    world.partition(["r0", "r6"]);
+    world.resume("m0");
+    world.run(LONG_MS);
+    world.crash("m0");
+    world.run(LONG_MS);
+    const { log } = world.node("r3");
+    log.length = 0;
+    expect(isMaster(stateOf(world, "r3").myself)).toBe(false);
+    // Nor does it stand by that word when it follows the winner, who is still taken for dead.
+    world.heal();
+    world.restart("m0");
+    world.runUntil(() => world.node("r3").following === world.node("r0").id, LONG_MS);
+    expect(log.filter((line) => line.startsWith("Starting a failover election"))).toEqual([]);
+    world.runUntil("agreed", LONG_MS);
+    untilWritten(shards, 0, LONG_MS);
+    expect(shards.streams.lackOf(world.ledger.ownerOf(0)!, 0)).toBeUndefined();
+  });
+});
+
+describe("a candidate that dies before it has won", () => {
+  function died(): Shards {
+    const shards = voted("manual");
+    shards.world.crash("r0");
+    shards.world.run(LONG_MS);
+    expect(() => untilWritten(shards, 0, 1000)).toThrow("not within");
+    expect(shards.world.node("r3").log.filter((line) => line.includes("may have taken over"))).toHaveLength(
+      1,
+    );
+    return shards;
+  }
+
+  test("says so when it is back, and writes go on", () => {
+    const shards = died();
+    shards.world.restart("r0");
+    expectLedBy(shards, "m0");
+  });
+
+  test("is not waited for once it is forgotten", () => {
+    const shards = died();
+    const { world } = shards;
+    const { id } = world.node("r0");
+    for (const { name, running } of world.nodes) if (running) world.ask(name, { type: "forget", node: id });
+    expectLedBy(shards, "m0");
+  });
+});
