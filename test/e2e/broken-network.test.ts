@@ -1,5 +1,7 @@
 // A cluster whose test breaks the network between its nodes: they do what they do when a real network fails.
 import { afterEach, expect, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { startCluster } from "../../src/embed/index.ts";
 import type { ClusterMember, ClusterOptions, EmbeddedCluster } from "../../src/embed/index.ts";
 import { alsoElsewhere } from "../support/elsewhere.ts";
@@ -45,6 +47,41 @@ test("a master cut off is replaced by the others' side, and follows its heir onc
   expect(await client.ask("GET", "key")).toBe("after");
   client.close();
 });
+
+test(
+  "with cluster-write-acks a replica waits for its sibling's word on an election, restarts included",
+  async () => {
+    const config = { "cluster-node-timeout": 1000, "cluster-write-acks": 1 };
+    const cluster = await started({ replicas: 2, config });
+    const master = cluster.ownerOf("key");
+    const replicas = cluster.nodes.filter(({ masterPort }) => masterPort === master.port);
+    const [candidate, sibling] = [replicas[0]!, replicas[1]!];
+    const holds = (file: string, text: string) => (): boolean =>
+      readFileSync(join(sibling.dir, file), "latin1").includes(text);
+    const untilWritten = (value: string): Promise<unknown> =>
+      eventually(
+        async () => (await ask(master, "SET", "key", value).catch(String)) === "OK",
+        LIMIT_MS,
+        "it is written",
+      );
+    await untilWritten("before");
+    await cluster.until("ok");
+    const voters = cluster.nodes.filter((node) => node.role === "master" && node !== master);
+    cluster.delay(candidate, voters, 3_600_000); // it cannot win
+    await ask(candidate, "CLUSTER", "FAILOVER");
+    await eventually(holds("nodes.conf", `rivals ${candidate.id}`), LIMIT_MS, "the sibling has promised");
+    await Promise.all([candidate.kill(), sibling.kill()]);
+    cluster.delay(candidate, voters, 0);
+    await sibling.restart();
+    await eventually(holds("node.log", `${candidate.id} may have taken over`), LIMIT_MS, "it remembers");
+    await candidate.restart();
+    await untilWritten("after");
+    await cluster.until("ok");
+    await cluster.failover(sibling);
+    expect(await ask(sibling, "GET", "key")).toBe("after");
+  },
+  3 * LIMIT_MS,
+);
 
 test("in the smaller part nobody is elected, and it serves again once the network is whole", async () => {
   const cluster = await started();
