@@ -1,5 +1,5 @@
 // This node's own role: whom it follows, and becoming a master again.
-import { endWithholding } from "./failover/heirs/standing.ts";
+import { endWithholding, release, withdraw } from "./failover/heirs/standing.ts";
 import { endManual } from "./failover/manual-failover.ts";
 import { type ClusterNode, hasFailed, isMaster } from "./node.ts";
 import { NOTHING_REPLICATED } from "./state.ts";
@@ -14,7 +14,10 @@ import type { Turn } from "./turn.ts";
 export function becomeReplicaOf(turn: Turn, master: ClusterNode, isHeir = false): void {
   const { state } = turn;
   endManual(turn); // a master that yielded has done so
-  endWithholding(turn);
+  withdraw(turn);
+  // Another candidate may have won too, and later: what was promised to that one holds under the heir as well.
+  if (isHeir) for (const id of [master.id, state.myself.id]) release(turn, id);
+  else endWithholding(turn);
   state.recovery = undefined;
   state.election = { phase: "idle" }; // votes were for another master's place
   state.askedSiblingsAtMs = 0;

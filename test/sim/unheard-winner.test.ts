@@ -99,3 +99,82 @@ describe("a candidate that dies before it has won", () => {
     expectLedBy(shards, "m0");
   });
 });
+
+describe("a candidate that the master has left out of its holders", () => {
+  /** r0 has asked r3 and heard nothing since; m0 has named r3 alone, and is dead. */
+  function leftOut(): Shards {
+    const shards = voted("manual");
+    const { world } = shards;
+    world.crash("r0");
+    world.run(11_000); // m0 goes on
+    world.crash("m0");
+    world.run(4000);
+    expect(stateOf(world, "r3").replication.acked?.holders).toEqual([world.node("r3").id]);
+    expect(stateOf(world, "r3").election.phase).toBe("delayed");
+    return shards;
+  }
+
+  test("lets its sibling take over once it is back", () => {
+    const { world } = leftOut();
+    world.restart("r0");
+    world.runUntil(() => isMaster(stateOf(world, "r3").myself), 2000);
+  });
+
+  test("does not keep its sibling from winning when it stands with less data", () => {
+    const shards = begin(1, { seed: 1, replicas: 6, delayMs: [10, 10], compact: true });
+    const { world } = shards;
+    untilWritten(shards, 0, 5000);
+    world.run(2000);
+    world.cut("m0", "r0");
+    world.run(500);
+    world.crash("m0");
+    world.ask("r0", { type: "failover", how: "force" }); // so it asks first
+    world.runUntil(() => isMaster(stateOf(world, "r3").myself), 4000);
+  });
+});
+
+test("a replica that its master has not named yet does not take over by hand behind its sibling's back", () => {
+  const shards = begin(1, { seed: 1, replicas: 6, delayMs: [10, 10], compact: true });
+  const { world } = shards;
+  untilWritten(shards, 0, 5000);
+  world.crash("r0");
+  world.run(1000);
+  world.restart("r0");
+  world.cut("m0", "r0"); // no copy before the master stands still
+  world.run(500);
+  world.ask("r0", { type: "failover", how: "normal" });
+  world.runUntil(() => world.node("m0").writesPaused, 3000);
+  world.heal();
+  world.runUntil(() => stateOf(world, "r0").manual.phase === "ready", 4000);
+  world.run(1000);
+  expect(isMaster(stateOf(world, "r0").myself)).toBe(false);
+});
+
+test("of two unheard winners the earlier has no write acknowledged by a sibling that answered both", () => {
+  const shards = begin(2, { seed: 1, replicas: 9, delayMs: [10, 10], compact: true });
+  const { world } = shards;
+  untilWritten(shards, 0, 5000);
+  world.run(2000);
+  world.crash("m0");
+  const isVotedFor = (name: string): boolean => {
+    const { election, myself } = stateOf(world, name);
+    if (election.phase !== "voting") return false;
+    const granted = `Failover auth granted to ${myself.id} for epoch ${election.epoch}`;
+    return ["m1", "m2"].every((voter) => world.node(voter).log.includes(granted));
+  };
+  const winUnheard = (): string => {
+    const find = (): string | undefined => ["r0", "r3", "r6"].find(isVotedFor);
+    world.runUntil(() => find() !== undefined, LONG_MS);
+    const name = find()!;
+    world.partition([name]);
+    world.runUntil(() => isMaster(stateOf(world, name).myself), 100);
+    return name;
+  };
+  const [earlier, later] = [winUnheard(), winUnheard()];
+  world.crash(later, true); // what it had yet to send is lost
+  world.heal();
+  world.restart("m0");
+  world.run(LONG_MS);
+  expect(world.node("m0").following).toBe(world.node(earlier).id);
+  expect(() => untilWritten(shards, 0, 1000)).toThrow("not within");
+});

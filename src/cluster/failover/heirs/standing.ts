@@ -42,7 +42,8 @@ export function whyItMayLackWrites({ state }: Turn): string | undefined {
 export function hasEveryWrite(turn: Turn): boolean {
   const { state, nowMs } = turn;
   const { acked, offset } = state.replication;
-  if (acked === undefined) return true;
+  // Without names of holders nobody can be asked. A master that stands still for a manual failover does not tell them.
+  if (acked === undefined) return state.options.writeAcks === 0 || !hasSibling(state);
   const needed = Math.max(1, acked.holders.length - acked.copies + 1);
   const siblings = acked.holders.filter((id) => id !== state.myself.id);
   const isBehindUs = (id: NodeId): boolean => {
@@ -52,20 +53,22 @@ export function hasEveryWrite(turn: Turn): boolean {
     return told.replId === acked.replId && told.offset <= offset;
   };
   const ownCount = acked.holders.length - siblings.length;
-  // Our master may have left out one that has taken its place, and has writes of its own acknowledged.
-  const isRivalLeftOut = rivalsOf(state).some((id) => !siblings.includes(id));
+  // Our master may have left out one that has taken its place, and has writes of its own acknowledged: each must answer.
+  const leftOut = rivalsOf(state).filter((id) => !siblings.includes(id));
   const isEnough =
-    acked.isWithheld && !isRivalLeftOut && ownCount + siblings.filter(isBehindUs).length >= needed;
+    acked.isWithheld && leftOut.every(isBehindUs) && ownCount + siblings.filter(isBehindUs).length >= needed;
   if (nowMs - state.askedSiblingsAtMs < ASK_EVERY_MS) return isEnough;
   state.askedSiblingsAtMs = nowMs;
   withhold(turn, state.myself.id);
-  if (needed <= ownCount) return isEnough;
-  for (const id of siblings) {
+  for (const id of needed <= ownCount ? leftOut : [...siblings, ...leftOut]) {
     const node = state.nodes.get(id);
     if (node !== undefined) ask(turn, node);
   }
   return isEnough;
 }
+
+const hasSibling = (state: ClusterState): boolean =>
+  state.peers().some(({ masterId }) => masterId === state.myself.masterId);
 
 /** This replica does not stand any more: siblings need not wait for the end of its election. */
 export function withdraw(turn: Turn): void {
@@ -84,7 +87,8 @@ export function hearInquire(turn: Turn, sender: ClusterNode, masterId: NodeId): 
   const { election, nodes } = turn.state;
   const isUnreplaced = (nodes.get(masterId)?.slotCount ?? 0) > 0;
   if (election.phase !== "idle" || !isUnreplaced) return;
-  withdraw(turn); // what it has told us is void from now on
+  withdraw(turn);
+  forgetStandings(turn); // what it has told us is void from now on
   sendToPeer(turn, sender, "withdraw");
 }
 
@@ -129,7 +133,8 @@ export function hearAsk(turn: Turn, sender: ClusterNode, question: string): void
 function withhold(turn: Turn, candidate: NodeId, question?: string): void {
   const { state, nowMs } = turn;
   const candidates = new Map(state.withholding?.candidates).set(candidate, question);
-  state.withholding = { candidates, inquireAtMs: nowMs + 2 * electionMs(turn), isOverdue: false };
+  const first = { inquireAtMs: nowMs + 2 * electionMs(turn), isOverdue: false };
+  state.withholding = { ...(state.withholding ?? first), candidates };
   turn.do({ type: "withholdAcks", on: true });
 }
 
@@ -184,9 +189,10 @@ export function inquire(turn: Turn): void {
   const { myself, nodes, withholding } = state;
   if (withholding === undefined || nowMs <= withholding.inquireAtMs) return;
   state.withholding = { ...withholding, inquireAtMs: nowMs + ASK_EVERY_MS, isOverdue: true };
-  for (const id of withholding.candidates.keys()) {
+  if (state.election.phase === "idle") release(turn, myself.id);
+  for (const id of rivalsOf(state)) {
     const node = nodes.get(id);
-    if (node === undefined || node === myself || myself.masterId === null) {
+    if (node === undefined || myself.masterId === null) {
       release(turn, id);
       continue;
     }
@@ -199,7 +205,7 @@ export function inquire(turn: Turn): void {
   }
 }
 
-/** There is another master, or the old one stays. */
+/** Nobody is waited for any more, or this node is a master itself, or of another shard. */
 export function endWithholding(turn: Turn): void {
   if (turn.state.withholding === undefined) return;
   turn.state.withholding = undefined;
