@@ -1,4 +1,5 @@
 // cluster_state: whether this node serves requests at all.
+import { awaitsRivals } from "./failover/heirs/standing.ts";
 import { hasFailed, isInHandshake, isMaster, isSuspectedOrFailed } from "./node.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { quorum } from "./failure.ts";
@@ -44,7 +45,7 @@ export class Health {
   update(turn: Turn): boolean {
     const { state, nowMs } = turn;
     const reachable = countMasters(turn);
-    if (this.#holdsBack(turn) || state.recovery !== undefined) {
+    if (this.#holdsBack(turn) || state.recovery !== undefined || awaitsRivals(state)) {
       state.current = false;
       if (state.ok) {
         state.ok = false;

@@ -1,5 +1,5 @@
 // This node's own role: whom it follows, and becoming a master again.
-import { endWithholding, release, withdraw } from "./failover/heirs/standing.ts";
+import { endWithholding, releaseWinner, withdraw } from "./failover/heirs/standing.ts";
 import { endManual } from "./failover/manual-failover.ts";
 import { type ClusterNode, hasFailed, isMaster } from "./node.ts";
 import { NOTHING_REPLICATED } from "./state.ts";
@@ -15,8 +15,7 @@ export function becomeReplicaOf(turn: Turn, master: ClusterNode, isHeir = false)
   const { state } = turn;
   endManual(turn); // a master that yielded has done so
   withdraw(turn);
-  // Another candidate may have won too, and later: what was promised to that one holds under the heir as well.
-  if (isHeir) for (const id of [master.id, state.myself.id]) release(turn, id);
+  if (isHeir) releaseWinner(turn, master.id);
   else endWithholding(turn);
   state.recovery = undefined;
   state.election = { phase: "idle" }; // votes were for another master's place
@@ -55,7 +54,7 @@ export function becomeMaster(turn: Turn): void {
   const { state } = turn;
   if (!state.turnIntoMaster(state.myself)) return;
   turn.followed = undefined;
-  endWithholding(turn);
+  releaseWinner(turn, state.myself.id);
   turn.do({ type: "promote" });
   turn.saveNow();
   turn.noteTopology();

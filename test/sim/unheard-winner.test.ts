@@ -178,3 +178,16 @@ test("of two unheard winners the earlier has no write acknowledged by a sibling 
   expect(world.node("m0").following).toBe(world.node(earlier).id);
   expect(() => untilWritten(shards, 0, 1000)).toThrow("not within");
 });
+
+test("a winner has no write acknowledged while a sibling may win after it, with what it told that one", () => {
+  const shards = voted("failed");
+  const { world } = shards;
+  world.partition(["r0", "m0"]);
+  world.resume("m0");
+  world.run(1000);
+  expect(world.node("m0").following).toBe(world.node("r0").id);
+  world.ask("m1", { type: "bumpEpoch" }); // r3 asks for votes anew, until the voters are free again
+  world.runUntil(() => isMaster(stateOf(world, "r3").myself), LONG_MS);
+  world.heal();
+  expectLedBy(shards, "r3");
+});

@@ -1,4 +1,5 @@
 // Requests of operators: everything that can refuse one is checked before its first change. The texts are Redis's.
+import { endWithholding } from "../failover/heirs/standing.ts";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { holdsImported } from "../claims.ts";
 import { takeOver, driveElection } from "../failover/election.ts";
@@ -140,6 +141,7 @@ function reset(turn: Turn, hard: boolean): Answer {
   if (isMaster(myself) && !keyspace.isEmpty()) {
     return refuse("CLUSTER RESET can't be called with master nodes containing keys");
   }
+  endWithholding(turn);
   if (isReplica(myself)) {
     becomeMaster(turn);
     turn.do({ type: "emptyKeyspace" });
@@ -338,6 +340,7 @@ function failover(turn: Turn, how: "normal" | "force" | "takeover"): Answer {
   if (how === "takeover") {
     turn.log("notice", "Taking over the master (user request).");
     bumpWithoutConsensus(turn);
+    endWithholding(turn);
     takeOver(turn, myself.configEpoch);
     return OK;
   }

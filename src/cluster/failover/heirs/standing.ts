@@ -6,7 +6,8 @@
 // 2. The candidate, and a sibling that answers, acknowledge nothing to the old master any more, who may be alive and merely cut
 //    off from the voters. So too few are left to complete a write, or to agree on other holders. They go on when the candidate
 //    says that it has given up, never because time has passed: it may have won, and been cut off before anybody heard so.
-//    That holds for a manual failover too, whose master goes on after a while.
+//    That holds for a manual failover too, whose master goes on after a while. It holds under the next master as well, for the
+//    candidate may win after that one, with what it was told before. So a winner that has answered others serves once they withdraw.
 // 3. A process that was started anew has lost what it had in memory: it neither stands nor answers until its master's stream
 //    names it again.
 //
@@ -192,7 +193,7 @@ export function inquire(turn: Turn): void {
   if (state.election.phase === "idle") release(turn, myself.id);
   for (const id of rivalsOf(state)) {
     const node = nodes.get(id);
-    if (node === undefined || myself.masterId === null) {
+    if (node === undefined) {
       release(turn, id);
       continue;
     }
@@ -201,14 +202,28 @@ export function inquire(turn: Turn): void {
         "warning",
         `Replica ${id} may have taken over: no write is acknowledged until it answers, or CLUSTER FORGET says it is gone for good.`,
       );
-    sendToPeer(turn, node, "inquire", myself.masterId);
+    sendToPeer(turn, node, "inquire", myself.masterId ?? myself.id);
   }
 }
 
-/** Nobody is waited for any more, or this node is a master itself, or of another shard. */
+/** The shard has another master, which may be this node. Other candidates are still waited for, and soon asked. */
+export function releaseWinner(turn: Turn, winner: NodeId): void {
+  const { state, nowMs } = turn;
+  release(turn, winner);
+  release(turn, state.myself.id);
+  if (state.withholding !== undefined)
+    state.withholding = { ...state.withholding, inquireAtMs: nowMs + ASK_EVERY_MS };
+}
+
+/** Whether this master may yet be overruled by a sibling that it answered while it was a replica. */
+export const awaitsRivals = ({ myself, withholding }: ClusterState): boolean =>
+  withholding !== undefined && isMaster(myself);
+
+/** Nobody is waited for any more, or an operator has decided. */
 export function endWithholding(turn: Turn): void {
   if (turn.state.withholding === undefined) return;
   turn.state.withholding = undefined;
+  turn.notes.health = true;
   turn.saveSoon();
   turn.do({ type: "withholdAcks", on: false });
 }
