@@ -97,8 +97,8 @@ export interface AckedWrites {
 
 /** A replica acknowledges nothing, since siblings may be taking their master's place. */
 export interface Withholding {
-  /** Who asked, and the question that was not answered yet. */
-  readonly candidates: Map<NodeId, string | undefined>;
+  /** Who asked, and the question that was not answered yet. Never changed in place: a step may be undone (picture.ts). */
+  readonly candidates: ReadonlyMap<NodeId, string | undefined>;
   /** When they are asked next how their elections ended, and whether they have been. */
   readonly inquireAtMs: number;
   readonly isOverdue: boolean;

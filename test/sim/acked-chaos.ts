@@ -64,14 +64,18 @@ function misfortune(world: World, random: Random): void {
 
 /** A replica is made to stand, and is cut off in the middle of its election, for longer than anybody waits. Chance alone hardly gets there. */
 function loseCandidate(world: World, random: Random): void {
-  const { awake, name } = random.pick(world.nodes);
-  if (!awake) return;
-  world.ask(name, { type: "failover", how: random.chance(0.5) ? "force" : "normal" });
+  const { awake, name, following } = random.pick(world.nodes);
+  const master = world.nameOf(following);
+  if (!awake || master === undefined) return;
+  if (random.chance(0.5)) world.pause(master);
+  else world.ask(name, { type: "failover", how: random.chance(0.5) ? "force" : "normal" });
   const isVoting = (): boolean => world.node(name).machine.state.election.phase === "voting";
-  for (let leftMs = 1000; leftMs > 0 && !isVoting(); leftMs--) world.run(1);
+  for (let leftMs = 4000; leftMs > 0 && !isVoting(); leftMs--) world.run(1);
+  world.resume(master);
   if (!isVoting()) return;
   world.run(random.below(60));
-  world.partition([name, ...world.nodes.filter(() => random.chance(0.1)).map((node) => node.name)]);
+  const others = world.nodes.filter((node) => random.chance(node.name === master ? 0.4 : 0.1));
+  world.partition([name, ...others.map((node) => node.name)]);
   world.run(12_000);
 }
 

@@ -191,3 +191,11 @@ test("a winner has no write acknowledged while a sibling may win after it, with 
   world.heal();
   expectLedBy(shards, "r3");
 });
+
+test("a candidate that cannot save its win acknowledges writes again", () => {
+  const shards = voted("manual", 3);
+  shards.world.fillDisk("r0");
+  shards.world.run(LONG_MS);
+  shards.world.freeDisk("r0");
+  expectLedBy(shards, "m0");
+});

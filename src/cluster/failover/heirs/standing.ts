@@ -16,7 +16,7 @@
 import type { NodeId } from "../../bus/message.ts";
 import { startForced } from "../manual-failover.ts";
 import { isMaster, isReplica, type ClusterNode } from "../../node.ts";
-import type { ClusterState } from "../../state.ts";
+import type { ClusterState, Withholding } from "../../state.ts";
 import type { Turn } from "../../turn.ts";
 import { ask, sendToPeer } from "./messages.ts";
 import { HAS_ALL, hearHolding, type Holding } from "./recovery.ts";
@@ -141,8 +141,10 @@ function withhold(turn: Turn, candidate: NodeId, question?: string): void {
 
 export function release(turn: Turn, candidate: NodeId): void {
   const { withholding } = turn.state;
-  if (withholding?.candidates.delete(candidate) === true && withholding.candidates.size === 0)
-    endWithholding(turn);
+  if (withholding?.candidates.has(candidate) !== true) return;
+  const candidates = new Map([...withholding.candidates].filter(([id]) => id !== candidate));
+  if (candidates.size === 0) endWithholding(turn);
+  else turn.state.withholding = { ...withholding, candidates };
 }
 
 /** Replication stands as the shell says. If it acknowledges nothing any more, our offset is what candidates may go by. */
@@ -152,9 +154,15 @@ export function answerCandidates(turn: Turn): void {
   for (const [id, question] of withholding.candidates) {
     const node = nodes.get(id);
     if (node !== undefined && question !== undefined) tell(turn, node, question);
-    withholding.candidates.set(id, undefined);
   }
+  turn.state.withholding = {
+    ...withholding,
+    candidates: withoutQuestions([...withholding.candidates.keys()]),
+  };
 }
+
+const withoutQuestions = (ids: readonly NodeId[]): Withholding["candidates"] =>
+  new Map(ids.map((id) => [id, undefined]));
 
 function tell(turn: Turn, node: ClusterNode, question: string): void {
   const { acked, offset } = turn.state.replication;
@@ -180,8 +188,7 @@ export function rivalsOf({ myself, withholding }: ClusterState): NodeId[] {
 
 /** The last run had promised it to these. */
 export function withholdAgain({ state }: Turn, rivals: readonly NodeId[]): void {
-  const candidates = new Map(rivals.map((id) => [id, undefined]));
-  state.withholding = { candidates, inquireAtMs: 0, isOverdue: false };
+  state.withholding = { candidates: withoutQuestions(rivals), inquireAtMs: 0, isOverdue: false };
 }
 
 /** At every tick. Once their elections must be over, candidates are asked how they ended: a word of theirs may have been lost. */
