@@ -30,7 +30,12 @@ import type { ClusterEffect, ClusterEvent } from "./events.ts";
 import { broadcastPong, tellNews } from "./gossip/heartbeats.ts";
 import { Health } from "./health.ts";
 import { endRecovery, mustRecover } from "./failover/heirs/recovery.ts";
-import { answerCandidates, forgetStandings, withholdAgain } from "./failover/heirs/standing.ts";
+import {
+  answerCandidates,
+  endWithholding,
+  forgetStandings,
+  withholdAgain,
+} from "./failover/heirs/standing.ts";
 import { connectInTurn, greet, loseLink } from "./links.ts";
 import { ageManual, catchUp, pingSuccessor } from "./failover/manual-failover.ts";
 import {
@@ -130,7 +135,7 @@ class Machine implements ClusterMachine {
     this.state.configure(options);
     this.state.solo = isAlone(this.state);
     if (mustRecover(this.state)) this.state.recovery = new Map();
-    if (saved.rivals !== undefined) withholdAgain(this.#turn, saved.rivals);
+    if (saved.rivals !== undefined && options.writeAcks > 0) withholdAgain(this.#turn, saved.rivals);
     this.#routes.refresh(this.state);
     if (self === undefined) this.#turn.saveNow();
   }
@@ -200,7 +205,10 @@ class Machine implements ClusterMachine {
         return this.#refuseLink(event.link, event.reason);
       case "configured":
         state.configure(event.options);
-        if (event.options.writeAcks === 0) endRecovery(turn);
+        if (event.options.writeAcks === 0) {
+          endRecovery(turn);
+          endWithholding(turn);
+        }
         turn.saveSoon();
         turn.noteTopology();
         turn.notes.announce = true;

@@ -1,5 +1,5 @@
 // This node's own role: whom it follows, and becoming a master again.
-import { endWithholding, releaseWinner, withdraw } from "./failover/heirs/standing.ts";
+import { releaseWinner, withdraw } from "./failover/heirs/standing.ts";
 import { endManual } from "./failover/manual-failover.ts";
 import { type ClusterNode, hasFailed, isMaster } from "./node.ts";
 import { NOTHING_REPLICATED } from "./state.ts";
@@ -15,8 +15,7 @@ export function becomeReplicaOf(turn: Turn, master: ClusterNode, isHeir = false)
   const { state } = turn;
   endManual(turn); // a master that yielded has done so
   withdraw(turn);
-  if (isHeir) releaseWinner(turn, master.id);
-  else endWithholding(turn);
+  releaseWinner(turn, master.id);
   state.recovery = undefined;
   state.election = { phase: "idle" }; // votes were for another master's place
   state.askedSiblingsAtMs = 0;

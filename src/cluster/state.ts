@@ -104,14 +104,6 @@ export interface Withholding {
   readonly isOverdue: boolean;
 }
 
-/**
- * What the candidate of a manual failover knows of its data.
- * - `unknown`: it may lack some of its master's.
- * - `caughtUp`: it has all of it, and its master stands still for a while.
- * - `final`: nobody has more, and its master, which has lost its memory, does not go on.
- */
-export type ManualData = "unknown" | "caughtUp" | "final";
-
 /** A replica's try to take its failed master's place. */
 export type Election =
   /** With the reason, if there is one, why the last look found none to be begun. */
@@ -147,7 +139,14 @@ export type ManualFailover =
   /** Replica: waits until its own data reaches that offset. */
   | { readonly phase: "catchingUp"; readonly offset: number; readonly endAtMs: number }
   /** Replica: may ask for votes. */
-  | { readonly phase: "ready"; readonly endAtMs: number; readonly data: ManualData };
+  | {
+      readonly phase: "ready";
+      readonly endAtMs: number;
+      /** All that there is of the master's data is here. */
+      readonly hasAll: boolean;
+      /** Those that were not started anew, as a master that was has found them (failover/heirs/recovery.ts). */
+      readonly holders?: readonly NodeId[] | undefined;
+    };
 
 export type MessageCounts = Map<BodyType, number>;
 

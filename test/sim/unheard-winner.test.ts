@@ -1,6 +1,7 @@
 // cluster-write-acks: a replica wins, and is cut off before anybody hears so. Whenever it is back the slots are its own; so its old
 // master, which has another replica, must not have a write acknowledged meanwhile. The world fails if it has.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
+import { rivalsOf } from "../../src/cluster/failover/heirs/standing.ts";
 import { isMaster } from "../../src/cluster/node.ts";
 import { begin, type Shards, untilWritten } from "./acked-chaos.ts";
 import type { World } from "./world.ts";
@@ -89,6 +90,13 @@ describe("a candidate that dies before it has won", () => {
     const shards = died();
     shards.world.restart("r0");
     expectLedBy(shards, "m0");
+  });
+
+  test("is not waited for once cluster-write-acks is 0", () => {
+    const { world } = died();
+    const sibling = world.node("r3");
+    world.feed(sibling, { type: "configured", options: { ...sibling.machine.state.options, writeAcks: 0 } });
+    world.runUntil(() => sibling.machine.state.replication.acked?.isWithheld === false, 1000);
   });
 
   test("is not waited for once it is forgotten", () => {
@@ -198,4 +206,45 @@ test("a candidate that cannot save its win acknowledges writes again", () => {
   shards.world.run(LONG_MS);
   shards.world.freeDisk("r0");
   expectLedBy(shards, "m0");
+});
+
+test("a sibling that cannot save its promise does not give it", () => {
+  const shards = begin(1, { seed: 1, replicas: 6, delayMs: [10, 10], compact: true });
+  const { world } = shards;
+  untilWritten(shards, 0, 5000);
+  world.run(2000);
+  world.fillDisk("r3");
+  world.ask("r0", { type: "failover", how: "force" });
+  world.run(6000);
+  expectLedBy(shards, "m0");
+});
+
+test("the heir that a master without its memory has chosen asks the holders that are left", () => {
+  const shards = begin(2, { seed: 1, replicas: 9, delayMs: [10, 10], compact: true });
+  const { world } = shards;
+  const replicas = ["r0", "r3", "r6"];
+  untilWritten(shards, 0, 5000);
+  world.run(2000);
+  world.crash("m0");
+  world.run(200);
+  world.restart("m0");
+  world.runUntil(() => replicas.some((name) => stateOf(world, name).election.phase === "voting"), 3000);
+  expect(replicas.filter((name) => stateOf(world, name).withholding === undefined)).toEqual([]);
+});
+
+test("a promise to a candidate outlasts every change of master but an operator's", () => {
+  const shards = voted("manual");
+  const { world } = shards;
+  const { state } = world.node("r3").machine;
+  world.crash("r0");
+  world.run(11_000);
+  // Slots of m0 go to a master that never was of its shard.
+  const { id, machine } = world.node("m1");
+  for (let slot = 0; world.node("m1").machine.state.slots.owner(slot)?.id !== id; slot++)
+    world.ask("m1", { type: "setSlot", slot, to: "node", node: id });
+  world.ask("m1", { type: "bumpEpoch" });
+  world.runUntil(() => state.myself.masterId === machine.state.myself.id, 5000);
+  expect(rivalsOf(state)).toEqual([world.node("r0").id]);
+  world.ask("r3", { type: "replicate", node: world.node("m2").id });
+  expect(rivalsOf(state)).toEqual([]);
 });

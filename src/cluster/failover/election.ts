@@ -22,7 +22,7 @@ import {
 } from "../node.ts";
 import { becomeMaster } from "../roles.ts";
 import { forEachSlot } from "../bus/slot-bitmap.ts";
-import type { ClusterState, ManualData } from "../state.ts";
+import type { ClusterState } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
 /**
@@ -78,14 +78,14 @@ export function driveElection(turn: Turn): void {
     case "voting":
       // Its master has taken slots meanwhile, with an epoch of its own; or too many votes went to others.
       if (master.configEpoch >= election.epoch || turn.nowMs >= election.againAtMs) {
-        if (lacksNothing(turn)) requestVotes(turn, master, manual);
+        if (hasEveryWrite(turn)) requestVotes(turn, master, manual);
       } else if (turn.nowMs > election.endAtMs) {
         turn.log("notice", `Failover election of epoch ${election.epoch} expired.`);
         state.election = { phase: "resting", untilMs: election.endAtMs + restMs(turn, master) };
       } else if (turn.nowMs - election.askedAtMs < ASK_EVERY_MS) return;
       // Another has won it, or a later one was voted for. Those who voted there are free to vote in the next.
       else if (isTaken(state, election.epoch) || isPast(turn, election.epoch)) {
-        if (lacksNothing(turn)) requestVotes(turn, master, manual);
+        if (hasEveryWrite(turn)) requestVotes(turn, master, manual);
       } else if (
         state.currentEpoch === election.epoch &&
         election.againAtMs === Infinity && // the epoch is not lost
@@ -135,7 +135,7 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
  */
 function reasonToStay(turn: Turn, manual: boolean): string | undefined {
   const { options, replication, saveFault } = turn.state;
-  const lack = dataOf(turn) === "unknown" ? whyItMayLackWrites(turn) : undefined;
+  const lack = hasAll(turn) ? undefined : whyItMayLackWrites(turn);
   if (saveFault !== undefined || !hasNextEpoch(turn.state.currentEpoch)) return "it can save no fresh epoch";
   if (lack !== undefined) return lack;
   if (manual) return undefined;
@@ -148,11 +148,8 @@ function reasonToStay(turn: Turn, manual: boolean): string | undefined {
   return "it has not heard its master for too long; CLUSTER FAILOVER FORCE takes over all the same";
 }
 
-const dataOf = ({ state: { manual } }: Turn): ManualData =>
-  manual.phase === "ready" ? manual.data : "unknown";
-
-/** Whether every acknowledged write is here for sure, and no other can be added; as long as that is not so, siblings are asked. */
-const lacksNothing = (turn: Turn): boolean => dataOf(turn) === "final" || hasEveryWrite(turn);
+/** The master stood still until this replica had caught up. */
+const hasAll = ({ state: { manual } }: Turn): boolean => manual.phase === "ready" && manual.hasAll;
 
 function scheduleElection(turn: Turn, master: ClusterNode, manual: boolean): void {
   const { state, nowMs } = turn;
@@ -212,7 +209,7 @@ export function owesOffset({ state, nowMs }: Turn, node: ClusterNode): boolean {
 
 function awaitTurn(turn: Turn, master: ClusterNode, sinceMs: number, manual: boolean): void {
   if (votersOf(turn).length < votesNeeded(turn)) return; // nobody could elect it
-  if (!lacksNothing(turn)) return; // siblings are being asked
+  if (!hasEveryWrite(turn)) return; // siblings are being asked
   if (manual || turn.nowMs - sinceMs >= delayOf(turn, master)) requestVotes(turn, master, manual);
 }
 

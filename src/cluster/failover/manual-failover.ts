@@ -1,9 +1,9 @@
 // A failover an operator asks for. The master stands still until the replica has all its data, so that nothing is
 // lost; then the replica is elected as if the master had failed, with voters told to answer all the same.
-import type { Header } from "../bus/message.ts";
+import type { Header, NodeId } from "../bus/message.ts";
 import { ping } from "../gossip/heartbeats.ts";
 import { isMaster, isReplica, type ClusterNode } from "../node.ts";
-import type { ClusterState, ManualData } from "../state.ts";
+import type { ClusterState } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
 /** How long a manual failover may take. */
@@ -23,10 +23,15 @@ export function startManual(turn: Turn): void {
   askMaster(turn, turn.nowMs + MANUAL_LIMIT_MS);
 }
 
-/** Replica: begins without it. */
-export function startForced(turn: Turn, data: ManualData): void {
+/** Replica: begins without it. @param holders all that are left, where a master that was started anew knows that none has more than we */
+export function startForced(turn: Turn, holders?: readonly NodeId[]): void {
   endManual(turn);
-  turn.state.manual = { phase: "ready", endAtMs: turn.nowMs + MANUAL_LIMIT_MS, data };
+  turn.state.manual = {
+    phase: "ready",
+    endAtMs: turn.nowMs + MANUAL_LIMIT_MS,
+    hasAll: holders !== undefined,
+    holders,
+  };
 }
 
 function askMaster(turn: Turn, endAtMs: number): void {
@@ -84,7 +89,7 @@ export function catchUp(turn: Turn): void {
   const { state } = turn;
   const { manual } = state;
   if (manual.phase !== "catchingUp" || state.replication.offset !== manual.offset) return;
-  state.manual = { phase: "ready", endAtMs: manual.endAtMs, data: "caughtUp" };
+  state.manual = { phase: "ready", endAtMs: manual.endAtMs, hasAll: true };
   turn.log("notice", "All master replication stream processed, manual failover can start.");
 }
 

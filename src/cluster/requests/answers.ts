@@ -128,6 +128,7 @@ function replicate(turn: Turn, id: string): Answer {
     return refuse("To set a master the node must be empty and without assigned slots.");
   }
   endSolo(turn);
+  endWithholding(turn);
   becomeReplicaOf(turn, node);
   // Nobody has taken slots from it that others have yet to hear of.
   turn.notes.announceLater = false;
@@ -344,7 +345,7 @@ function failover(turn: Turn, how: "normal" | "force" | "takeover"): Answer {
     takeOver(turn, myself.configEpoch);
     return OK;
   }
-  if (how === "force") startForced(turn, "unknown");
+  if (how === "force") startForced(turn);
   else startManual(turn);
   driveElection(turn);
   return OK;

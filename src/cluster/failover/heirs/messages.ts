@@ -18,7 +18,7 @@ export const KINDS = {
   withdraw: 3,
   /** To a voter, before the vote is asked for: I have every acknowledged write. */
   vouch: 4,
-  /** A master that came back without its memory: take my place. */
+  /** `id …`: a master that came back without its memory: take my place. If all replicas have answered it, these are the holders left. */
   succeed: 5,
   /** `from slots`: a master asks for the sender's vote in its currentEpoch (see requests/reservations.ts). */
   reserve: 6,

@@ -3,16 +3,13 @@
 //
 // 1. One that holds all acknowledged writes takes its place. Of several it is the one with most of the stream; one that still has
 //    the stream of the master before, and waits for a copy, has less than any that has ours. Once all have answered nobody can have
-//    more, so it need not ask its siblings, some of whom may have been started anew too.
+//    more, so it asks only those of its siblings that are holders still, lest one of them win too.
 // 2. If there is none they were all started anew. What is on its own disk is what there is, and it goes on.
 import type { NodeId } from "../../bus/message.ts";
 import { isMaster, type ClusterNode } from "../../node.ts";
 import type { ClusterState } from "../../state.ts";
 import type { Turn } from "../../turn.ts";
 import { ask, sendToPeer } from "./messages.ts";
-
-/** With `succeed`: nobody has more. */
-export const HAS_ALL = "all";
 
 /** What a replica said it has of its master's stream. */
 export interface Holding {
@@ -50,7 +47,8 @@ export function recover(turn: Turn): void {
   if (silent.some(({ linkUp }) => linkUp)) return; // it may have more
   const [best] = holders.reduce((a, b) => (hasMore(b[1], a[1]) ? b : a));
   const heir = state.nodes.get(best);
-  if (heir !== undefined) sendToPeer(turn, heir, "succeed", silent.length === 0 ? HAS_ALL : "");
+  const ids = silent.length === 0 ? holders.map(([id]) => id) : [];
+  if (heir !== undefined) sendToPeer(turn, heir, "succeed", ids.join(" "));
 }
 
 const hasMore = (a: Holding, b: Holding): boolean =>

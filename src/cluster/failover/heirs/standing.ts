@@ -16,10 +16,10 @@
 import type { NodeId } from "../../bus/message.ts";
 import { startForced } from "../manual-failover.ts";
 import { isMaster, isReplica, type ClusterNode } from "../../node.ts";
-import type { ClusterState, Withholding } from "../../state.ts";
+import type { AckedWrites, ClusterState, Withholding } from "../../state.ts";
 import type { Turn } from "../../turn.ts";
 import { ask, sendToPeer } from "./messages.ts";
-import { HAS_ALL, hearHolding, type Holding } from "./recovery.ts";
+import { hearHolding, type Holding } from "./recovery.ts";
 
 const ASK_EVERY_MS = 500;
 const ELECTION_MIN_MS = 2000;
@@ -45,27 +45,47 @@ export function hasEveryWrite(turn: Turn): boolean {
   const { acked, offset } = state.replication;
   // Without names of holders nobody can be asked. A master that stands still for a manual failover does not tell them.
   if (acked === undefined) return state.options.writeAcks === 0 || !hasSibling(state);
-  const needed = Math.max(1, acked.holders.length - acked.copies + 1);
-  const siblings = acked.holders.filter((id) => id !== state.myself.id);
-  const isBehindUs = (id: NodeId): boolean => {
+  const { each, some, someCount } = whomToAsk(state, acked);
+  const answerOf = (id: NodeId): Holding | undefined => {
     const told = state.standings.get(id);
-    // It acknowledges nothing from then on for as long as two elections.
-    if (told === undefined || nowMs - told.askedAtMs > electionMs(turn) / 2) return false;
-    return told.replId === acked.replId && told.offset <= offset;
+    return told !== undefined && nowMs - told.askedAtMs <= electionMs(turn) / 2 ? told : undefined;
   };
-  const ownCount = acked.holders.length - siblings.length;
-  // Our master may have left out one that has taken its place, and has writes of its own acknowledged: each must answer.
-  const leftOut = rivalsOf(state).filter((id) => !siblings.includes(id));
+  const isBehindUs = (id: NodeId): boolean => {
+    const told = answerOf(id);
+    return told?.replId === acked.replId && told.offset <= offset;
+  };
+  const hasOlderStream = (id: NodeId): boolean => (answerOf(id)?.epoch ?? Infinity) < acked.epoch;
   const isEnough =
-    acked.isWithheld && leftOut.every(isBehindUs) && ownCount + siblings.filter(isBehindUs).length >= needed;
+    acked.isWithheld &&
+    each.every((id) => isBehindUs(id) || hasOlderStream(id)) &&
+    some.filter(isBehindUs).length >= someCount;
   if (nowMs - state.askedSiblingsAtMs < ASK_EVERY_MS) return isEnough;
   state.askedSiblingsAtMs = nowMs;
   withhold(turn, state.myself.id);
-  for (const id of needed <= ownCount ? leftOut : [...siblings, ...leftOut]) {
+  for (const id of [...each, ...some]) {
     const node = state.nodes.get(id);
     if (node !== undefined) ask(turn, node);
   }
   return isEnough;
+}
+
+/** Siblings whose answers a candidate needs: of `each` all, of `some` so many. */
+interface Asked {
+  readonly each: readonly NodeId[];
+  readonly some: readonly NodeId[];
+  readonly someCount: number;
+}
+
+function whomToAsk(state: ClusterState, { holders, copies }: AckedWrites): Asked {
+  const { manual, myself } = state;
+  const isOther = (id: NodeId): boolean => id !== myself.id;
+  if (manual.phase === "ready" && manual.holders !== undefined)
+    return { each: manual.holders.filter(isOther), some: [], someCount: 0 };
+  const siblings = holders.filter(isOther);
+  const someCount = Math.max(1, holders.length - copies + 1) - (holders.length - siblings.length);
+  // Our master may have left out one that has taken its place, and has writes of its own acknowledged.
+  const each = rivalsOf(state).filter((id) => !siblings.includes(id));
+  return { each, some: someCount > 0 ? siblings : [], someCount };
 }
 
 const hasSibling = (state: ClusterState): boolean =>
@@ -116,7 +136,8 @@ export function hearTell(turn: Turn, sender: ClusterNode, text: string): void {
 export function hearSucceed(turn: Turn, sender: ClusterNode, text: string): void {
   const { state } = turn;
   if (state.masterOf(state.myself) !== sender || state.manual.phase !== "idle") return;
-  if (state.replication.acked?.isHolder === true) startForced(turn, text === HAS_ALL ? "final" : "unknown");
+  if (state.replication.acked?.isHolder === true)
+    startForced(turn, text === "" ? undefined : text.split(" "));
 }
 
 /** Our master, back without its memory, is told at once; a sibling once nothing is acknowledged any more. */
@@ -126,8 +147,8 @@ export function hearAsk(turn: Turn, sender: ClusterNode, question: string): void
   if (state.masterOf(state.myself) === sender) return tell(turn, sender, question);
   if (isMaster(sender) || sender.masterId !== state.myself.masterId) return;
   if (state.replication.acked?.isHolder !== true || state.saveFault !== undefined) return;
+  turn.promise(); // a restart must not make it forget
   withhold(turn, sender.id, question);
-  turn.saveNow(); // a restart must not make it forget
 }
 
 /** @param question of a candidate that is to be told how much there is */
@@ -149,8 +170,8 @@ export function release(turn: Turn, candidate: NodeId): void {
 
 /** Replication stands as the shell says. If it acknowledges nothing any more, our offset is what candidates may go by. */
 export function answerCandidates(turn: Turn): void {
-  const { nodes, replication, withholding } = turn.state;
-  if (withholding === undefined || replication.acked?.isWithheld !== true) return;
+  const { nodes, replication, saveFault, withholding } = turn.state;
+  if (withholding === undefined || replication.acked?.isWithheld !== true || saveFault !== undefined) return;
   for (const [id, question] of withholding.candidates) {
     const node = nodes.get(id);
     if (node !== undefined && question !== undefined) tell(turn, node, question);
@@ -196,6 +217,7 @@ export function inquire(turn: Turn): void {
   const { state, nowMs } = turn;
   const { myself, nodes, withholding } = state;
   if (withholding === undefined || nowMs <= withholding.inquireAtMs) return;
+  if (isMaster(myself) && myself.slotCount === 0) return endWithholding(turn); // it has been overruled
   state.withholding = { ...withholding, inquireAtMs: nowMs + ASK_EVERY_MS, isOverdue: true };
   if (state.election.phase === "idle") release(turn, myself.id);
   for (const id of rivalsOf(state)) {
