@@ -6,6 +6,7 @@
 //
 // `disowned` is there while the owner of a slot, as far as this node knows, does not claim it: one that forgot that would speak for
 // the owner. `given` are slots that were handed over whole: keys of theirs in an older file are not to come back. `leaving` is there while another node may be taking slots of ours whole (see requests/handover.ts); redis-server reads over it.
+// `rivals` are the candidates for whose elections this node acknowledges no writes (see failover/heirs/standing.ts).
 // Newer Redis writes more after the host name; that is read over.
 import { rivalsOf } from "./failover/heirs/standing.ts";
 import {

@@ -1,9 +1,8 @@
 // Two hundred failovers under load, masters killed and masters cut off: with cluster-write-acks no acknowledged write is missing
 // and none comes back. The same without it shows what is lost otherwise. SLOTMESH_FAILOVERS says how many.
 import { expect, test } from "bun:test";
-import { AckedFailovers, type Blow } from "../support/acked-failovers.ts";
+import { type Blow, strikeMasters } from "../support/acked-failovers.ts";
 import { canBreakNetwork } from "../support/breakable-network.ts";
-import { Scope } from "../support/cleanup.ts";
 import type { Report } from "../support/cluster-load.ts";
 import { seeded } from "../support/random.ts";
 
@@ -15,20 +14,13 @@ const ROUNDS = canBreakNetwork ? Math.ceil(FAILOVERS / 2) : FAILOVERS;
 /** @param check of what the clients saw */
 function failOver(copies: number, blow: Blow, check?: (report: Report) => void): Promise<void> {
   return seeded(async (random) => {
-    const scope = new Scope();
-    try {
-      const failovers = await AckedFailovers.begin(scope, random, copies);
-      for (let round = 0; round < ROUNDS; round++) await failovers.strike(blow);
-      const report = await failovers.end();
-      const { lost, stale, wrong, findings } = report;
-      console.log(
-        `cluster-write-acks ${copies}, ${ROUNDS} masters ${blow}: acknowledged writes missing ${lost + stale} times, ` +
-          `wrong ${wrong} times${findings.length === 0 ? "" : `, such as ${findings[0]}`}`,
-      );
-      check?.(report);
-    } finally {
-      await scope.close();
-    }
+    const report = await strikeMasters(random, copies, blow, ROUNDS);
+    const { lost, stale, wrong, findings } = report;
+    console.log(
+      `cluster-write-acks ${copies}, ${ROUNDS} masters ${blow}: acknowledged writes missing ${lost + stale} times, ` +
+        `wrong ${wrong} times${findings.length === 0 ? "" : `, such as ${findings[0]}`}`,
+    );
+    check?.(report);
   });
 }
 

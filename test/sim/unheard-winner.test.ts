@@ -14,12 +14,18 @@ const LONG_MS = 20_000;
 
 const stateOf = (world: World, name: string) => world.node(name).machine.state;
 
+/** Writes have been acknowledged for a while: all replicas are holders. */
+function settled(copies: number, replicas: number): Shards {
+  const shards = begin(copies, { seed: 1, replicas, delayMs: [10, 10], compact: true });
+  untilWritten(shards, 0, 5000);
+  shards.world.run(2000);
+  return shards;
+}
+
 /** The votes for r0 are on their way to it. m0 runs, and r3 is its other replica. */
 function voted(how: "failed" | "manual", replicas = 6): Shards {
-  const shards = begin(1, { seed: 1, replicas, delayMs: [10, 10], compact: true });
+  const shards = settled(1, replicas);
   const { world } = shards;
-  untilWritten(shards, 0, 5000);
-  world.run(2000);
   if (how === "failed") world.pause("m0");
   else world.ask("r0", { type: "failover", how: "normal" });
   world.runUntil(() => ["m1", "m2"].every((name) => stateOf(world, name).lastVoteEpoch > 0), 6000);
@@ -129,10 +135,8 @@ describe("a candidate that the master has left out of its holders", () => {
   });
 
   test("does not keep its sibling from winning when it stands with less data", () => {
-    const shards = begin(1, { seed: 1, replicas: 6, delayMs: [10, 10], compact: true });
+    const shards = settled(1, 6);
     const { world } = shards;
-    untilWritten(shards, 0, 5000);
-    world.run(2000);
     world.cut("m0", "r0");
     world.run(500);
     world.crash("m0");
@@ -159,10 +163,8 @@ test("a replica that its master has not named yet does not take over by hand beh
 });
 
 test("of two unheard winners the earlier has no write acknowledged by a sibling that answered both", () => {
-  const shards = begin(2, { seed: 1, replicas: 9, delayMs: [10, 10], compact: true });
+  const shards = settled(2, 9);
   const { world } = shards;
-  untilWritten(shards, 0, 5000);
-  world.run(2000);
   world.crash("m0");
   const isVotedFor = (name: string): boolean => {
     const { election, myself } = stateOf(world, name);
@@ -209,10 +211,8 @@ test("a candidate that cannot save its win acknowledges writes again", () => {
 });
 
 test("a sibling that cannot save its promise does not give it", () => {
-  const shards = begin(1, { seed: 1, replicas: 6, delayMs: [10, 10], compact: true });
+  const shards = settled(1, 6);
   const { world } = shards;
-  untilWritten(shards, 0, 5000);
-  world.run(2000);
   world.fillDisk("r3");
   world.ask("r0", { type: "failover", how: "force" });
   world.run(6000);
@@ -220,11 +220,9 @@ test("a sibling that cannot save its promise does not give it", () => {
 });
 
 test("the heir that a master without its memory has chosen asks the holders that are left", () => {
-  const shards = begin(2, { seed: 1, replicas: 9, delayMs: [10, 10], compact: true });
+  const shards = settled(2, 9);
   const { world } = shards;
   const replicas = ["r0", "r3", "r6"];
-  untilWritten(shards, 0, 5000);
-  world.run(2000);
   world.crash("m0");
   world.run(200);
   world.restart("m0");

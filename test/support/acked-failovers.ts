@@ -1,7 +1,7 @@
 // Masters that are killed or cut off under load, one after another, and clients that know what was acknowledged: with
 // `cluster-write-acks` none of it may be missing at the replica that takes over, and nothing may come back that was seen to
 // be gone. Without it, the same shows what is lost.
-import type { Scope } from "./cleanup.ts";
+import { Scope } from "./cleanup.ts";
 import type { Report } from "./cluster-load.ts";
 import { nodesOf } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
@@ -13,7 +13,7 @@ export type Blow = "killed" | "cut off";
 
 const NODE_TIMEOUT_MS = 1000;
 
-export class AckedFailovers {
+class AckedFailovers {
   private constructor(
     private readonly cluster: LoadedCluster,
     private readonly random: Random,
@@ -62,5 +62,22 @@ export class AckedFailovers {
   /** Ends the load, and reads every key a last time. */
   end(): Promise<Report> {
     return this.cluster.load.stop();
+  }
+}
+
+/** Strikes masters of a cluster of its own so many times. @returns what the clients saw */
+export async function strikeMasters(
+  random: Random,
+  copies: number,
+  blow: Blow,
+  rounds: number,
+): Promise<Report> {
+  const scope = new Scope();
+  try {
+    const failovers = await AckedFailovers.begin(scope, random, copies);
+    for (let round = 0; round < rounds; round++) await failovers.strike(blow);
+    return await failovers.end();
+  } finally {
+    await scope.close();
   }
 }

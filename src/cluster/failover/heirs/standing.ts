@@ -113,7 +113,7 @@ export function hearInquire(turn: Turn, sender: ClusterNode, masterId: NodeId): 
   sendToPeer(turn, sender, "withdraw");
 }
 
-/** What siblings said does not hold any more: this process may have stood still for longer than they wait. */
+/** What siblings said does not hold any more: this process has withdrawn, or has stood still. */
 export function forgetStandings({ state, nowMs }: Turn): void {
   if (state.replication.acked === undefined) return;
   state.standings.clear();
