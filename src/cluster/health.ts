@@ -1,5 +1,5 @@
 // cluster_state: whether this node serves requests at all.
-import { awaitsRivals } from "./failover/heirs/standing.ts";
+import { awaitsRivals } from "./failover/heirs/withholding.ts";
 import { hasFailed, isInHandshake, isMaster, isSuspectedOrFailed } from "./node.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { quorum } from "./failure.ts";

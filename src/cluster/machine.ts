@@ -30,12 +30,8 @@ import type { ClusterEffect, ClusterEvent } from "./events.ts";
 import { broadcastPong, tellNews } from "./gossip/heartbeats.ts";
 import { Health } from "./health.ts";
 import { endRecovery, mustRecover } from "./failover/heirs/recovery.ts";
-import {
-  answerCandidates,
-  endWithholding,
-  forgetStandings,
-  withholdAgain,
-} from "./failover/heirs/standing.ts";
+import { forgetStandings } from "./failover/heirs/standing.ts";
+import { answerCandidates, endWithholding, withholdAgain } from "./failover/heirs/withholding.ts";
 import { connectInTurn, greet, loseLink } from "./links.ts";
 import { ageManual, catchUp, pingSuccessor } from "./failover/manual-failover.ts";
 import {

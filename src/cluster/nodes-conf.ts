@@ -6,9 +6,9 @@
 //
 // `disowned` is there while the owner of a slot, as far as this node knows, does not claim it: one that forgot that would speak for
 // the owner. `given` are slots that were handed over whole: keys of theirs in an older file are not to come back. `leaving` is there while another node may be taking slots of ours whole (see requests/handover.ts); redis-server reads over it.
-// `rivals` are the candidates for whose elections this node acknowledges no writes (see failover/heirs/standing.ts).
+// `rivals` are the candidates for whose elections this node acknowledges no writes (see failover/heirs/withholding.ts).
 // Newer Redis writes more after the host name; that is read over.
-import { rivalsOf } from "./failover/heirs/standing.ts";
+import { rivalsOf } from "./failover/heirs/withholding.ts";
 import {
   FLAG_FAIL,
   FLAG_HANDSHAKE,
@@ -160,7 +160,7 @@ export interface NodesConf {
   readonly leaving: ReadonlyMap<number, NodeId>;
   readonly disowned?: readonly SlotRange[];
   readonly given?: readonly SlotRange[];
-  /** Siblings that this replica had promised to acknowledge nothing to its master (see heirs/standing.ts). */
+  /** Siblings that this replica had promised to acknowledge nothing to its master (see heirs/withholding.ts). */
   readonly rivals?: readonly NodeId[];
 }
 

@@ -66,6 +66,12 @@ export const DEFAULT_OPTIONS: ClusterOptions = {
   solo: true,
 };
 
+const ELECTION_MIN_MS = 2000;
+
+/** How long an election may take. */
+export const electionMs = ({ nodeTimeoutMs }: ClusterOptions): number =>
+  Math.max(2 * nodeTimeoutMs, ELECTION_MIN_MS);
+
 /** What the machine must know of the data, and of who listens; answers are those of this very moment. */
 export interface KeyspaceView {
   countKeysInSlot(slot: number): number;

@@ -6,7 +6,8 @@ import { hearClaims, hearHeader, hearUpdate, updateAddress } from "./claims.ts";
 import { introduce, noteAnswer, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { FORGET_SPREADS_MS, hearExtensions, hearGossip } from "./gossip/hearsay.ts";
 import { isOurs, KINDS, type ModuleMessage } from "./failover/heirs/messages.ts";
-import { hearAsk, hearInquire, hearSucceed, hearTell, release } from "./failover/heirs/standing.ts";
+import { hearAsk, hearInquire, hearSucceed, hearTell } from "./failover/heirs/standing.ts";
+import { release } from "./failover/heirs/withholding.ts";
 import { claimInbound, senderAddress } from "./links.ts";
 import { hearManualStart, hearPaused } from "./failover/manual-failover.ts";
 import {

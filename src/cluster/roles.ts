@@ -1,5 +1,6 @@
 // This node's own role: whom it follows, and becoming a master again.
-import { releaseWinner, withdraw } from "./failover/heirs/standing.ts";
+import { withdraw } from "./failover/heirs/standing.ts";
+import { releaseWinner } from "./failover/heirs/withholding.ts";
 import { endManual } from "./failover/manual-failover.ts";
 import { type ClusterNode, hasFailed, isMaster } from "./node.ts";
 import { NOTHING_REPLICATED } from "./state.ts";

@@ -69,6 +69,8 @@ export interface ReplicationFacts {
   readonly masterLastSeenAtMs: number;
   /** Writes are held as `pauseWrites` asked, so `offset` is final. */
   readonly writesPaused: boolean;
+  /** A replica: a full copy is on its way into memory, in place of what it had. */
+  readonly isLoadingCopy?: true;
   /** A replica: its master acknowledges writes once replicas have them. */
   readonly acked?: AckedWrites;
 }
@@ -426,3 +428,7 @@ export function randomId(random: Random): NodeId {
   for (let i = 0; i < 40; i++) id += Math.floor(random() * 16).toString(16);
   return id;
 }
+
+/** A redis-server: it has a connection of its own to us, on which it has offered no more than Redis's protocol. */
+export const isForeign = ({ links }: ClusterState, { link, inbound }: ClusterNode): boolean =>
+  inbound !== undefined && inbound !== link && links.get(inbound)?.isShareable !== true;

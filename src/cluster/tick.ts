@@ -4,7 +4,7 @@ import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
 import { hasNews, ping, tellNews } from "./gossip/heartbeats.ts";
 import { recover } from "./failover/heirs/recovery.ts";
-import { inquire } from "./failover/heirs/standing.ts";
+import { inquire } from "./failover/heirs/withholding.ts";
 import { connectInTurn } from "./links.ts";
 import { deleteLostKeys } from "./lost-slots.ts";
 import { driveManual, pingSuccessor } from "./failover/manual-failover.ts";

@@ -22,7 +22,10 @@ export const HIDDEN_FIELD = "slotmesh-database";
 /** Behind `repl-stream-db` 0: so are the keys of the stream that follows, until its next SELECT. */
 export const HIDDEN_STREAM_FIELD = "slotmesh-stream-database";
 
-/** What the log has said of slots that are leaving, for a replica that reads the log from here on: a text of migration/remarks.ts. */
+/**
+ * What the log has said that still holds, for a replica that reads it from here on: of slots that are leaving (migration/remarks.ts), or who
+ * the holders are (replication/holders.ts).
+ */
 export const REMARK_FIELD = "slotmesh-remark";
 
 /** CRC-64 of `bytes`, going on from `crc`; the engine's. */

@@ -11,6 +11,7 @@
 //    former holders have the remark too: then nobody who lacks it can have as much as R - copies + 1 of these.
 // 3. A process that was started anew has lost what it had in memory. Each has a session, drawn at its start: a replica is a
 //    holder once the stream names its own, since it has then all that its master had when it came.
+// 4. A full copy carries the last remark before its cut. So a holder that needs one stays a holder, also if its master dies meanwhile.
 import { REMARK } from "../log/record-stream.ts";
 
 export interface Holders {
@@ -22,6 +23,15 @@ export interface Holders {
   readonly sessions: ReadonlyMap<string, string>;
 }
 
+/** One process of a replica. */
+export interface Member {
+  readonly id: string;
+  readonly session: string;
+}
+
+export const isAmong = (holders: Holders | undefined, member: Member | undefined): boolean =>
+  member !== undefined && holders?.sessions.get(member.id) === member.session;
+
 const NAME = `${REMARK}holders `;
 const MEMBER = /^([0-9a-f]{40})\/([0-9a-f]{8})$/;
 
@@ -29,7 +39,7 @@ const MEMBER = /^([0-9a-f]{40})\/([0-9a-f]{8})$/;
 export const memberName = (id: string, session: string): string => `${id}/${session}`;
 
 /** @returns undefined when it is none */
-export function parseMember(text: string): { readonly id: string; readonly session: string } | undefined {
+export function parseMember(text: string): Member | undefined {
   const [, id, session] = MEMBER.exec(text) ?? [];
   return id === undefined || session === undefined ? undefined : { id, session };
 }
@@ -56,7 +66,7 @@ export function parseHolders(text: string): Holders | undefined {
 
 /** A replica that follows the stream; the same object for as long as its connection lasts. */
 export interface Follower {
-  readonly member: { readonly id: string; readonly session: string } | undefined;
+  readonly member: Member | undefined;
   /** How much of the stream it has acknowledged. */
   readonly ackOffset: number;
 }
@@ -99,9 +109,9 @@ export class HeldWrites {
     this.heldTo = this.#holders.copies > 1 ? 0 : offset;
   }
 
-  /** Whether anybody was ever told who the holders are. */
-  get isInForce(): boolean {
-    return this.#holders.copies > 0;
+  /** As the stream named them last; undefined = there are none. */
+  get holders(): Holders | undefined {
+    return this.#holders.copies > 0 ? this.#holders : undefined;
   }
 
   isNamed(follower: Follower): boolean {
@@ -148,9 +158,9 @@ export class HeldWrites {
   count(followers: readonly Follower[]): boolean {
     this.#former = this.#former.filter((former) => !this.#isOver(former, followers));
     if (this.#former.length > 0) return false;
-    const { copies, sessions } = this.#holders;
+    const { copies } = this.#holders;
     const offsets = followers
-      .filter(({ member }) => member !== undefined && sessions.get(member.id) === member.session)
+      .filter(({ member }) => isAmong(this.#holders, member))
       .map(({ ackOffset }) => ackOffset)
       .toSorted((a, b) => b - a);
     const held = copies === 0 ? 0 : (offsets[copies - 1] ?? 0);

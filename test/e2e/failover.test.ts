@@ -77,6 +77,16 @@ describe.each([{ ours: 6 }, { ours: 3, redis: 3 }])("a cluster of %p", (kinds) =
   });
 });
 
+test("with cluster-fast-fail a master whose port refuses is replaced without the node timeout", async () => {
+  const { servers, nodes } = await start({ ours: 6 });
+  const settings = ["cluster-fast-fail", "yes", "cluster-node-timeout", 10 * LIMIT_MS];
+  for (const server of servers) await (await server.connect()).ok("CONFIG", "SET", ...settings);
+  const heir = nodes.find(isReplica)!;
+  const master = nodes.find(({ id }) => id === heir.master)!;
+  await servers.find(({ port }) => port === master.port)!.stop("SIGKILL");
+  await eventually(async () => !isReplica(await lineOf(heir.port, heir.id)), LIMIT_MS);
+});
+
 test.each([{ ours: 6 }, { ours: 3, redis: 3 }])(
   "a master that ends has its replica take over first: %p",
   async (kinds) => {

@@ -1,11 +1,11 @@
 // cluster-write-acks over real links: what waits for replicas, what does not, and what becomes of it when they are gone.
-import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { fileScope, Scope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
-import { info, untilAgreed, untilOk } from "../support/cluster.ts";
+import { info, untilAgreed, untilOk, untilReplicating } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { tagsFor } from "../support/load/slots.ts";
-import { type Server, startOurs } from "../support/servers.ts";
+import { type Server, startOurs, startRedis } from "../support/servers.ts";
 import { isGoing, slotMigrations, untilEnded } from "../support/whole-slots.ts";
 
 const LIMIT_MS = 20_000;
@@ -15,15 +15,12 @@ let scope: Scope;
 let master: Server;
 let replica: Server;
 
+const FLAGS = { "cluster-write-acks": 1, "repl-diskless-sync-delay": 0, "cluster-node-timeout": 1000 };
+
 /** One master with one replica. */
 async function start(flags: Record<string, string | number>): Promise<void> {
   scope = new Scope();
-  const all = {
-    "cluster-write-acks": 1,
-    "repl-diskless-sync-delay": 0,
-    "cluster-node-timeout": 1000,
-    ...flags,
-  };
+  const all = { ...FLAGS, ...flags };
   [master, replica] = await Promise.all([startOurs(scope, all), startOurs(scope, all)]);
   const client = await master.connect();
   await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
@@ -209,6 +206,55 @@ test("a replica that was replaced by another is to be forgotten; until then nobo
     await scope.close();
   }
 }, 60_000);
+
+describe("a master that is back before it was missed leaves its place to its replica", () => {
+  beforeEach(async () => {
+    await start({ "cluster-node-timeout": 15_000 });
+    await follow();
+  });
+  afterEach(() => scope.close());
+
+  async function restartMaster(): Promise<void> {
+    await master.stop("SIGKILL");
+    master = await startOurs(scope, FLAGS, { port: master.port, dir: master.dir });
+  }
+
+  async function expectReplaced(): Promise<void> {
+    const hasTakenOver = async (): Promise<boolean> =>
+      (await info(replica.port, "replication"))["role"] === "master";
+    await eventually(hasTakenOver, LIMIT_MS, "the replica has taken over");
+    await untilOk([replica.port]);
+    expect(await (await replica.connect()).ask("GET", "x")).toBe("1");
+  }
+
+  test("though a redis-server replicates too, which is asked in vain", async () => {
+    const foreign = await startRedis(scope, {
+      "cluster-enabled": "yes",
+      "cluster-replica-no-failover": "yes",
+    });
+    const client = await foreign.connect();
+    await client.ok("CLUSTER", "MEET", "127.0.0.1", master.port);
+    await untilAgreed([master.port, replica.port, foreign.port]);
+    await client.ok("CLUSTER", "REPLICATE", await (await master.connect()).text("CLUSTER", "MYID"));
+    await untilReplicating([foreign.port]);
+    await untilAgreed([master.port, replica.port, foreign.port]);
+    await (await master.connect()).ok("CLUSTER", "SAVECONFIG");
+    await restartMaster();
+    await expectReplaced();
+  }, 60_000);
+
+  test("though that was loading a full copy", async () => {
+    const client = await master.connect();
+    await client.ok("DEBUG", "POPULATE", 2_000_000);
+    await client.ok("DEBUG", "CHANGE-REPL-ID");
+    await client.ask("CLIENT", "KILL", "TYPE", "replica");
+    const isLoading = async (): Promise<boolean> =>
+      (await info(replica.port, "persistence"))["loading"] === "1";
+    await eventually(isLoading, LIMIT_MS, "the replica loads");
+    await whileStopped(restartMaster);
+    await expectReplaced();
+  }, 60_000);
+});
 
 const alone = fileScope();
 

@@ -1,5 +1,6 @@
 // Two hundred failovers under load, masters killed and masters cut off: with cluster-write-acks no acknowledged write is missing
 // and none comes back. The same without it shows what is lost otherwise. SLOTMESH_FAILOVERS says how many.
+// Each master has two replicas, so one of them may lack what was acknowledged.
 import { expect, test } from "bun:test";
 import { type Blow, strikeMasters } from "../support/acked-failovers.ts";
 import { canBreakNetwork } from "../support/breakable-network.ts";
@@ -14,7 +15,7 @@ const ROUNDS = canBreakNetwork ? Math.ceil(FAILOVERS / 2) : FAILOVERS;
 /** @param check of what the clients saw */
 function failOver(copies: number, blow: Blow, check?: (report: Report) => void): Promise<void> {
   return seeded(async (random) => {
-    const report = await strikeMasters(random, copies, blow, ROUNDS);
+    const report = await strikeMasters(random, { copies, replicas: 2 }, blow, ROUNDS);
     const { lost, stale, wrong, findings } = report;
     console.log(
       `cluster-write-acks ${copies}, ${ROUNDS} masters ${blow}: acknowledged writes missing ${lost + stale} times, ` +

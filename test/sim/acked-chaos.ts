@@ -17,6 +17,7 @@ export function begin(copies: number, options: Omit<WorldOptions, "masters">): S
   let streams: AckedStreams | undefined;
   const world = new World({
     masters: 3,
+    compact: true, // who is not, is taken for a redis-server
     ...options,
     options: { ...options.options, writeAcks: copies },
     replicate: (sim, wires) => (streams = new AckedStreams(sim, wires, copies)),
@@ -37,7 +38,7 @@ export function untilWritten(shards: Shards, slot: number, withinMs: number): nu
   return shards.world.runUntil(() => countOf(shards, slot) > before, withinMs);
 }
 
-function misfortune(world: World, random: Random): void {
+function misfortune({ world, streams }: Shards, random: Random): void {
   const { awake, name } = random.pick(world.nodes);
   const other = random.pick(world.nodes).name;
   random.weighted<() => void>([
@@ -59,6 +60,7 @@ function misfortune(world: World, random: Random): void {
     [1, () => () => world.fillDisk(name)],
     [3, () => () => world.freeDisk(name)],
     [1, () => () => loseCandidate(world, random)],
+    [2, () => () => streams.overrun(world.node(name))],
   ])();
 }
 
@@ -88,7 +90,7 @@ export function survive(seed: number): void {
   const { world, streams } = shards;
   world.run(2000);
   for (let n = 0; n < FAULTS; n++) {
-    for (let more = random.between(1, 3); more > 0; more--) misfortune(world, random);
+    for (let more = random.between(1, 3); more > 0; more--) misfortune(shards, random);
     world.run(random.between(10, 3000));
   }
   world.heal();

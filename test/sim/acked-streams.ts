@@ -40,6 +40,8 @@ class Data {
   stream: Entry[] = [];
   holders: Holders | undefined;
   hasHistory = true;
+  /** The backlog of its master does not reach back to where it is. */
+  isOverrun = false;
   isWithheld = false;
   source: Source | undefined;
   readonly links = new Set<Link>();
@@ -169,6 +171,12 @@ export class AckedStreams extends Replication {
     }
   }
 
+  /** A replica loses its link, and needs a full copy. */
+  overrun(node: SimNode): void {
+    this.unlink(node);
+    this.#of(node).isOverrun = true;
+  }
+
   // --- What is lost --------------------------------------------------------------------------------------------
 
   /** Who took the slot last, whether it runs or not. */
@@ -241,6 +249,7 @@ export class AckedStreams extends Replication {
     data.history.renew(replId);
     data.hasHistory = length > 0;
     data.holders = undefined;
+    data.writes.inherit(undefined, length);
     data.isWithheld = false;
     data.session = this.#newId(8);
     node.offset = length;
@@ -335,13 +344,14 @@ export class AckedStreams extends Replication {
   #answer(node: SimNode, master: SimNode, link: Link): void {
     const theirs = this.#of(master);
     const data = this.#of(node);
-    const replId = data.hasHistory ? data.history.replId : "?";
+    const replId = data.hasHistory && !data.isOverrun ? data.history.replId : "?";
     const kept = { start: 0, end: theirs.stream.length };
     const answer = answerPsync({ replId, offset: data.stream.length + 1 }, theirs.history, kept);
     const newId = theirs.history.replId;
     const { origin } = master;
     const length = theirs.stream.length;
     const { stream } = theirs;
+    const { holders } = theirs.writes;
     const copy = answer.type === "full" ? stream.slice() : undefined;
     theirs.links.add(link);
     link.clearAtMs = this.sim.nowMs + this.net.delay();
@@ -352,9 +362,10 @@ export class AckedStreams extends Replication {
         if (data.source?.link !== link) return;
         if (copy !== undefined) {
           data.stream = copy;
-          data.holders = undefined;
+          data.holders = holders;
           data.history.renew(newId);
           data.hasHistory = true;
+          data.isOverrun = false;
         } else if (newId !== data.history.replId) data.history.shift(newId, data.stream.length);
         node.copy = "held";
         node.origin = origin;

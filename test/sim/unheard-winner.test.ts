@@ -1,7 +1,7 @@
 // cluster-write-acks: a replica wins, and is cut off before anybody hears so. Whenever it is back the slots are its own; so its old
 // master, which has another replica, must not have a write acknowledged meanwhile. The world fails if it has.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { rivalsOf } from "../../src/cluster/failover/heirs/standing.ts";
+import { rivalsOf } from "../../src/cluster/failover/heirs/withholding.ts";
 import { isMaster } from "../../src/cluster/node.ts";
 import { begin, type Shards, untilWritten } from "./acked-chaos.ts";
 import type { World } from "./world.ts";
@@ -157,6 +157,7 @@ test("a replica that its master has not named yet does not take over by hand beh
   world.ask("r0", { type: "failover", how: "normal" });
   world.runUntil(() => world.node("m0").writesPaused, 3000);
   world.heal();
+  world.cut("r0", "r3");
   world.runUntil(() => stateOf(world, "r0").manual.phase === "ready", 4000);
   world.run(1000);
   expect(isMaster(stateOf(world, "r0").myself)).toBe(false);

@@ -11,6 +11,13 @@ import { startOurs } from "./servers.ts";
 
 export type Blow = "killed" | "cut off";
 
+export interface Shard {
+  /** cluster-write-acks */
+  readonly copies: number;
+  /** With more than `copies`, one may lack acknowledged writes, and a candidate has to ask its siblings. */
+  readonly replicas: number;
+}
+
 const NODE_TIMEOUT_MS = 1000;
 
 class AckedFailovers {
@@ -19,15 +26,15 @@ class AckedFailovers {
     private readonly random: Random,
   ) {}
 
-  /** Three masters with a replica each, and the load at work. @param copies cluster-write-acks */
-  static async begin(scope: Scope, random: Random, copies: number): Promise<AckedFailovers> {
+  /** Three masters with their replicas, and the load at work. */
+  static async begin(scope: Scope, random: Random, { copies, replicas }: Shard): Promise<AckedFailovers> {
     const flags = {
       "cluster-enabled": "yes",
       "cluster-node-timeout": NODE_TIMEOUT_MS,
       "cluster-write-acks": copies,
       "repl-diskless-sync-delay": 0,
     };
-    return new AckedFailovers(await LoadedCluster.begin(scope, startOurs, random, flags), random);
+    return new AckedFailovers(await LoadedCluster.begin(scope, startOurs, random, flags, replicas), random);
   }
 
   /** The cluster is whole again when it is done. */
@@ -39,14 +46,18 @@ class AckedFailovers {
     const { cluster, random } = this;
     const nodes = await cluster.untilWhole();
     const master = random.pick(nodes.filter(isMaster));
-    const heir = nodes.find((node) => node.master === master.id)!;
-    cluster.notes.push(`the master is ${master.port}, its heir ${heir.port}`);
+    const heirs = nodes.filter((node) => node.master === master.id);
+    cluster.notes.push(
+      `the master is ${master.port}, its replicas ${heirs.map(({ port }) => port).join(" and ")}`,
+    );
     await this.#untilWritten(random.between(50, 500));
     if (blow === "killed") await cluster.serverAt(master.port).stop("SIGKILL");
     else await cluster.network!.cutOff(master.port);
     const hasTakenOver = async (): Promise<boolean> =>
-      (await nodesOf(heir.port)).some((node) => node.id === heir.id && isMaster(node));
-    await eventually(hasTakenOver, LIMIT_MS, "the heir has taken over");
+      (await nodesOf(heirs[0]!.port)).some(
+        (node) => isMaster(node) && heirs.some(({ id }) => id === node.id),
+      );
+    await eventually(hasTakenOver, LIMIT_MS, "a replica has taken over");
     if (blow === "killed") await cluster.bringBack(master.port);
     else await cluster.network!.mend();
     await cluster.untilWhole();
@@ -68,13 +79,13 @@ class AckedFailovers {
 /** Strikes masters of a cluster of its own so many times. @returns what the clients saw */
 export async function strikeMasters(
   random: Random,
-  copies: number,
+  shard: Shard,
   blow: Blow,
   rounds: number,
 ): Promise<Report> {
   const scope = new Scope();
   try {
-    const failovers = await AckedFailovers.begin(scope, random, copies);
+    const failovers = await AckedFailovers.begin(scope, random, shard);
     for (let round = 0; round < rounds; round++) await failovers.strike(blow);
     return await failovers.end();
   } finally {

@@ -1,4 +1,4 @@
-// Six real nodes, three of them masters with a replica each, and a load that checks what it reads: what is done to nodes in
+// Real nodes, three masters with their replicas, and a load that checks what it reads: what is done to nodes in
 // the middle of a move is done to these, and judged by what they hold afterwards.
 import { expect } from "bun:test";
 import { copyFileSync } from "node:fs";
@@ -19,6 +19,7 @@ export const FULL_SLOTS = 40;
 /** How long the nodes may take to hear of a change. */
 export const AGREE_MS = 20_000;
 export const LIMIT_MS = 40_000;
+const MASTERS = 3;
 const KEYS_PER_CLIENT = 512;
 /** Characters of each node's log that a failure shows. */
 const LOG_LENGTH = 1500;
@@ -37,23 +38,24 @@ export class LoadedCluster {
     private readonly flags: Flags,
   ) {}
 
-  /** In agreement, with the load at work. */
+  /** In agreement, with the load at work. @param replicas of each master */
   static async begin(
     scope: Scope,
     start: typeof startOurs,
     random: Random,
     flags: Flags,
+    replicas = 1,
   ): Promise<LoadedCluster> {
     const cluster = new LoadedCluster(scope, start, flags);
-    await cluster.#begin(random);
+    await cluster.#begin(random, replicas);
     return cluster;
   }
 
-  async #begin(random: Random): Promise<void> {
-    const ports = await freePorts(6);
+  async #begin(random: Random, replicas: number): Promise<void> {
+    const ports = await freePorts(MASTERS * (1 + replicas));
     if (canBreakNetwork) this.network = await BreakableNetwork.begin(this.scope, ports);
     this.servers.push(...(await Promise.all(ports.map((port) => this.#startNode({ port })))));
-    await createWithCli(this.servers, 1);
+    await createWithCli(this.servers, replicas);
     await this.untilWhole();
     const slots = Array.from({ length: FULL_SLOTS }, (_, slot) => slot);
     const settings = { slots, keysPerClient: KEYS_PER_CLIENT, nodesMayDie: true };

@@ -9,7 +9,7 @@ import { broadcastPong } from "../gossip/heartbeats.ts";
 import { endManual, MANUAL_LIMIT_MS, mayElectManually } from "./manual-failover.ts";
 import type { Header, NodeId } from "../bus/message.ts";
 import { sendToPeer } from "./heirs/messages.ts";
-import { electionMs, hasEveryWrite, whyItMayLackWrites, withdraw } from "./heirs/standing.ts";
+import { hasEveryWrite, whyItMayLackWrites, withdraw } from "./heirs/standing.ts";
 import {
   hasFailed,
   isBarredFromFailover,
@@ -20,9 +20,10 @@ import {
   type Favourite,
   type Taker,
 } from "../node.ts";
+import { electionMs } from "../options.ts";
 import { becomeMaster } from "../roles.ts";
 import { forEachSlot } from "../bus/slot-bitmap.ts";
-import type { ClusterState } from "../state.ts";
+import { type ClusterState, isForeign } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
 /**
@@ -116,10 +117,6 @@ const isPast = (turn: Turn, epoch: number): boolean =>
 /** A redis-server that has voted for us in one epoch would not do so again soon in another. */
 const hasForeignVoter = (turn: Turn): boolean => votersOf(turn).some((node) => isForeign(turn.state, node));
 
-/** A redis-server: it has a connection of its own to us, on which it has offered no more than Redis's protocol. */
-export const isForeign = ({ links }: ClusterState, { link, inbound }: ClusterNode): boolean =>
-  inbound !== undefined && inbound !== link && links.get(inbound)?.isShareable !== true;
-
 /** Whether another master has this epoch. */
 function isTaken({ nodes }: ClusterState, epoch: number): boolean {
   for (const { configEpoch } of nodes.values()) if (configEpoch === epoch) return true;
@@ -148,8 +145,9 @@ function reasonToStay(turn: Turn, manual: boolean): string | undefined {
   return "it has not heard its master for too long; CLUSTER FAILOVER FORCE takes over all the same";
 }
 
-/** The master stood still until this replica had caught up. */
-const hasAll = ({ state: { manual } }: Turn): boolean => manual.phase === "ready" && manual.hasAll;
+/** The master stood still until this replica had caught up, and no copy is taking the place of that. */
+const hasAll = ({ state: { manual, replication } }: Turn): boolean =>
+  manual.phase === "ready" && manual.hasAll && replication.isLoadingCopy !== true;
 
 function scheduleElection(turn: Turn, master: ClusterNode, manual: boolean): void {
   const { state, nowMs } = turn;
@@ -218,7 +216,7 @@ function requestVotes(turn: Turn, master: ClusterNode, manual: boolean): void {
   turn.promise();
   state.currentEpoch++;
   const votes = new Set<NodeId>();
-  const endAtMs = nowMs + electionMs(turn);
+  const endAtMs = nowMs + electionMs(state.options);
   state.election = {
     phase: "voting",
     epoch: state.currentEpoch,

@@ -1,5 +1,5 @@
 // Requests of operators: everything that can refuse one is checked before its first change. The texts are Redis's.
-import { endWithholding } from "../failover/heirs/standing.ts";
+import { endWithholding } from "../failover/heirs/withholding.ts";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { holdsImported } from "../claims.ts";
 import { takeOver, driveElection } from "../failover/election.ts";

@@ -46,10 +46,14 @@ export function describeInfo(state: State, linksOverLimit: number): string {
     ...messageLines(state.sent, "sent"),
     ...messageLines(state.received, "received"),
     `total_cluster_links_buffer_limit_exceeded:${linksOverLimit}`,
-    ...(state.malformed === 0 ? [] : [`total_cluster_links_refused:${state.malformed}`]),
+    ...lineIfAny("total_cluster_links_refused", state.malformed),
+    ...lineIfAny("total_cluster_messages_unknown", state.received.get("unknown")),
   ];
   return `${lines.join("\r\n")}\r\n`;
 }
+
+/** Redis has no such line, so it is there only when there is something to tell. */
+const lineIfAny = (name: string, count = 0): string[] => (count === 0 ? [] : [`${name}:${count}`]);
 
 function countSlots(state: State): { ok: number; suspected: number; failed: number } {
   const counts = { ok: 0, suspected: 0, failed: 0 };

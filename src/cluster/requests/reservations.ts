@@ -16,7 +16,6 @@ import {
   backoffMs,
   canStillWin,
   denySpent,
-  isForeign,
   isVoter,
   noteTaker,
   reasonToKeepVote,
@@ -28,7 +27,7 @@ import { quorum } from "../failure.ts";
 import { sendToPeer } from "../failover/heirs/messages.ts";
 import { hasFailed, isMaster, type ClusterNode, type Taker } from "../node.ts";
 import { OK, refuse, type Answer } from "./request.ts";
-import type { ClusterState } from "../state.ts";
+import { type ClusterState, isForeign } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
 /** An epoch of this node's, which it may use once a majority has voted for it. */

@@ -57,7 +57,11 @@ export class ReplicationMaster {
     /** The database the stream of our own master is in; undefined = we have no master. */
     private readonly streamDatabase: () => number | undefined,
   ) {
-    this.#copies = new ReplicaCopies(host, history, { streamDatabase, produced: () => this.flush() });
+    this.#copies = new ReplicaCopies(host, history, {
+      streamDatabase,
+      holders: () => this.acks.holders,
+      produced: () => this.flush(),
+    });
     this.acks = new WriteAcks(host, this);
   }
 

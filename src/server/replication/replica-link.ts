@@ -5,7 +5,7 @@
 import { soon } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { LogReader } from "../../log/shared-bytes.ts";
-import type { Follower } from "../../replication/holders.ts";
+import type { Follower, Member } from "../../replication/holders.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { CopyReader } from "./replica-copy.ts";
 import type { Totals } from "../node/stats.ts";
@@ -28,7 +28,7 @@ export class ReplicaLink implements Follower {
   endsByMark = false;
   takesNewIds = false;
   /** Who it is, where it is a node of ours. */
-  member: Follower["member"];
+  member: Member | undefined;
   /** Wants a copy and no stream. */
   copyOnly = false;
   withoutKeys = false;

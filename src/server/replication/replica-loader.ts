@@ -8,6 +8,7 @@ import { hiddenDatabase } from "../../rdb/hidden-databases.ts";
 import { beyond, codecOf, isDatabase, KeyspaceSink } from "../../rdb/keyspace-sink.ts";
 import { HIDDEN_STREAM_FIELD, REMARK_FIELD } from "../../rdb/writer.ts";
 import { RdbReader } from "../../rdb/reader.ts";
+import { type Holders, parseHolders } from "../../replication/holders.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
 import { isRefusal } from "../persistence/rdb-refusal.ts";
 import { StepPacer } from "../persistence/step-pacer.ts";
@@ -20,8 +21,11 @@ const SMALL = 1_048_576;
 export interface LoadListener {
   /** Deletes the data that is being replaced; nothing can be served until `loaded` or `failed`. */
   replacing(): void;
-  /** @param database the one the stream goes on in */
-  loaded(database: number): void;
+  /**
+   * @param database the one the stream goes on in
+   * @param holders as the stream had named them last
+   */
+  loaded(database: number, holders: Holders | undefined): void;
   /** @param hadReplaced what was loaded so far is to be deleted */
   failed(reason: string, hadReplaced: boolean): void;
 }
@@ -38,6 +42,7 @@ export class ReplicaLoader {
   #hasReplaced = false;
   #isOver = false;
   #streamDatabase = 0;
+  #holders: Holders | undefined;
   #loadedBytes = 0;
   /** Bytes put aside. */
   #spooledBytes = 0;
@@ -116,11 +121,16 @@ export class ReplicaLoader {
 
   #noteFact(name: string, value: string): void {
     if (name === HIDDEN_STREAM_FIELD) this.#streamDatabase = hiddenDatabase(value) ?? 0;
-    const remark = name === REMARK_FIELD ? parseRemark(value) : undefined;
-    if (remark?.type === "leaving") this.host.departures.leaving(remark.slots, remark.target);
+    if (name === REMARK_FIELD) this.#noteRemark(value);
     if (name !== "repl-stream-db") return;
     this.#streamDatabase = Number(value);
     if (!isDatabase(this.host, this.#streamDatabase)) throw beyond(this.host, this.#streamDatabase);
+  }
+
+  #noteRemark(text: string): void {
+    this.#holders ??= parseHolders(text);
+    const remark = parseRemark(text);
+    if (remark?.type === "leaving") this.host.departures.leaving(remark.slots, remark.target);
   }
 
   #replace(): void {
@@ -160,7 +170,7 @@ export class ReplicaLoader {
     this.#attempt(() => this.#reader.finish());
     if (this.#isOver) return;
     this.#end();
-    this.listener.loaded(this.#streamDatabase);
+    this.listener.loaded(this.#streamDatabase, this.#holders);
   }
 
   /** What the input, memory or the disk refuses ends the load. */

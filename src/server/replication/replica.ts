@@ -294,10 +294,11 @@ export class ReplicationReplica {
         this.listener.replicasMustReturn("our own master gave us another copy");
         this.listener.changed();
       },
-      loaded: (database: number): void => {
+      loaded: (database: number, holders: Holders | undefined): void => {
         this.#loader = undefined;
         this.isLoading = false;
         this.#database = database;
+        this.holders = holders;
         // The copy is in memory only: to the save points it is as many changes.
         this.host.changes.sinceSave += this.host.keys.total();
         this.#hasHistory = replId !== undefined;

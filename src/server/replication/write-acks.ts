@@ -70,6 +70,11 @@ export class WriteAcks implements OutputBuffer {
     });
   }
 
+  /** See HeldWrites. */
+  get holders(): Holders | undefined {
+    return this.#writes.holders;
+  }
+
   /** Writes are refused: their replies would wait for replicas that are not there. */
   get hasTooFewReplicas(): boolean {
     return this.#short !== undefined;
@@ -149,7 +154,7 @@ export class WriteAcks implements OutputBuffer {
   /** Replicas may have come or gone. To be called now and then too. */
   look(): void {
     const { backlog, changes, cluster, pauses } = this.host;
-    const isOff = this.#copies === 0 && !this.#writes.isInForce && !this.hasTooFewReplicas;
+    const isOff = this.#copies === 0 && this.holders === undefined && !this.hasTooFewReplicas;
     if (isOff || !this.master.isLeading) return;
     const followers = this.master.followers;
     const holders = this.#writes.choose(this.#copies, followers);

@@ -4,6 +4,7 @@ import { encodeMessage } from "../../../src/cluster/bus/codec.ts";
 import { FrameDecoder, STRANGERS_FRAME_LIMIT } from "../../../src/cluster/bus/frames.ts";
 import type { Body, BusMessage, GossipEntry, Header } from "../../../src/cluster/bus/message.ts";
 import { formatNodesConf, parseNodesConf } from "../../../src/cluster/nodes-conf.ts";
+import { describeInfo } from "../../../src/cluster/requests/replies.ts";
 import { emptyBitmap } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { B, OneNode, THREE_MASTERS } from "./one-node.ts";
 import { feed } from "../../support/frames.ts";
@@ -80,6 +81,14 @@ describe("a packet is refused whose", () => {
     expect(node.cluster("bumpepoch")).toBe("BUMPED 4");
     expect(parseNodesConf(formatNodesConf(node.state)).currentEpoch).toBe(4);
   });
+});
+
+test("a packet of an unknown kind is counted, and its link stays", () => {
+  const node = new OneNode(THREE_MASTERS);
+  expect(describeInfo(node.state, 0)).not.toContain("unknown");
+  hear(node, {}, { type: "unknown", code: 99 });
+  expect(describeInfo(node.state, 0)).toContain("total_cluster_messages_unknown:1\r\n");
+  expect(node.take("disconnect")).toEqual([]);
 });
 
 test("an epoch ahead of ours by less is taken over", () => {

@@ -3,11 +3,15 @@
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";
 import type { ClusterNode } from "../../node.ts";
+import type { AckedWrites } from "../../state.ts";
 import type { Turn } from "../../turn.ts";
 
 export type ModuleMessage = Extract<Body, { type: "module" }>;
 
 const MODULE_ID = bytesOf("slotmesh");
+
+/** Questions are repeated so often: a link may have been down. */
+export const ASK_EVERY_MS = 500;
 
 export const KINDS = {
   /** `askedAtMs`: what do you have of our master's stream? */
@@ -42,4 +46,34 @@ export function sendToPeer(turn: Turn, node: ClusterNode, kind: keyof typeof KIN
   if (node.link === undefined || !node.linkUp) return;
   const body = { type: "module", moduleId: MODULE_ID, kind: KINDS[kind], payload: bytesOf(text) } as const;
   turn.send(node.link, body);
+}
+
+/** What a replica said it has of its master's stream. */
+export interface Holding {
+  readonly replId: string;
+  /** The configEpoch of the master whose stream it is. */
+  readonly epoch: number;
+  readonly offset: number;
+  /** Whether it has all its master may have counted it for. */
+  readonly isHolder: boolean;
+  /** When it was asked. */
+  readonly askedAtMs: number;
+}
+
+/** Answers `ask`. @param acked what this replica has of the stream in question */
+export function tell(turn: Turn, node: ClusterNode, question: string, acked: AckedWrites | undefined): void {
+  const { offset } = turn.state.replication;
+  const words = [question, acked?.replId ?? "-", acked?.epoch ?? 0, offset, acked?.isHolder === true ? 1 : 0];
+  sendToPeer(turn, node, "tell", words.join(" "));
+}
+
+export function parseHolding(text: string): Holding {
+  const [askedAtMs, replId = "", epoch, offset, isHolder] = text.split(" ");
+  return {
+    askedAtMs: Number(askedAtMs),
+    replId,
+    epoch: Number(epoch),
+    offset: Number(offset),
+    isHolder: isHolder === "1",
+  };
 }

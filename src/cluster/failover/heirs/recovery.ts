@@ -1,5 +1,6 @@
 // A master that was started anew before anybody took its place. What it had acknowledged was in its memory, and in that of its
-// replicas (cluster-write-acks). So it serves nobody and copies to nobody until each replica it knows has said what it holds:
+// replicas (cluster-write-acks). So it serves nobody and copies to nobody until each replica it knows has said what it holds
+// (a redis-server never does, and is no holder):
 //
 // 1. One that holds all acknowledged writes takes its place. Of several it is the one with most of the stream; one that still has
 //    the stream of the master before, and waits for a copy, has less than any that has ours. Once all have answered nobody can have
@@ -7,21 +8,9 @@
 // 2. If there is none they were all started anew. What is on its own disk is what there is, and it goes on.
 import type { NodeId } from "../../bus/message.ts";
 import { isMaster, type ClusterNode } from "../../node.ts";
-import type { ClusterState } from "../../state.ts";
+import { type ClusterState, isForeign } from "../../state.ts";
 import type { Turn } from "../../turn.ts";
-import { ask, sendToPeer } from "./messages.ts";
-
-/** What a replica said it has of its master's stream. */
-export interface Holding {
-  readonly replId: string;
-  /** The configEpoch of the master whose stream it is. */
-  readonly epoch: number;
-  readonly offset: number;
-  /** Whether it has all its master may have counted it for. */
-  readonly isHolder: boolean;
-  /** When it was asked. */
-  readonly askedAtMs: number;
-}
+import { ask, type Holding, sendToPeer, tell } from "./messages.ts";
 
 export type Holdings = Map<NodeId, Holding>;
 
@@ -41,7 +30,7 @@ export function recover(turn: Turn): void {
   if (recovery === undefined) return;
   const heirs = heirsOf(state);
   for (const heir of heirs) ask(turn, heir); // one that has answered may have been started anew since
-  const silent = heirs.filter(({ id }) => !recovery.has(id));
+  const silent = heirs.filter((heir) => !recovery.has(heir.id) && !isForeign(state, heir));
   const holders = [...recovery].filter(([, { isHolder }]) => isHolder);
   if (holders.length === 0) return silent.length === 0 ? endRecovery(turn) : undefined;
   if (silent.some(({ linkUp }) => linkUp)) return; // it may have more
@@ -53,6 +42,19 @@ export function recover(turn: Turn): void {
 
 const hasMore = (a: Holding, b: Holding): boolean =>
   a.epoch === b.epoch ? a.offset > b.offset : a.epoch > b.epoch;
+
+/** Replica: a master that recovers asks what we hold. It asks again where we cannot say yet. */
+export function answerMaster(turn: Turn, sender: ClusterNode, question: string): void {
+  const { state } = turn;
+  const { acked, isLoadingCopy } = state.replication;
+  const master = state.masterOf(state.myself);
+  if (master === undefined || isLoadingCopy === true) return;
+  if (master === sender) return tell(turn, sender, question, acked);
+  // It asks the replicas of all masters without slots, for it may have replaced one of these. Ours may as well be new.
+  const isUnrelated =
+    isMaster(master) && master.slotCount === 0 && acked?.holders.includes(sender.id) !== true;
+  if (isUnrelated) tell(turn, sender, question, undefined);
+}
 
 export function hearHolding(turn: Turn, sender: ClusterNode, holding: Holding): void {
   const { recovery } = turn.state;

@@ -1,0 +1,59 @@
+// cluster-write-acks: a master that is back before it was missed has lost its memory, and asks its replicas what they hold.
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { isMaster } from "../../src/cluster/node.ts";
+import { begin, type Shards, untilWritten } from "./acked-chaos.ts";
+import type { WorldOptions } from "./world.ts";
+
+setDefaultTimeout(120_000);
+
+function beginWritten(copies: number, options: Pick<WorldOptions, "replicas" | "spares">): Shards {
+  const shards = begin(copies, { seed: 1, delayMs: [10, 10], ...options });
+  untilWritten(shards, 0, 5000);
+  shards.world.run(2000);
+  return shards;
+}
+
+test("it does not wait for the replica of a new master, which has no slots yet", () => {
+  const shards = beginWritten(1, { replicas: 3, spares: 2 });
+  const { world } = shards;
+  world.ask("s1", { type: "replicate", node: world.node("s0").id });
+  world.run(2000);
+  world.crash("m0");
+  world.run(200);
+  world.restart("m0");
+  untilWritten(shards, 0, 3000);
+  expect(world.ownerOf(0)).toBe("r0");
+});
+
+test("it is replaced though one replica had gone on with its stream, and the other not", () => {
+  const shards = beginWritten(2, { replicas: 9 });
+  const { world } = shards;
+  const replicas = ["r0", "r3", "r6"];
+  const hasWon = (name: string): boolean => isMaster(world.node(name).machine.state.myself);
+  world.crash("m0");
+  world.runUntil(() => replicas.some(hasWon), 20_000);
+  const winner = world.node(replicas.find(hasWon)!);
+  const [near, far] = replicas.filter((name) => !hasWon(name)).map((name) => world.node(name));
+  world.cut(winner.name, far!.name);
+  world.runUntil(() => near!.following === winner.id && near!.copy === "held", 3000);
+  world.crash(winner.name); // before it has named holders
+  world.run(200);
+  world.heal();
+  for (const name of [winner.name, "m0"]) world.restart(name);
+  untilWritten(shards, 0, 10_000);
+});
+
+test.each(["is back at once", "stays away"])(
+  "its only replica has just taken a full copy, and takes over when it %s",
+  (fate) => {
+    const shards = beginWritten(1, { replicas: 3 });
+    const { world, streams } = shards;
+    const replica = world.node("r0");
+    streams.overrun(replica);
+    world.runUntil(() => replica.copy === "held", 3000);
+    world.crash("m0"); // before it has named the replica again
+    if (fate === "is back at once") world.restart("m0");
+    world.runUntil(() => isMaster(replica.machine.state.myself), 5000);
+    expect(streams.forgone).toBe(0);
+  },
+);
