@@ -27,7 +27,13 @@ export interface ReplicaSurroundings {
 }
 
 export type ReplicaEvent =
-  | { readonly type: "follow"; readonly host: string; readonly port: number }
+  /** `sharesHistory`: it is our master at another address, or its heir. A copy that came whole is loaded first. */
+  | {
+      readonly type: "follow";
+      readonly host: string;
+      readonly port: number;
+      readonly sharesHistory?: boolean;
+    }
   | { readonly type: "stop" }
   | { readonly type: "connected" }
   | { readonly type: "closed"; readonly reason: string }

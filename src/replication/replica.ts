@@ -12,7 +12,9 @@ import type { ReplicaEffect, ReplicaEvent, ReplicaSurroundings } from "./replica
 type Phase =
   | { readonly name: "idle" }
   | { readonly name: "waiting"; readonly retryAtMs: number }
-  | { readonly name: "connecting" | "greeting" | "asking" | "loading" }
+  | { readonly name: "connecting" | "greeting" | "asking" }
+  /** `isLastOfLink`: another is followed afterwards, and who sent the copy is told nothing more. */
+  | { readonly name: "loading"; readonly isLastOfLink?: true }
   | { readonly name: "introducing"; readonly awaited: string[] }
   | {
       readonly name: "copying";
@@ -99,10 +101,10 @@ export class ReplicaMachine {
     this.#effects = [];
     switch (event.type) {
       case "follow":
-        this.#leave();
         this.#master = { host: event.host, port: event.port };
-        this.#retryMs = RETRY_FIRST_MS;
-        this.#connect();
+        if (this.#phase.name === "loading" && event.sharesHistory === true)
+          this.#phase = { name: "loading", isLastOfLink: true };
+        else this.#startOver();
         break;
       case "stop":
         this.#leave();
@@ -318,6 +320,7 @@ export class ReplicaMachine {
   #loaded(): void {
     if (this.#phase.name !== "loading") return;
     this.#log("notice", "the copy is in place");
+    if (this.#phase.isLastOfLink) return this.#startOver();
     this.#goOnline();
     for (const bytes of this.#held) this.#effects.push({ type: "stream", bytes });
     this.#held = [];
@@ -347,6 +350,12 @@ export class ReplicaMachine {
     this.#leave();
     this.#phase = { name: "waiting", retryAtMs: this.#nowMs + this.#retryMs };
     this.#retryMs = Math.min(this.#retryMs * 2, RETRY_LONGEST_MS);
+  }
+
+  #startOver(): void {
+    this.#leave();
+    this.#retryMs = RETRY_FIRST_MS;
+    this.#connect();
   }
 
   #leave(): void {

@@ -207,6 +207,38 @@ test("a replica that was replaced by another is to be forgotten; until then nobo
   }
 }, 60_000);
 
+test.each([
+  ["for a moment", false],
+  ["for longer than cluster-node-timeout", true],
+])(
+  "a long script is not answered whose replica has been gone %s",
+  async (_, isLong) => {
+    await start({ "busy-reply-threshold": 20 });
+    try {
+      await follow();
+      const [runs, looks, witness] = [await master.connect(), await master.connect(), await master.connect()];
+      await looks.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", 1);
+      await witness.ok("CLIENT", "SETNAME", "witness");
+      const script = `
+      local function isThere(text) return redis.call('client', 'list'):find(text) end
+      redis.call('del', KEYS[1]) -- who has begun to write is not stopped
+      while isThere('name=witness') or isThere('flags=S') do end
+      local untilSec = redis.call('time')[1] + ARGV[1]
+      repeat redis.call('incr', KEYS[1]) until redis.call('time')[1] + 0 >= untilSec`;
+      const answer = runs
+        .ask("EVAL", script, 1, "y", isLong ? 3 : 0)
+        .catch((error: unknown) => String(error));
+      await eventually(async () => String(await looks.ask("PING")).startsWith("-BUSY"), LIMIT_MS, "it runs");
+      await replica.stop("SIGKILL");
+      witness.close();
+      expect(String(await answer)).toContain("closed the connection");
+    } finally {
+      await scope.close();
+    }
+  },
+  60_000,
+);
+
 describe("a master that is back before it was missed leaves its place to its replica", () => {
   beforeEach(async () => {
     await start({ "cluster-node-timeout": 15_000 });

@@ -25,6 +25,22 @@ test("it does not wait for the replica of a new master, which has no slots yet",
   expect(world.ownerOf(0)).toBe("r0");
 });
 
+test("nor for one of a master without slots whose replica it once was", () => {
+  const shards = beginWritten(2, { replicas: 6, spares: 3 });
+  const { world } = shards;
+  for (const name of ["s1", "s2"]) world.ask(name, { type: "replicate", node: world.node("s0").id });
+  world.run(3000);
+  world.ask("s2", { type: "replicate", node: world.node("m0").id });
+  world.run(3000);
+  world.ask("s2", { type: "failover", how: "normal" });
+  world.run(8000);
+  expect(world.ownerOf(0)).toBe("s2");
+  world.crash("s2");
+  world.run(200);
+  world.restart("s2");
+  untilWritten(shards, 0, 3000);
+});
+
 test("it is replaced though one replica had gone on with its stream, and the other not", () => {
   const shards = beginWritten(2, { replicas: 9 });
   const { world } = shards;

@@ -157,13 +157,15 @@ export class ReplicationReplica {
     return this.#client !== undefined && client === this.#client;
   }
 
-  follow(host: string, port: number): void {
+  /** See Replication. */
+  follow(host: string, port: number, sharesHistory: boolean | undefined): void {
     const { backlog, config, changes, memory } = this.host;
     changes.apart(); // in a transaction, what it wrote before this ends here
     backlog.isFollowing = true;
     backlog.window = config.number("repl-backlog-size");
     memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_HIDDEN);
-    this.feed({ type: "follow", host, port });
+    this.feed({ type: "follow", host, port, sharesHistory: sharesHistory === true });
+    if (sharesHistory === false) this.forgetHistory();
   }
 
   /** The data is our own from here on. */

@@ -186,13 +186,12 @@ export class NodeReplication implements Replication {
     return { name: "master", offset: this.offset, replicas };
   }
 
-  /** @param sharesHistory false = what the node holds is nothing of this master's */
-  follow(host: string, port: number, sharesHistory = true): boolean {
+  /** @param sharesHistory whether what the node holds is of this master's history, where the cluster knows */
+  follow(host: string, port: number, sharesHistory?: boolean): boolean {
     const { master } = this.replica.machine;
     if (master?.host === host && master.port === port) return false;
     this.host.arrivals.forget();
-    this.replica.follow(host, port);
-    if (!sharesHistory) this.replica.forgetHistory();
+    this.replica.follow(host, port, sharesHistory);
     this.host.config.recordMaster({ host, port });
     this.master.dropReplicas("we follow another master now");
     this.master.acks.retire();

@@ -14,6 +14,7 @@ import { ACKS_WITHOUT_CLUSTER, type Config } from "../config/config.ts";
 import { ConfigError } from "../config/kinds.ts";
 import type { Log } from "../node/log.ts";
 import type { Pauses } from "../node/pauses.ts";
+import type { NodeScripting } from "../scripting/scripting.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { ReplicationMaster } from "./master.ts";
@@ -31,6 +32,7 @@ export interface WriteAcksHost {
   readonly gates: Gates;
   readonly log: Log;
   readonly pauses: Pauses;
+  readonly scripting: Pick<NodeScripting, "busy">;
 }
 
 export class WriteAcks implements OutputBuffer {
@@ -41,9 +43,9 @@ export class WriteAcks implements OutputBuffer {
   #isWoken = false;
   /**
    * Since when there have been too few replicas, and where the log ended then; undefined = there are enough. What follows in the log
-   * is no client's write.
+   * is no client's write. A script that was running goes on writing, so both count from its end.
    */
-  #short: { readonly sinceMs: number; readonly logEnd: number } | undefined;
+  #short: { readonly sinceMs: number; logEnd?: number } | undefined;
   /** There have been for so long that nobody waits for them any more. */
   #isGivenUp = false;
 
@@ -108,9 +110,17 @@ export class WriteAcks implements OutputBuffer {
   }
 
   #holdsAll(): boolean {
-    const { end } = this.host.backlog;
-    if (this.#short !== undefined) this.#writes.pass(this.#short.logEnd, end);
-    return this.#writes.heldTo >= end;
+    const { backlog, changes } = this.host;
+    if (this.#short !== undefined && !this.#isAmidRequest) {
+      changes.flush();
+      this.#writes.pass((this.#short.logEnd ??= backlog.end), backlog.end);
+    }
+    return this.#writes.heldTo >= backlog.end;
+  }
+
+  /** A script or a transaction has begun, and nothing stops it halfway. */
+  get #isAmidRequest(): boolean {
+    return this.host.changes.isInUnit || this.host.scripting.busy !== undefined;
   }
 
   /** The batch at hand has ended by then, and all that it wrote is logged. */
@@ -170,19 +180,16 @@ export class WriteAcks implements OutputBuffer {
   }
 
   #notice(): void {
-    const { backlog, changes, config, gates } = this.host;
+    const { config, gates } = this.host;
     const timeoutMs = config.number("cluster-node-timeout");
     const isHeard = ({ ackAtMs }: ReplicaLink): boolean => nowMs() - ackAtMs <= timeoutMs + ACK_EVERY_MS;
     const wasShort = this.hasTooFewReplicas;
     const heard = this.master.followers.filter(isHeard);
     if (this.#copies === 0 || this.#writes.suffice(this.#copies, heard)) this.#short = undefined;
-    else if (this.#short === undefined) {
-      changes.flush();
-      this.#short = { sinceMs: nowMs(), logEnd: backlog.end };
-    }
+    else if (this.#short === undefined || this.#isAmidRequest) this.#short = { sinceMs: nowMs() };
     const isLong = nowMs() - (this.#short?.sinceMs ?? Infinity) > timeoutMs;
     const wasGivenUp = this.#isGivenUp;
-    this.#isGivenUp = this.#copies > 0 && (wasGivenUp || isLong) && !this.#holdsAll();
+    this.#isGivenUp = this.#copies > 0 && !this.#holdsAll() && (wasGivenUp || isLong);
     if (this.#isGivenUp && !wasGivenUp) this.#abandon("too few replicas have what it wrote or read");
     if (wasShort !== this.hasTooFewReplicas || wasGivenUp !== this.#isGivenUp) gates.refresh();
   }

@@ -198,6 +198,11 @@ export class Changes {
     this.#unit.end();
   }
 
+  /** A transaction or a script goes on, whether it has changed something or not. */
+  get isInUnit(): boolean {
+    return !this.#unit.isClosed;
+  }
+
   /** A transaction has changed something and goes on. */
   get isAmidUnit(): boolean {
     this.flush();

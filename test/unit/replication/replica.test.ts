@@ -317,6 +317,15 @@ describe("a master that dies while its copy is being loaded", () => {
   });
 });
 
+test("a copy that came whole is loaded before its master's heir is followed, and acknowledged to nobody", () => {
+  const bench = new Bench();
+  bench.ask();
+  bench.hear(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
+  const follow = { type: "follow", host: "b", port: 2, sharesHistory: true } as const;
+  expect(bench.machine.step(follow, bench.nowMs)).toEqual([]);
+  expect(bench.loaded()).toEqual(["disconnect", "connect b:2"]);
+});
+
 test("a stream that outgrows what is kept while its copy is loaded is asked for again from where that ends", () => {
   const bench = new Bench();
   bench.ask();

@@ -46,14 +46,13 @@ const hasMore = (a: Holding, b: Holding): boolean =>
 /** Replica: a master that recovers asks what we hold. It asks again where we cannot say yet. */
 export function answerMaster(turn: Turn, sender: ClusterNode, question: string): void {
   const { state } = turn;
-  const { acked, isLoadingCopy } = state.replication;
+  const { acked, isLoadingCopy, masterLinkUp } = state.replication;
   const master = state.masterOf(state.myself);
   if (master === undefined || isLoadingCopy === true) return;
   if (master === sender) return tell(turn, sender, question, acked);
   // It asks the replicas of all masters without slots, for it may have replaced one of these. Ours may as well be new.
-  const isUnrelated =
-    isMaster(master) && master.slotCount === 0 && acked?.holders.includes(sender.id) !== true;
-  if (isUnrelated) tell(turn, sender, question, undefined);
+  const mayBeReplaced = !masterLinkUp && acked?.holders.includes(sender.id) === true;
+  if (isMaster(master) && master.slotCount === 0 && !mayBeReplaced) tell(turn, sender, question, undefined);
 }
 
 export function hearHolding(turn: Turn, sender: ClusterNode, holding: Holding): void {
