@@ -54,7 +54,7 @@ function tendPeers(turn: Turn, isSecondOver: boolean): void {
     closeSilent(turn);
     pingRandom(turn);
   }
-  for (const node of state.peers()) if (!hasNoAddress(node)) tendNode(turn, node);
+  for (const node of state.peers()) tendNode(turn, node);
   tellNews(turn);
   state.peersDueAtMs = firstDueAtMs(state, turn.nowMs);
 }
@@ -121,12 +121,13 @@ function pingRandom(turn: Turn): void {
  * 1. A PING that waits for half the timeout, with nothing heard on its link since: perhaps only that is broken, so a new one
  *    is made, and the PING keeps waiting.
  * 2. A node whose last PONG is older than half the timeout is pinged, so each is within every timeout.
- * 3. One that stays silent comes under suspicion.
+ * 3. One that stays silent comes under suspicion. So does one whose address another node has got: redis-server never replaces such a master.
  */
 function tendNode(turn: Turn, node: ClusterNode): void {
   const { nowMs } = turn;
   const { nodeTimeoutMs } = turn.state.options;
   const halfMs = nodeTimeoutMs / 2;
+  if (hasNoAddress(node)) node.pingSentAtMs ||= nowMs;
   if ((node.flags & FLAG_MEET) !== 0) introduceAgain(turn, node);
   if (node.pingSentAtMs === 0) {
     if (node.linkUp && (nowMs - node.pongReceivedAtMs > halfMs || owesOffset(turn, node))) ping(turn, node);

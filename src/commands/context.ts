@@ -241,8 +241,8 @@ export interface Replication {
   takeOver(replId: string): void;
   /** Whether the client is a replica of ours. */
   isReplica(client: Client): boolean;
-  /** Why no replica can be served now; undefined = one can. */
-  refusal(): string | undefined;
+  /** Why the client cannot be served as a replica now; undefined = it can. */
+  refusal(client: Client): string | undefined;
   learn(client: Client, fact: ReplicaFact): void;
   /** Makes the client a replica. @param request undefined for SYNC, which has no words before its copy */
   attach(client: Client, request: PsyncRequest | undefined, reply: Reply): void;

@@ -35,6 +35,10 @@ export const isAmong = (holders: Holders | undefined, member: Member | undefined
 const NAME = `${REMARK}holders `;
 const MEMBER = /^([0-9a-f]{40})\/([0-9a-f]{8})$/;
 
+/** Before the capabilities by which a replica of ours says who it is, and whose replica. */
+export const MEMBER_CAPABILITY = "slotmesh:";
+export const MASTER_CAPABILITY = "slotmesh-master:";
+
 /** What a replica says of itself when it introduces itself to its master. */
 export const memberName = (id: string, session: string): string => `${id}/${session}`;
 

@@ -16,6 +16,8 @@ export interface ReplicaSurroundings {
   readonly password: Part | undefined;
   /** Who this server is (holders.ts), for a master that counts on its acknowledgements; undefined = no node of a cluster. */
   readonly member: string | undefined;
+  /** The node that alone may replace our data: another may have got its address. Undefined = we are no node of a cluster. */
+  readonly masterId: string | undefined;
   /** Nothing is acknowledged: another replica is about to take the master's place (cluster/failover/heirs/standing.ts). */
   readonly withholdsAcks: boolean;
   /** The master is a replica of ours as yet, and learns by our PSYNC that it is to take our place. */

@@ -5,6 +5,7 @@
 //             ^------------- anything that goes wrong -------------------------------------------'
 import { byteText } from "../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
+import { MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./holders.ts";
 import { PayloadReader } from "./payload.ts";
 import { readPsyncAnswer } from "./psync.ts";
 import type { ReplicaEffect, ReplicaEvent, ReplicaSurroundings } from "./replica-events.ts";
@@ -238,7 +239,7 @@ export class ReplicaMachine {
   #greeted(line: string): void {
     const alive = line.startsWith("+") || /^-(NOAUTH|NOPERM|ERR operation not permitted)/.test(line);
     if (!alive) return this.#fail(`PING was answered ${line}`, "warning");
-    const { user, password, port, announceIp, member } = this.around;
+    const { user, password, port, announceIp, member, masterId } = this.around;
     const awaited: string[] = [];
     const ask = (name: string, ...parts: Part[]): void => {
       awaited.push(name);
@@ -247,7 +248,10 @@ export class ReplicaMachine {
     if (password !== undefined) ask("AUTH", "AUTH", ...(user === undefined ? [] : [user]), password);
     ask("REPLCONF listening-port", "REPLCONF", "listening-port", port);
     if (announceIp !== undefined) ask("REPLCONF ip-address", "REPLCONF", "ip-address", announceIp);
-    const own = member === undefined ? [] : ["capa", `slotmesh:${member}`];
+    const own = [
+      ...(member === undefined ? [] : ["capa", MEMBER_CAPABILITY + member]),
+      ...(masterId === undefined ? [] : ["capa", MASTER_CAPABILITY + masterId]),
+    ];
     ask("REPLCONF capa", "REPLCONF", "capa", "eof", "capa", "psync2", ...own);
     this.#phase = { name: "introducing", awaited };
   }

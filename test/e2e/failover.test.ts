@@ -14,7 +14,7 @@ import {
   type NodeLine,
 } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
-import { redisCli, type Server } from "../support/servers.ts";
+import { redisCli, type Server, startOurs } from "../support/servers.ts";
 
 const scope = fileScope();
 const LIMIT_MS = 30_000;
@@ -75,6 +75,27 @@ describe.each([{ ours: 6 }, { ours: 3, redis: 3 }])("a cluster of %p", (kinds) =
     await untilOk(left);
     await expectKeys(left[0]!);
   });
+});
+
+test("a dead master is replaced whose address an empty node has got, and its replica keeps its keys", async () => {
+  const { servers, nodes } = await start({ ours: 6 });
+  const heir = nodes.find(isReplica)!;
+  const { port } = nodes.find(({ id }) => id === heir.master)!;
+  const dead = servers.find((server) => server.port === port)!;
+  const left = servers.filter((server) => server !== dead);
+  await dead.stop("SIGKILL");
+  await startOurs(scope, { "cluster-enabled": "yes", "repl-diskless-sync-delay": 0 }, { port });
+  await left.find((server) => server.port === heir.port)!.child.waitForOutput(/the replica of another node/);
+  for (const server of left) {
+    await eventually(
+      async () => (await lineOf(server.port, heir.master))?.flags.includes("noaddr"),
+      LIMIT_MS,
+    );
+    await (await server.connect()).ok("CONFIG", "SET", "cluster-node-timeout", 1500);
+  }
+  await eventually(async () => !isReplica(await lineOf(heir.port, heir.id)), LIMIT_MS);
+  await untilOk(left.map((server) => server.port));
+  await expectKeys(heir.port);
 });
 
 test("with cluster-fast-fail a master whose port refuses is replaced without the node timeout", async () => {

@@ -239,6 +239,62 @@ test.each([
   60_000,
 );
 
+describe("with a replica that follows", () => {
+  beforeEach(async () => {
+    await start({ "busy-reply-threshold": 20 });
+    await follow();
+  });
+  afterEach(() => scope.close());
+
+  async function loseReplica(): Promise<void> {
+    await replica.stop("SIGKILL");
+    await master.child.waitForOutput(/has left/);
+  }
+
+  test("a long script is not answered whose master is replaced", async () => {
+    const [runs, looks] = [await master.connect(), await master.connect()];
+    const script =
+      "redis.call('set', KEYS[1], 1) while redis.call('info', 'replication'):find('role:master') do end";
+    const answer = runs.ask("EVAL", script, 1, "y").catch((error: unknown) => String(error));
+    await eventually(async () => String(await looks.ask("PING")).startsWith("-BUSY"), LIMIT_MS, "it runs");
+    await (await replica.connect()).ok("CLUSTER", "FAILOVER", "TAKEOVER");
+    expect(String(await answer)).toContain("closed the connection");
+  });
+
+  test("a blocked client is not answered whom MIGRATE held up until the replica was gone", async () => {
+    const target = await startOurs(scope, { "cluster-enabled": "no" });
+    const [client, blocked, migrating] = [
+      await master.connect(),
+      await master.connect(),
+      await master.connect(),
+    ];
+    await client.ask("RPUSH", "{k}to", "old");
+    const moved = blocked
+      .ask("BLMOVE", "{k}from", "{k}to", "LEFT", "LEFT", 0)
+      .catch((error: unknown) => String(error));
+    const untilBlocked = (count: string): Promise<unknown> =>
+      eventually(async () => (await info(master.port, "clients"))["blocked_clients"] === count, LIMIT_MS);
+    await untilBlocked("1");
+    target.child.kill("SIGSTOP");
+    void migrating.ask("MIGRATE", "127.0.0.1", target.port, "{k}to", 0, LIMIT_MS).catch(() => {});
+    await untilBlocked("2");
+    await client.ask("RPUSH", "{k}from", "job");
+    await loseReplica();
+    target.child.kill("SIGCONT");
+    expect(await moved).toContain("closed the connection");
+  });
+
+  test("reads go on without it, though a key expires under a long script", async () => {
+    const client = await master.connect();
+    await client.ok("DEBUG", "SET-ACTIVE-EXPIRE", 0);
+    await client.ok("SET", "e", "1", "PX", 1);
+    await loseReplica();
+    const script = "redis.call('get', KEYS[1]) for i = 1, 2e7 do end return 1";
+    expect(await client.ask("EVAL_RO", script, 1, "e")).toBe(1);
+    expect(await client.ask("GET", "x")).toBe("1");
+  });
+});
+
 describe("a master that is back before it was missed leaves its place to its replica", () => {
   beforeEach(async () => {
     await start({ "cluster-node-timeout": 15_000 });

@@ -93,7 +93,7 @@ function selectGossip(turn: Turn, to: ClusterNode | undefined, atLeast: number):
     chosen.add(node);
   }
   // Those under suspicion everybody is told of.
-  turn.suspects ??= all.filter((node) => isSuspected(node) && isWorthTelling(node));
+  turn.suspects ??= all.filter((node) => isSuspected(node) && (isWorthTelling(node) || hasNoAddress(node)));
   for (const node of turn.suspects) chosen.add(node);
   return Array.from(chosen, toEntry);
 }

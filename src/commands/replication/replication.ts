@@ -104,7 +104,7 @@ export function sync(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 function refuseIfUnable(ctx: Context): void {
-  const refusal = ctx.server.replication.refusal();
+  const refusal = ctx.server.replication.refusal(ctx.client);
   if (refusal !== undefined) throw new ReplyError(refusal);
 }
 

@@ -36,7 +36,8 @@ export interface ClientsParts extends ClientHost {
 }
 
 /** Where what a client is sent goes on to, once its subscriptions are known. */
-function outputOf({ connection: { output } }: ClientConnection): OutputBuffer {
+/** Where a client's replies go. */
+export function outputOf({ connection: { output } }: ClientConnection): OutputBuffer {
   return output instanceof WithheldOutput ? output.next : output;
 }
 

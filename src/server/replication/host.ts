@@ -20,7 +20,6 @@ import type { Gates } from "../client/gates.ts";
 import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { NodePersistence } from "../persistence/persistence.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
-import type { NodeScripting } from "../scripting/scripting.ts";
 import type { Stats } from "../node/stats.ts";
 import type { Waiting } from "../subscribe/waiting.ts";
 
@@ -47,7 +46,6 @@ export interface ReplicationHost {
   /** Undefined when cluster mode is off. */
   readonly cluster: Cluster | undefined;
   readonly pauses: Pauses;
-  readonly scripting: NodeScripting;
   readonly frame: ExecutionFrame;
   readonly databases: NodeDatabases;
   readonly functions: NodeFunctions;

@@ -4,7 +4,7 @@ import { after, nowMs, soon } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
 import { randomHex } from "../../io/random.ts";
 import type { History } from "../../replication/history.ts";
-import { parseMember } from "../../replication/holders.ts";
+import { MASTER_CAPABILITY, MEMBER_CAPABILITY, parseMember } from "../../replication/holders.ts";
 import { answerPsync, type PsyncRequest } from "../../replication/psync.ts";
 import type { Part } from "../../resp/encode.ts";
 import { WAITAOF_WITHOUT_FILE } from "../../resp/errors.ts";
@@ -19,9 +19,6 @@ import { WriteAcks } from "./write-acks.ts";
 export const TURN_BYTES = 1 << 20;
 
 const encoder = new TextEncoder();
-
-/** Before the capability by which a replica of ours says who it is. */
-const MEMBER_CAPABILITY = "slotmesh:";
 
 /** What a client waits for that said WAIT or WAITAOF. */
 interface Waiter {
@@ -107,6 +104,12 @@ export class ReplicationMaster {
     return phase !== "introduced";
   }
 
+  /** Whether a client has said that it is the replica of another node, whose address we have got. */
+  isAnothers(client: { readonly id: number }): boolean {
+    const masterId = this.#links.get(client.id)?.masterId;
+    return masterId !== undefined && masterId !== this.host.cluster?.id;
+  }
+
   /** Replicas that acknowledged lately enough for min-replicas-to-write. */
   get goodCount(): number {
     const longestMs = this.host.config.number("min-replicas-max-lag") * 1000;
@@ -129,6 +132,8 @@ export class ReplicationMaster {
         if (fact.name === "psync2") link.takesNewIds = true;
         if (fact.name.startsWith(MEMBER_CAPABILITY))
           link.member = parseMember(fact.name.slice(MEMBER_CAPABILITY.length));
+        if (fact.name.startsWith(MASTER_CAPABILITY))
+          link.masterId = fact.name.slice(MASTER_CAPABILITY.length);
         break;
       case "copyOnly":
         link.copyOnly = fact.on;

@@ -29,6 +29,8 @@ export class ReplicaLink implements Follower {
   takesNewIds = false;
   /** Who it is, where it is a node of ours. */
   member: Member | undefined;
+  /** Whom it takes us for, where it says so. */
+  masterId: string | undefined;
   /** Wants a copy and no stream. */
   copyOnly = false;
   withoutKeys = false;

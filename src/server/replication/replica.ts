@@ -74,6 +74,7 @@ export class ReplicationReplica {
     const hasHistory = (): boolean => this.#hasHistory;
     const session = this.#session;
     const isWithholding = (): boolean => this.withholdsAcks;
+    const masterId = (): string | undefined => this.#masterId;
     const filled = (value: string): Uint8Array | undefined => (value === "" ? undefined : bytesOf(value));
     this.machine = new ReplicaMachine({
       get replId() {
@@ -106,6 +107,9 @@ export class ReplicationReplica {
       get member() {
         return host.cluster === undefined ? undefined : memberName(host.cluster.id, session);
       },
+      get masterId() {
+        return masterId();
+      },
       get withholdsAcks() {
         return isWithholding();
       },
@@ -119,6 +123,11 @@ export class ReplicationReplica {
   get isHolder(): boolean {
     const { cluster } = this.host;
     return cluster !== undefined && this.holders?.sessions.get(cluster.id) === this.#session;
+  }
+
+  /** Whose replica this node of a cluster is. */
+  get #masterId(): string | undefined {
+    return this.host.cluster?.state.myself.masterId ?? undefined;
   }
 
   get isFollowing(): boolean {
@@ -285,7 +294,8 @@ export class ReplicationReplica {
 
   #copyBegins(replId: string | undefined, offset: number, size: number | undefined): void {
     const { backlog } = this.host;
-    const holdsData = this.host.keys.total() > 0;
+    const holdsData = this.host.keys.total() > 0 || this.isHolder;
+    const senderId = this.#masterId;
     const listener = {
       replacing: (): void => {
         this.isLoading = true;
@@ -305,6 +315,10 @@ export class ReplicationReplica {
         this.host.changes.sinceSave += this.host.keys.total();
         this.#hasHistory = replId !== undefined;
         this.history.renew(replId ?? randomHex(20));
+        // Its sender was replaced meanwhile, and had gone on without the heir (as in cluster/roles.ts).
+        const masterId = this.#masterId;
+        if (masterId !== undefined && masterId !== senderId && holders?.sessions.has(masterId) === false)
+          this.forgetHistory();
         backlog.restart(offset);
         this.#synced.forget();
         this.host.databases.settled();

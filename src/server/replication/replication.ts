@@ -251,7 +251,8 @@ export class NodeReplication implements Replication {
     this.followNobody();
   }
 
-  refusal(): string | undefined {
+  refusal(client: Client): string | undefined {
+    if (this.master.isAnothers(client)) return "NOMASTERLINK Can't SYNC with the replica of another node";
     if (this.isFailingOver) return "NOMASTERLINK Can't SYNC while failing over";
     if (this.host.cluster?.isRecovering === true)
       return "NOMASTERLINK Can't SYNC while my replicas may have what I lost";

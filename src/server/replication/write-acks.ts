@@ -6,7 +6,7 @@ import { nowMs, soon } from "../../io/clock.ts";
 import { GatheredOutput, type Outlet, type OutputBuffer } from "../../io/turn.ts";
 import { formatHolders, HeldWrites, type Holders } from "../../replication/holders.ts";
 import type { ClientConnection } from "../client/client.ts";
-import type { Clients } from "../client/clients.ts";
+import { type Clients, outputOf } from "../client/clients.ts";
 import type { Gates } from "../client/gates.ts";
 import { HeldReplies } from "../client/held-replies.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -14,7 +14,6 @@ import { ACKS_WITHOUT_CLUSTER, type Config } from "../config/config.ts";
 import { ConfigError } from "../config/kinds.ts";
 import type { Log } from "../node/log.ts";
 import type { Pauses } from "../node/pauses.ts";
-import type { NodeScripting } from "../scripting/scripting.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { ReplicationMaster } from "./master.ts";
@@ -32,7 +31,6 @@ export interface WriteAcksHost {
   readonly gates: Gates;
   readonly log: Log;
   readonly pauses: Pauses;
-  readonly scripting: Pick<NodeScripting, "busy">;
 }
 
 export class WriteAcks implements OutputBuffer {
@@ -41,11 +39,10 @@ export class WriteAcks implements OutputBuffer {
   readonly #writes: HeldWrites;
   readonly #held = new HeldReplies(() => this.#wake());
   #isWoken = false;
-  /**
-   * Since when there have been too few replicas, and where the log ended then; undefined = there are enough. What follows in the log
-   * is no client's write. A script that was running goes on writing, so both count from its end.
-   */
-  #short: { readonly sinceMs: number; logEnd?: number } | undefined;
+  /** Since when there have been too few replicas; undefined = there are enough. */
+  #shortSinceMs: number | undefined;
+  /** Where the log ended when it was first seen with so many writes. */
+  #lastWrite = { count: 0, logEnd: 0 };
   /** There have been for so long that nobody waits for them any more. */
   #isGivenUp = false;
 
@@ -60,7 +57,7 @@ export class WriteAcks implements OutputBuffer {
       () => host.cluster?.state.myself.configEpoch ?? 0,
     );
     this.#copies = config.number("cluster-write-acks");
-    if (this.#copies > 0) this.#short = { sinceMs: nowMs(), logEnd: 0 };
+    if (this.#copies > 0) this.#shortSinceMs = nowMs();
     clients.awaitReplicas(this.#copies > 0 ? this : undefined);
     config.onChange("cluster-write-acks", (copies) => {
       if (copies > 0 && !config.flag("cluster-enabled")) throw new ConfigError(ACKS_WITHOUT_CLUSTER);
@@ -79,7 +76,7 @@ export class WriteAcks implements OutputBuffer {
 
   /** Writes are refused: their replies would wait for replicas that are not there. */
   get hasTooFewReplicas(): boolean {
-    return this.#short !== undefined;
+    return this.#shortSinceMs !== undefined;
   }
 
   /** What is here may be lost, and nobody can tell when that ends: nothing of it is shown. */
@@ -110,17 +107,20 @@ export class WriteAcks implements OutputBuffer {
   }
 
   #holdsAll(): boolean {
-    const { backlog, changes } = this.host;
-    if (this.#short !== undefined && !this.#isAmidRequest) {
-      changes.flush();
-      this.#writes.pass((this.#short.logEnd ??= backlog.end), backlog.end);
-    }
-    return this.#writes.heldTo >= backlog.end;
+    if (this.hasTooFewReplicas) this.#passExpiries();
+    return this.#writes.heldTo >= this.host.backlog.end;
   }
 
-  /** A script or a transaction has begun, and nothing stops it halfway. */
-  get #isAmidRequest(): boolean {
-    return this.host.changes.isInUnit || this.host.scripting.busy !== undefined;
+  /**
+   * Reads go on without replicas, though keys expire. New writes are refused then, but one that had begun may still come: of a long script,
+   * or of a blocked client.
+   */
+  #passExpiries(): void {
+    const { backlog, changes } = this.host;
+    if (changes.isAmidUnit) return;
+    if (changes.loggedWrites !== this.#lastWrite.count)
+      this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
+    this.#writes.pass(this.#lastWrite.logEnd, backlog.end);
   }
 
   /** The batch at hand has ended by then, and all that it wrote is logged. */
@@ -185,36 +185,39 @@ export class WriteAcks implements OutputBuffer {
     const isHeard = ({ ackAtMs }: ReplicaLink): boolean => nowMs() - ackAtMs <= timeoutMs + ACK_EVERY_MS;
     const wasShort = this.hasTooFewReplicas;
     const heard = this.master.followers.filter(isHeard);
-    if (this.#copies === 0 || this.#writes.suffice(this.#copies, heard)) this.#short = undefined;
-    else if (this.#short === undefined || this.#isAmidRequest) this.#short = { sinceMs: nowMs() };
-    const isLong = nowMs() - (this.#short?.sinceMs ?? Infinity) > timeoutMs;
+    if (this.#copies === 0 || this.#writes.suffice(this.#copies, heard)) this.#shortSinceMs = undefined;
+    else this.#shortSinceMs ??= nowMs();
+    const isLong = nowMs() - (this.#shortSinceMs ?? Infinity) > timeoutMs;
     const wasGivenUp = this.#isGivenUp;
     this.#isGivenUp = this.#copies > 0 && !this.#holdsAll() && (wasGivenUp || isLong);
     if (this.#isGivenUp && !wasGivenUp) this.#abandon("too few replicas have what it wrote or read");
     if (wasShort !== this.hasTooFewReplicas || wasGivenUp !== this.#isGivenUp) gates.refresh();
   }
 
-  /** Whoever waits is not answered: nobody knows what becomes of it. */
+  /** Whoever waits is not answered, nor a request that has yet to end, as a long script: nobody knows what becomes of it. */
   #abandon(reason: string): void {
     const outlets = new Set<Outlet>();
     for (const part of this.#held.drop()) {
       if (part instanceof GatheredOutput) part.drop(outlets);
       else this.host.clients.output.afterAll(part);
     }
-    const isWaiting = ({ connection }: ClientConnection): boolean => outlets.has(connection);
+    const isWaiting = (client: ClientConnection): boolean =>
+      outlets.has(client.connection) || (client.isWaiting && outputOf(client) === this);
     for (const client of [...this.host.clients.all()].filter(isWaiting)) client.close(reason);
   }
 
   /** This node follows another from here on, which may lack what clients wait for. */
   retire(): void {
-    this.#short = undefined;
+    this.#shortSinceMs = undefined;
     this.#isGivenUp = false;
     this.#abandon("we follow another master now, which may lack what it wrote or read");
   }
 
   /** This node is a master from here on. @param holders as its own master named them last */
   inherit(holders?: Holders): void {
-    this.#writes.inherit(holders, this.host.backlog.end);
+    const { backlog, changes } = this.host;
+    this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
+    this.#writes.inherit(holders, backlog.end);
     this.look();
   }
 }

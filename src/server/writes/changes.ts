@@ -34,6 +34,8 @@ export class Changes {
   expiredKeys = 0;
   /** Keys that were evicted since then. */
   evictedKeys = 0;
+  /** Grows whenever a write is logged: not with messages, remarks, or keys that go by themselves. */
+  loggedWrites = 0;
   /** Told what happens to keys. */
   listener: (event: EngineEvent) => void = () => {};
   /** Of the request that is about to run; undefined = nothing, or it is logged. */
@@ -73,7 +75,9 @@ export class Changes {
     this.#count++;
     this.#isRewritten = true;
     this.handleEvents();
-    if (this.isLogged) this.#unit.append(database, this.memory.slot, this.#encoded(parts), false);
+    if (!this.isLogged) return;
+    this.loggedWrites++;
+    this.#unit.append(database, this.memory.slot, this.#encoded(parts), false);
   }
 
   /** The handler has run; `from` and `to` say where its request lies, as in `applied`. */
@@ -111,6 +115,7 @@ export class Changes {
     if (!this.isLogged || this.memory.getU32(STATE_RECORD_LENGTH) === 0) return; // XREADGROUP may have nothing to tell
     this.flush();
     const isSeveral = this.#unit.isEmpty && this.#hasSeveralRecords();
+    this.loggedWrites++;
     this.#unit.append(database, this.memory.slot, recordBytes(this.memory), isSeveral);
   }
 
@@ -128,6 +133,7 @@ export class Changes {
   /** Logs the run noted so far. To be called before its bytes are moved and before the log is read. */
   flush(): void {
     if (this.#runFrom === this.#runTo) return;
+    this.loggedWrites++;
     this.#unit.append(this.#runDatabase, this.#runSlot, this.#run(), this.#runCount > 1);
     this.#runFrom = this.#runTo = this.#runCount = 0;
   }
@@ -198,11 +204,6 @@ export class Changes {
     this.#unit.end();
   }
 
-  /** A transaction or a script goes on, whether it has changed something or not. */
-  get isInUnit(): boolean {
-    return !this.#unit.isClosed;
-  }
-
   /** A transaction has changed something and goes on. */
   get isAmidUnit(): boolean {
     this.flush();
@@ -229,6 +230,7 @@ export class Changes {
     this.flush();
     const parts: Part[] = [];
     for (let i = 0; i < this.args.count; i++) parts.push(this.args.bytes(i));
+    if (!isMessage) this.loggedWrites++;
     this.#unit.append(database, this.memory.slot, encodeRequest(parts), false, isMessage);
   }
 

@@ -17,10 +17,6 @@ export class LogUnit {
     if (this.#state === "closed") this.#state = "empty";
   }
 
-  get isClosed(): boolean {
-    return this.#state === "closed";
-  }
-
   /** Something has been logged that waits for its end. */
   get isBegun(): boolean {
     return this.#state === "held" || this.#state === "open";

@@ -17,6 +17,7 @@ class Bench {
     offset: 0,
     syncedOffset: undefined as number | undefined,
     member: undefined as string | undefined,
+    masterId: undefined,
     withholdsAcks: false,
     isHandingOver: false,
     port: 7001,

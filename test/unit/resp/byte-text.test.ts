@@ -21,6 +21,7 @@ test("what a master answers is told as it came", () => {
     offset: 0,
     syncedOffset: undefined,
     member: undefined,
+    masterId: undefined,
     withholdsAcks: false,
     isHandingOver: false,
     port: 1,
