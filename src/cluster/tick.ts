@@ -9,11 +9,11 @@ import { connectInTurn } from "./links.ts";
 import { deleteLostKeys } from "./lost-slots.ts";
 import { driveManual, pingSuccessor } from "./failover/manual-failover.ts";
 import { FLAG_MEET } from "./bus/message.ts";
-import { hasNoAddress, isInHandshake, isReplica, type ClusterNode } from "./node.ts";
+import { hasNoAddress, isInHandshake, isReplica, isSuspectedOrFailed, type ClusterNode } from "./node.ts";
 import { endAnswers } from "./bus/publications.ts";
 import { moveToOrphan } from "./failover/replica-migration.ts";
 import { followMaster, followMastersMaster } from "./roles.ts";
-import type { ClusterState } from "./state.ts";
+import { type ClusterState, isForeign } from "./state.ts";
 import type { Turn } from "./turn.ts";
 
 const HANDSHAKE_MIN_MS = 1000;
@@ -54,7 +54,7 @@ function tendPeers(turn: Turn, isSecondOver: boolean): void {
     closeSilent(turn);
     pingRandom(turn);
   }
-  for (const node of state.peers()) tendNode(turn, node);
+  for (const node of state.peers()) (hasNoAddress(node) ? tendAddressless : tendNode)(turn, node);
   tellNews(turn);
   state.peersDueAtMs = firstDueAtMs(state, turn.nowMs);
 }
@@ -121,13 +121,12 @@ function pingRandom(turn: Turn): void {
  * 1. A PING that waits for half the timeout, with nothing heard on its link since: perhaps only that is broken, so a new one
  *    is made, and the PING keeps waiting.
  * 2. A node whose last PONG is older than half the timeout is pinged, so each is within every timeout.
- * 3. One that stays silent comes under suspicion. So does one whose address another node has got: redis-server never replaces such a master.
+ * 3. One that stays silent comes under suspicion.
  */
 function tendNode(turn: Turn, node: ClusterNode): void {
   const { nowMs } = turn;
   const { nodeTimeoutMs } = turn.state.options;
   const halfMs = nodeTimeoutMs / 2;
-  if (hasNoAddress(node)) node.pingSentAtMs ||= nowMs;
   if ((node.flags & FLAG_MEET) !== 0) introduceAgain(turn, node);
   if (node.pingSentAtMs === 0) {
     if (node.linkUp && (nowMs - node.pongReceivedAtMs > halfMs || owesOffset(turn, node))) ping(turn, node);
@@ -139,6 +138,17 @@ function tendNode(turn: Turn, node: ClusterNode): void {
     turn.dropLink(node);
     turn.openLink(node);
   }
+  suspectIfSilent(turn, node);
+}
+
+/**
+ * Another node has got its address. It is suspected like any that is silent, but not among redis-servers: there its replica may have
+ * copied from that other node, and must not take its place.
+ */
+function tendAddressless(turn: Turn, node: ClusterNode): void {
+  const { state, nowMs } = turn;
+  if (isSuspectedOrFailed(node) || state.peers().some((peer) => isForeign(state, peer))) return;
+  node.pingSentAtMs ||= nowMs;
   suspectIfSilent(turn, node);
 }
 

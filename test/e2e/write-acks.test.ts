@@ -11,6 +11,9 @@ import { isGoing, slotMigrations, untilEnded } from "../support/whole-slots.ts";
 const LIMIT_MS = 20_000;
 const NO_REPLICAS = "-NOREPLICAS Not enough good replicas to write.";
 
+/** A script is suspended after so many instructions, not calls: with slow calls alone its node would stand still for a second. */
+const SPIN = "for i = 1, 10000 do end";
+
 let scope: Scope;
 let master: Server;
 let replica: Server;
@@ -207,38 +210,6 @@ test("a replica that was replaced by another is to be forgotten; until then nobo
   }
 }, 60_000);
 
-test.each([
-  ["for a moment", false],
-  ["for longer than cluster-node-timeout", true],
-])(
-  "a long script is not answered whose replica has been gone %s",
-  async (_, isLong) => {
-    await start({ "busy-reply-threshold": 20 });
-    try {
-      await follow();
-      const [runs, looks, witness] = [await master.connect(), await master.connect(), await master.connect()];
-      await looks.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", 1);
-      await witness.ok("CLIENT", "SETNAME", "witness");
-      const script = `
-      local function isThere(text) return redis.call('client', 'list'):find(text) end
-      redis.call('del', KEYS[1]) -- who has begun to write is not stopped
-      while isThere('name=witness') or isThere('flags=S') do end
-      local untilSec = redis.call('time')[1] + ARGV[1]
-      repeat redis.call('incr', KEYS[1]) until redis.call('time')[1] + 0 >= untilSec`;
-      const answer = runs
-        .ask("EVAL", script, 1, "y", isLong ? 3 : 0)
-        .catch((error: unknown) => String(error));
-      await eventually(async () => String(await looks.ask("PING")).startsWith("-BUSY"), LIMIT_MS, "it runs");
-      await replica.stop("SIGKILL");
-      witness.close();
-      expect(String(await answer)).toContain("closed the connection");
-    } finally {
-      await scope.close();
-    }
-  },
-  60_000,
-);
-
 describe("with a replica that follows", () => {
   beforeEach(async () => {
     await start({ "busy-reply-threshold": 20 });
@@ -251,14 +222,44 @@ describe("with a replica that follows", () => {
     await master.child.waitForOutput(/has left/);
   }
 
+  test.each([
+    ["for a moment", false],
+    ["for longer than cluster-node-timeout", true],
+  ])("a long script is not answered whose replica has been gone %s", async (_, isLong) => {
+    const [runs, looks, witness] = [await master.connect(), await master.connect(), await master.connect()];
+    await looks.ok("DEBUG", "SET-DISABLE-DENY-SCRIPTS", 1);
+    await witness.ok("CLIENT", "SETNAME", "witness");
+    const script = `
+      local function isThere(text) return redis.call('client', 'list'):find(text) end
+      redis.call('del', KEYS[1]) -- who has begun to write is not stopped
+      while isThere('name=witness') or isThere('flags=S') do ${SPIN} end
+      local untilSec = redis.call('time')[1] + ARGV[1]
+      repeat redis.call('incr', KEYS[1]) until redis.call('time')[1] + 0 >= untilSec`;
+    const answer = runs.ask("EVAL", script, 1, "y", isLong ? 3 : 0).catch((error: unknown) => String(error));
+    await eventually(async () => String(await looks.ask("PING")).startsWith("-BUSY"), LIMIT_MS, "it runs");
+    await replica.stop("SIGKILL");
+    witness.close();
+    expect(String(await answer)).toContain("closed the connection");
+  });
+
   test("a long script is not answered whose master is replaced", async () => {
     const [runs, looks] = [await master.connect(), await master.connect()];
-    const script =
-      "redis.call('set', KEYS[1], 1) while redis.call('info', 'replication'):find('role:master') do end";
+    const script = `redis.call('set', KEYS[1], 1) while redis.call('info', 'replication'):find('role:master') do ${SPIN} end`;
     const answer = runs.ask("EVAL", script, 1, "y").catch((error: unknown) => String(error));
     await eventually(async () => String(await looks.ask("PING")).startsWith("-BUSY"), LIMIT_MS, "it runs");
     await (await replica.connect()).ok("CLUSTER", "FAILOVER", "TAKEOVER");
     expect(String(await answer)).toContain("closed the connection");
+  });
+
+  test("a write that a manual failover has held up is redirected", async () => {
+    const client = await master.connect();
+    await client.ok("SET", "x", "1");
+    await client.ok("CLIENT", "PAUSE", LIMIT_MS, "WRITE");
+    const reply = client.ask("SET", "x", "2");
+    await (await replica.connect()).ok("CLUSTER", "FAILOVER");
+    await eventually(async () => (await info(master.port, "replication"))["role"] === "slave", LIMIT_MS);
+    await (await master.connect()).ok("CLIENT", "UNPAUSE");
+    expect(await reply).toStartWith("-MOVED");
   });
 
   test("a blocked client is not answered whom MIGRATE held up until the replica was gone", async () => {
@@ -284,13 +285,18 @@ describe("with a replica that follows", () => {
     expect(await moved).toContain("closed the connection");
   });
 
-  test("reads go on without it, though a key expires under a long script", async () => {
+  test("reads go on without it, though keys expire under a long script", async () => {
     const client = await master.connect();
     await client.ok("DEBUG", "SET-ACTIVE-EXPIRE", 0);
-    await client.ok("SET", "e", "1", "PX", 1);
+    const keys = ["{e}1", "{e}2"];
+    for (const key of keys) await client.ok("SET", key, "1", "PX", 1);
     await loseReplica();
-    const script = "redis.call('get', KEYS[1]) for i = 1, 2e7 do end return 1";
-    expect(await client.ask("EVAL_RO", script, 1, "e")).toBe(1);
+    const script = `
+      redis.call('mget', unpack(KEYS))
+      local untilSec = redis.call('time')[1] + 3
+      while redis.call('time')[1] + 0 < untilSec do end
+      return 1`;
+    expect(await client.ask("EVAL_RO", script, 2, ...keys)).toBe(1);
     expect(await client.ask("GET", "x")).toBe("1");
   });
 });

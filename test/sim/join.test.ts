@@ -318,6 +318,22 @@ test("a node that comes back under another address is found again", () => {
   expect(seen).toMatchObject({ ip: "10.7.7.7", port: 7777, busPort: 17_777 });
 });
 
+test.each([
+  ["at once", 0],
+  ["once its replica, which was cut off, is back", 10_000],
+])("a master whose address another node has got is replaced %s", (_, awayMs) => {
+  const world = new World({ seed: 61, masters: 4, replicas: 4, compact: true });
+  world.run(2000);
+  world.crash("m1");
+  world.node("m1").disk = "";
+  world.restart("m1");
+  world.run(500);
+  world.partition(["r1"]);
+  world.run(awayMs);
+  world.heal();
+  world.runUntil(() => world.node("r1").machine.state.myself.slotCount > 0, 5000);
+});
+
 test("another node at a known address is not taken for the old one", () => {
   const world = new World({ seed: 61, masters: 4 });
   const old = world.node("m1").id;

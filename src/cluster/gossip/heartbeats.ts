@@ -8,7 +8,7 @@
 // A heartbeat tells of a tenth of all nodes, as Redis's does. Only three of them are drawn at random; the others are those that have
 // answered us last. To hear of a fresh answer spares the receiver a PING, and a quarter of all heartbeats are saved so.
 import { FLAG_MEET, type Extensions, type GossipEntry, type Header, type NodeId } from "../bus/message.ts";
-import { hasNoAddress, isInHandshake, isSuspected, type ClusterNode } from "../node.ts";
+import { hasNoAddress, isInHandshake, isSuspected, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import type { ClusterState, Link } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
@@ -93,7 +93,7 @@ function selectGossip(turn: Turn, to: ClusterNode | undefined, atLeast: number):
     chosen.add(node);
   }
   // Those under suspicion everybody is told of.
-  turn.suspects ??= all.filter((node) => isSuspected(node) && (isWorthTelling(node) || hasNoAddress(node)));
+  turn.suspects ??= all.filter((node) => isSuspected(node) && isWorthTelling(node));
   for (const node of turn.suspects) chosen.add(node);
   return Array.from(chosen, toEntry);
 }
@@ -109,7 +109,8 @@ export function noteAnswer({ state }: Turn, { id }: ClusterNode): void {
 }
 
 function isWorthTelling(node: ClusterNode): boolean {
-  return !isInHandshake(node) && !hasNoAddress(node) && node.port !== 0 && node.ip !== "";
+  if (hasNoAddress(node)) return isSuspectedOrFailed(node); // it is a report
+  return !isInHandshake(node) && node.port !== 0 && node.ip !== "";
 }
 
 /** The same object for as long as it says the same: a node that joins hundreds tells each of them of dozens. */

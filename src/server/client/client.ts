@@ -421,6 +421,11 @@ export class ClientConnection implements Client, ConnectionUser {
     this.release();
   }
 
+  /** Its request has begun to run, and is answered later. */
+  get isBlocked(): boolean {
+    return this.#isBlocked && !this.#isAnswered;
+  }
+
   get isWaiting(): boolean {
     return this.isHeld && !this.#isAnswered;
   }

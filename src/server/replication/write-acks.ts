@@ -117,9 +117,11 @@ export class WriteAcks implements OutputBuffer {
    */
   #passExpiries(): void {
     const { backlog, changes } = this.host;
-    if (changes.isAmidUnit) return;
-    if (changes.loggedWrites !== this.#lastWrite.count)
+    changes.flush();
+    if (changes.loggedWrites !== this.#lastWrite.count) {
+      if (changes.isAmidUnit) return; // some of it may not be in the log yet
       this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
+    }
     this.#writes.pass(this.#lastWrite.logEnd, backlog.end);
   }
 
@@ -202,7 +204,7 @@ export class WriteAcks implements OutputBuffer {
       else this.host.clients.output.afterAll(part);
     }
     const isWaiting = (client: ClientConnection): boolean =>
-      outlets.has(client.connection) || (client.isWaiting && outputOf(client) === this);
+      outlets.has(client.connection) || (client.isBlocked && outputOf(client) === this);
     for (const client of [...this.host.clients.all()].filter(isWaiting)) client.close(reason);
   }
 
