@@ -37,6 +37,15 @@ async function follow(): Promise<void> {
   await untilWritable();
 }
 
+/** Each test of a group has a master of its own, whose replica follows. */
+function followInEach(flags: Record<string, string | number>): void {
+  beforeEach(async () => {
+    await start(flags);
+    await follow();
+  });
+  afterEach(() => scope.close());
+}
+
 async function untilWritable(): Promise<void> {
   await untilOk([master.port, replica.port]);
   const client = await master.connect();
@@ -211,11 +220,7 @@ test("a replica that was replaced by another is to be forgotten; until then nobo
 }, 60_000);
 
 describe("with a replica that follows", () => {
-  beforeEach(async () => {
-    await start({ "busy-reply-threshold": 20 });
-    await follow();
-  });
-  afterEach(() => scope.close());
+  followInEach({ "busy-reply-threshold": 20 });
 
   async function loseReplica(): Promise<void> {
     await replica.stop("SIGKILL");
@@ -302,11 +307,7 @@ describe("with a replica that follows", () => {
 });
 
 describe("a master that is back before it was missed leaves its place to its replica", () => {
-  beforeEach(async () => {
-    await start({ "cluster-node-timeout": 15_000 });
-    await follow();
-  });
-  afterEach(() => scope.close());
+  followInEach({ "cluster-node-timeout": 15_000 });
 
   async function restartMaster(): Promise<void> {
     await master.stop("SIGKILL");

@@ -38,6 +38,14 @@ export function untilWritten(shards: Shards, slot: number, withinMs: number): nu
   return shards.world.runUntil(() => countOf(shards, slot) > before, withinMs);
 }
 
+/** Writes have been acknowledged for a while: all replicas are holders. */
+export function settled(copies: number, replicas: number, spares = 0): Shards {
+  const shards = begin(copies, { seed: 1, replicas, spares, delayMs: [10, 10] });
+  untilWritten(shards, 0, 5000);
+  shards.world.run(2000);
+  return shards;
+}
+
 function misfortune({ world, streams }: Shards, random: Random): void {
   const { awake, name } = random.pick(world.nodes);
   const other = random.pick(world.nodes).name;

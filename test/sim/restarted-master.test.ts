@@ -1,20 +1,12 @@
 // cluster-write-acks: a master that is back before it was missed has lost its memory, and asks its replicas what they hold.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
-import { begin, type Shards, untilWritten } from "./acked-chaos.ts";
-import type { WorldOptions } from "./world.ts";
+import { settled, untilWritten } from "./acked-chaos.ts";
 
 setDefaultTimeout(120_000);
 
-function beginWritten(copies: number, options: Pick<WorldOptions, "replicas" | "spares">): Shards {
-  const shards = begin(copies, { seed: 1, delayMs: [10, 10], ...options });
-  untilWritten(shards, 0, 5000);
-  shards.world.run(2000);
-  return shards;
-}
-
 test("it does not wait for the replica of a new master, which has no slots yet", () => {
-  const shards = beginWritten(1, { replicas: 3, spares: 2 });
+  const shards = settled(1, 3, 2);
   const { world } = shards;
   world.ask("s1", { type: "replicate", node: world.node("s0").id });
   world.run(2000);
@@ -26,7 +18,7 @@ test("it does not wait for the replica of a new master, which has no slots yet",
 });
 
 test("nor for one of a master without slots whose replica it once was", () => {
-  const shards = beginWritten(2, { replicas: 6, spares: 3 });
+  const shards = settled(2, 6, 3);
   const { world } = shards;
   for (const name of ["s1", "s2"]) world.ask(name, { type: "replicate", node: world.node("s0").id });
   world.run(3000);
@@ -42,7 +34,7 @@ test("nor for one of a master without slots whose replica it once was", () => {
 });
 
 test("it is replaced though one replica had gone on with its stream, and the other not", () => {
-  const shards = beginWritten(2, { replicas: 9 });
+  const shards = settled(2, 9);
   const { world } = shards;
   const replicas = ["r0", "r3", "r6"];
   const hasWon = (name: string): boolean => isMaster(world.node(name).machine.state.myself);
@@ -62,7 +54,7 @@ test("it is replaced though one replica had gone on with its stream, and the oth
 test.each(["is back at once", "stays away"])(
   "its only replica has just taken a full copy, and takes over when it %s",
   (fate) => {
-    const shards = beginWritten(1, { replicas: 3 });
+    const shards = settled(1, 3);
     const { world, streams } = shards;
     const replica = world.node("r0");
     streams.overrun(replica);

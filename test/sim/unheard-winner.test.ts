@@ -3,7 +3,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { rivalsOf } from "../../src/cluster/failover/heirs/withholding.ts";
 import { isMaster } from "../../src/cluster/node.ts";
-import { begin, type Shards, untilWritten } from "./acked-chaos.ts";
+import { begin, settled, type Shards, untilWritten } from "./acked-chaos.ts";
 import type { World } from "./world.ts";
 
 // Virtual time is cheap, but not free on a busy machine.
@@ -13,14 +13,6 @@ setDefaultTimeout(120_000);
 const LONG_MS = 20_000;
 
 const stateOf = (world: World, name: string) => world.node(name).machine.state;
-
-/** Writes have been acknowledged for a while: all replicas are holders. */
-function settled(copies: number, replicas: number): Shards {
-  const shards = begin(copies, { seed: 1, replicas, delayMs: [10, 10], compact: true });
-  untilWritten(shards, 0, 5000);
-  shards.world.run(2000);
-  return shards;
-}
 
 /** The votes for r0 are on their way to it. m0 runs, and r3 is its other replica. */
 function voted(how: "failed" | "manual", replicas = 6): Shards {
@@ -146,7 +138,7 @@ describe("a candidate that the master has left out of its holders", () => {
 });
 
 test("a replica that its master has not named yet does not take over by hand behind its sibling's back", () => {
-  const shards = begin(1, { seed: 1, replicas: 6, delayMs: [10, 10], compact: true });
+  const shards = begin(1, { seed: 1, replicas: 6, delayMs: [10, 10] });
   const { world } = shards;
   untilWritten(shards, 0, 5000);
   world.crash("r0");

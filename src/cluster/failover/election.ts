@@ -8,7 +8,7 @@ import { hasNextEpoch } from "../door.ts";
 import { broadcastPong } from "../gossip/heartbeats.ts";
 import { endManual, MANUAL_LIMIT_MS, mayElectManually } from "./manual-failover.ts";
 import type { Header, NodeId } from "../bus/message.ts";
-import { sendToPeer } from "./heirs/messages.ts";
+import { ASK_EVERY_MS, sendToPeer } from "./heirs/messages.ts";
 import { hasEveryWrite, whyItMayLackWrites, withdraw } from "./heirs/standing.ts";
 import {
   hasFailed,
@@ -35,8 +35,6 @@ const RANK_DELAY_MS = 1000;
 /** Replicas of ours that stand at the same time ask one after another, this far apart at most. */
 const TURN_MAX_MS = 500;
 const TURNS_IN_TIMEOUT = 30;
-/** Voters that have not voted are asked again: a link may have been down, at either end. */
-const ASK_EVERY_MS = 500;
 /** Where votes went to others, the next epoch is asked for within this. */
 const MOST_BACKOFF_MS = 300;
 /** A manual failover that has to wait for it is still in time. */

@@ -36,7 +36,6 @@ export interface ClientsParts extends ClientHost {
 }
 
 /** Where what a client is sent goes on to, once its subscriptions are known. */
-/** Where a client's replies go. */
 export function outputOf({ connection: { output } }: ClientConnection): OutputBuffer {
   return output instanceof WithheldOutput ? output.next : output;
 }

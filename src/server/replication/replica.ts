@@ -8,7 +8,7 @@ import { randomHex } from "../../io/random.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { connect, type Connection } from "../../io/sockets.ts";
 import type { History } from "../../replication/history.ts";
-import { type Holders, memberName, parseHolders } from "../../replication/holders.ts";
+import { type Holders, isAmong, memberName, parseHolders } from "../../replication/holders.ts";
 import { ReplicaMachine } from "../../replication/replica.ts";
 import type { ReplicaEffect, ReplicaEvent } from "../../replication/replica-events.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
@@ -122,7 +122,7 @@ export class ReplicationReplica {
   /** Whether the data has every write that our master may have counted us for. */
   get isHolder(): boolean {
     const { cluster } = this.host;
-    return cluster !== undefined && this.holders?.sessions.get(cluster.id) === this.#session;
+    return cluster !== undefined && isAmong(this.holders, { id: cluster.id, session: this.#session });
   }
 
   /** Whose replica this node of a cluster is. */

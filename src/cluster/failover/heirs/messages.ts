@@ -10,7 +10,7 @@ export type ModuleMessage = Extract<Body, { type: "module" }>;
 
 const MODULE_ID = bytesOf("slotmesh");
 
-/** Questions are repeated so often: a link may have been down. */
+/** Questions to siblings, and requests for votes, are repeated so often: a link may have been down, at either end. */
 export const ASK_EVERY_MS = 500;
 
 export const KINDS = {

@@ -52,7 +52,7 @@ export function hasEveryWrite(turn: Turn): boolean {
     const told = answerOf(id);
     if (told === undefined || told.replId === acked.replId) return false;
     // A master that has named no holders yet has taken no writes: its stream is the one before it, by another name. Only that master knows.
-    return told.epoch < acked.epoch || (told.epoch === acked.epoch && wasChosen(state));
+    return told.epoch < acked.epoch || (told.epoch === acked.epoch && chosenAmong(state) !== undefined);
   };
   const isEnough =
     acked.isWithheld &&
@@ -68,9 +68,9 @@ export function hasEveryWrite(turn: Turn): boolean {
   return isEnough;
 }
 
-/** Whether our master, back without its memory, has compared all holders and found that none has more than we. */
-const wasChosen = ({ manual }: ClusterState): boolean =>
-  manual.phase === "ready" && manual.holders !== undefined;
+/** The holders that our master, back without its memory, has compared, and of which none has more than we; undefined = it has not. */
+const chosenAmong = ({ manual }: ClusterState): readonly NodeId[] | undefined =>
+  manual.phase === "ready" ? manual.holders : undefined;
 
 /** Siblings whose answers a candidate needs: of `each` all, of `some` so many. */
 interface Asked {
@@ -80,10 +80,9 @@ interface Asked {
 }
 
 function whomToAsk(state: ClusterState, { holders, copies }: AckedWrites): Asked {
-  const { manual, myself } = state;
-  const isOther = (id: NodeId): boolean => id !== myself.id;
-  if (manual.phase === "ready" && manual.holders !== undefined)
-    return { each: manual.holders.filter(isOther), some: [], someCount: 0 };
+  const isOther = (id: NodeId): boolean => id !== state.myself.id;
+  const compared = chosenAmong(state);
+  if (compared !== undefined) return { each: compared.filter(isOther), some: [], someCount: 0 };
   const siblings = holders.filter(isOther);
   const someCount = Math.max(1, holders.length - copies + 1) - (holders.length - siblings.length);
   // Our master may have left out one that has taken its place, and has writes of its own acknowledged.
