@@ -48,7 +48,7 @@ export interface BreakableNode {
   readonly host: string;
   /** The port for clients. */
   readonly port: number;
-  /** Where its files are, `node.log` among them. */
+  /** Absolute path of its directory, which contains `node.log`. */
   readonly dir: string;
   /** Ends it at once, as `kill -9`: what it has not written to its files is gone. Nothing happens when it does not run. */
   kill(): Promise<void>;
@@ -94,7 +94,7 @@ export interface EmbeddedServer extends BreakableNode {
   /** Can be put forward. */
   readonly clock: EmbeddedClock;
   /** The port, for what works on servers and clusters alike. */
-  readonly ports: readonly [number];
+  readonly ports: [number];
   /** As that of every node; a temporary directory goes with it, so that `restart` begins with nothing. */
   stop(): Promise<void>;
   /** `stop`, for `await using server = await startServer()`. */
@@ -195,9 +195,9 @@ export interface EmbeddedCluster {
   /** The address that its nodes are reached at. */
   readonly host: string;
   /** Of all nodes, those made masters first. */
-  readonly ports: readonly number[];
+  readonly ports: number[];
   /** In the order of `ports`. */
-  readonly nodes: readonly ClusterMember[];
+  readonly nodes: ClusterMember[];
   /**
    * The master that serves this key now; during a failover, the one with the highest configEpoch. Throws an Error when no running node
    * does.
@@ -291,7 +291,7 @@ export interface EmbeddedSentinels {
   /** Can be put forward. */
   readonly clock: EmbeddedClock;
   /** What client libraries are given: `new Redis({ sentinels, name: "mymaster" })`. */
-  readonly sentinels: readonly BreakableNode[];
+  readonly sentinels: BreakableNode[];
   /** With their replicas. */
   readonly masters: readonly WatchedMaster[];
   /** Ends all of them; their data goes with them. */

@@ -3,25 +3,25 @@ import { emptyBitmap, forEachSlotBeyond, hasSlot, rangesOf } from "../cluster/bu
 import type { SlotBitmap } from "../cluster/bus/message.ts";
 import { every, pause } from "../io/clock.ts";
 import { shareSlots } from "../cluster/slot-table.ts";
-import type { ClusterEvent } from "./api.ts";
-import type { Member } from "./cluster.ts";
+import type { ClusterEvent, ClusterMember } from "./api.ts";
+import type { Member } from "./cluster-handle.ts";
 
 /** Between two looks: what has changed and changed back meanwhile is not told. */
 const LOOK_EVERY_MS = 5;
 
 interface Standing {
-  readonly role: Member["role"];
+  readonly role: ClusterMember["role"];
   readonly masterPort: number | undefined;
   readonly slots: SlotBitmap;
   readonly state: "ok" | "fail" | "down";
 }
 
-export type Picture = ReadonlyMap<Member, Standing>;
+export type Picture = ReadonlyMap<ClusterMember, Standing>;
 
 export const pictureOf = (members: readonly Member[]): Picture =>
-  new Map(members.map((member) => [member, standingOf(member)]));
+  new Map(members.map((member) => [member.handle, standingOf(member)]));
 
-function standingOf({ role, masterPort, node }: Member): Standing {
+function standingOf({ handle: { role, masterPort }, node }: Member): Standing {
   const { ok, myself } = node.cluster.state;
   return {
     role,
@@ -40,8 +40,8 @@ export function* changesBetween(before: Picture, now: Picture): Generator<Cluste
   }
 }
 
-function* gainsOf(to: Member, before: Picture, now: Picture): Generator<ClusterEvent> {
-  const gained = new Map<Member | undefined, number[]>();
+function* gainsOf(to: ClusterMember, before: Picture, now: Picture): Generator<ClusterEvent> {
+  const gained = new Map<ClusterMember | undefined, number[]>();
   forEachSlotBeyond(now.get(to)!.slots, before.get(to)?.slots ?? emptyBitmap(), (slot) => {
     const [from] = [...before].find(([, { slots }]) => hasSlot(slots, slot)) ?? [];
     const slots = gained.get(from);

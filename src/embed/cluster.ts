@@ -1,8 +1,7 @@
-// A cluster inside the caller's process, as the caller holds it.
+// A cluster inside the caller's process: the operations behind its handle.
 import { Sequence } from "../io/clock.ts";
-import { bitmapOf, isSubset, rangeWords, slotRanges, slotsIn } from "../cluster/bus/slot-bitmap.ts";
+import { bitmapOf, isSubset, rangeWords, slotsIn } from "../cluster/bus/slot-bitmap.ts";
 import { type ClusterNode, isReplica } from "../cluster/node.ts";
-import type { ClusterState } from "../cluster/state.ts";
 import { reasonOf } from "../io/reason.ts";
 import { CommandLink } from "../launch/command-link.ts";
 import { copyFunctions } from "../launch/functions.ts";
@@ -16,47 +15,22 @@ import type {
   ClusterPredicate,
   EmbeddedCluster,
   SlotMove,
-  SlotRange,
 } from "./api.ts";
 import { changesSince, pictureOf } from "./changes.ts";
-import { clock } from "./clock.ts";
+import type { Member } from "./cluster-handle.ts";
 import { Conditions } from "./conditions.ts";
 import { fill } from "./fill.ts";
 import { FirstLayout } from "./first-layout.ts";
-import { NodeHandle } from "./handle.ts";
 import { ClusterNetwork, type Group, type Members } from "./network.ts";
 import type { EmbeddedNode } from "./node.ts";
 import { masterOfSlot, slotOfKey } from "./placement.ts";
 import { type Lack, READY_TIMEOUT_MS, untilNothingLacks } from "./readiness.ts";
 
-export class Member extends NodeHandle implements ClusterMember {
-  get id(): string {
-    return this.#state.myself.id;
-  }
-
-  get role(): "master" | "replica" {
-    return isReplica(this.#state.myself) ? "replica" : "master";
-  }
-
-  get masterPort(): number | undefined {
-    const { myself } = this.#state;
-    return isReplica(myself) ? this.#state.masterOf(myself)?.port : undefined;
-  }
-
-  get slots(): readonly SlotRange[] {
-    return slotRanges(this.#state.myself.slots);
-  }
-
-  /** The cluster as this node sees it, or saw it last. */
-  get #state(): Readonly<ClusterState> {
-    return this.node.cluster.state;
-  }
-}
-
-export class Cluster implements EmbeddedCluster {
-  readonly clock = clock;
+export class Cluster {
+  /** The public `nodes` array. It follows `members`, and is separate because callers may sort it. */
+  readonly handles: ClusterMember[];
   readonly #conditions: Conditions;
-  readonly #network = new ClusterNetwork(() => this.nodes);
+  readonly #network = new ClusterNetwork(() => this.members);
   readonly #first: FirstLayout;
   readonly #resets = new Sequence();
   #isStopped = false;
@@ -66,26 +40,19 @@ export class Cluster implements EmbeddedCluster {
    * @param end ends all nodes; rejects when one of them lost data
    */
   constructor(
-    readonly nodes: Member[],
+    readonly members: Member[],
     private readonly addStranger: () => Promise<Member>,
     private readonly end: () => Promise<void>,
   ) {
-    this.#conditions = new Conditions(() => this.nodes.map(({ node }) => node));
-    this.#first = new FirstLayout(nodes);
-  }
-
-  get host(): string {
-    return this.nodes[0]!.host;
-  }
-
-  get ports(): readonly number[] {
-    return this.nodes.map(({ port }) => port);
+    this.#conditions = new Conditions(() => this.members.map(({ node }) => node));
+    this.#first = new FirstLayout(members);
+    this.handles = members.map(({ handle }) => handle);
   }
 
   ownerOf(key: string | Uint8Array): Member {
     const slot = slotOfKey(key);
     const master = this.#masterOf(slot);
-    const owner = this.nodes.find(({ id }) => id === master?.id);
+    const owner = this.members.find(({ handle }) => handle.id === master?.id);
     if (owner?.node.isRunning === true) return owner;
     const why = master === undefined ? "no node" : `port ${master.port}, which does not run,`;
     throw new Error(`${why} serves slot ${slot}`);
@@ -93,18 +60,29 @@ export class Cluster implements EmbeddedCluster {
 
   replicaOf(key: string | Uint8Array): Member | undefined {
     const master = this.#masterOf(slotOfKey(key));
-    return this.nodes.find(
+    return this.members.find(
       ({ node }) =>
         node.isRunning && master !== undefined && node.cluster.state.myself.masterId === master.id,
     );
   }
 
-  async until(what: ClusterCondition | ClusterPredicate, timeoutMs = READY_TIMEOUT_MS): Promise<void> {
-    const look =
-      typeof what === "string" ? this.#conditions.lookFor(what) : () => lackOfPredicate(what, this);
-    const name = typeof what === "string" ? `"${what}"` : "so";
-    await this.#wait(look, `not ${name} within ${timeoutMs} ms`, timeoutMs);
-    if (what === "failed over") this.#conditions.forgetFailovers();
+  /** @param handle the argument of a predicate */
+  async until(
+    what: ClusterCondition | ClusterPredicate,
+    handle: EmbeddedCluster,
+    timeoutMs = READY_TIMEOUT_MS,
+  ): Promise<void> {
+    if (typeof what === "string") return this.#untilCondition(what, timeoutMs);
+    await this.#wait(() => lackOfPredicate(what, handle), `not so within ${timeoutMs} ms`, timeoutMs);
+  }
+
+  async #untilCondition(condition: ClusterCondition, timeoutMs = READY_TIMEOUT_MS): Promise<void> {
+    await this.#wait(
+      this.#conditions.lookFor(condition),
+      `not "${condition}" within ${timeoutMs} ms`,
+      timeoutMs,
+    );
+    if (condition === "failed over") this.#conditions.forgetFailovers();
   }
 
   async failover(replica: ClusterMember): Promise<void> {
@@ -131,31 +109,33 @@ export class Cluster implements EmbeddedCluster {
   async #reset(): Promise<void> {
     this.#requireStarted();
     this.heal();
-    for (const node of this.nodes) node.resume();
+    for (const { node } of this.members) node.resume();
     if (!this.#first.isKept || this.#conditions.moving() !== undefined) await this.#first.restore();
-    for (const { node } of this.nodes) node.answerAsEver();
-    const masters = this.nodes.filter(({ role }) => role === "master");
+    this.#updateHandles();
+    for (const { node } of this.members) node.answerAsEver();
+    const masters = this.members.filter(({ handle }) => handle.role === "master");
     await Promise.all(masters.map(({ node }) => ask(node, "FLUSHALL")));
-    await this.until("ok");
+    await this.#untilCondition("ok");
     this.#conditions.forgetFailovers();
   }
 
-  async addNode({ replicaOf }: AddedNode = {}): Promise<Member> {
+  async addNode({ replicaOf }: AddedNode = {}): Promise<ClusterMember> {
     this.#requireStarted();
     if (replicaOf !== undefined && isReplica(this.#nodeOf(replicaOf).cluster.state.myself))
       throw new Error(`port ${replicaOf.port} is a replica, and only masters can have one`);
     const member = await this.addStranger();
-    const meet = ({ host, port, node }: Member): Promise<ReplyValue> =>
+    const meet = ({ handle: { host, port }, node }: Member): Promise<ReplyValue> =>
       ask(member.node, "CLUSTER", "MEET", host, port, node.running.busPort);
-    await Promise.all(this.nodes.filter(({ node }) => node.isRunning).map(meet));
-    this.nodes.push(member);
-    await this.until("ok");
+    await Promise.all(this.members.filter(({ node }) => node.isRunning).map(meet));
+    this.members.push(member);
+    this.#updateHandles();
+    await this.#untilCondition("ok");
     if (replicaOf === undefined) await this.#bringFunctions(member);
     else {
       await ask(member.node, "CLUSTER", "REPLICATE", replicaOf.id);
-      await this.until("ok");
+      await this.#untilCondition("ok");
     }
-    return member;
+    return member.handle;
   }
 
   async reshard({ slots, to }: SlotMove): Promise<void> {
@@ -163,7 +143,7 @@ export class Cluster implements EmbeddedCluster {
     const id = await ask(node, "CLUSTER", "MIGRATION", "IMPORT", ...rangeWords(slots));
     const wanted = bitmapOf(slotsIn(slots));
     const look = (): Lack => {
-      const jobs = this.nodes.flatMap((each) =>
+      const jobs = this.members.flatMap((each) =>
         each.node.isRunning ? each.node.running.slotMigrations.jobs : [],
       );
       const failed = jobs.find((job) => job.id === id && ["failed", "cancelled"].includes(job.phase));
@@ -195,7 +175,9 @@ export class Cluster implements EmbeddedCluster {
   }
 
   events(): AsyncIterableIterator<ClusterEvent> {
-    return changesSince(pictureOf(this.nodes), () => (this.#isStopped ? undefined : pictureOf(this.nodes)));
+    return changesSince(pictureOf(this.members), () =>
+      this.#isStopped ? undefined : pictureOf(this.members),
+    );
   }
 
   stop(): Promise<void> {
@@ -204,8 +186,8 @@ export class Cluster implements EmbeddedCluster {
     return this.end();
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.stop();
+  #updateHandles(): void {
+    this.handles.splice(0, Infinity, ...this.members.map(({ handle }) => handle));
   }
 
   #wait(look: () => Lack | Promise<Lack>, failure: string, timeoutMs = READY_TIMEOUT_MS): Promise<void> {
@@ -222,7 +204,7 @@ export class Cluster implements EmbeddedCluster {
 
   /** Gives a new master those of the first one. */
   async #bringFunctions(to: Member): Promise<void> {
-    const from = this.nodes.find(({ node, role }) => node.isRunning && role === "master")!;
+    const from = this.members.find(({ node, handle }) => node.isRunning && handle.role === "master")!;
     const asked = ({ node }: Member) => ({ ask: (...request: readonly Part[]) => ask(node, ...request) });
     await copyFunctions(asked(from), asked(to), (why) => {
       throw new Error(why);
@@ -230,13 +212,13 @@ export class Cluster implements EmbeddedCluster {
   }
 
   #nodeOf(member: ClusterMember): EmbeddedNode {
-    const own = this.nodes.find((each) => each === member);
+    const own = this.members.find(({ handle }) => handle === member);
     if (own === undefined) throw new Error(`port ${member.port} is no node of this cluster`);
     return own.node;
   }
 
   #masterOf(slot: number): ClusterNode | undefined {
-    const nodes = this.nodes.map(({ node }) => node);
+    const nodes = this.members.map(({ node }) => node);
     return masterOfSlot(slot, nodes);
   }
 }
@@ -252,7 +234,7 @@ async function ask({ target }: EmbeddedNode, ...request: readonly Part[]): Promi
 }
 
 /** A predicate that throws is not met yet: a client in it may be refused while things change. */
-async function lackOfPredicate(predicate: ClusterPredicate, cluster: Cluster): Promise<Lack> {
+async function lackOfPredicate(predicate: ClusterPredicate, cluster: EmbeddedCluster): Promise<Lack> {
   try {
     return (await predicate(cluster)) ? undefined : `${predicate} is not met`;
   } catch (error) {

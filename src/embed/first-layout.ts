@@ -1,5 +1,5 @@
 // What a cluster was when it was given to its user, so that the next test can have the same.
-import type { Member } from "./cluster.ts";
+import type { Member } from "./cluster-handle.ts";
 import { changesBetween, pictureOf } from "./changes.ts";
 
 export class FirstLayout {
@@ -20,9 +20,9 @@ export class FirstLayout {
 
   /** Ends all nodes, has them forget what became of the cluster, and starts them again. */
   async restore(): Promise<void> {
-    await Promise.all(this.members.map((member) => member.kill()));
+    await Promise.all(this.members.map(({ node }) => node.kill()));
     this.members.splice(this.#nodesConfs.length); // they were added
     for (const [i, { node }] of this.members.entries()) node.cluster.rewind(this.#nodesConfs[i]!);
-    await Promise.all(this.members.map((member) => member.restart()));
+    await Promise.all(this.members.map(({ node }) => node.restart()));
   }
 }

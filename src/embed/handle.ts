@@ -1,51 +1,56 @@
-// A node as its user holds it, alone or among others: where it is, and what can be done to it on purpose.
+// Handles: the objects that the library returns. They are plain objects whose methods are closures, so a method can be detached
+// (`afterAll(cluster.stop)`), and spreading, serializing or printing a handle shows its public state and no internals.
 import { ReplyError } from "../resp/errors.ts";
-import type { BreakableNode, RequestPattern } from "./api.ts";
+import type { BreakableNode, EmbeddedServer } from "./api.ts";
+import { clock } from "./clock.ts";
 import type { EmbeddedNode } from "./node.ts";
 
-export class NodeHandle implements BreakableNode {
-  readonly host: string;
-  readonly port: number;
-  readonly dir: string;
-  readonly #node: EmbeddedNode;
+/** Bun, Deno and Node call this method in `console.log`. Without it they print `[Getter]` for live properties. */
+const INSPECT = Symbol.for("nodejs.util.inspect.custom");
 
-  constructor(node: EmbeddedNode) {
-    this.#node = node;
-    this.host = node.host;
-    this.port = node.port;
-    this.dir = node.dir;
-  }
+type Address = Pick<BreakableNode, "host" | "port" | "dir">;
 
-  /** No field: whoever prints a handle, as a failed test does, does not mean all that a node is made of. */
-  get node(): EmbeddedNode {
-    return this.#node;
-  }
-
-  kill(): Promise<void> {
-    return this.#node.kill();
-  }
-
-  stop(): Promise<void> {
-    return this.#node.stop();
-  }
-
-  restart(): Promise<void> {
-    return this.#node.restart();
-  }
-
-  pause(): void {
-    this.#node.pause();
-  }
-
-  resume(): void {
-    this.#node.resume();
-  }
-
-  failOn({ error, ...requests }: RequestPattern & { readonly error: string }): void {
-    this.#node.answer(requests, new ReplyError(error));
-  }
-
-  slowOn({ ms, ...requests }: RequestPattern & { readonly ms: number }): void {
-    this.#node.answer(requests, ms);
-  }
+/**
+ * @param state enumerable properties; getters stay live
+ * @param methods not enumerable, so that the handle can be cloned and compared like plain data
+ */
+export function createHandle<State extends object, Methods extends object>(
+  state: State,
+  methods: Methods,
+): State & Methods {
+  const snapshot = (): State => ({ ...state });
+  const hidden = { ...methods, toJSON: snapshot, [INSPECT]: snapshot };
+  const handle = Object.defineProperties({}, Object.getOwnPropertyDescriptors(state));
+  for (const key of Reflect.ownKeys(hidden))
+    Object.defineProperty(handle, key, {
+      value: Reflect.get(hidden, key),
+      writable: true,
+      configurable: true,
+    });
+  return handle as State & Methods;
 }
+
+/** The handle that a start function returns. Its methods are enumerable: `{ ...cluster, client }` can still stop the cluster. */
+export function createRootHandle<State extends object, Methods extends { stop(): Promise<void> }>(
+  state: State,
+  methods: Methods,
+): State & Methods & Pick<EmbeddedServer, "clock" | typeof Symbol.asyncDispose> {
+  return Object.assign(createHandle(state, {}), methods, { clock, [Symbol.asyncDispose]: methods.stop });
+}
+
+export const addressOf = ({ host, port, dir }: EmbeddedNode): Address => ({ host, port, dir });
+
+export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Address> {
+  return {
+    kill: () => node.kill(),
+    stop: () => node.stop(),
+    restart: () => node.restart(),
+    pause: () => node.pause(),
+    resume: () => node.resume(),
+    failOn: ({ error, ...requests }) => node.answer(requests, new ReplyError(error)),
+    slowOn: ({ ms, ...requests }) => node.answer(requests, ms),
+  };
+}
+
+export const createNodeHandle = (node: EmbeddedNode): BreakableNode =>
+  createHandle(addressOf(node), nodeMethods(node));

@@ -4,7 +4,7 @@
 //   const redis = new Redis.Cluster(cluster.ports.map((port) => ({ host: cluster.host, port })));
 //   ...
 //   await cluster.stop();
-import { makeTemporaryDirectory, removeDirectory } from "../io/disk.ts";
+import { absolute, makeTemporaryDirectory, removeDirectory } from "../io/disk.ts";
 import { CommandLink } from "../launch/command-link.ts";
 import { join } from "../launch/join.ts";
 import { makeNodeDirectories } from "../launch/node-directories.ts";
@@ -17,12 +17,12 @@ import type {
   SentinelsOptions,
   ServerOptions,
 } from "./api.ts";
-import { clock } from "./clock.ts";
-import { Cluster, Member } from "./cluster.ts";
+import { createClusterHandle, createMember, type Member } from "./cluster-handle.ts";
+import { Cluster } from "./cluster.ts";
+import { addressOf, createRootHandle, nodeMethods } from "./handle.ts";
 import { ended, type EmbeddedNode, startNode } from "./node.ts";
 import { type Members, startMembers, startStranger } from "./members.ts";
 import { READY_TIMEOUT_MS, untilWhole } from "./readiness.ts";
-import { Server } from "./server.ts";
 import { startWatched } from "./sentinels.ts";
 
 export { StartError } from "../server/config/start-error.ts";
@@ -37,7 +37,7 @@ export async function startServer(options: ServerOptions = {}): Promise<Embedded
     await node.close();
     throw error;
   }
-  return new Server(node);
+  return createRootHandle({ ...addressOf(node), ports: [node.port] satisfies [number] }, nodeMethods(node));
 }
 
 export async function startCluster(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
@@ -45,7 +45,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Embedd
   requireCount("masters", masters, 1);
   requireCount("replicas", replicas, 0);
   const isTemporary = options.dir === undefined;
-  const dir = options.dir ?? makeTemporaryDirectory("slotmesh-");
+  const dir = absolute(options.dir ?? makeTemporaryDirectory("slotmesh-"));
   const nodes: EmbeddedNode[] = [];
   /** Nodes that were asked for later; some may be starting. */
   const added: Promise<Member>[] = [];
@@ -61,16 +61,12 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Embedd
     const addStranger = (): Promise<Member> => {
       const member = startStranger(`${dir}/node-${dirs.length + added.length + 1}`, options).then((node) => {
         nodes.push(node);
-        return new Member(node);
+        return createMember(node);
       });
       added.push(member);
       return member;
     };
-    return new Cluster(
-      nodes.map((node) => new Member(node)),
-      addStranger,
-      stop,
-    );
+    return createClusterHandle(new Cluster(nodes.map(createMember), addStranger, stop));
   } catch (error) {
     await stop().catch(() => {}); // it was not to be
     throw error;
@@ -89,7 +85,7 @@ export async function startSentinels(options: SentinelsOptions = {}): Promise<Em
     const dirs = makeNodeDirectories(dir, masters * (1 + replicas) + sentinels);
     const shape = { masters, replicas, sentinels, timeoutMs };
     const watched = await startWatched(nodes, dirs, { ...options, ...shape });
-    return { ...watched, clock, stop, [Symbol.asyncDispose]: stop };
+    return createRootHandle(watched, { stop });
   } catch (error) {
     await stop().catch(() => {}); // it was not to be
     throw error;

@@ -1,7 +1,7 @@
 // The network between the nodes of a cluster, for whoever holds the cluster to break.
 import { Network, type NetworkNode } from "../io/network.ts";
 import type { ClusterMember } from "./api.ts";
-import type { Member } from "./cluster.ts";
+import type { Member } from "./cluster-handle.ts";
 
 export type Group = readonly (ClusterMember | "clients")[];
 export type Members = ClusterMember | readonly ClusterMember[];
@@ -41,7 +41,7 @@ export class ClusterNetwork {
   }
 
   #node(member: ClusterMember): NetworkNode {
-    const found = this.members().find((each) => each === member);
+    const found = this.members().find(({ handle }) => handle === member);
     if (found === undefined) throw new Error(`port ${member.port} is no node of this cluster`);
     return found.node;
   }

@@ -6,7 +6,7 @@ import { CommandLink } from "../launch/command-link.ts";
 import { masterName, sentinelFile } from "../launch/sentinel-files.ts";
 import { untilWatched } from "../launch/watching.ts";
 import type { EmbeddedSentinels, SentinelsOptions, WatchedMaster } from "./api.ts";
-import { NodeHandle } from "./handle.ts";
+import { addressOf, createHandle, createNodeHandle, nodeMethods } from "./handle.ts";
 import { type EmbeddedNode, forReplication, startNode, startSentinelNode } from "./node.ts";
 
 const LOOK_EVERY_MS = 5;
@@ -19,17 +19,18 @@ interface Shape {
   readonly timeoutMs: number;
 }
 
-class Master extends NodeHandle implements WatchedMaster {
-  readonly replicaPorts: readonly number[];
-
-  constructor(
-    readonly name: string,
-    node: EmbeddedNode,
-    readonly replicas: readonly NodeHandle[],
-  ) {
-    super(node);
-    this.replicaPorts = replicas.map(({ port }) => port);
-  }
+function createMasterHandle(
+  name: string,
+  node: EmbeddedNode,
+  replicas: readonly EmbeddedNode[],
+): WatchedMaster {
+  const state = {
+    name,
+    ...addressOf(node),
+    replicas: replicas.map(createNodeHandle),
+    replicaPorts: replicas.map(({ port }) => port),
+  };
+  return createHandle(state, nodeMethods(node));
 }
 
 /**
@@ -85,11 +86,10 @@ export async function startWatched(
   } finally {
     for (const link of links) link.close();
   }
-  const replicasOf = (master: number): NodeHandle[] =>
-    following.filter((_, i) => i % masters === master).map((node) => new NodeHandle(node));
+  const replicasOf = (master: number): EmbeddedNode[] => following.filter((_, i) => i % masters === master);
   return {
-    sentinels: sentinels.map((node) => new NodeHandle(node)),
-    masters: leading.map((node, i) => new Master(masterName(i), node, replicasOf(i))),
+    sentinels: sentinels.map(createNodeHandle),
+    masters: leading.map((node, i) => createMasterHandle(masterName(i), node, replicasOf(i))),
   };
 }
 

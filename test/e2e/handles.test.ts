@@ -1,0 +1,26 @@
+// The objects that the library returns: detached methods, and what spreading, serializing and printing show.
+import { expect, test } from "bun:test";
+import { relative } from "node:path";
+import { startCluster } from "../../src/embed/index.ts";
+import { fileScope } from "../support/cleanup.ts";
+import { alsoElsewhere } from "../support/elsewhere.ts";
+import { run } from "../support/process.ts";
+import { commandOf } from "../support/runtimes.ts";
+import { ROOT } from "../support/servers.ts";
+import { tempDir } from "../support/temp.ts";
+
+const NAME = "methods can be detached, and handles show their public state only";
+
+test(`under bun ${NAME}`, async () => {
+  const { code, output } = await run(commandOf("bun", `${ROOT}test/support/handles.mjs`), {}, 60_000);
+  expect([code, output]).toEqual([0, ""]);
+}, 70_000);
+
+alsoElsewhere(NAME, "handles.mjs");
+
+test("a relative dir becomes absolute, for added nodes too", async () => {
+  const dir = tempDir(fileScope());
+  await using cluster = await startCluster({ masters: 1, replicas: 0, dir: relative(".", dir) });
+  await cluster.addNode();
+  expect(cluster.nodes.map((node) => node.dir)).toEqual([`${dir}/node-1`, `${dir}/node-2`]);
+});
