@@ -1,9 +1,10 @@
 // Digests.
+import { plainBytes } from "../resp/copies.ts";
 import { builtin } from "./runtime.ts";
 
 /** The 16 bytes of an MD5 digest. */
 export function md5(data: Uint8Array): Uint8Array {
-  return builtin("node:crypto").createHash("md5").update(data).digest();
+  return plainBytes(builtin("node:crypto").createHash("md5").update(data).digest());
 }
 
 /** In hexadecimal digits. */
@@ -15,7 +16,7 @@ export function digest(algorithm: "sha1" | "sha256", data: string | Uint8Array):
 export function hmac(key: Uint8Array, ...parts: readonly Uint8Array[]): Uint8Array {
   const made = builtin("node:crypto").createHmac("sha256", key);
   for (const part of parts) made.update(part);
-  return made.digest();
+  return plainBytes(made.digest());
 }
 
 /** Whether secrets of one length are alike; how long it takes does not tell where they differ. */

@@ -192,7 +192,7 @@ export class Connection implements Outlet, Resource, SocketUser {
       longer.set(bytes, last.length);
       this.#queue[this.#queue.length - 1] = longer;
     } else if (bytes.length >= BLOCK_BYTES) {
-      this.#queue.push(bytes.slice());
+      this.#queue.push(new Uint8Array(bytes)); // unlike `slice`, this also copies a Buffer
     } else {
       const block = new Uint8Array(BLOCK_BYTES);
       block.set(bytes);

@@ -1,8 +1,9 @@
 // Text that stands for bytes: one character for each, U+0000 to U+00FF. What is no UTF-8 keeps its bytes this way, and
 // can still be split, compared and matched as text is.
 import { Buffer } from "node:buffer";
+import { plainBytes } from "./copies.ts";
 
-export const bytesOf = (text: string): Uint8Array => Buffer.from(text, "latin1");
+export const bytesOf = (text: string): Uint8Array => plainBytes(Buffer.from(text, "latin1"));
 
 /** The text that stands for [from, to) of bytes. `TextDecoder("latin1")` is windows-1252 and changes 0x80 to 0x9f. */
 export const byteText = (bytes: Uint8Array, from = 0, to = bytes.length): string =>

@@ -3,6 +3,13 @@
 /** Shorter runs are copied one by one: a view, which copying many at once takes, costs more. */
 const SHORT_BYTES = 100;
 
+/**
+ * Returns a plain Uint8Array over the same memory. `Buffer.slice()` returns a view where `Uint8Array.slice()` returns a
+ * copy, so a Buffer passes through here before it is handed on as a Uint8Array.
+ */
+export const plainBytes = (bytes: Uint8Array): Uint8Array =>
+  bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+
 /** Copies the bytes in [from, to) to `at`. @returns the address behind the copy */
 export function copyBytes(
   source: Uint8Array,

@@ -5,15 +5,19 @@ import { Client } from "../support/client.ts";
 import { info, untilReplicating } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { encodeRequest } from "../support/resp.ts";
-import { startRedis, startSubject } from "../support/servers.ts";
+import { SOCKET_RUNTIMES } from "../support/runtimes.ts";
+import { type Flags, type Server, type StartOptions, startRedis, startSubject } from "../support/servers.ts";
 
 const MIB = 1024 * 1024;
 
-describe("limits", () => {
-  const scope = fileScope();
+const scope = fileScope();
+
+describe.each(SOCKET_RUNTIMES)("limits under %s", (runtime) => {
+  const start = (flags: Flags = {}, options: StartOptions = {}): Promise<Server> =>
+    startSubject(scope, flags, { ...options, runtime });
 
   test("a client that does not read is cut off at client-output-buffer-limit", async () => {
-    const server = await startSubject(scope, { "client-output-buffer-limit": "normal 8mb 0 0" });
+    const server = await start({ "client-output-buffer-limit": "normal 8mb 0 0" });
     const witness = await server.connect();
     await witness.ok("SET", "big", Buffer.alloc(MIB, "x"));
     const glutton = await server.connect();
@@ -30,7 +34,7 @@ describe("limits", () => {
   });
 
   test("replies beyond the limit are not sent, however fast the client would take them", async () => {
-    const server = await startSubject(scope, { "client-output-buffer-limit": "normal 100000 0 0" });
+    const server = await start({ "client-output-buffer-limit": "normal 100000 0 0" });
     const [client, asker] = await Promise.all([server.connect(), server.connect()]);
     await client.ok("SET", "big", Buffer.alloc(99_000, "x"));
     expect((await client.reply("GET", "big")).raw.length).toBeGreaterThan(99_000);
@@ -41,7 +45,7 @@ describe("limits", () => {
   });
 
   test("a client that reads slowly gets everything", async () => {
-    const server = await startSubject(scope);
+    const server = await start();
     const client = await server.connect();
     await client.ok("SET", "big", Buffer.alloc(MIB, "x"));
     const witness = await server.connect();
@@ -58,7 +62,7 @@ describe("limits", () => {
   });
 
   test("QUIT after a long reply still delivers all of it", async () => {
-    const server = await startSubject(scope);
+    const server = await start();
     const client = await server.connect();
     await client.ok("SET", "big", Buffer.alloc(16 * MIB, "x"));
     client.write(Buffer.concat([encodeRequest(["GET", "big"]), encodeRequest(["QUIT"])]));
@@ -69,7 +73,7 @@ describe("limits", () => {
   });
 
   test("a client that is killed still gets what was sent before", async () => {
-    const server = await startSubject(scope);
+    const server = await start();
     const witness = await server.connect();
     await witness.ok("SET", "big", Buffer.alloc(100_000, "x"));
     const victim = await Client.open(server.port);
@@ -88,7 +92,7 @@ describe("limits", () => {
   });
 
   test("a client that ends its half still gets its replies", async () => {
-    const server = await startSubject(scope);
+    const server = await start();
     const witness = await server.connect();
     await witness.ok("SET", "big", Buffer.alloc(MIB, "x"));
     const client = await Client.open(server.port);
@@ -100,7 +104,7 @@ describe("limits", () => {
   });
 
   test("maxmemory-clients closes who takes most, and spares who said CLIENT NO-EVICT", async () => {
-    const server = await startSubject(scope, { "maxmemory-clients": "8mb" });
+    const server = await start({ "maxmemory-clients": "8mb" });
     const witness = await server.connect();
     const clients = await Promise.all(["small", "spared", "large"].map(() => server.connect()));
     const [small, spared, large] = clients as [Client, Client, Client];
@@ -128,7 +132,7 @@ describe("limits", () => {
   });
 
   test("maxclients refuses the next one and says why", async () => {
-    const server = await startSubject(scope, { maxclients: 10, "cluster-enabled": "no" });
+    const server = await start({ maxclients: 10, "cluster-enabled": "no" });
     const clients = await Promise.all(Array.from({ length: 10 }, () => server.connect()));
     for (const client of clients) expect(await client.ask("PING")).toBe("PONG");
     const next = await Client.open(server.port);
@@ -144,7 +148,7 @@ describe("limits", () => {
   });
 
   test("maxmemory refuses writes with -OOM and serves on", async () => {
-    const server = await startSubject(scope, { maxmemory: "48mb", "maxmemory-policy": "noeviction" });
+    const server = await start({ maxmemory: "48mb", "maxmemory-policy": "noeviction" });
     const client = await server.connect();
     let refusal: unknown;
     for (let i = 0; i < 200 && refusal === undefined; i++) {
@@ -161,7 +165,7 @@ describe("limits", () => {
     const master = await startRedis(scope, { "repl-diskless-sync-delay": 0 });
     const limits = { "proto-max-bulk-len": "1mb", "client-query-buffer-limit": "1mb" };
     const config = ["cluster-enabled no", `replicaof 127.0.0.1 ${master.port}`];
-    const replica = await startSubject(scope, limits, { config });
+    const replica = await start(limits, { config });
     await untilReplicating([replica.port]);
     const [writer, reader] = [await master.connect(), await replica.connect()];
     await reader.ok("CONFIG", "SET", "client-query-buffer-limit", "2mb", "proto-max-bulk-len", "2mb");
@@ -172,7 +176,7 @@ describe("limits", () => {
   });
 
   test("two hundred connections at once are all served", async () => {
-    const server = await startSubject(scope);
+    const server = await start();
     const clients = await Promise.all(Array.from({ length: 200 }, () => server.connect()));
     const replies = await Promise.all(clients.map((client, i) => client.ask("ECHO", i)));
     expect(replies).toEqual(clients.map((_, i) => String(i)));

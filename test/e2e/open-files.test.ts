@@ -225,7 +225,7 @@ describe.if(isLinux)("open files", () => {
 
   test("clients of a proxy leave it enough to reach a shard that was lost", async () => {
     const shard = await startRedis(scope);
-    const proxy = await startProxy(scope, { servers: serverLines([shard]) }, 256);
+    const proxy = await startProxy(scope, { servers: serverLines([shard]) }, { openFiles: 256 });
     const [client, waiter] = await Promise.all([proxy.connect(), proxy.connect()]);
     await client.ok("SET", "key", 1);
     const idlers = await idle(proxy.port, 300);

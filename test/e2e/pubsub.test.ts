@@ -14,6 +14,7 @@ import {
 } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { plain } from "../support/resp.ts";
+import { SOCKET_RUNTIMES } from "../support/runtimes.ts";
 import { redisCli, type Server, startOurs, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -210,22 +211,30 @@ describe.each([
 });
 
 describe("one node", () => {
-  test("cuts a subscriber that does not read, and serves the others", async () => {
-    const server = await startOurs(scope, { "client-output-buffer-limit": "pubsub 1mb 0 0" });
-    const [slow, quick, publisher] = [await server.connect(), await server.connect(), await server.connect()];
-    for (const client of [slow, quick]) await client.ask("SUBSCRIBE", "news");
-    slow.pause();
-    const text = "x".repeat(10_000);
-    let sent = 0;
-    const isCut = async (): Promise<boolean> => {
-      for (let n = 0; n < 100; n++, sent++) await publisher.ask("PUBLISH", "news", text);
-      return (await publisher.ask("PUBSUB", "NUMSUB", "news"))?.toString() === "news,1";
-    };
-    await eventually(isCut, 30_000, "the slow one is cut");
-    expect((await messages(quick, sent)).length).toBe(sent);
-    slow.resume();
-    await slow.untilClosed();
-  }, 120_000);
+  test.each(SOCKET_RUNTIMES)(
+    "under %s cuts a subscriber that does not read, and serves the others",
+    async (runtime) => {
+      const server = await startOurs(scope, { "client-output-buffer-limit": "pubsub 1mb 0 0" }, { runtime });
+      const [slow, quick, publisher] = [
+        await server.connect(),
+        await server.connect(),
+        await server.connect(),
+      ];
+      for (const client of [slow, quick]) await client.ask("SUBSCRIBE", "news");
+      slow.pause();
+      const text = "x".repeat(10_000);
+      let sent = 0;
+      const isCut = async (): Promise<boolean> => {
+        for (let n = 0; n < 100; n++, sent++) await publisher.ask("PUBLISH", "news", text);
+        return (await publisher.ask("PUBSUB", "NUMSUB", "news"))?.toString() === "news,1";
+      };
+      await eventually(isCut, 30_000, "the slow one is cut");
+      expect((await messages(quick, sent)).length).toBe(sent);
+      slow.resume();
+      await slow.untilClosed();
+    },
+    120_000,
+  );
 
   test("redis-cli and ioredis hear keyspace notifications", async () => {
     const server = await startOurs(scope, { "notify-keyspace-events": "Ex$" });

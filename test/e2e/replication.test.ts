@@ -7,6 +7,7 @@ import type { Client } from "../support/client.ts";
 import { startFakeMaster } from "../support/fakemaster.ts";
 import { eventually } from "../support/eventually.ts";
 import { contents, follow, replicationInfo, untilCaughtUp, untilLinked } from "../support/replication.ts";
+import { SOCKET_RUNTIMES } from "../support/runtimes.ts";
 import { type Flags, type Server, startOurs, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -223,33 +224,41 @@ test("a replica with a password follows a master that asks for one", async () =>
   expect(await replica.ask("GET", "a")).toBe("1");
 }, 120_000);
 
-test("a replica that does not read is dropped at its limit, and the next is served", async () => {
-  const server = await start("ours", { "client-output-buffer-limit": "replica 8mb 0 0" });
-  const master = await server.connect();
-  await fill(master, 1000);
-  const dropped = Promise.withResolvers<void>();
-  const socket = connect(server.port, "127.0.0.1");
-  scope.defer(() => void socket.destroy());
-  socket.once("close", () => dropped.resolve());
-  socket.write("REPLCONF capa eof\r\nPSYNC ? -1\r\n");
-  await eventually(
-    async () => (await replicationInfo(master)).get("connected_slaves") === "1",
-    5000,
-    "it is a replica",
-  );
-  socket.pause();
-  const value = "x".repeat(100_000);
-  for (let i = 0; i < 300; i++) await master.ok("SET", "big", value);
-  await eventually(
-    async () => (await replicationInfo(master)).get("connected_slaves") === "0",
-    5000,
-    "the one that does not read is dropped",
-  );
-  socket.resume();
-  await dropped.promise;
-  const replica = await follow(await start("theirs"), server);
-  await expectSame(master, replica);
-}, 120_000);
+test.each(SOCKET_RUNTIMES)(
+  "under %s a replica that does not read is dropped at its limit, and the next is served",
+  async (runtime) => {
+    const server = await startOurs(
+      scope,
+      { ...ALONE, "client-output-buffer-limit": "replica 8mb 0 0" },
+      { runtime },
+    );
+    const master = await server.connect();
+    await fill(master, 1000);
+    const dropped = Promise.withResolvers<void>();
+    const socket = connect(server.port, "127.0.0.1");
+    scope.defer(() => void socket.destroy());
+    socket.once("close", () => dropped.resolve());
+    socket.write("REPLCONF capa eof\r\nPSYNC ? -1\r\n");
+    await eventually(
+      async () => (await replicationInfo(master)).get("connected_slaves") === "1",
+      5000,
+      "it is a replica",
+    );
+    socket.pause();
+    const value = "x".repeat(100_000);
+    for (let i = 0; i < 300; i++) await master.ok("SET", "big", value);
+    await eventually(
+      async () => (await replicationInfo(master)).get("connected_slaves") === "0",
+      5000,
+      "the one that does not read is dropped",
+    );
+    socket.resume();
+    await dropped.promise;
+    const replica = await follow(await start("theirs"), server);
+    await expectSame(master, replica);
+  },
+  120_000,
+);
 
 test("transactions and publications of a real master pass", async () => {
   const [masterServer, replicaServer] = [await start("theirs"), await start("ours")];

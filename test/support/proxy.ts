@@ -7,7 +7,7 @@ import { type PoolSettings, poolText } from "./nutcracker.ts";
 import { freePort } from "./ports.ts";
 import { type Child, spawn } from "./process.ts";
 import { slotmesh, TESTED_RUNTIME } from "./runtimes.ts";
-import { type Server, withOpenFiles } from "./servers.ts";
+import { type Server, type StartOptions, withOpenFiles } from "./servers.ts";
 import { tempDir } from "./temp.ts";
 
 export interface RunningProxy {
@@ -17,16 +17,16 @@ export interface RunningProxy {
   connect(options?: ConnectOptions): Promise<Client>;
 }
 
-/** @param settings of its one pool; without `listen` it gets a port. @param openFiles so many it may have */
+/** @param settings of its one pool; without `listen` it gets a port */
 export async function startProxy(
   scope: Scope,
   settings: PoolSettings,
-  openFiles?: number,
+  { openFiles, runtime = TESTED_RUNTIME }: Pick<StartOptions, "openFiles" | "runtime"> = {},
 ): Promise<RunningProxy> {
   const port = await freePort();
   const file = join(tempDir(scope), "proxy.yml");
   writeFileSync(file, poolText("pool", { listen: `127.0.0.1:${port}`, redis: true, ...settings }));
-  const child = spawn(scope, [...withOpenFiles(openFiles), ...slotmesh(TESTED_RUNTIME), "proxy", file]);
+  const child = spawn(scope, [...withOpenFiles(openFiles), ...slotmesh(runtime), "proxy", file]);
   await child.waitForOutput("Try: redis-cli");
   const connect = async (options?: ConnectOptions): Promise<Client> => {
     const client = await Client.open(port, options);

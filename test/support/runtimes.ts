@@ -10,6 +10,9 @@ export type Runtime = (typeof RUNTIMES)[number];
 /** What the servers of the tests run under, unless a test says otherwise. */
 export const TESTED_RUNTIME = runtimeOf(process.env["SLOTMESH_TEST_RUNTIME"] ?? "bun");
 
+/** For tests of backpressure and large values: Bun has its own sockets, Node and Deno share those of node:net. */
+export const SOCKET_RUNTIMES: Runtime[] = [...new Set([TESTED_RUNTIME, "node" as const])];
+
 function runtimeOf(name: string): Runtime {
   const runtime = RUNTIMES.find((each) => each === name);
   if (runtime === undefined) throw new Error(`SLOTMESH_TEST_RUNTIME is one of ${RUNTIMES.join(", ")}`);

@@ -1,11 +1,8 @@
 // Bytes that came in and are not read yet. Most chunks hold whole messages and are read where they lie: only what is left of the last
 // message is copied, to wait for the rest of it.
+import { plainBytes } from "../../resp/copies.ts";
 
 const NOTHING = new Uint8Array(0);
-
-/** What Node's sockets deliver is a Buffer, whose `slice` would be no copy. */
-const plain = (chunk: Uint8Array): Uint8Array =>
-  chunk.constructor === Uint8Array ? chunk : new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
 
 export class PendingBytes {
   /** Those that wait are [start, end) of these. */
@@ -23,7 +20,7 @@ export class PendingBytes {
   add(chunk: Uint8Array): void {
     if (this.length === 0) {
       this.#isOwn = false;
-      this.bytes = plain(chunk);
+      this.bytes = plainBytes(chunk);
       this.start = 0;
       this.end = chunk.length;
       return;

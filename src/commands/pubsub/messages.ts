@@ -1,6 +1,6 @@
 // Publishing and subscribing. Confirmations are pushes that take the place of a reply: CLIENT REPLY does not mute them.
-import { Buffer } from "node:buffer";
 import type { Args } from "../../engine/args.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
 import { SSUBSCRIBE_IN_EXEC, wrongForm } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
@@ -8,8 +8,6 @@ import { Glob } from "../glob.ts";
 import { writeHelp } from "../help.ts";
 import type { Handler } from "../row.ts";
 import type { SubscriptionKind } from "../subscriptions.ts";
-
-const bytesOf = (name: string): Uint8Array => Buffer.from(name, "latin1");
 
 /** Part of the reply, so that it has its place in that of EXEC, unless replies are muted. */
 function confirm({ client, server }: Context, reply: Reply, confirmation: Uint8Array): void {

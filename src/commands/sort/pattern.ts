@@ -3,9 +3,9 @@
 //   prefix*suffix          the string under that key, the star being the element
 //   prefix*suffix->field   a field of the hash under that key
 //   #                      the element itself (GET)
-import { Buffer } from "node:buffer";
 import { TYPE_HASH, TYPE_STRING } from "../../../assembly/abi.ts";
 import { HOW_READ, HOW_TRACELESS } from "../../engine/keys.ts";
+import { joinBytes } from "../../resp/copies.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 
@@ -39,7 +39,7 @@ export function lookUp(ctx: Context, pattern: SortPattern, element: Slice): Slic
   if (pattern === "element") return element;
   if (pattern === "nothing") return undefined;
   const { prefix, suffix, field } = pattern;
-  const key = Buffer.concat([prefix, ctx.keys.bytesOf(element), suffix]);
+  const key = joinBytes([prefix, ctx.keys.bytesOf(element), suffix]);
   const type = ctx.keys.type(key, HOW_READ);
   if (field !== undefined) return type === TYPE_HASH ? ctx.keys.field(key, field) : undefined;
   return type === TYPE_STRING ? ctx.keys.string(key, HOW_TRACELESS) : undefined;

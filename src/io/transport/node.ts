@@ -4,6 +4,7 @@
 import { clearTimeout, setTimeout } from "node:timers";
 import { Buffer } from "node:buffer";
 import type { ListenOptions, Socket } from "node:net";
+import { plainBytes } from "../../resp/copies.ts";
 import { builtin, isPermitted } from "../runtime.ts";
 import type { Attempt, RawListener, RawSocket, SocketEvents, Transport } from "./transport.ts";
 
@@ -95,7 +96,7 @@ class NodeSocket<T> implements RawSocket<T> {
 function opened<T>(socket: Socket, data: T, events: SocketEvents<T>): void {
   const raw = new NodeSocket(socket, data);
   socket.setNoDelay(true);
-  socket.on("data", (chunk: Uint8Array) => events.data(raw, chunk));
+  socket.on("data", (chunk: Uint8Array) => events.data(raw, plainBytes(chunk)));
   socket.on("drain", () => {
     raw.isFull = false;
     events.drain(raw);

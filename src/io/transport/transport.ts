@@ -31,7 +31,7 @@ export interface RawSocket<T> {
 /** What a socket tells. An exception of these goes on to whoever started the process. */
 export interface SocketEvents<T> {
   open(socket: RawSocket<T>): void;
-  /** `chunk` is the receiver's to keep. */
+  /** `chunk` is a plain Uint8Array, never a Buffer, and the receiver may keep it. */
   data(socket: RawSocket<T>, chunk: Uint8Array): void;
   /** It takes bytes again, after it took fewer than it was given. */
   drain(socket: RawSocket<T>): void;

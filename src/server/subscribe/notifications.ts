@@ -1,9 +1,10 @@
 // Keyspace notifications: what happens to keys, published to whoever subscribed to the key's channel or the event's.
 // notify-keyspace-events says which; the engine tells only the kinds that are wanted.
-import { Buffer } from "node:buffer";
 import { EVENT_EXPIRED, EVENT_KEYMISS, EVENT_NEW } from "../../../assembly/abi.ts";
 import { EVENT_CLASSES, EVENT_NAMES } from "../../engine/events.ts";
 import type { EngineEvent, Memory } from "../../engine/memory.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
+import { joinBytes } from "../../resp/copies.ts";
 import type { Config } from "../config/config.ts";
 import type { NodePubSub } from "./pubsub.ts";
 import type { Place, Pushes } from "./pushes.ts";
@@ -39,13 +40,13 @@ export class Notifications {
     const event = EVENT_NAMES.get(kind);
     if (event === undefined || !this.#wanted.has(kind & CLASS)) return;
     const place = this.#placeOf(kind, answeredBytes);
-    const name = Buffer.from(event, "latin1");
+    const name = bytesOf(event);
     if (this.#classes.includes("K")) {
-      const head = Buffer.from(`__keyspace@${database}__:`, "latin1");
-      this.pubsub.publish("channel", Buffer.concat([head, key]), name, place);
+      const head = bytesOf(`__keyspace@${database}__:`);
+      this.pubsub.publish("channel", joinBytes([head, key]), name, place);
     }
     if (this.#classes.includes("E")) {
-      const channel = Buffer.from(`__keyevent@${database}__:${event}`, "latin1");
+      const channel = bytesOf(`__keyevent@${database}__:${event}`);
       this.pubsub.publish("channel", channel, key, place);
     }
   }

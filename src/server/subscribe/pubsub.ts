@@ -3,7 +3,6 @@
 //
 // Sharded channels belong to hash slots. When a slot leaves this node, its subscriptions end: clients are told, and
 // subscribe again where the slot is served now. A replica that takes over from its master keeps them.
-import { Buffer } from "node:buffer";
 import {
   type Interest,
   interestIn,
@@ -309,5 +308,5 @@ function confirmation(
   const count =
     kind === "shard" ? (all?.shard.size ?? 0) : (all?.channel.size ?? 0) + (all?.pattern.size ?? 0);
   const shown = name === undefined ? (protocol === 3 ? "_\r\n" : "$-1\r\n") : bulk(name);
-  return Buffer.from(`${typeByte(protocol)}3\r\n${bulk(verb)}${shown}:${count}\r\n`, "latin1");
+  return bytesOf(`${typeByte(protocol)}3\r\n${bulk(verb)}${shown}:${count}\r\n`);
 }

@@ -19,6 +19,7 @@ export type Place = "before" | "here" | "after";
 /** Runs of bytes of the block: where each begins and where it ends. */
 export type Runs = number[];
 
+const NO_BYTES = new Uint8Array(0);
 const FIRST_ROOM = 16_384;
 /** A block that has grown beyond this is given back once it is empty. */
 const KEPT_ROOM = 1_048_576;
@@ -38,7 +39,7 @@ export class Pushes {
   readonly #before: Runs = [];
   readonly #after: Runs = [];
   /** The view sent last: most clients of a channel get the same one. */
-  #view: Uint8Array = this.#block.subarray(0, 0);
+  #view: Uint8Array = NO_BYTES;
   #viewFrom = 0;
 
   constructor(private readonly replies: ReplyArena) {}
@@ -153,7 +154,7 @@ export class Pushes {
     this.#length = 0;
     if (this.#block.length <= KEPT_ROOM) return;
     this.#block = Buffer.alloc(FIRST_ROOM);
-    this.#view = this.#block.subarray(0, 0);
+    this.#view = NO_BYTES;
   }
 
   /** Behind what the client has been answered so far. */
@@ -204,7 +205,8 @@ export class Pushes {
   #bytes(from: number, to: number): Uint8Array {
     const view = this.#view;
     if (this.#viewFrom !== from || view.length !== to - from) {
-      this.#view = this.#block.subarray(from, to);
+      // Not `subarray`: that returns a Buffer, whose `slice` would not copy the push out of the reused block.
+      this.#view = new Uint8Array(this.#block.buffer, this.#block.byteOffset + from, to - from);
       this.#viewFrom = from;
     }
     return this.#view;
@@ -229,7 +231,7 @@ export class Pushes {
     const block = Buffer.alloc(Math.max(length, this.#block.length * 2));
     block.set(this.#block);
     this.#block = block;
-    this.#view = block.subarray(0, 0);
+    this.#view = NO_BYTES;
   }
 }
 

@@ -3,7 +3,6 @@
 //
 // A request's changes are gathered while it runs and told when its reply stands. Who changed a key that it had cached is
 // told after the reply; a connection that is told on behalf of another, and changed the key itself, before it.
-import { Buffer } from "node:buffer";
 import type { Client } from "../../commands/context.ts";
 import { clientRow } from "../../commands/connection/rows.ts";
 import { flagBit } from "../../commands/flags.ts";
@@ -11,6 +10,7 @@ import { findKeys, KeyPlaces } from "../../commands/getkeys.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Tracked, Tracking, TrackingRequest } from "../../commands/tracking.ts";
 import type { Args } from "../../engine/args.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
 import { Broadcasts } from "./broadcasts.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { Clients } from "../client/clients.ts";
@@ -277,6 +277,6 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   #push(target: ClientConnection, text: string): void {
-    this.parts.pushes.send(target, Buffer.from(text, "latin1"), this.#place);
+    this.parts.pushes.send(target, bytesOf(text), this.#place);
   }
 }

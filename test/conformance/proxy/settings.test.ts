@@ -12,7 +12,7 @@ import { freePorts } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { serverLines, startProxy } from "../../support/proxy.ts";
 import { plain, printable } from "../../support/resp.ts";
-import { TESTED_RUNTIME } from "../../support/runtimes.ts";
+import { SOCKET_RUNTIMES, TESTED_RUNTIME } from "../../support/runtimes.ts";
 import { startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -141,25 +141,33 @@ test("a client's requests keep their order however many server_connections there
   }
 });
 
-test("a client that reads nothing is sent away before it fills the memory, and others go on", async () => {
-  const shard = await startRedis(scope);
-  const proxy = await startProxy(scope, { client_output_limit: "16mb", servers: serverLines([shard]) });
-  const [greedy, other] = await Promise.all([proxy.connect(), proxy.connect()]);
-  await other.ok("SET", "small", 1);
-  await other.ok("SET", "large", "x".repeat(1_000_000));
-  // Many small answers let it have many requests under way.
-  for (let i = 0; i < 2; i++) await greedy.pipeline(Array.from({ length: 5000 }, () => ["GET", "small"]));
-  greedy.pause();
-  greedy.write("GET large\r\n".repeat(250));
-  await Promise.all([
-    proxy.child.waitForOutput(/Client \d+ at 127.0.0.1:\d+ has left \d+ bytes unread and is sent away/),
-    (async () => {
-      for (let i = 0; i < 100; i++) expect(await other.ask("GET", "small")).toBe("1");
-    })(),
-  ]);
-  const [, peak] = /^VmHWM:\s+(\d+) kB/m.exec(readFileSync(`/proc/${proxy.child.pid}/status`, "utf8")) ?? [];
-  expect(Number(peak)).toBeLessThan(220_000);
-});
+test.each(SOCKET_RUNTIMES)(
+  "under %s a client that reads nothing is sent away before it fills the memory, and others go on",
+  async (runtime) => {
+    const shard = await startRedis(scope);
+    const proxy = await startProxy(
+      scope,
+      { client_output_limit: "16mb", servers: serverLines([shard]) },
+      { runtime },
+    );
+    const [greedy, other] = await Promise.all([proxy.connect(), proxy.connect()]);
+    await other.ok("SET", "small", 1);
+    await other.ok("SET", "large", "x".repeat(1_000_000));
+    // Many small answers let it have many requests under way.
+    for (let i = 0; i < 2; i++) await greedy.pipeline(Array.from({ length: 5000 }, () => ["GET", "small"]));
+    greedy.pause();
+    greedy.write("GET large\r\n".repeat(250));
+    await Promise.all([
+      proxy.child.waitForOutput(/Client \d+ at 127.0.0.1:\d+ has left \d+ bytes unread and is sent away/),
+      (async () => {
+        for (let i = 0; i < 100; i++) expect(await other.ask("GET", "small")).toBe("1");
+      })(),
+    ]);
+    const [, peak] =
+      /^VmHWM:\s+(\d+) kB/m.exec(readFileSync(`/proc/${proxy.child.pid}/status`, "utf8")) ?? [];
+    expect(Number(peak)).toBeLessThan(220_000);
+  },
+);
 
 test("redis_auth is asked of clients as redis-server asks, and said to shards that want it", async () => {
   const requirepass = "pass word";

@@ -236,6 +236,25 @@ test("what a peer does not take goes out in order, and small replies that wait t
   expect(Buffer.concat(written).equals(Buffer.concat(sent))).toBe(true);
 });
 
+test("the send queue copies a Buffer, and never writes into the sender's memory", () => {
+  const room = { bytes: 0 };
+  const { raw } = fakeSocket(room);
+  const written: Uint8Array[] = [];
+  raw.write = (all, from, length) => {
+    if (room.bytes > 0) written.push(Buffer.from(all.subarray(from, from + length)));
+    return Math.min(length, room.bytes);
+  };
+  const connection = new Connection(raw);
+  const source = Buffer.alloc(40_000, "a");
+  connection.write(source, 0, 20_000);
+  connection.write(Buffer.from("tail"), 0, 4);
+  expect(source.indexOf("tail")).toBe(-1);
+  source.fill("b");
+  room.bytes = Infinity;
+  connection.wasDrained();
+  expect(Buffer.concat(written).equals(Buffer.from(`${"a".repeat(20_000)}tail`))).toBe(true);
+});
+
 test("who comes to use a connection late is told of what came before, and of its end", async () => {
   const { raw, asked } = fakeSocket();
   const connection = new Connection(raw);

@@ -15,17 +15,17 @@ const HOST = "127.0.0.1";
 class Side implements SocketEvents<string> {
   socket: RawSocket<string> | undefined;
   readonly heard: string[] = [];
-  readonly #chunks: Uint8Array[] = [];
+  readonly chunks: Uint8Array[] = [];
 
   get received(): Buffer {
-    return Buffer.concat(this.#chunks);
+    return Buffer.concat(this.chunks);
   }
 
   readonly open = (socket: RawSocket<string>): void => {
     this.socket = socket;
     this.heard.push(`open ${socket.data}`);
   };
-  readonly data = (_: unknown, chunk: Uint8Array): void => void this.#chunks.push(chunk);
+  readonly data = (_: unknown, chunk: Uint8Array): void => void this.chunks.push(chunk);
   readonly drain = (): void => void this.heard.push("drain");
   readonly end = (): void => void this.heard.push("end");
   readonly close = (): void => void this.heard.push("close");
@@ -91,6 +91,16 @@ describe.each([
     await eventually(() => client.heard.includes("end"), 5000, "all has come");
     expect(client.received.equals(bytes)).toBe(true);
     client.socket!.end();
+    stop();
+  });
+
+  test("chunks are plain Uint8Arrays, whose slice() is a copy", async () => {
+    const { server, client, stop } = await pair(transport);
+    client.socket!.write(Buffer.from("chunk"), 0, 5);
+    await eventually(() => server.received.length === 5, 5000, "the bytes arrive");
+    for (const chunk of server.chunks) expect(chunk.constructor).toBe(Uint8Array);
+    client.socket!.terminate();
+    server.socket!.terminate();
     stop();
   });
 

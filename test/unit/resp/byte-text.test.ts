@@ -10,6 +10,13 @@ test("every byte is one character of the same number, and the other way round", 
   expect([...bytesOf(text)]).toEqual([...ALL]);
 });
 
+test("slice() of the bytes of a text is a copy", () => {
+  const bytes = bytesOf("abc");
+  const copy = bytes.slice();
+  bytes.fill(0);
+  expect(byteText(copy)).toBe("abc");
+});
+
 test("a part of bytes that lie in the middle of others", () => {
   expect(byteText(ALL.subarray(100), 20, 23)).toBe("xyz");
 });

@@ -2,6 +2,7 @@
 // heard, last: one that has changed since is another object, so to compare them is to compare two references.
 import { Buffer } from "node:buffer";
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
+import { plainBytes } from "../../../resp/copies.ts";
 import { intern } from "../../interning.ts";
 import { IP_BYTES } from "../layout.ts";
 import type { GossipEntry, NodeId } from "../message.ts";
@@ -16,7 +17,7 @@ export interface Profile extends Omit<GossipEntry, "pingSentAtSec" | "pongReceiv
 
 type Facts = Omit<Profile, "number" | "packed">;
 
-export const idBytes = (id: NodeId): Uint8Array => Buffer.from(id, "hex");
+export const idBytes = (id: NodeId): Uint8Array => plainBytes(Buffer.from(id, "hex"));
 
 /** Twice the nodes that are known at a time (see state.ts). */
 export const MOST_PROFILES = 8192;

@@ -1,6 +1,7 @@
 // Messages as compact frames, for one direction of one link. A link carries all bytes in order or ends, so what was
 // written once is known to the peer: a frame tells what has changed since the one before it.
 import { Packr, RESERVE_START_SPACE } from "msgpackr/pack";
+import { plainBytes } from "../../../resp/copies.ts";
 import type { Interest } from "../interest.ts";
 import { HOSTNAME_MAX, IP_BYTES, TYPES } from "../layout.ts";
 import type { Body, BusMessage, Header } from "../message.ts";
@@ -149,7 +150,7 @@ function headerValues(header: Header, hostname: string, news: number, body: Comp
 }
 
 const toFrame = (values: readonly Value[]): Uint8Array =>
-  withHead(packr.pack(values, RESERVE_START_SPACE + COMPACT_HEAD_BYTES));
+  withHead(plainBytes(packr.pack(values, RESERVE_START_SPACE + COMPACT_HEAD_BYTES)));
 
 /** Completes a frame whose head has room only. */
 function withHead(frame: Uint8Array): Uint8Array {

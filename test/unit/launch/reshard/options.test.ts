@@ -34,7 +34,7 @@ test("port 8001 of this machine, by number of slots, unless told otherwise", () 
 
 test("a password is bytes", () => {
   const { entry } = readOptions("rebalance", ["--user", "ops", "--pass", "\xff b"]);
-  expect(entry).toMatchObject({ username: "ops", password: Buffer.from("\xff b", "latin1") });
+  expect(entry).toMatchObject({ username: "ops", password: Uint8Array.of(0xff, 0x20, 0x62) });
 });
 
 test.each([

@@ -1,0 +1,127 @@
+// Large values queue up behind a peer that does not read. Every byte must arrive, under Bun's sockets and under Node's.
+// Each value is distinct, so a queue that shares memory with its sender shows up as a wrong value.
+import { describe, expect, test } from "bun:test";
+import { fileScope } from "../support/cleanup.ts";
+import type { Client } from "../support/client.ts";
+import { eventually } from "../support/eventually.ts";
+import { serverLines, startProxy } from "../support/proxy.ts";
+import { follow, untilCaughtUp } from "../support/replication.ts";
+import { encodeRequest } from "../support/resp.ts";
+import { SOCKET_RUNTIMES } from "../support/runtimes.ts";
+import { type Flags, type Server, startOurs, startRedis } from "../support/servers.ts";
+
+const scope = fileScope();
+
+const MIB = 1024 * 1024;
+/** Far more than the kernel buffers for one loopback connection. */
+const QUEUED_BYTES = 24 * MIB;
+/** A connection delivers its input in pieces of this size, and queues longer output without splitting it. */
+const PIECE_BYTES = 16_384;
+
+/** The number comes first: FNV-1a sends keys that differ only at the end to the same shard. */
+const keyOf = (i: number): string => `${String(i).padStart(5, "0")}:key`;
+const valueOf = (i: number, length: number): Buffer => Buffer.alloc(length, `<${i}>`);
+const indexes = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
+
+/** Reads `count` replies and returns the positions of those that do not end with the expected bulk string. */
+async function wrongReplies(client: Client, count: number, length: number): Promise<number[]> {
+  const wrong: number[] = [];
+  for (const i of indexes(count)) {
+    const { raw } = await client.read();
+    if (!valueOf(i, length).equals(raw.subarray(-length - 2, -2))) wrong.push(i);
+  }
+  return wrong;
+}
+
+function requestValues(client: Client, count: number): void {
+  client.write(Buffer.concat(indexes(count).map((i) => encodeRequest(["GET", keyOf(i)]))));
+}
+
+async function storeValues(client: Client, count: number, length: number): Promise<void> {
+  await client.pipeline(indexes(count).map((i) => ["SET", keyOf(i), valueOf(i, length)]));
+}
+
+describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
+  const startServer = (flags: Flags = {}): Promise<Server> =>
+    startOurs(scope, { "cluster-enabled": "no", ...flags }, { runtime });
+
+  test("a subscriber that reads late receives every large message intact", async () => {
+    const server = await startServer({ "client-output-buffer-limit": "pubsub 0 0 0" });
+    const [subscriber, publisher] = [await server.connect(), await server.connect()];
+    await subscriber.reply("SUBSCRIBE", "news");
+    subscriber.pause();
+    const length = 100_000;
+    const count = Math.ceil(QUEUED_BYTES / length);
+    for (const i of indexes(count))
+      expect(await publisher.ask("PUBLISH", "news", valueOf(i, length))).toBe(1);
+    subscriber.resume();
+    expect(await wrongReplies(subscriber, count, length)).toEqual([]);
+  }, 60_000);
+
+  test("a replica forwards every byte to a sub-replica that was paused", async () => {
+    const servers = await Promise.all([startServer(), startServer(), startServer()]);
+    const [master, middle, last] = servers;
+    const writer = await master.connect();
+    const middleClient = await follow(middle, master);
+    const reader = await follow(last, middle);
+    last.child.kill("SIGSTOP");
+    const length = 3 * PIECE_BYTES;
+    const count = QUEUED_BYTES / length;
+    await storeValues(writer, count, length);
+    await untilCaughtUp(writer, middleClient);
+    last.child.kill("SIGCONT");
+    await untilCaughtUp(writer, reader);
+    requestValues(reader, count);
+    expect(await wrongReplies(reader, count, length)).toEqual([]);
+    expect(await middleClient.text("INFO", "stats")).toContain("sync_full:1\r\nsync_partial_ok:0\r\n");
+  }, 60_000);
+
+  test("a full sync transfers a large value", async () => {
+    const [master, replica] = await Promise.all([startServer({ rdbcompression: "no" }), startServer()]);
+    await storeValues(await master.connect(), 1, QUEUED_BYTES);
+    const reader = await follow(replica, master);
+    requestValues(reader, 1);
+    expect(await wrongReplies(reader, 1, QUEUED_BYTES)).toEqual([]);
+  }, 60_000);
+
+  test("the proxy delivers every write that queued up for paused shards", async () => {
+    const shards = await Promise.all([startRedis(scope), startRedis(scope)]);
+    const proxy = await startProxy(scope, { servers: serverLines(shards) }, { runtime });
+    const [client, observer] = [await proxy.connect(), await proxy.connect()];
+    // Many small replies raise the number of requests that the proxy keeps in flight for this client.
+    await client.pipeline(indexes(2000).map((i) => ["GET", keyOf(i)]));
+    for (const shard of shards) shard.child.kill("SIGSTOP");
+    // Each request fills one piece exactly, so the proxy forwards it straight from the chunk that it received.
+    const length = 2 * PIECE_BYTES - encodeRequest(["SET", keyOf(0), valueOf(0, PIECE_BYTES)]).length;
+    const count = QUEUED_BYTES / PIECE_BYTES;
+    for (let from = 0; from < count; from += 4) {
+      const batch = indexes(4).map((i) => encodeRequest(["SET", keyOf(from + i), valueOf(from + i, length)]));
+      client.write(Buffer.concat(batch));
+      await observer.text("INFO", "server"); // the proxy reads the batch in the meantime
+    }
+    for (const shard of shards) shard.child.kill("SIGCONT");
+    for (let i = 0; i < count; i++) expect((await client.read()).raw.toString()).toBe("+OK\r\n");
+    requestValues(client, count);
+    expect(await wrongReplies(client, count, length)).toEqual([]);
+  }, 60_000);
+
+  test.each([PIECE_BYTES - 10, 8 * MIB])(
+    "the proxy keeps replies of %d bytes intact and in order for a client that reads late",
+    async (length) => {
+      const shards = await Promise.all([startRedis(scope), startRedis(scope)]);
+      const proxy = await startProxy(scope, { servers: serverLines(shards) }, { runtime });
+      const [client, direct] = [await proxy.connect(), await shards[0].connect()];
+      const count = Math.ceil(QUEUED_BYTES / length);
+      await storeValues(client, count, length);
+      client.pause();
+      requestValues(client, count);
+      const hasReplied = async (): Promise<boolean> =>
+        (await direct.text("INFO", "commandstats")).includes("cmdstat_get:") ||
+        (await direct.ask("DBSIZE")) === 0;
+      await eventually(hasReplied, 20_000, "the first shard has replied");
+      client.resume();
+      expect(await wrongReplies(client, count, length)).toEqual([]);
+    },
+    60_000,
+  );
+});
