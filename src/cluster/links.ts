@@ -4,7 +4,7 @@
 import { type BodyType, FLAG_MEET, type Header } from "./bus/message.ts";
 import { suspectIfDead } from "./failure.ts";
 import { isInHandshake, dropFlags, type ClusterNode } from "./node.ts";
-import { ping } from "./gossip/heartbeats.ts";
+import { ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import type { Link } from "./state.ts";
 import type { Turn } from "./turn.ts";
 
@@ -16,7 +16,7 @@ const GIVE_WAY_MS = 200;
  * and may have connected already. Of two, the one with the smaller id connects at once, and the other waits for that.
  */
 export function connectInTurn(turn: Turn, node: ClusterNode): void {
-  if (node.linkCreatedAtMs !== 0 || isInHandshake(node)) return turn.openLink(node);
+  if (node.linkCreatedAtMs !== 0) return turn.openLink(node);
   for (const link of turn.state.links.values())
     if (link.stranger === node.id && link.node === undefined) return claimInbound(turn, link, node, "ping");
   const isNew = turn.isStarting || turn.nowMs - node.createdAtMs < GIVE_WAY_MS;
@@ -28,10 +28,12 @@ export function greet(turn: Turn, id: number, localIp: string): void {
   const { state } = turn;
   const link = state.links.get(id);
   const node = link?.node;
-  if (link === undefined || node === undefined || node.link !== id) return;
+  if (link === undefined || node === undefined || (node.link !== id && node.earlierLink !== id)) return;
   state.links.set(id, { ...link, localIp });
+  const type = (node.flags & FLAG_MEET) !== 0 ? "meet" : "ping";
+  if (id === node.earlierLink) return sendHeartbeat(turn, link, type, node);
   node.linkUp = true;
-  ping(turn, node, (node.flags & FLAG_MEET) !== 0 ? "meet" : "ping");
+  ping(turn, node, type);
 }
 
 /** One that broke sooner may break again at once: it is made anew at the next tick, as is one that could not be made. */
@@ -71,7 +73,7 @@ export function claimInbound(turn: Turn, link: Link, sender: ClusterNode, type: 
   const { inbound } = sender;
   // One that we made is ours to give up: what comes on the other may be older.
   if (inbound !== undefined && inbound !== link.id && inbound < 0) turn.dropInbound(sender);
-  // It knows us: there is no need to introduce ourselves any more.
+  // The peer has received our MEET, so new links start with PING. Its own handshake may still be in progress.
   dropFlags(sender, FLAG_MEET);
   link.node = sender;
   sender.inbound = link.id;

@@ -51,7 +51,9 @@ export interface ClusterNode {
   /** When the PING that waits for its PONG was sent; 0 = none waits. A lost link does not reset it. */
   pingSentAtMs: number;
   pongReceivedAtMs: number;
-  /** When we last introduced ourselves again, its link to us still missing. */
+  /** True from the end of our handshake until the node shows that it knows us too (see gossip/handshake.ts). */
+  isJoinPending: boolean;
+  /** When the handshake completed, or when MEET was last repeated. */
   metAtMs: number;
   /** Last bytes of any kind from it. */
   dataReceivedAtMs: number;
@@ -77,6 +79,8 @@ export interface ClusterNode {
   link: LinkId | undefined;
   linkUp: boolean;
   linkCreatedAtMs: number;
+  /** During a handshake: the oldest link, which stays open while `link` retries. */
+  earlierLink: LinkId | undefined;
   /** Its link to us, once it spoke on it. */
   inbound: LinkId | undefined;
   /** Its next heartbeat tells it whom we have forgotten, for it may know them still. */
@@ -115,6 +119,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     pongReceivedAtMs: 0,
     masterId: null,
     untold: undefined,
+    isJoinPending: false,
 
     id: intern(id),
     ordinal,
@@ -143,6 +148,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     replicationOffsetAtMs: 0,
     reports: undefined,
     linkCreatedAtMs: 0,
+    earlierLink: undefined,
     inbound: undefined,
     isToForget: false,
     gossiped: undefined,

@@ -3,25 +3,16 @@ import { byteText } from "../resp/byte-text.ts";
 import { hearAuthAck, hearAuthRequest, hearElectionDenied } from "./failover/election.ts";
 import { hearFail, trustAgain } from "./failure.ts";
 import { hearClaims, hearHeader, hearUpdate, updateAddress } from "./claims.ts";
-import { introduce, noteAnswer, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
-import { FORGET_SPREADS_MS, hearExtensions, hearGossip } from "./gossip/hearsay.ts";
+import { noteAnswer, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
+import { admitPeer, completeHandshake, confirmJoin } from "./gossip/handshake.ts";
+import { hearExtensions, hearGossip } from "./gossip/hearsay.ts";
 import { isOurs, KINDS, type ModuleMessage } from "./failover/heirs/messages.ts";
 import { hearAsk, hearInquire, hearSucceed, hearTell } from "./failover/heirs/standing.ts";
 import { release } from "./failover/heirs/withholding.ts";
-import { claimInbound, senderAddress } from "./links.ts";
+import { claimInbound } from "./links.ts";
 import { hearManualStart, hearPaused } from "./failover/manual-failover.ts";
-import {
-  FLAG_HANDSHAKE,
-  FLAG_MASTER,
-  FLAG_MEET,
-  FLAG_REPLICA,
-  type Body,
-  type BusMessage,
-  type Header,
-  type InterestBody,
-  type LinkId,
-} from "./bus/message.ts";
-import { hasNoAddress, isInHandshake, isMaster, setAddress, type ClusterNode } from "./node.ts";
+import { type Body, type BusMessage, type Header, type InterestBody, type LinkId } from "./bus/message.ts";
+import { hasNoAddress, isInHandshake, type ClusterNode } from "./node.ts";
 import { hearInterest } from "./bus/publications.ts";
 import {
   hearForgone,
@@ -30,12 +21,8 @@ import {
   hearReserve,
   yieldToHeir,
 } from "./requests/reservations.ts";
-import { endSolo } from "./solo.ts";
 import type { Link } from "./state.ts";
 import type { Turn } from "./turn.ts";
-
-/** Handshakes under way at a time, beyond which strangers cannot begin another; each is a node and a connection. */
-const HANDSHAKES = 128;
 
 type Heartbeat = Extract<Body, { type: "ping" | "pong" | "meet" }>;
 
@@ -44,6 +31,7 @@ export function hearPacket(turn: Turn, linkId: LinkId, message: BusMessage): voi
   const link = state.links.get(linkId);
   if (link === undefined) return;
   link.heardAtMs = turn.nowMs;
+  link.receivedCount = (link.receivedCount ?? 0) + 1;
   const { header, body } = message;
   state.received.set(body.type, (state.received.get(body.type) ?? 0) + 1);
   const sender = senderOf(turn, link, header);
@@ -51,6 +39,7 @@ export function hearPacket(turn: Turn, linkId: LinkId, message: BusMessage): voi
   if ("gossip" in body && body.extensions.readsCompact) link.isShareable = true;
   if (sender !== undefined) {
     sender.dataReceivedAtMs = turn.nowMs;
+    if (sender.isJoinPending) confirmJoin(sender, link, body.type);
     claimInbound(turn, link, sender, body.type);
     hearHeader(turn, sender, header);
     hearPaused(turn, sender, header);
@@ -159,7 +148,7 @@ function hearHeartbeat(
   body: Heartbeat,
 ): void {
   if (body.type !== "pong") answer(turn, link, known, header, body.type);
-  const sender = link.inbound ? known : identify(turn, link, known, header);
+  const sender = link.inbound ? known : identify(turn, link, known, header, body.type);
   if (sender === undefined) return;
   if (body.type === "ping") updateAddress(turn, sender, link, header);
   // Where both speak on one link, and no PING of ours waits, its own tells as much as the answer to one would.
@@ -186,13 +175,8 @@ function answer(
   header: Header,
   type: "ping" | "meet",
 ): void {
-  const { state } = turn;
   learnOwnIp(turn, link, type);
-  if (sender === undefined && type === "meet" && header.sender !== state.myself.id) {
-    if (state.handshakeCount >= HANDSHAKES) return;
-    endSolo(turn);
-    startHandshake(turn, senderAddress(link, header), 0);
-  }
+  if (sender === undefined && !admitPeer(turn, link, header, type)) return;
   sendHeartbeat(turn, link, "pong", sender);
   // Strangers are answered too. Who says MEET learns from a PING alone that it is known, and says it at each new link until then.
   if (type === "meet" && sender !== undefined) ping(turn, sender);
@@ -210,32 +194,6 @@ function learnOwnIp(turn: Turn, link: Link, type: "ping" | "meet"): void {
 }
 
 /**
- * CLUSTER MEET: we speak first. One that is under way already is not begun again.
- * @returns false when too many nodes are known
- */
-export function introduceOurselves(turn: Turn, ip: string, port: number, busPort: number): boolean {
-  return startHandshake(turn, { ip, port, otherPort: 0, busPort }, FLAG_MEET);
-}
-
-/**
- * Makes a node known by address only, and links to it.
- * @param marks further flags: MEET when we are the one who introduces itself
- */
-function startHandshake(
-  turn: Turn,
-  address: { ip: string; port: number; otherPort: number; busPort: number },
-  marks: number,
-): boolean {
-  const { state } = turn;
-  if (state.handshakeInProgress(address.ip, address.busPort)) return true;
-  if (!state.hasRoom) return false;
-  const node = state.addNode(state.randomId(), FLAG_HANDSHAKE | marks, turn.nowMs);
-  setAddress(node, address);
-  turn.openLink(node);
-  return true;
-}
-
-/**
  * Who answered on a link of ours.
  * 1. A handshake ends: the node gets its id, or turns out to be one we know already.
  * 2. Another id than the node's own: somebody else lives at that address now.
@@ -245,6 +203,7 @@ function identify(
   link: Link,
   known: ClusterNode | undefined,
   header: Header,
+  type: Heartbeat["type"],
 ): ClusterNode | undefined {
   const { state } = turn;
   const { node } = link;
@@ -255,15 +214,7 @@ function identify(
       turn.removeNode(node);
       return undefined;
     }
-    const isOfMaster = (header.flags & FLAG_REPLICA) === 0;
-    state.endHandshake(node, header.sender, isOfMaster ? FLAG_MASTER : FLAG_REPLICA);
-    if (!isMaster(node) && header.master !== null) node.masterId = header.master;
-    node.knownSinceMs = turn.nowMs + FORGET_SPREADS_MS; // nobody told us of it
-    turn.log("verbose", `Handshake with node ${node.id} completed.`);
-    hearHeader(turn, node, header);
-    introduce(turn, node);
-    turn.saveSoon();
-    turn.noteTopology();
+    completeHandshake(turn, node, link, header, type);
     return node;
   }
   if (node.id === header.sender) return node;

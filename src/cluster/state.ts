@@ -45,6 +45,8 @@ export interface Link {
   readonly createdAtMs: number;
   /** When a message last came in on it; of a node we know, any bytes. */
   heardAtMs: number;
+  /** Packets received on it. */
+  receivedCount?: number;
   readonly remoteIp: string;
   /** Our own address on it. */
   readonly localIp: string;
@@ -157,6 +159,8 @@ export class ClusterState {
   readonly slots = new SlotTable();
   readonly links = new Map<LinkId, Link>();
   readonly blacklist = new Map<NodeId, number>();
+  /** Nodes that sent MEET while they were unknown. A PING from one of them restarts an expired handshake. */
+  readonly meetSenders = new Set<NodeId>();
   /** Nodes whose failure we have seen the quorum for, and when we are to broadcast it (see gossip/fail-broadcast.ts). */
   readonly delayedFails = new Map<NodeId, number>();
   /** Who has answered us last, oldest first (see gossip/heartbeats.ts). */
@@ -244,6 +248,7 @@ export class ClusterState {
     this.slots.dismiss(node);
     this.nodes.delete(node.id);
     this.heirs.delete(node.id);
+    this.meetSenders.delete(node.id);
     for (const other of this.nodes.values()) {
       other.reports?.delete(node.id);
       other.untold?.delete(node.id);

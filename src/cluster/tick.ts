@@ -2,13 +2,13 @@
 import { owesOffset } from "./failover/election.ts";
 import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
+import { repeatMeet, tendHandshake } from "./gossip/handshake.ts";
 import { hasNews, ping, tellNews } from "./gossip/heartbeats.ts";
 import { recover } from "./failover/heirs/recovery.ts";
 import { inquire } from "./failover/heirs/withholding.ts";
 import { connectInTurn } from "./links.ts";
 import { deleteLostKeys } from "./lost-slots.ts";
 import { driveManual, pingSuccessor } from "./failover/manual-failover.ts";
-import { FLAG_MEET } from "./bus/message.ts";
 import { hasNoAddress, isInHandshake, isReplica, isSuspectedOrFailed, type ClusterNode } from "./node.ts";
 import { endAnswers } from "./bus/publications.ts";
 import { moveToOrphan } from "./failover/replica-migration.ts";
@@ -16,12 +16,6 @@ import { followMaster, followMastersMaster } from "./roles.ts";
 import { type ClusterState, isForeign } from "./state.ts";
 import type { Turn } from "./turn.ts";
 
-const HANDSHAKE_MIN_MS = 1000;
-/**
- * A MEET that was not answered is said again after this time: when hundreds come at once, not all are. Each further one is given as
- * long as all before it, for the way may be a long one.
- */
-const MEET_AGAIN_MS = 500;
 const SILENCE_MIN_MS = 10_000;
 /** What looks at all nodes at once, and is in no hurry, is done at every tenth tick. */
 const TICKS_PER_SECOND = 10;
@@ -69,7 +63,7 @@ export function firstDueAtMs(state: Readonly<ClusterState>, nowMs: number): numb
   let oldestMs = nowMs;
   for (const node of state.nodes.all) {
     if (node === state.myself) continue;
-    const isSettled = node.linkUp && !isInHandshake(node) && (node.flags & FLAG_MEET) === 0;
+    const isSettled = node.linkUp && !isInHandshake(node) && !node.isJoinPending;
     if (!isSettled || hasNews(node)) return 0;
     oldestMs = Math.min(oldestMs, node.pingSentAtMs || node.pongReceivedAtMs);
   }
@@ -78,18 +72,10 @@ export function firstDueAtMs(state: Readonly<ClusterState>, nowMs: number): numb
 
 /** Ends handshakes that came to nothing, and makes missing links. */
 function tendLinks(turn: Turn): void {
-  const { state, nowMs } = turn;
+  const { state } = turn;
   for (const node of state.nodes.all) {
-    if (isInHandshake(node)) {
-      if (nowMs - node.createdAtMs > handshakeMs(turn)) {
-        turn.removeNode(node);
-        continue;
-      }
-      // Perhaps only the link is dead.
-      const patienceMs = Math.max(MEET_AGAIN_MS, node.linkCreatedAtMs - node.createdAtMs);
-      if (nowMs - node.linkCreatedAtMs > patienceMs) turn.dropLink(node);
-    }
-    if (node.link === undefined && node !== state.myself) connectInTurn(turn, node);
+    if (isInHandshake(node)) tendHandshake(turn, node);
+    else if (node.link === undefined && node !== state.myself) connectInTurn(turn, node);
   }
 }
 
@@ -127,7 +113,7 @@ function tendNode(turn: Turn, node: ClusterNode): void {
   const { nowMs } = turn;
   const { nodeTimeoutMs } = turn.state.options;
   const halfMs = nodeTimeoutMs / 2;
-  if ((node.flags & FLAG_MEET) !== 0) introduceAgain(turn, node);
+  if (node.isJoinPending) repeatMeet(turn, node);
   if (node.pingSentAtMs === 0) {
     if (node.linkUp && (nowMs - node.pongReceivedAtMs > halfMs || owesOffset(turn, node))) ping(turn, node);
     return;
@@ -150,16 +136,4 @@ function tendAddressless(turn: Turn, node: ClusterNode): void {
   if (isSuspectedOrFailed(node) || state.peers().some((peer) => isForeign(state, peer))) return;
   node.pingSentAtMs ||= nowMs;
   suspectIfSilent(turn, node);
-}
-
-/** A node that answers us but does not link back has lost our MEET, or its handshake with us came to nothing. */
-function introduceAgain(turn: Turn, node: ClusterNode): void {
-  const { nowMs } = turn;
-  if (!node.linkUp || nowMs - Math.max(node.linkCreatedAtMs, node.metAtMs) <= handshakeMs(turn)) return;
-  node.metAtMs = nowMs;
-  ping(turn, node, "meet");
-}
-
-function handshakeMs(turn: Turn): number {
-  return Math.max(turn.state.options.nodeTimeoutMs, HANDSHAKE_MIN_MS);
 }

@@ -228,7 +228,15 @@ export class Turn {
     this.do({ type: "disconnect", link: inbound });
   }
 
+  /** Closes the link that a handshake kept open during its retries. */
+  dropEarlierLink(node: ClusterNode): void {
+    const { earlierLink: link } = node;
+    node.earlierLink = undefined;
+    if (link !== undefined && this.state.links.delete(link)) this.do({ type: "disconnect", link });
+  }
+
   removeNode(node: ClusterNode): void {
+    this.dropEarlierLink(node);
     this.dropLink(node);
     this.dropInbound(node);
     this.state.removeNode(node);

@@ -57,7 +57,7 @@ describe("with keys in slots of others", () => {
       meet(world, from, to);
       world.run(5000);
       expect(world.node("m3").keys.size).toBe(2);
-      expect(importing(world, "m3")).toEqual(["m0", "m2"]);
+      expect(importing(world, "m3").toSorted()).toEqual(["m0", "m2"]);
       expect(world.ownerOf(0)).toBe("m0");
       expect(world.ownerOf(16_383)).toBe("m2");
     }

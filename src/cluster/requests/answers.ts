@@ -5,7 +5,7 @@ import { holdsImported } from "../claims.ts";
 import { takeOver, driveElection } from "../failover/election.ts";
 import { hasNextEpoch } from "../door.ts";
 import { giveSlots, holdSlots, releaseSlots, takeSlots } from "./handover.ts";
-import { introduceOurselves } from "../packets.ts";
+import { introduceOurselves } from "../gossip/handshake.ts";
 import { endManual, startForced, startManual } from "../failover/manual-failover.ts";
 import { hasFailed, isMaster, isReplica, type ClusterNode } from "../node.ts";
 import { chosenTwice, OK, refuse, shown, unsaved, type Answer, type ClusterRequest } from "./request.ts";
@@ -157,6 +157,7 @@ function reset(turn: Turn, hard: boolean): Answer {
   }
   state.election = { phase: "idle" };
   state.unsettledSinceMs = undefined;
+  state.meetSenders.clear();
   state.claimedForKeys.clear();
   state.lostSlots.clear();
   state.replacedTicks = 0;

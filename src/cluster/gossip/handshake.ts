@@ -1,0 +1,147 @@
+// The MEET handshake. Each of the two nodes runs its own: it connects to an address, sends one packet and learns the peer's id from
+// the reply. Either handshake can expire while the other completes, so two rules keep a join from staying one-sided:
+//
+// 1. A node whose handshake completed repeats MEET until the peer shows that it knows the node too.
+// 2. A node that received a MEET restarts its expired handshake when the sender pings it. redis-server 7 never repeats a MEET.
+//
+// Both rules end with the join, so neither undoes a later CLUSTER FORGET or CLUSTER RESET.
+import {
+  type BodyType,
+  FLAG_HANDSHAKE,
+  FLAG_MASTER,
+  FLAG_MEET,
+  FLAG_REPLICA,
+  type Header,
+} from "../bus/message.ts";
+import { hearHeader } from "../claims.ts";
+import { senderAddress } from "../links.ts";
+import { type ClusterNode, dropFlags, isMaster, type NodeAddress, setAddress } from "../node.ts";
+import { endSolo } from "../solo.ts";
+import type { Link } from "../state.ts";
+import type { Turn } from "../turn.ts";
+import { FORGET_SPREADS_MS } from "./hearsay.ts";
+import { broadcastPong, introduce, ping } from "./heartbeats.ts";
+
+const MIN_TIMEOUT_MS = 1000;
+/** Delay before the first retry of an unanswered handshake. Each later retry waits as long as all earlier ones together. */
+const FIRST_RETRY_MS = 500;
+/** Unknown peers cannot start a handshake while this many are in progress. Each costs a node entry and up to two connections. */
+const MAX_HANDSHAKES = 128;
+/** Limit of `ClusterState.meetSenders`. The oldest entry is dropped first. */
+const MAX_MEET_SENDERS = 1024;
+
+const timeoutMs = ({ state }: Turn): number => Math.max(state.options.nodeTimeoutMs, MIN_TIMEOUT_MS);
+
+/**
+ * CLUSTER MEET. A handshake with the same address that is in progress is not restarted.
+ * @returns false when too many nodes are known
+ */
+export function introduceOurselves(turn: Turn, ip: string, port: number, busPort: number): boolean {
+  return startHandshake(turn, { ip, port, otherPort: 0, busPort }, FLAG_MEET);
+}
+
+/**
+ * Handles a PING or MEET from an unknown peer.
+ * @returns false when the packet must stay unanswered because too many handshakes are in progress
+ */
+export function admitPeer(turn: Turn, link: Link, header: Header, type: "ping" | "meet"): boolean {
+  const { state } = turn;
+  const { meetSenders } = state;
+  if (type === "meet") meetSenders.add(header.sender);
+  else if (!meetSenders.has(header.sender)) return true;
+  if (meetSenders.size > MAX_MEET_SENDERS) meetSenders.delete(meetSenders.values().next().value!);
+  if (state.handshakeCount >= MAX_HANDSHAKES) return false;
+  endSolo(turn);
+  startHandshake(turn, senderAddress(link, header), 0);
+  return true;
+}
+
+/** Adds a node that is known by its address only, and connects to it. */
+function startHandshake(turn: Turn, address: NodeAddress, flags: number): boolean {
+  const { state } = turn;
+  if (state.handshakeInProgress(address.ip, address.busPort)) return true;
+  if (!state.hasRoom) return false;
+  const node = state.addNode(state.randomId(), FLAG_HANDSHAKE | flags, turn.nowMs);
+  setAddress(node, address);
+  turn.openLink(node);
+  return true;
+}
+
+/**
+ * Called at each tick for a node in handshake: expires the handshake, or retries it on a new link. The oldest link stays open
+ * during retries, because a slow peer replies there first.
+ */
+export function tendHandshake(turn: Turn, node: ClusterNode): void {
+  const { state, nowMs } = turn;
+  const ageMs = nowMs - node.createdAtMs;
+  if (ageMs > timeoutMs(turn)) {
+    const address = `${node.ip}:${node.port} (bus port ${node.busPort})`;
+    turn.log(
+      "warning",
+      `Cluster bus handshake timeout: no reply from ${address} after ${Math.round(ageMs)} ms.`,
+    );
+    return turn.removeNode(node);
+  }
+  const retryAfterMs = Math.max(FIRST_RETRY_MS, node.linkCreatedAtMs - node.createdAtMs);
+  if (nowMs - node.linkCreatedAtMs > retryAfterMs) {
+    if (node.earlierLink !== undefined && state.links.has(node.earlierLink)) turn.dropLink(node);
+    else {
+      node.earlierLink = node.link;
+      state.unlink(node);
+    }
+  }
+  turn.openLink(node);
+}
+
+/** The peer replied on `link` with an id that is new to this node. */
+export function completeHandshake(
+  turn: Turn,
+  node: ClusterNode,
+  link: Link,
+  header: Header,
+  type: BodyType,
+): void {
+  const { state, nowMs } = turn;
+  if (link.id === node.earlierLink) {
+    turn.dropLink(node);
+    node.earlierLink = undefined;
+    node.link = link.id;
+    node.linkUp = true;
+    node.linkCreatedAtMs = link.createdAtMs;
+  } else turn.dropEarlierLink(node);
+  state.endHandshake(node, header.sender, (header.flags & FLAG_REPLICA) === 0 ? FLAG_MASTER : FLAG_REPLICA);
+  if (!isMaster(node) && header.master !== null) node.masterId = header.master;
+  node.knownSinceMs = nowMs + FORGET_SPREADS_MS; // met directly, not through gossip
+  node.metAtMs = nowMs;
+  node.isJoinPending = true;
+  confirmJoin(node, link, type);
+  for (const other of state.links.values()) if (other.stranger === node.id) confirmJoin(node, other, "ping");
+  turn.log("verbose", `Handshake with node ${node.id} completed.`);
+  hearHeader(turn, node, header);
+  introduce(turn, node);
+  broadcastPong(turn, [node]); // the second packet on this link, which confirms the join to the peer
+  // After a crash, gossip restores every peer but the first.
+  if (state.peerCount === 1) turn.saveBriefly();
+  else turn.saveSoon();
+  turn.noteTopology();
+}
+
+/**
+ * Ends a pending join if a packet on `link` proves that the peer knows this node by id. A peer that is still in its handshake
+ * sends one packet on a link that it opened, and nothing but PONGs in Redis's format on a link that this node opened.
+ */
+export function confirmJoin(peer: ClusterNode, link: Link, type: BodyType): void {
+  const isProof = link.inbound ? (link.receivedCount ?? 0) > 1 : type === "ping" || link.isShareable === true;
+  if (!isProof) return;
+  peer.isJoinPending = false;
+  dropFlags(peer, FLAG_MEET);
+}
+
+/** Called at each tick for a peer whose join is pending: repeats MEET once per handshake timeout. */
+export function repeatMeet(turn: Turn, peer: ClusterNode): void {
+  // Only a reply on the current link shows that the address still belongs to this peer.
+  if (!peer.linkUp || peer.pongReceivedAtMs < peer.linkCreatedAtMs) return;
+  if (turn.nowMs - peer.metAtMs <= timeoutMs(turn)) return;
+  peer.metAtMs = turn.nowMs;
+  ping(turn, peer, "meet");
+}
