@@ -79,12 +79,12 @@ export interface BreakableNode {
   slowOn(requests: RequestPattern & { readonly ms: number }): void;
 }
 
-/** The time that all nodes of this process live by, whatever started them; the process itself goes on by its own. */
+/** The time that all nodes of this process live by, whatever started them; the process itself goes on by its own. Fake timers do not affect it. */
 export interface EmbeddedClock {
   /**
    * Puts it so many milliseconds forward: keys expire, waits run out, and nodes that are silent are found and replaced. Resolves when
    * that time has come: of each second but the last sixty nothing is noticed, as when a machine sleeps, and those take a second.
-   * Nothing puts it back, `reset` neither.
+   * `reset` and `restart` do not set it back. It returns to real time when a start function is called while no node is running.
    */
   advance(ms: number): Promise<void>;
 }

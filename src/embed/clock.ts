@@ -1,6 +1,9 @@
-// Time, as whoever holds a server or a cluster can put it forward.
-import { advance } from "../io/clock.ts";
+// The clock that all embedded nodes of a process share. Tests can advance it.
+import { advance, restoreWallClock } from "../io/clock.ts";
+import { replaceClocks } from "../io/time/real-time.ts";
+import type { Node } from "../server/node/node.ts";
 import type { EmbeddedClock } from "./api.ts";
+import { createRealClocks } from "./real-clocks.ts";
 
 export const clock: EmbeddedClock = {
   async advance(ms) {
@@ -8,3 +11,23 @@ export const clock: EmbeddedClock = {
     await advance(ms);
   },
 };
+
+/** Nodes that were started. The references are weak, so that the memory of a stopped node can be freed. */
+const started = new Set<WeakRef<Node>>();
+let hasRealClocks = false;
+
+/** Call when a node starts: the clock is not set back while the node runs. */
+export function trackNode(node: Node): void {
+  started.add(new WeakRef(node));
+}
+
+/** Call first in every start function. If no node is running, the clock returns to real time. */
+export function prepareClock(): void {
+  if (!hasRealClocks) replaceClocks(createRealClocks());
+  hasRealClocks = true;
+  for (const reference of started) {
+    const node = reference.deref();
+    if (node === undefined || node.isStopped || node.domain.hasEnded) started.delete(reference);
+  }
+  if (started.size === 0) restoreWallClock();
+}

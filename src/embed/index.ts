@@ -17,6 +17,7 @@ import type {
   SentinelsOptions,
   ServerOptions,
 } from "./api.ts";
+import { prepareClock } from "./clock.ts";
 import { createClusterHandle, createMember, type Member } from "./cluster-handle.ts";
 import { Cluster } from "./cluster.ts";
 import { addressOf, createRootHandle, nodeMethods } from "./handle.ts";
@@ -29,6 +30,7 @@ export { StartError } from "../server/config/start-error.ts";
 export type * from "./api.ts";
 
 export async function startServer(options: ServerOptions = {}): Promise<EmbeddedServer> {
+  prepareClock();
   const node = await startNode(options);
   try {
     const link = await CommandLink.open(node.target, READY_TIMEOUT_MS);
@@ -44,6 +46,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Embedd
   const { masters = 3, replicas = 1, timeoutMs = READY_TIMEOUT_MS } = options;
   requireCount("masters", masters, 1);
   requireCount("replicas", replicas, 0);
+  prepareClock();
   const isTemporary = options.dir === undefined;
   const dir = absolute(options.dir ?? makeTemporaryDirectory("slotmesh-"));
   const nodes: EmbeddedNode[] = [];
@@ -78,6 +81,7 @@ export async function startSentinels(options: SentinelsOptions = {}): Promise<Em
   requireCount("masters", masters, 1);
   requireCount("replicas", replicas, 0);
   requireCount("sentinels", sentinels, 1);
+  prepareClock();
   const dir = makeTemporaryDirectory("slotmesh-");
   const nodes: EmbeddedNode[] = [];
   const stop = (): Promise<void> => closeAll(nodes.toReversed(), dir); // who watches goes first

@@ -24,6 +24,7 @@ import { applyLines } from "../server/config/parse.ts";
 import { configure } from "../server/config/start.ts";
 import { Node } from "../server/node/node.ts";
 import type { Directives, DirectiveValue, OnCrash, RequestPattern, ServerOptions } from "./api.ts";
+import { trackNode } from "./clock.ts";
 import { PortTaken, StartError } from "../server/config/start-error.ts";
 
 export interface NodeOptions extends ServerOptions {
@@ -63,6 +64,7 @@ export class EmbeddedNode {
   /** Rejects with a StartError when it cannot serve; it does not run then. */
   async start(): Promise<void> {
     const { node, onCrash } = this;
+    trackNode(node);
     await node.start();
     node.crashed = (cause) => {
       const error = cause instanceof Error ? cause : new Error(String(cause));

@@ -1,35 +1,39 @@
 // Time, and waiting for it.
-import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } from "node:timers";
 import { contained, FaultDomain } from "./fault-domain.ts";
+import {
+  elapsedMs,
+  originMs,
+  type RealTimeout,
+  setImmediate,
+  startTimeout,
+  wallMs,
+} from "./time/real-time.ts";
 
-/** As they are now: tests of others put clocks and timers of their own in their place, and a cluster beside them goes on. */
-const { now } = Date;
-const sinceStartMs = performance.now.bind(performance);
-const startMs = performance.timeOrigin;
-
-/** How far `advance` has put time forward, milliseconds. */
+/** Milliseconds that `advance` has added to the monotonic clock. */
 let aheadMs = 0;
+/** Milliseconds that `advance` has added to the wall clock since `restoreWallClock`. */
+let wallAheadMs = 0;
 
 /** Unix milliseconds. */
 export function nowMs(): number {
-  return now() + aheadMs;
+  return wallMs() + wallAheadMs;
 }
 
 /** Unix microseconds. */
 export function nowUs(): number {
-  return (startMs + sinceStartMs() + aheadMs) * 1000;
+  return (originMs + elapsedMs() + wallAheadMs) * 1000;
 }
 
 /** Microseconds of a clock that never goes back; only differences mean something. */
 export function monotonicUs(): number {
-  return (sinceStartMs() + aheadMs) * 1000;
+  return (elapsedMs() + aheadMs) * 1000;
 }
 
 /** The same in milliseconds. */
-export const monotonicMs = (): number => sinceStartMs() + aheadMs;
+export const monotonicMs = (): number => elapsedMs() + aheadMs;
 
 /** Milliseconds of a clock that `advance` leaves alone; only differences mean something. */
-export const processMs = (): number => sinceStartMs();
+export const processMs = (): number => elapsedMs();
 
 /** Holds this thread, and so everything in the process, for `ms` milliseconds. */
 export function holdMs(ms: number): void {
@@ -46,13 +50,19 @@ class Beat {
   readonly #runs = new Set<() => void>();
   /** The same as a list, until somebody begins or stops. */
   #round: readonly (() => void)[] | undefined;
-  readonly #timer: ReturnType<typeof setInterval>;
+  #timeout: RealTimeout;
   #lastAtMs = monotonicMs();
 
   private constructor(private readonly periodMs: number) {
     Beat.#byPeriod.set(periodMs, this);
-    this.#timer = setInterval(() => this.#beat(), periodMs);
+    this.#timeout = startTimeout(this.#tick, periodMs);
   }
+
+  /** A chain of timeouts: Bun would move an interval to the fake timers of a test, and drop it with them. */
+  readonly #tick = (): void => {
+    this.#timeout = startTimeout(this.#tick, this.periodMs);
+    this.#beat();
+  };
 
   #beat(): void {
     this.#lastAtMs = monotonicMs();
@@ -79,7 +89,7 @@ class Beat {
   delete(run: () => void): void {
     this.#round = undefined;
     if (!this.#runs.delete(run) || this.#runs.size > 0) return;
-    clearInterval(this.#timer);
+    this.#timeout.cancel();
     Beat.#byPeriod.delete(this.periodMs);
   }
 }
@@ -103,7 +113,7 @@ const waits = new Set<() => void>();
 /** Calls `run` once, `delayMs` milliseconds from now, unless stopped before. */
 export function after(delayMs: number, run: () => void): Timer {
   const dueAtMs = monotonicMs() + delayMs;
-  let timer: ReturnType<typeof setTimeout> | undefined;
+  let timer: RealTimeout | undefined;
   let isOver = false;
   const end = contained(() => {
     if (isOver) return; // stopped after its time had come, in a domain that was paused
@@ -111,15 +121,15 @@ export function after(delayMs: number, run: () => void): Timer {
     run();
   });
   const wait = (): void => {
-    clearTimeout(timer);
+    timer?.cancel();
     const leftMs = Math.max(0, dueAtMs - monotonicMs());
-    timer = setTimeout(leftMs > LONGEST_MS ? wait : end, Math.min(leftMs, LONGEST_MS));
+    timer = startTimeout(leftMs > LONGEST_MS ? wait : end, Math.min(leftMs, LONGEST_MS));
   };
   wait();
   waits.add(wait);
   const handle = owned(() => {
     isOver = true;
-    clearTimeout(timer);
+    timer?.cancel();
     waits.delete(wait);
   });
   return handle;
@@ -136,15 +146,25 @@ const LIVED_MS = 60_000;
  */
 export async function advance(ms: number): Promise<void> {
   const leapMs = Math.max(0, ms - LIVED_MS);
-  aheadMs += leapMs;
+  skip(leapMs);
   for (let left = ms - leapMs; left > 0; left -= STEP_MS) {
-    aheadMs += Math.min(left, STEP_MS);
+    skip(Math.min(left, STEP_MS));
     Beat.catchUp();
     for (const wait of waits) wait();
-    await new Promise((resolve) => {
-      setTimeout(resolve, 1); // whoever was spoken to answers
+    await new Promise<void>((resolve) => {
+      startTimeout(resolve, 1); // whoever was spoken to answers
     });
   }
+}
+
+function skip(ms: number): void {
+  aheadMs += ms;
+  wallAheadMs += ms;
+}
+
+/** Undoes `advance` for the wall clock. The monotonic clock stays ahead, because pending timers depend on it. */
+export function restoreWallClock(): void {
+  wallAheadMs = 0;
 }
 
 /** A timer that ends with the domain it was begun in. */

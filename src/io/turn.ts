@@ -4,7 +4,7 @@
 //
 // A peer that talks alone would only wait for the end of the turn: while there is but one, its bytes are not taken, and
 // once in a while a turn is gathered to see whether that still holds.
-import { setImmediate } from "node:timers";
+import { setImmediate } from "./time/real-time.ts";
 import { copyBytes } from "../resp/copies.ts";
 import { soon } from "./clock.ts";
 import { FaultDomain } from "./fault-domain.ts";

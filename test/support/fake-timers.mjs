@@ -1,0 +1,57 @@
+// Embedded nodes under the fake timers of `bun test`. test/e2e/virtual-time.test.ts runs this file in a process of its own.
+import { afterEach, expect, jest, setSystemTime, test } from "bun:test";
+import { ask } from "./first-reply.mjs";
+
+const startedAtSec = Math.floor(Date.now() / 1000);
+const FAKE_DATE = new Date("2001-01-01");
+
+// A preload file may install fake timers before the library is loaded.
+jest.useFakeTimers({ now: FAKE_DATE });
+const { startCluster, startServer } = await import("../../src/embed/index.ts");
+jest.useRealTimers();
+
+afterEach(() => {
+  jest.useRealTimers();
+  setSystemTime();
+});
+
+async function expectRealTime(node) {
+  const seconds = Number((await ask(node, "TIME")).split("\r\n")[2]);
+  expect(seconds).toBeWithin(startedAtSec, startedAtSec + 600);
+}
+
+test("keys do not expire by the fake date", async () => {
+  await using server = await startServer();
+  await ask(server, "SET key value EX 3600");
+  setSystemTime(new Date("2100-01-01"));
+  expect(await ask(server, "EXISTS key")).toBe(":1\r\n");
+  await expectRealTime(server);
+  jest.useFakeTimers();
+  jest.advanceTimersByTime(86_400_000);
+  expect(await ask(server, "EXISTS key")).toBe(":1\r\n");
+});
+
+test("the timers of running nodes survive fake timers, and are not among them", async () => {
+  await using cluster = await startCluster({ masters: 1, replicas: 0 });
+  const node = cluster.ownerOf("key");
+  for (const switchTimers of [() => jest.useFakeTimers(), () => jest.useRealTimers()]) {
+    switchTimers();
+    await ask(node, "SET key value PX 150");
+    await cluster.until(async () => (await ask(node, "DBSIZE")) === ":0\r\n");
+    expect(await ask(node, "BLPOP list 0.01")).toBe("*-1\r\n");
+    if (jest.isFakeTimers()) expect(jest.getTimerCount()).toBe(0);
+  }
+});
+
+test("a cluster starts, fails over and stops under fake timers", async () => {
+  jest.useFakeTimers({ now: FAKE_DATE });
+  await using cluster = await startCluster({ config: { "cluster-node-timeout": 1000 } });
+  const master = cluster.ownerOf("key");
+  await expectRealTime(master);
+  await master.stop();
+  await cluster.until("failed over");
+  await ask(cluster.ownerOf("key"), "SET key value EX 1");
+  await cluster.clock.advance(1000);
+  expect(await ask(cluster.ownerOf("key"), "EXISTS key")).toBe(":0\r\n");
+  await expect(cluster.until(() => false, 20)).rejects.toThrow("within 20 ms");
+});
