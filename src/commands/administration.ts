@@ -13,6 +13,8 @@ export interface Clients {
 /** Directives by name; see server/config/directives.ts. Names and values stand for bytes, see resp/byte-text.ts. */
 export interface Configuration {
   readonly mode: "sentinel" | "cluster" | "standalone";
+  /** True if cluster mode is on only because that is the default. */
+  readonly isClusterByDefault: boolean;
   /** As CONFIG GET shows it. */
   text(name: string): string;
   /** Spelling and text of every directive the patterns name. */

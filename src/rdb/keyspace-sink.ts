@@ -21,6 +21,8 @@ export interface KeyspaceParts {
   readonly keys: Keys;
   readonly rdb: Rdb;
   readonly loadedDatabases: number;
+  /** True if cluster mode is the reason for a single database. Default: false. */
+  readonly clusterEnabled?: boolean;
 }
 
 const FOR_EVER = {};
@@ -126,8 +128,10 @@ function holdsKeys(parts: KeyspaceParts, database: number): boolean {
 }
 
 /** What a number names that is no database of this server's. */
-export function beyond({ loadedDatabases }: KeyspaceParts, database: number): RdbError {
-  return new RdbError(`database ${database} is beyond the ${loadedDatabases} this server has`);
+export function beyond({ loadedDatabases, clusterEnabled }: KeyspaceParts, database: number): RdbError {
+  const cause =
+    clusterEnabled === true ? "other databases need 'cluster-enabled no'" : "see the 'databases' directive";
+  return new RdbError(`database ${database} is beyond the ${loadedDatabases} this server has (${cause})`);
 }
 
 /** Puts a string into the keyspace with the expiry and the age it had. */

@@ -21,6 +21,11 @@ export type SentinelLine = readonly string[];
 const OWN_OPTIONS = [DENY_SCRIPTS, ...SENTINEL_OPTIONS];
 const ID = /^[0-9a-f]{40}$/i;
 
+/** Valkey's spellings. A rewrite uses the name that both Redis and Valkey read. */
+const ALIASES: ReadonlyMap<string, string> = new Map([
+  ["primary-reboot-down-after-period", "master-reboot-down-after-period"],
+]);
+
 const LINES: Readonly<
   Record<string, (state: SentinelState, words: SentinelLine, nowMs: number) => string | undefined>
 > = {
@@ -66,6 +71,7 @@ const WORDS: Readonly<Record<string, readonly number[]>> = {
 /** All names a line may begin with. */
 export const lineNames = (): readonly string[] => [
   ...Object.keys(LINES),
+  ...ALIASES.keys(),
   ...OWN_OPTIONS.map(({ name }) => name),
   ...MASTER_OPTIONS.filter((option) => !("isUnwritten" in option)).map(({ name }) => name),
 ];
@@ -87,7 +93,7 @@ export function readLine(
   [typed = "", ...words]: SentinelLine,
   nowMs: number,
 ): string | undefined {
-  const name = typed.toLowerCase();
+  const name = ALIASES.get(typed.toLowerCase()) ?? typed.toLowerCase();
   const own = OWN_OPTIONS.find((option) => option.name === name);
   const ofMasters = MASTER_OPTIONS.find((option) => option.name === name && !("isUnwritten" in option));
   const read = Object.hasOwn(LINES, name) ? LINES[name] : undefined;

@@ -52,13 +52,12 @@ describe("a refused command line", () => {
       .map((line) => line.replace(/: did you mean .*/, ""));
 
   test.each([
-    [["--port=7000"]],
     [["--hz", "--port", "7000"]],
     [["--port", "7000", "extra"]],
     [['--requirepass "a b']],
     [["--save", "", " 1"]],
     [["--list-max-ziplist-entries", "1", "2"]],
-    [["--replicaof", ""]],
+    [["--replicaof", "host"]],
     [["-p", "7000"]],
     [["--hz", "20", "--help"]],
   ])("%p", async (args) => {

@@ -17,6 +17,7 @@ import { REDIS_VERSION } from "../../resp/compatibility.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { intAt } from "../arguments.ts";
 import { nameClient } from "./clients.ts";
+import { clusterModeError } from "../cluster-mode.ts";
 import type { Context } from "../context.ts";
 
 export function ping({ client }: Context, args: Args, reply: Reply): void {
@@ -132,7 +133,7 @@ export function reset(ctx: Context, _args: Args, reply: Reply): void {
 
 export function select(ctx: Context, args: Args, reply: Reply): void {
   const index = intAt(args, 1);
-  if (ctx.server.clusterEnabled && index !== 0) throw SELECT_IN_CLUSTER;
+  if (ctx.server.clusterEnabled && index !== 0) throw clusterModeError(ctx.server, SELECT_IN_CLUSTER);
   if (index < 0 || index >= ctx.server.databaseCount) throw DATABASE_OUT_OF_RANGE;
   ctx.client.database = index;
   reply.ok();

@@ -21,6 +21,7 @@ import {
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { intAt } from "../arguments.ts";
+import { clusterModeError } from "../cluster-mode.ts";
 import type { Context } from "../context.ts";
 
 function isSame(args: Args, a: number, b: number): boolean {
@@ -74,7 +75,8 @@ export function copy(ctx: Context, args: Args, reply: Reply): void {
     else throw SYNTAX;
   }
   const { clusterEnabled } = ctx.server;
-  if (clusterEnabled && named !== undefined && named !== 0) throw COPY_IN_CLUSTER;
+  if (clusterEnabled && named !== undefined && named !== 0)
+    throw clusterModeError(ctx.server, COPY_IN_CLUSTER);
   // Keys that arrive with their slots are in another database, until these are here, and so are copies of them.
   const target = clusterEnabled || named === undefined ? here : named;
   if (target === here && isSame(args, 1, 2)) throw SAME_OBJECT;
@@ -89,7 +91,7 @@ export function copy(ctx: Context, args: Args, reply: Reply): void {
 }
 
 export function move(ctx: Context, args: Args, reply: Reply): void {
-  if (ctx.server.clusterEnabled) throw MOVE_IN_CLUSTER;
+  if (ctx.server.clusterEnabled) throw clusterModeError(ctx.server, MOVE_IN_CLUSTER);
   const target = databaseAt(ctx, args, 2);
   if (target === ctx.client.database) throw SAME_OBJECT;
   const key = args.at(1);
@@ -102,7 +104,7 @@ export function move(ctx: Context, args: Args, reply: Reply): void {
 }
 
 export function swapdb(ctx: Context, args: Args, reply: Reply): void {
-  if (ctx.server.clusterEnabled) throw SWAPDB_IN_CLUSTER;
+  if (ctx.server.clusterEnabled) throw clusterModeError(ctx.server, SWAPDB_IN_CLUSTER);
   const a = intAt(args, 1, INVALID_FIRST_DATABASE);
   const b = intAt(args, 2, INVALID_SECOND_DATABASE);
   if (!isDatabase(ctx, a) || !isDatabase(ctx, b)) throw DATABASE_OUT_OF_RANGE;

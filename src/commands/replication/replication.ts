@@ -20,6 +20,7 @@ import {
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt, timeoutAt } from "../arguments.ts";
+import { clusterModeError } from "../cluster-mode.ts";
 import type { Context, FailoverRequest, ReplicaFact } from "../context.ts";
 
 /** What Redis keeps a host's name in, its end included. */
@@ -109,7 +110,7 @@ function refuseIfUnable(ctx: Context): void {
 }
 
 export function replicaof(ctx: Context, args: Args, reply: Reply): void {
-  if (ctx.server.clusterEnabled) throw REPLICAOF_IN_CLUSTER;
+  if (ctx.server.clusterEnabled) throw clusterModeError(ctx.server, REPLICAOF_IN_CLUSTER);
   const { replication } = ctx.server;
   if (replication.isFailingOver) throw REPLICAOF_IN_FAILOVER;
   if (args.is(1, "NO") && args.is(2, "ONE")) {

@@ -21,6 +21,9 @@ const BARE: ReadonlyMap<string, string> = new Map([
   ["--sentinel", "sentinel"],
 ]);
 
+/** `--port=8001`, which redis-server rejects, means `--port 8001`. */
+const WITH_VALUE = /^--([\w-]+)=(.*)$/s;
+
 /**
  * Reads `[file] [-] [--directive value ...] ["--directive value"] [-]` as Redis 7.0 does. A word that begins with `--`
  * starts a directive, unless the one before has no value yet (`--requirepass --secret--`); `--save` and `--sentinel` may go
@@ -37,6 +40,8 @@ export function readArguments(args: readonly string[]): Arguments {
   for (let i = file === undefined ? 0 : 1; i < args.length; i++) {
     const arg = args[i]!;
     if (arg === "-" && (i === 0 || i === args.length - 1)) stdin = true;
+    else if (WITH_VALUE.test(arg) && !wantsValue)
+      options.push(arg.replace(WITH_VALUE, (_, name: string, value: string) => `${name} ${quote(value)} `));
     else if (arg.startsWith("--") && !wantsValue) {
       const bare = (args[i + 1]?.startsWith("--") ?? true) ? BARE.get(arg.toLowerCase()) : undefined;
       options.push(bare ?? `${arg.slice(2)} `);
@@ -46,7 +51,7 @@ export function readArguments(args: readonly string[]): Arguments {
       wantsValue = false;
     }
   }
-  const all = readLines(options.join("\n"), () => ({ where: "the command line" }));
+  const all = readLines(options.join("\n").split("\n"), () => ({ where: "the command line" }));
   const engine = all.filter(isEngine).map(buildOf).at(-1);
   const lines = all.filter((line) => !isEngine(line) && line.text !== "sentinel");
   return { file, stdin, lines, isSentinel: args.includes("--sentinel"), engine };

@@ -5,6 +5,7 @@
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import type { Configuration, Pairs, SettingRefused } from "../../commands/administration.ts";
 import { Glob } from "../../commands/glob.ts";
+import { withClusterModeHint } from "../../commands/cluster-mode.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import {
   DIRECTIVES,
@@ -15,7 +16,8 @@ import {
   findDirective,
 } from "./directives.ts";
 import { ABOUT } from "./about.ts";
-import { ConfigError, type Setting } from "./kinds.ts";
+import { type DefaultUser, defaultUserConflict } from "./default-user.ts";
+import { ConfigError, type Setting, several } from "./kinds.ts";
 import type { Line } from "./lines.ts";
 import { splitWords } from "../../resp/words.ts";
 
@@ -42,6 +44,15 @@ const SECRETS: ReadonlySet<Name | undefined> = new Set<Name>([
   "cluster-bus-secret",
   "tls-key-file-pass",
   "tls-client-key-file-pass",
+]);
+
+/** At startup an empty value selects the default of these directives, as when a template's variable is unset. */
+const EMPTY_MEANS_DEFAULT: ReadonlySet<Name> = new Set<Name>([
+  "appenddirname",
+  "appendfilename",
+  "proc-title-template",
+  "replicaof",
+  "unixsocketperm",
 ]);
 
 export const ACKS_WITHOUT_CLUSTER =
@@ -83,6 +94,9 @@ export class Config implements Configuration {
   readonly included = new Set<Name>();
   /** Lines of `rename-command`, for renamed-commands.ts. */
   readonly renames: Line[] = [];
+  /** The `user default` lines, which `conflict` checks against the final settings. */
+  readonly defaultUsers: DefaultUser[] = [];
+  readonly #loadedPasswords: string[] = [];
 
   /**
    * @param file absolute path of the configuration file, when the node was started with one
@@ -156,13 +170,15 @@ export class Config implements Configuration {
 
   /** Sets a directive at start-up, from a line of a file or the command line. Throws ConfigError. */
   load(name: Name, words: readonly string[]): void {
-    const { kind } = directiveOf(name);
+    const { kind, initial } = directiveOf(name);
     const beginsAnew = kind.replacedAtRunTime === true && !this.#loaded.has(name);
-    const given = kind.takesSeveral === true ? spread(words) : words;
+    const typed = kind.takesSeveral === true ? spread(words) : words;
+    const given = EMPTY_MEANS_DEFAULT.has(name) && several(typed).length === 0 ? initial : typed;
     const setting = kind.parse(given, beginsAnew ? undefined : this.#setting(name));
     refuseUnbuilt(name, setting);
     this.#settings.set(name, setting);
     this.#loaded.add(name);
+    if (name === "requirepass") this.#loadedPasswords.push(setting.text);
   }
 
   /** Directives set to what has no effect here, and does no harm either. */
@@ -186,13 +202,25 @@ export class Config implements Configuration {
     return this.number("cluster-port") || this.number("port") + BUS_OFFSET;
   }
 
+  get isClusterByDefault(): boolean {
+    return this.flag("cluster-enabled") && !this.#loaded.has("cluster-enabled");
+  }
+
+  /** Called after the last line. A node that listens only on a unix socket cannot join a cluster: it runs standalone. */
+  finishLoading(): void {
+    const hasTcp = this.number("port") !== 0 && this.value("bind").length > 0;
+    if (this.isClusterByDefault && !hasTcp && this.text("unixsocket") !== "")
+      this.record("cluster-enabled", ["no"]);
+  }
+
   /** What the directives contradict each other in, if anything. For the end of start-up. */
   conflict(): string | undefined {
     if (this.isSentinel && this.flag("cluster-enabled")) {
       return "a sentinel is no node of a cluster: cluster-enabled must be no";
     }
     if (this.flag("cluster-enabled") && this.value("replicaof") !== undefined) {
-      return "replicaof directive not allowed in cluster mode";
+      const reason = "replicaof directive not allowed in cluster mode";
+      return this.isClusterByDefault ? withClusterModeHint(reason) : reason;
     }
     if (this.number("cluster-write-acks") > 0 && !this.flag("cluster-enabled")) return ACKS_WITHOUT_CLUSTER;
     const port = this.number("port");
@@ -204,7 +232,16 @@ export class Config implements Configuration {
     if (this.flag("cluster-enabled") && this.busPort > 65535) {
       return `port ${port} leaves no room for the bus at port + ${BUS_OFFSET}: choose a lower port or set cluster-port`;
     }
-    return undefined;
+    return this.#accessConflict();
+  }
+
+  #accessConflict(): string | undefined {
+    const settings = {
+      password: this.text("requirepass"),
+      loadedPasswords: this.#loadedPasswords,
+      allowsChannelsByDefault: this.value("acl-pubsub-default") === "allchannels",
+    };
+    return this.defaultUsers.map((user) => defaultUserConflict(user, settings)).find(Boolean);
   }
 
   /** Spelling and text of every directive a pattern names; an exact name is echoed in the case it was asked in. */

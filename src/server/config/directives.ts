@@ -405,7 +405,6 @@ export const FOREIGN: Readonly<Record<string, string>> = {
   "test-memory": "slotmesh does not test memory: memtester and memtest86 do",
   "check-system":
     "there is nothing to check: what redis-server looks at concerns its forks, and slotmesh makes none",
-  user: "ACL users are not supported; set a password with requirepass",
 };
 
 /** First words of lines that are obeyed and set nothing. */

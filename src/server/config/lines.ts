@@ -1,6 +1,8 @@
 // Lines of configuration: what stands in redis.conf, comes on standard input or is made of the command line.
 import { toUnicode } from "../../resp/byte-text.ts";
 import { splitWords } from "../../resp/words.ts";
+import { fileLines } from "./file-text.ts";
+import { describeInvisibleMargin, describeLookalike } from "./lookalikes.ts";
 
 /** One directive as written. */
 export interface Line {
@@ -32,7 +34,13 @@ export class FatalConfigError extends Error {
     super(message);
   }
 
-  static at(line: Omit<Line, "words">, reason: string): FatalConfigError {
+  /** An error in one line. If the line contains a character that looks like another, the reason names it. */
+  static at(
+    line: Omit<Line, "words">,
+    cause: string,
+    lookalike = describeLookalike(line.text),
+  ): FatalConfigError {
+    const reason = lookalike === undefined ? cause : `${cause.replace(/[.?]$/, "")}. ${lookalike}`;
     return new FatalConfigError(`Reading ${line.where}\n>>> '${shown(line.text)}'\n${reason}`, reason, line);
   }
 }
@@ -53,26 +61,34 @@ export function shown(text: string): string {
 }
 
 /**
- * The lines of a text; empty ones, comments and those that are refused are left out.
+ * Parses lines. Empty lines, comments and refused lines are left out.
  * @param whereIs where a line of this number stands
  */
 export function readLines(
-  content: string,
+  texts: readonly string[],
   whereIs: (line: number) => Omit<Line, "text" | "words">,
   refuse: Refuse = endAtOnce,
 ): Line[] {
   const lines: Line[] = [];
-  for (const [index, raw] of content.split("\n").entries()) {
+  for (const [index, raw] of texts.entries()) {
     const text = trimmed(raw);
     if (text === "" || text.startsWith("#")) continue;
     const line = { text, ...whereIs(index + 1) };
     const words = splitWords(text);
-    if (text.includes("\0")) refuse(FatalConfigError.at(line, "NUL byte in configuration line"));
+    const invisible = describeInvisibleMargin(text);
+    if (text.includes("\0")) refuse(FatalConfigError.at(line, nulReason(text)));
+    else if (invisible !== undefined)
+      refuse(FatalConfigError.at(line, "Invisible character outside quotes", invisible));
     else if (words === undefined)
       refuse(FatalConfigError.at(line, "Unbalanced quotes in configuration line"));
     else if (words.length > 0) lines.push({ ...line, words });
   }
   return lines;
+}
+
+function nulReason(text: string): string {
+  const hint = /(?:\0[^\0]){2}/.test(text) ? ": part of the file is in UTF-16; save all of it as UTF-8" : "";
+  return `NUL byte in configuration line${hint}`;
 }
 
 function trimmed(line: string): string {
@@ -90,5 +106,5 @@ export function readFileLines(content: string, file: string, refuse?: Refuse, is
     place: `${file}:${line}`,
     isIncluded,
   });
-  return readLines(content, whereIs, refuse);
+  return readLines(fileLines(content), whereIs, refuse);
 }

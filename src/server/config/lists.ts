@@ -44,7 +44,8 @@ const NO_LIMIT: OutputLimit = { hardBytes: 0, softBytes: 0, softSeconds: 0 };
 /** `client-output-buffer-limit class hard soft seconds ...`; a class not named keeps what it had. */
 export const outputLimits: Kind<OutputLimits> = {
   takesSeveral: true,
-  parse(parts, before) {
+  parse(words, before) {
+    const parts = several(words);
     if (parts.length % 4 !== 0) {
       throw new ConfigError("Wrong number of arguments in buffer limit configuration.");
     }

@@ -1,13 +1,14 @@
 // What the lines of a configuration do to a Config, and those of the files they include. Later lines override earlier
 // ones, and the command line comes after the file.
-import { digest } from "../../io/hash.ts";
 import { absolute } from "../../io/disk.ts";
 import { reasonOf } from "../../io/reason.ts";
-import { bytesOf, toUnicode } from "../../resp/byte-text.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
 import { ConfigError } from "./kinds.ts";
 import { FOREIGN, type Name, OTHER_LINES, RETIRED, findDirective, spellings } from "./directives.ts";
 import type { Config } from "./config.ts";
+import { readDefaultUser } from "./default-user.ts";
 import { endAtOnce, FatalConfigError, type Line, readFileLines, type Refuse } from "./lines.ts";
+import { describeLookalike } from "./lookalikes.ts";
 import { nearest } from "./nearest.ts";
 
 /** How `include` reaches other files. */
@@ -45,7 +46,7 @@ export function applyLines(
     const [name = ""] = line.words;
     try {
       if (name.toLowerCase() === "include") include(config, line, files, reader, within);
-      else if (isDefaultUser(line, lines)) reader.passedOver?.(line, "it says what requirepass says");
+      else if (name.toLowerCase() === "user") declareUser(config, line, reader);
       else applyLine(config, line, reader);
     } catch (error) {
       if (!(error instanceof FatalConfigError)) throw error;
@@ -91,17 +92,10 @@ function keepSentinelLine({ sentinelLines }: Config, line: Line): void {
   sentinelLines.push(line);
 }
 
-/**
- * Whether it is the user that CONFIG REWRITE of a redis-server writes beside requirepass, or without one: everybody who has
- * that password, and who may do everything.
- */
-function isDefaultUser({ words }: Line, lines: readonly Line[]): boolean {
-  if (words[0]?.toLowerCase() !== "user") return false;
-  const passwords = lines.flatMap(({ words: [name, value] }) =>
-    name?.toLowerCase() === "requirepass" && value !== undefined ? [value] : [],
-  );
-  const keys = ["nopass", ...passwords.map((password) => `#${digest("sha256", bytesOf(password))}`)];
-  return keys.some((key) => words.join(" ").toLowerCase() === `user default on ${key} ~* &* +@all`);
+function declareUser(config: Config, line: Line, reader: Reader): void {
+  config.defaultUsers.push(readDefaultUser(line));
+  // The rules are left out of the report because they may contain a password.
+  reader.passedOver?.({ ...line, text: "user default" }, "requirepass alone controls access");
 }
 
 function include(config: Config, line: Line, files: Files, reader: Reader, within: readonly string[]): void {
@@ -142,9 +136,10 @@ function unknownReason(name: string, isSentinel: boolean): string {
   const foreign = Object.hasOwn(FOREIGN, name.toLowerCase()) ? FOREIGN[name.toLowerCase()] : undefined;
   if (foreign !== undefined) return foreign;
   const isKnown = RETIRED.has(name.toLowerCase()) || OTHER_LINES.has(name.toLowerCase());
-  const meant = isKnown
-    ? undefined
-    : nearest(name, [...OTHER_LINES, ...(isSentinel ? ["sentinel"] : []), ...spellings()]);
+  const meant =
+    isKnown || describeLookalike(name) !== undefined
+      ? undefined
+      : nearest(name, [...OTHER_LINES, ...(isSentinel ? ["sentinel"] : []), ...spellings()]);
   const bad = "Bad directive or wrong number of arguments";
   return meant === undefined ? bad : `${bad}: did you mean '${meant}'?`;
 }

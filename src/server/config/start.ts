@@ -40,6 +40,7 @@ export function configure(
     apply(readFile(sources, each), each);
   if (stdin) apply(sources.readStandardInput(), "(standard input)");
   applyLines(config, lines, sources, reader);
+  config.finishLoading();
   const conflict = config.conflict();
   if (conflict !== undefined) reader.refuse(new FatalConfigError(conflict));
   return config;

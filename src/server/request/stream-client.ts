@@ -1,6 +1,7 @@
 // A client whose requests were carried out before: by our master, whose stream they are, or by this server, when it reads
 // its append-only file. Nothing of them is refused and nobody is answered; but what cannot be run here at all ends them,
 // since the data would be others from there on.
+import { withClusterModeHint } from "../../commands/cluster-mode.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { DATABASE_OUT_OF_RANGE, NOT_IN_STREAM, OUT_OF_MEMORY, SELECT_IN_CLUSTER } from "../../resp/errors.ts";
 import type { ClientConnection } from "../client/client.ts";
@@ -16,6 +17,7 @@ const FAULTS: ReadonlyMap<string, string> = new Map([
   [OUT_OF_MEMORY.message, "more than there is memory for here"],
   [DATABASE_OUT_OF_RANGE.message, NO_DATABASE],
   [SELECT_IN_CLUSTER.message, NO_DATABASE],
+  [withClusterModeHint(SELECT_IN_CLUSTER.message), `${NO_DATABASE} (it needs 'cluster-enabled no')`],
   [NOT_IN_STREAM.message, "what is no change"],
 ]);
 

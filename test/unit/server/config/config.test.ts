@@ -124,8 +124,18 @@ describe("start", () => {
     expect(Object.fromEntries(start(args).get(Object.keys(shown)))).toEqual(shown);
   });
 
+  test.each<[string[], Record<string, string>]>([
+    [["--port=7000", "--hz=20"], { port: "7000", hz: "20" }],
+    [["--requirepass=a b=\"c'$&\nhz 20"], { requirepass: "a b=\"c'$&\nhz 20", hz: "10" }],
+    [["--requirepass", "--hz=20"], { requirepass: "--hz=20", hz: "10" }],
+    [["--save=900 1", "--logfile="], { save: "900 1", logfile: "" }],
+    [["--save=", "--bind=127.0.0.1", "::1"], { save: "", bind: "127.0.0.1 ::1" }],
+    [["--save", "--port=5"], { save: "", port: "5" }],
+  ])("%p: a value may follow an equals sign", (args, shown) => {
+    expect(Object.fromEntries(start(args).get(Object.keys(shown)))).toEqual(shown);
+  });
+
   test.each<[string[], string]>([
-    [["--port=7000"], ">>> 'port=7000'\nBad directive or wrong number of arguments"],
     [["--hz", "--port", "5"], `>>> 'hz "--port" "5"'\nwrong number of arguments`],
     [["--hz"], ">>> 'hz'\nwrong number of arguments"],
     [["--port", "5", "extra"], `>>> 'port "5" "extra"'\nwrong number of arguments`],
@@ -133,7 +143,7 @@ describe("start", () => {
     [["-p", "5"], `>>> '"-p" "5"'\nBad directive or wrong number of arguments`],
     [['--requirepass "a b'], `>>> 'requirepass "a b'\nUnbalanced quotes in configuration line`],
     [["--save", "", " 1"], `>>> 'save "" " 1"'\nInvalid save parameters`],
-    [["--replicaof", ""], `>>> 'replicaof ""'\nwrong number of arguments`],
+    [["--replicaof", "host"], `>>> 'replicaof "host"'\nwrong number of arguments`],
   ])("%p on the command line is refused", (args, message) => {
     expect(failure(() => start(args))).toBe(`Reading the command line\n${message}`);
   });
@@ -273,8 +283,6 @@ describe("start", () => {
     ["unixsocketperm 9", "argument couldn't be parsed into an octal number"],
     ["dbfilename a/b", "dbfilename can't be a path, just a filename"],
     ["dbfilename ..", "dbfilename can't be a path, just a filename"],
-    ["appendfilename ''", "appendfilename can't be empty"],
-    ["appenddirname ''", "appenddirname can't be empty"],
     ["cluster-announce-hostname a_b", "Hostnames may only contain alphanumeric characters, hyphens or dots"],
     ['cluster-announce-ip "10.0.0.9,x"', ADDRESS_FAULT],
     ["cluster-announce-ip '10.0.0.9 x'", ADDRESS_FAULT],
@@ -288,7 +296,10 @@ describe("start", () => {
     ["loadmodule x", "modules cannot be loaded here"],
     ["rename-command GET", "Bad directive or wrong number of arguments"],
     ["rename-comand GET x", "Bad directive or wrong number of arguments: did you mean 'rename-command'?"],
-    ["user x on", "ACL users are not supported; set a password with requirepass"],
+    [
+      "user x on",
+      "ACL users are not supported: only the default user exists; set its password with requirepass",
+    ],
     [
       "syslog-enabled yes",
       "this server does not implement 'syslog-enabled': only its default, 'no', is accepted",
@@ -301,7 +312,7 @@ describe("start", () => {
   });
 
   test("directives that contradict each other", () => {
-    expect(failure(() => fromFile("replicaof 127.0.0.1 6379"))).toBe(
+    expect(failure(() => fromFile("cluster-enabled yes\nreplicaof 127.0.0.1 6379"))).toBe(
       "replicaof directive not allowed in cluster mode",
     );
     expect(failure(() => start(["--port", "60000"]))).toContain("leaves no room for the bus");
