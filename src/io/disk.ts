@@ -8,7 +8,7 @@ import {
   closeSync,
   constants,
   fstatSync,
-  fsyncSync,
+  ftruncateSync,
   lstatSync,
   mkdirSync,
   mkdtempSync,
@@ -23,12 +23,13 @@ import {
   rmSync,
   statSync,
   symlinkSync,
-  truncateSync,
   writeSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { FaultDomain, type Resource } from "./fault-domain.ts";
+import { syncDirectory, syncFile } from "./files/fsync.ts";
+import { renameOver } from "./files/open-file-names.ts";
 import { codeOf, reasonOf } from "./reason.ts";
 
 /** Stands for a file that was closed: its number may be another file's by now, and this one the system refuses. */
@@ -144,9 +145,18 @@ export const remove = (path: string): void => attempt(path, () => rmSync(path, {
 /** The same of a file that may be large, whose blocks take long to be given back: nobody waits for it. */
 export const removeLater = (path: string): void => rm(path, { force: true }, () => {});
 
-/** Cuts off what a file holds beyond so many bytes. Throws DiskError. */
-export const truncate = (path: string, length: number): void =>
-  attempt(path, () => truncateSync(path, length));
+/** Truncates a file and syncs it. Throws DiskError. */
+export function truncate(path: string, length: number): void {
+  attempt(path, () => {
+    const file = openSync(path, "r+");
+    try {
+      ftruncateSync(file, length);
+      syncFile(file);
+    } finally {
+      closeSync(file);
+    }
+  });
+}
 
 /** Bytes of a file. Throws DiskError. */
 export const sizeOf = (path: string): number => attempt(path, () => statSync(path).size);
@@ -183,7 +193,9 @@ export function userDirectory(): string {
   return attempt(path, () => {
     mkdirSync(path, { recursive: true, mode: 0o700 });
     const there = lstatSync(path); // another user may have made it, or a link
-    if (!there.isDirectory() || there.uid !== user || (there.mode & 0o77) !== 0)
+    // Windows reports no owner or mode, and gives each user a temporary directory.
+    const isPrivate = process.platform === "win32" || (there.uid === user && (there.mode & 0o77) === 0);
+    if (!there.isDirectory() || !isPrivate)
       throw new DiskError(path, "It is not a directory of this user alone");
     return path;
   });
@@ -195,7 +207,9 @@ const REMOVALS = 100;
 /** Removes a directory and all in it. Throws DiskError. */
 export function removeDirectory(path: string): void {
   let left = REMOVALS;
-  do attempt(path, () => rmSync(path, { recursive: true, force: true }));
+  // Windows keeps a deleted file in its directory until a background thread has closed it.
+  const retries = process.platform === "win32" ? { maxRetries: 5, retryDelay: 20 } : {};
+  do attempt(path, () => rmSync(path, { recursive: true, force: true, ...retries }));
   while (--left > 0 && exists(path));
   temporaryDirectories.delete(path);
 }
@@ -313,13 +327,13 @@ export function replaceFile(name: string, data: string | Uint8Array, isLasting =
       const file = openSync(temporary, "w", 0o644);
       try {
         for (let at = 0; at < bytes.length;) at += writeSync(file, bytes, at);
-        if (isLasting) fsyncSync(file);
+        if (isLasting) syncFile(file);
       } finally {
         closeSync(file);
       }
       // Some file systems write a file out before it takes another's place, which takes longer than all the rest.
       if (!isLasting) rmSync(path, { force: true });
-      const replace = (): void => renameSync(temporary, path);
+      const replace = (): void => renameOver(temporary, path);
       if (isLasting) syncDirectory(path, replace);
       else replace();
     } catch (error) {
@@ -329,20 +343,6 @@ export function replaceFile(name: string, data: string | Uint8Array, isLasting =
       throw error;
     }
   });
-}
-
-/**
- * Waits until the disk knows the file under its name. Throws the system's error.
- * @param replace gives it that name; where no file can be opened any more it does not run
- */
-export function syncDirectory(path: string, replace: () => void): void {
-  const directory = openSync(dirname(path), "r");
-  try {
-    replace();
-    fsyncSync(directory);
-  } finally {
-    closeSync(directory);
-  }
 }
 
 /** A file read from its beginning to its end. Every method throws DiskError. */

@@ -1,8 +1,9 @@
 // A lock on a file between processes, held until it is released or the process ends, however it ends.
 import { closeSync, openSync } from "node:fs";
-import { DiskError, refusePipe } from "./disk.ts";
+import { refusePipe } from "./disk.ts";
 import { FaultDomain } from "./fault-domain.ts";
-import { libc } from "./native.ts";
+import { lastSystemError, libc } from "./native.ts";
+import { codeOf } from "./reason.ts";
 import { builtin, isPermitted } from "./runtime.ts";
 
 const LOCK_EXCLUSIVE = 2;
@@ -10,6 +11,13 @@ const LOCK_AT_ONCE = 4;
 const READ_AND_WRITE = 2;
 /** Children do not share the file: O_CLOEXEC. */
 const OURS_ALONE = process.platform === "linux" ? 0o2000000 : 0x1000000;
+
+/** `flock` fails with these codes when another process holds the lock. */
+const HELD = new Set(["EAGAIN", "EWOULDBLOCK"]);
+/** `flock` fails with these codes on a file system without locks, such as NFS without its lock service. */
+const UNSUPPORTED = new Set(["ENOLCK", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL"]);
+
+type Outcome = "locked" | "taken" | "impossible";
 
 export interface FileLock {
   /** False = nothing here can lock a file: another process may use it as well. */
@@ -21,7 +29,13 @@ export interface FileLock {
 export function lockFile(path: string): FileLock | undefined {
   refusePipe(path);
   const { file, close } = open(path);
-  const outcome = lock(file);
+  let outcome: Outcome;
+  try {
+    outcome = lock(file);
+  } catch (error) {
+    close();
+    throw error;
+  }
   if (outcome === "taken") {
     close();
     return undefined;
@@ -45,17 +59,26 @@ function open(path: string): { readonly file: number; close(): void } {
   closeSync(file);
   const { close } = libc;
   const same = libc.open(new TextEncoder().encode(`${path}\0`), READ_AND_WRITE | OURS_ALONE);
-  if (same < 0) throw new DiskError(path, "it cannot be opened to be locked");
+  if (same < 0) throw lastSystemError();
   return { file: same, close: () => void close(same) };
 }
 
-function lock(file: number): "locked" | "taken" | "impossible" {
-  if (libc !== undefined) return libc.flock(file, LOCK_EXCLUSIVE | LOCK_AT_ONCE) === 0 ? "locked" : "taken";
-  if (!isPermitted({ name: "run", command: "flock" })) return "impossible";
-  // The lock belongs to the open file, which a child shares: it may take the lock, and we keep it.
-  const { status } = builtin("node:child_process").spawnSync("flock", ["-n", "3"], {
-    stdio: ["ignore", "ignore", "ignore", file],
+function lock(file: number): Outcome {
+  if (libc === undefined) return lockInChild(file);
+  if (libc.flock(file, LOCK_EXCLUSIVE | LOCK_AT_ONCE) === 0) return "locked";
+  const error = lastSystemError();
+  if (HELD.has(codeOf(error))) return "taken";
+  if (UNSUPPORTED.has(codeOf(error))) return "impossible";
+  throw error;
+}
+
+/** The lock belongs to the open file, which a child shares: it may take the lock, and we keep it. */
+function lockInChild(file: number): Outcome {
+  if (process.platform === "win32" || !isPermitted({ name: "run", command: "flock" })) return "impossible";
+  const { status, stderr } = builtin("node:child_process").spawnSync("flock", ["-n", "3"], {
+    stdio: ["ignore", "ignore", "pipe", file],
   });
   if (status === 0) return "locked";
-  return status === 1 ? "taken" : "impossible";
+  // BusyBox exits with 1 after every error, but prints nothing when the lock is held.
+  return status === 1 && !String(stderr).includes("flock:") ? "taken" : "impossible";
 }

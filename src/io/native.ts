@@ -1,9 +1,11 @@
 // Functions of the C library, for what a runtime offers no way to: Bun and Deno can call them, Node cannot.
+import { constants } from "node:os";
 import { builtin, isPermitted, runtimeName } from "./runtime.ts";
 
 /** What each takes: numbers, and memory whose address is passed on. All of them return an int. */
 const PARAMETERS = {
   close: ["i32"],
+  fcntl: ["i32", "i32"],
   flock: ["i32", "i32"],
   getrlimit: ["i32", "buffer"],
   listen: ["i32", "i32"],
@@ -26,9 +28,10 @@ type Libc = { readonly [Name in keyof typeof PARAMETERS]: Functions[string] };
 interface DenoNative {
   dlopen(
     library: string,
-    functions: Readonly<Record<string, { parameters: readonly Parameter[]; result: "i32" }>>,
+    functions: Readonly<Record<string, { parameters: readonly Parameter[]; result: "i32" | "pointer" }>>,
   ): { readonly symbols: Functions };
   readonly UnsafePointer: { of(bytes: Uint8Array): object; value(pointer: object): bigint | number };
+  readonly UnsafePointerView: { getArrayBuffer(pointer: unknown, length: number): ArrayBuffer };
 }
 
 const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
@@ -39,16 +42,27 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
 const bun = runtimeName === "Bun" ? builtin("bun:ffi") : undefined;
 const deno = (globalThis as { readonly Deno?: DenoNative }).Deno;
 
+/** Returns the address of this thread's `errno`. */
+const ERRNO_FUNCTION = process.platform === "darwin" ? "__error" : "__errno_location";
+
+interface Library {
+  readonly functions: Libc;
+  /** A view of `errno`, so that reading it makes no call that could change it. */
+  readonly errno: Int32Array;
+}
+
+const loaded = find();
+
 /**
  * Undefined = they cannot be called here. Looked for at once: a test runner that counts what a test opens and does not
  * close would count a library.
  */
-export const libc = find();
+export const libc = loaded?.functions;
 
-function find(): Libc | undefined {
+function find(): Library | undefined {
   for (const library of LIBRARIES[process.platform] ?? []) {
     try {
-      return open(library) as Libc | undefined;
+      return open(library);
     } catch {
       continue; // another C library, maybe
     }
@@ -56,18 +70,32 @@ function find(): Libc | undefined {
   return undefined;
 }
 
-function open(library: string): Functions | undefined {
+function open(library: string): Library | undefined {
   const all = Object.entries<readonly Parameter[]>(PARAMETERS);
   if (bun !== undefined) {
     const functions = all.map(([name, parameters]) => {
       const args = parameters.map((type) => (type === "buffer" ? "ptr" : type));
       return [name, { args, returns: "i32" }];
     });
-    return bun.dlopen(library, Object.fromEntries(functions)).symbols as unknown as Functions;
+    functions.push([ERRNO_FUNCTION, { args: [], returns: "ptr" }]);
+    const symbols = bun.dlopen(library, Object.fromEntries(functions)).symbols as unknown as Functions;
+    const errno = bun.toArrayBuffer(symbols[ERRNO_FUNCTION]!() as ReturnType<typeof bun.ptr>, 0, 4);
+    return { functions: symbols as Libc, errno: new Int32Array(errno) };
   }
   if (deno === undefined || !isPermitted({ name: "ffi" })) return undefined;
   const functions = all.map(([name, parameters]) => [name, { parameters, result: "i32" }]);
-  return deno.dlopen(library, Object.fromEntries(functions)).symbols;
+  functions.push([ERRNO_FUNCTION, { parameters: [], result: "pointer" }]);
+  const { symbols } = deno.dlopen(library, Object.fromEntries(functions));
+  const errno = deno.UnsafePointerView.getArrayBuffer(symbols[ERRNO_FUNCTION]!(), 4);
+  return { functions: symbols as Libc, errno: new Int32Array(errno) };
+}
+
+/** The error of the `libc` call that has just failed, with a `code` like the errors of node:fs. */
+export function lastSystemError(): Error {
+  const errno = loaded?.errno[0] ?? 0;
+  const names = Object.entries(constants.errno);
+  const code = names.find(([, number]) => number === errno)?.[0] ?? `errno ${errno}`;
+  return Object.assign(new Error(code), { code });
 }
 
 /** Where memory begins, for a `u64` argument. Only where functions can be called. */

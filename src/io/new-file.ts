@@ -1,17 +1,10 @@
 // A large file written in pieces beside the one it replaces, and put in its place once all of it is on disk. Until then
 // the old file is whole under its name; a file given up leaves nothing behind.
-import { close, closeSync, fsync, fsyncSync, openSync, renameSync, rmSync, writeSync } from "node:fs";
-import { dirname } from "node:path";
-import {
-  asDiskError,
-  attempt,
-  DiskError,
-  NO_FILE,
-  replaceablePath,
-  syncDirectory,
-  temporaryOf,
-} from "./disk.ts";
+import { close, closeSync, openSync, writeSync } from "node:fs";
+import { asDiskError, attempt, type DiskError, NO_FILE, replaceablePath, temporaryOf } from "./disk.ts";
 import { contained, FaultDomain, type Resource } from "./fault-domain.ts";
+import { syncDirectory, syncDirectoryInBackground, syncFile, syncFileInBackground } from "./files/fsync.ts";
+import { removeOpenFile, renameOverLarge } from "./files/open-file-names.ts";
 
 /** Bytes gathered for one write. */
 const BUFFER = 262_144;
@@ -76,7 +69,7 @@ export class NewFile implements Resource {
   finish(): void {
     attempt(this.#path, () => {
       this.flush();
-      if (this.isLasting) fsyncSync(this.#file);
+      if (this.isLasting) syncFile(this.#file);
       this.#close();
       if (this.isLasting) syncDirectory(this.#path, () => this.#replace());
       else this.#replace();
@@ -85,12 +78,13 @@ export class NewFile implements Resource {
 
   /** The same without holding the caller: `done` is told what was wrong, if anything: `abandon` it then. */
   finishLater(done: (problem: DiskError | undefined) => void): void {
+    const synced = contained((error: Error | null) => done(asDiskError(this.#path, error)));
     const end = (problem: DiskError | undefined): void => {
       if (problem !== undefined) return done(problem);
       try {
         attempt(this.#path, () => {
           this.#close();
-          if (this.isLasting) syncDirectoryLater(this.#path, () => this.#replace(), done);
+          if (this.isLasting) syncDirectoryInBackground(this.#path, () => this.#replace(), synced);
           else this.#replace();
         });
       } catch (error) {
@@ -114,7 +108,7 @@ export class NewFile implements Resource {
     if (this.#isAbandoned) return; // its name may be another's by now
     this.#isAbandoned = true;
     this.#domain?.disown(this);
-    rmSync(this.#temporary, { force: true });
+    removeOpenFile(this.#temporary);
     if (!this.#isSyncing) this.#closeLater();
   }
 
@@ -122,14 +116,8 @@ export class NewFile implements Resource {
     this.abandon();
   }
 
-  /**
-   * Takes the old file's place. The system gives the blocks of a file back when the last who has it open closes it, which
-   * takes long for a large one: that is left to another thread.
-   */
   #replace(): void {
-    const old = openIfThere(this.#path);
-    renameSync(this.#temporary, this.#path);
-    if (old !== NO_FILE) close(old, () => {});
+    renameOverLarge(this.#temporary, this.#path);
   }
 
   #close(): void {
@@ -168,38 +156,10 @@ export class NewFile implements Resource {
       this.#afterSync = undefined;
       then?.(this.#problem);
     });
-    fsync(this.#file, (error) => {
+    syncFileInBackground(this.#file, (error) => {
       this.#isSyncing = false;
       if (this.#isAbandoned) return this.#closeLater(); // also in a domain that has failed
       synced(error);
     });
   }
-}
-
-function openIfThere(path: string): number {
-  try {
-    return openSync(path, "r");
-  } catch {
-    return NO_FILE;
-  }
-}
-
-/** As `syncDirectory` without holding the caller. */
-function syncDirectoryLater(
-  path: string,
-  replace: () => void,
-  done: (problem: DiskError | undefined) => void,
-): void {
-  const directory = openSync(dirname(path), "r");
-  try {
-    replace();
-  } catch (error) {
-    closeSync(directory);
-    throw error;
-  }
-  const synced = contained((error: Error | null) => done(asDiskError(path, error)));
-  fsync(directory, (error) => {
-    closeSync(directory);
-    synced(error);
-  });
 }

@@ -8,6 +8,8 @@ const WORDS: Readonly<Record<string, string>> = {
   ELOOP: "Too many levels of symbolic links",
   ENAMETOOLONG: "File name too long",
   EPERM: "Operation not permitted",
+  EBADF: "Bad file descriptor",
+  EBUSY: "Device or resource busy",
   EIO: "Input/output error",
   EEXIST: "File exists",
   EFBIG: "File too large",

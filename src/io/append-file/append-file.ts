@@ -1,18 +1,10 @@
 // A file that only grows, by whole pieces: what the disk has taken of a piece it does not take whole is cut off again, so
 // that the file always ends where a piece does.
 import { setTimeout } from "node:timers";
-import {
-  close,
-  closeSync,
-  fdatasync,
-  fdatasyncSync,
-  fstatSync,
-  ftruncateSync,
-  openSync,
-  writeSync,
-} from "node:fs";
+import { close, closeSync, fstatSync, ftruncateSync, openSync, truncateSync, writeSync } from "node:fs";
 import { asDiskError, attempt, DiskError, NO_FILE, refusePipe, remove } from "../disk.ts";
 import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
+import { syncData, syncDataInBackground } from "../files/fsync.ts";
 import { journalOf } from "../journal.ts";
 import { beginSync } from "./limited-sync.ts";
 import { SyncJournal } from "./sync-journal.ts";
@@ -82,8 +74,7 @@ export class AppendFile implements Resource {
 
   /** Holds the caller until all is on disk. Throws DiskError. */
   syncNow(): void {
-    if (this.isLasting && this.#settledBytes < this.sizeBytes)
-      attempt(this.path, () => fdatasyncSync(this.#file));
+    if (this.isLasting && this.#settledBytes < this.sizeBytes) attempt(this.path, () => syncData(this.#file));
     this.syncedBytes = this.#settledBytes = this.sizeBytes;
   }
 
@@ -94,7 +85,7 @@ export class AppendFile implements Resource {
       return done(undefined);
     }
     const ended = this.#syncing(true, done);
-    fdatasync(this.#file, ended);
+    syncDataInBackground(this.#file, ended);
   }
 
   /**
@@ -110,7 +101,7 @@ export class AppendFile implements Resource {
     const look = (waitMs: number): void => {
       let problem: Error | null = null;
       try {
-        if (sync === undefined) fdatasyncSync(file);
+        if (sync === undefined) syncData(file);
         else if (!sync.wait(waitMs)) return void setTimeout(look, ASK_EVERY_MS, 0);
       } catch (error) {
         problem = error as Error;
@@ -131,7 +122,11 @@ export class AppendFile implements Resource {
   /** Whether the journal has what is not on disk yet. */
   #writeJournal(): boolean {
     try {
-      if (this.#journal === undefined) this.#journal = new SyncJournal(this.path);
+      if (this.#journal === undefined) this.#journal = SyncJournal.create(this.path) ?? null;
+      if (this.#journal?.isBroken === true) {
+        this.#journal.remove(); // it has no records
+        this.#journal = null;
+      }
       return this.#journal?.write(this.#file, this.syncedBytes, this.sizeBytes, this.#settledBytes) === true;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
@@ -196,7 +191,9 @@ export class AppendFile implements Resource {
   #cutTo(size: number): void {
     if (this.sizeBytes === size) return;
     try {
-      ftruncateSync(this.#file, size);
+      // Windows does not truncate through a descriptor that was opened for appending.
+      if (process.platform === "win32") truncateSync(this.path, size);
+      else ftruncateSync(this.#file, size);
       this.sizeBytes = size;
     } catch {
       // it stays longer, and says so

@@ -3,14 +3,14 @@
 // stays: one write, and it is safe. When that file is full, the growing one is synced itself, and it begins anew. What the growing file
 // lacks after a crash of the machine is taken from here.
 //
-// It begins with the name of the machine's run, for only then can anything be missing that was written. Records lie behind one another,
+// The journal begins with the kernel's boot id, which distinguishes a machine crash from an operator's edit of the growing file. Where
+// there is no boot id, or the directory cannot be synced, no journal is used. Records lie behind one another,
 // numbered without a gap; what follows the last is left from earlier:
 //
 //   | CRC-32 of all that follows u32 | length of the bytes u32 | number f64 | where they belong in the growing file f64 | bytes |
 import { Buffer } from "node:buffer";
 import {
   closeSync,
-  fdatasyncSync,
   fstatSync,
   fsync,
   openSync,
@@ -20,15 +20,8 @@ import {
   statSync,
   writeSync,
 } from "node:fs";
-import {
-  attempt,
-  directoryOf,
-  exists,
-  problemOf,
-  refuseSpecialFile,
-  remove,
-  syncDirectory,
-} from "../disk.ts";
+import { attempt, directoryOf, exists, problemOf, refuseSpecialFile, remove } from "../disk.ts";
+import { syncData, syncDirectory } from "../files/fsync.ts";
 import { journalOf } from "../journal.ts";
 import { crc32a } from "../../proxy/hashes.ts";
 import { builtin } from "../runtime.ts";
@@ -40,8 +33,9 @@ const FIRST_AT = 64;
 const HEAD_BYTES = 24;
 /** Of a record, its head included. What is longer costs less where it belongs than in two places. */
 const LONGEST = 32_768;
-/** Linux names each run of a machine, from its start to its end. */
-const RUN = "/proc/sys/kernel/random/boot_id";
+/** Linux generates a UUID at every boot. */
+const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
+const UUID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
 export class SyncJournal {
   /** To be synced after `write`. */
@@ -59,15 +53,20 @@ export class SyncJournal {
   /** Up to here the growing file is in its records. */
   #end = 0;
 
-  /** Throws DiskError. @param path of the growing file */
-  constructor(path: string) {
+  /** Returns undefined on a system without a boot id. Throws DiskError. @param path of the growing file */
+  static create(path: string): SyncJournal | undefined {
+    const bootId = readBootId();
+    return bootId === undefined ? undefined : new SyncJournal(path, bootId);
+  }
+
+  private constructor(path: string, bootId: string) {
     this.#path = journalOf(path);
     refuseSpecialFile(this.#path);
     this.file = attempt(this.#path, () => openSync(this.#path, "w", 0o644));
     try {
       attempt(this.#path, () => {
         const empty = Buffer.alloc(SIZE);
-        empty.write(runOfMachine());
+        empty.write(bootId);
         for (let at = 0; at < SIZE;) at += writeSync(this.file, empty, at);
         this.#prepare(this.file, () => {});
         const directory = openSync(directoryOf(this.#path), "r");
@@ -77,6 +76,11 @@ export class SyncJournal {
       this.remove(); // a full disk has better uses for the room
       throw error;
     }
+  }
+
+  /** True if the journal or its directory could not be synced. Such a journal accepts no records. */
+  get isBroken(): boolean {
+    return !this.#isUsable;
   }
 
   /** Whether somebody has removed it: after a crash it would be missing. */
@@ -164,8 +168,9 @@ export function restoreEnd(path: string): void {
  * node itself writes the journal last, or has added something since, and then nothing is missing either.
  */
 function isEdited(path: string, journal: Buffer): boolean {
-  const isSameRun = journal.toString("latin1", 0, FIRST_AT).startsWith(runOfMachine());
-  return isSameRun && touchedAtMs(path) > touchedAtMs(journalOf(path));
+  const bootId = readBootId();
+  const isSameBoot = bootId !== undefined && journal.toString("latin1", 0, bootId.length) === bootId;
+  return isSameBoot && touchedAtMs(path) > touchedAtMs(journalOf(path));
 }
 
 /** A backup that was put in the file's place may have brought its own time of writing along, but not that of its inode. */
@@ -174,12 +179,12 @@ function touchedAtMs(path: string): number {
   return Math.max(times.mtimeMs, times.ctimeMs);
 }
 
-/** Empty = not known. */
-function runOfMachine(): string {
+function readBootId(): string | undefined {
   try {
-    return readFileSync(RUN, "latin1").trim();
+    const text = readFileSync(BOOT_ID_PATH, "latin1").trim();
+    return UUID.test(text) ? text : undefined;
   } catch {
-    return "";
+    return undefined;
   }
 }
 
@@ -212,7 +217,7 @@ function restore(path: string, records: readonly Written[]): void {
       if (!belongs(file, from, bytes)) break;
       for (let at = 0; at < bytes.length;) at += writeSync(file, bytes, at, bytes.length - at, from + at);
     }
-    fdatasyncSync(file);
+    syncData(file);
   } finally {
     closeSync(file);
   }

@@ -1,5 +1,5 @@
-import { afterEach, beforeEach, describe, expect, mock, test } from "bun:test";
-import * as live from "node:fs";
+import { afterEach, beforeEach, describe, expect, test } from "bun:test";
+import type * as live from "node:fs";
 import {
   lstatSync,
   mkdirSync,
@@ -17,6 +17,7 @@ import { DiskError, replaceFile } from "../../../src/io/disk.ts";
 import { FaultDomain } from "../../../src/io/fault-domain.ts";
 import { NewFile } from "../../../src/io/new-file.ts";
 import { eventually } from "../../support/eventually.ts";
+import { realFs as fs, withFs } from "../../support/file-systems.ts";
 import { filesOpenIn } from "../../support/open-files.ts";
 
 let directory: string;
@@ -166,18 +167,6 @@ describe.each([true, false])("a new file, lasting: %p", (isLasting) => {
   });
 });
 
-const fs = { ...live };
-
-/** Has the disk do something else for a while. */
-async function withDisk(changed: Partial<typeof live>, run: () => Promise<void>): Promise<void> {
-  await mock.module("node:fs", () => ({ ...fs, ...changed }));
-  try {
-    await run();
-  } finally {
-    await mock.module("node:fs", () => fs);
-  }
-}
-
 test("its name is on disk too when it is finished", async () => {
   const calls: string[] = [];
   const note = (file: number): void =>
@@ -192,7 +181,7 @@ test("its name is on disk too when it is finished", async () => {
     () => later(new NewFile(path, true)),
     () => replaceFile(path, "text"),
   ];
-  await withDisk(changed, async () => {
+  await withFs(changed, async () => {
     for (const way of ways) {
       await way();
       expect(calls.splice(0)).toEqual(["sync", "name", "sync of the directory"]);
@@ -207,7 +196,7 @@ test("a sync ahead that fails is not forgotten: the next one would pass", async 
     if (failures-- > 0) done(Object.assign(new Error("i/o error, fsync"), { code: "EIO" }));
     else fs.fsync(file, done);
   }) as typeof live.fsync;
-  await withDisk({ fsync }, async () => {
+  await withFs({ fsync }, async () => {
     const file = new NewFile(path, true);
     file.write(new Uint8Array(40 << 20));
     file.syncAhead();

@@ -18,6 +18,7 @@ import { restoreEnd } from "../../../../src/io/append-file/sync-journal.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { inNextRun, withCrashes } from "../../../support/crashes.ts";
 import { eventually } from "../../../support/eventually.ts";
+import { failingDirectorySync, WITHOUT_BOOT_ID, withFs } from "../../../support/file-systems.ts";
 import { seeded } from "../../../support/random.ts";
 import { smallDisk } from "../../../support/small-disk.ts";
 import { tempDir } from "../../../support/temp.ts";
@@ -233,4 +234,33 @@ test("where there is no room for a journal the file is synced itself, and has th
   sync(file);
   expect(file.syncedBytes).toBe(900_010);
   file.close();
+});
+
+test.each([
+  ["without a boot id", WITHOUT_BOOT_ID],
+  ["where a directory cannot be synced", failingDirectorySync("EINVAL")],
+])("%s the file itself is synced and no journal remains", async (_, calls) => {
+  const directory = tempDir(scope);
+  await withFs(calls, async () => {
+    const file = new AppendFile(join(directory, "file"), true, true);
+    await eventually(() => {
+      grow(file, 10);
+      sync(file);
+      return !existsSync(journalOf(file.path));
+    }, 5000);
+    expect(file.syncedBytes).toBe(file.sizeBytes);
+    file.close();
+  });
+});
+
+test.each([
+  ["names no boot id", (journal: Buffer) => journal.fill(0, 0, FIRST_AT)],
+  ["names a boot id", (journal: Buffer) => journal],
+])("without a boot id, a journal that %s is replayed", async (_, change) => {
+  const { path, size } = await crashed(true);
+  writeFileSync(journalOf(path), change(readFileSync(journalOf(path))));
+  const later = statSync(journalOf(path)).mtimeMs / 1000 + 0.1;
+  utimesSync(path, later, later);
+  await withFs(WITHOUT_BOOT_ID, () => restoreEnd(path));
+  expect(readFileSync(path)).toEqual(textOf(0, size + 600));
 });

@@ -1,0 +1,89 @@
+// fsync with the same guarantee on every runtime and operating system. Functions throw, or pass on, the system's error.
+import { closeSync, fdatasync, fdatasyncSync, fsync, fsyncSync, openSync } from "node:fs";
+import { dirname } from "node:path";
+import { lastSystemError, libc } from "../native.ts";
+import { codeOf } from "../reason.ts";
+import { runtimeName } from "../runtime.ts";
+
+type Callback = (error: Error | null) => void;
+
+const F_FULLFSYNC = 51;
+/** The file system does not implement the call. */
+const UNSUPPORTED = ["EINVAL", "ENOSYS", "ENOTSUP", "EOPNOTSUPP", "ENOTTY"];
+/** Directories cannot be opened or synced here: always on Windows, and on some network and FUSE mounts. */
+const NO_DIRECTORY_SYNC = new Set([...UNSUPPORTED, "EBADF", "EPERM", "EISDIR"]);
+
+/** Blocks until the file's data and metadata are on disk. */
+export function syncFile(file: number): void {
+  fsyncSync(file);
+  flushDriveCache(file);
+}
+
+/** Blocks until the file's data and length are on disk. */
+export function syncData(file: number): void {
+  fdatasyncSync(file);
+  flushDriveCache(file);
+}
+
+export function syncFileInBackground(file: number, done: Callback): void {
+  fsync(file, (error) => done(error ?? errorOf(() => flushDriveCache(file))));
+}
+
+export function syncDataInBackground(file: number, done: Callback): void {
+  fdatasync(file, (error) => done(error ?? errorOf(() => flushDriveCache(file))));
+}
+
+/**
+ * Changes the directory that contains `path`, and blocks until the change is on disk. Where directories cannot be synced, it only
+ * makes the change.
+ * @param change runs after the directory was opened, so running out of descriptors leaves the directory unchanged
+ */
+export function syncDirectory(path: string, change: () => void): void {
+  const directory = openAndChange(path, change);
+  if (directory === undefined) return;
+  const error = unlessUnsupported(errorOf(() => syncFile(directory)));
+  closeSync(directory);
+  if (error !== null) throw error;
+}
+
+/** Like `syncDirectory`, without blocking. Throws if the directory was not changed; otherwise calls `done`. */
+export function syncDirectoryInBackground(path: string, change: () => void, done: Callback): void {
+  const directory = openAndChange(path, change);
+  if (directory === undefined) return queueMicrotask(() => done(null));
+  syncFileInBackground(directory, (error) => {
+    closeSync(directory);
+    done(unlessUnsupported(error));
+  });
+}
+
+/** Returns the directory's descriptor, or undefined where directories cannot be opened. */
+function openAndChange(path: string, change: () => void): number | undefined {
+  let directory: number | undefined;
+  const error =
+    unlessUnsupported(errorOf(() => (directory = openSync(dirname(path), "r")))) ?? errorOf(change);
+  if (error === null) return directory;
+  if (directory !== undefined) closeSync(directory);
+  throw error;
+}
+
+/** On macOS, fsync leaves the data in the drive's cache. Node and Deno flush that cache themselves; Bun does not. */
+function flushDriveCache(file: number): void {
+  if (runtimeName !== "Bun" || process.platform !== "darwin" || libc === undefined) return;
+  if (libc.fcntl(file, F_FULLFSYNC) !== -1) return;
+  const error = lastSystemError();
+  if (!UNSUPPORTED.includes(codeOf(error))) throw error;
+}
+
+function unlessUnsupported(error: Error | null): Error | null {
+  const code = codeOf(error);
+  return NO_DIRECTORY_SYNC.has(code) || (code === "EACCES" && process.platform === "win32") ? null : error;
+}
+
+function errorOf(call: () => unknown): Error | null {
+  try {
+    call();
+    return null;
+  } catch (error) {
+    return error as Error;
+  }
+}

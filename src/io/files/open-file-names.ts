@@ -1,0 +1,60 @@
+// Renames and deletes files that may be open. POSIX allows both; Windows restricts them. Functions throw the system's error.
+import { close, openSync, renameSync, rmSync } from "node:fs";
+import { holdMs } from "../clock.ts";
+import { codeOf } from "../reason.ts";
+
+/** Windows reports an open rename target with one of these codes. */
+const IN_USE = new Set(["EPERM", "EACCES", "EBUSY"]);
+/** Virus scanners and indexers open new files briefly. Pauses between attempts to rename. */
+const RETRY_DELAYS_MS = [1, 2, 5, 10, 20, 50, 100];
+
+let deletedCount = 0;
+
+/** Renames a file, replacing the target. */
+export function renameOver(from: string, to: string): void {
+  for (const delayMs of process.platform === "win32" ? RETRY_DELAYS_MS : []) {
+    try {
+      return renameSync(from, to);
+    } catch (error) {
+      if (!IN_USE.has(codeOf(error))) throw error;
+      holdMs(delayMs);
+    }
+  }
+  renameSync(from, to);
+}
+
+/**
+ * Like `renameOver`, for a target that may be large. The last close of a deleted file frees its blocks, which is slow. So the
+ * target is kept open during the rename and closed on another thread, where the file system allows that.
+ */
+export function renameOverLarge(from: string, to: string): void {
+  const target = process.platform === "win32" ? undefined : tryOpen(to);
+  try {
+    renameOver(from, to);
+  } finally {
+    if (target !== undefined) close(target, () => {});
+  }
+}
+
+/** Deletes a file that is still open. The name can be reused at once, although Windows reserves a deleted name until the last close. */
+export function removeOpenFile(path: string): void {
+  let name = path;
+  if (process.platform === "win32") {
+    const aside = `${path}.deleted-${++deletedCount}`;
+    try {
+      renameSync(path, aside);
+      name = aside;
+    } catch {
+      // Delete it under its own name.
+    }
+  }
+  rmSync(name, { force: true });
+}
+
+function tryOpen(path: string): number | undefined {
+  try {
+    return openSync(path, "r");
+  } catch {
+    return undefined;
+  }
+}

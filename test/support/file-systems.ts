@@ -1,0 +1,104 @@
+// Replaces calls of node:fs in this process, to inject the errors and rules of other operating systems.
+import { mock } from "bun:test";
+import * as live from "node:fs";
+
+/** The real calls, also while they are replaced. */
+export const realFs = { ...live };
+
+export type FsCalls = Partial<typeof live>;
+type Callback = (error: Error | null) => void;
+
+export const systemError = (code: string): Error => Object.assign(new Error(code), { code });
+
+/** Runs a function with some calls of node:fs replaced. */
+export async function withFs(changed: FsCalls, run: () => void | Promise<void>): Promise<void> {
+  await mock.module("node:fs", () => ({ ...realFs, ...changed }));
+  try {
+    await run();
+  } finally {
+    await mock.module("node:fs", () => realFs);
+  }
+}
+
+/** Runs a function with another value of `process.platform`. */
+export async function withPlatform(
+  platform: NodeJS.Platform,
+  run: () => void | Promise<void>,
+): Promise<void> {
+  const original = Object.getOwnPropertyDescriptor(process, "platform")!;
+  Object.defineProperty(process, "platform", { value: platform, configurable: true });
+  try {
+    await run();
+  } finally {
+    Object.defineProperty(process, "platform", original);
+  }
+}
+
+/** A file system on which the fsync of a directory fails with `code`. */
+export function failingDirectorySync(code: string): FsCalls {
+  const isDirectory = (file: number): boolean => realFs.fstatSync(file).isDirectory();
+  return {
+    fsyncSync: (file) => {
+      if (isDirectory(file)) throw systemError(code);
+      realFs.fsyncSync(file);
+    },
+    fsync: ((file: number, done: Callback) => {
+      if (isDirectory(file)) queueMicrotask(() => done(systemError(code)));
+      else realFs.fsync(file, done);
+    }) as typeof live.fsync,
+  };
+}
+
+/** A system without /proc/sys/kernel/random/boot_id. */
+export const WITHOUT_BOOT_ID: FsCalls = {
+  readFileSync: ((path: string, encoding: BufferEncoding) => {
+    if (path === "/proc/sys/kernel/random/boot_id") throw systemError("ENOENT");
+    return realFs.readFileSync(path, encoding);
+  }) as typeof live.readFileSync,
+};
+
+/**
+ * Runs a function under the rules of Windows. Each of these fails with EPERM: syncing a directory, renaming over an open
+ * file, truncating through a descriptor opened for appending, and reusing the name of a deleted file that is still open.
+ */
+export function withWindowsFs(run: () => void | Promise<void>): Promise<void> {
+  const open = new Map<number, { path: string; readonly isAppending: boolean; isDeleted: boolean }>();
+  const handlesOf = (path: live.PathLike) => [...open.values()].filter((handle) => handle.path === path);
+  const markDeleted = (path: live.PathLike): void => {
+    for (const handle of handlesOf(path)) handle.isDeleted = true;
+  };
+  const calls: FsCalls = {
+    ...failingDirectorySync("EPERM"),
+    ...WITHOUT_BOOT_ID,
+    openSync: (path, flags, mode) => {
+      if (handlesOf(path).some(({ isDeleted }) => isDeleted)) throw systemError("EPERM");
+      const file = realFs.openSync(path, flags, mode);
+      open.set(file, { path: String(path), isAppending: String(flags).startsWith("a"), isDeleted: false });
+      return file;
+    },
+    closeSync: (file) => {
+      open.delete(file);
+      realFs.closeSync(file);
+    },
+    close: ((file: number, done: Callback) => {
+      setImmediate(() => {
+        calls.closeSync!(file);
+        done(null);
+      });
+    }) as typeof live.close,
+    renameSync: (from, to) => {
+      if (handlesOf(to).length > 0) throw systemError("EPERM");
+      realFs.renameSync(from, to);
+      for (const handle of handlesOf(from)) handle.path = String(to);
+    },
+    rmSync: (path, options) => {
+      realFs.rmSync(path, options);
+      markDeleted(path);
+    },
+    ftruncateSync: (file, length) => {
+      if (open.get(file)?.isAppending === true) throw systemError("EPERM");
+      realFs.ftruncateSync(file, length);
+    },
+  };
+  return withPlatform("win32", () => withFs(calls, run));
+}
