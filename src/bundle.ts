@@ -1,9 +1,21 @@
 // What is published and what runs without the sources, made from them: `bun run build` writes the npm package's dist/ (the
 // library as ES module and as CommonJS with its declarations, and the command line), `bun run build:exe [file]` one executable,
 // build/slotmesh unless said, that needs no runtime. The engine's WebAssembly is inside each.
-import { chmodSync, copyFileSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { isBuiltin } from "node:module";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { moduleFile } from "./engine/wasm-files.ts";
+import { NOTICES_FILE, thirdPartyNotices } from "./notices.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const DIST = `${ROOT}dist`;
@@ -35,6 +47,54 @@ const withEngine: Bun.BunPlugin = {
   },
 };
 
+/**
+ * Routes the `require("fs")` calls of bundled CommonJS packages through `builtin`. Bun would emit
+ * `createRequire(import.meta.url)` for them, which throws once a user's bundler has converted the library to CommonJS.
+ */
+const withPortableRequire: Bun.BunPlugin = {
+  name: "portable-require",
+  setup(build) {
+    build.onResolve({ filter: /^(node:)?[a-z\d_/]+$/ }, ({ path, kind }) =>
+      kind === "require-call" && isBuiltin(path)
+        ? { path: path.replace(/^node:/, ""), namespace: "builtin" }
+        : undefined,
+    );
+    build.onLoad({ filter: /./, namespace: "builtin" }, ({ path }) => ({
+      loader: "js",
+      contents: `module.exports = require(${JSON.stringify(`${ROOT}src/io/runtime.ts`)}).builtin("node:${path}");`,
+    }));
+  },
+};
+
+/**
+ * Globals that DOM test environments (jsdom, happy-dom) remove or replace with objects of another realm, and the built-in
+ * module that exports the runtime's own.
+ */
+const RUNTIME_GLOBALS = [
+  { name: "Buffer", module: "node:buffer", exported: "Buffer" },
+  { name: "TextDecoder", module: "node:util", exported: "TextDecoder" },
+  { name: "TextEncoder", module: "node:util", exported: "TextEncoder" },
+  { name: "performance", module: "node:perf_hooks", exported: "performance" },
+] as const;
+
+/** Build options that make the library use the runtime's own globals, without changing the globals of its host. */
+function withRuntimeGlobals(format: Output["format"]): Pick<Bun.BuildConfig, "banner" | "define"> {
+  const imports = RUNTIME_GLOBALS.map(({ name, module, exported }) =>
+    format === "esm"
+      ? `import { ${exported} as runtime$${name} } from "${module}";`
+      : `const { ${exported}: runtime$${name} } = require("${module}");`,
+  );
+  // In jsdom a Buffer is not an instance of the global Uint8Array.
+  const bytes = "const runtime$Uint8Array = Object.getPrototypeOf(runtime$Buffer.prototype).constructor;";
+  const names = [...RUNTIME_GLOBALS.map(({ name }) => name), "Uint8Array"];
+  return {
+    banner: [...imports, bytes].join("\n"),
+    define: Object.fromEntries(names.map((name) => [name, `runtime$${name}`])),
+  };
+}
+
+const inputsOf = (build: Bun.BuildOutput): string[] => Object.keys(build.metafile!.inputs);
+
 interface Output {
   readonly entry: string;
   readonly file: string;
@@ -51,19 +111,23 @@ const OUTPUTS: readonly Output[] = [
 
 async function buildPackage(): Promise<void> {
   const fresh = `${DIST}.${process.pid}`;
+  const inputs: string[] = [];
   for (const { entry, file, format, banner } of OUTPUTS) {
-    await Bun.build({
+    // Not minified: Node prints the whole source line of an uncaught error.
+    const build = await Bun.build({
       entrypoints: [entry],
       outdir: fresh,
       naming: file,
       target: "node",
       format,
       sourcemap: "linked",
-      minify: { whitespace: true },
-      ...(banner === undefined ? {} : { banner }),
-      plugins: [withEngine],
+      metafile: true,
+      ...(banner === undefined ? withRuntimeGlobals(format) : { banner }),
+      plugins: [withEngine, withPortableRequire],
     });
+    inputs.push(...inputsOf(build));
   }
+  writeFileSync(`${fresh}/${NOTICES_FILE}`, thirdPartyNotices(inputs, "package"));
   // The types are text that stands alone: see src/embed/api.ts.
   for (const types of ["index.d.ts", "index.d.cts"])
     copyFileSync(`${ROOT}src/embed/api.ts`, `${fresh}/${types}`);
@@ -83,15 +147,18 @@ function putInPlace(fresh: string): void {
 }
 
 async function buildExecutable(outfile = `${ROOT}build/slotmesh`): Promise<void> {
-  await Bun.build({
+  const build = await Bun.build({
     entrypoints: [MAIN],
     // What lies in the folder it is started in is no business of its.
     compile: { outfile, autoloadBunfig: false, autoloadDotenv: false },
-    minify: true,
+    // Function names and line breaks stay, for the stack traces of crash reports.
+    minify: { syntax: true },
     bytecode: true,
     format: "cjs",
+    metafile: true,
     plugins: [withEngine],
   });
+  writeFileSync(join(dirname(outfile), NOTICES_FILE), thirdPartyNotices(inputsOf(build), "executable"));
 }
 
 const [, , what, outfile] = process.argv;

@@ -7,6 +7,8 @@ import { DiskError, placeAndReasonOf, readStandardInput } from "./io/disk.ts";
 import { commandLine, exit, ignoreSignals, print, printError } from "./io/process.ts";
 import { runtime } from "./io/runtime.ts";
 import { serviceManager } from "./io/service-manager.ts";
+import { lacksPackages, setUpAndRerun } from "./launch/engine-build.ts";
+import { toUnicode } from "./resp/byte-text.ts";
 import { readArguments } from "./server/config/arguments.ts";
 import { FatalConfigError } from "./server/config/lines.ts";
 import { AROUND, configure, describeFatal, type Mode } from "./server/config/start.ts";
@@ -22,6 +24,7 @@ const isDaemon = handed !== undefined;
 
 /** @param args as text that stands for bytes: a password may be no UTF-8 */
 async function main(args: readonly string[]): Promise<void> {
+  if (lacksPackages()) exit(await setUpAndRerun(args.map(toUnicode)));
   const [command = "", ...rest] = args;
   const [, program] = PROGRAM_OF_REDIS.exec(command) ?? [];
   if (program !== undefined)

@@ -16,7 +16,10 @@ const debug = { target: "debug", entry: "assembly/debug/index.ts", name: "engine
 
 /** Deno does not know Bun's lock file; the engine comes out the same, as package.json names its compiler exactly. */
 const INSTALL =
-  runtimeName === "Deno" ? ["install", "--no-lock", "--quiet"] : ["install", "--frozen-lockfile", "--silent"];
+  runtimeName === "Deno"
+    ? ["install", "--no-lock", "--quiet"]
+    : // Without --ignore-scripts, Bun would run the `prepare` script, which runs this file again.
+      ["install", "--frozen-lockfile", "--ignore-scripts", "--silent"];
 
 function run([program = "", ...args]: readonly string[]): void {
   const done = spawnSync(program, args, { cwd: root, stdio: ["ignore", 2, 2] });

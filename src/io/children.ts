@@ -49,6 +49,14 @@ function endingOf(child: ChildProcess): Promise<Ending> {
   });
 }
 
+function sendSignal({ pid }: ChildProcess, name: NodeJS.Signals): void {
+  try {
+    if (pid !== undefined) process.kill(pid, name); // `child.kill` does nothing the second time under Deno
+  } catch {
+    // the process has just exited
+  }
+}
+
 /**
  * Has a process that stands still go on once this one is gone, however it went: it cannot hear of that by itself.
  * @returns ends the watch
@@ -103,11 +111,7 @@ export function startChild(
         if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
         if (name === "SIGSTOP") endWatch ??= wakeWhenAlone(child.pid);
         if (name === "SIGCONT") isAwake();
-        try {
-          process.kill(child.pid, name); // `child.kill` does nothing the second time under Deno
-        } catch {
-          // it has ended just now
-        }
+        sendSignal(child, name);
       },
       tell(message) {
         if (child.stdin?.writable === true) child.stdin.write(`${JSON.stringify(message)}\n`);
@@ -221,6 +225,19 @@ export function reportStart(refusal = ""): void {
 /** Runs a program to its end; what it prints goes to standard error. */
 export function runToEnd([program = "", ...args]: readonly string[]): void {
   spawnSync(program, args, { stdio: ["ignore", 2, 2] });
+}
+
+/**
+ * Runs a program with this process's standard streams, and forwards termination signals to it.
+ * @returns its exit code as a shell reports it: 128 + n after signal n, 127 if it could not start
+ */
+export async function runInForeground([program = "", ...args]: readonly string[]): Promise<number> {
+  const child = spawn(program, args, { stdio: "inherit" });
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
+    process.on(signal, () => sendSignal(child, signal));
+  const ending = await endingOf(child);
+  if ("signal" in ending) return 128 + constants.signals[ending.signal as NodeJS.Signals];
+  return "code" in ending ? ending.code : 127;
 }
 
 export interface Script {

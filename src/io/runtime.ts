@@ -1,5 +1,5 @@
 // Which runtime this is. Bun comes first; Deno and Node run the same code over their own ways to the system.
-import { createRequire } from "node:module";
+import { Module } from "node:module";
 
 export type RuntimeName = "Bun" | "Deno" | "Node";
 
@@ -25,7 +25,8 @@ interface Modules {
   "node:zlib": typeof import("node:zlib");
 }
 
-const load = createRequire(process.execPath);
+// Not the named export `createRequire`: webpack replaces that with `undefined` unless its argument is a constant.
+const load = Module.createRequire(process.execPath);
 
 /** A module of the runtime that is loaded when it is asked for: `node:net` and `node:crypto` take Bun 15 ms each. */
 export function builtin<Name extends keyof Modules>(name: Name): Modules[Name] {

@@ -1,27 +1,18 @@
 // The package as it is published: packed, installed into fresh projects and used there; and the executable.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
-import { dirname } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
-import { freePort, freePortRun } from "../support/ports.ts";
+import { INSTALL_MS, NODE_ONLY, servesCluster, succeeds } from "../support/installs.ts";
+import { freePort } from "../support/ports.ts";
 import { run, spawn } from "../support/process.ts";
 import { provideDeno } from "../support/runtimes.ts";
 import { redisCli, ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 import { type Project, projects, versionOf } from "../support/projects.ts";
 
-/** Packages come from a registry, and jest alone takes a minute of a busy machine. */
-const INSTALL_MS = 300_000;
 const scope = fileScope();
 const dir = tempDir(scope);
 const PACKED = `${dir}/slotmesh.tgz`;
-
-/** Runs a command to its end and gives what it printed. Throws when it fails. */
-async function succeeds(command: readonly string[], cwd: string): Promise<string> {
-  const { code, output } = await run(command, { cwd }, INSTALL_MS);
-  if (code !== 0) throw new Error(`${command.join(" ")} ended with ${code}:\n${output}`);
-  return output;
-}
 
 /** Where a project lies, by what it is made of: several run other commands in the same one. */
 const homes = new Map<string, Promise<string>>();
@@ -47,16 +38,6 @@ async function installAnew(
   return home;
 }
 
-/** Runs `cluster` and uses it as its own last line says. */
-async function servesCluster(command: readonly string[], cwd: string): Promise<void> {
-  const port = await freePortRun(2);
-  const shape = ["--masters", "1", "--replicas", "1", "--port", String(port)];
-  const child = spawn(scope, [...command, "cluster", ...shape], { cwd });
-  await child.waitForOutput("next: redis-cli", 30_000);
-  expect(await redisCli(["-c", "-p", port, "set", "key", "value"])).toBe("OK\n");
-  expect((await child.stop("SIGINT")).code).toBe(0);
-}
-
 beforeAll(async () => {
   const printed = await succeeds(["npm", "pack", "--silent", "--pack-destination", dir], ROOT);
   renameSync(`${dir}/${printed.trimEnd().split("\n").at(-1)}`, PACKED);
@@ -69,6 +50,44 @@ test("it is no larger than the documentation says", () => {
   expect(archive.length).toBeLessThan(Number(packed) * 1e6);
   expect(Bun.gunzipSync(archive).length).toBeLessThan(Number(unpacked) * 1e6);
 });
+
+/** Asserts that a notices file has the licence text of the JavaScript and WebAssembly that slotmesh bundles. */
+function expectNotices(folder: string): string {
+  const notices = readFileSync(`${folder}/THIRD-PARTY-NOTICES.txt`, "utf8");
+  const sourceMap = JSON.parse(readFileSync(`${ROOT}dist/main.js.map`, "utf8")) as { sources: string[] };
+  const bundled = sourceMap.sources.flatMap(
+    (file) => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [],
+  );
+  expect(bundled).toContain("../node_modules/msgpackr");
+  for (const each of [...bundled, "../node_modules/assemblyscript", "../node_modules/wasmoon-lua5.1"])
+    expect(notices).toContain(readFileSync(`${ROOT}dist/${each}/LICENSE`, "utf8").trim());
+  expect(notices).toContain("Lua.org, PUC-Rio");
+  return notices;
+}
+
+test(
+  "it includes the licences of the bundled packages",
+  async () => {
+    expectNotices(`${await install({ packages: [], files: {} })}/node_modules/slotmesh/dist`);
+  },
+  INSTALL_MS,
+);
+
+test.each([
+  ["module", 'import { startServer } from "slotmesh";'],
+  ["commonjs", 'const { startServer } = require("slotmesh");'],
+])(
+  "an uncaught error under Node prints a short stack trace (%s)",
+  async (type, load) => {
+    const cwd = await install({ packages: [], files: {} });
+    const program = `${load} startServer({ config: { maxmemory: "plenty" } });`;
+    const { code, output } = await run(["node", `--input-type=${type}`, "-e", program], { cwd });
+    expect(code).toBe(1);
+    expect(output.split("\n    at ")[0]!.length).toBeLessThan(1000);
+    expect(output).toMatch(/^StartError: [^]*maxmemory[^]*\n {4}at /m);
+  },
+  INSTALL_MS,
+);
 
 test("all of its declarations are documented", async () => {
   await succeeds([provideDeno(), "doc", "--lint", "--no-npm", "src/embed/api.ts"], ROOT);
@@ -89,10 +108,9 @@ test(
   "npx slotmesh is a cluster where there is Node alone",
   async () => {
     const home = await install({ packages: [], files: {} });
-    const nodeAlone = ["env", `PATH=${dirname(Bun.which("node")!)}:/usr/bin:/bin`];
-    expect(await succeeds([...nodeAlone, "npx", "slotmesh", "--version"], home)).toMatch(/^slotmesh .*Node/);
+    expect(await succeeds([...NODE_ONLY, "npx", "slotmesh", "--version"], home)).toMatch(/^slotmesh .*Node/);
     // What npx runs. A signal meant for the cluster would end at npx, unless it came from a terminal.
-    await servesCluster([...nodeAlone, `${home}/node_modules/.bin/slotmesh`], home);
+    await servesCluster(scope, [...NODE_ONLY, `${home}/node_modules/.bin/slotmesh`], home);
   },
   INSTALL_MS,
 );
@@ -102,12 +120,13 @@ test(
   async () => {
     const executable = `${dir}/slotmesh`;
     await succeeds([process.execPath, "run", "build:exe", executable], ROOT);
+    expect(expectNotices(dir)).toContain("JavaScriptCore");
     const port = await freePort();
     const server = spawn(scope, ["env", "-i", executable, "server", "--port", String(port)], { cwd: dir });
     await server.waitForOutput("Ready to accept connections");
     expect(await redisCli(["-c", "-p", port, "set", "key", "value"])).toBe("OK\n");
     await server.stop();
-    await servesCluster([executable], dir);
+    await servesCluster(scope, [executable], dir);
   },
   INSTALL_MS,
 );

@@ -5,10 +5,13 @@ import { ROOT } from "./servers.ts";
 /** What a package of the registry is pinned to, as none of these are in our lock file. */
 const VERSIONS = {
   bullmq: "6.7.12",
+  esbuild: "0.28.2",
   ioredis: "6.0.0",
   jest: "30.5.2",
+  "jest-environment-jsdom": "30.5.2",
   typescript: "6.0.3",
   vitest: "4.1.12",
+  webpack: "5.114.3",
   "@types/node": "20.19.25",
 } as const;
 
@@ -25,7 +28,9 @@ import { deepStrictEqual, match, rejects } from "node:assert/strict";
 import { Cluster } from "ioredis";
 import { startCluster, startServer, StartError } from "slotmesh";
 `;
-const REQUIRES = IMPORTS.replaceAll(/import (.*) from (.*);/g, "const $1 = require($2);");
+const asRequires = (imports: string): string =>
+  imports.replaceAll(/import (.*) from (.*);/g, "const $1 = require($2);");
+const REQUIRES = asRequires(IMPORTS);
 
 /** The README's tests, as they stand there. */
 const README_TESTS = readFileSync(`${ROOT}README.md`, "utf8")
@@ -76,6 +81,82 @@ test("all files have a cluster", async () => {
 });
 `;
 
+/** Uses the parts of the library that load built-in modules or pass bytes between realms. Has no dependency but slotmesh. */
+const EXERCISE = `
+async function exercise() {
+  const cluster = await startCluster({ masters: 1, replicas: 1, config: { appendonly: true } });
+  try {
+    const [master, replica] = cluster.nodes;
+    const ask = async (node, request) => {
+      const socket = connect(node.port, node.host).setEncoding("utf8");
+      socket.write(request + "\\r\\nQUIT\\r\\n");
+      let replies = "";
+      for await (const chunk of socket) replies += chunk;
+      return replies.split("\\r\\n").slice(0, -2);
+    };
+    const script = "redis.call('set', KEYS[1], cjson.encode({ARGV[1]})) return redis.sha1hex('')";
+    deepStrictEqual(await ask(master, 'EVAL "' + script + '" 1 key é\\r\\nWAIT 1 0'), [
+      "$40",
+      "da39a3ee5e6b4b0d3255bfef95601890afd80709",
+      ":1",
+    ]);
+    await cluster.failover(replica);
+    await replica.restart();
+    await cluster.until("ok");
+    deepStrictEqual(await ask(cluster.ownerOf(new Uint8Array([107, 101, 121])), "GET key"), ["$6", '["é"]']);
+  } finally {
+    await cluster.stop();
+  }
+}
+`;
+const EXERCISE_IMPORTS = `
+import { deepStrictEqual } from "node:assert/strict";
+import { connect } from "node:net";
+import { startCluster } from "slotmesh";
+`;
+
+const JSDOM_TEST = `/** @jest-environment jsdom */
+${asRequires(EXERCISE_IMPORTS)}${EXERCISE}
+test("a cluster runs beside a DOM", async () => {
+  await exercise();
+  expect([typeof document, typeof TextEncoder]).toEqual(["object", "undefined"]);
+});
+`;
+
+/** Bundles app.mjs with the tool that its argument names, and runs the result where slotmesh cannot be resolved. */
+const BUNDLE_AND_RUN = `
+import { execFileSync } from "node:child_process";
+import { mkdirSync } from "node:fs";
+import { resolve } from "node:path";
+import { promisify } from "node:util";
+
+const [tool, format] = process.argv.slice(2);
+const path = resolve("../bundled-" + tool + "-" + format);
+const filename = format === "esm" ? "app.mjs" : "app.cjs";
+mkdirSync(path);
+if (tool === "esbuild") {
+  const { build } = await import("esbuild");
+  await build({ entryPoints: ["app.mjs"], bundle: true, platform: "node", format, outfile: path + "/" + filename });
+} else {
+  const { default: webpack } = await import("webpack");
+  const options = { mode: "production", optimization: { minimize: false }, target: "node", entry: "./app.mjs" };
+  const stats = await promisify(webpack)({ ...options, output: { path, filename } });
+  if (stats.hasErrors() || stats.hasWarnings()) throw new Error(stats.toString("errors-warnings"));
+}
+const printed = execFileSync(process.execPath, [filename], { cwd: path, encoding: "utf8" });
+if (printed !== "served\\n") throw new Error("the bundle printed: " + printed);
+`;
+
+const bundled = (tool: "esbuild" | "webpack", format: "cjs" | "esm"): Project => ({
+  name: `bundled by ${tool} as ${format}`,
+  packages: ["esbuild", "webpack"],
+  files: {
+    "app.mjs": `${EXERCISE_IMPORTS}${EXERCISE}exercise().then(() => console.log("served"));`,
+    "bundle.mjs": BUNDLE_AND_RUN,
+  },
+  command: ["node", "bundle.mjs", tool, format],
+});
+
 /** Deno looks for what a test leaves behind where it is asked to. */
 const DENO_TEST = `
 const test = (name, fn) => Deno.test({ name, fn, sanitizeOps: true, sanitizeResources: true });
@@ -121,8 +202,13 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
   },
   {
     name: "jest",
-    packages: ["ioredis", "jest"],
-    files: { "cluster.test.js": `${REQUIRES}${STORY}`, "nodes.test.js": NODES_TEST, ...shownFiles("js") },
+    packages: ["ioredis", "jest", "jest-environment-jsdom"],
+    files: {
+      "cluster.test.js": `${REQUIRES}${STORY}`,
+      "nodes.test.js": NODES_TEST,
+      "dom.test.js": JSDOM_TEST,
+      ...shownFiles("js"),
+    },
     command: ["npx", "jest", "--detectOpenHandles", LIMIT],
   },
   {
@@ -143,6 +229,9 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
     files: { "cluster.test.ts": `import { test } from "bun:test";${IMPORTS}${STORY}` },
     command: [bun, "test", "--timeout=60000"],
   },
+  bundled("esbuild", "cjs"),
+  bundled("esbuild", "esm"),
+  bundled("webpack", "cjs"),
   typed("node16", "--module node16 --target es2022"),
   typed("node10", "--module commonjs --moduleResolution node10 --ignoreDeprecations 6.0 --target es2022"),
   typed("bundler", "--module preserve --moduleResolution bundler --target es2022"),

@@ -1,0 +1,71 @@
+// Generates the third-party notices that ship with the npm package and with the executable.
+import { readdirSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
+
+const ROOT = fileURLToPath(new URL("..", import.meta.url));
+const RULE = "=".repeat(80);
+
+export const NOTICES_FILE = "THIRD-PARTY-NOTICES.txt";
+
+/** Packages whose code is embedded as WebAssembly, where the bundler does not see it. */
+const WASM_PACKAGES = ["assemblyscript", "wasmoon-lua5.1"];
+
+/** MIT-licensed projects compiled into the Lua interpreter. Its npm package does not include their notices. */
+const INTERPRETER_PARTS = {
+  "Lua 5.1": "Lua.org, PUC-Rio",
+  Emscripten: "the Emscripten authors",
+  musl: "Rich Felker, et al.",
+} as const;
+
+const section = (title: string, text: string): string => `${RULE}\n${title}\n${RULE}\n\n${text.trim()}\n`;
+
+/** The root folder of the innermost package that contains `file`. Undefined for slotmesh's own sources. */
+function packageFolderOf(file: string): string | undefined {
+  // The checkout itself is inside a node_modules folder when Bun installs it from a git URL.
+  const folder = /^.*[\\/]node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(resolve(file))?.[0];
+  return folder === resolve(ROOT) ? undefined : folder;
+}
+
+/** Throws if the package has no licence file, so that a build never ships code without its notice. */
+function packageSection(folder: string): string {
+  const manifest = readFileSync(join(folder, "package.json"), "utf8");
+  const { name, version, license } = JSON.parse(manifest) as Record<"name" | "version" | "license", string>;
+  const files = readdirSync(folder).filter((file) => /^(licen[cs]e|copying|notice)/i.test(file));
+  if (files.length === 0) throw new Error(`cannot bundle ${name}: ${folder} has no licence file`);
+  const texts = files.toSorted().map((file) => readFileSync(join(folder, file), "utf8").trim());
+  return section(`${name} ${version} (${license})`, texts.join("\n\n"));
+}
+
+function interpreterSections(): string[] {
+  const mit = readFileSync(`${ROOT}LICENSE`, "utf8");
+  return Object.entries(INTERPRETER_PARTS).map(([name, holder]) =>
+    section(`${name} (MIT)`, mit.replace(/^Copyright .*/m, `Copyright (c) ${holder}`)),
+  );
+}
+
+/** Bun's own list of the libraries that it links, from the documentation in bun-types. */
+function bunSection(): string {
+  const page = readFileSync(`${ROOT}node_modules/bun-types/docs/project/license.mdx`, "utf8");
+  return section(`Bun ${Bun.version} (the runtime inside the executable)`, page.replace(/^---[^]*?---/, ""));
+}
+
+/**
+ * Returns the text of the notices file.
+ * @param bundledFiles the bundler's input files, absolute or relative to the working directory
+ */
+export function thirdPartyNotices(
+  bundledFiles: readonly string[],
+  product: "package" | "executable",
+): string {
+  const folders = new Set([
+    ...bundledFiles.flatMap((file) => packageFolderOf(file) ?? []),
+    ...WASM_PACKAGES.map((name) => join(ROOT, "node_modules", name)),
+  ]);
+  return [
+    "slotmesh includes the following third-party software.\n",
+    ...[...folders].map(packageSection).toSorted(),
+    ...interpreterSections(),
+    ...(product === "executable" ? [bunSection()] : []),
+  ].join("\n");
+}

@@ -1,0 +1,88 @@
+// slotmesh from its sources, with the README's commands: installed from a git URL, and run in a fresh clone.
+import { beforeAll, expect, test } from "bun:test";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { fileScope } from "../support/cleanup.ts";
+import { INSTALL_MS, NODE_ONLY, servesCluster, succeeds } from "../support/installs.ts";
+import { freePort } from "../support/ports.ts";
+import { spawn } from "../support/process.ts";
+import { provideDeno } from "../support/runtimes.ts";
+import { redisCli, ROOT } from "../support/servers.ts";
+import { tempDir } from "../support/temp.ts";
+
+const scope = fileScope();
+const dir = tempDir(scope);
+const REPOSITORY = `${dir}/repository`;
+const README = readFileSync(`${ROOT}README.md`, "utf8");
+
+const SOURCES = [
+  ".npmrc",
+  "LICENSE",
+  "asconfig.json",
+  "assembly",
+  "bun.lock",
+  "package.json",
+  "src",
+  "tsconfig.json",
+];
+/** The compiled engine is included, which saves each test a compilation. */
+const ENGINE = ["engine.wasm", "engine.hash", "lua.allocator.wasm", "lua.allocator.hash"];
+
+const USE_LIBRARY = `
+import { startCluster } from "slotmesh";
+const cluster = await startCluster({ masters: 1, replicas: 0 });
+console.log(cluster.ownerOf("key").role);
+await cluster.stop();
+`;
+
+beforeAll(async () => {
+  for (const part of [...SOURCES, ...ENGINE.map((file) => `build/${file}`)])
+    cpSync(`${ROOT}${part}`, `${REPOSITORY}/${part}`, { recursive: true });
+  const git = [
+    "git",
+    "-c",
+    "user.name=test",
+    "-c",
+    "user.email=test@localhost",
+    "-c",
+    "commit.gpgsign=false",
+  ];
+  for (const args of [["init"], ["add", "--force", "."], ["commit", "-m", "Add the sources"]])
+    await succeeds([...git, ...args], REPOSITORY);
+});
+
+test.each([
+  ["npm install", [...NODE_ONLY, "npm", "install", "--prefer-offline"], [...NODE_ONLY, "node"]],
+  ["bun add --trust", [process.execPath, "add", "--trust"], [process.execPath]],
+])(
+  "%s of a git URL provides the command line and the library",
+  async (name, install, runtime) => {
+    expect(README).toContain(`${name} git+`);
+    const project = `${dir}/${name.replaceAll(" ", "-")}`;
+    mkdirSync(project);
+    writeFileSync(`${project}/package.json`, "{}");
+    writeFileSync(`${project}/use.mjs`, USE_LIBRARY);
+    await succeeds([...install, `git+file://${REPOSITORY}`], project);
+    expect(await succeeds([...runtime, "use.mjs"], project)).toBe("master\n");
+    await servesCluster(scope, [...runtime, "node_modules/.bin/slotmesh"], project);
+  },
+  2 * INSTALL_MS,
+);
+
+test(
+  "Deno runs a server in a fresh clone",
+  async () => {
+    await succeeds(["git", "clone", REPOSITORY, "clone"], dir);
+    const args = ["run", "-A", "src/main.ts", "server", "--port"];
+    expect(README).toContain(`deno ${args.join(" ")}`);
+    const port = await freePort();
+    // A process group, so that the scope also stops the process that Deno starts after the installation.
+    const server = spawn(scope, [provideDeno(), ...args, String(port)], { cwd: `${dir}/clone`, group: true });
+    await server.waitForOutput("Ready to accept connections", INSTALL_MS);
+    expect(await redisCli(["-p", port, "eval", "return 6 * 7", 0])).toBe("42\n");
+    process.kill(server.pid, "SIGTERM");
+    const { code, output } = await server.exited;
+    expect(output).toContain("Received SIGTERM");
+    expect(code).toBe(0);
+  },
+  2 * INSTALL_MS,
+);
