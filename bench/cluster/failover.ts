@@ -18,8 +18,7 @@ import { type Findings, median, type Options } from "../report.ts";
 
 const NODE_TIMEOUT_MS = 2000;
 const NODES = 6;
-/** Rounds for each of the usual three. */
-const ROUNDS_TIMES = 7;
+const KILLS_PER_ROUND = 7;
 const FLAGS = {
   "cluster-enabled": "yes",
   "cluster-node-timeout": NODE_TIMEOUT_MS,
@@ -110,8 +109,8 @@ class Shards {
   }
 }
 
-export async function run({ isQuick, rounds }: Options): Promise<Findings> {
-  const count = isQuick ? 1 : rounds * ROUNDS_TIMES;
+export async function run({ isQuick, rounds }: Options, killsPerRound = KILLS_PER_ROUND): Promise<Findings> {
+  const count = isQuick ? 1 : rounds * killsPerRound;
   const figures: Record<string, number> = {};
   const rows: string[][] = [];
   for (const [name, start, flags] of SETS) {

@@ -1,0 +1,160 @@
+// The benchmarks by name: what each measures, what it needs, and roughly how long it takes.
+import { run as bigkey, runLarge as bigfields } from "./bigkey.ts";
+import { run as bus } from "./cluster/bus.ts";
+import { run as crowd } from "./cluster/crowd.ts";
+import { run as failover } from "./cluster/failover.ts";
+import { run as large } from "./cluster/large.ts";
+import { run as acks } from "./cluster/write-acks.ts";
+import { run as commands, runBits as bits } from "./commands.ts";
+import { run as crc16 } from "./crc16.ts";
+import { run as decoder } from "./decoder.ts";
+import { run as elements } from "./elements.ts";
+import { run as drops } from "./drops.ts";
+import { run as eviction } from "./eviction.ts";
+import { run as expiry } from "./expiry.ts";
+import { run as heap } from "./heap.ts";
+import { run as memory } from "./memory.ts";
+import { run as migration, runHandover as handover } from "./migration.ts";
+import { run as pauses } from "./pauses.ts";
+import { run as persistence } from "./persistence.ts";
+import { run as proxy } from "./proxy.ts";
+import { run as refill } from "./refill.ts";
+import { run as reshard } from "./reshard.ts";
+import { run as runtimes } from "./runtimes.ts";
+import { run as scripts } from "./scripts.ts";
+import { run as sentinel } from "./sentinel.ts";
+import { run as start } from "./start.ts";
+import { run as table } from "./table.ts";
+import { run as wire } from "./wire.ts";
+import type { Findings, Options } from "./report.ts";
+
+export interface Case {
+  readonly run: (options: Options) => Promise<Findings>;
+  /** Estimated duration with the default options on an idle machine with 2 cores. */
+  readonly seconds: number;
+  readonly topic: string;
+  /** Programs that must be on PATH. */
+  readonly needs: readonly string[];
+}
+
+export const CASES: Readonly<Record<string, Case>> = {
+  crc16: { run: crc16, seconds: 10, topic: "CRC16 in WebAssembly and in TypeScript", needs: [] },
+  table: { run: table, seconds: 30, topic: "key lookups in the engine and in a Map", needs: [] },
+  decoder: { run: decoder, seconds: 10, topic: "RESP request decoding", needs: [] },
+  bus: { run: bus, seconds: 180, topic: "cluster bus traffic per node", needs: [] },
+  large: {
+    run: large,
+    seconds: 300,
+    topic: "convergence and failover of up to 300 simulated nodes",
+    needs: [],
+  },
+  crowd: { run: crowd, seconds: 420, topic: "60 and 100 nodes in one process", needs: [] },
+  wire: {
+    run: wire,
+    seconds: 180,
+    topic: "SET and GET throughput",
+    needs: ["redis-server", "redis-benchmark"],
+  },
+  commands: {
+    run: commands,
+    seconds: 900,
+    topic: "throughput of collection commands",
+    needs: ["redis-server", "redis-benchmark"],
+  },
+  bits: {
+    run: bits,
+    seconds: 300,
+    topic: "throughput of bitmap and HyperLogLog commands",
+    needs: ["redis-server", "redis-benchmark"],
+  },
+  scripts: {
+    run: scripts,
+    seconds: 300,
+    topic: "Lua scripts and BullMQ jobs",
+    needs: ["redis-server", "redis-benchmark"],
+  },
+  memory: { run: memory, seconds: 20, topic: "memory per key", needs: ["redis-server"] },
+  pauses: { run: pauses, seconds: 600, topic: "latency with 5 million keys", needs: ["redis-server"] },
+  elements: { run: elements, seconds: 600, topic: "memory per collection element", needs: ["redis-server"] },
+  start: { run: start, seconds: 15, topic: "startup time", needs: ["redis-cli"] },
+  runtimes: {
+    run: runtimes,
+    seconds: 240,
+    topic: "Bun, Deno and Node",
+    needs: ["redis-server", "redis-benchmark", "node"],
+  },
+  expiry: { run: expiry, seconds: 120, topic: "expiry of a million keys", needs: ["redis-server"] },
+  drops: {
+    run: drops,
+    seconds: 600,
+    topic: "latency while large values are deleted",
+    needs: ["redis-server"],
+  },
+  refill: { run: refill, seconds: 240, topic: "memory after deletion and refill", needs: ["redis-server"] },
+  eviction: { run: eviction, seconds: 120, topic: "hit rate under eviction", needs: ["redis-server"] },
+  persistence: {
+    run: persistence,
+    seconds: 900,
+    topic: "RDB and AOF",
+    needs: ["redis-server", "redis-benchmark"],
+  },
+  migration: {
+    run: migration,
+    seconds: 420,
+    topic: "atomic slot migration",
+    needs: ["redis-server", "redis-cli"],
+  },
+  bigkey: {
+    run: bigkey,
+    seconds: 180,
+    topic: "migration of a 1 GB hash with short fields",
+    needs: ["redis-cli"],
+  },
+  bigfields: {
+    run: bigfields,
+    seconds: 120,
+    topic: "migration of a 1 GB hash with long fields",
+    needs: ["redis-cli"],
+  },
+  handover: { run: handover, seconds: 60, topic: "slot ownership transfer under load", needs: ["redis-cli"] },
+  reshard: {
+    run: reshard,
+    seconds: 600,
+    topic: "resharding with redis-cli",
+    needs: ["redis-server", "redis-cli"],
+  },
+  failover: {
+    run: failover,
+    seconds: 300,
+    topic: "cluster failover time",
+    needs: ["redis-server", "redis-cli"],
+  },
+  acks: { run: acks, seconds: 120, topic: "cost of cluster-write-acks", needs: ["redis-benchmark"] },
+  sentinel: { run: sentinel, seconds: 240, topic: "Sentinel failover time", needs: ["redis-server"] },
+  proxy: {
+    run: proxy,
+    seconds: 420,
+    topic: "the proxy and Twemproxy",
+    needs: ["redis-server", "redis-benchmark", "nutcracker"],
+  },
+  heap: { run: heap, seconds: 30, topic: "JavaScript heap growth", needs: ["redis-benchmark"] },
+};
+
+/** What `bun bench` runs without a name. `wire` and `failover` take fewer samples here. */
+export const HEADLINE: Readonly<Record<string, Case>> = {
+  crc16: CASES["crc16"]!,
+  start: CASES["start"]!,
+  wire: { ...CASES["wire"]!, run: (options) => wire(options, 0.5), seconds: 90 },
+  memory: CASES["memory"]!,
+  failover: { ...CASES["failover"]!, run: (options) => failover(options, 1), seconds: 50 },
+};
+
+/** Resolves the names of the command line. Throws an Error for an unknown name. */
+export function selectCases(names: readonly string[]): readonly (readonly [name: string, found: Case])[] {
+  if (names.length === 0) return Object.entries(HEADLINE);
+  return names.flatMap((name) => {
+    if (name === "all") return Object.entries(CASES);
+    if (!Object.hasOwn(CASES, name)) throw new Error(`unknown benchmark '${name}': see bun bench --list`);
+    return [[name, CASES[name]!] as const];
+  });
+}
