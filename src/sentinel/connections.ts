@@ -30,16 +30,19 @@ export function reconnect(turn: Turn, instance: Instance): void {
   if (link.commands === undefined) {
     link.commands = open(turn, instance);
     link.commandsSinceMs = nowMs;
-    greet(turn, instance, "cmd");
+    for (const request of greeting(turn, instance, "cmd")) send(turn, instance, request);
     sendPing(turn, instance);
   }
   if (instance.kind !== "sentinel" && link.hellos === undefined) {
     link.hellos = open(turn, instance);
     link.hellosSinceMs = nowMs;
     link.helloHeardAtMs = nowMs;
-    greet(turn, instance, "pubsub");
-    const request = [commandOf(instance, "SUBSCRIBE"), HELLO_CHANNEL];
-    turn.do({ type: "send", channel: link.hellos, request });
+    const requests = [
+      ...greeting(turn, instance, "pubsub"),
+      [commandOf(instance, "SUBSCRIBE"), HELLO_CHANNEL],
+    ];
+    link.helloRepliesDue = requests.length;
+    for (const request of requests) turn.do({ type: "send", channel: link.hellos, request });
   }
 }
 
@@ -51,18 +54,13 @@ function open(turn: Turn, { address, link }: Instance): number {
 }
 
 /** AUTH if need be, and a name by which CLIENT LIST shows who we are. */
-function greet(turn: Turn, instance: Instance, purpose: "cmd" | "pubsub"): void {
+function greeting(turn: Turn, instance: Instance, purpose: "cmd" | "pubsub"): readonly (readonly string[])[] {
   const { id } = turn.state;
   const credentials = credentialsFor(turn, instance);
-  const requests = [
+  return [
     ...(credentials.length === 0 ? [] : [[commandOf(instance, "AUTH"), ...credentials]]),
     [commandOf(instance, "CLIENT"), "SETNAME", `sentinel-${id.slice(0, 8)}-${purpose}`],
   ];
-  const { link } = instance;
-  for (const request of requests) {
-    if (purpose === "cmd") send(turn, instance, request);
-    else if (link.hellos !== undefined) turn.do({ type: "send", channel: link.hellos, request });
-  }
 }
 
 function credentialsFor({ state }: Turn, instance: Instance): readonly string[] {

@@ -19,6 +19,8 @@ export interface Link {
   commands: ChannelId | undefined;
   /** The one that is subscribed to hellos; a sentinel's link has none. */
   hellos: ChannelId | undefined;
+  /** Replies still due on the hello connection, up to and including the reply to SUBSCRIBE. */
+  helloRepliesDue: number;
   commandsSinceMs: number;
   hellosSinceMs: number;
   /** When a hello of anybody's came in, our own included. */
@@ -44,6 +46,7 @@ export function createLink(nowMs: number): Link {
     owners: new Set(),
     commands: undefined,
     hellos: undefined,
+    helloRepliesDue: 0,
     commandsSinceMs: 0,
     hellosSinceMs: 0,
     helloHeardAtMs: 0,

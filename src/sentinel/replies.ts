@@ -1,7 +1,7 @@
 // What instances answer, each reply matched with the request it is for.
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import { ReplyError } from "../resp/errors.ts";
-import { ask, HELLO_CHANNEL } from "./connections.ts";
+import { ask, dropHellos, HELLO_CHANNEL } from "./connections.ts";
 import { hearHello } from "./hello.ts";
 import { hearInfo } from "./info.ts";
 import type { Instance, Peer } from "./instance.ts";
@@ -72,6 +72,9 @@ function hearState(turn: Turn, peer: Peer, value: ReplyValue): void {
 /** What comes on a subscription: `message`, the channel, and a hello. */
 export function hearMessage(turn: Turn, link: Link, value: ReplyValue): void {
   link.helloHeardAtMs = turn.nowMs;
+  // SUBSCRIBE was refused, for example with NOAUTH: the instance is `disconnected` until the next attempt succeeds.
+  if (link.helloRepliesDue > 0 && --link.helloRepliesDue === 0 && value instanceof ReplyError)
+    return dropHellos(turn, link);
   if (!Array.isArray(value)) return;
   const [kind, channel, text] = value as readonly ReplyValue[];
   if (kind === "message" && channel === HELLO_CHANNEL && typeof text === "string") hearHello(turn, text);
