@@ -6,20 +6,36 @@ interface Asked {
   ask(...request: readonly Part[]): Promise<ReplyValue>;
 }
 
+interface Library {
+  readonly name: string;
+  readonly code: string;
+}
+
+async function librariesOf(node: Asked): Promise<readonly Library[]> {
+  const libraries = (await node.ask("FUNCTION", "LIST", "WITHCODE")) as readonly (readonly ReplyValue[])[];
+  return libraries.map((library) => {
+    const field = (name: string): string => String(library[library.indexOf(name) + 1]);
+    return { name: field("library_name"), code: field("library_code") };
+  });
+}
+
 /**
  * Loads the libraries of one node into another.
  * @param leaveOut told why a library cannot be copied
+ * @param existing what happens to a library that the target already has under the same name
  */
-export async function copyFunctions(from: Asked, to: Asked, leaveOut: (why: string) => void): Promise<void> {
-  const libraries = await from.ask("FUNCTION", "LIST", "WITHCODE");
-  for (const library of libraries as readonly (readonly ReplyValue[])[]) {
-    const field = (name: string): string => String(library[library.indexOf(name) + 1]);
-    const code = field("library_code");
+export async function copyFunctions(
+  from: Asked,
+  to: Asked,
+  leaveOut: (why: string) => void,
+  existing: "replace" | "keep" = "replace",
+): Promise<void> {
+  const kept = new Set(existing === "keep" ? (await librariesOf(to)).map(({ name }) => name) : []);
+  for (const { name, code } of await librariesOf(from)) {
+    if (kept.has(name)) continue;
     // Replies are read as text, and bytes that are none would be lost.
     if (code.includes("\ufffd"))
-      leaveOut(
-        `Library ${field("library_name")} is no UTF-8 and was left out: FUNCTION DUMP and RESTORE copy it.`,
-      );
+      leaveOut(`Library ${name} is no UTF-8 and was left out: FUNCTION DUMP and RESTORE copy it.`);
     else await to.ask("FUNCTION", "LOAD", "REPLACE", code);
   }
 }

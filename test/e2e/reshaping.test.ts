@@ -83,6 +83,29 @@ test(
 );
 
 test(
+  "masters that joined by CLUSTER MEET get the functions they lack with their first slots",
+  async () => {
+    const servers = await startNodes(scope, { ours: 3 });
+    const [a, b, c] = servers as [Server, Server, Server];
+    const [first, second, third] = await Promise.all([a.connect(), b.connect(), c.connect()]);
+    const library = (name: string, result: string): string =>
+      `#!lua name=${name}\nredis.register_function('${name}', function() return '${result}' end)`;
+    await first.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
+    for (const { port } of [b, c]) await first.ok("CLUSTER", "MEET", "127.0.0.1", port);
+    await untilAgreed(servers.map(({ port }) => port));
+    for (const name of ["f", "g"]) await first.text("FUNCTION", "LOAD", library(name, "shared"));
+    await second.text("FUNCTION", "LOAD", library("g", "own"));
+
+    await run(b, "add-node", b.port);
+    expect([await second.ask("FCALL", "f", 0), await second.ask("FCALL", "g", 0)]).toEqual(["shared", "own"]);
+    expect(await third.ask("FUNCTION", "LIST")).toEqual([]);
+    await run(a, "rebalance");
+    expect(await third.ask("FCALL", "f", 0)).toBe("shared");
+  },
+  RUN_MS,
+);
+
+test(
   "left half-way, the same command goes on from there",
   async () => {
     const { servers } = await startCluster(scope, { ours: 3 }, 0);

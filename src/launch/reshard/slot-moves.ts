@@ -4,9 +4,10 @@
 import { rangesOf, rangeWords } from "../../cluster/bus/slot-bitmap.ts";
 import { nowMs, pause } from "../../io/clock.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
+import { copyFunctions } from "../functions.ts";
 import type { Dialogue } from "./dialogue.ts";
 import type { Job } from "./jobs.ts";
-import { type LiveCluster, type LiveNode } from "./live-cluster.ts";
+import { type LiveCluster, type LiveNode, Refusal } from "./live-cluster.ts";
 import { cut, type Master, planMoves, type SlotMove, sumOf } from "./slot-plan.ts";
 import { exportsOf, type Survey } from "./survey.ts";
 import { count, countOf, duration, moveText, planText, progressText, rangesText } from "./texts.ts";
@@ -80,6 +81,7 @@ export class SlotMoves {
     if (this.areNone) return;
     const startedAtMs = nowMs();
     this.dialogue.whenInterrupted = () => this.#leftBehind();
+    await this.#provideFunctions();
     for (const move of this.#moves) {
       for (const piece of cut(move, this.survey.keys, KEYS_OF_PIECE)) {
         await this.#movePiece(piece, startedAtMs).catch((error: unknown) => {
@@ -93,6 +95,22 @@ export class SlotMoves {
       }
     }
     this.dialogue.say(`Moved ${this.size} in ${duration((nowMs() - startedAtMs) / 1000)}.`);
+  }
+
+  /** A master without slots may have joined by CLUSTER MEET. It needs the cluster's functions before clients reach it. */
+  async #provideFunctions(): Promise<void> {
+    const { cluster, dialogue, survey } = this;
+    for (const { id, slots } of this.masters) {
+      const source = this.#moves.find(({ target }) => target === id)?.source;
+      if (slots.length > 0 || source === undefined) continue;
+      try {
+        await copyFunctions(cluster.node(source), cluster.node(id), (why) => dialogue.say(why), "keep");
+      } catch (error) {
+        // FUNCTION may be renamed or forbidden. Slots can move without it.
+        if (!(error instanceof Refusal)) throw error;
+        dialogue.say(`Functions were not copied to ${survey.nameOf(id)}: ${error.message}`);
+      }
+    }
   }
 
   async #movePiece(piece: SlotMove, startedAtMs: number): Promise<void> {
