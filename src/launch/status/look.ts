@@ -21,8 +21,10 @@ export interface Vitals {
 }
 
 export interface ClusterStatus {
-  /** As CLUSTER INFO has it. */
+  /** True if CLUSTER INFO reports `ok` and every master that owns slots answers. */
   readonly isOk: boolean;
+  /** Masters that own slots and do not answer. The cluster may not have detected their failure yet. */
+  readonly unreachable: readonly NodeLine[];
   readonly nodes: readonly NodeLine[];
   /** By id; of one that does not answer, why. */
   readonly vitals: ReadonlyMap<string, Vitals | string>;
@@ -49,7 +51,8 @@ export class Observer {
     const vitals = await Promise.all(
       nodes.map(async (line) => [line.id, await this.#vitalsOf(line).catch(reasonOf)] as const),
     );
-    return { isOk, nodes, vitals: new Map(vitals) };
+    const unreachable = nodes.filter(({ slots }, i) => slots.length > 0 && typeof vitals[i]![1] === "string");
+    return { isOk: isOk && unreachable.length === 0, unreachable, nodes, vitals: new Map(vitals) };
   }
 
   /** The node that told of the others the last time or, when it is gone, the next that answers. */

@@ -18,7 +18,9 @@ const NOTHING: readonly string[] = ["", "", "", "", ""];
 const roleOf = ({ masterId }: NodeLine): "master" | "replica" =>
   masterId === undefined ? "master" : "replica";
 
-export function statusTable({ isOk, nodes, vitals }: ClusterStatus): string {
+const slotsOf = (nodes: readonly NodeLine[]): number => countSlots(nodes.flatMap(({ slots }) => slots));
+
+export function statusTable({ isOk, unreachable, nodes, vitals }: ClusterStatus): string {
   const nameOf = namesOf(nodes);
   const inOrder = nodes.toSorted((a, b) => a.ip.localeCompare(b.ip) || a.port - b.port);
   const rows = inOrder.map((line) => {
@@ -32,10 +34,11 @@ export function statusTable({ isOk, nodes, vitals }: ClusterStatus): string {
     return [nameOf(id), roleOf(line), serves, slotCount, ...cells];
   });
   const [head = "", ...lines] = columns([HEAD, ...rows], WORDS);
-  const served = countOf(countSlots(nodes.flatMap(({ slots }) => slots)), SLOT_COUNT, "slot");
+  const served = countOf(slotsOf(nodes) - slotsOf(unreachable), SLOT_COUNT, "slot");
+  const missing = unreachable.length === 0 ? "" : `, ${grouped(slotsOf(unreachable))} unreachable`;
   const state = inColour(isOk ? "ok" : "fail", isOk ? "green" : "red");
   return [
-    `cluster ${state}: ${count(nodes.length, "node")}, ${served} served`,
+    `cluster ${state}: ${count(nodes.length, "node")}, ${served} served${missing}`,
     inColour(head, "dim"),
     ...lines.map((text, i) => {
       const line = inOrder[i]!;
@@ -55,7 +58,7 @@ const cellsOf = ({ keys, memoryBytes, opsPerSecond, clients, links }: Vitals, ot
   `${links}/${others}`,
 ];
 
-export function statusJson({ isOk, nodes, vitals }: ClusterStatus): string {
+export function statusJson({ isOk, unreachable, nodes, vitals }: ClusterStatus): string {
   const each = nodes.map((line) => {
     const { id, ip: host, port, masterId, slots } = line;
     const own = vitals.get(id);
@@ -69,5 +72,5 @@ export function statusJson({ isOk, nodes, vitals }: ClusterStatus): string {
       ...(typeof own === "object" ? own : { failure: own }),
     };
   });
-  return `${JSON.stringify({ state: isOk ? "ok" : "fail", nodes: each })}\n`;
+  return `${JSON.stringify({ state: isOk ? "ok" : "fail", unreachableSlots: slotsOf(unreachable), nodes: each })}\n`;
 }
