@@ -42,6 +42,8 @@ export class DiskError extends Error {
   constructor(
     readonly path: string,
     readonly reason: string,
+    /** The system's error code, such as `EACCES`. Empty if unknown. */
+    readonly code = "",
   ) {
     super(reason);
   }
@@ -56,7 +58,7 @@ export function attempt<T>(path: string, run: () => T): T {
   try {
     return run();
   } catch (error) {
-    throw new DiskError(path, reasonOf(error));
+    throw new DiskError(path, reasonOf(error), codeOf(error));
   }
 }
 
@@ -230,12 +232,12 @@ export function bytesInDirectory(path: string, ending: string): number {
 export const listDirectory = (path: string): readonly string[] =>
   exists(path) ? attempt(path, () => readdirSync(path).toSorted()) : [];
 
-/** Why nothing can be written into this directory; undefined = it can. */
-export function directoryFault(path: string): string | undefined {
+/** Why this directory cannot be entered or, if `mustBeWritable`, written to. Undefined if it can. */
+export function directoryFault(path: string, mustBeWritable = true): string | undefined {
   try {
     attempt(path, () => {
       if (!statSync(path).isDirectory()) throw new DiskError(path, "Not a directory");
-      accessSync(path, constants.W_OK | constants.X_OK);
+      accessSync(path, mustBeWritable ? constants.W_OK | constants.X_OK : constants.X_OK);
     });
     return undefined;
   } catch (error) {

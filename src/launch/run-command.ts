@@ -1,5 +1,6 @@
 // Every command but those that run a node: main.ts knows these by itself, so that their start waits for nothing else. What runs is
 // loaded when it is known.
+import { exists } from "../io/disk.ts";
 import { exit, exitAtEnd, print, printError } from "../io/process.ts";
 import { runtime } from "../io/runtime.ts";
 import { toUnicode } from "../resp/byte-text.ts";
@@ -14,6 +15,8 @@ import {
   type Shell,
 } from "./command-line/commands.ts";
 import { helpOf, overview } from "./command-line/help.ts";
+
+const HELP_WORDS: ReadonlySet<string> = new Set(["help", "--help", "-h"]);
 
 type Run = (args: readonly string[]) => Promise<void>;
 
@@ -36,22 +39,46 @@ const RUN: Readonly<Record<Exclude<CommandName, "server" | "sentinel">, Run>> = 
 
 /** @param args all words of the command line, as text that stands for bytes: a password may be no UTF-8 */
 export async function runCommand(args: readonly string[]): Promise<void> {
-  const [first = "--help", second] = args;
-  const isWithin = first === "cluster" && OF_RUNNING.some((name) => name === second);
-  const [command = first, ...rest] = isWithin ? args.slice(1) : args;
-  if (["--version", "-v"].includes(command)) return print(`slotmesh ${VERSION} (${runtime})\n`);
-  if (["--help", "-h"].includes(command)) return print(overview());
+  const [first = "help", ...others] = args;
+  if (["--version", "-v", "version"].includes(first)) return print(`slotmesh ${VERSION} (${runtime})\n`);
+  if (HELP_WORDS.has(first)) return printHelp(others);
+  const [command = first, ...rest] = withoutClusterPrefix(args);
   if (!isRunnable(command)) return refuse(toUnicode(command));
-  const asksForHelp = rest.includes("--help") || rest.includes("-h");
+  const asksForHelp =
+    rest.includes("--help") || rest.includes("-h") || (rest[0] === "help" && !exists("help"));
   return asksForHelp ? print(helpOf(command)) : await RUN[command](rest);
+}
+
+/** `slotmesh cluster drain` means `slotmesh drain`. */
+function withoutClusterPrefix(args: readonly string[]): readonly string[] {
+  const [first, second] = args;
+  return first === "cluster" && OF_RUNNING.some((name) => name === second) ? args.slice(1) : args;
+}
+
+function printHelp(topic: readonly string[]): void {
+  const [command = "help"] = withoutClusterPrefix(topic);
+  if (HELP_WORDS.has(command)) return print(overview());
+  return Object.hasOwn(COMMANDS, command)
+    ? print(helpOf(command as CommandName))
+    : refuse(toUnicode(command));
 }
 
 const isRunnable = (word: string): word is keyof typeof RUN => Object.hasOwn(RUN, word);
 
 function refuse(command: string): never {
-  const hint = suggestion(command, Object.keys(COMMANDS));
-  printError(`slotmesh: unknown command '${command}'${hint}\nslotmesh --help tells all there are\n`);
+  const isArgument = /^-|\.(conf|ya?ml)$/.test(command);
+  const hint = isArgument
+    ? `: the command comes first, as in 'slotmesh ${ownerOf(command)} ${command}'`
+    : suggestion(command, Object.keys(COMMANDS));
+  printError(`slotmesh: unknown command '${command}'${hint}\nslotmesh help lists all commands\n`);
   return exit(MISUSED);
+}
+
+/** The command that most likely takes this flag or file. */
+function ownerOf(argument: string): CommandName {
+  if (/\.ya?ml$/.test(argument)) return "proxy";
+  if (argument.includes("sentinel.conf")) return "sentinel";
+  return /^--(masters|replicas|sentinels)(=|$)/.test(argument) ? "cluster" : "server";
 }
 
 async function check(args: readonly string[]): Promise<void> {

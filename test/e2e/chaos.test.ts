@@ -106,7 +106,14 @@ test("a replica takes over at a word, and has its master's keys", async () => {
   await chaos("failover", replica);
   expect(await roleOf(replica)).toBe("master");
   const refused = await attempt("--port", ports[0]!, "failover", replica);
-  expect(refused).toMatchObject({ code: 1, output: expect.stringContaining("to a replica") });
+  expect(refused).toMatchObject({ code: 1, output: expect.stringContaining(`node ${replica} is a master`) });
+  const master = await eventually(
+    async () =>
+      /chaos failover (\d+)/.exec((await attempt("--port", ports[0]!, "failover", replica)).output)?.[1],
+    READY_MS,
+    "the error names the former master, which is now the replica",
+  );
+  expect((await info(Number(master), "replication"))["master_port"]).toBe(String(replica));
 });
 
 test("all is whole after heal, and no key is lost with a killed master", async () => {

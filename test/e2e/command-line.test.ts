@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { commandEntries, OF_RUNNING } from "../../src/launch/command-line/commands.ts";
+import { helpOf, overview } from "../../src/launch/command-line/help.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { info } from "../support/cluster.ts";
 import { freePortRun } from "../support/ports.ts";
@@ -29,6 +30,44 @@ test("--help names every command, and that of each tells its own options", async
 test("docs/command-line.md tells what --help does: `bun run docs` writes it", async () => {
   const page = readFileSync(`${ROOT}docs/command-line.md`, "utf8");
   for (const [name] of commandEntries) expect(page).toContain((await slotmesh(name, "--help")).stdout);
+});
+
+test("`help` is a command, with or without a topic", async () => {
+  for (const [words, text] of [
+    ["help", overview()],
+    ["help server", helpOf("server")],
+    ["--help sentinel", helpOf("sentinel")],
+    ["help cluster drain", helpOf("drain")],
+    ["chaos help", helpOf("chaos")],
+  ] as const)
+    expect(await slotmesh(...words.split(" "))).toMatchObject({ code: 0, stdout: text });
+  expect(await slotmesh("help", "drian")).toMatchObject({
+    code: 1,
+    output: expect.stringContaining("'drain'?"),
+  });
+});
+
+test("a flag or a file in place of the command is answered with what to type", async () => {
+  expect((await slotmesh("--port=8001")).output).toContain("'slotmesh server --port=8001'");
+  expect((await slotmesh("sentinel.conf")).output).toContain("'slotmesh sentinel sentinel.conf'");
+});
+
+test("server, sentinel and proxy take --flag=value", async () => {
+  const cwd = tempDir(scope);
+  writeFileSync(join(cwd, "sentinel.conf"), "");
+  writeFileSync(join(cwd, "proxy.yml"), "pool:\n  listen: 127.0.0.1:0\n  servers:\n    - 127.0.0.1:1:1\n");
+  for (const words of [
+    "server --port=PORT --save=",
+    "sentinel sentinel.conf --port=PORT --bind=127.0.0.1",
+    "proxy --port=PORT proxy.yml",
+  ]) {
+    const port = await freePortRun(1);
+    const child = spawn(scope, [process.execPath, MAIN, ...words.replace("PORT", String(port)).split(" ")], {
+      cwd,
+    });
+    await child.waitForOutput(`-p ${port} `, 30_000);
+    await child.stop();
+  }
 });
 
 test("a mistyped command or option is told with what was meant, or where that stands", async () => {

@@ -1,7 +1,7 @@
 // Faults on purpose among the nodes of `slotmesh cluster`, as `slotmesh chaos` asks for them. One is carried out after the other.
 import { nowMs, pause, Sequence } from "../../io/clock.ts";
 import type { CommandLink } from "../command-link.ts";
-import { parseView } from "../node-view.ts";
+import { type NodeLine, parseView } from "../node-view.ts";
 import { COMMANDS } from "../command-line/commands.ts";
 import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
 import { suggestion } from "../../server/config/nearest.ts";
@@ -142,6 +142,7 @@ export class Faults {
   async #failover(node: RunningNode): Promise<string> {
     const link = await this.cluster.connectTo(node);
     try {
+      await this.#requireReplica(node, link);
       await link.ask("CLUSTER", "FAILOVER");
       const deadlineMs = nowMs() + FAILOVER_MS;
       while (parseView(await link.text("CLUSTER", "NODES")).myself.masterId !== undefined) {
@@ -153,6 +154,28 @@ export class Faults {
       link.close();
     }
     return "has taken its master's place";
+  }
+
+  /** Rejects with an Error that names what to type if the node cannot start a manual failover. */
+  async #requireReplica({ port }: RunningNode, link: CommandLink): Promise<void> {
+    if (!/^cluster_enabled:1/m.test(await link.text("INFO", "cluster")))
+      throw new Error(
+        "sentinels control these failovers: send SENTINEL FAILOVER <master name> to a sentinel",
+      );
+    const { myself, nodes } = parseView(await link.text("CLUSTER", "NODES"));
+    const isRunning = (line: NodeLine): boolean =>
+      this.cluster.nodes.some((each) => each.port === line.port && each.state === "running");
+    const master = nodes.find(({ id }) => id === myself.masterId);
+    if (master !== undefined && !isRunning(master))
+      throw new Error(
+        `a manual failover needs the master, and ${master.port} is down or paused: run slotmesh chaos heal first`,
+      );
+    if (myself.masterId !== undefined) return;
+    const replicas = nodes.filter((line) => line.masterId === myself.id && isRunning(line));
+    if (replicas.length === 0)
+      throw new Error(`node ${port} is a master without a running replica to promote`);
+    const commands = replicas.map((replica) => `slotmesh chaos failover ${replica.port}`);
+    throw new Error(`node ${port} is a master; name the replica to promote: ${commands.join(" or ")}`);
   }
 
   /**

@@ -54,7 +54,7 @@ const CHANGE = {
   by: { value: "measure", choices: MEASURES, about: "what masters are to have alike: slots, keys or memory" },
   weight: { value: "node=2", about: "twice as much for this master; 0 = nothing" },
   "dry-run": { about: "show the plan and change nothing" },
-  yes: { about: "do not ask" },
+  yes: { about: "do not ask for confirmation; needed in scripts" },
 } as const satisfies Record<string, Flag>;
 
 const SERVED = {
@@ -62,7 +62,11 @@ const SERVED = {
   1: "it did not start, or its disk failed; standard error or its log says why",
   70: "a defect of slotmesh ended it; its log has a crash report",
 };
-const CHANGED = { 0: "done, or nothing to do", 1: "refused or failed", [INTERRUPTED]: "ended by ctrl-C" };
+const CHANGED = {
+  0: "done, or nothing to do",
+  1: "refused, failed, or the plan was not confirmed",
+  [INTERRUPTED]: "ended by ctrl-C",
+};
 
 export const COMMANDS = {
   server: {
@@ -112,7 +116,7 @@ export const COMMANDS = {
     },
     exits: {
       0: "the cluster serves all slots",
-      1: "it does not, or no node answers",
+      1: "it does not, or a master that owns slots does not answer",
       [INTERRUPTED]: "ended by ctrl-C",
     },
   },
@@ -161,7 +165,7 @@ export const COMMANDS = {
   },
   "check-config": {
     summary: "tells what a start would make of a configuration",
-    synopsis: "redis.conf [--directive value ...]",
+    synopsis: "redis.conf|sentinel.conf|proxy.yml [--directive value ...]",
     takesDirectives: true,
     exits: { 0: "a node would start with it", 1: "none would" },
   },

@@ -3,7 +3,7 @@ import { ABOUT } from "../../server/config/about.ts";
 import { VERSION } from "../../server/node/version.ts";
 import { type Command, type CommandName, COMMANDS, commandEntries, flagsOf } from "./commands.ts";
 
-const OVERVIEW_END = `slotmesh <command> --help tells the options and exit statuses of one, slotmesh --version the version.
+const OVERVIEW_END = `slotmesh help <command> prints a command's options and exit statuses. slotmesh --version prints the version.
 A link to slotmesh that is called redis-server or redis-sentinel takes the command line of that program.
 `;
 

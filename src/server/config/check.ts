@@ -1,13 +1,16 @@
 // `slotmesh check-config redis.conf`: what a start would make of a configuration, without starting anything. All faults are
 // told at once, each where it stands.
 import { commandTable } from "../../commands/families.ts";
-import { absolute, directoryFault, directoryOf, DiskError, exists } from "../../io/disk.ts";
+import { absolute, directoryFault, directoryOf, DiskError, exists, placeAndReasonOf } from "../../io/disk.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
 import type { Config } from "./config.ts";
 import { ABOUT } from "./about.ts";
 import type { Name } from "./directives.ts";
 import { FatalConfigError, type Line, shown } from "./lines.ts";
+import { NOT_A_SENTINEL } from "./parse.ts";
 import { renameCommands } from "./renamed-commands.ts";
-import { configure } from "./start.ts";
+import { AROUND, configure, type Mode, type Sources } from "./start.ts";
+import { StartError } from "./start-error.ts";
 
 interface Entry {
   readonly text: string;
@@ -16,6 +19,7 @@ interface Entry {
 }
 
 interface Findings {
+  subject: "node" | "sentinel";
   /** By directive: later lines override earlier ones. */
   readonly set: Map<string, Entry>;
   readonly passedOver: Map<string, Entry>;
@@ -24,13 +28,47 @@ interface Findings {
   readonly faults: FatalConfigError[];
 }
 
-/** @param args as `slotmesh server` takes them */
-export async function checkConfig(
-  args: readonly string[],
-): Promise<{ readonly report: string; readonly isFit: boolean }> {
-  const findings: Findings = { set: new Map(), passedOver: new Map(), idleCount: 0, faults: [] };
+interface Verdict {
+  readonly report: string;
+  readonly isFit: boolean;
+}
+
+/**
+ * Checks the configuration of a server, of a sentinel (it has `sentinel` lines) or of a proxy (a .yml or .yaml file).
+ * @param args as `slotmesh server` takes them
+ */
+export async function checkConfig(args: readonly string[]): Promise<Verdict> {
+  if (/\.ya?ml$/i.test(args[0] ?? "")) return await checkProxy(args);
+  let input: string | undefined;
+  const sources = { ...AROUND, readStandardInput: () => (input ??= AROUND.readStandardInput()) };
+  const asServer = await find(args, sources, "server");
+  const hasSentinelLines = asServer.faults.some(({ reason }) => reason === NOT_A_SENTINEL);
+  const findings = hasSentinelLines ? await find(args, sources, "sentinel") : asServer;
+  return { report: describe(findings), isFit: findings.faults.length === 0 };
+}
+
+async function checkProxy([name = "", ...rest]: readonly string[]): Promise<Verdict> {
+  if (rest.length > 0) return { report: "A proxy's file is checked without flags.\n", isFit: false };
+  const { readSettingsFile } = await import("./proxy-file.ts");
   try {
-    await examine(args, findings);
+    const pools = readSettingsFile(toUnicode(name)).map((pool) => pool.name);
+    return { report: `Pools: ${pools.join(", ")}\nA proxy would start with this.\n`, isFit: true };
+  } catch (error) {
+    if (!(error instanceof DiskError || error instanceof StartError)) throw error;
+    return { report: `Wrong:\n  ${placeAndReasonOf(error)}\n\nNo proxy starts with this.\n`, isFit: false };
+  }
+}
+
+async function find(args: readonly string[], sources: Sources, mode: Mode): Promise<Findings> {
+  const findings: Findings = {
+    subject: "node",
+    set: new Map(),
+    passedOver: new Map(),
+    idleCount: 0,
+    faults: [],
+  };
+  try {
+    await examine(args, sources, mode, findings);
   } catch (error) {
     if (error instanceof DiskError)
       findings.faults.push(new FatalConfigError(`${error.path}: ${error.reason}`));
@@ -42,17 +80,22 @@ export async function checkConfig(
     const { text = "" } = line ?? {};
     if (line !== undefined && findings.set.get(text)?.place === placeOf(line)) findings.set.delete(text);
   }
-  return { report: describe(findings), isFit: findings.faults.length === 0 };
+  return findings;
 }
 
-async function examine(args: readonly string[], findings: Findings): Promise<void> {
+async function examine(
+  args: readonly string[],
+  sources: Sources,
+  mode: Mode,
+  findings: Findings,
+): Promise<void> {
   const { set, passedOver, faults } = findings;
   const lines = new Map<Name, Line>();
   const refuse = (fault: FatalConfigError): void => {
     const isKnown = faults.some(({ message }) => message === fault.message); // its file is included twice
     if (!isKnown) faults.push(fault);
   };
-  const config = configure(args, undefined, undefined, {
+  const config = configure(args, sources, mode, {
     refuse,
     obeyed(line, name) {
       if (name === undefined) set.set(line.text, { text: shown(line.text), place: placeOf(line) });
@@ -61,6 +104,7 @@ async function examine(args: readonly string[], findings: Findings): Promise<voi
     passedOver: (line, note) =>
       void passedOver.set(line.text, { text: shown(line.text), place: placeOf(line), note }),
   });
+  if (config.isSentinel) findings.subject = "sentinel";
   const moot = config.moot();
   for (const [name, line] of lines) {
     const entry = { text: textOf(config, name), place: placeOf(line) };
@@ -69,7 +113,7 @@ async function examine(args: readonly string[], findings: Findings): Promise<voi
     else set.set(name, entry);
   }
   const directory = absolute(config.path("dir"));
-  const fault = directoryFault(directory);
+  const fault = directoryFault(directory, !config.isSentinel);
   if (fault !== undefined) refuse(new FatalConfigError(`cannot use dir ${directory}: ${fault}`));
   const logfile = config.path("logfile") && absolute(config.path("logfile"), directory);
   const logFault = logfile === "" || exists(logfile) ? undefined : directoryFault(directoryOf(logfile));
@@ -91,11 +135,11 @@ function textOf(config: Config, name: Name): string {
 /** As a reader goes through the files. */
 const byPlace = (a = "~", b = "~"): number => a.localeCompare(b, "en", { numeric: true });
 
-function describe({ set, passedOver, idleCount, faults }: Findings): string {
+function describe({ subject, set, passedOver, idleCount, faults }: Findings): string {
   const inOrder = faults.toSorted((a, b) => byPlace(a.line?.place, b.line?.place));
   const count = faults.length === 1 ? "1 fault" : `${faults.length} faults`;
   const verdict =
-    faults.length === 0 ? "A node would start with this." : `${count}: no node starts with this.`;
+    faults.length === 0 ? `A ${subject} would start with this.` : `${count}: no ${subject} starts with this.`;
   return [
     ...table("Set:", [...set.values()]),
     ...table("Passed over:", [...passedOver.values()]),

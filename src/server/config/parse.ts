@@ -29,6 +29,9 @@ export interface Reader {
 
 const STARTING: Reader = { refuse: endAtOnce };
 
+export const NOT_A_SENTINEL =
+  "sentinel directive while not in sentinel mode: start a sentinel with 'slotmesh sentinel <file>'";
+
 const DEEPEST_INCLUDE = 16;
 
 /**
@@ -86,8 +89,7 @@ function inside(config: Config, path: string): string {
 }
 
 function keepSentinelLine({ sentinelLines }: Config, line: Line): void {
-  if (sentinelLines === undefined)
-    throw FatalConfigError.at(line, "sentinel directive while not in sentinel mode");
+  if (sentinelLines === undefined) throw FatalConfigError.at(line, NOT_A_SENTINEL);
   if (line.words.length < 2) throw FatalConfigError.at(line, "wrong number of arguments");
   sentinelLines.push(line);
 }

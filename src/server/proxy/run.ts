@@ -1,12 +1,13 @@
 // The process of a proxy, from its command line to its end.
 import { onAbandoned, wasStartedByUs } from "../../io/children.ts";
 import { every, nowMs } from "../../io/clock.ts";
-import { DiskError, readText, refuseSpecialFile, versionOf } from "../../io/disk.ts";
+import { DiskError, refuseSpecialFile, versionOf } from "../../io/disk.ts";
 import { allowOpenFiles } from "../../io/open-files.ts";
 import { exit, ignoreSignals, onSignal, ownCommand, printError, processId } from "../../io/process.ts";
 import { runtime } from "../../io/runtime.ts";
 import { openSockets } from "../../io/sockets.ts";
-import { type PoolSettings, readSettings } from "../config/proxy-settings.ts";
+import { readSettingsFile } from "../config/proxy-file.ts";
+import type { PoolSettings } from "../config/proxy-settings.ts";
 import { StartError } from "../config/start-error.ts";
 import { Log } from "../node/log.ts";
 import { VERSION } from "../node/version.ts";
@@ -100,18 +101,23 @@ function reasonOf(error: unknown): string {
 }
 
 function readWords(args: readonly string[]): { readonly file: string; readonly port: number | undefined } {
-  const [file, flag, word, ...rest] = args;
+  const words = args.flatMap((arg) =>
+    arg.startsWith("--port=") ? ["--port", arg.slice("--port=".length)] : arg,
+  );
+  const flagAt = words.indexOf("--port");
+  const [, word = ""] = flagAt < 0 ? [] : words.splice(flagAt, 2);
+  const [file, ...rest] = words;
   if (file === undefined || file.startsWith("--") || rest.length > 0) throw new StartError(MISUSED);
-  if (flag === undefined) return { file, port: undefined };
-  const port = Number(word);
-  if (flag !== "--port" || !Number.isInteger(port) || port < 0 || port > 65_535)
-    throw new StartError(MISUSED);
+  if (flagAt < 0) return { file, port: undefined };
+  const port = word === "" ? NaN : Number(word);
+  if (!Number.isInteger(port) || port < 0 || port > 65_535)
+    throw new StartError(`--port needs a number from 0 to 65535, not '${word}'`);
   return { file, port };
 }
 
 /** The pools of the file; a port of the command line is for the only one. Throws StartError and DiskError. */
 function poolsOf(file: string, port: number | undefined): readonly PoolSettings[] {
-  const pools = readSettings(readText(file), file);
+  const pools = readSettingsFile(file);
   if (port === undefined) return pools;
   const [only, another] = pools;
   if (only === undefined || another !== undefined)

@@ -89,6 +89,36 @@ test("a sentinel's configuration", async () => {
   a.conf:2: sentinel down-after-millisecond m 5
       Unrecognized sentinel configuration statement. Did you mean 'sentinel down-after-milliseconds'?
 
-1 fault: no node starts with this.
+1 fault: no sentinel starts with this.
 `);
+});
+
+test("a file with sentinel lines is checked as a sentinel's", async () => {
+  const text = "port 26379\nsentinel monitor m 127.0.0.1 6379 2\n";
+  expect(await check({ "a.conf": text })).toEqual([expect.stringContaining("A sentinel would start"), true]);
+  const [report, isFit] = await check({ "a.conf": `${text}sentinel parallel-syncs other 1\n` });
+  expect([report, isFit]).toEqual([expect.stringContaining("1 fault: no sentinel starts"), false]);
+  expect(report).toContain("No such master");
+});
+
+test("a YAML file is checked as a proxy's", async () => {
+  const file = join(tempDir(scope), "proxy.yml");
+  const text = "pool:\n  listen: 127.0.0.1:22121\n  servers:\n    - 127.0.0.1:6379:1\n";
+  writeFileSync(file, text);
+  expect(await checkConfig([file])).toEqual({
+    report: "Pools: pool\nA proxy would start with this.\n",
+    isFit: true,
+  });
+  writeFileSync(file, `${text}  timout: 5\n`);
+  expect(await checkConfig([file])).toEqual({
+    report: expect.stringContaining("line 5: unknown setting"),
+    isFit: false,
+  });
+});
+
+test("the report shows no password of a user line", async () => {
+  const [report, isFit] = await check({
+    "a.conf": "requirepass s3cret\nuser default on >s3cret ~* &* +@all\n",
+  });
+  expect([report.includes("s3cret"), isFit]).toEqual([false, true]);
 });

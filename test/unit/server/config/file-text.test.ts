@@ -1,9 +1,25 @@
 // Configuration files as editors save them: each is read like the clean file, or the error names the character.
 import { describe, expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { fromUnicode } from "../../../../src/resp/byte-text.ts";
+import { readSettingsFile } from "../../../../src/server/config/proxy-file.ts";
+import type { PoolSettings } from "../../../../src/server/config/proxy-settings.ts";
 import { rewriteConfiguration } from "../../../../src/server/config/rewrite.ts";
 import { readState } from "../../../../src/server/sentinel/role.ts";
+import { fileScope } from "../../../support/cleanup.ts";
 import { accept, failure, fromFile, start } from "../../../support/configuration.ts";
+import { tempDir } from "../../../support/temp.ts";
+
+const scope = fileScope();
+const POOL =
+  "# note\npool:\n  listen: 127.0.0.1:22121\n  redis_auth: voilà\n  servers:\n    - 127.0.0.1:6379:1 a\n";
+
+function readPools(bytes: string): readonly PoolSettings[] {
+  const file = join(tempDir(scope), "proxy.yml");
+  writeFileSync(file, bytes, "latin1");
+  return readSettingsFile(file);
+}
 
 const CLEAN = 'requirepass "voilà"\n# the operator\'s note\n\nmaxmemory 1mb\n';
 const utf16le = (text: string): string => Buffer.from(text, "utf16le").toString("latin1");
@@ -41,6 +57,12 @@ describe.each<[string, (text: string) => string]>([
     expect(rewriteConfiguration(save(CLEAN), config)).toBe(expected);
   });
 
+  test("is read by the proxy", () => {
+    expect(readPools(save(POOL))).toMatchObject([
+      { name: "pool", password: "voilà", shards: [{ name: "a" }] },
+    ]);
+  });
+
   test("is read by a sentinel", () => {
     const config = fromFile(save("# note\nsentinel monitor m 127.0.0.1 7001 2\n"), "--sentinel");
     expect([...readState(config).masters.keys()]).toEqual(["m"]);
@@ -67,6 +89,19 @@ test("the character is also named in Latin-1, in a flag and in a sentinel line",
   expect(failure(() => start([fromUnicode("--port\u00a07000")]))).toContain("no-break space");
   const config = fromFile(fromUnicode("sentinel monitor m\u00a0127.0.0.1 7001 2"), "--sentinel");
   expect(failure(() => readState(config))).toContain("no-break space");
+});
+
+test.each([
+  ["listen: ", "listen:\u00a0", "line 3: The line contains a no-break space"],
+  ["  servers", "\u00a0\u00a0servers", "line 5: The line contains a no-break space"],
+  [":1 a", ":1 a\u200b", "line 6: The line contains an invisible character"],
+  ["- 127", "\u2013 127", "line 6: The line contains a typographic dash"],
+])("the proxy's file with %p as %p: the error names the character", (clean, pasted, description) => {
+  expect(failure(() => readPools(fromUnicode(POOL.replace(clean, pasted))))).toContain(description);
+});
+
+test("a comment in the proxy's file may contain any character", () => {
+  expect(readPools(fromUnicode(POOL.replace("22121", "22121 # \u00a0note\u00a0")))).toHaveLength(1);
 });
 
 test("UTF-16 appended to a UTF-8 file is named", () => {
