@@ -28,6 +28,10 @@ export interface SlotMove {
 
 const ID_LENGTH = 40;
 
+/** Valkey compares keywords as C strings, which end at the first NUL. valkey-cli 9.1 relies on that: it sends "SLOTSRANGE\0". */
+const isKeyword = (arg: string | undefined, keyword: string): boolean =>
+  arg?.split("\0", 1)[0]?.toLowerCase() === keyword;
+
 /**
  * Reads `SLOTSRANGE start end [start end ...] NODE id [SLOTSRANGE ...]`.
  * @param leaving slots this node is sending already
@@ -44,7 +48,7 @@ export function parseMigrateSlots(
   const moves: SlotMove[] = [];
   const chosen = emptyBitmap();
   for (let at = 0; at < args.length;) {
-    if (args[at]?.toLowerCase() !== "slotsrange") return SYNTAX;
+    if (!isKeyword(args[at], "slotsrange")) return SYNTAX;
     const group = readRanges(args, at + 1, state);
     if ("error" in group) return group;
     const { ranges, owner, end } = group;
@@ -53,7 +57,7 @@ export function parseMigrateSlots(
     if (busy !== undefined) return refuse(`I am already migrating slot ${busy}.`);
     if (firstShared(chosen, ranges) !== undefined) return refuse("Slot ranges in migrations overlap");
     const node = args[end + 1];
-    if (args[end]?.toLowerCase() !== "node" || node === undefined) return SYNTAX;
+    if (!isKeyword(args[end], "node") || node === undefined) return SYNTAX;
     if (node.length !== ID_LENGTH) return refuse(`Invalid node name: ${shown(node)}`);
     if (!nodes.has(node)) return refuse(`Unknown node name: ${shown(node)}`);
     if (node === myself.id) return refuse("Target node can not be this node.");
@@ -100,7 +104,7 @@ function readRanges(args: readonly string[], from: number, { slots }: State): Ra
   }
   if (owner !== undefined) return { ranges, owner, end: at };
   // Valkey says this of a slot that is no number as well, which leads nobody to it.
-  const isMissing = at === args.length || args[at]!.toLowerCase() === "node";
+  const isMissing = at === args.length || isKeyword(args[at], "node");
   return isMissing ? refuse("No slot ranges specified") : BAD_SLOT;
 }
 

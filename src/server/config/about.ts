@@ -187,6 +187,7 @@ export const ABOUT: Readonly<Record<Name, string>> = {
   "cluster-link-sendbuf-limit":
     "what may wait for another node before its connection is closed; 0 = no limit",
   "cluster-blacklist-ttl": "a node that was forgotten stays so for a minute",
+  "cluster-databases": "databases of a cluster node",
   "cluster-slot-migration-log-max-len": "moves of slots that are remembered",
 
   save: "write the data to disk after so many seconds, if there were so many changes",

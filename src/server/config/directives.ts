@@ -315,6 +315,8 @@ const cluster = {
   "cluster-allow-reads-when-down": no(),
   "cluster-allow-pubsubshard-when-down": yes(),
   "cluster-slot-stats-enabled": row(slotCounts, "no"),
+  /** From Valkey 9. valkey-cli reads it before it migrates keys; a cluster has one database. */
+  "cluster-databases": count(1, 1, INT_MAX, { ...UNBUILT_START, hidden: "row" }),
   "cluster-blacklist-ttl": count(60, 0, LONG_MAX, HIDDEN_MOOT),
   "cluster-link-sendbuf-limit": row(memory({ max: 2n ** 64n - 1n }), "0"),
   /** Valkey 9's. */
