@@ -249,12 +249,18 @@ export interface Script {
 /**
  * Runs a program of the operator's beside this one, which may end before it; what it prints goes where our own output goes.
  * @param ended called once: the exit code, or the number of the signal that ended it and 0. Code 2 = it could not start.
+ * @param directory its working directory. Default: that of this process.
  */
 export function startScript(
   [program = "", ...args]: readonly string[],
   ended: (ending: { readonly code: number; readonly signal: number }) => void,
+  directory?: string,
 ): Script {
-  const child = begin(program, args, { stdio: ["ignore", "inherit", "inherit"], env: untethered() });
+  const child = begin(program, args, {
+    stdio: ["ignore", "inherit", "inherit"],
+    env: untethered(),
+    cwd: directory,
+  });
   const unstarted = (): void => ended({ code: 2, signal: 0 });
   if (child instanceof Error) {
     soon(unstarted);

@@ -103,7 +103,8 @@ export function readLine(
   if (!counts.includes(words.length)) return `wrong number of arguments for 'sentinel ${name}'`;
   if (read !== undefined) return read(state, words, nowMs);
   if (own !== undefined) {
-    const isSet = setSentinelOption(state, own, words[0] ?? "");
+    // As in Redis, an empty port in a file is 0: a template leaves it empty when its variable is unset.
+    const isSet = setSentinelOption(state, own, words[0] || (own.type === "port" ? "0" : ""));
     return isSet ? undefined : `Invalid value '${words[0]}' for 'sentinel ${name}'`;
   }
   const [masterName = "", ...values] = words;

@@ -1,6 +1,7 @@
 // Empty values, which a template produces for an unset variable.
 import { expect, test } from "bun:test";
 import { Config } from "../../../../src/server/config/config.ts";
+import { readState } from "../../../../src/server/sentinel/role.ts";
 import { failure, fromFile, refused, start } from "../../../support/configuration.ts";
 
 const valueOf = (config: Config, name: string): string | undefined => config.get([name]).get(name);
@@ -21,6 +22,11 @@ test.each([
 test("an empty replicaof cancels an earlier one", () => {
   expect(fromFile("replicaof 127.0.0.1 7001", "--replicaof", "").value("replicaof")).toBeUndefined();
   expect(fromFile("replicaof 127.0.0.1 7001\nreplicaof").value("replicaof")).toBeUndefined();
+});
+
+test("a sentinel's announced address may be empty", () => {
+  const config = fromFile('sentinel announce-ip ""\nsentinel announce-port ""', "--sentinel");
+  expect(readState(config).settings).toMatchObject({ announceIp: "", announcePort: 0 });
 });
 
 test("CONFIG SET refuses an empty proc-title-template, as in Redis", () => {
