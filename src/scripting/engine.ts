@@ -1,8 +1,10 @@
 // EVAL and its family without the server around them: scripts are compiled once and kept, run with their keys and arguments,
 // and what they return becomes a reply. The interpreter is made when the first script comes.
+// After a failure it is replaced, and each script is compiled again when it is next called.
 import { ReplyError } from "../resp/errors.ts";
 import type { HostFunction } from "./lua/lua.ts";
-import { type ScriptFailure, type ScriptStop, SUSPENDED } from "./sandbox/sandbox.ts";
+import { failureOf } from "./sandbox/failures.ts";
+import type { ScriptFailure, ScriptStop } from "./sandbox/sandbox.ts";
 import { type Script, Scripts } from "./scripts.ts";
 import { readShebang } from "./shebang.ts";
 import { World, type WorldParts } from "./world.ts";
@@ -10,6 +12,8 @@ import { World, type WorldParts } from "./world.ts";
 export class ScriptEngine {
   readonly scripts = new Scripts();
   #world: World | undefined;
+  /** Counts interpreters. Scripts store this number: a reference would keep a discarded interpreter's memory alive. */
+  #generation = 0;
   /** Of the request at hand: where its keys begin and how many there are. */
   #keyAt = 0;
   #keyCount = 0;
@@ -22,7 +26,9 @@ export class ScriptEngine {
   }
 
   #open(): World {
-    return (this.#world ??= new World(this.parts));
+    if (this.#world !== undefined) return this.#world;
+    this.#generation++;
+    return (this.#world = new World(this.parts, () => (this.#world = undefined)));
   }
 
   /** The script of this text, compiled unless it is there. Throws a ReplyError when it cannot be. */
@@ -31,8 +37,8 @@ export class ScriptEngine {
     const known = this.find(sha);
     if (known !== undefined) return known;
     const { flags } = readShebang(code);
-    const world = this.#open();
-    const script = { name: sha, code, flags, world, reference: compile(world, code) };
+    const reference = compile(this.#open(), code);
+    const script = { name: sha, code, flags, generation: this.#generation, reference };
     this.scripts.add(script);
     return script;
   }
@@ -55,23 +61,21 @@ export class ScriptEngine {
   run(script: Script, keyAt: number, keyCount: number): ScriptStop | undefined {
     this.#keyAt = keyAt;
     this.#keyCount = keyCount;
-    const world = this.#open();
-    if (script.world !== world) {
-      script.reference = compile(world, script.code);
-      script.world = world;
+    if (this.#world === undefined || script.generation !== this.#generation) {
+      try {
+        script.reference = compile(this.#open(), script.code);
+        script.generation = this.#generation;
+      } catch (error) {
+        if (error instanceof ReplyError) return failureOf(error.message);
+        throw error;
+      }
     }
-    return this.#ended(world.run(script.reference, this.#prepare));
-  }
-
-  /** Memory of an interpreter never shrinks: after a script that wanted all there is, the next one gets another interpreter. */
-  #ended(stop: ScriptStop | undefined): ScriptStop | undefined {
-    if (stop !== undefined && stop !== SUSPENDED && stop.isOutOfMemory) this.#world = undefined;
-    return stop;
+    return this.#world!.run(script.reference, this.#prepare);
   }
 
   /** Goes on with the script that was suspended. */
   resume(): ScriptStop | undefined {
-    return this.#ended(this.#world!.resume());
+    return this.#world!.resume();
   }
 
   /** Replies with what the script returned. */

@@ -2,11 +2,12 @@
 import { STATE_ARGC } from "../../assembly/abi.ts";
 import type { ReplyArena } from "../engine/arena.ts";
 import type { RequestArena } from "../engine/request-memory.ts";
-import { byteText, untilZero } from "../resp/byte-text.ts";
+import { byteText } from "../resp/byte-text.ts";
 import { LUA_TSTRING, type Pointer } from "./lua/c-api.ts";
 import type { HostFunction, Lua } from "./lua/lua.ts";
 import { REPLICATE_ALL, REPLICATE_AOF, REPLICATE_REPLICAS, type ScriptHost } from "./script-host.ts";
-import { type BadArguments, CallArguments } from "./values/call-arguments.ts";
+import type { BadArguments, CallArguments } from "./values/call-arguments.ts";
+import { beforeNul, withoutLeadingBreaks, withoutTrailingBreaks } from "./values/line-text.ts";
 import { pushError, ReplyValues } from "./values/reply-values.ts";
 
 const BAD_ARGUMENTS: Readonly<Record<BadArguments, string>> = {
@@ -21,6 +22,8 @@ const FEW_WORDS = 64;
 
 const DEBUG = 0;
 const WARNING = 3;
+/** `redis.log` cuts a message here. Its arguments could add up to far more than the interpreter's memory. */
+const MAX_LOG_BYTES = 1 << 20;
 
 export interface ApiParts {
   readonly requests: RequestArena;
@@ -31,9 +34,13 @@ export interface ApiParts {
 }
 
 /** Pushes the table. */
-export function pushRedisApi(lua: Lua, L: Pointer, { requests, replies, host, version }: ApiParts): void {
+export function pushRedisApi(
+  lua: Lua,
+  L: Pointer,
+  { requests, replies, host, version }: ApiParts,
+  words: CallArguments,
+): void {
   const { api } = lua;
-  const words = new CallArguments(requests);
   const values = new ReplyValues(lua);
 
   /** Raises {err = text}, as all functions of this table do. */
@@ -50,19 +57,23 @@ export function pushRedisApi(lua: Lua, L: Pointer, { requests, replies, host, ve
     (raises: boolean): HostFunction =>
     (at) => {
       running(at, "redis.call/pcall");
+      lua.enterServer(at);
       const fault = words.take(at, lua);
-      if (requests.memory.u32[ARGC]! > FEW_WORDS) api.lua_settop(at, 0); // the reply may need the room
-      if (fault !== undefined) pushError(at, lua, BAD_ARGUMENTS[fault], false);
+      const isLong = requests.memory.u32[ARGC]! > FEW_WORDS;
+      const refusal = fault === undefined ? host.call() : BAD_ARGUMENTS[fault];
+      lua.leaveServer();
+      if (isLong) api.lua_settop(at, 0); // the reply may need the room
+      if (refusal !== undefined) pushError(at, lua, refusal, fault === undefined);
       else {
-        const refusal = host.call();
-        if (refusal === undefined) {
-          const { bytes, start } = replies;
-          const from = start + host.replyAt;
-          const isError = bytes[from] === 45; // -
+        const { bytes, start } = replies;
+        const from = start + host.replyAt;
+        const isError = bytes[from] === 45; // -
+        try {
           values.push(at, bytes, from);
-          host.forgetReply();
-          if (!isError) return 1;
-        } else pushError(at, lua, refusal, true);
+        } finally {
+          host.forgetReply(); // also if Lua has no memory for it, or the client would receive it
+        }
+        if (!isError) return 1;
       }
       return raises ? api.lua_error(at) : 1;
     };
@@ -72,13 +83,14 @@ export function pushRedisApi(lua: Lua, L: Pointer, { requests, replies, host, ve
     pcall: call(false),
     sha1hex: (at) => {
       if (api.lua_gettop(at) !== 1) refuse(at, "ERR wrong number of arguments");
+      lua.spend(api.lua_objlen(at, 1));
       lua.pushText(at, host.sha1(lua.readBytes(at, 1) ?? new Uint8Array(0)));
       return 1;
     },
     error_reply: (at) => {
       if (api.lua_gettop(at) !== 1 || api.lua_type(at, 1) !== LUA_TSTRING)
         pushError(at, lua, "ERR wrong number or type of arguments", false);
-      else pushError(at, lua, withCode(untilZero(byteText(lua.readBytes(at, 1)!))), false);
+      else pushError(at, lua, withCode(beforeNul(lua.readBytes(at, 1)!)), false);
       return 1;
     },
     status_reply: (at) => {
@@ -96,13 +108,15 @@ export function pushRedisApi(lua: Lua, L: Pointer, { requests, replies, host, ve
       if (count < 2) refuse(at, "ERR redis.log() requires two arguments or more.");
       if (api.lua_isnumber(at, 1) === 0) refuse(at, "ERR First argument must be a number (log level).");
       const level = Math.trunc(api.lua_tonumber(at, 1));
-      if (level < DEBUG || level > WARNING) refuse(at, "ERR Invalid debug level.");
+      if (!(level >= DEBUG && level <= WARNING)) refuse(at, "ERR Invalid debug level.");
       const parts: string[] = [];
-      for (let i = 2; i <= count; i++) {
+      for (let i = 2, left = MAX_LOG_BYTES; i <= count && left > 0; i++) {
         const bytes = lua.readBytes(at, i);
-        if (bytes !== undefined) parts.push(byteText(bytes));
+        if (bytes === undefined) continue;
+        parts.push(byteText(bytes.subarray(0, left)));
+        left -= bytes.length;
       }
-      host.log(level, parts.join(" "));
+      lua.inServer(at, () => host.log(level, parts.join(" ")));
       return 0;
     },
     setresp: (at) => {
@@ -110,7 +124,7 @@ export function pushRedisApi(lua: Lua, L: Pointer, { requests, replies, host, ve
       if (api.lua_gettop(at) !== 1) refuse(at, "ERR redis.setresp() requires one argument.");
       const protocol = Math.trunc(api.lua_tonumber(at, 1));
       if (protocol !== 2 && protocol !== 3) return refuse(at, "ERR RESP version must be 2 or 3.");
-      host.protocol = protocol;
+      lua.inServer(at, () => (host.protocol = protocol));
       return 0;
     },
     set_repl: (at) => {
@@ -119,14 +133,15 @@ export function pushRedisApi(lua: Lua, L: Pointer, { requests, replies, host, ve
       const readers = Math.trunc(api.lua_tonumber(at, 1));
       if ((readers & ~REPLICATE_ALL) !== 0)
         refuse(at, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
-      host.replicateTo(readers);
+      lua.inServer(at, () => host.replicateTo(readers));
       return 0;
     },
     acl_check_cmd: (at) => {
       running(at, "redis.acl_check_cmd");
-      const fault = words.take(at, lua);
+      const fault = lua.inServer(at, () => words.take(at, lua));
       if (fault !== undefined) refuse(at, BAD_ARGUMENTS[fault]);
-      if (!host.knowsCommand()) refuse(at, "ERR Invalid command passed to redis.acl_check_cmd()");
+      if (!lua.inServer(at, () => host.knowsCommand()))
+        refuse(at, "ERR Invalid command passed to redis.acl_check_cmd()");
       api.lua_pushboolean(at, 1); // there is one user, who may do everything
       return 1;
     },
@@ -166,7 +181,9 @@ export function pushRedisApi(lua: Lua, L: Pointer, { requests, replies, host, ve
 }
 
 /** An error begins with a code: one that is a single word has none. Its message is a line. */
-function withCode(text: string): string {
-  const [, code = "ERR", message = ""] = /^-?(?:([^ ]*) )?([^]*)$/.exec(text)!;
-  return `${code} ${message.replaceAll(/^[\r\n]+|[\r\n]+$/g, "")}`;
+function withCode(bytes: Uint8Array): string {
+  const text = bytes.subarray(bytes[0] === 45 ? 1 : 0); // -
+  const space = text.indexOf(32);
+  const message = withoutLeadingBreaks(withoutTrailingBreaks(text.subarray(space + 1)));
+  return `${space < 0 ? "ERR" : byteText(text, 0, space)} ${byteText(message)}`;
 }

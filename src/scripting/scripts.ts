@@ -11,8 +11,8 @@ export interface Script {
   readonly code: Uint8Array;
   /** Undefined = it says nothing of itself. */
   readonly flags: ReadonlySet<ScriptFlag> | undefined;
-  /** The interpreter it was compiled in, and its place in Lua's registry there. */
-  world: object;
+  /** Which of the engine's interpreters it was compiled in, and its place in Lua's registry there. */
+  generation: number;
   reference: number;
 }
 

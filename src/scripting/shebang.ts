@@ -4,6 +4,8 @@ import { byteText } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 
 const NEWLINE = 10;
+/** Splitting a first line of unlimited length into words could exhaust the heap. */
+export const MAX_SHEBANG_BYTES = 1 << 20;
 
 /** In the order in which they are listed. */
 export const FLAGS = [
@@ -28,7 +30,7 @@ const NONE: Shebang = { flags: undefined, length: 0 };
 export function readShebang(code: Uint8Array): Shebang {
   if (code[0] !== 35 || code[1] !== 33) return NONE; // #!
   const length = code.indexOf(NEWLINE);
-  if (length < 0) throw new ReplyError("ERR Invalid script shebang");
+  if (length < 0 || length > MAX_SHEBANG_BYTES) throw new ReplyError("ERR Invalid script shebang");
   const [engine, ...options] = byteText(code, 0, length)
     .trimEnd()
     .split(/[\s\0]+/);

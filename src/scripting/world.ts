@@ -1,12 +1,15 @@
 // An interpreter with the server around it: runs what was compiled in it for the request at hand, and replies with what
 // that returned.
 import type { Args } from "../engine/args.ts";
+import { ReplyError } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
 import type { Pointer } from "./lua/c-api.ts";
 import type { LuaModules } from "./lua/compile.ts";
 import type { HostFunction, Lua } from "./lua/lua.ts";
 import { type ApiParts, pushRedisApi } from "./redis-api.ts";
+import { describeException } from "./sandbox/failures.ts";
 import { Sandbox, type ScriptFailure, type ScriptStop } from "./sandbox/sandbox.ts";
+import { CallArguments } from "./values/call-arguments.ts";
 import { Results } from "./values/results.ts";
 
 export interface WorldParts extends ApiParts {
@@ -20,26 +23,44 @@ export interface WorldParts extends ApiParts {
   errorReturned(text: string, isCounted: boolean, isWhole: boolean): void;
 }
 
+/** The log level of `ScriptHost.log`. */
+const WARNING = 3;
+
+/** Argument buffers are in the engine's memory, so all interpreters of a node share them: a discarded one cannot leak any. */
+const callArguments = new WeakMap<WorldParts, CallArguments>();
+
 export class World {
   readonly sandbox: Sandbox;
   readonly #results: Results;
 
-  /** @param adapt changes the table `redis`, on top of the stack, before scripts find it */
+  /**
+   * Throws a ReplyError if the runtime has no memory for another interpreter.
+   * @param discard called when the interpreter has failed and must not be used again
+   * @param adapt changes the table `redis`, on top of the stack, before scripts find it
+   */
   constructor(
     private readonly parts: WorldParts,
+    discard: () => void,
     adapt: (L: Pointer, lua: Lua) => void = () => {},
   ) {
-    this.sandbox = new Sandbox(
-      parts.lua(),
-      () => parts.limitBytes(),
-      (lua, L) => {
-        pushRedisApi(lua, L, parts);
+    const words = callArguments.get(parts) ?? new CallArguments(parts.requests);
+    callArguments.set(parts, words);
+    const limitBytes = (): number => parts.limitBytes();
+    try {
+      this.sandbox = new Sandbox(parts.lua(), limitBytes, (lua, L) => {
+        pushRedisApi(lua, L, parts, words);
         adapt(L, lua);
         lua.api.lua_setfield(L, 1, lua.name("redis"));
-      },
-    );
+      });
+    } catch (error) {
+      throw new ReplyError(describeException(error));
+    }
+    this.sandbox.onBroken = (text) => {
+      parts.host.log(WARNING, `Restarting the Lua interpreter after a script failed with: ${text}`);
+      discard();
+    };
     this.sandbox.longRuns.look = (canSuspend) => parts.host.look(canSuspend);
-    this.#results = new Results(this.sandbox.lua, parts.reply, (text, isCounted, isWhole) => {
+    this.#results = new Results(this.sandbox.lua, parts.reply, limitBytes, (text, isCounted, isWhole) => {
       parts.reply.error(text);
       parts.errorReturned(text, isCounted, isWhole);
     });

@@ -45,8 +45,8 @@ export interface Functions {
    * @returns the library's name. Throws a ReplyError when it cannot be added.
    */
   load(code: Uint8Array, replaces: boolean, isLimited: boolean): string;
-  /** Adds all of them or, with a ReplyError, none. */
-  restore(codes: Iterable<Uint8Array>, policy: RestorePolicy): void;
+  /** Adds all of them or, with a ReplyError, none. @param isLimited as for `load` */
+  restore(codes: Iterable<Uint8Array>, policy: RestorePolicy, isLimited: boolean): void;
   /** False = there is no such library. */
   delete(name: string): boolean;
   clear(): void;
@@ -112,7 +112,7 @@ export function restore(ctx: Context, args: Args, reply: Reply): void {
   if (args.count > 4) throw wrongForm("FUNCTION", args.latin1(1));
   const policy = args.count === 4 ? POLICIES.find((known) => args.is(3, known.toUpperCase())) : "append";
   if (policy === undefined) throw FUNCTION_POLICY;
-  ctx.server.functions.restore(readLibraries(ctx.rdb, args.bytes(2)), policy);
+  ctx.server.functions.restore(readLibraries(ctx.rdb, args.bytes(2)), policy, ctx.client.kind !== "master");
   ctx.changed();
   reply.ok();
 }

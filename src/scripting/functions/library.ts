@@ -2,7 +2,7 @@
 import { byteText } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { splitWords } from "../../resp/words.ts";
-import type { ScriptFlag } from "../shebang.ts";
+import { MAX_SHEBANG_BYTES, type ScriptFlag } from "../shebang.ts";
 
 const NEWLINE = 10;
 
@@ -10,8 +10,6 @@ export interface LibraryFunction {
   readonly name: string;
   readonly description: Uint8Array | undefined;
   readonly flags: ReadonlySet<ScriptFlag>;
-  /** Its place in Lua's registry. */
-  readonly reference: number;
 }
 
 export interface Library {
@@ -31,8 +29,9 @@ export const nameFault = (name: string): string | undefined => (/^\w+$/.test(nam
 export function readLibraryHead(code: Uint8Array): { readonly name: string; readonly length: number } {
   if (code[0] !== 35 || code[1] !== 33) throw new ReplyError("ERR Missing library metadata"); // #!
   const length = code.indexOf(NEWLINE);
-  const line = byteText(code, 0, Math.max(length, 0));
-  const words = length < 0 || line.includes("\0") ? undefined : splitWords(line);
+  const hasLine = length >= 0 && length <= MAX_SHEBANG_BYTES;
+  const line = hasLine ? byteText(code, 0, length) : "";
+  const words = !hasLine || line.includes("\0") ? undefined : splitWords(line);
   if (words === undefined) throw new ReplyError("ERR Invalid library metadata");
   const [engine = "", ...options] = words;
   let name: string | undefined;

@@ -14,11 +14,16 @@ import type { Lua } from "../lua/lua.ts";
 import { FLAGS, type ScriptFlag } from "../shebang.ts";
 import type { LibraryFunction } from "./library.ts";
 
+export interface Registration extends LibraryFunction {
+  /** The callback's place in Lua's registry. */
+  readonly reference: number;
+}
+
 /** What is wrong with a call; the library gets it as an error. */
 export class RegistrationFault extends Error {}
 
 /** Reads the arguments on the stack. Throws a RegistrationFault. */
-export function readRegistration(lua: Lua, L: Pointer): LibraryFunction {
+export function readRegistration(lua: Lua, L: Pointer): Registration {
   const { api } = lua;
   const count = api.lua_gettop(L);
   if (count === 1) return new NamedArguments(lua, L).read();
@@ -49,7 +54,7 @@ class NamedArguments {
     private readonly L: Pointer,
   ) {}
 
-  read(): LibraryFunction {
+  read(): Registration {
     const { L, lua } = this;
     const { api } = lua;
     if (api.lua_type(L, 1) !== LUA_TTABLE)

@@ -1,5 +1,6 @@
 // Numbers as C's strtod reads them, which is how cjson decodes them: beyond JSON's own also 1. and .5, +1, hexadecimal
 // numbers with an exponent of two, infinities, and NaN.
+import { byteText } from "../../resp/byte-text.ts";
 
 const DIGIT_ZERO = 0x30;
 const POINT = 0x2e;
@@ -9,6 +10,8 @@ const MINUS = 0x2d;
 /** Whole numbers below it, and products and quotients of them with these powers of ten, are exact up to one rounding. */
 const EXACT_MANTISSA = 2 ** 53;
 const POWERS_OF_TEN = Array.from({ length: 23 }, (_, power) => 10 ** power);
+/** Hexadecimal digits beyond 64 bits affect rounding only by whether they are all zero. */
+const KEPT_MANTISSA = 2n ** 64n;
 
 export class NumberReader {
   /** The first byte behind the number that was read; where it began when there was none. */
@@ -57,34 +60,45 @@ export class NumberReader {
     this.end = at;
     if (at === beforeExponent && mantissa < EXACT_MANTISSA && decimals < POWERS_OF_TEN.length)
       return mantissa / (POWERS_OF_TEN[decimals] as number);
-    return Number(latin1(bytes, start, at));
+    return Number(byteText(bytes, start, at));
   }
 
   /** The digits after 0x; undefined when there are none, since then the number is the zero before the x. */
   #hexadecimal(bytes: Uint8Array, start: number): number | undefined {
     let at = start;
-    let digits = "";
-    let decimals = 0;
+    let mantissa = 0n;
+    let hasDigits = false;
+    /** The power of 16 that the mantissa is multiplied by. */
+    let scale = 0;
+    let isInexact = false;
     let hasPoint = false;
     for (; ; at++) {
-      const isPoint = bytes[at] === POINT && !hasPoint;
-      if (isPoint) hasPoint = true;
-      else if (isHexadecimal(bytes[at])) {
-        digits += String.fromCharCode(bytes[at] as number);
-        if (hasPoint) decimals++;
-      } else break;
+      const byte = bytes[at]!;
+      if (byte === POINT && !hasPoint) {
+        hasPoint = true;
+        continue;
+      }
+      if (!isHexadecimal(byte)) break;
+      hasDigits = true;
+      if (hasPoint) scale--;
+      if (mantissa < KEPT_MANTISSA)
+        mantissa = mantissa * 16n + BigInt(byte <= 0x39 ? byte - DIGIT_ZERO : lower(byte) - 0x57);
+      else {
+        scale++;
+        isInexact ||= byte !== DIGIT_ZERO;
+      }
     }
-    if (digits === "") return undefined;
+    if (!hasDigits) return undefined;
     const beforeExponent = at;
     at = afterExponent(bytes, at, 0x70);
     this.end = at;
-    const exponent = at === beforeExponent ? 0 : Number(latin1(bytes, beforeExponent + 1, at));
-    return scaled(BigInt(`0x${digits}`), exponent - 4 * decimals);
+    const exponent = at === beforeExponent ? 0 : Number(byteText(bytes, beforeExponent + 1, at));
+    return scaled(isInexact ? mantissa | 1n : mantissa, exponent + 4 * scale);
   }
 
   /** inf, infinity, nan and nan(letters), in any case. */
   #word(bytes: Uint8Array, start: number): number {
-    const word = latin1(bytes, start, start + 8).toLowerCase();
+    const word = byteText(bytes, start, Math.min(start + 8, bytes.length)).toLowerCase();
     if (word.startsWith("inf")) {
       this.end = start + (word === "infinity" ? 8 : 3);
       return Infinity;
@@ -141,10 +155,4 @@ function isHexadecimal(byte = 0): boolean {
 
 function isWord(byte = 0): boolean {
   return (byte >= 0x30 && byte <= 0x39) || (lower(byte) >= 0x61 && lower(byte) <= 0x7a) || byte === 0x5f;
-}
-
-function latin1(bytes: Uint8Array, start: number, end: number): string {
-  let text = "";
-  for (let i = start; i < end; i++) text += String.fromCharCode(bytes[i] as number);
-  return text;
 }

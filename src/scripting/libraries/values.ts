@@ -76,6 +76,11 @@ export class Values {
     return this.lua.bytes[table + 7] !== 0 || this.type(key) !== LUA_TNIL;
   }
 
+  /** The number of slots that a traversal of the table visits, used or not. */
+  capacity(table: Pointer): number {
+    return this.#word(table + 28) + (1 << this.lua.bytes[table + 7]!);
+  }
+
   /**
    * The next entry of a table in Lua's own order, from a position on: 0 at first, then the one behind the entry found.
    * @returns the entry's position; -1 = there is none

@@ -1,27 +1,82 @@
-// Compiles the interpreter, with one byte of it changed.
-//
-// Lua 5.1 looks at about 32 bytes of a long string for its hash: every (length >> 5) + 1st. Redis's Lua looks at all, so
-// that nobody can send strings that differ only in between and all get the same hash. The order in which pairs() gives
-// fields follows from hashes, and with it what cjson and cmsgpack make of a table. With a shift by 31 in place of 5 the
-// step is 1 here, too.
-
-/** local.get length; i32.const 5; i32.shr_u; local.tee; i32.gt_u: once in the module, in luaS_newlstr. */
-const SHIFT = [0x20, 0x02, 0x41, 0x05, 0x76, 0x22, 0x05, 0x4b];
-const SHIFT_BY = 3;
+// Compiles the interpreter. The package ships stock Lua 5.1.5, so its binary is patched first.
+import { Buffer } from "node:buffer";
+import {
+  appendEntry,
+  CODE_SECTION,
+  GLOBAL_SECTION,
+  prefixLoops,
+  rewriteBodies,
+  rewriteSections,
+} from "./wasm-binary.ts";
 
 export interface LuaModules {
   readonly interpreter: WebAssembly.Module;
-  /** What it has its memory from: assembly/lua/allocator.ts. */
+  /** The interpreter's memory allocator: assembly/lua/allocator.ts. */
   readonly allocator: WebAssembly.Module;
 }
 
+/** Replaces instructions that occur exactly once in a function. */
+interface Patch {
+  readonly from: readonly number[];
+  readonly to: readonly number[];
+}
+
+/** By index in the code section. */
+const PATCHES: Readonly<Record<number, Patch>> = {
+  // luaD_precall reserves `maxstacksize` slots, but a vararg function also copies its fixed parameters and so writes past
+  // the end of the stack (CVE-2014-5461). Reserve `maxstacksize + numparams`.
+  209: {
+    from: [0x22, 0x0b, 0x2d, 0x00, 0x4b], // local.tee proto; i32.load8_u maxstacksize
+    to: [0x22, 0x0b, 0x2d, 0x00, 0x4b, 0x20, 0x0b, 0x2d, 0x00, 0x49, 0x6a], // … + numparams
+  },
+  // luaS_newlstr hashes only every ((length >> 5) + 1)th byte of a string. Redis hashes all bytes, so that clients cannot
+  // force collisions. Hashes determine the order of pairs(), and so the output of cjson and cmsgpack. A shift by 31 makes
+  // the step 1.
+  362: {
+    from: [0x20, 0x02, 0x41, 0x05, 0x76, 0x22, 0x05, 0x4b], // length >> 5
+    to: [0x20, 0x02, 0x41, 0x1f, 0x76, 0x22, 0x05, 0x4b],
+  },
+};
+
+/** luaV_execute, whose loop has Lua's own count hook. */
+const VIRTUAL_MACHINE = 422;
+
+/** The index of the added global, which counts loop iterations down. */
+const FUEL = 4;
+/** A mutable i32 that starts at 2^20. */
+const FUEL_GLOBAL = [0x7f, 0x01, 0x41, 0x80, 0x80, 0xc0, 0x00, 0x0b];
+/** The import that returns new fuel: see `importsOf`. */
+const REFUEL = 5;
+
+/**
+ * `if (--fuel == 0) fuel = refuel()`, inserted into every loop of the C code. Lua's hook runs only between VM instructions,
+ * so without this nothing could interrupt a library function, such as a pattern match that backtracks for years.
+ */
+// prettier-ignore
+const SPEND_FUEL = Uint8Array.of(
+  0x23, FUEL, 0x41, 1, 0x6b, 0x24, FUEL,
+  0x23, FUEL, 0x45, 0x04, 0x40, 0x10, REFUEL, 0x24, FUEL, 0x0b,
+);
+
 export function compileLua(bytes: Uint8Array, allocator: Uint8Array<ArrayBuffer>): LuaModules {
-  const patched = Uint8Array.from(bytes);
-  const places: number[] = [];
-  for (let at = patched.indexOf(SHIFT[0]!); at >= 0; at = patched.indexOf(SHIFT[0]!, at + 1))
-    if (SHIFT.every((byte, i) => patched[at + i] === byte)) places.push(at);
-  const [place] = places;
-  if (place === undefined || places.length > 1) throw new Error("this is not the Lua interpreter known here");
-  patched[place + SHIFT_BY] = 31;
+  const patched = rewriteSections(bytes, {
+    [GLOBAL_SECTION]: (section) => appendEntry(section, FUEL_GLOBAL),
+    [CODE_SECTION]: (section) => rewriteBodies(section, patchFunction),
+  });
   return { interpreter: new WebAssembly.Module(patched), allocator: new WebAssembly.Module(allocator) };
+}
+
+function patchFunction(body: Uint8Array, index: number): Uint8Array {
+  if (index === VIRTUAL_MACHINE) return body;
+  const patch = PATCHES[index];
+  return prefixLoops(patch === undefined ? body : applyPatch(body, patch), SPEND_FUEL);
+}
+
+/** Throws if the instructions are not there, as in any other build of the interpreter. */
+function applyPatch(body: Uint8Array, { from, to }: Patch): Uint8Array {
+  const code = Buffer.from(body);
+  const wanted = Uint8Array.from(from);
+  const at = code.indexOf(wanted);
+  if (at < 0 || code.lastIndexOf(wanted) !== at) throw new Error("unsupported build of the Lua interpreter");
+  return Buffer.concat([body.subarray(0, at), Uint8Array.from(to), body.subarray(at + from.length)]);
 }

@@ -11,12 +11,19 @@ const PAGE = 65536;
 /** Errno of what is not there, negated, as system calls return it. */
 const ENOSYS = -52;
 
+/** Loop iterations between two polls: a few milliseconds. */
+export const POLL_INTERVAL = 1 << 20;
+
 interface World {
   /** Who is asking; there is one once the module has begun to run. */
   instance(): { readonly api: LuaApi; readonly functions: WebAssembly.Table };
   /** Linear memory never grows beyond; Lua raises "not enough memory" instead. */
   limitBytes(): number;
   grown(): void;
+  /** Called every POLL_INTERVAL loop iterations of the C code. It must not call into Lua, but may throw. */
+  poll(): void;
+  /** Called when Lua raises an error outside any protected call, after which it cannot continue. */
+  panic(): never;
 }
 
 export function importsOf(world: World): Imports {
@@ -58,7 +65,12 @@ export function importsOf(world: World): Imports {
       return 1;
     },
     emscripten_date_now: () => 0,
-    _emscripten_get_now_is_monotonic: () => 0,
+    // Only `os.clock` would call this import, and scripts have no `os`. The patched loops call it for fuel (compile.ts).
+    _emscripten_get_now_is_monotonic(): number {
+      world.poll();
+      return POLL_INTERVAL;
+    },
+    exit: () => world.panic(),
   };
   const all = new Proxy<Imports[string]>(known, { get: (_, name) => Reflect.get(known, name) ?? missing });
   return { env: all, wasi_snapshot_preview1: all };

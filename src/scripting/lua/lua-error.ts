@@ -8,3 +8,6 @@ export class LuaError extends Error {
     super(message);
   }
 }
+
+/** Thrown when memory runs out where Lua cannot raise an error. The interpreter cannot be used afterwards. */
+export class LuaOutOfMemory extends Error {}

@@ -13,8 +13,9 @@ import {
   type Pointer,
 } from "./c-api.ts";
 import type { LuaModules } from "./compile.ts";
-import { importsOf } from "./imports.ts";
-import { LuaError } from "./lua-error.ts";
+import { importsOf, POLL_INTERVAL } from "./imports.ts";
+import { LuaError, LuaOutOfMemory } from "./lua-error.ts";
+import { requireStackHeadroom } from "./stack-headroom.ts";
 
 /**
  * A function scripts can call. Its arguments are on the stack of `L` from 1 on; it pushes its results and returns how
@@ -31,6 +32,11 @@ const ESCAPE = 27;
 const SPACE = 32;
 
 const SCRATCH_BYTES = 65_536;
+
+/** Offset in `lua_State` of the number of nested C calls, including those of the threads that resumed this one. */
+export const C_CALLS = 52;
+/** So few nested C calls take only a small part of the runtime's stack. */
+const SHALLOW_C_CALLS = 16;
 
 /** A module of one import, `e.f`, which it exports again: only functions of WASM can stand in its tables. */
 const wrapper = (parameters: number, results: number): WebAssembly.Module => {
@@ -66,6 +72,15 @@ export class Lua {
   readonly lengthAt: Pointer;
   /** C's function pointers are places in it. */
   readonly functions: WebAssembly.Table;
+  /**
+   * True while a script is calling the server's code, and afterwards if that code threw. Such an exception is a bug in the
+   * server and must stop the node. Any other exception can only have damaged the interpreter.
+   */
+  isInServer = false;
+  /** Called every few milliseconds while library code runs. It must not call into Lua, but may throw. */
+  onPoll: () => void = () => {};
+  /** Work that host functions may do before the next poll. */
+  #fuel = POLL_INTERVAL;
   readonly #names = new Map<string, Pointer>();
   readonly #hostFunction = wrapper(1, 1);
   /** What `attempt` runs, and in Lua's registry the function that runs it. */
@@ -78,7 +93,16 @@ export class Lua {
   constructor({ interpreter, allocator }: LuaModules, limitBytes: () => number) {
     const { exports } = new WebAssembly.Instance(
       interpreter,
-      importsOf({ instance: () => this, limitBytes, grown: () => this.#refresh() }),
+      importsOf({
+        instance: () => this,
+        limitBytes,
+        grown: () => this.#refresh(),
+        poll: () => this.onPoll(),
+        // The only unprotected operations that can fail are allocations, such as growing the stack of another thread.
+        panic: () => {
+          throw new LuaOutOfMemory();
+        },
+      }),
     );
     const api = (this.api = exports as unknown as LuaApi);
     this.functions = exports["__indirect_function_table"] as WebAssembly.Table;
@@ -101,12 +125,40 @@ export class Lua {
     this.f64 = new Float64Array(this.api.memory.buffer);
   }
 
+  /**
+   * Precedes a call from thread `L` into the server's code; `leaveServer` follows if that returns. A stack overflow in the
+   * server could leave a key half changed, so if the stack is nearly full it overflows here instead.
+   * @param L undefined = the depth is unknown
+   */
+  enterServer(L: Pointer | undefined): void {
+    if (L === undefined || this.bytes[L + C_CALLS]! > SHALLOW_C_CALLS) requireStackHeadroom();
+    this.isInServer = true;
+  }
+
+  leaveServer(): void {
+    this.isInServer = false;
+  }
+
+  /** Runs `call` between `enterServer` and `leaveServer`. */
+  inServer<T>(L: Pointer | undefined, call: () => T): T {
+    this.enterServer(L);
+    const result = call();
+    this.leaveServer();
+    return result;
+  }
+
+  /** Accounts for loop iterations of a host function, so that it is polled like the C code. */
+  spend(iterations: number): void {
+    for (this.#fuel -= iterations; this.#fuel <= 0; this.#fuel += POLL_INTERVAL) this.onPoll();
+  }
+
   /** The address of a zero-terminated text that stays for good: for names in the source, never for what clients send. */
   name(text: string): Pointer {
     const known = this.#names.get(text);
     if (known !== undefined) return known;
     const encoded = new TextEncoder().encode(text);
     const at = this.api.malloc(encoded.length + 1);
+    if (at === 0) throw new LuaOutOfMemory();
     this.bytes.set(encoded, at);
     this.bytes[at + encoded.length] = 0;
     this.#names.set(text, at);
@@ -204,7 +256,7 @@ export class Lua {
         return run(state, this);
       } catch (error) {
         if (error instanceof LuaError) this.#raise(state, error);
-        // A longjmp of Lua's on its way, or a fault of ours, which ends the process.
+        // A longjmp passes through. The sandbox catches anything else.
         throw error;
       }
     };

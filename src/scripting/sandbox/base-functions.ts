@@ -67,13 +67,22 @@ export function baseFunctions(lua: Lua): Readonly<Record<string, HostFunction>> 
     },
     load: (L) => {
       api.luaL_checktype(L, 1, LUA_TFUNCTION);
-      api.luaL_optlstring(L, 2, lua.name("=(load)"), 0);
+      const name = api.luaL_optlstring(L, 2, lua.name("=(load)"), 0);
       api.lua_settop(L, 2);
+      // The parser calls the reader before it anchors the chunk name, so a collection there could free the name
+      // (CVE-2025-49844). Keep exactly that string on the stack.
+      api.lua_pushstring(L, name);
+      api.lua_replace(L, 2);
       api.lua_pushvalue(L, 1);
       if (api.lua_pcall(L, 0, 1, 0) !== LUA_OK) return compiled(L, -1);
+      // An empty piece ends the input as nil does. With nil, `reader` would fetch another first piece, unchecked.
+      if (api.lua_type(L, 3) === LUA_TNIL) {
+        api.lua_pushstring(L, lua.name(""));
+        api.lua_replace(L, 3);
+      }
       const piece = lua.readBytes(L, 3);
       if (piece !== undefined && Lua.isBytecode(piece))
-        return compiled(L, lua.load(L, piece.slice(), api.luaL_optlstring(L, 2, lua.name("=(load)"), 0)));
+        return compiled(L, lua.load(L, piece.slice(), api.lua_tolstring(L, 2, 0)));
       // Lua's own goes on: it stops reading where the text is wrong.
       api.lua_pushvalue(L, 1);
       api.lua_pushcclosure(L, reader, 2);

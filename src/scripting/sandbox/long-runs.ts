@@ -4,8 +4,13 @@
 // A thread of Lua 5.1 can be suspended only where nothing but Lua is between its start and where it is: not within what
 // `table.sort` or a metamethod calls. `pcall` is C code too, so it is made of threads here: it runs its function in one of its own, and
 // when that one is suspended it suspends the thread it was called in, and so on up to the script's.
+//
+// A library function cannot be suspended either. It is polled while it runs, and if the host ends the script there, an
+// exception unwinds the interpreter.
+import { ReplyError } from "../../resp/errors.ts";
 import { DEBUG, LUA_MASKCOUNT, LUA_MASKLINE, LUA_OK, LUA_YIELD, type Pointer } from "../lua/c-api.ts";
-import type { HostFunction, Lua } from "../lua/lua.ts";
+import { C_CALLS, type HostFunction, type Lua } from "../lua/lua.ts";
+import { STACK_SLOTS } from "../libraries/values.ts";
 import { unwrapError } from "./base-functions.ts";
 import { pushError } from "../values/reply-values.ts";
 
@@ -14,9 +19,16 @@ const LOOK_EVERY = 100_000;
 /** What Lua tells as the source of `pcall`. */
 export const PCALL_SOURCE = "=pcall";
 
-/** Calls of C within one another, in Lua's `lua_State`: now, and when the thread was last resumed. */
-const C_CALLS = 52;
+/**
+ * Polls without a call of the hook after which the script counts as stuck in a library function. Before that the host is
+ * not asked: it could only end a script that is about to reach a point where it can be suspended.
+ */
+const STUCK_POLLS = 64;
+
+/** Offsets in `lua_State`: nested C calls when the thread was last resumed, whether hooks run, instructions until the hook. */
 const C_CALLS_AT_START = 54;
+const ALLOWS_HOOK = 57;
+const HOOK_COUNT = 64;
 
 /** What the host wants of a script that runs; a text ends it. */
 export type Verdict = "goes on" | "suspended" | { readonly ends: string };
@@ -36,6 +48,8 @@ export class LongRuns {
   look: (canSuspend: boolean) => Verdict = () => "goes on";
   /** Threads of `pcall` that can be suspended with those they were called in. */
   readonly #protected = new Set<Pointer>();
+  /** Polls since the hook last ran; undefined = no script code is running. */
+  #polls: number | undefined;
   readonly #hook: number;
   readonly #debugRecord: Pointer;
 
@@ -46,6 +60,26 @@ export class LongRuns {
   ) {
     this.#hook = lua.hook((L) => this.#lookUp(L));
     this.#debugRecord = lua.api.malloc(DEBUG.size);
+    lua.onPoll = () => this.#poll();
+  }
+
+  /** From here until `stopPolling`, the host may end the script inside a library function. */
+  startPolling(): void {
+    this.#polls = 0;
+  }
+
+  stopPolling(): void {
+    this.#polls = undefined;
+  }
+
+  #poll(): void {
+    if (this.#polls === undefined) return;
+    // A few instructions can take long, and each new thread starts a new count: run the hook at the next instruction.
+    const { u32 } = this.lua;
+    for (const thread of [this.script(), ...this.#protected]) u32[(thread + HOOK_COUNT) >>> 2] = 1;
+    if (++this.#polls < STUCK_POLLS) return;
+    const verdict = this.lua.inServer(undefined, () => this.look(false));
+    if (typeof verdict === "object") throw new ReplyError(verdict.ends);
   }
 
   /** Has Lua look up while the thread, and those it starts, run. */
@@ -66,7 +100,8 @@ export class LongRuns {
 
   #lookUp(L: Pointer): void {
     const { api } = this.lua;
-    const verdict = this.look(this.#canSuspend(L));
+    this.#polls = 0;
+    const verdict = this.lua.inServer(L, () => this.look(this.#canSuspend(L)));
     if (verdict === "goes on") return;
     if (verdict === "suspended") {
       api.lua_yield(L, 0);
@@ -77,6 +112,7 @@ export class LongRuns {
       api.lua_sethook(thread, this.#hook, LUA_MASKLINE, 0);
     if (this.#isWithinCall(L)) return;
     pushError(L, this.lua, verdict.ends, false);
+    this.lua.bytes[L + ALLOWS_HOOK] = 1; // or the error handler of an xpcall could loop forever
     api.lua_error(L);
   }
 
@@ -104,14 +140,15 @@ export class LongRuns {
   #start(L: Pointer, plain: HostFunction): number {
     const { lua } = this;
     const { api } = lua;
-    if (api.lua_gettop(L) === 0 || !this.#canSuspend(L)) {
+    const args = api.lua_gettop(L);
+    if (args === 0 || args > STACK_SLOTS || !this.#canSuspend(L)) {
       const count = plain(L, lua);
       api.lua_pushnil(L); // no thread
       api.lua_insert(L, -1 - count);
       return count + 1;
     }
-    const args = api.lua_gettop(L);
     const thread = api.lua_newthread(L);
+    api.lua_checkstack(thread, args); // lua_xmove does not grow the stack
     lua.bytes[thread + C_CALLS] = lua.bytes[L + C_CALLS]!; // so that they end somewhere within one another
     api.lua_insert(L, 1);
     api.lua_xmove(L, thread, args);

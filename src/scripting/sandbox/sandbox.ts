@@ -1,11 +1,13 @@
 // The Lua world that scripts run in: Lua 5.1 without what reaches outside, its libraries and globals read-only, and one thread
 // after the other for the scripts themselves.
+//
+// The sandbox contains failures of the interpreter. A trap, a stack overflow or exhausted memory ends the script with an error
+// and marks the sandbox as broken, and its owner replaces it. Only exceptions from the server's own code pass through.
 import {
   DEBUG,
   LUA_ENVIRONINDEX,
   LUA_ERRMEM,
   LUA_GCCOLLECT,
-  LUA_GCRESTART,
   LUA_GLOBALSINDEX,
   LUA_OK,
   LUA_REGISTRYINDEX,
@@ -14,15 +16,17 @@ import {
   LUA_YIELD,
   type Pointer,
 } from "../lua/c-api.ts";
-import { toInt } from "../libraries/arguments.ts";
 import { openLibraries } from "../libraries/libraries.ts";
 import type { LuaModules } from "../lua/compile.ts";
-import { LuaError } from "../lua/lua-error.ts";
+import { LuaError, LuaOutOfMemory } from "../lua/lua-error.ts";
 import { type HostFunction, Lua } from "../lua/lua.ts";
-import { byteText, untilZero } from "../../resp/byte-text.ts";
+import { byteText } from "../../resp/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import { beforeNul, lineText } from "../values/line-text.ts";
 import { baseFunctions, plainCall } from "./base-functions.ts";
 import { registerCoroutines } from "./coroutines.ts";
-import { Lrand48 } from "./random.ts";
+import { describeException, failureOf, OUT_OF_SCRIPT_MEMORY, type ScriptFailure } from "./failures.ts";
+import { registerRandom } from "./random.ts";
 import { LongRuns, PCALL_SOURCE } from "./long-runs.ts";
 import { ReadOnlyTables } from "./read-only.ts";
 import { widenIntegers } from "./wide-integers.ts";
@@ -37,17 +41,7 @@ const LIBRARIES = ["bit", "cjson", "cmsgpack", "coroutine", "math", "redis", "st
 const GLOBALS = 1;
 const THREAD = 2;
 
-/** Why a script ended early. */
-export interface ScriptFailure {
-  /** One character per byte; code first. */
-  readonly text: string;
-  /** Where: `@user_script:1`. */
-  readonly place: string | undefined;
-  /** The statistics have counted it: a command replied it. */
-  readonly isCounted: boolean;
-  /** It wanted more memory than there is for scripts. */
-  readonly isOutOfMemory?: true;
-}
+export type { ScriptFailure };
 
 /** The script was suspended, and waits for `resume`. */
 export const SUSPENDED = Symbol("suspended");
@@ -58,6 +52,10 @@ export class Sandbox {
   /** Where the running script, or the last, has its stack. */
   thread: Pointer = 0;
   readonly longRuns: LongRuns;
+  /** True once the interpreter has failed. Its state may be inconsistent, so no code may run in it any more. */
+  isBroken = false;
+  /** Called once when the sandbox breaks, with the script's error. */
+  onBroken: (text: string) => void = () => {};
   readonly #tables: ReadOnlyTables;
   readonly #debugRecord: Pointer;
   /** In Lua's registry: the real globals, and the metatable that refuses names which are not there. */
@@ -82,7 +80,8 @@ export class Sandbox {
     }
     for (const [name, run] of Object.entries(baseFunctions(lua))) lua.register(state, name, run);
     widenIntegers(lua, state, GLOBALS);
-    this.#registerRandom(state);
+    api.lua_getfield(state, GLOBALS, lua.name("math"));
+    registerRandom(lua, state);
     api.lua_getfield(state, GLOBALS, lua.name("coroutine"));
     registerCoroutines(lua, state, (L) => this.longRuns.isScripts(L));
     this.longRuns.pushProtectedCall(state, plainCall);
@@ -97,35 +96,6 @@ export class Sandbox {
     this.#debugRecord = api.malloc(DEBUG.size);
     api.lua_settop(state, GLOBALS);
     this.#renewThread();
-  }
-
-  #registerRandom(L: Pointer): void {
-    const { lua } = this;
-    const { api } = lua;
-    const random = new Lrand48();
-    const integer = (at: Pointer, argument: number): number => toInt(api.luaL_checknumber(at, argument));
-    const interval = (at: Pointer, argument: number, low: number, high: number, share: number): number => {
-      if (low > high) api.luaL_argerror(at, argument, lua.name("interval is empty"));
-      return Math.floor(share * toInt(high - low + 1)) + low; // as C has it, also where that does not fit
-    };
-    const draw: HostFunction = (at) => {
-      const count = api.lua_gettop(at);
-      const share = random.next(); // a call that fails has drawn too
-      if (count > 2) throw new LuaError("wrong number of arguments");
-      let drawn: number;
-      if (count === 0) drawn = share;
-      else if (count === 1) drawn = interval(at, 1, 1, integer(at, 1), share);
-      else drawn = interval(at, 2, integer(at, 1), integer(at, 2), share);
-      api.lua_pushnumber(at, drawn);
-      return 1;
-    };
-    api.lua_getfield(L, GLOBALS, lua.name("math"));
-    lua.register(L, "random", draw);
-    lua.register(L, "randomseed", (at) => {
-      random.seed(integer(at, 1));
-      return 0;
-    });
-    api.lua_settop(L, GLOBALS);
   }
 
   /** From here on scripts can change nothing that others find. */
@@ -186,6 +156,7 @@ export class Sandbox {
 
   /** Has all that was and will be compiled find these globals, or again its own. */
   useGlobals(globals = this.#globals): void {
+    if (this.isBroken) return;
     const { api, state } = this.lua;
     api.lua_getmetatable(state, LUA_GLOBALSINDEX);
     api.lua_rawgeti(state, LUA_REGISTRYINDEX, globals);
@@ -207,15 +178,36 @@ export class Sandbox {
   compile(code: Uint8Array, name: string): number | string {
     const { lua } = this;
     const { api, state } = lua;
-    let reference: number | undefined;
-    const status = lua.attempt(state, (L) => {
-      if (lua.load(L, code, lua.name(name)) !== LUA_OK) api.lua_error(L);
-      reference = api.luaL_ref(L, LUA_REGISTRYINDEX);
-      return 0;
-    });
-    const text = status === LUA_OK ? "" : byteText(lua.readBytes(state, -1)!);
-    api.lua_settop(state, THREAD);
-    return reference ?? text;
+    try {
+      let reference: number | undefined;
+      const status = lua.attempt(state, (L) => {
+        if (lua.load(L, code, lua.name(name)) !== LUA_OK) api.lua_error(L);
+        reference = api.luaL_ref(L, LUA_REGISTRYINDEX);
+        return 0;
+      });
+      const text = status === LUA_OK ? "" : lineText(lua.readBytes(state, -1)!);
+      api.lua_settop(state, THREAD);
+      return reference ?? text;
+    } catch (error) {
+      return this.#contain(error).text.replace(/^ERR /, "");
+    }
+  }
+
+  /** Frees a place in Lua's registry. */
+  release(reference: number): void {
+    this.#maintain(({ api, state }) => api.luaL_unref(state, LUA_REGISTRYINDEX, reference));
+  }
+
+  collectGarbage(): void {
+    this.#maintain(({ api, state }) => api.lua_gc(state, LUA_GCCOLLECT, 0));
+  }
+
+  #maintain(work: (lua: Lua) => void): void {
+    try {
+      if (!this.isBroken) work(this.lua);
+    } catch (error) {
+      this.#contain(error);
+    }
   }
 
   /**
@@ -224,25 +216,35 @@ export class Sandbox {
    */
   run(reference: number, prepare: HostFunction, args = 0): ScriptStop | undefined {
     const { api, state } = this.lua;
-    const prepared = this.lua.attempt(state, prepare, 0, args);
-    if (prepared !== LUA_OK) return this.#fail(state, prepared);
-    const L = this.thread;
-    api.lua_settop(L, 0); // nobody may have wanted the last result
-    api.lua_rawgeti(L, LUA_REGISTRYINDEX, reference);
-    if (args > 0) api.lua_xmove(state, L, args);
+    try {
+      const prepared = this.lua.attempt(state, prepare, 0, args);
+      if (prepared !== LUA_OK) return this.#fail(state, prepared);
+      const L = this.thread;
+      api.lua_settop(L, 0); // the last result may still be there
+      api.lua_rawgeti(L, LUA_REGISTRYINDEX, reference);
+      if (args > 0) api.lua_xmove(state, L, args);
+    } catch (error) {
+      return this.#contain(error);
+    }
     return this.resume(args);
   }
 
-  /** Goes on with the script that was suspended. @param args values on its stack that it is given */
+  /** Resumes the script that was suspended. @param args values on its stack that it is given */
   resume(args = 0): ScriptStop | undefined {
     const { api, state } = this.lua;
     const L = this.thread;
-    const status = api.lua_resume(L, args);
-    if (status === LUA_YIELD) return SUSPENDED;
-    this.#tables.restore(state);
-    if (status !== LUA_OK) return this.#fail(L, status);
-    api.lua_settop(L, 1); // nil where there was none
-    return undefined;
+    try {
+      this.longRuns.startPolling();
+      const status = api.lua_resume(L, args);
+      this.longRuns.stopPolling();
+      if (status === LUA_YIELD) return SUSPENDED;
+      if (status !== LUA_OK) return this.#fail(L, status);
+      this.#tables.restore(state);
+      api.lua_settop(L, 1); // nil where there was none
+      return undefined;
+    } catch (error) {
+      return this.#contain(error);
+    }
   }
 
   /** Makes the table on top of the stack a global that scripts see. To be called within `attempt`. */
@@ -253,47 +255,68 @@ export class Sandbox {
   /** Uses the result of the script that ran last: `use` finds it as its argument. */
   finish(use: HostFunction): ScriptFailure | undefined {
     const { thread } = this;
-    if (this.lua.api.lua_type(thread, 1) !== LUA_TTABLE) {
-      use(thread, this.lua); // there is nothing that could need memory
-      this.lua.api.lua_settop(thread, 0);
-      return undefined;
+    try {
+      if (this.lua.api.lua_type(thread, 1) !== LUA_TTABLE) {
+        use(thread, this.lua); // there is nothing that could need memory
+        this.lua.api.lua_settop(thread, 0);
+        return undefined;
+      }
+      this.longRuns.startPolling();
+      const status = this.lua.attempt(thread, use, 1);
+      this.longRuns.stopPolling();
+      return status === LUA_OK ? undefined : this.#fail(thread, status);
+    } catch (error) {
+      return this.#contain(error);
     }
-    const status = this.lua.attempt(thread, use, 1);
-    return status === LUA_OK ? undefined : this.#fail(this.thread, status);
   }
 
-  /** An error has ended the thread: it says which and where, and another one takes its place. */
+  /** Turns an exception that unwound the interpreter into the script's failure. Rethrows a bug of the server. */
+  #contain(error: unknown): ScriptFailure {
+    if (this.lua.isInServer && !(error instanceof ReplyError)) throw error;
+    const text = error instanceof LuaOutOfMemory ? OUT_OF_SCRIPT_MEMORY : describeException(error);
+    this.isBroken = true;
+    this.onBroken(text);
+    return failureOf(text);
+  }
+
+  /** Describes the Lua error that ended a thread, and replaces the script's thread. */
   #fail(L: Pointer, status: number): ScriptFailure {
-    const { api, state } = this.lua;
-    if (status !== LUA_ERRMEM) {
-      const failure = { ...this.#error(L), place: this.#place(L) };
-      this.#renewThread();
-      return failure;
-    }
-    api.lua_settop(state, GLOBALS); // the thread is garbage, with all that only the script knew
-    api.lua_gc(state, LUA_GCRESTART, 0); // a script may have stopped it
-    api.lua_gc(state, LUA_GCCOLLECT, 0);
+    // An interpreter's memory never shrinks, and what fills it may be the state of a library: start again with a new one.
+    if (status === LUA_ERRMEM) throw new LuaOutOfMemory();
+    const failure = { ...this.#error(L), place: this.#place(L) };
+    this.#tables.restore(this.lua.state);
     this.#renewThread();
-    return {
-      text: "ERR not enough memory for the script",
-      place: undefined,
-      isCounted: false,
-      isOutOfMemory: true,
-    };
+    return failure;
   }
 
   #error(L: Pointer): Pick<ScriptFailure, "text" | "isCounted"> {
-    const { lua } = this;
-    const { api } = lua;
+    const { lua, longRuns } = this;
+    const { api, state } = lua;
     if (api.lua_type(L, -1) !== LUA_TTABLE) return { text: `ERR ${this.#described(L)}`, isCounted: false };
-    api.lua_getfield(L, -1, lua.name("ignore_error_stats_update"));
-    const isCounted = api.lua_toboolean(L, -1) !== 0;
-    api.lua_getfield(L, -2, lua.name("err"));
-    const bytes = lua.readBytes(L, -1);
-    return {
-      text: bytes === undefined ? "ERR the script raised a table without err" : untilZero(byteText(bytes)),
-      isCounted,
+    const error = { text: "ERR the script raised a table without err", isCounted: false };
+    const takeText = (at: Pointer): void => {
+      const bytes = lua.readBytes(at, -1);
+      if (bytes !== undefined) error.text = lineText(beforeNul(bytes));
     };
+    // The table's __index metamethod is script code: it may fail or loop.
+    api.lua_xmove(L, state, 1);
+    longRuns.watch(state);
+    longRuns.startPolling();
+    const readFields: HostFunction = (at) => {
+      api.lua_getfield(at, 1, lua.name("err"));
+      takeText(at);
+      api.lua_getfield(at, 1, lua.name("ignore_error_stats_update"));
+      error.isCounted = api.lua_toboolean(at, -1) !== 0;
+      return 0;
+    };
+    if (lua.attempt(state, readFields, 1) !== LUA_OK && api.lua_type(state, -1) === LUA_TTABLE) {
+      // The metamethod raised a table of its own, as a script that is killed does.
+      api.lua_pushstring(state, lua.name("err"));
+      api.lua_rawget(state, -2);
+      takeText(state);
+    }
+    longRuns.stopPolling();
+    return error;
   }
 
   /** The error value as `tostring` shows it. */
@@ -306,7 +329,7 @@ export class Sandbox {
       api.lua_xmove(state, L, 1);
       if (status !== LUA_OK) return "error in error handling";
     }
-    return untilZero(byteText(this.lua.readBytes(L, -1) ?? new Uint8Array(0)));
+    return lineText(beforeNul(this.lua.readBytes(L, -1) ?? new Uint8Array(0)));
   }
 
   /** Where the script was when it failed: in the function that raised the error, or in the one that called it, if that is the host's. */
@@ -317,7 +340,7 @@ export class Sandbox {
     let isRaised = false;
     for (let level = 0; api.lua_getstack(L, level, record) !== 0; level++) {
       api.lua_getinfo(L, lua.name("Sl"), record);
-      const source = lua.textAt(lua.u32[(record + DEBUG.source) >>> 2]!);
+      const source = lineText(beforeNul(lua.bytes.subarray(lua.u32[(record + DEBUG.source) >>> 2])));
       if (source === PCALL_SOURCE || source === "=(tail call)") continue;
       const isHost = lua.bytes[lua.u32[(record + DEBUG.what) >>> 2]!] === 67; // "C"
       if (!isHost || isRaised) return `${source}:${lua.u32[(record + DEBUG.line) >>> 2]! | 0}`;

@@ -2,13 +2,15 @@
 // milliseconds does not fit. So numbers of more than 31 bits are dealt with here, and Lua's own functions see the rest.
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import { toInt64, toUint64 } from "../libraries/arguments.ts";
-import type { Pointer } from "../lua/c-api.ts";
+import { LUA_TTABLE, type Pointer } from "../lua/c-api.ts";
+import { LuaError } from "../lua/lua-error.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";
 
 const MOST = 2 ** 31 - 1;
+const LARGEST_UNSIGNED = 2n ** 64n - 1n;
 
 /** For string.format: flags, width, precision and conversion of a number that becomes an integer. Another `%` stands for itself. */
-const SPECIFIER = /%(?:([-+ #0]*)(\d{0,2})(?:\.(\d{0,2}))?([a-zA-Z])|%)/g;
+const SPECIFIER = /%(?:([-+ #0]{0,6})(\d{0,2})(?:\.(\d{0,2}))?([a-zA-Z])|%)/g;
 
 /** Puts them in place of Lua's own, which are in the tables of globals. */
 export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
@@ -17,10 +19,10 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
   /** Puts `change` before a function of a table. The function runs in the same frame: its errors name it as ever. */
   const before = (table: number, name: string, change: (at: Pointer, own: HostFunction) => number): void => {
     api.lua_getfield(L, table, lua.name(name));
-    const pointer = api.lua_tocfunction(L, -1);
+    const own: HostFunction = lua.functions.get(api.lua_tocfunction(L, -1));
     api.lua_settop(L, -2);
     api.lua_pushvalue(L, table);
-    lua.register(L, name, (at) => change(at, (state) => lua.functions.get(pointer)(state)));
+    lua.register(L, name, (at) => change(at, own));
     api.lua_settop(L, -2);
   };
 
@@ -48,16 +50,32 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
   before(strings, "format", (at, own) => {
     if (hasWideNumber(lua, at)) {
       const format = byteText(lua.checkBytes(at, 1));
-      lua.pushBytes(at, bytesOf(withIntegers(format, (index) => numberAt(lua, at, index))));
+      lua.spend(format.length);
+      lua.pushBytes(
+        at,
+        bytesOf(withIntegers(format, api.lua_gettop(at), (index) => numberAt(lua, at, index))),
+      );
       api.lua_replace(at, 1);
     }
     return own(at, lua);
   });
   api.lua_settop(L, strings - 1);
+  // Lua's own check of the number of results overflows, and then it writes past the end of the stack (CVE-2025-46817).
+  before(globals, "unpack", (at, own) => {
+    if (api.lua_gettop(at) > 1) {
+      api.luaL_checktype(at, 1, LUA_TTABLE);
+      const first = api.luaL_optinteger(at, 2, 1);
+      const last = api.luaL_optinteger(at, 3, api.lua_objlen(at, 1));
+      if (last - first >= MOST) throw new LuaError("too many results to unpack");
+    }
+    return own(at, lua);
+  });
   before(globals, "tonumber", (at, own) => {
     const base = api.luaL_optinteger(at, 2, 10);
     if (base === 10 || base < 2 || base > 36) return own(at, lua);
-    const value = unsigned(byteText(lua.checkBytes(at, 1)), base);
+    const text = byteText(lua.checkBytes(at, 1));
+    lua.spend(text.length);
+    const value = unsigned(text, base);
     if (value === undefined) api.lua_pushnil(at);
     else api.lua_pushnumber(at, Number(value));
     return 1;
@@ -76,17 +94,25 @@ function hasWideNumber(lua: Lua, L: Pointer): boolean {
 }
 
 /** The format with all its integers in it. `%.0s` takes the argument of each and shows nothing of it. */
-function withIntegers(format: string, argument: (index: number) => number | undefined): string {
+function withIntegers(
+  format: string,
+  count: number,
+  argument: (index: number) => number | undefined,
+): string {
   let index = 1;
-  return format.replaceAll(
-    SPECIFIER,
-    (whole, flags: string, width: string, precision: string, kind: string) => {
-      if (whole === "%%") return whole;
-      const value = argument(++index);
-      if (value === undefined || !"diouxX".includes(kind) || flags.length > 5) return whole;
-      return `%.0s${integerText(value, { flags, width: Number(width), precision, kind })}`;
-    },
-  );
+  let result = "";
+  let copied = 0;
+  // Not `replaceAll`: it collects all matches first, and a format can have enough of them to exhaust the heap.
+  for (const match of format.matchAll(SPECIFIER)) {
+    const [whole, flags = "", width, precision, kind] = match;
+    if (kind === undefined) continue;
+    if (++index > count) break;
+    const value = argument(index);
+    if (value === undefined || !"diouxX".includes(kind) || flags.length > 5) continue;
+    result += `${format.slice(copied, match.index)}%.0s${integerText(value, { flags, width: Number(width), precision, kind })}`;
+    copied = match.index + whole.length;
+  }
+  return result + format.slice(copied);
 }
 
 interface Specifier {
@@ -127,8 +153,8 @@ function unsigned(text: string, base: number): bigint | undefined {
   for (const character of found[2]!) {
     const digit = Number.parseInt(character, 36);
     if (digit >= base) return undefined;
-    value = value * BigInt(base) + BigInt(digit);
+    if (value <= LARGEST_UNSIGNED) value = value * BigInt(base) + BigInt(digit);
   }
-  if (value >= 2n ** 64n) return 2n ** 64n - 1n;
+  if (value > LARGEST_UNSIGNED) return LARGEST_UNSIGNED;
   return found[1] === "-" ? BigInt.asUintN(64, -value) : value;
 }

@@ -10,6 +10,8 @@ const ARGC = STATE_ARGC >> 2;
 const FIRST_ROOM = 4096;
 /** A block that has grown beyond this is given back. */
 const KEPT_ROOM = 1_048_576;
+/** Blocks stop doubling here, well before their size overflows 32 bits. */
+const MAX_SPARE_ROOM = 1 << 28;
 
 /** Where a `lua_State` has the top of its stack and the first value of the function that runs; a value, its type in it. */
 const STACK_TOP = 8;
@@ -80,7 +82,7 @@ export class CallArguments {
 
   #reserve(length: number): boolean {
     if (this.#at + length + 3 <= this.#block + this.#room && this.#block !== 0) return true;
-    const room = Math.max(FIRST_ROOM, length + 3, this.#room * 2);
+    const room = Math.max(FIRST_ROOM, length + 3, Math.min(this.#room * 2, MAX_SPARE_ROOM));
     const block = this.requests.memory.wasm.alloc(room) >>> 0;
     if (block === 0) return false;
     if (this.#block !== 0) this.#outgrown.push(this.#block);

@@ -1,17 +1,25 @@
 // What a script returns, as a reply. Numbers lose their fraction, true is 1, false and nil are null, and a table is an array
 // that ends before its first nil, unless a field of it names another type: err, ok, double, big_number, verbatim_string, map or set.
-import { byteText, untilZero } from "../../resp/byte-text.ts";
+import { byteText } from "../../resp/byte-text.ts";
+import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { toInt64 } from "../libraries/arguments.ts";
 import { Values } from "../libraries/values.ts";
 import { LUA_TBOOLEAN, LUA_TNUMBER, LUA_TSTRING, LUA_TTABLE, type Pointer } from "../lua/c-api.ts";
 import type { Lua } from "../lua/lua.ts";
+import { beforeNul, lineText, withoutTrailingBreaks } from "./line-text.ts";
 import { numberText } from "./number-text.ts";
 
 /** Room on Lua's stack that writing a value takes, and one place more: a redis-server keeps something else there and so ends as deep. */
 const ROOM = 5;
 /** With fewer values on the stack there is room for more, whatever they are. */
 const FEW = 4000;
+/** The memory that one element of a Lua table takes at least. */
+const ELEMENT_BYTES = 16;
+
+const TOO_MANY_ELEMENTS = new ReplyError(
+  "ERR the script's reply has more elements than lua-memory-limit allows",
+);
 
 /** A table whose elements are being written; it lies on Lua's stack, and a map or set with the key it has come to. */
 interface OpenTable {
@@ -27,10 +35,13 @@ export class Results {
   /** Tables within one another, as deep as Lua's stack allows: deeper than calls may go. */
   readonly #open: OpenTable[] = [];
   readonly #values: Values;
+  /** Elements of the current reply so far. */
+  #elements = 0;
 
   constructor(
     private readonly lua: Lua,
     private readonly reply: Reply,
+    private readonly limitBytes: () => number,
     /** Replies with an error that a script returns, as its value or within it. */
     private readonly fail: (text: string, isCounted: boolean, isWhole: boolean) => void,
   ) {
@@ -41,7 +52,7 @@ export class Results {
   take(L: Pointer): void {
     const { api } = this.lua;
     const open = this.#open;
-    open.length = 0;
+    open.length = this.#elements = 0;
     this.#write(L);
     if (open.length === 0) return;
     for (let table = open.at(-1); table !== undefined; table = open.at(-1)) {
@@ -70,7 +81,7 @@ export class Results {
   #writeElement(L: Pointer, n: number): void {
     const values = this.#values;
     const value = values.element(values.content(values.top(L)), n);
-    if (values.type(value) !== LUA_TTABLE && values.argumentCount(L) < FEW) return this.#writePlain(value);
+    if (values.type(value) !== LUA_TTABLE && values.argumentCount(L) < FEW) return this.#writePlain(L, value);
     this.lua.api.lua_rawgeti(L, -1, n);
     this.#write(L);
   }
@@ -79,14 +90,20 @@ export class Results {
   #write(L: Pointer): void {
     const { api } = this.lua;
     if (this.#open.length > 0 && api.lua_checkstack(L, ROOM) === 0)
-      this.fail("ERR reached lua stack limit", false, false);
-    else if (api.lua_type(L, -1) !== LUA_TTABLE) this.#writePlain(this.#values.top(L));
+      this.lua.inServer(L, () => this.fail("ERR reached lua stack limit", false, false));
+    else if (api.lua_type(L, -1) !== LUA_TTABLE) this.#writePlain(L, this.#values.top(L));
     else if (this.#writeTable(L)) return;
     api.lua_settop(L, -2);
   }
 
   /** Writes a value that is no table, wherever it lies. */
-  #writePlain(value: Pointer): void {
+  #writePlain(L: Pointer, value: Pointer): void {
+    this.lua.enterServer(L);
+    this.#replyWith(value);
+    this.lua.leaveServer();
+  }
+
+  #replyWith(value: Pointer): void {
     const { lua, reply } = this;
     const values = this.#values;
     switch (values.type(value)) {
@@ -111,17 +128,22 @@ export class Results {
       return true;
     }
     if (this.#has(L, "err", LUA_TSTRING)) {
-      const text = untilZero(this.#text(L)).replace(/[\r\n]+$/, "");
+      const text = lineText(withoutTrailingBreaks(beforeNul(this.#takeBytes(L))));
       const isCounted =
         this.#has(L, "ignore_error_stats_update", LUA_TBOOLEAN) && api.lua_toboolean(L, -1) !== 0;
       if (isCounted) api.lua_settop(L, -2);
-      this.fail(text, isCounted, this.#open.length === 0);
-    } else if (this.#has(L, "ok", LUA_TSTRING)) reply.simple(inOneLine(untilZero(this.#text(L))));
-    else if (this.#has(L, "double", LUA_TNUMBER)) {
-      reply.double(numberText(api.lua_tonumber(L, -1)));
+      lua.inServer(L, () => this.fail(text, isCounted, this.#open.length === 0));
+    } else if (this.#has(L, "ok", LUA_TSTRING)) {
+      const text = lineText(beforeNul(this.#takeBytes(L)));
+      lua.inServer(L, () => reply.simple(text));
+    } else if (this.#has(L, "double", LUA_TNUMBER)) {
+      const text = numberText(api.lua_tonumber(L, -1));
       api.lua_settop(L, -2);
-    } else if (this.#has(L, "big_number", LUA_TSTRING)) reply.bigNumber(inOneLine(this.#text(L)));
-    else if (!this.#writeVerbatim(L)) {
+      lua.inServer(L, () => reply.double(text));
+    } else if (this.#has(L, "big_number", LUA_TSTRING)) {
+      const text = lineText(this.#takeBytes(L));
+      lua.inServer(L, () => reply.bigNumber(text));
+    } else if (!this.#writeVerbatim(L)) {
       this.#openTable(L);
       return true;
     }
@@ -138,11 +160,22 @@ export class Results {
     return false;
   }
 
-  /** Takes the string on top. */
-  #text(L: Pointer): string {
-    const text = byteText(this.lua.readBytes(L, -1)!);
+  /** Pops the string on top. Its table keeps the bytes alive; the view is valid until Lua allocates. */
+  #takeBytes(L: Pointer): Uint8Array {
+    const bytes = this.lua.readBytes(L, -1)!;
     this.lua.api.lua_settop(L, -2);
-    return text;
+    this.lua.spend(bytes.length);
+    return bytes;
+  }
+
+  /**
+   * Tables that contain each other several times expand exponentially. A reply may have as many elements as would fit into
+   * the interpreter's memory without such sharing.
+   */
+  #countElements(count: number): void {
+    this.#elements += count;
+    const bytes = this.#elements * ELEMENT_BYTES;
+    if (bytes > this.lua.bytes.length && bytes > this.limitBytes()) throw TOO_MANY_ELEMENTS;
   }
 
   /** A map and a set stand in a field of the table, and take its place on the stack. */
@@ -153,8 +186,8 @@ export class Results {
     api.lua_replace(L, -2);
     let count = 0;
     for (api.lua_pushnil(L); api.lua_next(L, -2) !== 0; api.lua_settop(L, -2)) count++;
-    if (kind === "map") this.reply.map(count);
-    else this.reply.set(count);
+    this.#countElements(count);
+    this.lua.inServer(L, () => (kind === "map" ? this.reply.map(count) : this.reply.set(count)));
     api.lua_pushnil(L);
     this.#open.push({ kind, count, written: 0 });
   }
@@ -164,7 +197,10 @@ export class Results {
     const table = values.content(values.top(L));
     let count = 0;
     while (values.element(table, count + 1) !== 0) count++;
+    this.#countElements(count);
+    this.lua.enterServer(L);
     this.reply.array(count);
+    this.lua.leaveServer();
     this.#open.push({ kind: "array", count, written: 0 });
   }
 
@@ -174,17 +210,18 @@ export class Results {
     const top = api.lua_gettop(L) - 1;
     let isWritten = false;
     if (this.#has(L, "format", LUA_TSTRING)) {
-      const format = byteText(this.lua.readBytes(L, -1)!).slice(0, 3).padEnd(3);
+      const format = byteText(this.lua.readBytes(L, -1)!.subarray(0, 3)).padEnd(3);
       api.lua_settop(L, -2);
       isWritten = this.#has(L, "string", LUA_TSTRING);
-      if (isWritten) this.reply.verbatim(format, this.lua.readBytes(L, -1)!);
+      if (isWritten) {
+        const text = this.#takeBytes(L);
+        this.lua.inServer(L, () => this.reply.verbatim(format, text));
+      }
     }
     api.lua_settop(L, top);
     return isWritten;
   }
 }
-
-const inOneLine = (text: string): string => text.replaceAll(/[\r\n]/g, " ");
 
 function truncated(value: number): number | bigint {
   const whole = Math.trunc(value);

@@ -12,6 +12,8 @@ import type { NodeScripting } from "./scripting.ts";
 
 /** A library that a client sends may take so long to register its functions. */
 const LOAD_LIMIT_MS = 500;
+/** The same for all libraries of a FUNCTION RESTORE together. */
+const RESTORE_LIMIT_MS = 5000;
 
 export class NodeFunctions implements Functions {
   readonly #engine: FunctionEngine;
@@ -37,9 +39,7 @@ export class NodeFunctions implements Functions {
   }
 
   load(code: Uint8Array, replaces: boolean, isLimited: boolean): string {
-    if (!isLimited) return this.#engine.load(code, replaces);
-    const endMs = monotonicMs() + LOAD_LIMIT_MS;
-    return this.#engine.load(code, replaces, () => monotonicMs() > endMs);
+    return this.#engine.load(code, replaces, isLimited ? deadlineIn(LOAD_LIMIT_MS) : undefined);
   }
 
   /** Takes a library out of a file or a copy. Throws an RdbError. */
@@ -55,8 +55,8 @@ export class NodeFunctions implements Functions {
     asRdb(() => this.#engine.check(code, isAdded));
   }
 
-  restore(codes: Iterable<Uint8Array>, policy: RestorePolicy): void {
-    this.#engine.restore(codes, policy);
+  restore(codes: Iterable<Uint8Array>, policy: RestorePolicy, isLimited: boolean): void {
+    this.#engine.restore(codes, policy, isLimited ? deadlineIn(RESTORE_LIMIT_MS) : undefined);
   }
 
   delete(name: string): boolean {
@@ -78,6 +78,12 @@ export class NodeFunctions implements Functions {
   kill(): void {
     this.scripting.kill("FUNCTION");
   }
+}
+
+/** Returns a function that is true once `ms` have passed. */
+function deadlineIn(ms: number): () => boolean {
+  const endAtMs = monotonicMs() + ms;
+  return () => monotonicMs() > endAtMs;
 }
 
 /** What is wrong with a library is wrong with the file or copy that holds it. */

@@ -45,6 +45,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
       const length = lua.u32[lua.lengthAt >>> 2]!;
       if (length >= 2 && (lua.bytes[text] === 0 || lua.bytes[text + 1] === 0))
         throw new LuaError("JSON parser does not support UTF-16 or UTF-32");
+      lua.spend(length);
       decoder.decode(L, text, optionsOf(L));
       return 1;
     },

@@ -1,0 +1,123 @@
+// Reads and writes as much of the WebAssembly binary format as patching the interpreter needs.
+import { Buffer } from "node:buffer";
+
+export const GLOBAL_SECTION = 6;
+export const CODE_SECTION = 10;
+
+/** The magic number and the version. */
+const HEADER_BYTES = 8;
+const LOOP = 0x03;
+
+class Cursor {
+  at = 0;
+
+  constructor(private readonly bytes: Uint8Array) {}
+
+  get isAtEnd(): boolean {
+    return this.at >= this.bytes.length;
+  }
+
+  byte(): number {
+    return this.bytes[this.at++]!;
+  }
+
+  /** Reads an unsigned LEB128 number. Also skips a signed one. */
+  number(): number {
+    let value = 0;
+    for (let factor = 1; ; factor *= 128) {
+      const byte = this.byte();
+      value += (byte & 127) * factor;
+      if (byte < 128) return value;
+    }
+  }
+
+  /** Reads a length and that many bytes. */
+  sized(): Uint8Array {
+    const length = this.number();
+    this.at += length;
+    return this.bytes.subarray(this.at - length, this.at);
+  }
+}
+
+/** Encodes an unsigned LEB128 number. */
+function encoded(value: number): Uint8Array {
+  const bytes: number[] = [];
+  let rest = value;
+  for (; rest >= 128; rest >>>= 7) bytes.push((rest & 127) | 128);
+  return Uint8Array.from([...bytes, rest]);
+}
+
+/** Returns the module with the content of some sections rewritten. `changes` is keyed by section id. */
+export function rewriteSections(
+  module: Uint8Array,
+  changes: Readonly<Record<number, (content: Uint8Array) => Uint8Array>>,
+): Uint8Array<ArrayBuffer> {
+  const cursor = new Cursor(module);
+  const parts = [module.subarray(0, HEADER_BYTES)];
+  for (cursor.at = HEADER_BYTES; !cursor.isAtEnd;) {
+    const id = cursor.byte();
+    const original = cursor.sized();
+    const content = changes[id]?.(original) ?? original;
+    parts.push(Uint8Array.of(id), encoded(content.length), content);
+  }
+  return Buffer.concat(parts);
+}
+
+/** Returns the content of a section with one more entry at its end. */
+export function appendEntry(section: Uint8Array, entry: readonly number[]): Uint8Array {
+  const cursor = new Cursor(section);
+  const count = cursor.number();
+  return Buffer.concat([encoded(count + 1), section.subarray(cursor.at), Uint8Array.from(entry)]);
+}
+
+/** Returns the code section with every function body rewritten. `index` does not count imported functions. */
+export function rewriteBodies(
+  section: Uint8Array,
+  change: (body: Uint8Array, index: number) => Uint8Array,
+): Uint8Array {
+  const cursor = new Cursor(section);
+  const count = cursor.number();
+  const parts = [encoded(count)];
+  for (let index = 0; index < count; index++) {
+    const body = change(cursor.sized(), index);
+    parts.push(encoded(body.length), body);
+  }
+  return Buffer.concat(parts);
+}
+
+/** Returns a function body in which every iteration of every loop starts with `code`. */
+export function prefixLoops(body: Uint8Array, code: Uint8Array): Uint8Array {
+  const cursor = new Cursor(body);
+  for (let left = cursor.number() * 2; left > 0; left--) cursor.number(); // locals: count and type
+  const parts: Uint8Array[] = [];
+  let copied = 0;
+  while (!cursor.isAtEnd) {
+    const opcode = cursor.byte();
+    skipImmediates(cursor, opcode);
+    if (opcode !== LOOP) continue;
+    parts.push(body.subarray(copied, cursor.at), code);
+    copied = cursor.at;
+  }
+  return copied === 0 ? body : Buffer.concat([...parts, body.subarray(copied)]);
+}
+
+/** Supports WebAssembly 1.0 and the sign-extension instructions. */
+function skipImmediates(cursor: Cursor, opcode: number): void {
+  let numbers = 0;
+  if (opcode > 0xc4) throw new Error(`unsupported WebAssembly opcode ${opcode}`);
+  if (opcode > 0x44) return; // numeric instructions
+  if (opcode >= 0x43)
+    cursor.at += opcode === 0x43 ? 4 : 8; // f32.const, f64.const
+  else if (opcode >= 0x3f)
+    numbers = 1; // memory.size, memory.grow, integer constants
+  else if (opcode >= 0x28 || opcode === 0x11)
+    numbers = 2; // loads, stores, call_indirect
+  else if (opcode >= 0x20)
+    numbers = 1; // locals and globals
+  else if (opcode === 0x0e)
+    numbers = cursor.number() + 1; // br_table
+  else if (opcode >= 0x02 && opcode <= 0x04)
+    numbers = 1; // block, loop, if
+  else if (opcode === 0x0c || opcode === 0x0d || opcode === 0x10) numbers = 1; // br, br_if, call
+  for (; numbers > 0; numbers--) cursor.number();
+}

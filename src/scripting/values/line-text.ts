@@ -1,0 +1,33 @@
+// Strings of scripts as single lines of a reply. A string may hold hundreds of megabytes of line breaks, and a regular
+// expression needs quadratic time or gigabytes of heap for those, so this works on bytes.
+import { byteText } from "../../resp/byte-text.ts";
+
+const SPACE = 32;
+
+const isLineBreak = (byte: number | undefined): boolean => byte === 13 || byte === 10;
+
+/** The bytes before the first NUL, as C reads a string. */
+export function beforeNul(bytes: Uint8Array): Uint8Array {
+  const end = bytes.indexOf(0);
+  return end < 0 ? bytes : bytes.subarray(0, end);
+}
+
+export function withoutLeadingBreaks(bytes: Uint8Array): Uint8Array {
+  let start = 0;
+  while (isLineBreak(bytes[start])) start++;
+  return bytes.subarray(start);
+}
+
+export function withoutTrailingBreaks(bytes: Uint8Array): Uint8Array {
+  let end = bytes.length;
+  while (isLineBreak(bytes[end - 1])) end--;
+  return bytes.subarray(0, end);
+}
+
+/** One character per byte, with a space for each CR and LF. */
+export function lineText(bytes: Uint8Array): string {
+  if (!bytes.includes(13) && !bytes.includes(10)) return byteText(bytes);
+  const line = new Uint8Array(bytes);
+  for (let i = 0; i < line.length; i++) if (isLineBreak(line[i])) line[i] = SPACE;
+  return byteText(line);
+}
