@@ -23,6 +23,12 @@ interface Patch {
 
 /** By index in the code section. */
 const PATCHES: Readonly<Record<number, Patch>> = {
+  // unpack tests only that `last - first` is not negative before it adds 1. That overflows, and unpack then writes past the
+  // end of the stack (CVE-2025-46817). Require a difference below the stack limit.
+  136: {
+    from: [0x6b, 0x22, 0x02, 0x41, 0x00, 0x4e], // last - first >= 0
+    to: [0x6b, 0x22, 0x02, 0x41, 0xc0, 0x3e, 0x49], // last - first < 8000, unsigned
+  },
   // luaD_precall reserves `maxstacksize` slots, but a vararg function also copies its fixed parameters and so writes past
   // the end of the stack (CVE-2014-5461). Reserve `maxstacksize + numparams`.
   209: {
@@ -38,8 +44,19 @@ const PATCHES: Readonly<Record<number, Patch>> = {
   },
 };
 
-/** luaV_execute, whose loop has Lua's own count hook. */
-const VIRTUAL_MACHINE = 422;
+/**
+ * The functions in which a script can spend much time per VM instruction, as inclusive ranges of indexes in the code section.
+ * Polling the others too (calls, table access, the VM) makes scripts about 15 % slower.
+ */
+const POLLED: readonly (readonly [first: number, last: number])[] = [
+  [63, 63], // lua_next
+  [146, 172], // the code generator
+  [225, 225], // the garbage collector's sweep
+  [336, 356], // the parser
+  [362, 384], // string interning and the string library
+  [395, 406], // the table library
+  [463, 480], // memchr, memcmp, strcmp, strlen and similar
+];
 
 /** The index of the added global, which counts loop iterations down. */
 const FUEL = 4;
@@ -49,7 +66,7 @@ const FUEL_GLOBAL = [0x7f, 0x01, 0x41, 0x80, 0x80, 0xc0, 0x00, 0x0b];
 const REFUEL = 5;
 
 /**
- * `if (--fuel == 0) fuel = refuel()`, inserted into every loop of the C code. Lua's hook runs only between VM instructions,
+ * `if (--fuel == 0) fuel = refuel()`, inserted into every loop of those functions. Lua's hook runs only between VM instructions,
  * so without this nothing could interrupt a library function, such as a pattern match that backtracks for years.
  */
 // prettier-ignore
@@ -67,9 +84,10 @@ export function compileLua(bytes: Uint8Array, allocator: Uint8Array<ArrayBuffer>
 }
 
 function patchFunction(body: Uint8Array, index: number): Uint8Array {
-  if (index === VIRTUAL_MACHINE) return body;
   const patch = PATCHES[index];
-  return prefixLoops(patch === undefined ? body : applyPatch(body, patch), SPEND_FUEL);
+  const patched = patch === undefined ? body : applyPatch(body, patch);
+  const isPolled = POLLED.some(([first, last]) => index >= first && index <= last);
+  return isPolled ? prefixLoops(patched, SPEND_FUEL) : patched;
 }
 
 /** Throws if the instructions are not there, as in any other build of the interpreter. */

@@ -24,6 +24,8 @@ export const PCALL_SOURCE = "=pcall";
  * not asked: it could only end a script that is about to reach a point where it can be suspended.
  */
 const STUCK_POLLS = 64;
+/** What a `pcall` counts as, in loop iterations: the instructions of a short-lived thread never add up to a hook. */
+const THREAD_COST = 256;
 
 /** Offsets in `lua_State`: nested C calls when the thread was last resumed, whether hooks run, instructions until the hook. */
 const C_CALLS_AT_START = 54;
@@ -147,6 +149,7 @@ export class LongRuns {
       api.lua_insert(L, -1 - count);
       return count + 1;
     }
+    lua.spend(THREAD_COST);
     const thread = api.lua_newthread(L);
     api.lua_checkstack(thread, args); // lua_xmove does not grow the stack
     lua.bytes[thread + C_CALLS] = lua.bytes[L + C_CALLS]!; // so that they end somewhere within one another

@@ -2,8 +2,7 @@
 // milliseconds does not fit. So numbers of more than 31 bits are dealt with here, and Lua's own functions see the rest.
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import { toInt64, toUint64 } from "../libraries/arguments.ts";
-import { LUA_TTABLE, type Pointer } from "../lua/c-api.ts";
-import { LuaError } from "../lua/lua-error.ts";
+import type { Pointer } from "../lua/c-api.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";
 
 const MOST = 2 ** 31 - 1;
@@ -60,16 +59,6 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
     return own(at, lua);
   });
   api.lua_settop(L, strings - 1);
-  // Lua's own check of the number of results overflows, and then it writes past the end of the stack (CVE-2025-46817).
-  before(globals, "unpack", (at, own) => {
-    if (api.lua_gettop(at) > 1) {
-      api.luaL_checktype(at, 1, LUA_TTABLE);
-      const first = api.luaL_optinteger(at, 2, 1);
-      const last = api.luaL_optinteger(at, 3, api.lua_objlen(at, 1));
-      if (last - first >= MOST) throw new LuaError("too many results to unpack");
-    }
-    return own(at, lua);
-  });
   before(globals, "tonumber", (at, own) => {
     const base = api.luaL_optinteger(at, 2, 10);
     if (base === 10 || base < 2 || base > 36) return own(at, lua);
