@@ -28,6 +28,8 @@ export interface ServerOptions {
   readonly dir?: string | undefined;
   /** The log goes to `node.log` in the directory unless `logfile` says otherwise (`""` = standard output). */
   readonly config?: Directives | undefined;
+  /** Milliseconds to wait for the server to accept a connection. Default: 30 000. */
+  readonly timeoutMs?: number | undefined;
   /** Unless it is given, standard error says so. */
   readonly onCrash?: OnCrash | undefined;
 }
@@ -40,6 +42,16 @@ export interface RequestPattern {
   readonly key?: string | RegExp | undefined;
   /** The next so many, at least one; unless said all, until the node ends or its cluster is `reset`. */
   readonly times?: number | undefined;
+}
+
+/** For `restart`. */
+export interface RestartOptions {
+  /**
+   * Saves a snapshot before the node stops, so that it keeps its keys and functions without persistence. If the snapshot cannot be
+   * saved, `restart` rejects and the node keeps running. It also rejects for a node that is not running and has no persistence.
+   * Default: false.
+   */
+  readonly keepData?: boolean | undefined;
 }
 
 /** A node that can be broken on purpose: others see what they would see of a process of its own. */
@@ -58,11 +70,13 @@ export interface BreakableNode {
    */
   stop(): Promise<void>;
   /**
-   * Starts it again, on the same port, with the same files and directives; if it runs, it is stopped first. In a temporary directory
-   * `save` and `appendonly` are off unless given, and only its place in the cluster is kept. Resolves when it answers clients.
-   * Rejects with an Error when it cannot start, or when its cluster was stopped.
+   * Starts the node again, with the same port, files and directives. A running node is stopped first. Resolves when the node serves
+   * clients. Rejects with an Error if it cannot start, or if its cluster was stopped.
+   *
+   * In a temporary directory `save` and `appendonly` are off by default. The node then **loses its keys** unless `keepData` is set.
+   * The replicas of a master resynchronize with it, so the whole shard becomes empty.
    */
-  restart(): Promise<void>;
+  restart(options?: RestartOptions): Promise<void>;
   /**
    * Has it stand still, as a process after `SIGSTOP`: connections stay open and new ones are taken, but nothing is answered. Throws
    * an Error when it does not run.
@@ -215,8 +229,12 @@ export interface EmbeddedCluster {
   /** Writes so many keys: `key:0` with `value:0`, `key:1` with `value:1` … Their hashes spread them over all masters. Resolves with their names. */
   fill(count: number): Promise<readonly string[]>;
   /**
-   * Makes it what it was at the start, for the next test: deletes all keys, on replicas as well. If nodes have ended, roles have changed,
-   * slots have moved or nodes were added, all nodes start anew, and clients have to connect again.
+   * Returns the cluster to the state of a fresh start, for the next test. Deletes keys, functions and cached scripts, undoes
+   * `CONFIG SET` and injected faults, and clears statistics. Blocking commands time out. Clients that subscribe, monitor, track keys or
+   * are in a transaction are disconnected.
+   *
+   * Idle clients stay connected, unless all nodes have to restart: after a node stopped, a failover, a change of slots or members, a
+   * script that is still running, or a change of a node's address, directory or initial password.
    */
   reset(): Promise<void>;
   /** Starts one more node. Resolves when all know it, and it has the others' functions, or as a replica all its master's data. */

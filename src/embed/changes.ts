@@ -31,7 +31,7 @@ function standingOf({ handle: { role, masterPort }, node }: Member): Standing {
   };
 }
 
-export function* changesBetween(before: Picture, now: Picture): Generator<ClusterEvent> {
+function* changesBetween(before: Picture, now: Picture): Generator<ClusterEvent> {
   for (const [node, { role, masterPort, state }] of now) {
     const last = before.get(node);
     if (state !== last?.state) yield { type: "state", node, state };

@@ -3,12 +3,12 @@ import { advance, restoreWallClock } from "../io/clock.ts";
 import { replaceClocks } from "../io/time/real-time.ts";
 import type { Node } from "../server/node/node.ts";
 import type { EmbeddedClock } from "./api.ts";
+import { readAmount } from "./arguments.ts";
 import { createRealClocks } from "./real-clocks.ts";
 
 export const clock: EmbeddedClock = {
   async advance(ms) {
-    if (!(ms >= 0 && ms < Infinity)) throw new Error(`time goes 0 or more milliseconds forward, not ${ms}`);
-    await advance(ms);
+    await advance(readAmount("ms", ms));
   },
 };
 

@@ -1,10 +1,24 @@
-// The public handles of an embedded cluster and of its nodes.
+// The public handles of an embedded cluster and of its nodes, and the checks of their arguments.
 import { slotRanges } from "../cluster/bus/slot-bitmap.ts";
 import { isReplica } from "../cluster/node.ts";
-import type { ClusterMember, EmbeddedCluster } from "./api.ts";
+import type { ClusterCondition, ClusterMember, ClusterPredicate, EmbeddedCluster, SlotRange } from "./api.ts";
+import {
+  ArgumentError,
+  invalid,
+  readAmount,
+  readInteger,
+  readObject,
+  readOptions,
+  readTimeout,
+  typeOf,
+} from "./arguments.ts";
 import type { Cluster } from "./cluster.ts";
 import { addressOf, createHandle, createRootHandle, nodeMethods } from "./handle.ts";
 import type { EmbeddedNode } from "./node.ts";
+import { READY_TIMEOUT_MS } from "./readiness.ts";
+
+const CONDITIONS: readonly ClusterCondition[] = ["ok", "failed over", "resharded"];
+const LAST_SLOT = 16_383;
 
 /** A node of a cluster and the handle that users have of it. */
 export interface Member {
@@ -33,7 +47,18 @@ export function createMember(node: EmbeddedNode): Member {
   return { node, handle: createHandle(state, nodeMethods(node)) };
 }
 
+/** The member whose handle a caller has passed as the argument `name`. */
+export function findMember(members: readonly Member[], name: string, handle: unknown): Member {
+  const member = members.find((each) => each.handle === handle);
+  if (member !== undefined) return member;
+  if (typeof handle === "object" && handle !== null && "port" in handle && "kill" in handle)
+    throw new ArgumentError(`port ${String(handle.port)} is no node of this cluster`);
+  throw invalid(name, "one of cluster.nodes", handle);
+}
+
 export function createClusterHandle(cluster: Cluster): EmbeddedCluster {
+  const nodeOf = (name: string, value: unknown): EmbeddedNode =>
+    findMember(cluster.members, name, value).node;
   const state = {
     host: cluster.members[0]!.handle.host,
     get ports() {
@@ -42,21 +67,55 @@ export function createClusterHandle(cluster: Cluster): EmbeddedCluster {
     nodes: cluster.handles,
   };
   const methods: Omit<EmbeddedCluster, keyof typeof state | "clock" | typeof Symbol.asyncDispose> = {
-    ownerOf: (key) => cluster.ownerOf(key).handle,
-    replicaOf: (key) => cluster.replicaOf(key)?.handle,
-    until: (what, timeoutMs) => cluster.until(what, handle, timeoutMs),
-    failover: (replica) => cluster.failover(replica),
-    fill: (count) => cluster.fill(count),
+    ownerOf: (key) => cluster.ownerOf(readKey(key)).handle,
+    replicaOf: (key) => cluster.replicaOf(readKey(key))?.handle,
+    until: async (what, timeoutMs) =>
+      cluster.until(readCondition(what), handle, readTimeout(timeoutMs ?? READY_TIMEOUT_MS)),
+    failover: async (replica) => cluster.failover(nodeOf("replica", replica)),
+    fill: async (count) => cluster.fill(readAmount("count", count)),
     reset: () => cluster.reset(),
-    addNode: (options) => cluster.addNode(options),
-    reshard: (move) => cluster.reshard(move),
-    partition: (...groups) => cluster.partition(...groups),
+    addNode: async (options = {}) => {
+      const { replicaOf } = readOptions("addNode", options, ["replicaOf"]);
+      return cluster.addNode(replicaOf === undefined ? undefined : nodeOf("replicaOf", replicaOf));
+    },
+    reshard: async (move) => {
+      const { slots, to } = readOptions("reshard", move, ["slots", "to"]);
+      return cluster.reshard(readSlotRanges(slots), nodeOf("to", to));
+    },
+    partition: (...groups) => cluster.network.partition(groups),
     heal: () => cluster.heal(),
-    delay: (from, to, ms) => cluster.delay(from, to, ms),
-    drop: (rate) => cluster.drop(rate),
+    delay: (from, to, ms) => cluster.network.delay(from, to, ms),
+    drop: (rate) => cluster.network.drop(rate),
     events: () => cluster.events(),
     stop: () => cluster.stop(),
   };
   const handle: EmbeddedCluster = createRootHandle(state, methods);
   return handle;
+}
+
+function readKey(key: unknown): string | Uint8Array {
+  if (typeof key !== "string" && typeOf(key) !== "Uint8Array")
+    throw invalid("key", "a string or a Uint8Array", key);
+  return key as string | Uint8Array;
+}
+
+function readCondition(value: unknown): ClusterCondition | ClusterPredicate {
+  if (typeof value === "function") return value as ClusterPredicate;
+  const condition = CONDITIONS.find((each) => each === value);
+  if (condition !== undefined) return condition;
+  throw invalid(
+    "the condition of until",
+    `${CONDITIONS.map((each) => `"${each}"`).join(", ")} or a function`,
+    value,
+  );
+}
+
+function readSlotRanges(value: unknown): readonly SlotRange[] {
+  if (!Array.isArray(value)) throw invalid("slots", "an array such as [{ start: 0, end: 99 }]", value);
+  if (value.length === 0) throw new ArgumentError("slots is empty: there is nothing to move");
+  return value.map((each: unknown, i) => {
+    const range = readObject(`slots[${i}]`, each);
+    const start = readInteger(`slots[${i}].start`, range["start"], 0, LAST_SLOT);
+    return { start, end: readInteger(`slots[${i}].end`, range["end"], start, LAST_SLOT) };
+  });
 }

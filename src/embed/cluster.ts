@@ -2,37 +2,38 @@
 import { Sequence } from "../io/clock.ts";
 import { bitmapOf, isSubset, rangeWords, slotsIn } from "../cluster/bus/slot-bitmap.ts";
 import { type ClusterNode, isReplica } from "../cluster/node.ts";
+import { removeDirectory } from "../io/disk.ts";
 import { reasonOf } from "../io/reason.ts";
 import { CommandLink } from "../launch/command-link.ts";
 import { copyFunctions } from "../launch/functions.ts";
 import type { Part } from "../resp/encode.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import type {
-  AddedNode,
   ClusterCondition,
   ClusterEvent,
   ClusterMember,
   ClusterPredicate,
   EmbeddedCluster,
-  SlotMove,
+  SlotRange,
 } from "./api.ts";
 import { changesSince, pictureOf } from "./changes.ts";
 import type { Member } from "./cluster-handle.ts";
 import { Conditions } from "./conditions.ts";
 import { fill } from "./fill.ts";
-import { FirstLayout } from "./first-layout.ts";
-import { ClusterNetwork, type Group, type Members } from "./network.ts";
+import { ClusterNetwork } from "./network.ts";
 import type { EmbeddedNode } from "./node.ts";
 import { masterOfSlot, slotOfKey } from "./placement.ts";
 import { type Lack, READY_TIMEOUT_MS, untilNothingLacks } from "./readiness.ts";
+import { ClusterReset } from "./reset.ts";
 
 export class Cluster {
   /** The public `nodes` array. It follows `members`, and is separate because callers may sort it. */
   readonly handles: ClusterMember[];
   readonly #conditions: Conditions;
   readonly #network = new ClusterNetwork(() => this.members);
-  readonly #first: FirstLayout;
+  readonly #reset: ClusterReset;
   readonly #resets = new Sequence();
+  #resetCount = 0;
   #isStopped = false;
 
   /**
@@ -45,7 +46,7 @@ export class Cluster {
     private readonly end: () => Promise<void>,
   ) {
     this.#conditions = new Conditions(() => this.members.map(({ node }) => node));
-    this.#first = new FirstLayout(members);
+    this.#reset = new ClusterReset(members, this.#conditions, (ms) => this.#untilCondition("ok", ms));
     this.handles = members.map(({ handle }) => handle);
   }
 
@@ -70,7 +71,7 @@ export class Cluster {
   async until(
     what: ClusterCondition | ClusterPredicate,
     handle: EmbeddedCluster,
-    timeoutMs = READY_TIMEOUT_MS,
+    timeoutMs: number,
   ): Promise<void> {
     if (typeof what === "string") return this.#untilCondition(what, timeoutMs);
     await this.#wait(() => lackOfPredicate(what, handle), `not so within ${timeoutMs} ms`, timeoutMs);
@@ -85,8 +86,7 @@ export class Cluster {
     if (condition === "failed over") this.#conditions.forgetFailovers();
   }
 
-  async failover(replica: ClusterMember): Promise<void> {
-    const node = this.#nodeOf(replica);
+  async failover(node: EmbeddedNode): Promise<void> {
     await ask(node, "CLUSTER", "FAILOVER");
     const look = (): Lack => {
       const { manual, myself } = node.cluster.state;
@@ -103,43 +103,44 @@ export class Cluster {
   }
 
   reset(): Promise<void> {
-    return this.#resets.run(() => this.#reset());
+    return this.#resets.run(async () => {
+      this.#requireStarted();
+      this.#resetCount++;
+      this.heal();
+      await this.#reset.run().finally(() => this.#updateHandles());
+      this.#conditions.forgetFailovers();
+    });
   }
 
-  async #reset(): Promise<void> {
+  /** @param master the new node becomes its replica; undefined adds a master without slots */
+  async addNode(master: EmbeddedNode | undefined): Promise<ClusterMember> {
+    const resetCount = await this.#resets.run(async () => this.#resetCount); // waits for a reset in progress
     this.#requireStarted();
-    this.heal();
-    for (const { node } of this.members) node.resume();
-    if (!this.#first.isKept || this.#conditions.moving() !== undefined) await this.#first.restore();
-    this.#updateHandles();
-    for (const { node } of this.members) node.answerAsEver();
-    const masters = this.members.filter(({ handle }) => handle.role === "master");
-    await Promise.all(masters.map(({ node }) => ask(node, "FLUSHALL")));
-    await this.#untilCondition("ok");
-    this.#conditions.forgetFailovers();
-  }
-
-  async addNode({ replicaOf }: AddedNode = {}): Promise<ClusterMember> {
-    this.#requireStarted();
-    if (replicaOf !== undefined && isReplica(this.#nodeOf(replicaOf).cluster.state.myself))
-      throw new Error(`port ${replicaOf.port} is a replica, and only masters can have one`);
+    if (master !== undefined && isReplica(master.cluster.state.myself))
+      throw new Error(`port ${master.port} is a replica, and only masters can have one`);
     const member = await this.addStranger();
-    const meet = ({ handle: { host, port }, node }: Member): Promise<ReplyValue> =>
-      ask(member.node, "CLUSTER", "MEET", host, port, node.running.busPort);
-    await Promise.all(this.members.filter(({ node }) => node.isRunning).map(meet));
+    if (resetCount !== this.#resetCount) {
+      await member.node.close();
+      removeDirectory(member.node.dir);
+      throw new Error("the cluster was reset while the node was being added");
+    }
+    const others = this.members.filter(({ node }) => node.isRunning);
+    // Listed before it meets the others, so that a reset removes it even if joining fails.
     this.members.push(member);
     this.#updateHandles();
+    const meet = ({ handle: { host, port }, node }: Member): Promise<ReplyValue> =>
+      ask(member.node, "CLUSTER", "MEET", host, port, node.running.busPort);
+    await Promise.all(others.map(meet));
     await this.#untilCondition("ok");
-    if (replicaOf === undefined) await this.#bringFunctions(member);
+    if (master === undefined) await this.#bringFunctions(member);
     else {
-      await ask(member.node, "CLUSTER", "REPLICATE", replicaOf.id);
+      await ask(member.node, "CLUSTER", "REPLICATE", master.cluster.id);
       await this.#untilCondition("ok");
     }
     return member.handle;
   }
 
-  async reshard({ slots, to }: SlotMove): Promise<void> {
-    const node = this.#nodeOf(to);
+  async reshard(slots: readonly SlotRange[], node: EmbeddedNode): Promise<void> {
     const id = await ask(node, "CLUSTER", "MIGRATION", "IMPORT", ...rangeWords(slots));
     const wanted = bitmapOf(slotsIn(slots));
     const look = (): Lack => {
@@ -155,23 +156,14 @@ export class Cluster {
     await this.#wait(look, "the slots were not moved in time");
   }
 
-  partition(...groups: readonly Group[]): void {
+  /** For injecting network faults. Throws an Error once the cluster was stopped. */
+  get network(): ClusterNetwork {
     this.#requireStarted();
-    this.#network.partition(groups);
+    return this.#network;
   }
 
   heal(): void {
     this.#network.heal();
-  }
-
-  delay(from: Members, to: Members, ms: number): void {
-    this.#requireStarted();
-    this.#network.delay(from, to, ms);
-  }
-
-  drop(rate: number): void {
-    this.#requireStarted();
-    this.#network.drop(rate);
   }
 
   events(): AsyncIterableIterator<ClusterEvent> {
@@ -209,12 +201,6 @@ export class Cluster {
     await copyFunctions(asked(from), asked(to), (why) => {
       throw new Error(why);
     });
-  }
-
-  #nodeOf(member: ClusterMember): EmbeddedNode {
-    const own = this.members.find(({ handle }) => handle === member);
-    if (own === undefined) throw new Error(`port ${member.port} is no node of this cluster`);
-    return own.node;
   }
 
   #masterOf(slot: number): ClusterNode | undefined {

@@ -1,12 +1,25 @@
 // Handles: the objects that the library returns. They are plain objects whose methods are closures, so a method can be detached
 // (`afterAll(cluster.stop)`), and spreading, serializing or printing a handle shows its public state and no internals.
+import { fromUnicode } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
+import type { RequestFault } from "../server/client/faults.ts";
 import type { BreakableNode, EmbeddedServer } from "./api.ts";
+import {
+  invalid,
+  type Options,
+  readAmount,
+  readNumber,
+  readOptions,
+  readString,
+  typeOf,
+} from "./arguments.ts";
 import { clock } from "./clock.ts";
 import type { EmbeddedNode } from "./node.ts";
 
 /** Bun, Deno and Node call this method in `console.log`. Without it they print `[Getter]` for live properties. */
 const INSPECT = Symbol.for("nodejs.util.inspect.custom");
+
+const PATTERN_OPTIONS = ["command", "key", "times"] as const;
 
 type Address = Pick<BreakableNode, "host" | "port" | "dir">;
 
@@ -44,11 +57,38 @@ export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Addre
   return {
     kill: () => node.kill(),
     stop: () => node.stop(),
-    restart: () => node.restart(),
+    // The default keeps the function's length 0: Jest and Bun would take a parameter for a `done` callback.
+    restart: async (options = {}) => (readKeepData(options) ? node.restartWithData() : node.restart()),
     pause: () => node.pause(),
     resume: () => node.resume(),
-    failOn: ({ error, ...requests }) => node.answer(requests, new ReplyError(error)),
-    slowOn: ({ ms, ...requests }) => node.answer(requests, ms),
+    failOn: (value) => {
+      const options = readOptions("failOn", value, [...PATTERN_OPTIONS, "error"]);
+      const answer = new ReplyError(fromUnicode(readString("error", options.error)));
+      node.running.faults.add({ ...readPattern(options), answer });
+    },
+    slowOn: (value) => {
+      const options = readOptions("slowOn", value, [...PATTERN_OPTIONS, "ms"]);
+      node.running.faults.add({ ...readPattern(options), answer: readAmount("ms", options.ms) });
+    },
+  };
+}
+
+function readKeepData(value: unknown): boolean {
+  // In `afterEach(node.restart)`, Vitest passes a function and node:test an instance of a class.
+  const isInstance = typeOf(value) === "Object" && ![undefined, "Object"].includes(value!.constructor?.name);
+  if (typeof value === "function" || isInstance) return false;
+  const { keepData = false } = readOptions("restart", value, ["keepData"]);
+  if (typeof keepData !== "boolean") throw invalid("keepData", "a boolean", keepData);
+  return keepData;
+}
+
+function readPattern({ command, key, times = Infinity }: Options): Omit<RequestFault, "answer"> {
+  if (key !== undefined && !["String", "RegExp"].includes(typeOf(key)))
+    throw invalid("key", "a string or a RegExp", key);
+  return {
+    command: readString("command", command),
+    key: key as RequestFault["key"],
+    times: readNumber("times", times, "a number of 1 or more", (n) => n >= 1),
   };
 }
 

@@ -4,7 +4,7 @@
 //   const redis = new Redis.Cluster(cluster.ports.map((port) => ({ host: cluster.host, port })));
 //   ...
 //   await cluster.stop();
-import { absolute, makeTemporaryDirectory, removeDirectory } from "../io/disk.ts";
+import { absolute, DiskError, placeAndReasonOf, removeDirectory } from "../io/disk.ts";
 import { CommandLink } from "../launch/command-link.ts";
 import { join } from "../launch/join.ts";
 import { makeNodeDirectories } from "../launch/node-directories.ts";
@@ -17,23 +17,49 @@ import type {
   SentinelsOptions,
   ServerOptions,
 } from "./api.ts";
+import { ArgumentError } from "./arguments.ts";
 import { prepareClock } from "./clock.ts";
 import { createClusterHandle, createMember, type Member } from "./cluster-handle.ts";
 import { Cluster } from "./cluster.ts";
 import { addressOf, createRootHandle, nodeMethods } from "./handle.ts";
-import { ended, type EmbeddedNode, startNode } from "./node.ts";
+import { makeWorkDirectory, startNode } from "./node-start.ts";
+import { ended, type EmbeddedNode } from "./node.ts";
 import { type Members, startMembers, startStranger } from "./members.ts";
 import { READY_TIMEOUT_MS, untilWhole } from "./readiness.ts";
 import { startWatched } from "./sentinels.ts";
+import { readClusterOptions, readSentinelsOptions, readServerOptions } from "./start-options.ts";
 
 export { StartError } from "../server/config/start-error.ts";
 export type * from "./api.ts";
 
-export async function startServer(options: ServerOptions = {}): Promise<EmbeddedServer> {
+export function startServer(options: ServerOptions = {}): Promise<EmbeddedServer> {
+  return start(() => launchServer(readServerOptions(options)));
+}
+
+export function startCluster(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
+  return start(() => launchCluster(readClusterOptions(options)));
+}
+
+export function startSentinels(options: SentinelsOptions = {}): Promise<EmbeddedSentinels> {
+  return start(() => launchSentinels(readSentinelsOptions(options)));
+}
+
+/** Reports a wrong option or an unusable path as a StartError. */
+async function start<Handle>(launch: () => Promise<Handle>): Promise<Handle> {
   prepareClock();
+  try {
+    return await launch();
+  } catch (error) {
+    if (error instanceof ArgumentError) throw new StartError(error.message);
+    if (error instanceof DiskError) throw new StartError(`cannot use ${placeAndReasonOf(error)}`);
+    throw error;
+  }
+}
+
+async function launchServer(options: ServerOptions): Promise<EmbeddedServer> {
   const node = await startNode(options);
   try {
-    const link = await CommandLink.open(node.target, READY_TIMEOUT_MS);
+    const link = await CommandLink.open(node.target, options.timeoutMs ?? READY_TIMEOUT_MS);
     link.close();
   } catch (error) {
     await node.close();
@@ -42,13 +68,10 @@ export async function startServer(options: ServerOptions = {}): Promise<Embedded
   return createRootHandle({ ...addressOf(node), ports: [node.port] satisfies [number] }, nodeMethods(node));
 }
 
-export async function startCluster(options: ClusterOptions = {}): Promise<EmbeddedCluster> {
+async function launchCluster(options: ClusterOptions): Promise<EmbeddedCluster> {
   const { masters = 3, replicas = 1, timeoutMs = READY_TIMEOUT_MS } = options;
-  requireCount("masters", masters, 1);
-  requireCount("replicas", replicas, 0);
-  prepareClock();
   const isTemporary = options.dir === undefined;
-  const dir = absolute(options.dir ?? makeTemporaryDirectory("slotmesh-"));
+  const dir = isTemporary ? makeWorkDirectory() : absolute(options.dir);
   const nodes: EmbeddedNode[] = [];
   /** Nodes that were asked for later; some may be starting. */
   const added: Promise<Member>[] = [];
@@ -76,13 +99,9 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Embedd
   }
 }
 
-export async function startSentinels(options: SentinelsOptions = {}): Promise<EmbeddedSentinels> {
+async function launchSentinels(options: SentinelsOptions): Promise<EmbeddedSentinels> {
   const { masters = 1, replicas = 1, sentinels = 3, timeoutMs = READY_TIMEOUT_MS } = options;
-  requireCount("masters", masters, 1);
-  requireCount("replicas", replicas, 0);
-  requireCount("sentinels", sentinels, 1);
-  prepareClock();
-  const dir = makeTemporaryDirectory("slotmesh-");
+  const dir = makeWorkDirectory();
   const nodes: EmbeddedNode[] = [];
   const stop = (): Promise<void> => closeAll(nodes.toReversed(), dir); // who watches goes first
   try {
@@ -101,11 +120,6 @@ async function closeAll(nodes: readonly EmbeddedNode[], dir: string | undefined)
   const problems = await Promise.all(nodes.map((node) => node.close()));
   if (dir !== undefined) removeDirectory(dir);
   await ended(problems);
-}
-
-function requireCount(name: string, value: number, least: number): void {
-  if (Number.isInteger(value) && value >= least && value <= 1000) return;
-  throw new StartError(`${name} is to be a whole number from ${least} to 1000, not ${value}`);
 }
 
 async function untilJoined(

@@ -11,7 +11,8 @@ import type { Config } from "../server/config/config.ts";
 import { PortTaken } from "../server/config/start-error.ts";
 import type { Node } from "../server/node/node.ts";
 import type { ClusterOptions, Directives } from "./api.ts";
-import { ATTEMPTS, configOf, EmbeddedNode, forReplication, makeNode, randomPort, startNode } from "./node.ts";
+import { ATTEMPTS, configOf, forReplication, makeNode, randomPort, startNode } from "./node-start.ts";
+import { EmbeddedNode } from "./node.ts";
 
 export interface Members {
   readonly nodes: readonly EmbeddedNode[];

@@ -1,10 +1,7 @@
 // The network between the nodes of a cluster, for whoever holds the cluster to break.
-import { Network, type NetworkNode } from "../io/network.ts";
-import type { ClusterMember } from "./api.ts";
-import type { Member } from "./cluster-handle.ts";
-
-export type Group = readonly (ClusterMember | "clients")[];
-export type Members = ClusterMember | readonly ClusterMember[];
+import { Network, type NetworkNode, type Place } from "../io/network.ts";
+import { invalid, readAmount, readNumber } from "./arguments.ts";
+import { findMember, type Member } from "./cluster-handle.ts";
 
 export class ClusterNetwork {
   readonly #network: Network;
@@ -14,35 +11,36 @@ export class ClusterNetwork {
     this.#network = new Network(() => members().map(({ node }) => node));
   }
 
-  partition(groups: readonly Group[]): void {
-    const all = groups.flat();
+  partition(groups: readonly unknown[]): void {
+    const places = groups.map((group, i): Place[] => {
+      const name = `group ${i + 1} of partition`;
+      if (!Array.isArray(group)) throw invalid(name, "an array such as [node]", group);
+      return group.map((each: unknown) =>
+        each === "clients" ? each : this.#node(`each node in ${name}`, each),
+      );
+    });
+    const all = places.flat();
     if (new Set(all).size < all.length) throw new Error("a node is in one group of a partition only");
-    this.#network.partition(
-      groups.map((group) => group.map((each) => (each === "clients" ? each : this.#node(each)))),
-    );
+    this.#network.partition(places);
   }
 
   heal(): void {
     this.#network.heal();
   }
 
-  delay(from: Members, to: Members, ms: number): void {
-    if (!(ms >= 0 && ms < Infinity)) throw new Error(`a delay is 0 or more milliseconds, not ${ms}`);
-    this.#network.delay(this.#nodes(from), this.#nodes(to), ms);
+  delay(from: unknown, to: unknown, ms: unknown): void {
+    this.#network.delay(this.#nodes("from", from), this.#nodes("to", to), readAmount("ms", ms));
   }
 
-  drop(rate: number): void {
-    if (!(rate >= 0 && rate < 1)) throw new Error(`the rate is from 0 to less than 1, not ${rate}`);
-    this.#network.lose(rate);
+  drop(rate: unknown): void {
+    this.#network.lose(readNumber("rate", rate, "a number from 0 to less than 1", (n) => n >= 0 && n < 1));
   }
 
-  #nodes(members: Members): readonly NetworkNode[] {
-    return [members].flat().map((member) => this.#node(member));
+  #nodes(name: string, handles: unknown): readonly NetworkNode[] {
+    return [handles].flat().map((handle) => this.#node(name, handle));
   }
 
-  #node(member: ClusterMember): NetworkNode {
-    const found = this.members().find(({ handle }) => handle === member);
-    if (found === undefined) throw new Error(`port ${member.port} is no node of this cluster`);
-    return found.node;
+  #node(name: string, handle: unknown): NetworkNode {
+    return findMember(this.members(), name, handle).node;
   }
 }

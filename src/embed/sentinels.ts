@@ -7,7 +7,8 @@ import { masterName, sentinelFile } from "../launch/sentinel-files.ts";
 import { untilWatched } from "../launch/watching.ts";
 import type { EmbeddedSentinels, SentinelsOptions, WatchedMaster } from "./api.ts";
 import { addressOf, createHandle, createNodeHandle, nodeMethods } from "./handle.ts";
-import { type EmbeddedNode, forReplication, startNode, startSentinelNode } from "./node.ts";
+import { forReplication, startNode, startSentinelNode } from "./node-start.ts";
+import type { EmbeddedNode } from "./node.ts";
 
 const LOOK_EVERY_MS = 5;
 

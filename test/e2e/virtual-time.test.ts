@@ -1,7 +1,7 @@
 // Time that a test puts forward: what the nodes of this process do after hours, within a moment.
 import { expect, test } from "bun:test";
 import { startCluster, startSentinels, startServer } from "../../src/embed/index.ts";
-import { ask, Client } from "../support/client.ts";
+import { Client } from "../support/client.ts";
 import { info } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { run } from "../support/process.ts";
@@ -69,29 +69,11 @@ test("sentinels replace a master", async () => {
   client.close();
 });
 
-test("a start returns to real time, unless a node is running", async () => {
-  const existsAfterSet = async (node: { port: number }): Promise<unknown> => {
-    await ask(node, "SET", "key", "value", "PXAT", String(Date.now() + HOUR_MS / 6));
-    return ask(node, "EXISTS", "key");
-  };
-  {
-    await using first = await startServer();
-    await first.clock.advance(HOUR_MS);
-    await first.restart();
-    first.pause();
-    await using second = await startServer();
-    expect(await existsAfterSet(second)).toBe(0);
-  }
-  await using third = await startServer();
-  expect(await existsAfterSet(third)).toBe(1);
-  expect(await ask(third, "BLPOP", "nothing", "0.01")).toBeNull();
-});
-
 test.each([
   ["bun test", [process.execPath, "test", "--timeout=30000", `${ROOT}test/support/fake-timers.mjs`]],
   ["node:test", ["node", "--no-warnings", `${ROOT}test/support/mock-timers.mjs`]],
 ])(
-  "the fake timers of %s do not affect nodes",
+  "nodes start at real time, which the fake timers of %s do not affect",
   async (_, command) => {
     const { code, output } = await run(command, {}, 60_000);
     expect(code, output).toBe(0);

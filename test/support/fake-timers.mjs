@@ -1,4 +1,5 @@
-// Embedded nodes under the fake timers of `bun test`. test/e2e/virtual-time.test.ts runs this file in a process of its own.
+// The clock of embedded nodes under `bun test`, with and without fake timers. test/e2e/virtual-time.test.ts runs this file in a process
+// of its own, where no node of another test is running.
 import { afterEach, expect, jest, setSystemTime, test } from "bun:test";
 import { ask } from "./first-reply.mjs";
 
@@ -19,6 +20,24 @@ async function expectRealTime(node) {
   const seconds = Number((await ask(node, "TIME")).split("\r\n")[2]);
   expect(seconds).toBeWithin(startedAtSec, startedAtSec + 600);
 }
+
+test("a start returns to real time, unless a node is running", async () => {
+  const existsAfterSet = async (node) => {
+    await ask(node, `SET key value PXAT ${Date.now() + 600_000}`);
+    return ask(node, "EXISTS key");
+  };
+  {
+    await using first = await startServer();
+    await first.clock.advance(3_600_000);
+    await first.restart();
+    first.pause();
+    await using second = await startServer();
+    expect(await existsAfterSet(second)).toBe(":0\r\n");
+  }
+  await using third = await startServer();
+  expect(await existsAfterSet(third)).toBe(":1\r\n");
+  expect(await ask(third, "BLPOP list 0.01")).toBe("*-1\r\n");
+});
 
 test("keys do not expire by the fake date", async () => {
   await using server = await startServer();

@@ -16,6 +16,19 @@ const MOST_LARGE = 2n ** 32n - 2n ** 20n;
 export class NodeDebugging implements Debugging {
   constructor(private readonly node: Node) {}
 
+  /** Undoes every DEBUG subcommand that changes how the node behaves. */
+  restoreDefaults(): void {
+    const { cluster, memory, rdb, scripting } = this.node;
+    this.expiresActively = true;
+    this.isCronPaused = false;
+    this.delayAppends(0);
+    this.measureReplies();
+    memory.setU32(STATE_LIST_LARGE, 0);
+    rdb.takesAnyChecksum = false;
+    scripting.allowsAll = false;
+    cluster?.dropMessages(-1);
+  }
+
   get isLoading(): boolean {
     return this.node.isLoading;
   }

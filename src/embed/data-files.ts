@@ -1,0 +1,49 @@
+// The files from which an embedded node loads its keys when it restarts. The methods throw DiskError.
+import { absolute, exists, listDirectory, remove } from "../io/disk.ts";
+import type { Node } from "../server/node/node.ts";
+
+export class DataFiles {
+  /** Empty if `dbfilename` is empty. */
+  readonly snapshotPath: string;
+  readonly #isTemporary: boolean;
+  readonly #hasSavePoints: boolean;
+  readonly #aof: { readonly dir: string; readonly prefix: string } | undefined;
+
+  /** @param node as it is configured at its start */
+  constructor({ config, directory, isLasting, persistence }: Node) {
+    this.snapshotPath = persistence.path;
+    this.#isTemporary = !isLasting;
+    this.#hasSavePoints = persistence.isWanted;
+    this.#aof = config.flag("appendonly")
+      ? { dir: absolute(config.path("appenddirname"), directory), prefix: config.path("appendfilename") }
+      : undefined;
+  }
+
+  get hasPersistence(): boolean {
+    return this.#hasSavePoints || this.#aof !== undefined;
+  }
+
+  get hasSnapshot(): boolean {
+    return this.snapshotPath !== "" && exists(this.snapshotPath);
+  }
+
+  removeSnapshot(): void {
+    if (this.hasSnapshot) remove(this.snapshotPath);
+  }
+
+  /**
+   * Without save points FLUSHALL leaves an old snapshot, and a restart would load it. It stays in the caller's own directory, where it may
+   * be a fixture.
+   */
+  removeUnmaintainedSnapshot(): void {
+    if (this.#isTemporary && !this.#hasSavePoints) this.removeSnapshot();
+  }
+
+  /** For a stopped node: removes the files that FLUSHALL would empty, and any snapshot in a temporary directory. */
+  removeMaintainedData(): void {
+    if (this.#isTemporary || this.#hasSavePoints) this.removeSnapshot();
+    if (this.#aof === undefined) return;
+    const { dir, prefix } = this.#aof;
+    for (const name of listDirectory(dir)) if (name.startsWith(`${prefix}.`)) remove(absolute(name, dir));
+  }
+}

@@ -1,0 +1,159 @@
+// Returns a running node to the state of its start without restarting it, so that idle clients stay connected. The functions work on
+// the node directly: a test may have made it refuse commands, for example with `requirepass`, `maxclients` or `min-replicas-to-write`.
+import { after, untilSoon } from "../io/clock.ts";
+import { ReplyError } from "../resp/errors.ts";
+import type { ClientConnection } from "../server/client/client.ts";
+import type { Config } from "../server/config/config.ts";
+import { DIRECTIVES, type Name } from "../server/config/directives.ts";
+import type { Node } from "../server/node/node.ts";
+
+/** The value of each directive, as CONFIG GET shows it. */
+export type Settings = ReadonlyMap<Name, string>;
+
+/** Directives that only a restart sets back: they move sockets or files. */
+const RESTART_DIRECTIVES: ReadonlySet<Name> = new Set<Name>(["port", "bind", "metrics-port", "dir"]);
+/** Each round ends one blocking command of a client's pipeline. A client that blocks again and again is disconnected. */
+const MAX_UNBLOCK_ROUNDS = 100;
+/** With `cluster-write-acks`, a reply may wait for a replica that is gone. */
+const REPLY_TIMEOUT_MS = 1000;
+const WAS_RESET = new ReplyError("ERR the cluster was reset");
+
+export function settingsOf(config: Config): Settings {
+  // The cluster maintains `replicaof`.
+  const names = (Object.keys(DIRECTIVES) as Name[]).filter((name) => name !== "replicaof");
+  return new Map(names.map((name) => [name, config.text(name)]));
+}
+
+/** Runs `work` in the node's fault domain, unless the node has stopped. */
+function inDomain(node: Node, work: () => void): void {
+  if (!node.isStopped) node.domain.run(work, undefined, undefined);
+}
+
+/** Ends CLIENT PAUSE, `failOn` and `slowOn`. The postponed requests run. */
+export function releaseRequests(node: Node): void {
+  inDomain(node, () => {
+    node.pauses.end("operator");
+    node.faults.clear();
+  });
+}
+
+/**
+ * Ends blocking commands as if they had timed out. Closing the connection is not enough: client libraries reconnect and send the command
+ * again, and it would take the next test's data.
+ */
+export async function unblockClients(node: Node): Promise<void> {
+  for (let round = 1; round <= MAX_UNBLOCK_ROUNDS; round++) {
+    let hasMore = false;
+    inDomain(node, () => {
+      for (const client of node.clients.all()) {
+        if (!node.waiting.unblock(client, "timeout") || client.inputBytes === 0) continue;
+        if (round === MAX_UNBLOCK_ROUNDS) client.end();
+        else hasMore = true;
+      }
+    });
+    if (!hasMore) return;
+    await untilSoon();
+  }
+}
+
+/**
+ * Call before the node is killed, so that clients have no request to send again. Requests that cannot time out, such as a script, get
+ * an error. Resolves when all replies are written, including those that wait for an fsync or for replicas.
+ */
+export async function finishRequests(node: Node): Promise<void> {
+  const written: Promise<void>[] = [];
+  inDomain(node, () => {
+    for (const client of node.clients.all()) {
+      if (client.isMaster || client.kind === "replica") continue;
+      node.waiting.refuse(client, WAS_RESET);
+      written.push(new Promise((resolve) => client.connection.output.afterAll(resolve)));
+    }
+  });
+  await new Promise<void>((resolve) => {
+    const timeout = after(REPLY_TIMEOUT_MS, resolve);
+    void Promise.all(written).then(() => {
+      timeout.stop();
+      resolve();
+    });
+  });
+}
+
+/** Whether the node is running a script, shutting down, or in a manual failover. */
+export function isOccupied({ scripting, shutdown, cluster }: Node): boolean {
+  return scripting.busy !== undefined || shutdown.isUnderWay || cluster!.state.manual.phase !== "idle";
+}
+
+/** Undoes CONFIG SET. @returns false if only a restart can */
+export function restoreSettings(node: Node, settings: Settings): boolean {
+  const changed = (): [Name, string][] =>
+    [...settings].filter(([name, text]) => node.config.text(name) !== text);
+  const pairs = changed();
+  // Clients that connected while the password was off or different would stay authenticated.
+  const needsRestart = ([name, text]: [Name, string]): boolean =>
+    RESTART_DIRECTIVES.has(name) || (name === "requirepass" && text !== "");
+  if (pairs.some(needsRestart)) return false;
+  inDomain(node, () => node.config.set(pairs, true));
+  return changed().length === 0;
+}
+
+/**
+ * Disconnects every client that is not idle. Its library notices, as after a restart; state that was dropped silently would mislead it.
+ * @param memberPorts ports of the cluster's nodes: other replicas are disconnected too
+ */
+export function disconnectStatefulClients(node: Node, memberPorts: readonly number[]): void {
+  inDomain(node, () => {
+    const strangers = node.replication.master.replicas.filter(({ port }) => !memberPorts.includes(port));
+    for (const client of [
+      ...[...node.clients.all()].filter(isStateful),
+      ...strangers.map((link) => link.client),
+    ]) {
+      client.end();
+      client.closed();
+    }
+  });
+}
+
+function isStateful(client: ClientConnection): boolean {
+  if (client.isMaster || client.kind === "replica") return false;
+  return (
+    client.subscriptions !== undefined ||
+    client.transaction !== undefined ||
+    client.watchedCount > 0 ||
+    client.tracking !== undefined ||
+    client.isMonitor ||
+    client.replyMode !== "on"
+  );
+}
+
+/** Deletes keys, functions and cached scripts, and undoes DEBUG switches. A replica gets the deletions from its master. */
+export function flushData(node: Node): void {
+  const { changes, config, databases, functions } = node;
+  const isRenamed = config.renames.some(({ words }) => /^(flushall|function)$/i.test(words[1] ?? ""));
+  inDomain(node, () => {
+    node.admin.debugging.restoreDefaults();
+    node.scripting.flush();
+    node.frame.run(() => {
+      if (isRenamed) {
+        // Replicas and the AOF loader would not know the commands, so each node discards its own data.
+        databases.discard(false);
+        databases.settled();
+        node.persistence.saveFlushed(0);
+      } else if (!node.replication.isFollowing) {
+        // Functions first: FLUSHALL saves a snapshot.
+        functions.clear();
+        changes.propagate(0, ["FUNCTION", "FLUSH"]);
+        databases.flush();
+        changes.propagate(0, ["FLUSHALL"]);
+      }
+    });
+    changes.sinceSave = 0;
+  });
+}
+
+export function resetStatistics(node: Node): void {
+  inDomain(node, () => {
+    node.admin.resetStatistics();
+    node.admin.slowlog.reset();
+    node.latencyMonitor.reset();
+  });
+}

@@ -1,0 +1,143 @@
+// Configures and starts one embedded node, on a free port by default.
+import {
+  absolute,
+  makeDirectory,
+  makeTemporaryDirectory,
+  placeAndReasonOf,
+  readByteText,
+  removeDirectory,
+} from "../io/disk.ts";
+import { expand } from "../io/glob.ts";
+import { randomFraction } from "../io/random.ts";
+import { fromUnicode } from "../resp/byte-text.ts";
+import { Config } from "../server/config/config.ts";
+import { FatalConfigError, type Line } from "../server/config/lines.ts";
+import { applyLines } from "../server/config/parse.ts";
+import { PortTaken, StartError } from "../server/config/start-error.ts";
+import { configure } from "../server/config/start.ts";
+import { Node } from "../server/node/node.ts";
+import type { Directives, DirectiveValue, OnCrash, ServerOptions } from "./api.ts";
+import { EmbeddedNode } from "./node.ts";
+
+export interface NodeOptions extends ServerOptions {
+  /** True when the caller removes `dir` after the node's end: nothing in it needs to survive a crash. */
+  readonly isTemporary?: boolean | undefined;
+}
+
+/** Ports looked for lie below those the system gives to outgoing connections, and so do their bus ports. */
+const LOWEST_PORT = 10_001;
+const PORT_COUNT = 12_000;
+export const ATTEMPTS = 100;
+
+export const randomPort = (): number => LOWEST_PORT + Math.floor(randomFraction() * PORT_COUNT);
+
+/**
+ * Starts a node. Rejects with a StartError when it cannot: a directive is wrong, the port is taken, the directory is not
+ * usable.
+ */
+export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
+  const ownsDir = options.dir === undefined;
+  const dir = ownsDir ? makeWorkDirectory() : absolute(options.dir);
+  try {
+    if (!ownsDir) makeDirectory(dir);
+    const isLasting = !ownsDir && options.isTemporary !== true;
+    return await startOnFreePort(options.port, (port) => {
+      const make = (): Node => makeNode(configOf({ ...options.config, port, dir }, isLasting), isLasting);
+      return new EmbeddedNode(make(), make, dir, ownsDir, options.onCrash);
+    });
+  } catch (error) {
+    if (ownsDir) removeDirectory(dir);
+    throw error;
+  }
+}
+
+/**
+ * Starts a sentinel on a port that is free. Nothing in its directory needs to survive a crash.
+ * @param file its configuration, in that directory
+ */
+export async function startSentinelNode(
+  dir: string,
+  file: string,
+  onCrash: OnCrash | undefined,
+): Promise<EmbeddedNode> {
+  const role = await import("../server/sentinel/role.ts");
+  return await startOnFreePort(undefined, (port) => {
+    const flags = ["--port", String(port), "--dir", dir, "--logfile", "node.log", "--bind", "127.0.0.1"];
+    const make = (): Node =>
+      new Node(configure([file, ...flags].map(fromUnicode), undefined, "sentinel"), false, role);
+    return new EmbeddedNode(make(), make, dir, false, onCrash);
+  });
+}
+
+/** @param port any free one unless said */
+async function startOnFreePort(
+  port: number | undefined,
+  make: (port: number) => EmbeddedNode,
+): Promise<EmbeddedNode> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      const node = make(port ?? randomPort());
+      await node.start();
+      return node;
+    } catch (error) {
+      // Somebody else's port, or its bus port is: with none asked for, the next may do.
+      if (!(error instanceof PortTaken) || port !== undefined || attempt === ATTEMPTS) throw error;
+    }
+  }
+}
+
+/** A node that is yet to be started. Throws a StartError. */
+export const makeNode = (config: Config, isLasting: boolean): Node =>
+  refusing(() => new Node(config, isLasting));
+
+/** Directives for masters and replicas alike: a replica has to tell its master the password that masters ask of everybody. */
+export function forReplication(config: Directives): Directives {
+  const password = config["requirepass"];
+  return password === undefined ? config : { masterauth: String(password), ...config };
+}
+
+/** Directives for a process that is all the node's. */
+const OF_PROCESS = ["daemonize", "pidfile", "supervised"] as const;
+
+/** @param isLasting false = what is removed at the end need not be written before it. Throws a StartError */
+export function configOf(directives: Directives, isLasting: boolean): Config {
+  const config = new Config();
+  const whole = { logfile: "node.log", ...(isLasting ? {} : { save: "" }), ...directives };
+  const lines = Object.entries<DirectiveValue>(whole).map(([name, value]): Line => {
+    const words = [name, ...wordsOf(value)].map(fromUnicode);
+    return { text: words.join(" "), words, where: "the options" };
+  });
+  refusing(() => applyLines(config, lines, { read: readByteText, expand }));
+  const conflict = config.conflict();
+  if (conflict !== undefined) throw new StartError(conflict);
+  const foreign = OF_PROCESS.find((name) => !config.isDefault(name));
+  if (foreign !== undefined)
+    throw new StartError(`${foreign} has no effect on a node within a process of yours: leave it out`);
+  return config;
+}
+
+/** A fault of the directives is a StartError here: they come from no file that could be named. */
+function refusing<T>(make: () => T): T {
+  try {
+    return make();
+  } catch (error) {
+    if (error instanceof FatalConfigError) throw new StartError(error.message);
+    throw error;
+  }
+}
+
+function wordsOf(value: DirectiveValue): readonly string[] {
+  if (typeof value === "boolean") return [value ? "yes" : "no"];
+  return typeof value === "object" ? value.map(String) : [String(value)];
+}
+
+/** A temporary directory, by its absolute path. Throws a StartError. */
+export function makeWorkDirectory(): string {
+  try {
+    return absolute(makeTemporaryDirectory("slotmesh-"));
+  } catch (error) {
+    throw new StartError(
+      `cannot create a temporary directory in ${placeAndReasonOf(error)} (check TMPDIR, or TEMP on Windows)`,
+    );
+  }
+}

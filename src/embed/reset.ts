@@ -1,0 +1,131 @@
+// `cluster.reset()`. The nodes are reset in place where that is possible, which takes milliseconds and keeps idle clients connected.
+// Otherwise all of them restart with the nodes.conf that they had at the start.
+import { slotRanges } from "../cluster/bus/slot-bitmap.ts";
+import { pause } from "../io/clock.ts";
+import { removeDirectory } from "../io/disk.ts";
+import type { Node } from "../server/node/node.ts";
+import type { Member } from "./cluster-handle.ts";
+import type { Conditions } from "./conditions.ts";
+import {
+  disconnectStatefulClients,
+  finishRequests,
+  flushData,
+  isOccupied,
+  releaseRequests,
+  resetStatistics,
+  restoreSettings,
+  type Settings,
+  settingsOf,
+  unblockClients,
+} from "./node-reset.ts";
+import type { EmbeddedNode } from "./node.ts";
+import { READY_TIMEOUT_MS } from "./readiness.ts";
+
+/** A cluster that is not healthy this long after a reset in place is restarted. */
+const IN_PLACE_TIMEOUT_MS = 10_000;
+
+interface InitialState {
+  readonly node: EmbeddedNode;
+  readonly nodesConf: string;
+  readonly settings: Settings;
+}
+
+export class ClusterReset {
+  readonly #initial: readonly InitialState[];
+  #topology: string;
+
+  /**
+   * @param members the cluster's live list; a reset removes added nodes from it
+   * @param untilOk waits until the cluster is healthy and replicas have caught up
+   */
+  constructor(
+    private readonly members: Member[],
+    private readonly conditions: Conditions,
+    private readonly untilOk: (timeoutMs: number) => Promise<void>,
+  ) {
+    this.#initial = members.map(({ node }) => ({
+      node,
+      nodesConf: node.cluster.nodesConf,
+      settings: settingsOf(node.running.config),
+    }));
+    this.#topology = this.#describeTopology();
+  }
+
+  async run(): Promise<void> {
+    for (const { node } of this.members) node.resume();
+    for (const node of this.#running) releaseRequests(node);
+    await pause(1); // requests that were postponed or are in transit run before the data is deleted
+    await Promise.all(this.#running.map(unblockClients));
+    if (!(await this.#resetInPlace())) {
+      await this.#restartAll();
+      await this.#flush(READY_TIMEOUT_MS);
+      this.#topology = this.#describeTopology();
+    }
+    for (const { node } of this.members) node.files.removeUnmaintainedSnapshot();
+    for (const node of this.#running) resetStatistics(node);
+  }
+
+  /** @returns false if the nodes have to restart */
+  async #resetInPlace(): Promise<boolean> {
+    if (!this.#isIntact) return false;
+    if (!this.#initial.every(({ node, settings }) => restoreSettings(node.running, settings))) return false;
+    const ports = this.members.map(({ node }) => node.port);
+    for (const node of this.#running) disconnectStatefulClients(node, ports);
+    try {
+      await this.#flush(IN_PLACE_TIMEOUT_MS);
+    } catch {
+      return false;
+    }
+    return this.#isIntact; // an election may have been in progress
+  }
+
+  async #flush(timeoutMs: number): Promise<void> {
+    for (const node of this.#running) flushData(node);
+    await this.untilOk(timeoutMs);
+  }
+
+  async #restartAll(): Promise<void> {
+    await Promise.all(this.#running.map(finishRequests));
+    const nodes = this.members.map(({ node }) => node);
+    const added = nodes.slice(this.#initial.length);
+    await Promise.all(nodes.map((node) => node.halt()));
+    this.members.splice(this.#initial.length);
+    for (const node of added) {
+      await node.close();
+      removeDirectory(node.dir);
+    }
+    await Promise.all(
+      this.#initial.map(({ node, nodesConf }) =>
+        node.restartAfter(() => {
+          node.files.removeMaintainedData();
+          node.cluster.rewind(nodesConf);
+        }),
+      ),
+    );
+  }
+
+  get #running(): readonly Node[] {
+    return this.members.filter(({ node }) => node.isRunning).map(({ node }) => node.running);
+  }
+
+  /** All nodes run, no lengthy operation is in progress, and the topology is the initial one. */
+  get #isIntact(): boolean {
+    return (
+      this.members.every(({ node }) => node.isRunning && !node.isChanging && !isOccupied(node.running)) &&
+      this.conditions.moving() === undefined &&
+      this.#describeTopology() === this.#topology
+    );
+  }
+
+  /** Each node's view of the cluster: the known nodes with their masters and slots, and its own configEpoch. */
+  #describeTopology(): string {
+    const views = this.members.map(({ node }) => {
+      const { myself, nodes } = node.cluster.state;
+      const known = [...nodes.values()].map(({ id, masterId, slots }) =>
+        JSON.stringify([id, masterId, slotRanges(slots)]),
+      );
+      return [myself.masterId === null ? myself.configEpoch : "", ...known.toSorted()].join();
+    });
+    return views.join("\n");
+  }
+}

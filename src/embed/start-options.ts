@@ -1,0 +1,81 @@
+// Validates the options of `startServer`, `startCluster` and `startSentinels`. Each function throws an ArgumentError.
+import { findDirective } from "../server/config/directives.ts";
+import type { ClusterOptions, Directives, OnCrash, SentinelsOptions, ServerOptions } from "./api.ts";
+import {
+  ArgumentError,
+  describe,
+  invalid,
+  type Options,
+  readInteger,
+  readObject,
+  readOptions,
+  readString,
+  readTimeout,
+} from "./arguments.ts";
+
+const MAX_COUNT = 1000;
+
+const READERS = {
+  masters: (value: unknown) => readCount("masters", value, 1),
+  replicas: (value: unknown) => readCount("replicas", value, 0),
+  sentinels: (value: unknown) => readCount("sentinels", value, 1),
+  port: (value: unknown) => readInteger("port", value, 1, 65_535),
+  dir: (value: unknown) => readString("dir", value),
+  config: readDirectives,
+  downAfterMs: (value: unknown) => readInteger("downAfterMs", value, 1, Number.MAX_SAFE_INTEGER),
+  timeoutMs: readTimeout,
+  onCrash: (value: unknown) => {
+    if (typeof value !== "function") throw invalid("onCrash", "a function", value);
+    return value as OnCrash;
+  },
+};
+
+type Name = keyof typeof READERS;
+type Values<N extends Name> = { readonly [K in N]?: ReturnType<(typeof READERS)[K]> };
+
+function read<N extends Name>(method: string, value: unknown, names: readonly N[]): Values<N> {
+  const options: Options = readOptions(method, value, names, (name) =>
+    !(name in READERS) && findDirective(name) !== undefined
+      ? `'${name}' is a directive and belongs in config`
+      : undefined,
+  );
+  const given = names.filter((name) => options[name] !== undefined);
+  return Object.fromEntries(given.map((name) => [name, READERS[name](options[name])])) as Values<N>;
+}
+
+export const readServerOptions = (value: unknown): ServerOptions =>
+  read("startServer", value, ["port", "dir", "config", "timeoutMs", "onCrash"]);
+
+export const readClusterOptions = (value: unknown): ClusterOptions =>
+  read("startCluster", value, ["masters", "replicas", "port", "dir", "config", "timeoutMs", "onCrash"]);
+
+export const readSentinelsOptions = (value: unknown): SentinelsOptions =>
+  read("startSentinels", value, [
+    "sentinels",
+    "masters",
+    "replicas",
+    "port",
+    "config",
+    "downAfterMs",
+    "timeoutMs",
+    "onCrash",
+  ]);
+
+function readCount(name: string, value: unknown, min: number): number {
+  if (typeof value === "number" && Number.isInteger(value) && value >= min && value <= MAX_COUNT)
+    return value;
+  throw new ArgumentError(
+    `${name} is to be a whole number from ${min} to ${MAX_COUNT}, not ${describe(value)}`,
+  );
+}
+
+/** Checks the types only: the configuration parser checks names and values. A directive that is `undefined` is left out. */
+function readDirectives(value: unknown): Directives {
+  const isWord = (word: unknown): boolean => ["string", "number", "bigint", "boolean"].includes(typeof word);
+  const entries = Object.entries(readObject("config", value)).filter(([, words]) => words !== undefined);
+  for (const [name, words] of entries) {
+    if (![words].flat().every(isWord))
+      throw invalid(`config.${name}`, "a string, a number, a boolean or a flat array of these", words);
+  }
+  return Object.fromEntries(entries) as Directives;
+}

@@ -1,0 +1,49 @@
+// `restart({ keepData: true })` of embedded nodes, which have no persistence in a temporary directory.
+import { expect, test } from "bun:test";
+import { mkdirSync } from "node:fs";
+import { type ClusterMember, startCluster, startSentinels, startServer } from "../../src/embed/index.ts";
+import { ask } from "../support/client.ts";
+
+test("a shard keeps its keys with keepData, and loses them without", async () => {
+  await using cluster = await startCluster({ masters: 1 });
+  const [master, replica] = cluster.nodes as [ClusterMember, ClusterMember];
+  await cluster.fill(100);
+  await master.restart({ keepData: true });
+  await cluster.until("ok");
+  expect([await ask(master, "DBSIZE"), await ask(replica, "DBSIZE")]).toEqual([100, 100]);
+  await master.restart(); // must not load the snapshot of the restart before
+  await cluster.until("ok");
+  expect([await ask(master, "DBSIZE"), await ask(replica, "DBSIZE")]).toEqual([0, 0]);
+});
+
+test("a node that cannot save goes on running with its keys", async () => {
+  await using server = await startServer();
+  await ask(server, "SET", "key", "value");
+  mkdirSync(`${server.dir}/dump.rdb`);
+  await expect(server.restart({ keepData: true })).rejects.toThrow("could not be saved");
+  expect(await ask(server, "GET", "key")).toBe("value");
+});
+
+test("keepData is refused when the keys are already lost", async () => {
+  await using server = await startServer();
+  await server.kill();
+  await expect(server.restart({ keepData: true })).rejects.toThrow("is not running and has no persistence");
+  await server.restart();
+});
+
+test("a killed node with persistence loads its files", async () => {
+  await using server = await startServer({ config: { appendonly: true } });
+  await ask(server, "SET", "key", "value");
+  await server.kill();
+  await server.restart({ keepData: true });
+  expect(await ask(server, "GET", "key")).toBe("value");
+});
+
+test("a paused master and a sentinel restart with keepData", async () => {
+  await using set = await startSentinels({ sentinels: 1, replicas: 0 });
+  const [master, sentinel] = [set.masters[0]!, set.sentinels[0]!];
+  await ask(master, "SET", "key", "value");
+  master.pause();
+  for (const node of [master, sentinel]) await node.restart({ keepData: true });
+  expect([await ask(master, "GET", "key"), await ask(sentinel, "PING")]).toEqual(["value", "PONG"]);
+});

@@ -1,0 +1,156 @@
+// Wrong options and arguments of the library, as JavaScript callers can pass them: each error names the mistake.
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { writeFileSync } from "node:fs";
+import {
+  type EmbeddedCluster,
+  startCluster,
+  StartError,
+  startSentinels,
+  startServer,
+} from "../../src/embed/index.ts";
+import { fileScope } from "../support/cleanup.ts";
+import { ask, Client } from "../support/client.ts";
+import { freePortRun } from "../support/ports.ts";
+import { tempDir } from "../support/temp.ts";
+
+const dir = tempDir(fileScope());
+writeFileSync(`${dir}/file`, "");
+
+/** Calls a function without its types. */
+const call = (method: (...args: never[]) => unknown, ...args: readonly unknown[]): unknown =>
+  Reflect.apply(method, undefined, args);
+
+async function expectStartError(start: unknown, message: string): Promise<void> {
+  const outcome = await (start as ReturnType<typeof startServer>).then(
+    (started) => started.stop(),
+    (error: unknown) => error,
+  );
+  expect(outcome).toBeInstanceOf(StartError);
+  expect((outcome as Error).message).toContain(message);
+}
+
+const starts = { startCluster, startSentinels, startServer };
+
+test.each<[keyof typeof starts, unknown, string]>([
+  ["startCluster", { master: 1 }, "startCluster has no option 'master': did you mean 'masters'?"],
+  ["startCluster", 3, "the options of startCluster must be an object, not 3"],
+  ["startCluster", { masters: "3" }, 'not "3"'],
+  ["startCluster", { timeoutMs: "soon" }, 'timeoutMs must be a number of 0 or more, not "soon"'],
+  ["startCluster", { dir: `${dir}/file/sub` }, `${dir}/file/sub`],
+  ["startServer", { maxmemory: "1gb" }, "'maxmemory' is a directive and belongs in config"],
+  ["startServer", { masters: 3 }, "its options are port, dir, config, timeoutMs, onCrash"],
+  ["startServer", { port: 70_000 }, "port must be a whole number from 1 to 65535, not 70000"],
+  ["startServer", { dir: 1 }, "dir must be a string, not 1"],
+  ["startServer", { dir: `${dir}/file` }, `${dir}/file`],
+  ["startServer", { config: "redis.conf" }, 'config must be an object, not "redis.conf"'],
+  ["startServer", { config: { save: null } }, "config.save must be"],
+  ["startServer", { config: { save: [[60, 1]] } }, "config.save must be"],
+  ["startServer", { onCrash: true }, "onCrash must be a function, not true"],
+  ["startSentinels", { sentinel: 1 }, "did you mean 'sentinels'?"],
+  ["startSentinels", { downAfterMs: 0.5 }, "downAfterMs must be a whole number"],
+])("%s(%j)", (name, options, message) => expectStartError(call(starts[name], options), message));
+
+test.each(Object.entries(starts))("%s names a missing temporary directory", async (_, start) => {
+  const before = process.env["TMPDIR"];
+  process.env["TMPDIR"] = `${dir}/missing`;
+  try {
+    await expectStartError(start(), `${dir}/missing: No such file or directory`);
+  } finally {
+    if (before === undefined) delete process.env["TMPDIR"];
+    else process.env["TMPDIR"] = before;
+  }
+});
+
+test("numbers from environment variables and unset values are accepted", async () => {
+  const port = await freePortRun(2);
+  const options = { masters: 1, port: String(port), timeoutMs: "30000", dir: undefined, onCrash: null };
+  await using cluster = (await call(startCluster, {
+    ...options,
+    config: { requirepass: undefined },
+  })) as EmbeddedCluster;
+  expect(cluster.ports).toEqual([port, port + 1]);
+  expect(await ask({ port }, "PING")).toBe("PONG");
+  await cluster.until("ok", Infinity);
+});
+
+describe("methods", () => {
+  let cluster: EmbeddedCluster;
+
+  beforeAll(async () => {
+    cluster = await startCluster({ masters: 1, replicas: 0 });
+  });
+
+  afterAll(() => cluster.stop());
+
+  test("that return a promise reject", async () => {
+    const node = cluster.ownerOf("key");
+    const slots = [{ start: 0, end: 1 }];
+    const cases: [(...args: never[]) => unknown, unknown[], string][] = [
+      [cluster.until, ["failover"], `"ok", "failed over", "resharded" or a function, not "failover"`],
+      [cluster.until, [Promise.resolve(true)], "or a function, not a Promise"],
+      [cluster.until, ["ok", { timeout: 1 }], "timeoutMs must be a number of 0 or more, not an object"],
+      [cluster.failover, [undefined], "replica must be one of cluster.nodes, not undefined"],
+      [cluster.failover, [node.port], `replica must be one of cluster.nodes, not ${node.port}`],
+      [cluster.fill, [], "count must be"],
+      [cluster.fill, [-1], "not -1"],
+      [cluster.addNode, [{ replicaof: node }], "did you mean 'replicaOf'?"],
+      [cluster.addNode, [{ replicaOf: node.id }], "replicaOf must be one of cluster.nodes"],
+      [cluster.reshard, [{ slots }], "to must be one of cluster.nodes, not undefined"],
+      [cluster.reshard, [{ slots: 100, to: node }], "slots must be an array"],
+      [cluster.reshard, [{ slots: [1], to: node }], "slots[0] must be an object"],
+      [cluster.reshard, [{ slots: [{ start: 5, end: 4 }], to: node }], "slots[0].end must be"],
+      [cluster.clock.advance, ["1h"], 'not "1h"'],
+      [node.restart, [{ keepdata: true }], "did you mean 'keepData'?"],
+      [node.restart, [{ keepData: "yes" }], "keepData must be a boolean"],
+      [node.restart, [true], "the options of restart must be an object, not true"],
+    ];
+    for (const [method, args, message] of cases) await expect(call(method, ...args)).rejects.toThrow(message);
+    expect(cluster.nodes).toHaveLength(1);
+  });
+
+  test("that return at once throw", () => {
+    const node = cluster.ownerOf("key");
+    const cases: [(...args: never[]) => unknown, unknown[], string][] = [
+      [
+        cluster.partition,
+        [node],
+        `group 1 of partition must be an array such as [node], not the node on port ${node.port}`,
+      ],
+      [
+        cluster.partition,
+        [[node], ["client"]],
+        'in group 2 of partition must be one of cluster.nodes, not "client"',
+      ],
+      [cluster.ownerOf, [42], "key must be a string or a Uint8Array, not 42"],
+      [cluster.replicaOf, [], "key must be a string or a Uint8Array, not undefined"],
+      [cluster.delay, [node, 50], "to must be one of cluster.nodes, not 50"],
+      [cluster.delay, [node, node], "ms must be a number of 0 or more, not undefined"],
+      [cluster.drop, [null], "rate must be"],
+      [node.failOn, ["get"], 'the options of failOn must be an object, not "get"'],
+      [node.failOn, [{ command: "get" }], "error must be a string, not undefined"],
+      [node.failOn, [{ error: "ERR no" }], "command must be a string, not undefined"],
+      [node.failOn, [{ command: "get", error: "ERR no", key: ["a"] }], "key must be a string or a RegExp"],
+      [node.slowOn, [{ command: "get", ms: 1, time: 1 }], "did you mean 'times'?"],
+      [node.slowOn, [{ command: "get" }], "ms must be"],
+    ];
+    for (const [method, args, message] of cases) expect(() => call(method, ...args)).toThrow(message);
+  });
+
+  test("restart can be a hook, which runners call with their context", async () => {
+    class TestContext {
+      readonly name = "a test";
+    }
+    const node = cluster.ownerOf("key");
+    for (const context of [new TestContext(), () => {}]) await call(node.restart, context);
+    expect(await ask(node, "PING")).toBe("PONG");
+  });
+
+  test("the error of failOn reaches the client as UTF-8", async () => {
+    const node = cluster.ownerOf("key");
+    node.failOn({ command: "ping", error: "ERR ключ", times: 1 });
+    const client = await Client.open(node.port);
+    const { raw } = await client.reply("PING");
+    client.close();
+    expect(raw.toString()).toBe("-ERR ключ\r\n");
+  });
+});
