@@ -1,7 +1,15 @@
 // A large file written in pieces beside the one it replaces, and put in its place once all of it is on disk. Until then
 // the old file is whole under its name; a file given up leaves nothing behind.
 import { close, closeSync, openSync, writeSync } from "node:fs";
-import { asDiskError, attempt, type DiskError, NO_FILE, replaceablePath, temporaryOf } from "./disk.ts";
+import {
+  asDiskError,
+  attempt,
+  type DiskError,
+  NO_FILE,
+  problemOf,
+  replaceablePath,
+  temporaryOf,
+} from "./disk.ts";
 import { contained, FaultDomain, type Resource } from "./fault-domain.ts";
 import { syncDirectory, syncDirectoryInBackground, syncFile, syncFileInBackground } from "./files/fsync.ts";
 import { removeOpenFile, renameOverLarge } from "./files/open-file-names.ts";
@@ -62,17 +70,28 @@ export class NewFile implements Resource {
 
   /** Lets the disk begin with what was written so far, if that is much; the caller goes on meanwhile. */
   syncAhead(): void {
-    if (this.isLasting && !this.#isSyncing && this.#unsynced >= SYNC_EVERY) this.#sync();
+    if (!this.isLasting || this.#isSyncing || this.#unsynced < SYNC_EVERY) return;
+    // A second descriptor, because `finish` may close the first meanwhile. Linux reports a write error to both.
+    problemOf(() =>
+      this.#sync(
+        undefined,
+        attempt(this.#path, () => openSync(this.#temporary, "r+")),
+      ),
+    );
   }
 
-  /** Puts the file in its place and holds the caller until that is on disk. Throws DiskError: `abandon` it then. */
-  finish(): void {
-    attempt(this.#path, () => {
+  /**
+   * Puts the file in its place and holds the caller until that is on disk. Throws DiskError: `abandon` it then.
+   * @param path another place on the same file system
+   */
+  finish(path = this.#path): void {
+    attempt(path, () => {
       this.flush();
+      if (this.#problem !== undefined) throw this.#problem;
       if (this.isLasting) syncFile(this.#file);
       this.#close();
-      if (this.isLasting) syncDirectory(this.#path, () => this.#replace());
-      else this.#replace();
+      if (this.isLasting) syncDirectory(path, () => this.#replace(path));
+      else this.#replace(path);
     });
   }
 
@@ -116,8 +135,8 @@ export class NewFile implements Resource {
     this.abandon();
   }
 
-  #replace(): void {
-    renameOverLarge(this.#temporary, this.#path);
+  #replace(path = this.#path): void {
+    renameOverLarge(this.#temporary, path);
   }
 
   #close(): void {
@@ -146,7 +165,9 @@ export class NewFile implements Resource {
     this.#unsynced += bytes.length;
   }
 
-  #sync(done?: (problem: DiskError | undefined) => void): void {
+  /** @param file another descriptor than the file's own is closed afterwards */
+  #sync(done: ((problem: DiskError | undefined) => void) | undefined, file = this.#file): void {
+    const isOwn = file === this.#file;
     this.#isSyncing = true;
     this.#unsynced = 0;
     if (done !== undefined) this.#afterSync = done;
@@ -156,7 +177,8 @@ export class NewFile implements Resource {
       this.#afterSync = undefined;
       then?.(this.#problem);
     });
-    syncFileInBackground(this.#file, (error) => {
+    syncFileInBackground(file, (error) => {
+      if (!isOwn) close(file, () => {});
       this.#isSyncing = false;
       if (this.#isAbandoned) return this.#closeLater(); // also in a domain that has failed
       synced(error);

@@ -7,7 +7,7 @@ import type { Clients } from "../client/clients.ts";
 import type { NodeReplication } from "../replication/replication.ts";
 import { NEEDS_GO, NEEDS_WRITE_GO, type Gates } from "../client/gates.ts";
 
-export type PausePurpose = "operator" | "failover" | "script" | "shutdown";
+export type PausePurpose = "operator" | "failover" | "script" | "shutdown" | "aof";
 export type PauseReach = "all" | "write";
 
 interface Pause {

@@ -9,6 +9,7 @@ import { beyond, codecOf, isDatabase, KeyspaceSink } from "../../rdb/keyspace-si
 import { HIDDEN_STREAM_FIELD, REMARK_FIELD } from "../../rdb/writer.ts";
 import { RdbReader } from "../../rdb/reader.ts";
 import { type Holders, parseHolders } from "../../replication/holders.ts";
+import type { ReceivedBase } from "../persistence/aof/received-base.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
 import { isRefusal } from "../persistence/rdb-refusal.ts";
 import { StepPacer } from "../persistence/step-pacer.ts";
@@ -48,6 +49,8 @@ export class ReplicaLoader {
   #spooledBytes = 0;
   readonly #sink: KeyspaceSink;
   readonly #pacer: StepPacer;
+  /** Undefined = the AOF is off. */
+  readonly #aofBase: ReceivedBase | undefined;
 
   constructor(
     private readonly host: ReplicationHost,
@@ -57,6 +60,7 @@ export class ReplicaLoader {
     size: number | undefined,
   ) {
     this.#pacer = new StepPacer(host.stats, WORK_US);
+    this.#aofBase = host.aof.receiveBase();
     const codec = codecOf(host.rdb);
     this.#sink = new KeyspaceSink(host, {
       aux: (name, value) => this.#noteFact(name, value),
@@ -86,6 +90,7 @@ export class ReplicaLoader {
   take(bytes: Uint8Array): void {
     if (this.#isOver) return;
     const spool = this.#spool;
+    this.#aofBase?.write(bytes);
     this.#attempt(() => {
       if (this.#gathered !== undefined) return this.#gather(this.#gathered, bytes);
       if (spool === undefined) return this.#feed(bytes);
@@ -169,6 +174,7 @@ export class ReplicaLoader {
   #finish(): void {
     this.#attempt(() => this.#reader.finish());
     if (this.#isOver) return;
+    if (this.#aofBase !== undefined) this.host.aof.adoptBase(this.#aofBase, this.#reader.version);
     this.#end();
     this.listener.loaded(this.#streamDatabase, this.#holders);
   }
@@ -187,6 +193,7 @@ export class ReplicaLoader {
     this.#isOver = true;
     this.#reader.abandon();
     this.#checker.abandon();
+    this.#aofBase?.discard();
     this.#spool?.close();
     this.#spool = undefined;
   }

@@ -8,8 +8,10 @@ import {
   isFile,
   listDirectory,
   makeDirectory,
+  problemOf,
   readByteText,
   refuseSpecialFile,
+  remove,
   removeLater,
   rename,
   replaceFile,
@@ -33,6 +35,9 @@ import type { Config } from "../../config/config.ts";
 import type { Log } from "../../node/log.ts";
 import { FileClaim } from "../file-claim.ts";
 import { cannotLoad } from "../rdb-refusal.ts";
+
+/** What follows `appendfilename` in the name of a base that is still being written. */
+const TEMPORARY_BASE = /^\.(?:\d+|received)\.base\.(?:aof|rdb)\.tmp-\d+$/;
 
 export interface AofFilesHost {
   readonly config: Config;
@@ -134,11 +139,32 @@ export class AofFiles {
     this.save(this.#manifest);
   }
 
-  /** Throws DiskError; the manifest is what it was then. */
+  /** Throws DiskError; `manifest` is unchanged then. */
   save(manifest: AofManifest): void {
     replaceFile(this.#manifestPath, bytesOf(formatManifest(manifest)), this.host.isLasting);
     this.#manifest = manifest;
     this.#knownIn = this.directory;
+  }
+
+  /** Whether the manifest on disk may list the file. After `save` has failed, the old or the new manifest may be there. */
+  mayList({ name }: AofPart): boolean {
+    try {
+      return partsOf(this.#read()).some((part) => part.name === name);
+    } catch (error) {
+      if (error instanceof DiskError) return true;
+      throw error;
+    }
+  }
+
+  /** Deletes the incomplete base files that a killed process left. Throws DiskError. */
+  removeTemporaryFiles(): void {
+    for (const file of listDirectory(this.directory)) {
+      if (
+        file.startsWith(toUnicode(this.name)) &&
+        TEMPORARY_BASE.test(file.slice(toUnicode(this.name).length))
+      )
+        problemOf(() => remove(absolute(file, this.directory)));
+    }
   }
 
   /** The data are to be kept elsewhere from now on. */

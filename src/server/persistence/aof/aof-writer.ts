@@ -38,6 +38,8 @@ export interface AofWriterHost {
   readonly isSaving: boolean;
   /** So it is, and `no-appendfsync-on-rewrite`. */
   readonly skipsSync: boolean;
+  /** Called before replies are released under `always`. False = the node has stopped. */
+  beforeCommit?(): boolean;
   /** A sync begins, of all that the file was given. */
   syncBegins(): void;
   /** More of the log is on disk. */
@@ -114,6 +116,11 @@ export class AofWriter {
   /** Gives the file all that was logged. Throws DiskError. */
   drain(): void {
     if (this.#file !== undefined) this.#append(this.#file);
+  }
+
+  /** Drops the records that were not written yet. */
+  skip(): void {
+    this.stream.written(this.stream.length);
   }
 
   /**
@@ -291,6 +298,7 @@ export class AofWriter {
 
   /** Brings what was logged to the disk, and then the replies that waited for it to their clients. */
   #commit(): void {
+    if (this.host.beforeCommit?.() === false) return;
     const file = this.#file;
     if (file === undefined) return this.#release();
     if (this.#isCommitting) {

@@ -3,10 +3,14 @@
 // rewrite in the background makes a new base when they have grown long.
 //
 //   off -> waiting for its first base, while what changes gathers in an increment of its own -> on
+//
+// After a full sync the received RDB becomes the base (received-base.ts). With `appendfsync always`, no write is acknowledged while
+// the first base is missing (write-barrier.ts).
+import { RDB_VERSION } from "../../../../assembly/rdb/format.ts";
 import type { AppendOnly } from "../../../commands/administration.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { AppendFile } from "../../../io/append-file/append-file.ts";
-import { DiskError, remove, sizeOf } from "../../../io/disk.ts";
+import { DiskError, problemOf, remove, sizeOf } from "../../../io/disk.ts";
 import { type OutputBuffer, turn } from "../../../io/turn.ts";
 import {
   type AofManifest,
@@ -33,20 +37,26 @@ import { AofFiles, type AofFilesHost } from "./aof-files.ts";
 import { AofLoad } from "./aof-loader.ts";
 import type { AofReplayHost } from "./aof-replay.ts";
 import { AofWriter } from "./aof-writer.ts";
+import { ReceivedBase } from "./received-base.ts";
 import { RetryLimit } from "./retry-limit.ts";
+import { WriteBarrier, type WriteBarrierParts } from "./write-barrier.ts";
 
-export interface AofHost extends SnapshotFileHost, AofFilesHost, AofReplayHost {
+export interface AofHost extends SnapshotFileHost, AofFilesHost, AofReplayHost, WriteBarrierParts {
   readonly gates: Gates;
   readonly latencyMonitor: LatencyMonitor;
   readonly databases: NodeDatabases;
   readonly frame: ExecutionFrame;
   readonly persistence: NodePersistence;
   readonly cluster: Cluster | undefined;
+  readonly replication: { readonly isFollowing: boolean };
+  readonly scripting: { readonly isHalfDone: boolean };
   /** The data are on their way into memory. */
   readonly isLoading: boolean;
   /** Nothing can be promised any more: the node ends at once. */
   giveUp(reason: string): void;
 }
+
+type AofState = "off" | "waiting" | "on";
 
 interface Rewrite {
   readonly file: SnapshotFile;
@@ -59,7 +69,7 @@ interface Rewrite {
 
 export class NodeAof implements AppendOnly {
   readonly #stream: AofStream;
-  state: "off" | "waiting" | "on" = "off";
+  #state: AofState = "off";
   /** How the last rewrite ended, and how long it took; -1 = there was none. */
   lastSucceeded = true;
   lastSeconds = -1;
@@ -73,6 +83,7 @@ export class NodeAof implements AppendOnly {
   readonly #limit = new RetryLimit();
   readonly #files: AofFiles;
   readonly #writer: AofWriter;
+  readonly #barrier: WriteBarrier;
   /** Bytes of all files but the increment at hand. */
   #settledBytes = 0;
   #rewrite: Rewrite | undefined;
@@ -85,6 +96,7 @@ export class NodeAof implements AppendOnly {
     const { config, log } = host;
     this.#stream = new AofStream(() => host.memory.nowMs);
     this.#files = new AofFiles(host);
+    this.#barrier = new WriteBarrier(host);
     this.#writer = new AofWriter(this.#stream, {
       mutations: host.mutations,
       nowMs: monotonicMs,
@@ -98,6 +110,7 @@ export class NodeAof implements AppendOnly {
       get skipsSync() {
         return config.flag("no-appendfsync-on-rewrite") && isSaving();
       },
+      beforeCommit: () => this.#savePassedWrites(),
       syncBegins: () => this.syncBegins(),
       synced: () => this.synced(),
       waited: (event, ms) => host.latencyMonitor.note(event, ms),
@@ -108,7 +121,11 @@ export class NodeAof implements AppendOnly {
       warn: (text) => log.warn(text),
     });
     const isSaving = (): boolean => this.isRewriting || host.persistence.isSaving;
-    config.watch("appendfsync", (policy) => (this.#writer.policy = policy));
+    config.watch("appendfsync", (policy) => {
+      this.#writer.policy = policy;
+      this.#enter(this.state);
+      if (!this.lastSucceeded && !this.isRewriting) this.#barrier.failed("the last rewrite has failed");
+    });
     config.watch("aof-timestamp-enabled", (isOn) => (this.#stream.hasTimestamps = isOn));
     config.onChange("appendonly", (isOn) => {
       if (host.isLoading) throw LOADING; // a rewrite of half the data would take the place of all of it
@@ -125,12 +142,35 @@ export class NodeAof implements AppendOnly {
       // Its base lies where the data were kept, and the manifest that is to name it is another one now.
       this.#abandonRewrite();
       log.warn("Background AOF rewrite terminated with error: dir was changed");
-      this.#failed();
+      this.#failed("dir was changed");
     });
     config.onChange("aof-disable-auto-gc", () => {
       // Until there is a base a dump may know the files by their manifest: see `staleMark`.
       if (this.state === "on") this.#files.removeHistory();
     });
+  }
+
+  get state(): AofState {
+    return this.#state;
+  }
+
+  #enter(state: AofState): void {
+    this.#state = state;
+    this.#barrier.set(state === "waiting" && this.#isAlways);
+  }
+
+  get #isAlways(): boolean {
+    return this.host.config.value("appendfsync") === "always";
+  }
+
+  /** True under `appendfsync always` while the first base is missing: nothing may be acknowledged. */
+  get lacksBase(): boolean {
+    return this.#barrier.isRaised;
+  }
+
+  /** True under `appendfsync always` while the files cannot reproduce everything that was logged. */
+  get isBehind(): boolean {
+    return this.state !== "off" && this.#isAlways && this.syncedTo < this.loggedTo;
   }
 
   get isRewriting(): boolean {
@@ -192,7 +232,7 @@ export class NodeAof implements AppendOnly {
 
   /** Why the disk does not take what is logged; undefined = it does. */
   get fault(): string | undefined {
-    return this.#writer.fault;
+    return this.#writer.fault ?? this.#barrier.fault;
   }
 
   /** Of files that are there, but lack what changes now, since nothing is logged to them. */
@@ -219,6 +259,7 @@ export class NodeAof implements AppendOnly {
   begin(): void {
     try {
       this.#files.know();
+      this.#files.removeTemporaryFiles();
       const { manifest } = this.#files;
       const isNew = this.#isStale || partsOf(manifest).length === 0;
       this.#goOn(isNew ? this.#withNewBase() : manifest);
@@ -234,11 +275,7 @@ export class NodeAof implements AppendOnly {
     if (this.state === "off") return true;
     this.host.log.notice("Calling fsync() on the AOF file.");
     try {
-      if (this.state === "waiting") {
-        this.#abandonRewrite();
-        this.#writer.stop(); // the base will have it
-        this.#goOn(this.#withNewBase());
-      }
+      if (this.state === "waiting") this.#writeFirstBase();
     } catch (error) {
       this.host.log.warn(`Cannot write the first AOF base file: ${refusalText(error)}`);
       return false;
@@ -288,7 +325,7 @@ export class NodeAof implements AppendOnly {
       return true;
     } catch (error) {
       log.warn(`Can't rewrite append only file in background: ${refusalText(error)}`);
-      this.#failed();
+      this.#failed(refusalText(error));
       return false;
     }
   }
@@ -301,9 +338,11 @@ export class NodeAof implements AppendOnly {
 
   /** To be called now and then. */
   tick(): void {
+    if (!this.#savePassedWrites()) return;
     this.#writer.tick();
     if (this.state === "on" && this.#files.areGone) this.#beginAnew();
     if (this.isRewriting || this.host.isLoading || !this.#limit.allows(monotonicMs())) return;
+    if (this.host.scripting.isHalfDone) return; // a base must not contain part of a script's writes
     if (this.isScheduled) return void this.rewriteInBackground();
     const growth = this.#growth;
     if (growth === undefined) return;
@@ -315,7 +354,7 @@ export class NodeAof implements AppendOnly {
   #beginAnew(): void {
     this.host.log.warn("The append-only file was removed while it was written: it is made anew");
     this.#abandonRewrite();
-    this.state = "waiting";
+    this.#enter("waiting");
     this.scheduleRewrite();
   }
 
@@ -327,6 +366,35 @@ export class NodeAof implements AppendOnly {
     if (limit === 0 || this.sizeBytes <= config.number("auto-aof-rewrite-min-size")) return undefined;
     const growth = Math.floor((this.sizeBytes * 100) / Math.max(1, this.baseBytes)) - 100;
     return growth >= limit ? growth : undefined;
+  }
+
+  /**
+   * Blocks until the first base is on disk, if a reply is waiting for it. Returns false if the disk failed and the node has stopped.
+   */
+  #savePassedWrites(): boolean {
+    const { host } = this;
+    if (!this.#barrier.wasPassed || host.replication.isFollowing || host.scripting.isHalfDone) return true;
+    try {
+      this.#writeFirstBase();
+      return true;
+    } catch (error) {
+      host.giveUp(
+        `Cannot write the first AOF base file when the AOF fsync policy is 'always': ${refusalText(error)}`,
+      );
+      return false;
+    }
+  }
+
+  /** Ends the waiting state with a blocking write. Held replies stay held. Throws what the disk or memory refuses. */
+  #writeFirstBase(): void {
+    this.#abandonRewrite();
+    this.isScheduled = true; // until it has succeeded
+    const manifest = this.#withNewBase();
+    this.#writer.skip(); // the base has these records
+    this.#goOn(manifest);
+    this.isScheduled = false;
+    this.lastSucceeded = true;
+    this.#writer.rewritten();
   }
 
   /** Writes a base while everything waits. Throws what the disk or memory refuses. */
@@ -348,12 +416,17 @@ export class NodeAof implements AppendOnly {
     const increment = last ?? nextIncrement(manifest, this.#files.name);
     this.host.log.notice(`${last === undefined ? "Creating" : "Opening"} AOF incr file ${increment.name}`);
     const file = new AppendFile(this.#files.pathOf(increment), last === undefined, this.host.isLasting);
-    if (last === undefined) this.#files.save(withIncrement(manifest, increment));
-    this.#settledBytes = this.#files.sizeBytes() - file.sizeBytes;
-    const { base } = manifest;
-    this.baseBytes = base === undefined ? 0 : sizeOf(this.#files.pathOf(base));
-    this.#writer.goOnIn(file);
-    this.state = "on";
+    try {
+      if (last === undefined) this.#files.save(withIncrement(manifest, increment));
+      this.#settledBytes = this.#files.sizeBytes() - file.sizeBytes;
+      const { base } = manifest;
+      this.baseBytes = base === undefined ? 0 : sizeOf(this.#files.pathOf(base));
+      this.#writer.goOnIn(file);
+    } catch (error) {
+      file.close();
+      throw error;
+    }
+    this.#enter("on");
     this.#isInterrupted = false;
     this.#files.removeHistory();
   }
@@ -408,7 +481,7 @@ export class NodeAof implements AppendOnly {
       this.#replaceBase(rewrite);
     } catch (error) {
       log.warn(`Background AOF rewrite terminated with error: ${refusalText(error)}`);
-      return this.#failed();
+      return this.#failed(refusalText(error));
     }
     this.lastSucceeded = true;
     this.#limit.reset();
@@ -420,11 +493,11 @@ export class NodeAof implements AppendOnly {
     try {
       this.#files.save(withBase(this.#files.manifest, base, following));
     } catch (error) {
-      remove(this.#files.pathOf(base));
+      if (!this.#files.mayList(base)) remove(this.#files.pathOf(base));
       throw error;
     }
     if (this.state !== "off") {
-      this.state = "on";
+      this.#enter("on");
       this.#settledBytes = this.#files.sizeBytes() - this.#writer.sizeBytes;
       this.baseBytes = this.sizeBytes;
       this.#writer.rewritten();
@@ -432,7 +505,8 @@ export class NodeAof implements AppendOnly {
     this.#files.removeHistory();
   }
 
-  #failed(): void {
+  #failed(reason: string): void {
+    this.#barrier.failed(reason);
     this.lastSucceeded = false;
     this.#limit.failed(monotonicMs());
     if (this.state === "waiting") this.isScheduled = true;
@@ -440,23 +514,33 @@ export class NodeAof implements AppendOnly {
 
   #turnOn(): void {
     if (this.state !== "off") return;
-    this.state = "waiting";
+    this.#enter("waiting");
     this.#abandonRewrite(); // what has changed since it began is nowhere
-    if (this.host.changes.isAmidUnit) {
-      this.host.log.warn("AOF was enabled during a transaction: it begins when that is over.");
-      this.isScheduled = true;
-    } else if (!this.rewriteInBackground()) {
-      this.state = "off";
-      this.isScheduled = false;
-      throw new ConfigError("Unable to turn on AOF. Check server logs.");
-    }
+    if (this.host.changes.isAmidUnit ? this.#startAfterTransaction() : this.rewriteInBackground()) return;
+    this.#writer.stop();
+    this.#enter("off");
+    this.isScheduled = false;
+    throw new ConfigError("Unable to turn on AOF. Check server logs.");
+  }
+
+  /** Schedules the first rewrite. Opens an increment already, so that the writer holds the transaction's reply. */
+  #startAfterTransaction(): boolean {
+    const { log } = this.host;
+    log.warn("AOF was enabled during a transaction: it begins when that is over.");
+    this.scheduleRewrite();
+    const problem = problemOf(() => {
+      this.#files.prepare(false);
+      this.#beginIncrement();
+    });
+    if (problem !== undefined) log.warn(`Can't open the append-only file: ${problem.reason}`);
+    return problem === undefined;
   }
 
   #turnOff(): void {
     this.#isInterrupted = false;
     if (this.state === "off") return;
     this.host.changes.apart(); // in a transaction, what was written before this ends here
-    this.state = "off";
+    this.#enter("off");
     this.isScheduled = false;
     this.#abandonRewrite();
     this.#writer.stop();
@@ -470,12 +554,47 @@ export class NodeAof implements AppendOnly {
     this.#isInterrupted = true;
   }
 
-  /** What is in memory now goes to a new base. */
+  /** What is in memory now goes to a new base. Also called when a replica is promoted. */
   resume(): void {
+    this.#barrier.ignorePastWrites();
     if (!this.#isInterrupted) return;
     this.#isInterrupted = false;
-    this.state = "waiting";
+    this.#enter("waiting");
+    try {
+      // An empty base takes no time, and then the discarded keys cannot come back after a crash.
+      if (this.host.keys.total() === 0) return this.#writeFirstBase();
+    } catch (error) {
+      this.host.log.warn(`Cannot write the first AOF base file: ${refusalText(error)}`);
+    }
     this.rewriteInBackground(); // tried again where that fails
+  }
+
+  /** A full sync starts. Returns the file for its RDB, or undefined if the AOF is off. */
+  receiveBase(): ReceivedBase | undefined {
+    if (this.state === "off" && !this.#isInterrupted) return undefined;
+    const path = this.#files.pathOf({ name: `${this.#files.name}.received.base.rdb` });
+    return new ReceivedBase(path, this.host.isLasting);
+  }
+
+  /**
+   * The received RDB was loaded and is exactly what memory contains: it replaces the AOF's files. If that fails, `resume` writes a base.
+   */
+  adoptBase(received: ReceivedBase, rdbVersion: number): void {
+    if (!this.#isInterrupted) return;
+    const { config, log } = this.host;
+    const problem = problemOf(() => {
+      this.#files.prepare(false);
+      const base = nextBase(this.#files.manifest, this.#files.name, true);
+      received.moveTo(this.#files.pathOf(base));
+      this.#goOn(withBase(this.#files.manifest, base, undefined));
+      log.notice(`The RDB received from the master is the AOF base file ${base.name}`);
+    });
+    if (problem !== undefined)
+      return log.warn(`Cannot use the received RDB as the AOF base: ${problem.reason}`);
+    // The base is to end up in the configured format, and in an RDB version that Redis 7.0 reads.
+    this.isScheduled = !config.flag("aof-use-rdb-preamble") || rdbVersion > RDB_VERSION;
+    this.lastSucceeded = true;
+    this.#limit.reset();
   }
 
   #abandonRewrite(): void {

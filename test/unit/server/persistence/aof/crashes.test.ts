@@ -56,6 +56,8 @@ class Story {
       this.node.aof.begin();
     },
     write: async (): Promise<void> => {
+      // Writes are postponed until then.
+      if (this.node.aof.lacksBase) await this.steps.done();
       for (let i = 0; i < 3; i++) {
         this.#writer.say("SET", `key:${this.#ends.length}`, "value");
         this.#ends.push(this.node.aof.loggedTo);
@@ -69,6 +71,8 @@ class Story {
       this.#ask("SAVE");
       this.#allSaved();
     },
+    relax: (): void => this.#ask("CONFIG", "SET", "appendfsync", "everysec"),
+    strict: (): void => this.#ask("CONFIG", "SET", "appendfsync", "always"),
     on: (): void => this.#ask("CONFIG", "SET", "appendonly", "yes"),
     off: (): void => {
       const { state } = this.node.aof;
@@ -133,7 +137,8 @@ test.each([
   ["on from the start", "start write rewrite write done write rewrite done end"],
   ["turned off and on again", "start write off write save write on write done write"],
   ["rewritten while it is off", "start write off write save write rewrite write done write on write done"],
-  ["ended before the first base is there", "write save write on write end"],
+  ["ended before the first base is there", "write save write relax on write strict end"],
+  ["written before the first base is there", "write save write relax on write strict done write"],
   ["tidied up while it is off", "start keep write rewrite done off write save tidy"],
   ["tidied up before the first base is there", "start keep write rewrite done off write save on tidy done"],
 ])("%s", (_, words) => new Story(words.startsWith("start") ? {} : { appendonly: "no" }).play(words), 120_000);

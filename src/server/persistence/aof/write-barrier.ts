@@ -1,0 +1,53 @@
+// With `appendfsync always`, an AOF without its first base cannot reproduce any write. Until the base is on disk, writes are
+// postponed. After an attempt to write the base has failed, they are refused instead, because the next attempt may be minutes away.
+import type { Gates } from "../../client/gates.ts";
+import type { Pauses } from "../../node/pauses.ts";
+import type { Changes } from "../../writes/changes.ts";
+
+export interface WriteBarrierParts {
+  readonly changes: Changes;
+  readonly gates: Gates;
+  readonly pauses: Pauses;
+}
+
+export class WriteBarrier {
+  isRaised = false;
+  /** Why writes are refused; undefined = they are postponed, or the barrier is down. */
+  fault: string | undefined;
+  #loggedWrites = 0;
+
+  constructor(private readonly parts: WriteBarrierParts) {}
+
+  /** True if a write has passed: the rest of a transaction or script that was already running. */
+  get wasPassed(): boolean {
+    return this.isRaised && this.parts.changes.loggedWrites !== this.#loggedWrites;
+  }
+
+  set(isRaised: boolean): void {
+    if (isRaised === this.isRaised) return;
+    const { gates, pauses } = this.parts;
+    this.isRaised = isRaised;
+    this.fault = undefined;
+    if (isRaised) {
+      this.ignorePastWrites();
+      pauses.begin("aof", "write", Infinity);
+    } else {
+      pauses.end("aof");
+    }
+    gates.refresh();
+  }
+
+  /** No client waits for a reply to the writes logged so far. */
+  ignorePastWrites(): void {
+    this.parts.changes.flush();
+    this.#loggedWrites = this.parts.changes.loggedWrites;
+  }
+
+  /** An attempt to write the base has failed. */
+  failed(reason: string): void {
+    if (!this.isRaised) return;
+    this.fault = reason;
+    this.parts.gates.refresh();
+    this.parts.pauses.end("aof");
+  }
+}
