@@ -9,8 +9,6 @@ export class AofError extends Error {
   constructor(
     reason: string,
     readonly offset: number,
-    /** False = it is whole, but not for this server: tools that mend files find nothing to mend. */
-    readonly isDamage = true,
   ) {
     super(reason);
   }

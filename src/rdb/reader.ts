@@ -140,6 +140,14 @@ const NOTHING = new Uint8Array(0);
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
+/** The length of the longest signature. */
+export const RDB_SIGNATURE_BYTES = 6;
+
+/** True if the bytes start like an RDB of Redis or Valkey, whether or not its version is supported. */
+export function hasRdbSignature(bytes: Uint8Array): boolean {
+  return /^(?:REDIS|VALKEY)/.test(decoder.decode(bytes.subarray(0, RDB_SIGNATURE_BYTES)));
+}
+
 export class RdbReader {
   /** Version in the file's head; 0 until that is read. */
   version = 0;
@@ -325,6 +333,9 @@ export class RdbReader {
   #head(): void {
     const at = this.#take(HEAD_LENGTH);
     const head = decoder.decode(this.#bytes.subarray(at, at + HEAD_LENGTH));
+    const valkeyVersion = /^VALKEY(\d{3})$/.exec(head)?.[1];
+    if (valkeyVersion !== undefined)
+      throw new RdbError(`RDB version ${Number(valkeyVersion)} of Valkey 9 or later is not supported`);
     if (!head.startsWith("REDIS")) throw new RdbError("wrong signature, this is no RDB");
     const digits = head.slice(5);
     const version = /^\d{4}$/.test(digits) ? Number(digits) : 0;

@@ -60,12 +60,14 @@ async function refuseUsed(node: LiveNode): Promise<void> {
   const { myself, nodes } = node.first;
   const keyspace = await node.text("INFO", "keyspace");
   const flaw = [
-    nodes.length > 1 &&
-      `knows a cluster of ${nodes.length} nodes already: CLUSTER RESET HARD has it forget them`,
-    /^db\d+:/m.test(keyspace) && "holds keys: FLUSHALL deletes them",
-    myself.slots.length > 0 && "has slots already: CLUSTER RESET HARD takes them away",
+    nodes.length > 1 && `belongs to another cluster of ${nodes.length} nodes`,
+    /^db\d+:/m.test(keyspace) && "holds keys",
+    myself.slots.length > 0 && "has slots already",
   ].find((text) => text !== false);
-  if (flaw !== undefined) throw new OperatorError(`${node.address} ${flaw}`);
+  if (flaw !== undefined)
+    throw new OperatorError(
+      `${node.address} ${flaw}: check the address, or start a new node in an empty directory`,
+    );
 }
 
 /** The cluster as it is with the new node in it. */

@@ -36,7 +36,7 @@ export async function surveyCluster(cluster: LiveCluster, by: Measure, dialogue:
   const served = countSlots(masters.flatMap(({ slots }) => slots));
   if (served < SLOT_COUNT)
     throw new OperatorError(
-      `${SLOT_COUNT - served} slots are served by nobody: wait for a replica to take over, or see redis-cli --cluster fix`,
+      `${SLOT_COUNT - served} slots have no reachable master: start the master, or wait for a replica to take over`,
     );
   const keys = new Float64Array(SLOT_COUNT);
   const loads = new Float64Array(SLOT_COUNT).fill(1);

@@ -15,6 +15,7 @@ import { StartError } from "../config/start-error.ts";
 import type { NodeDatabases } from "../writes/databases.ts";
 import type { NodeAof } from "./aof/aof.ts";
 import { AofLoad } from "./aof/aof-loader.ts";
+import { DataFileName, type DataFileNameHost } from "./data-file-name.ts";
 import { type LoadOptions, markInDump, openDump, verifiesRdb } from "./dump-loader.ts";
 import { FileClaim } from "./file-claim.ts";
 import { cannotLoad } from "./rdb-refusal.ts";
@@ -25,7 +26,7 @@ import { refusalText, SnapshotFile, type SnapshotFileHost } from "./snapshot-fil
 /** After a background save failed, save points wait this long before the next. */
 const RETRY_MS = 5000;
 
-export interface PersistenceHost extends SnapshotFileHost {
+export interface PersistenceHost extends SnapshotFileHost, DataFileNameHost {
   /** Where the node was started, absolute. */
   readonly directory: string;
   readonly replication: NodeReplication;
@@ -62,12 +63,14 @@ export class NodePersistence implements Persistence {
   #isCopyDue = false;
 
   readonly #claim: FileClaim;
+  readonly #name: DataFileName;
   /** Where the file is kept, absolute: `dir`, which may change. */
   directory: string;
 
   constructor(private readonly host: PersistenceHost) {
     this.directory = host.directory;
     this.#claim = new FileClaim(host, "dbfilename");
+    this.#name = new DataFileName(host, "dbfilename", (name) => exists(absolute(name, this.directory)));
     host.config.onChange("dir", () => this.#move());
   }
 
@@ -183,7 +186,7 @@ export class NodePersistence implements Persistence {
     if (!isLeft || config.flag("appendonly") || !this.host.isLasting || this.path === "") return;
     if (this.isWanted || !config.flag("rdb-del-sync-files")) return this.#writeCopy();
     try {
-      this.#claim.hold(this.path);
+      this.#hold();
       if (!exists(this.path)) return;
       log.notice("Removing the RDB file: this replica has persistence disabled");
       removeLater(this.path);
@@ -262,12 +265,20 @@ export class NodePersistence implements Persistence {
    * @param begun told of the history the data is part of, before the first key
    */
   beginLoading(isMaster: boolean, begun: (history: NonNullable<RdbOrigin["replication"]>) => void): void {
-    if (this.isWanted && this.path !== "") this.#claimAtStart();
     const { aof, config } = this.host;
+    this.#name.resolve(this.isWanted);
+    aof.resolveName();
+    if (this.isWanted && this.path !== "") this.#claimAtStart();
     // Without an append-only file yet, the data of a dump begin one.
     this.#load =
       (config.flag("appendonly") ? aof.openLoad(markInDump(this.path)) : undefined) ??
       openDump(this.path, this.host, { ...this.#loadOptions(isMaster), begun });
+  }
+
+  /** Reserves the file for this node, which may change `path`. Throws DiskError. */
+  #hold(): void {
+    this.#name.resolve(true);
+    this.#claim.hold(this.path);
   }
 
   #claimAtStart(): void {
@@ -351,7 +362,7 @@ export class NodePersistence implements Persistence {
     const { host } = this;
     this.filesBegun++;
     if (this.path === "") throw new DiskError(this.path, "dbfilename is empty");
-    this.#claim.hold(this.path);
+    this.#hold();
     this.#abandonCopy();
     return new SnapshotFile(host, this.path, {
       isAofBase: false,

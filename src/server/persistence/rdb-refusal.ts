@@ -11,6 +11,6 @@ export function isRefusal(error: unknown): error is RdbError | ReplyError | Disk
 }
 
 /** @param what a file, and the place in it where that is known */
-export function cannotLoad(what: string, reason: string, advice = ""): StartError {
-  return new StartError(onOneLine(`cannot load ${what}: ${reason}; it is left as it is${advice}`));
+export function cannotLoad(what: string, reason: string): StartError {
+  return new StartError(onOneLine(`cannot load ${what}: ${reason}; it is left as it is`));
 }

@@ -31,32 +31,40 @@ import {
 import { bytesOf, toUnicode } from "../../../resp/byte-text.ts";
 import { journalOf } from "../../../io/journal.ts";
 import { restoreEnd } from "../../../io/append-file/sync-journal.ts";
-import type { Config } from "../../config/config.ts";
-import type { Log } from "../../node/log.ts";
+import { DataFileName, type DataFileNameHost } from "../data-file-name.ts";
 import { FileClaim } from "../file-claim.ts";
 import { cannotLoad } from "../rdb-refusal.ts";
 
 /** What follows `appendfilename` in the name of a base that is still being written. */
 const TEMPORARY_BASE = /^\.(?:\d+|received)\.base\.(?:aof|rdb)\.tmp-\d+$/;
 
-export interface AofFilesHost {
-  readonly config: Config;
-  /** Knows where the data are kept. */
-  readonly persistence: { readonly directory: string };
-  /** False = the directory goes with this process. */
-  readonly isLasting: boolean;
-  readonly log: Log;
-}
+export type AofFilesHost = DataFileNameHost;
 
 export class AofFiles {
   #manifest = NO_FILES;
   /** Where that file lies. */
   #knownIn: string | undefined;
 
+  /** The base is the single file of a server before Redis 7, and is still in its old place. */
+  #isLegacy = false;
+
   readonly #claim: FileClaim;
+  readonly #ownName: DataFileName;
 
   constructor(private readonly host: AofFilesHost) {
     this.#claim = new FileClaim(host, "appendfilename");
+    this.#ownName = new DataFileName(
+      host,
+      "appendfilename",
+      (name) =>
+        exists(absolute(`${name}.manifest`, this.directory)) ||
+        exists(absolute(name, host.persistence.directory)),
+    );
+  }
+
+  /** See `DataFileName.resolve`. */
+  resolveName(willWrite: boolean): void {
+    this.#ownName.resolve(willWrite);
   }
 
   /** As the file says it. */
@@ -74,12 +82,14 @@ export class AofFiles {
   }
 
   pathOf({ name }: Pick<AofPart, "name">): string {
-    return absolute(toUnicode(name), this.directory);
+    return this.#isLegacy && name === this.name ? this.#oldPath : absolute(toUnicode(name), this.directory);
   }
 
   /** Reads the manifest, if there is one, unless that was done. Throws DiskError, also when it cannot be understood. */
   know(): void {
     if (this.#knownIn === this.directory) return;
+    this.#isLegacy = false;
+    this.resolveName(true);
     this.#claim.holdToRead(this.#oldPath);
     this.#manifest = this.#read();
     this.#knownIn = this.directory;
@@ -109,13 +119,13 @@ export class AofFiles {
     }
   }
 
-  /** Reads the manifest anew, and takes over an old file where that is all there is. Throws StartError. */
+  /** Reads the manifest anew, or uses an old single file as the base where that is all there is. Throws StartError. */
   open(): void {
     this.#knownIn = undefined;
     try {
       this.know();
-      this.#takeOver();
-      if (!exists(this.#manifestPath)) this.#refuseLeftovers();
+      this.#findLegacyFile();
+      if (!this.#isLegacy && !exists(this.#manifestPath)) this.#refuseLeftovers();
       for (const part of this.#manifest.increments) restoreEnd(this.pathOf(part));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
@@ -234,19 +244,25 @@ export class AofFiles {
       throw new DiskError(this.#manifestPath, `it is missing, and ${found} holds data`);
   }
 
-  /**
-   * The file of an older server becomes the base. It is moved after the manifest names it: a crash between the two shows
-   * as a base that is not there, and the next start goes on.
-   */
-  #takeOver(): void {
-    const old = this.#oldPath;
+  #findLegacyFile(): void {
     const { base, increments } = this.#manifest;
-    const moved = this.pathOf({ name: this.name });
-    const isHalfDone = base?.name === this.name && !exists(moved);
-    if (increments.length > 0 || (base !== undefined && !isHalfDone) || !isFile(old)) return;
+    const isHalfMigrated = base?.name === this.name && !exists(this.pathOf(base));
+    if (increments.length > 0 || (base !== undefined && !isHalfMigrated) || !isFile(this.#oldPath)) return;
+    this.#isLegacy = true;
+    this.#manifest = { ...NO_FILES, base: { name: this.name, seq: 1 }, baseSeq: 1 };
+  }
+
+  /**
+   * Moves an old single file into the directory. Called once it has loaded, so that a refused file stays where it was. The manifest is
+   * saved first: after a crash between the two steps the base is missing, and the next start repeats them. Throws DiskError.
+   */
+  migrateLegacyFile(): void {
+    if (!this.#isLegacy) return;
+    const old = this.#oldPath;
     makeDirectory(this.directory);
-    this.save({ ...NO_FILES, base: { name: this.name, seq: 1 }, baseSeq: 1 });
-    rename(old, moved);
+    this.save(this.#manifest);
+    rename(old, absolute(toUnicode(this.name), this.directory));
+    this.#isLegacy = false;
     this.host.log.notice(`Successfully migrated an old-style AOF file (${old}) into ${this.directory}`);
   }
 }

@@ -31,7 +31,7 @@ export class AofLoad implements DataLoad {
 
   /** Throws StartError when a file cannot be read. */
   constructor(
-    files: AofFiles,
+    private readonly files: AofFiles,
     private readonly host: AofLoaderHost,
   ) {
     const parts = partsOf(files.manifest);
@@ -65,6 +65,7 @@ export class AofLoad implements DataLoad {
   step(budgetUs?: number): boolean {
     try {
       if (!this.#load.step(budgetUs)) return false;
+      this.files.migrateLegacyFile();
     } catch (error) {
       this.close();
       throw refusalOfDisk(error);
@@ -140,9 +141,7 @@ const refusalOfDisk = (error: unknown): unknown =>
   error instanceof DiskError ? refusalOf(error.path, error) : error;
 
 function refusalOf(path: string, error: unknown): unknown {
-  if (error instanceof AofError) {
-    const advice = error.isDamage ? ": redis-check-aof --fix can cut it there" : "";
-    return cannotLoad(`${path}, at byte ${error.offset}`, error.message, advice);
-  }
+  // No repair is suggested: `redis-check-aof --fix` deletes everything after the offset, also in a format that it merely does not know.
+  if (error instanceof AofError) return cannotLoad(`${path}, at byte ${error.offset}`, error.message);
   return isRefusal(error) ? cannotLoad(path, error.message) : error;
 }

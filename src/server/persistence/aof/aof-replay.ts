@@ -5,7 +5,7 @@ import { unconnected } from "../../../io/sockets.ts";
 import { AofError, AofScanner } from "../../../log/aof-scanner.ts";
 import type { MutationLog } from "../../../log/mutation-log.ts";
 import { codecOf, KeyspaceSink, type KeyspaceParts } from "../../../rdb/keyspace-sink.ts";
-import { RdbReader } from "../../../rdb/reader.ts";
+import { hasRdbSignature, RDB_SIGNATURE_BYTES, RdbReader } from "../../../rdb/reader.ts";
 import { joinBytes } from "../../../resp/copies.ts";
 import type { ClientConnection } from "../../client/client.ts";
 import type { Clients } from "../../client/clients.ts";
@@ -16,7 +16,8 @@ import type { DataReader } from "../stepped-load.ts";
 import type { NodeFunctions } from "../../scripting/functions.ts";
 import { adoptStream } from "../../request/stream-client.ts";
 
-const RDB_HEAD = "REDIS";
+/** A file of commands starts with a RESP array or an annotation. */
+const FIRST_BYTES = "*#";
 
 export interface AofReplayHost extends KeyspaceParts {
   readonly arrivals: Arrivals;
@@ -74,7 +75,7 @@ export class AofReplay implements DataReader {
     if (this.#scanner !== undefined) return this.#scanner.feed(bytes);
     const all = joinBytes([this.#head, bytes]);
     this.#head = all;
-    if (all.length >= RDB_HEAD.length) this.#begin(all);
+    if (all.length >= RDB_SIGNATURE_BYTES) this.#begin(all);
   }
 
   /** No more will come. Throws as `feed`, and DiskError. */
@@ -101,7 +102,8 @@ export class AofReplay implements DataReader {
 
   #begin(all: Uint8Array): void {
     this.#head = new Uint8Array(0);
-    if (new TextDecoder().decode(all.subarray(0, RDB_HEAD.length)) !== RDB_HEAD) return this.#scan(all);
+    if (all.length === 0 || FIRST_BYTES.includes(String.fromCharCode(all[0]!))) return this.#scan(all);
+    if (!hasRdbSignature(all)) throw new AofError("unknown file format, neither an RDB nor RESP commands", 0);
     const library = (code: Uint8Array): void => this.host.functions.take(code);
     this.#sink = new KeyspaceSink(this.host, { aux: () => {}, library });
     const codec = codecOf(this.host.rdb);
@@ -127,7 +129,7 @@ export class AofReplay implements DataReader {
     memory.withExpired(EXPIRED_ALIVE, () => dispatcher.receive(client, requests));
     mutations.isMuted = false;
     if (this.#fault !== undefined)
-      throw new AofError(`it holds ${this.#fault.what}`, endsAt - this.#fault.beforeEnd, false);
+      throw new AofError(`it holds ${this.#fault.what}`, endsAt - this.#fault.beforeEnd);
     if (client.isFinishing) throw new AofError("a request that cannot be read", endsAt);
   }
 

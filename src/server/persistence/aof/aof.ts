@@ -255,6 +255,11 @@ export class NodeAof implements AppendOnly {
     return this.#isStale || partsOf(manifest).length === 0 ? undefined : new AofLoad(this.#files, this.host);
   }
 
+  /** Called at the start: switches to this node's own files if the configured ones belong to another node. */
+  resolveName(): void {
+    this.#files.resolveName(false);
+  }
+
   /** Goes on in the files that are there, or begins with what is in memory. Throws StartError when the disk refuses. */
   begin(): void {
     try {

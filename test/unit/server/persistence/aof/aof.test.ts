@@ -354,7 +354,7 @@ test("whatever the files hold, they are loaded or refused", async () => {
   expect(await attacked("aof", 500)).toBeGreaterThan(10);
 }, 120_000);
 
-test("only of damage the start says that a tool can mend it", () => {
+test("a refusal names the byte and the cause, and suggests no repair that deletes data", () => {
   const whole = "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n";
   const refusal = (end: string): string => {
     const node = startedNode();
@@ -367,9 +367,7 @@ test("only of damage the start says that a tool can mend it", () => {
     }
     return "loaded";
   };
-  expect(refusal("rubbish")).toEndWith(
-    "at byte 23: a request was expected; it is left as it is: redis-check-aof --fix can cut it there",
-  );
+  expect(refusal("rubbish")).toEndWith("at byte 23: a request was expected; it is left as it is");
   expect(refusal("*1\r\n$6\r\nNOSUCH\r\n")).toEndWith(
     "at byte 23: it holds NOSUCH, unknown here; it is left as it is",
   );

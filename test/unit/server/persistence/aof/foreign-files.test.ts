@@ -1,0 +1,84 @@
+// Append-only files of other servers and versions: what loads, and what a refusal says and leaves behind.
+import { expect, test } from "bun:test";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Node } from "../../../../../src/server/node/node.ts";
+import { fileScope } from "../../../../support/cleanup.ts";
+import { bareNode, loadDump, Peer } from "../../../../support/node.ts";
+import { encodeRequest } from "../../../../support/resp.ts";
+
+const scope = fileScope();
+const SCRIPT = "return redis.call('incr', KEYS[1])";
+const SHA = new Bun.CryptoHasher("sha1").update(SCRIPT).digest("hex");
+/** The head of an RDB of Valkey 9, one AUX field, and an end without a checksum. */
+const VALKEY_RDB = Buffer.from(`VALKEY080\xfa\x0avalkey-ver\x059.1.0\xff${"\0".repeat(8)}`, "latin1");
+
+const aofOf = (...requests: readonly (readonly string[])[]): Buffer =>
+  Buffer.concat(requests.map(encodeRequest));
+
+function nodeWith(files: Readonly<Record<string, Uint8Array | string>>): Node {
+  const node = bareNode(scope, { appendonly: "yes", save: "" });
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(join(node.directory, name, ".."), { recursive: true });
+    writeFileSync(join(node.directory, name), content);
+  }
+  return node;
+}
+
+const withBase = (content: Uint8Array | string): Node =>
+  nodeWith({
+    "appendonlydir/appendonly.aof.manifest": "file appendonly.aof.1.base.rdb seq 1 type b\n",
+    "appendonlydir/appendonly.aof.1.base.rdb": content,
+  });
+
+test("an RDB of Valkey 9 is refused by name, as a base, as a preamble and as a dump", () => {
+  for (const node of [
+    withBase(VALKEY_RDB),
+    nodeWith({ "appendonly.aof": VALKEY_RDB }),
+    nodeWith({ "dump.rdb": VALKEY_RDB }),
+  ]) {
+    expect(() => loadDump(node)).toThrow(
+      /: RDB version 80 of Valkey 9 or later is not supported; it is left as it is$/,
+    );
+  }
+});
+
+test("a base in an unknown format is not called damaged", () => {
+  expect(() => loadDump(withBase("FUTUREDB1 and more"))).toThrow(
+    /at byte 0: unknown file format, neither an RDB nor RESP commands; it is left as it is$/,
+  );
+});
+
+test("SCRIPT LOAD and SCRIPT FLUSH, which Redis 6 logs, are applied", () => {
+  const node = nodeWith({
+    "appendonly.aof": aofOf(
+      ["SCRIPT", "LOAD", "return 1"],
+      ["script", "flush"],
+      ["MULTI"],
+      ["SCRIPT", "FLUSH", "ASYNC"],
+      ["SCRIPT", "LOAD", SCRIPT],
+      ["EXEC"],
+      ["EVALSHA", SHA, "1", "n"],
+      ["EVAL", SCRIPT, "1", "n"],
+    ),
+  });
+  loadDump(node);
+  const peer = new Peer(node);
+  expect(peer.ask("GET", "n")).toBe("$1\r\n2\r\n");
+  expect(peer.ask("SCRIPT", "EXISTS", SHA, "e0e1f9fabfc9d4800c877a703b823ac0578ff8db")).toBe(
+    "*2\r\n:1\r\n:0\r\n",
+  );
+  expect(readdirSync(join(node.directory, "appendonlydir"))).toContain("appendonly.aof");
+});
+
+test.each([
+  ["an unknown command", aofOf(["SET", "a", "1"], ["JSON.SET", "b", "$", "1"])],
+  ["damage", Buffer.concat([aofOf(["SET", "a", "1"]), Buffer.from("rubbish"), aofOf(["SET", "b", "1"])])],
+  ["an unsupported RDB", VALKEY_RDB],
+])("a single-file AOF with %s stays where it was", (_, content) => {
+  const node = nodeWith({ "appendonly.aof": content });
+  const path = join(node.directory, "appendonly.aof");
+  expect(() => loadDump(node)).toThrow(`cannot load ${path}`);
+  expect(readFileSync(path).equals(content)).toBe(true);
+  expect(readdirSync(node.directory)).not.toContain("appendonlydir");
+});
