@@ -4,7 +4,6 @@
 // when the socket drains; closing after the last byte means shutting the sending side down first and waiting for
 // the peer, since closing with bytes unread may cost the peer what it has yet to read. That wait is bounded in time, in
 // bytes and in sockets: the peer may be anybody.
-import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { after, monotonicUs, type Timer, untilSoon } from "./clock.ts";
 import { contained, FaultDomain, type Resource } from "./fault-domain.ts";
 import type { Network } from "./network.ts";
@@ -20,6 +19,7 @@ import type {
 } from "./transport/transport.ts";
 import { bunTransport } from "./transport/bun.ts";
 import { nodeTransport } from "./transport/node.ts";
+import { type RealTimeout, setImmediate, startTimeout } from "./time/real-time.ts";
 import { type Outlet, type OutputBuffer, turn } from "./turn.ts";
 
 const transport: Transport = runtimeName === "Bun" ? bunTransport : nodeTransport;
@@ -110,7 +110,7 @@ export class Connection implements Outlet, Resource, SocketUser {
   #hasWrittenAll = false;
   #discardedBytes = 0;
   /** Closes a connection whose peer takes too long over its end. */
-  #deadline: ReturnType<typeof setTimeout> | undefined;
+  #deadline: RealTimeout | undefined;
   #peerEnded = false;
   #closed = false;
 
@@ -340,7 +340,7 @@ export class Connection implements Outlet, Resource, SocketUser {
     this.#closed = true;
     openSockets.count--;
     lingering.delete(this);
-    clearTimeout(this.#deadline);
+    this.#deadline?.cancel();
     this.#queue = [];
     this.#unread = [];
     this.unsentBytes = this.queuedBytes;
@@ -367,8 +367,8 @@ export class Connection implements Outlet, Resource, SocketUser {
   }
 
   #closeAfter(ms: number): void {
-    clearTimeout(this.#deadline);
-    this.#deadline = setTimeout(
+    this.#deadline?.cancel();
+    this.#deadline = startTimeout(
       contained(() => this.close()),
       ms,
     );

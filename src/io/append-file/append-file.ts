@@ -1,11 +1,11 @@
 // A file that only grows, by whole pieces: what the disk has taken of a piece it does not take whole is cut off again, so
 // that the file always ends where a piece does.
-import { setTimeout } from "node:timers";
 import { close, closeSync, fstatSync, ftruncateSync, openSync, truncateSync, writeSync } from "node:fs";
 import { asDiskError, attempt, DiskError, NO_FILE, refusePipe, remove } from "../disk.ts";
 import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
 import { syncData, syncDataInBackground } from "../files/fsync.ts";
 import { journalOf } from "../journal.ts";
+import { startTimeout } from "../time/real-time.ts";
 import { beginSync } from "./limited-sync.ts";
 import { SyncJournal } from "./sync-journal.ts";
 
@@ -102,7 +102,7 @@ export class AppendFile implements Resource {
       let problem: Error | null = null;
       try {
         if (sync === undefined) syncData(file);
-        else if (!sync.wait(waitMs)) return void setTimeout(look, ASK_EVERY_MS, 0);
+        else if (!sync.wait(waitMs)) return void startTimeout(() => look(0), ASK_EVERY_MS);
       } catch (error) {
         problem = error as Error;
       }

@@ -1,11 +1,11 @@
 // The sockets of node:net, for Node and Deno, in the shape of Bun's. They take all they are given and keep what the system
 // does not take at once; here they are given no more while they keep something, so that what waits for a slow peer is
 // counted where it is bounded.
-import { clearTimeout, setTimeout } from "node:timers";
 import { Buffer } from "node:buffer";
 import type { ListenOptions, Socket } from "node:net";
 import { plainBytes } from "../../resp/copies.ts";
 import { builtin, isPermitted } from "../runtime.ts";
+import { startTimeout } from "../time/real-time.ts";
 import type { Attempt, RawListener, RawSocket, SocketEvents, Transport } from "./transport.ts";
 
 /** Bytes node:net may keep, and the most it is given at once. */
@@ -79,9 +79,9 @@ class NodeSocket<T> implements RawSocket<T> {
     const { socket } = this;
     if (socket.writableLength === 0) return void socket.destroy();
     socket.destroySoon();
-    const timer = setTimeout(() => socket.destroy(), FLUSH_MS);
+    const timer = startTimeout(() => socket.destroy(), FLUSH_MS);
     timer.unref();
-    socket.once("close", () => clearTimeout(timer));
+    socket.once("close", () => timer.cancel());
   }
 
   terminate(): void {
