@@ -1,6 +1,6 @@
 // `slotmesh chaos`: faults on purpose in a cluster that `slotmesh cluster` runs.
 import { beforeAll, expect, test } from "bun:test";
-import { existsSync, mkdirSync } from "node:fs";
+import { existsSync, mkdirSync, rmdirSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
 import { clusterInfo, info, nodesOf, untilAgreed } from "../support/cluster.ts";
@@ -76,6 +76,30 @@ test("a node that was stopped has ended, and one that is restarted is the same n
   await chaos("restart", port);
   expect(await processOf(port)).not.toBe(between);
   expect((await nodesOf(port)).find(({ id }) => id === before.id)?.port).toBe(port);
+});
+
+test("restart reports that a master has lost its keys, and keeps them with --keep-data", async () => {
+  const port = await freePortRun(2);
+  const cluster = await startCluster("--port", port, "--masters", 1);
+  const restart = (...flags: readonly string[]): Promise<Ended> =>
+    attempt("--port", port, "restart", ...flags, port);
+  await redisCli(["-p", port, "set", "key", "value"]);
+  const kept = await restart("--keep-data");
+  expect(kept.output).toMatch(/^\d+ runs as process \d+, with its keys\n$/);
+  expect((await info(port, "keyspace"))["db0"]).toStartWith("keys=1,");
+
+  const { dir } = Object.fromEntries([(await redisCli(["-p", port, "config", "get", "dir"])).split("\n")]);
+  mkdirSync(`${dir}/dump.rdb`); // also fails if the snapshot was left behind
+  const failed = await restart("--keep-data");
+  expect(failed).toMatchObject({ code: 1, output: expect.stringContaining("could not save") });
+  expect((await info(port, "keyspace"))["db0"]).toStartWith("keys=1,");
+  rmdirSync(`${dir}/dump.rdb`);
+
+  expect((await restart()).output).toMatch(/without its keys.*--keep-data/);
+  expect(await redisCli(["-p", port, "dbsize"])).toBe("0\n");
+  const misplaced = await attempt("--port", port, "kill", "--keep-data", port);
+  expect(misplaced).toMatchObject({ code: 1, output: expect.stringContaining("only for restart") });
+  await cluster.stop();
 });
 
 test("a paused node answers nothing until it is resumed", async () => {

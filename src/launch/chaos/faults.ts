@@ -1,11 +1,14 @@
 // Faults on purpose among the nodes of `slotmesh cluster`, as `slotmesh chaos` asks for them. One is carried out after the other.
 import { nowMs, pause, Sequence } from "../../io/clock.ts";
+import { remove } from "../../io/disk.ts";
+import { ReplyError } from "../../resp/errors.ts";
 import type { CommandLink } from "../command-link.ts";
 import { type NodeLine, parseView } from "../node-view.ts";
 import { COMMANDS } from "../command-line/commands.ts";
 import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
 import { suggestion } from "../../server/config/nearest.ts";
 import { NetworkFaults } from "./network-faults.ts";
+import { describeData, type NodeData } from "./persistence.ts";
 
 /** What whoever draws faults has to know of the cluster. */
 export interface Shape {
@@ -32,6 +35,9 @@ const FAILOVER_MS = 6000;
 const LOOK_EVERY_MS = 10;
 /** How long a node may take to end. */
 const END_MS = 60_000;
+
+/** The request for `restart --keep-data`. */
+export const RESTART_WITH_DATA = "restart-with-data";
 
 /** States of a node that has a process. */
 const UP = ["running", "paused"] as const;
@@ -64,6 +70,8 @@ export class Faults {
         return await this.#each(args, UP, (node) => this.#end(node, "SIGTERM"));
       case "restart":
         return await this.#each(args, [...UP, "down", "ended"], (node) => this.#restart(node));
+      case RESTART_WITH_DATA:
+        return await this.#each(args, UP, (node) => this.#restartWithData(node));
       case "pause":
         return await this.#each(args, UP, (node) => this.#pause(node));
       case "resume":
@@ -123,20 +131,62 @@ export class Faults {
     node.state = "down";
     child.signal(signal);
     child.signal("SIGCONT"); // one that stands still would not hear of it
-    if ((await Promise.race([child.ended, pause(END_MS)])) === undefined) {
+    await this.#untilEnded(node);
+    return `${signal === "SIGKILL" ? "was killed" : "has ended"}, and stays down until it is restarted`;
+  }
+
+  async #untilEnded(node: RunningNode): Promise<void> {
+    if ((await Promise.race([node.child.ended, pause(END_MS)])) === undefined) {
       node.state = "running";
       throw new Error(
         `node ${node.port} has not ended: it saves its data, or cannot. Its log: ${node.logPath}`,
       );
     }
-    return `${signal === "SIGKILL" ? "was killed" : "has ended"}, and stays down until it is restarted`;
   }
 
   async #restart(node: RunningNode): Promise<string> {
     if (node.state === "running" || node.state === "paused") await this.#end(node, "SIGTERM");
+    const { role, loadedKeys, unmaintainedSnapshot } = await this.#start(node);
+    const running = `runs as process ${node.child.pid}`;
+    if (role !== "master" || loadedKeys > 0 || unmaintainedSnapshot === undefined) return running;
+    return `${running}, without its keys: persistence is off. Its replicas lose theirs too if it stays master. Use --keep-data to keep them`;
+  }
+
+  /** Saves a snapshot, even without persistence. The node keeps running if that fails. */
+  async #restartWithData(node: RunningNode): Promise<string> {
+    if (node.state === "paused") this.#resume(node);
+    const before = await this.#describeData(node);
+    if (before.role === "sentinel") return await this.#restart(node);
+    await this.#saveAndStop(node);
+    const { unmaintainedSnapshot } = await this.#start(node);
+    // A snapshot that nothing updates would bring old keys back at a later restart.
+    if (unmaintainedSnapshot !== undefined && before.unmaintainedSnapshot?.exists === false)
+      remove(unmaintainedSnapshot.path);
+    return `runs as process ${node.child.pid}, with its keys`;
+  }
+
+  async #saveAndStop(node: RunningNode): Promise<void> {
+    const link = await this.cluster.connectTo(node);
+    node.state = "down";
+    // On success there is no reply: the connection closes.
+    const outcome = await link.ask("SHUTDOWN", "SAVE").catch((error: unknown) => error);
+    link.close();
+    if (!(outcome instanceof ReplyError)) return await this.#untilEnded(node);
+    node.state = "running";
+    throw new Error(
+      `node ${node.port} could not save its data and keeps running (${outcome.message}). Its log: ${node.logPath}`,
+    );
+  }
+
+  async #start(node: RunningNode): Promise<NodeData> {
     await this.cluster.start(node);
     this.#require(node, "running");
-    return `runs as process ${node.child.pid}`;
+    return await this.#describeData(node);
+  }
+
+  async #describeData(node: RunningNode): Promise<NodeData> {
+    const link = await this.cluster.connectTo(node);
+    return await describeData(link).finally(() => link.close());
   }
 
   async #failover(node: RunningNode): Promise<string> {

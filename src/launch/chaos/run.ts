@@ -6,7 +6,7 @@ import { randomFraction, seededFractions } from "../../io/random.ts";
 import { onReaderGone } from "../../io/terminal.ts";
 import { Flags, misused } from "../command-line/flags.ts";
 import { askSupervisor, controlledPorts } from "./control-socket.ts";
-import type { Shape } from "./faults.ts";
+import { RESTART_WITH_DATA, type Shape } from "./faults.ts";
 
 /** How long a random fault lasts at most, in node timeouts: within some a master is replaced, and within others not. */
 const LONGEST_FAULT = 2;
@@ -19,10 +19,13 @@ export async function runChaos(args: readonly string[]): Promise<void> {
     const seconds = readNumber(flags, "for");
     if ((seconds === undefined) === (flags.words.length === 0))
       throw misused("chaos", "say either a fault or --for");
+    const keepsData = flags.has("keep-data");
+    if (keepsData && flags.words[0] !== "restart") throw misused("chaos", "--keep-data is only for restart");
+    const words = keepsData ? [RESTART_WITH_DATA, ...flags.words.slice(1)] : flags.words;
     const seed = readNumber(flags, "seed") ?? Math.floor(randomFraction() * 1e6);
     const port = await clusterFrom(readNumber(flags, "port"));
     const ask = (...request: readonly string[]): Promise<string> => askSupervisor(port, request);
-    if (seconds === undefined) print(`${await ask(...flags.words)}\n`);
+    if (seconds === undefined) print(`${await ask(...words)}\n`);
     else await breakAtRandom(ask, seconds * 1000, seed);
     exit(0);
   } catch (error) {

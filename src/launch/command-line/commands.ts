@@ -147,7 +147,8 @@ export const COMMANDS = {
     words: {
       kill: "ends a node as kill -9; it stays down until it is restarted",
       stop: "ends it as SHUTDOWN does",
-      restart: "starts it again, with what it had on disk",
+      restart:
+        "starts it again from its files; without --dir or --keep-data, a master's shard loses its keys",
       pause: "has it stand still: connections stay open, and nothing is answered",
       resume: "has it go on",
       failover: "has a replica take its master's place, without losing a write",
@@ -157,6 +158,7 @@ export const COMMANDS = {
       heal: "undoes all of that, and waits until the cluster is whole",
     },
     flags: {
+      "keep-data": { about: "for restart: save a snapshot first, so that the node keeps its keys" },
       for: { value: "seconds", about: "faults at random for so long, each healed before the next" },
       seed: { value: "number", about: "draws the same faults as the run that told it" },
       port: { value: "port", about: "the first port of the cluster, where several run" },
