@@ -3,7 +3,16 @@
 // Here is the case in which nothing is wrong. Whatever else there may be (a key that is there or has expired, a damaged
 // payload, options that are rare, no memory) is left to the handler (commands/generic/dump.ts), which begins anew: so nothing
 // may have happened before it is.
-import { EVENT_RESTORE, LEFT_TO_HANDLER, RECORDED, STATE_DB, STATE_NOW_MS, STATE_RESULT_PTR } from "../abi";
+import {
+  EVENT_RESTORE,
+  EXPIRED_ALIVE,
+  LEFT_TO_HANDLER,
+  RECORDED,
+  STATE_DB,
+  STATE_KEEP_EXPIRED,
+  STATE_NOW_MS,
+  STATE_RESULT_PTR,
+} from "../abi";
 import { Args, isWord } from "../wire/args";
 import { crc64 } from "../base/crc64";
 import { Events } from "../keyspace/events";
@@ -32,6 +41,8 @@ const ABSTTL: u64 = 0x4c5454534241;
 
 /** RESTORE key ttl payload [REPLACE] [ABSTTL] */
 export function restore(): i32 {
+  // In a master's stream, a restored key may belong to a slot that is being imported. The handler notifies the cluster.
+  if (load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE && load<u32>(STATE_DB) == 0) return LEFT_TO_HANDLER;
   const count = Args.count();
   let replaces = false;
   let isAbsolute = false;

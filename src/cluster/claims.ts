@@ -8,13 +8,29 @@ import {
   type SlotBitmap,
 } from "./bus/message.ts";
 import { hasNextEpoch } from "./door.ts";
+import { broadcastPong } from "./gossip/heartbeats.ts";
 import { noteLost, noteReplaced } from "./lost-slots.ts";
 import { addFlags, dropFlags, isMaster, isReplica, setAddress, type ClusterNode } from "./node.ts";
 import { senderAddress } from "./links.ts";
 import { becomeReplicaOf, followMaster, followMastersMaster } from "./roles.ts";
 import { adoptSlots } from "./slot-table.ts";
 import { keepsKeys } from "./solo.ts";
-import { bitmapsEqual, countSlots, forEachSlotBeyond, isSubset } from "./bus/slot-bitmap.ts";
+import { checkClaims, markDeparted, openImport } from "./stale-keys.ts";
+import {
+  followSuccessor,
+  isBeingReplaced,
+  noteMemberRole,
+  noteTakenSlots,
+  rejoinShard,
+} from "./successor.ts";
+import {
+  bitmapsEqual,
+  countSlots,
+  forEachSlotBeyond,
+  isSubset,
+  slotRanges,
+  slotsIn,
+} from "./bus/slot-bitmap.ts";
 import type { Link } from "./state.ts";
 import type { Turn } from "./turn.ts";
 
@@ -43,13 +59,17 @@ export function hearClaims(turn: Turn, sender: ClusterNode, header: Header): voi
   }
   const isHeir = state.isOfOurShard(sender);
   hearRole(turn, sender, header);
+  if (isHeir) noteMemberRole(turn, sender);
   followMastersMaster(turn, isHeir);
   const seat = state.mastersSeat(sender);
   if (seat !== undefined && !hasSlots(seat, header.slots)) {
     if (isMaster(sender)) takeClaim(turn, sender, header.configEpoch, header.slots, isHeir);
     correct(turn, sender, header);
   }
-  if (isMaster(sender)) settleCollision(turn, sender, header.configEpoch);
+  followSuccessor(turn);
+  if (!isMaster(sender)) return;
+  checkClaims(turn, sender, header);
+  settleCollision(turn, sender, header.configEpoch);
 }
 
 /** Whether a node has just these slots. Its next heartbeat says so with the same bitmap, mostly, so that one is kept. */
@@ -67,7 +87,9 @@ function hearRole(turn: Turn, sender: ClusterNode, header: Header): void {
   } else {
     if (isReplica(sender) && sender.masterId === header.master) return;
     if (state.nodes.get(header.master)?.masterId === sender.id) state.heirs.set(sender.id, header.master);
+    const released = state.myself.masterId === sender.id ? slotsIn(slotRanges(sender.slots)) : [];
     state.turnIntoReplica(sender, header.master);
+    markDeparted(turn, released);
   }
   turn.saveSoon();
   turn.noteTopology();
@@ -91,8 +113,7 @@ export function takeClaim(
   const mySeat = state.mastersSeat(myself);
   const withKeys: number[] = [];
   const handedOver: number[] = [];
-  const claimedCount = countSlots(claimed);
-  let lostCount = 0;
+  const lost: number[] = [];
   let changed = false;
   slots.confirmAll(claimant, claimed);
   forEachSlotBeyond(claimed, claimant.slots, (slot) => {
@@ -105,9 +126,10 @@ export function takeClaim(
     slots.migrating.delete(slot);
     if (slots.leaving.delete(slot)) handedOver.push(slot);
     else if (owner === myself && keyspace.countKeysInSlot(slot) > 0) withKeys.push(slot);
-    if (owner !== undefined && owner === mySeat) lostCount++;
+    if (owner !== undefined && owner === mySeat) lost.push(slot);
     slots.assign(slot, claimant);
-    if (isImported || holdsStray(turn, slot, owner)) slots.importing.set(slot, claimant.id);
+    if (claimant === mySeat) slots.unmarkGiven(slot);
+    if (isImported || holdsStray(turn, slot, owner)) openImport(turn, slot, claimant.id);
     changed = true;
   });
   // What it has and does not claim. A packet overtaken by a newer one says nothing of the present.
@@ -119,24 +141,66 @@ export function takeClaim(
   if (changed) {
     // Others' slots can be learned again after a crash; that ours are lost must not be forgotten. Of those that were being handed
     // over it is on disk that they may be.
-    if (lostCount > handedOver.length) turn.saveBriefly();
+    if (lost.length > handedOver.length) turn.saveBriefly();
     else turn.saveSoon();
     turn.noteTopology();
   }
-  const losesLast = lostCount > 0 && mySeat !== undefined && mySeat.slotCount === 0;
+  if (mySeat === undefined || lost.length === 0) return;
+  const isWholeClaim = countSlots(claimed) === lost.length;
+  settleLoss(turn, {
+    claimant,
+    isHeir,
+    isWholeClaim,
+    isLast: mySeat.slotCount === 0,
+    lost,
+    withKeys,
+    handedOver,
+  });
+}
+
+/** Slots that one claim took from this node, or from its master. */
+interface Loss {
+  readonly claimant: ClusterNode;
+  /** The claimant was a replica in this shard. */
+  readonly isHeir: boolean;
+  /** The claimant claims no other slots. */
+  readonly isWholeClaim: boolean;
+  /** The shard's master has no slots left. */
+  readonly isLast: boolean;
+  readonly lost: readonly number[];
+  /** The lost slots that were migrated atomically, and the others that contain keys here. */
+  readonly handedOver: readonly number[];
+  readonly withKeys: readonly number[];
+}
+
+/** Decides what becomes of the keys in lost slots, and which master this node replicates after the last slot. */
+function settleLoss(turn: Turn, loss: Loss): void {
+  const { state } = turn;
+  const { myself } = state;
+  const { claimant, isHeir, isWholeClaim, isLast, lost, handedOver, withKeys } = loss;
   // What an heir takes it has newer copies of. One that was given more meanwhile, unheard of, stays a master.
-  const isReplaced = lostCount > 0 && (isHeir || (losesLast && claimedCount === lostCount));
-  if (lostCount > 0 && isHeir && isMaster(myself)) noteReplaced(turn);
+  const isReplaced = isHeir || (isLast && isWholeClaim);
+  if (isHeir && isMaster(myself)) noteReplaced(turn);
+  const wasAway = isMaster(myself) ? !state.current : !state.replication.masterLinkUp;
+  const isMigration = handedOver.length === lost.length && !isHeir;
+  if (isHeir || (wasAway && !isMigration) || isBeingReplaced(state))
+    noteTakenSlots(turn, claimant, lost.length);
   const isUpToDate = state.current && !isReplaced && state.replacedTicks === 0;
   const kept = withKeys.filter((slot) => isUpToDate || keepsKeys(turn, slot));
   const mustStay = kept.length > 0 || (isUpToDate && holdsImported(turn));
-  if (losesLast && !mustStay && (state.options.allowReplicaMigration || claimedCount === lostCount)) {
-    turn.log("notice", "Configuration change detected. Reconfiguring myself as a replica of " + claimant.id);
-    return becomeReplicaOf(turn, claimant, isHeir);
+  if (isLast && !mustStay) {
+    if (isBeingReplaced(state)) rejoinShard(turn);
+    else if (state.options.allowReplicaMigration || isWholeClaim) {
+      turn.log(
+        "notice",
+        "Configuration change detected. Reconfiguring myself as a replica of " + claimant.id,
+      );
+      becomeReplicaOf(turn, claimant);
+    }
   }
   if (isMaster(myself)) settleLost(turn, claimant, withKeys, new Set(kept));
-  if (handedOver.length > 0) {
-    for (const slot of handedOver) slots.given.add(slot);
+  markDeparted(turn, lost);
+  if (isMaster(myself) && handedOver.length > 0) {
     turn.do({ type: "disownSlotKeys", slots: handedOver });
     turn.do({ type: "deleteSlotKeys", slots: handedOver }); // the claimant has all of them
   }
@@ -155,7 +219,8 @@ function replacesSource({ state }: Turn, slot: number, claimed: SlotBitmap): boo
 
 /** Keys are here of a slot that was nobody's: they stay in sight, as they do at a restart. */
 function holdsStray({ state, keyspace }: Turn, slot: number, owner: ClusterNode | undefined): boolean {
-  return owner === undefined && isMaster(state.myself) && !state.solo && keyspace.countKeysInSlot(slot) > 0;
+  if (owner !== undefined || state.slots.unverified.has(slot)) return false;
+  return isMaster(state.myself) && !state.solo && keyspace.countKeysInSlot(slot) > 0;
 }
 
 /** Whether keys are here that a replica, which holds its master's alone, would lose. */
@@ -175,7 +240,9 @@ function settleLost(
   withKeys: readonly number[],
   kept: ReadonlySet<number>,
 ): void {
-  for (const slot of kept) turn.state.slots.importing.set(slot, claimant.id);
+  for (const slot of kept) openImport(turn, slot, claimant.id);
+  // A replica that is promoted keeps the keys only after a heartbeat without the slot (see stale-keys.ts).
+  if (kept.size > 0) broadcastPong(turn, turn.state.replicasOf(turn.state.myself));
   if (withKeys.length > 0) turn.do({ type: "disownSlotKeys", slots: withKeys });
   noteLost(
     turn,
@@ -211,9 +278,11 @@ export function hearUpdate(turn: Turn, body: Extract<BusMessage["body"], { type:
   if (node === undefined || node === state.myself || node.configEpoch >= body.configEpoch) return;
   const isHeir = state.isOfOurShard(node);
   if (state.turnIntoMaster(node)) turn.noteTopology();
+  if (isHeir) noteMemberRole(turn, node);
   node.configEpoch = body.configEpoch;
   turn.saveSoon();
   takeClaim(turn, node, body.configEpoch, body.slots, isHeir);
+  followSuccessor(turn);
 }
 
 /**

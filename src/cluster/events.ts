@@ -36,6 +36,8 @@ export type ClusterEvent =
   | { readonly type: "subscribed"; readonly mark: Mark }
   /** How replication stands; sent when it changes, at most every 100 ms for the offset alone. */
   | { readonly type: "replication"; readonly facts: ReplicationFacts }
+  /** The replication stream has imported keys into these slots; `facts` include those keys. */
+  | { readonly type: "imported"; readonly slots: readonly number[]; readonly facts: ReplicationFacts }
   /** The data set takes a while to load. Until `loaded` the node answers its peers and begins nothing that needs data. */
   | { readonly type: "loading" }
   /** The data set was loaded from disk: slots that hold keys are settled against the slot table. */

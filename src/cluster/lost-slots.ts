@@ -24,6 +24,14 @@ export function noteLost(turn: Turn, lost: readonly number[]): void {
   for (const slot of lost) turn.state.lostSlots.set(slot, KEEP_TICKS);
 }
 
+/**
+ * Replica: it has caught up with a master that lost this slot. Keys that remain after the master had time to delete them are keys that
+ * the master keeps (see stale-keys.ts).
+ */
+export function watchRemainingKeys({ state, keyspace }: Turn, slot: number): void {
+  if (keyspace.countKeysInSlot(slot) > 0) state.lostSlots.set(slot, 2 * KEEP_TICKS);
+}
+
 /** At every tick: deletes what is left of slots lost long enough ago. */
 export function deleteLostKeys(turn: Turn): void {
   const { lostSlots, slots, myself } = turn.state;
@@ -35,9 +43,11 @@ export function deleteLostKeys(turn: Turn): void {
       continue;
     }
     lostSlots.delete(slot);
+    if (turn.keyspace.countKeysInSlot(slot) === 0 || slots.unverified.has(slot)) continue;
     const owner = slots.owner(slot);
-    const stays = owner === undefined || owner === myself || slots.importing.has(slot);
-    if (!stays && turn.keyspace.countKeysInSlot(slot) > 0) due.push(slot);
+    const stays = !isMaster(myself) || owner === undefined || owner === myself || slots.importing.has(slot);
+    if (!stays) due.push(slot);
+    else if (slots.unmarkGiven(slot)) turn.saveSoon();
   }
-  if (due.length > 0 && isMaster(myself)) turn.do({ type: "deleteSlotKeys", slots: due });
+  if (due.length > 0) turn.do({ type: "deleteSlotKeys", slots: due });
 }

@@ -53,7 +53,9 @@ import { followMaster } from "./roles.ts";
 import { RouteTable } from "./route.ts";
 import { slotsIn } from "./bus/slot-bitmap.ts";
 import { isAlone, settleSlotsWithKeys, settleWhenDue } from "./solo.ts";
+import { noteReplicatedImports, suspectDepartedKeys, verifyDepartures } from "./stale-keys.ts";
 import { ClusterState, randomId, type ReplicationFacts } from "./state.ts";
+import { ageShardChange, recallSuccessor } from "./successor.ts";
 import { tick } from "./tick.ts";
 import { Turn, UNASKED_PER_TICK } from "./turn.ts";
 
@@ -182,7 +184,10 @@ class Machine implements ClusterMachine {
         turn.allowance = UNASKED_PER_TICK;
         if (this.#healthPending) turn.notes.health = true;
         turn.isStarting &&= this.#ticks < START_TICKS;
-        return tick(turn, ++this.#ticks);
+        tick(turn, ++this.#ticks);
+        if (state.isLoading) return;
+        verifyDepartures(turn);
+        return ageShardChange(turn);
       case "linked":
         return greet(turn, event.link, event.localIp);
       case "accepted":
@@ -219,6 +224,9 @@ class Machine implements ClusterMachine {
         return addSubscription(turn, event.mark);
       case "replication":
         return this.#hearReplication(event.facts);
+      case "imported":
+        this.#hearReplication(event.facts);
+        return noteReplicatedImports(turn, event.slots);
       case "loading":
         state.isLoading = true;
         return;
@@ -235,7 +243,9 @@ class Machine implements ClusterMachine {
     // A replica without data is in no CLUSTER SLOTS: others should hear at once that it has some.
     const hasData = facts.offset > 0;
     if (isReplica(state.myself) && hasData !== state.replication.offset > 0) turn.notes.announce = true;
-    state.replication = { ...facts, masterLastSeenAtMs: this.#clock.inner(facts.masterLastSeenAtMs) };
+    const masterLastSeenAtMs =
+      facts.masterLastSeenAtMs === 0 ? 0 : this.#clock.inner(facts.masterLastSeenAtMs);
+    state.replication = { ...facts, masterLastSeenAtMs };
     catchUp(turn);
     answerCandidates(turn);
     if (facts.writesPaused) pingSuccessor(turn);
@@ -250,6 +260,7 @@ class Machine implements ClusterMachine {
       this.#health.wake(turn);
       if (state.unsettledSinceMs !== undefined) state.unsettledSinceMs = turn.nowMs;
     }
+    suspectDepartedKeys(turn);
     if (state.unsettledSinceMs === undefined) settleSlotsWithKeys(turn);
   }
 
@@ -315,12 +326,20 @@ class Machine implements ClusterMachine {
       ageElection(turn, this.#clock.sleptMs);
       ageManual(turn, this.#clock.sleptMs);
     }
+    this.#refreshOffset();
     work();
     settleWhenDue(turn);
     this.#updateHealth();
     this.#speak();
     this.#updateRoutes();
     return this.#save();
+  }
+
+  #refreshOffset(): void {
+    const { state } = this;
+    const offset = isMaster(state.myself) ? this.#turn.keyspace.replicationOffset?.() : undefined;
+    if (offset !== undefined && offset !== state.replication.offset)
+      state.replication = { ...state.replication, offset };
   }
 
   #updateHealth(): void {
@@ -407,6 +426,7 @@ function recall(
   for (const { start, end } of saved.disowned ?? [])
     for (let slot = start; slot <= end; slot++) state.slots.disown(slot);
   for (const slot of slotsIn(saved.given ?? [])) state.slots.given.add(slot);
+  if (saved.successor !== undefined) state.shardChange = recallSuccessor(saved.successor, nowMs);
   state.lastVoteEpoch = saved.lastVoteEpoch;
   state.currentEpoch = saved.currentEpoch;
   for (const node of saved.nodes) state.currentEpoch = Math.max(state.currentEpoch, node.configEpoch);

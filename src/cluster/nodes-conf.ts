@@ -5,8 +5,10 @@
 //   vars currentEpoch 6 lastVoteEpoch 0 [leaving id=0-99,205;id=…]
 //
 // `disowned` is there while the owner of a slot, as far as this node knows, does not claim it: one that forgot that would speak for
-// the owner. `given` are slots that were handed over whole: keys of theirs in an older file are not to come back. `leaving` is there while another node may be taking slots of ours whole (see requests/handover.ts); redis-server reads over it.
+// the owner. `given` are slots that left this node's shard (see stale-keys.ts). `leaving` is there while another node may be taking slots of ours whole (see requests/handover.ts); redis-server reads over it.
 // `rivals` are the candidates for whose elections this node acknowledges no writes (see failover/heirs/withholding.ts).
+// `successor-<id> 1` names the replica that has taken some of the master's slots (see successor.ts). The id is part of the name because
+// earlier releases skip an unknown variable only if its value is a number.
 // Newer Redis writes more after the host name; that is read over.
 import { rivalsOf } from "./failover/heirs/withholding.ts";
 import {
@@ -26,6 +28,7 @@ import { BUS_OFFSET } from "./options.ts";
 import { rangeText, slotRanges, type SlotRange } from "./bus/slot-bitmap.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { ClusterState } from "./state.ts";
+import { promotedMember } from "./successor.ts";
 
 /** In the order they are printed. `slave` is the protocol's word. */
 const FLAG_NAMES = [
@@ -39,6 +42,7 @@ const FLAG_NAMES = [
   [FLAG_NOFAILOVER, "nofailover"],
 ] as const;
 const NO_FLAGS = "noflags";
+const SUCCESSOR = "successor-";
 
 // --- Writing --------------------------------------------------------------------------------------------------
 
@@ -111,7 +115,12 @@ export function formatNodesConf(state: ClusterState): string {
   let text = "";
   for (const node of state.nodes.values()) if (!isInHandshake(node)) text += `${describeNode(state, node)}\n`;
   const { currentEpoch, lastVoteEpoch } = state;
-  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${givenText(state)}${rivalsText(state)}\n`;
+  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${givenText(state)}${rivalsText(state)}${successorText(state)}\n`;
+}
+
+function successorText(state: ClusterState): string {
+  const id = promotedMember(state);
+  return id === undefined ? "" : ` ${SUCCESSOR}${id} 1`;
 }
 
 function disownedText({ slots: { disowned } }: ClusterState): string {
@@ -162,6 +171,7 @@ export interface NodesConf {
   readonly given?: readonly SlotRange[];
   /** Siblings that this replica had promised to acknowledge nothing to its master (see heirs/withholding.ts). */
   readonly rivals?: readonly NodeId[];
+  readonly successor?: NodeId;
 }
 
 /** nodes.conf cannot be understood: the node must not start, or it would forget votes and slots. */
@@ -184,6 +194,7 @@ export function parseNodesConf(text: string): NodesConf {
   let disowned: readonly SlotRange[] = [];
   let given: readonly SlotRange[] = [];
   let rivals: readonly NodeId[] = [];
+  let successor: NodeId | undefined;
   for (const [index, raw] of text.split("\n").entries()) {
     const line = raw.trim();
     if (line === "") continue;
@@ -209,6 +220,8 @@ export function parseNodesConf(text: string): NodesConf {
         const value = readNumber(index + 1, fields[i + 1], `variable ${fields[i]}`);
         if (fields[i] === "currentEpoch") currentEpoch = value;
         else if (fields[i] === "lastVoteEpoch") lastVoteEpoch = value;
+        else if (fields[i]!.startsWith(SUCCESSOR))
+          successor = readId(index + 1, fields[i]!.slice(SUCCESSOR.length));
       }
       continue;
     }
@@ -226,6 +239,7 @@ export function parseNodesConf(text: string): NodesConf {
     ...(disowned.length > 0 ? { disowned } : {}),
     ...(given.length > 0 ? { given } : {}),
     ...(rivals.length > 0 ? { rivals } : {}),
+    ...(successor === undefined ? {} : { successor }),
   };
 }
 

@@ -76,6 +76,10 @@ export const electionMs = ({ nodeTimeoutMs }: ClusterOptions): number =>
 export interface KeyspaceView {
   countKeysInSlot(slot: number): number;
   isEmpty(): boolean;
+  /** Whether a write may reach the disk before the journal of nodes.conf does: the append-only file is enabled. */
+  isDurable?(): boolean;
+  /** A master's replication offset. Replicas compare it with its claims, so the value of the last tick is too old. */
+  replicationOffset?(): number;
   /** What clients are subscribed to: the same object as long as it is the same. Undefined = any publication is wanted. */
   interest?(): Interest | undefined;
 }

@@ -24,6 +24,7 @@ export function takePicture(state: ClusterState): () => void {
     unsettledSinceMs,
     election,
     manual,
+    shardChange: state.shardChange,
   };
   const { links, blacklist, sent, claimedForKeys, lostSlots, reservations } = state;
   const restoreMaps = [
@@ -58,6 +59,8 @@ export function takeSlotPicture(state: ClusterState, slot: number): () => void {
   const isDisowned = slots.isDisowned(slot);
   const target = slots.migrating.get(slot);
   const source = slots.importing.get(slot);
+  const isGiven = slots.given.has(slot);
+  const unverified = slots.unverified.get(slot);
   const restoreSent = rememberMap(state.sent);
   return () => {
     Object.assign(state, { ok, size });
@@ -66,6 +69,9 @@ export function takeSlotPicture(state: ClusterState, slot: number): () => void {
     if (isDisowned) slots.disown(slot);
     putBack(slots.migrating, slot, target);
     putBack(slots.importing, slot, source);
+    if (isGiven) slots.given.add(slot);
+    else slots.given.delete(slot);
+    putBack(slots.unverified, slot, unverified);
     restoreSent();
   };
 }

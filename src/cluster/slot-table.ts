@@ -52,8 +52,14 @@ export class SlotTable {
   /** Slots of this node's that another takes whole at this moment: nobody is served them (see requests/handover.ts). */
   readonly leaving = new SlotMap<NodeId>();
 
-  /** Slots this node handed over whole, and has had no key of since: what its files hold of them is old. */
+  /** Slots that left this node's shard, with no key imported since: keys of theirs in a file are stale (see stale-keys.ts). */
   readonly given = new SlotSet();
+  /** Given slots that may have stale keys in memory. On a replica, the value is the offset at which the master had lost the slot. */
+  readonly unverified = new Map<number, number>();
+  /** Replica: slots into which the stream imported keys, until the master is seen to own them. */
+  readonly replicatedImports = new SlotSet();
+  /** Replica: the replication offset of the last imported key. */
+  lastImportOffset = 0;
 
   /** Number of slots somebody owns. */
   get assigned(): number {
@@ -86,7 +92,7 @@ export class SlotTable {
     if (this.#owners[slot] === node.ordinal) return;
     this.unassign(slot);
     this.#owners[slot] = node.ordinal;
-    if ((node.flags & FLAG_MYSELF) !== 0) this.given.delete(slot);
+    if ((node.flags & FLAG_MYSELF) !== 0) this.unmarkGiven(slot);
     addSlot(ownSlots(node), slot);
     node.slotCount++;
     node.slotsVersion = ++this.#version;
@@ -157,6 +163,20 @@ export class SlotTable {
     removeShared(this.#disowned, owner.slots, claimed);
   }
 
+  /** The keys of this slot are no longer considered stale. @returns whether they were */
+  unmarkGiven(slot: number): boolean {
+    if (!this.given.delete(slot)) return false;
+    this.unverified.delete(slot);
+    return true;
+  }
+
+  /** Forgets which slots left the shard and which are returning. */
+  clearHistory(): void {
+    this.given.clear();
+    this.unverified.clear();
+    this.replicatedImports.clear();
+  }
+
   /** Neither handed over nor taken over. */
   close(slot: number): void {
     this.migrating.delete(slot);
@@ -178,6 +198,8 @@ export class SlotTable {
     const assigned = this.#assigned;
     const disowned = this.#disowned.slice();
     const given = [...this.given];
+    const unverified = [...this.unverified];
+    const replicatedImports = [...this.replicatedImports];
     const open = [this.migrating, this.importing, this.leaving].map((slots) => ({
       slots,
       entries: [...slots],
@@ -188,8 +210,10 @@ export class SlotTable {
       this.#free.splice(0, Infinity, ...free);
       this.#assigned = assigned;
       this.#disowned.set(disowned);
-      this.given.clear();
+      this.clearHistory();
       for (const slot of given) this.given.add(slot);
+      for (const [slot, offset] of unverified) this.unverified.set(slot, offset);
+      for (const slot of replicatedImports) this.replicatedImports.add(slot);
       for (const { slots, entries } of open) {
         slots.clear();
         for (const [slot, id] of entries) slots.set(slot, id);

@@ -7,6 +7,7 @@
 //    nodes may have come in with keys of the same slot.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { isMaster } from "./node.ts";
+import { openImport } from "./stale-keys.ts";
 import type { ClusterState } from "./state.ts";
 import type { Turn } from "./turn.ts";
 
@@ -53,36 +54,31 @@ export function settleWhenDue(turn: Turn): void {
 }
 
 /**
- * Slots that hold keys but are not ours: claimed when free, otherwise open as importing from their owner. Keys of slots that were
- * handed over whole come from a file that is older than that, and are deleted.
+ * Slots that hold keys but are not ours: claimed when free, otherwise open as importing from their owner. Stale keys from an older file
+ * are left to stale-keys.ts.
  */
 export function settleSlotsWithKeys(turn: Turn): void {
   const { state, keyspace } = turn;
   const { myself, slots } = state;
   if (!isMaster(myself) || state.solo || keyspace.isEmpty()) return;
   let changed = 0;
-  const old: number[] = [];
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     const owner = slots.owner(slot);
     if (owner === myself || slots.importing.has(slot) || keyspace.countKeysInSlot(slot) === 0) continue;
-    if (owner !== undefined && slots.given.has(slot)) {
-      old.push(slot);
-      continue;
-    }
+    if (owner !== undefined && slots.unverified.has(slot)) continue;
     changed++;
     if (owner === undefined) {
       slots.assign(slot, myself);
       state.claimedForKeys.set(slot, turn.nowMs + KEEP_MS);
       turn.log("warning", `I have keys for unassigned slot ${slot}. Taking responsibility for it.`);
     } else {
-      slots.importing.set(slot, owner.id);
+      openImport(turn, slot, owner.id);
       turn.log(
         "warning",
         `I have keys for slot ${slot}, which ${owner.id} owns. Leaving it open as importing.`,
       );
     }
   }
-  if (old.length > 0) turn.do({ type: "deleteSlotKeys", slots: old });
   if (changed === 0) return;
   turn.saveNow();
   turn.noteTopology();

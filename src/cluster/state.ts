@@ -29,6 +29,7 @@ import type { Reservation } from "./requests/reservations.ts";
 import type { ClusterOptions, Random } from "./options.ts";
 import type { Told, Wanted } from "./bus/publications.ts";
 import { SlotTable } from "./slot-table.ts";
+import type { ShardChange } from "./successor.ts";
 
 /** How long a node stays forgotten: gossip about it is ignored meanwhile. */
 export const BLACKLIST_MS = 60_000;
@@ -204,6 +205,8 @@ export class ClusterState {
   readonly lostSlots = new Map<number, number>();
   /** We were replaced, and for so many ticks more what others claim of ours is taken for newer than what we have. */
   replacedTicks = 0;
+  /** Set while the shard's master is being replaced, as far as this node knows (see successor.ts). */
+  shardChange: ShardChange | undefined;
   /** Epochs for slots that this node takes whole, or takes back. */
   readonly reservations = new Map<number, Reservation>();
   /** The least epoch set aside for a node that takes slots of ours whole (see requests/handover.ts). */

@@ -180,6 +180,8 @@ export interface ClusterFace {
   readonly state: Readonly<ClusterState>;
   /** Decides a request, and carries out what follows from it before this returns. */
   ask(request: ClusterRequest): Answer;
+  /** A key of this slot has arrived from another node. A replica learns of its master's imports in this way. */
+  noteImport(slot: number): void;
   /** Bytes waiting to be sent on a link of the bus. */
   queuedBytes(link: LinkId): number;
   /** Closes a link of the bus, for DEBUG CLUSTERLINK. */

@@ -19,6 +19,8 @@ export function bestReplica(turn: Turn, master: Master): Replica | undefined {
         Number(b.reportedRole === "master") - Number(a.reportedRole === "master") ||
         a.priority - b.priority ||
         b.offset - a.offset ||
+        // A replica that has never synchronized reports -1 seconds. Its offset may equal another's while it has no data.
+        Number(a.linkDownMs < 0) - Number(b.linkDownMs < 0) ||
         byRunId(a, b),
     )[0];
 }

@@ -177,6 +177,11 @@ export class AckedStreams extends Replication {
     this.#of(node).isOverrun = true;
   }
 
+  /** Saves the node's data set, like SAVE. */
+  save(node: SimNode): void {
+    this.#of(node).save();
+  }
+
   // --- What is lost --------------------------------------------------------------------------------------------
 
   /** Who took the slot last, whether it runs or not. */

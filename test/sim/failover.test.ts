@@ -517,6 +517,7 @@ describe("CLUSTER FAILOVER", () => {
   test("comes to pass though the new master does not know yet who follows it", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 20] });
+      world.node("m0").offset = 14; // a real master has sent its replica a PING
       world.ask("r0", { type: "failover", how: "normal" });
       world.runUntil(takesOver(world, "r0"), 1000);
       world.runUntil(() => isReplica(world.node("m0").machine.state.myself), 1000);

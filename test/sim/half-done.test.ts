@@ -134,6 +134,7 @@ describe("a node that loses a slot of which it has keys", () => {
     world.node("r0").keys.set(SLOT, 3);
     takeAway(world);
     world.runUntil("agreed", HEARD_MS);
+    world.runUntil(() => world.node("r0").machine.state.slots.unverified.size === 0, HEARD_MS);
     tell(world, "r0", "failover takeover");
     world.runUntil(() => !isMaster(world.node("m0").machine.state.myself), HEARD_MS);
     world.run(5000);

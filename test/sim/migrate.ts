@@ -93,6 +93,6 @@ function store(
   if (refusal !== undefined) return refusal;
   if (target.keys.has(slot, key) && !replace) return BUSY;
   world.ledger.arrived(target, slot, key);
-  world.replication.write(target, { slot, key, version });
+  world.replication.write(target, { slot, key, version, isRestored: true });
   return undefined;
 }

@@ -202,7 +202,7 @@ describe("keys of a slot that went to another", () => {
     expect(world.ledger.fault()).toBe(undefined);
   });
 
-  test("are in sight again after a restart that brings them back", () => {
+  test("are deleted again after a restart that brings them back", () => {
     const { world } = begin(4);
     const [source, target] = [world.node("m0"), world.node("m1")];
     const before = source.keys.copy();
@@ -212,7 +212,8 @@ describe("keys of a slot that went to another", () => {
     source.keys.replaceBy(before);
     world.restart("m0");
     world.run(3000);
-    expect(importedFrom(world, "m0")).toBe("m1");
+    expect(source.keys.countIn(SLOT)).toBe(0);
+    expect(openSlots(world)).toEqual([]);
     settle(world);
     expect(world.ledger.ownerOf(SLOT)?.keys.countIn(SLOT)).toBe(KEYS);
   });

@@ -15,6 +15,8 @@ export interface Change {
   readonly version: Version | undefined;
   /** In the database of slots that are on their way here whole. */
   readonly arriving?: boolean;
+  /** Written by RESTORE-ASKING. */
+  readonly isRestored?: boolean;
 }
 
 /** What the stream says of slots that move whole: they are served here now; they are being handed over; they are not. */
@@ -110,7 +112,10 @@ export class Replication {
       if (node.copy === "none") this.#beginCopy(node, master);
       else if (node.copy === "held" && node.changesInFlight === 0) node.offset = master.offset;
     }
-    const masterLinkUp = connected && node.copy === "held";
+    return this.#facts(node, nodeNowMs, connected && node.copy === "held");
+  }
+
+  #facts(node: SimNode, nodeNowMs: number, masterLinkUp: boolean): ReplicationFacts {
     if (masterLinkUp) node.masterSeenAtMs = this.world.nowMs;
     const { masterSeenAtMs } = node;
     const masterLastSeenAtMs =
@@ -169,9 +174,20 @@ export class Replication {
         this.#ship(follower, () => {
           follower.offset = offset;
           this.#apply(follower, record);
+          this.#reportImport(follower, record);
         });
       }
     }
+  }
+
+  #reportImport(node: SimNode, record: Change | SlotsNote): void {
+    if ("note" in record ? record.note !== "arrived" : record.isRestored !== true) return;
+    const slots = "note" in record ? record.slots : [record.slot];
+    this.world.feed(node, {
+      type: "imported",
+      slots,
+      facts: this.#facts(node, this.world.clockOf(node), true),
+    });
   }
 
   /** Something of the stream, in order. */

@@ -141,6 +141,7 @@ test("a replica that its master has not named yet does not take over by hand beh
   const shards = begin(1, { seed: 1, replicas: 6, delayMs: [10, 10] });
   const { world } = shards;
   untilWritten(shards, 0, 5000);
+  shards.streams.save(world.node("r0")); // a replica without any data refuses the failover
   world.crash("r0");
   world.run(1000);
   world.restart("r0");

@@ -112,7 +112,7 @@ describe("while all is well", () => {
   });
 });
 
-test("who takes over from a node that never heard that slots had left has their keys too", () => {
+test("a replica that missed the handover in its stream deletes the keys, and so does the next one promoted", () => {
   const world = worldOf(1, { masters: 3, replicas: 3 });
   const random = new Random(1);
   const end = world.spawn(load(world, new SimClient(world, random), random, SLOTS, KEYS));
@@ -127,7 +127,7 @@ test("who takes over from a node that never heard that slots had left has their 
   world.runUntil("agreed", 5000);
   expect(world.ask("m0", { type: "failover", how: "normal" })).toEqual({ status: "OK" });
   world.runUntil(() => isMaster(world.node("m0").machine.state.myself), 5000);
-  expect(world.node("m0").keys.countIn(SLOTS[0]!)).toBeGreaterThan(0);
+  expect(world.node("m0").keys.countIn(SLOTS[0]!)).toBe(0);
   rest(world);
 });
 

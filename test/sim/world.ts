@@ -17,6 +17,7 @@ import { isReplica, type ClusterNode } from "../../src/cluster/node.ts";
 import { formatNodesConf, parseNodesConf, type NodesConf } from "../../src/cluster/nodes-conf.ts";
 import { DEFAULT_OPTIONS, type ClusterOptions } from "../../src/cluster/options.ts";
 import { unsaved, type Answer, type ClusterRequest } from "../../src/cluster/requests/request.ts";
+import { NOTHING_REPLICATED } from "../../src/cluster/state.ts";
 import { Random } from "../support/random.ts";
 import { EventQueue } from "./event-queue.ts";
 import { Invariants } from "./invariants.ts";
@@ -117,6 +118,10 @@ export class World implements Surroundings {
       const { myself } = node.machine.state;
       if (!isReplica(myself)) continue;
       node.masterSeenAtMs = 0; // it has followed for long
+      this.feed(node, {
+        type: "replication",
+        facts: { ...NOTHING_REPLICATED, masterLastSeenAtMs: START_MS },
+      });
       node.origin = this.nameOf(myself.masterId ?? undefined)!;
     }
     if (saved !== undefined) this.runUntil("agreed", 10_000);
@@ -396,6 +401,8 @@ export class World implements Surroundings {
     const view = {
       countKeysInSlot: (slot: number) => node.keys.countIn(slot),
       isEmpty: () => node.keys.size === 0,
+      isDurable: () => true,
+      replicationOffset: () => node.offset,
       interest: () => node.listener.interest,
     };
     node.moves = new NodeMoves(this, node);

@@ -6,7 +6,7 @@
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { hasNextEpoch } from "../door.ts";
 import { broadcastPong } from "../gossip/heartbeats.ts";
-import { endManual, MANUAL_LIMIT_MS, mayElectManually } from "./manual-failover.ts";
+import { endManual, hasNeverSynced, MANUAL_LIMIT_MS, mayElectManually } from "./manual-failover.ts";
 import type { Header, NodeId } from "../bus/message.ts";
 import { ASK_EVERY_MS, sendToPeer } from "./heirs/messages.ts";
 import { hasEveryWrite, whyItMayLackWrites, withdraw } from "./heirs/standing.ts";
@@ -23,6 +23,7 @@ import {
 import { electionMs } from "../options.ts";
 import { becomeMaster } from "../roles.ts";
 import { forEachSlot } from "../bus/slot-bitmap.ts";
+import { settleAfterPromotion } from "../stale-keys.ts";
 import { type ClusterState, isForeign } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
@@ -172,19 +173,24 @@ function mastersAhead(state: ClusterState, master: ClusterNode): number {
  * How long others go first.
  * 1. A sibling with more of the master's data, if it is well: as long as a redis-server would wait. One of ours asks at once as a
  *    rule; but it may be late, or take turns itself, and whoever overtakes it costs the shard writes.
+ *    A replica that has never synchronized waits for every sibling, whatever the offsets are: its own may be 0 like a master's that
+ *    loaded its keys from disk, or belong to another history.
  * 2. One with more data that does not answer, or with as much and a smaller id: a short turn, lest two ask at once. So, too, one
  *    that has not said how much it has since the master fell silent.
  * 3. Replicas of other failed masters: a voter has one vote an epoch, and two that ask under the same one halve them.
  */
 function delayOf({ state }: Turn, master: ClusterNode): number {
   const { myself, options, replication } = state;
+  const lacksData = hasNeverSynced(state);
   let rank = 0;
   let turns = mastersAhead(state, master);
   for (const node of state.peers()) {
     if (node.masterId !== master.id || isBarredFromFailover(node)) continue;
     const leadBytes = node.replicationOffset - replication.offset;
     const isUnheard = node.replicationOffsetAtMs < master.pingSentAtMs;
-    if (leadBytes > 0 && !isSuspectedOrFailed(node)) rank++;
+    // Twice the rank: this replica's offset may make the sibling wait one rank as well.
+    if (lacksData && !isSuspectedOrFailed(node)) rank += 2;
+    else if (leadBytes > 0 && !isSuspectedOrFailed(node)) rank++;
     else if (leadBytes > 0 || isUnheard || (leadBytes === 0 && node.id < myself.id)) turns++;
   }
   const turnMs = Math.min(TURN_MAX_MS, options.nodeTimeoutMs / TURNS_IN_TIMEOUT);
@@ -324,6 +330,7 @@ export function takeOver(turn: Turn, configEpoch: number): void {
   const claimed = old.slots.slice();
   becomeMaster(turn);
   forEachSlot(claimed, (slot) => state.slots.assign(slot, myself));
+  settleAfterPromotion(turn);
   state.election = { phase: "idle" };
   endManual(turn);
   turn.noteTopology();

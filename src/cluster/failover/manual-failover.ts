@@ -17,6 +17,11 @@ export function mayElectManually(state: ClusterState): boolean {
   return state.manual.phase === "ready";
 }
 
+/** Replica: its link to the master has not been up since this process started, or since it joined the shard. */
+export function hasNeverSynced({ replication }: ClusterState): boolean {
+  return !replication.masterLinkUp && replication.masterLastSeenAtMs === 0;
+}
+
 /** Replica: begins, with the master's help. */
 export function startManual(turn: Turn): void {
   endManual(turn);
@@ -84,11 +89,12 @@ export function hearPaused(turn: Turn, sender: ClusterNode, header: Header): voi
   catchUp(turn);
 }
 
-/** Replica: all the master's data is here. */
+/** Replica: all the master's data is here. Offsets are comparable only while the link is up: the master has accepted our history. */
 export function catchUp(turn: Turn): void {
   const { state } = turn;
   const { manual } = state;
-  if (manual.phase !== "catchingUp" || state.replication.offset !== manual.offset) return;
+  const { masterLinkUp, offset } = state.replication;
+  if (manual.phase !== "catchingUp" || !masterLinkUp || offset !== manual.offset) return;
   state.manual = { phase: "ready", endAtMs: manual.endAtMs, hasAll: true };
   turn.log("notice", "All master replication stream processed, manual failover can start.");
 }

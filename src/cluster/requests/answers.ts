@@ -6,13 +6,14 @@ import { takeOver, driveElection } from "../failover/election.ts";
 import { hasNextEpoch } from "../door.ts";
 import { giveSlots, holdSlots, releaseSlots, takeSlots } from "./handover.ts";
 import { introduceOurselves } from "../gossip/handshake.ts";
-import { endManual, startForced, startManual } from "../failover/manual-failover.ts";
+import { endManual, hasNeverSynced, startForced, startManual } from "../failover/manual-failover.ts";
 import { hasFailed, isMaster, isReplica, type ClusterNode } from "../node.ts";
 import { chosenTwice, OK, refuse, shown, unsaved, type Answer, type ClusterRequest } from "./request.ts";
 import { publish } from "../bus/publications.ts";
 import { forgoEpoch, greatestEpoch, reserveEpoch } from "./reservations.ts";
 import { becomeMaster, becomeReplicaOf } from "../roles.ts";
 import { endSolo, isAlone } from "../solo.ts";
+import { markDeparted, openImport } from "../stale-keys.ts";
 import type { Turn } from "../turn.ts";
 
 type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
@@ -151,6 +152,7 @@ function reset(turn: Turn, hard: boolean): Answer {
   slots.migrating.clear();
   slots.importing.clear();
   slots.leaving.clear();
+  slots.clearHistory();
   for (const node of state.nodes.values()) {
     slots.clear(node);
     if (node !== myself) turn.removeNode(node);
@@ -161,6 +163,7 @@ function reset(turn: Turn, hard: boolean): Answer {
   state.claimedForKeys.clear();
   state.lostSlots.clear();
   state.replacedTicks = 0;
+  state.shardChange = undefined;
   if (hard) {
     state.currentEpoch = 0;
     state.lastVoteEpoch = 0;
@@ -281,8 +284,8 @@ function openSlot(turn: Turn, slot: number, to: "migrating" | "importing", id: s
   const node = nodes.get(id);
   if (node === undefined) return refuse(`I don't know about node ${shown(id)}`);
   if (isReplica(node)) return refuse("Target node is not a master");
-  (to === "migrating" ? slots.migrating : slots.importing).set(slot, id);
-  slots.given.delete(slot); // keys may come again
+  if (to === "migrating") slots.migrating.set(slot, id);
+  else openImport(turn, slot, id);
   return undefined;
 }
 
@@ -303,7 +306,9 @@ function closeSlot(turn: Turn, slot: number, id: string): Answer | undefined {
   if (keys === 0 || node !== myself) slots.migrating.delete(slot);
   slots.assign(slot, node);
   // Keys in a slot of another's are never out of sight, as they are not after a restart.
-  if (node !== myself && keys > 0 && !slots.importing.has(slot)) slots.importing.set(slot, id);
+  if (node !== myself && keys > 0 && !slots.importing.has(slot) && !slots.unverified.has(slot))
+    openImport(turn, slot, id);
+  if (wasOurs) markDeparted(turn, [slot]);
   if (node === myself && slots.importing.has(slot)) takeImported(turn, slot);
   else if (wasOurs && node !== myself) followIfSlotless(turn, node);
   return undefined;
@@ -338,6 +343,11 @@ function failover(turn: Turn, how: "normal" | "force" | "takeover"): Answer {
   if (master === undefined) return refuse("I'm a replica but my master is unknown to me");
   if ((hasFailed(master) || !master.linkUp) && how === "normal") {
     return refuse("Master is down or failed, please use CLUSTER FAILOVER FORCE");
+  }
+  if (how === "normal" && hasNeverSynced(state) && state.replication.offset === 0) {
+    return refuse(
+      "This replica has not synchronized with its master yet, retry when master_link_status is up",
+    );
   }
   if (how === "takeover") {
     turn.log("notice", "Taking over the master (user request).");

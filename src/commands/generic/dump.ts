@@ -66,6 +66,7 @@ function restore(ctx: Context, args: Args, reply: Reply): void {
   if (clock === undefined) store();
   else ctx.keys.stamped(clock, store);
   ctx.notify(EVENT_RESTORE, key);
+  if (ctx.client.database === 0) ctx.server.cluster?.noteImport(ctx.keys.slotOf(key));
   reply.ok();
   if (expireAtMs === 0 || options.isAbsolute) return ctx.changed();
   const rest = Array.from({ length: args.count - 3 }, (_, i) => args.at(i + 3));

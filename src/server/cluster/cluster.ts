@@ -19,6 +19,7 @@ import { HOW_PEEK, type Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { absolute, DiskError } from "../../io/disk.ts";
+import { contained } from "../../io/fault-domain.ts";
 import { runtimeName } from "../../io/runtime.ts";
 import { lockFile, type FileLock } from "../../io/lock.ts";
 import { machineAddresses } from "../../io/process.ts";
@@ -94,6 +95,8 @@ export class Cluster implements ClusterFace, SlotAuthority {
   readonly #effects: ClusterEffects;
   /** Clients whose request is for a slot that changes hands at this moment. */
   readonly #held = new HeldClients();
+  /** Slots into which the master's stream has imported keys since the machine was last notified. */
+  readonly #imported = new Set<number>();
   /** The state has moved on from what was saved. */
   #saveIsDue = false;
   /** Why nodes.conf could not be saved the last time. */
@@ -114,6 +117,8 @@ export class Cluster implements ClusterFace, SlotAuthority {
     const keyspace: KeyspaceView = {
       countKeysInSlot: (slot) => keys.countInSlot(slot, 0),
       isEmpty: () => keys.size(0) === 0,
+      isDurable: () => config.flag("appendonly"),
+      replicationOffset: () => parts.replication.offset,
       interest: () => parts.pubsub.interest,
     };
     const saved = this.#readSaved();
@@ -282,6 +287,20 @@ export class Cluster implements ClusterFace, SlotAuthority {
   /** How replication stands has changed in a way that cannot wait for the next tick. */
   tellReplication(): void {
     this.#bus.feed({ type: "replication", facts: this.#replicationFacts() });
+  }
+
+  noteImport(slot: number): void {
+    this.parts.departures.noteImport(slot);
+    if (!this.parts.replication.isFollowing || this.state.isLoading) return;
+    // The machine is notified once per chunk of the stream, when the offset includes the chunk.
+    if (this.#imported.size === 0) queueMicrotask(contained(() => this.#reportImports()));
+    this.#imported.add(slot);
+  }
+
+  #reportImports(): void {
+    const slots = [...this.#imported];
+    this.#imported.clear();
+    this.#bus.feed({ type: "imported", slots, facts: this.#replicationFacts() });
   }
 
   queuedBytes(link: LinkId): number {

@@ -69,6 +69,7 @@ export class ClusterEffects {
         slotMigrations.settle(departures.settle());
         return cron.wake();
       case "pauseWrites":
+        replication.master.leaveOffsetZero();
         pauses.begin("failover", "write", effect.untilMs);
         slotMigrations.wake(); // the masters are to vote for the replica, not for slots that move
         // Nothing written after this moment can be acknowledged any more: the offset is final.
@@ -86,6 +87,7 @@ export class ClusterEffects {
         return slotMigrations.wake();
       case "routesChanged":
         slotMigrations.routesChanged();
+        for (const slot of cluster?.state.slots.importing.keys() ?? []) departures.noteImport(slot);
         if (cluster !== undefined) this.#deleteServed(cluster.servedSlots);
         cluster?.routesChanged();
         slotStats.routesChanged();

@@ -35,7 +35,7 @@ const CLEAR_US = 2000;
 export interface ArrivalsParts extends KeyspaceParts, SlotDeletionsParts {
   readonly arrivedKeys: ArrivedKeys;
   readonly blocking: BlockedKeys;
-  readonly cluster: { holderOf(slot: number): SlotHolder } | undefined;
+  readonly cluster: { holderOf(slot: number): SlotHolder; noteImport(slot: number): void } | undefined;
   readonly cron: Cron;
   readonly departures: Departures;
   readonly dispatcher: Dispatcher;
@@ -148,6 +148,7 @@ export class Arrivals {
         client.database = remark.database;
         return;
       case "arrived":
+        for (const slot of remark.slots) this.parts.cluster?.noteImport(slot);
         return this.adopt(remark.slots);
       case "leaving":
         return this.parts.departures.leaving(remark.slots, remark.target);

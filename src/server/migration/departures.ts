@@ -41,6 +41,11 @@ export class Departures {
     if (!this.parts.pauses.holdsWrites) this.#tell(formatRemark({ type: "staying", slots }), slots);
   }
 
+  /** This slot is being imported again. Its keys may be the only copy, so `settle` must not delete them. */
+  noteImport(slot: number): void {
+    this.#targets.delete(slot);
+  }
+
   /** They are another node's: nobody sees their keys here any more, which are deleted a few at a time. */
   left(slots: readonly number[]): void {
     this.parts.frame.run(() => this.parts.slotDeletions.add(this.#hide(slots)));
@@ -48,6 +53,7 @@ export class Departures {
 
   /** Our master says so, or an append-only file: it says as well when which key is deleted. */
   heardLeft(slots: readonly number[]): void {
+    for (const slot of slots) this.#targets.delete(slot); // any later key in these slots was imported
     this.parts.frame.run(() => {
       this.#hide(slots);
       this.tellLeft(slots);

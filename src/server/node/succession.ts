@@ -5,19 +5,32 @@ import type { ClusterState } from "../../cluster/state.ts";
 import { isBarredFromFailover, isMaster, isSuspectedOrFailed, type ClusterNode } from "../../cluster/node.ts";
 import { after, type Timer } from "../../io/clock.ts";
 import { PeerLink } from "../migration/peer-link.ts";
+import type { ReplicaLink } from "../replication/replica-link.ts";
 import type { Node } from "./node.ts";
 
 /** A replica gives up after so long. */
 const LONGEST_MS = 5000;
 
-/** The replicas that may take over from this master; none if it has no slots. Those it has a link to come first, then those with most data. */
-function heirsOf(state: Readonly<ClusterState>): ClusterNode[] {
+/**
+ * The replicas that may take over from this master; none if it has no slots. Those with a bus link come first, then those that receive the
+ * stream, then those with most data. The offset of a disconnected replica may belong to another history.
+ */
+function heirsOf(state: Readonly<ClusterState>, links: readonly ReplicaLink[]): ClusterNode[] {
   const { myself } = state;
+  const isOnline = ({ id, ip, port }: ClusterNode): boolean =>
+    links.some(
+      (link) => link.phase === "online" && (link.member?.id === id || (link.ip === ip && link.port === port)),
+    );
   if (!isMaster(myself) || myself.slotCount === 0) return [];
   return state
     .replicasOf(myself)
     .filter((node) => node.replicationOffset > 0 && !isSuspectedOrFailed(node) && !isBarredFromFailover(node))
-    .toSorted((a, b) => Number(b.linkUp) - Number(a.linkUp) || b.replicationOffset - a.replicationOffset);
+    .toSorted(
+      (a, b) =>
+        Number(b.linkUp) - Number(a.linkUp) ||
+        Number(isOnline(b)) - Number(isOnline(a)) ||
+        b.replicationOffset - a.replicationOffset,
+    );
 }
 
 export class Succession {
@@ -52,9 +65,11 @@ export class Succession {
   }
 
   #askNext(): void {
-    const { config, log } = this.node;
+    const { config, log, replication } = this.node;
     // Chosen anew each time: one that has moved to another master meanwhile would replace that one.
-    const heir = heirsOf(this.state).find((replica) => !this.#asked.has(replica));
+    const heir = heirsOf(this.state, replication.master.replicas).find(
+      (replica) => !this.#asked.has(replica),
+    );
     if (heir === undefined) return;
     this.#asked.add(heir);
     log.write("notice", `Replica ${heir.id} is asked to take over before this master ends.`);

@@ -162,6 +162,7 @@ export class ReplicationMaster {
         link.phase = "online";
         host.log.notice(`Replica ${link.ip}:${link.port} goes on from offset ${request.offset}`);
         return link.afterReply(() => {
+          if (link.port !== 0) this.#beginStream();
           this.#pump(link);
           this.acks.look();
         });
@@ -194,6 +195,18 @@ export class ReplicationMaster {
     if (cluster === undefined || backlog.end > 0 || !this.isLeading || this.host.pauses.holdsWrites) return;
     this.#pingedAtMs = nowMs();
     this.say(["PING"]);
+  }
+
+  /**
+   * Before a manual failover: a master that never had a replica has keys at offset 0, which is also the offset of a replica without
+   * data. Redis's replicas take equal offsets for equal data.
+   */
+  leaveOffsetZero(): void {
+    if (this.host.backlog.end > 0) return;
+    this.#keepBacklog();
+    this.keepBacklogFromNow();
+    this.say(["PING"]);
+    this.flush();
   }
 
   acknowledged(client: ClientConnection, offset: number, syncedOffset = 0): void {
@@ -335,6 +348,7 @@ export class ReplicationMaster {
     if (!isMaster) return;
     this.acks.look();
     const isFollowed = this.#hasReplicas;
+    if (!isFollowed) this.#pingedAtMs = now; // the first PING follows a whole period after a replica attaches
     const pingEveryMs = config.number("repl-ping-replica-period") * 1000;
     if (isFollowed && !host.pauses.holdsWrites && now - this.#pingedAtMs >= pingEveryMs) {
       this.#pingedAtMs = now;
@@ -432,7 +446,7 @@ export class ReplicationMaster {
 
   /** The backlog is kept although no replica came yet: one may come back. */
   keepBacklogFromNow(): void {
-    this.#leftAtMs = nowMs();
+    this.#leftAtMs = this.#pingedAtMs = nowMs();
   }
 
   /** From now on changes are kept. Those made before are not part of any history others know. */

@@ -246,7 +246,8 @@ export class NodeReplication implements Replication {
 
   takeOver(replId: string): void {
     if (!this.isFollowing) throw TAKEOVER_OF_MASTER;
-    if (replId.toLowerCase() !== this.history.replId) throw TAKEOVER_OF_OTHERS;
+    // After an interrupted full sync the id is still the master's, but the data is not.
+    if (replId.toLowerCase() !== this.history.replId || !this.replica.hasHistory) throw TAKEOVER_OF_OTHERS;
     this.host.log.warn("We take the place of our master, which asks for it");
     this.followNobody();
   }

@@ -4,6 +4,7 @@ import { hasSlot } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { fateOf, outcomeOf } from "../../../../src/cluster/requests/handover.ts";
 import { formatNodesConf } from "../../../../src/cluster/nodes-conf.ts";
 import type { Answer } from "../../../../src/cluster/requests/request.ts";
+import { Heard, pong } from "../heard.ts";
 import { A, AS_REPLICA, B, C, OneNode, THREE_MASTERS } from "../one-node.ts";
 
 const SLOTS = [0, 1, 5];
@@ -126,11 +127,10 @@ test("keys of slots that were handed over do not come back with an old file, unl
   node.cluster("setslot 5 stable");
   const text = formatNodesConf(node.state as never);
   expect(text).toContain(" given 0-1\n");
-  const back = new OneNode(text);
+  const back = new Heard(text);
   for (const slot of SLOTS) back.keys.set(slot, 1);
-  expect(back.machine.step({ type: "loaded" }, back.nowMs)).toContainEqual({
-    type: "deleteSlotKeys",
-    slots: [0, 1],
-  });
+  back.feed({ type: "loaded" });
+  expect(back.take("deleteSlotKeys")).toEqual([]);
+  expect(back.hear(B, pong([]))).toContainEqual({ type: "deleteSlotKeys", slots: [0, 1] });
   expect([...back.state.slots.importing]).toEqual([[5, B]]);
 });

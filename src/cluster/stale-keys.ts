@@ -1,0 +1,130 @@
+// Keys of slots that this node's shard no longer owns. They are stale: the new owner has changed or deleted them since, and they would
+// reappear if the slot returned. A lagging replica still has them in memory, and any member of the shard may have them in an older file.
+//
+// Other keys in a foreign slot may be the only copy: an import in progress, a migration that was closed too early, the data of a solo
+// node. So a key is deleted only if its slot is in `slots.given`: this node saw the slot leave its shard, and has seen no key return.
+//
+// - A master knows its imports, and clears the mark when it opens one.
+// - A replica does not. It clears the mark when it applies an imported key, or when it has caught up with a master that no longer claims
+//   the slot and keys remain. Until it has caught up, the slot is in `slots.unverified`, and a promotion deletes its keys.
+// - A restarted master deletes the keys once another master claims the slot, because nodes.conf may be older than the data.
+import type { Header, NodeId, SlotBitmap } from "./bus/message.ts";
+import { hasSlot } from "./bus/slot-bitmap.ts";
+import { hasNeverSynced } from "./failover/manual-failover.ts";
+import { ping } from "./gossip/heartbeats.ts";
+import { watchRemainingKeys } from "./lost-slots.ts";
+import { type ClusterNode, isMaster, isReplica } from "./node.ts";
+import type { Turn } from "./turn.ts";
+
+/** The offset of an unverified slot until a heartbeat of the master supplies one. */
+const UNKNOWN_OFFSET = Infinity;
+
+/** Records that these slots left this node's shard. Call it after the slot table and this node's role are updated. */
+export function markDeparted({ state }: Turn, departed: Iterable<number>): void {
+  const { myself, slots } = state;
+  const seat = state.mastersSeat(myself);
+  for (const slot of departed) {
+    if (seat !== undefined && slots.owner(slot) === seat) continue;
+    if (slots.importing.has(slot) || slots.replicatedImports.has(slot)) continue;
+    slots.given.add(slot);
+    if (isReplica(myself)) slots.unverified.set(slot, UNKNOWN_OFFSET);
+  }
+}
+
+/** Distrusts the keys in departed slots: they come from a file, or from another master's stream. */
+export function suspectDepartedKeys({ state: { slots }, keyspace }: Turn): void {
+  for (const slot of slots.given)
+    if (!slots.importing.has(slot) && keyspace.countKeysInSlot(slot) > 0)
+      slots.unverified.set(slot, UNKNOWN_OFFSET);
+}
+
+/** Master: opens a slot as importing. Its keys are kept from now on. */
+export function openImport(turn: Turn, slot: number, source: NodeId): void {
+  const { slots } = turn.state;
+  slots.importing.set(slot, source);
+  if (!slots.unmarkGiven(slot)) return;
+  // After a power failure, the mark must not outlive keys that were appended since.
+  if (turn.keyspace.isDurable?.() === true) turn.saveNow();
+  else turn.saveBriefly();
+}
+
+/** Replica: the stream has imported keys into these slots. */
+export function noteReplicatedImports(turn: Turn, imported: readonly number[]): void {
+  const { myself, replication, slots } = turn.state;
+  for (const slot of imported) {
+    if (slots.unmarkGiven(slot)) turn.saveBriefly();
+    if (isReplica(myself)) slots.replicatedImports.add(slot);
+  }
+  slots.lastImportOffset = replication.offset;
+}
+
+/** A heartbeat of a master, whose claims are already applied. */
+export function checkClaims(turn: Turn, sender: ClusterNode, header: Header): void {
+  const { myself } = turn.state;
+  if (isMaster(myself)) deleteClaimed(turn, sender, header.slots);
+  else if (myself.masterId === sender.id) compareWithMaster(turn, header);
+}
+
+function deleteClaimed(turn: Turn, claimant: ClusterNode, claimed: SlotBitmap): void {
+  const { slots } = turn.state;
+  if (slots.unverified.size === 0) return;
+  const isClaimed = (slot: number): boolean => slots.owner(slot) === claimant && hasSlot(claimed, slot);
+  deleteStaleKeys(turn, [...slots.unverified.keys()].filter(isClaimed));
+}
+
+function compareWithMaster({ state: { slots } }: Turn, { offset, slots: claimed }: Header): void {
+  // The lowest offset counts: a master that restarted may never reach an earlier one again.
+  for (const [slot, neededOffset] of slots.unverified)
+    if (!hasSlot(claimed, slot)) slots.unverified.set(slot, Math.min(neededOffset, offset));
+  if (slots.replicatedImports.size === 0 || offset < slots.lastImportOffset) return;
+  // The master owned the slot after the last imported key, so that import is complete.
+  for (const slot of slots.replicatedImports)
+    if (hasSlot(claimed, slot)) slots.replicatedImports.delete(slot);
+}
+
+/** Replica, at every tick: verifies the slots for which it has caught up, and requests the heartbeat that it lacks for others. */
+export function verifyDepartures(turn: Turn): void {
+  const { state } = turn;
+  const { replication, slots } = state;
+  const master = state.masterOf(state.myself);
+  if (master === undefined || !replication.masterLinkUp) return;
+  slots.lastImportOffset = Math.min(slots.lastImportOffset, replication.offset); // a full sync may lower the offset
+  if (slots.unverified.size + slots.replicatedImports.size === 0) return;
+  verifyCaughtUp(turn);
+  const needsHeartbeat =
+    [...slots.unverified.values()].includes(UNKNOWN_OFFSET) ||
+    [...slots.replicatedImports].some((slot) => slots.owner(slot) === master);
+  if (needsHeartbeat && master.pingSentAtMs === 0) ping(turn, master);
+}
+
+function verifyCaughtUp(turn: Turn): void {
+  const { replication, slots } = turn.state;
+  for (const [slot, neededOffset] of slots.unverified) {
+    if (replication.offset < neededOffset) continue;
+    slots.unverified.delete(slot);
+    watchRemainingKeys(turn, slot);
+  }
+}
+
+/** A replica was promoted and has its former master's slots. A slot without a known owner waits for a claim. */
+export function settleAfterPromotion(turn: Turn): void {
+  const { keyspace, state } = turn;
+  const { slots } = state;
+  if (!hasNeverSynced(state)) verifyCaughtUp(turn);
+  state.lostSlots.clear();
+  slots.replicatedImports.clear();
+  for (const slot of slots.given)
+    if (!slots.unverified.has(slot) && keyspace.countKeysInSlot(slot) > 0) slots.unmarkGiven(slot);
+  deleteStaleKeys(
+    turn,
+    [...slots.unverified.keys()].filter((slot) => slots.owner(slot) !== undefined),
+  );
+}
+
+function deleteStaleKeys(turn: Turn, stale: readonly number[]): void {
+  for (const slot of stale) turn.state.slots.unverified.delete(slot);
+  const slots = stale.filter((slot) => turn.keyspace.countKeysInSlot(slot) > 0);
+  if (slots.length === 0) return;
+  turn.log("notice", `Deleting stale keys in ${slots.length} slot(s) that another master owns.`);
+  turn.do({ type: "deleteSlotKeys", slots });
+}

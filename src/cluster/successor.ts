@@ -1,0 +1,133 @@
+// Which master a node replicates after its shard's master has lost its last slot.
+//
+// A master that was drained follows the node that took the last slot, as in Redis. But a master that was replaced while it was away,
+// and any replica that missed the failover, must rejoin their own shard, which may have passed slots on since. Their claims arrive in
+// any order. The bus of Redis 7.0 carries no shard id, so the shard is identified by its members: the master and its replicas.
+import type { NodeId } from "./bus/message.ts";
+import { ping } from "./gossip/heartbeats.ts";
+import { RESTART_DELAY_MS } from "./health.ts";
+import { type ClusterNode, hasFailed, isMaster } from "./node.ts";
+import { becomeReplicaOf } from "./roles.ts";
+import type { ClusterState } from "./state.ts";
+import type { Turn } from "./turn.ts";
+
+/** A replaced master deletes the keys of lost slots after about 2 s (lost-slots.ts). Before that, its data set is complete. */
+const COMPLETE_DATA_MS = 1500;
+
+/** What a node has learned about the replacement of its shard's master. Immutable, because a step may be undone (picture.ts). */
+export interface ShardChange {
+  readonly sinceMs: number;
+  /** Former replicas of the master: they were promoted, or replicate another node. */
+  readonly members: readonly NodeId[];
+  /** The number of slots that each node took from the master. */
+  readonly takers: ReadonlyMap<NodeId, number>;
+  /** Set once the master has no slots left: the replicas whose current role is still unknown, and the deadline for their answers. */
+  readonly pending?: { readonly replicas: readonly NodeId[]; readonly untilMs: number };
+}
+
+const changeOf = ({ state, nowMs }: Turn): ShardChange =>
+  state.shardChange ?? { sinceMs: nowMs, members: [], takers: new Map() };
+
+/** Restores the promoted replica that nodes.conf names. */
+export function recallSuccessor(id: NodeId, nowMs: number): ShardChange {
+  return { sinceMs: nowMs - COMPLETE_DATA_MS, members: [id], takers: new Map([[id, 1]]) };
+}
+
+/** The former member of the shard that took slots from its master. */
+export function promotedMember({ shardChange }: Readonly<ClusterState>): NodeId | undefined {
+  return shardChange?.members.findLast((id) => shardChange.takers.has(id));
+}
+
+/** Whether slots of the shard's master were taken without its cooperation. */
+export const isBeingReplaced = ({ shardChange }: ClusterState): boolean =>
+  shardChange !== undefined && shardChange.takers.size > 0;
+
+/** The current role of a node that was a replica in this shard has been applied. */
+export function noteMemberRole(turn: Turn, node: ClusterNode): void {
+  const { state } = turn;
+  if (!state.isOfOurShard(node)) {
+    const change = changeOf(turn);
+    state.shardChange = { ...change, members: [...change.members.filter((id) => id !== node.id), node.id] };
+  }
+  const change = state.shardChange;
+  if (change?.pending === undefined) return;
+  const replicas = change.pending.replicas.filter((id) => id !== node.id);
+  state.shardChange = { ...change, pending: { ...change.pending, replicas } };
+}
+
+/** A node took `count` slots from the shard's master, which was away or has been replaced. */
+export function noteTakenSlots(turn: Turn, taker: ClusterNode, count: number): void {
+  const { state, nowMs } = turn;
+  const change = changeOf(turn);
+  const isFirst = change.takers.size === 0;
+  const takers = new Map(change.takers).set(taker.id, (change.takers.get(taker.id) ?? 0) + count);
+  state.shardChange = { ...change, takers, sinceMs: isFirst ? nowMs : change.sinceMs };
+  // Other masters may own the remaining slots. Their answers arrive sooner than their next heartbeats.
+  const hasSlotsLeft = (state.mastersSeat(state.myself)?.slotCount ?? 0) > 0;
+  if (isFirst && hasSlotsLeft) for (const node of state.peers()) ping(turn, node);
+}
+
+/** The shard's master has lost its last slot. Follows its successor now, or once the shard's replicas have reported their roles. */
+export function rejoinShard(turn: Turn): void {
+  const { state, nowMs } = turn;
+  const replicas = state.peers().filter((node) => state.isOfOurShard(node) && !hasFailed(node));
+  const pending = { replicas: replicas.map(({ id }) => id), untilMs: nowMs + RESTART_DELAY_MS };
+  state.shardChange = { ...changeOf(turn), pending };
+  followSuccessor(turn);
+  if (state.shardChange?.pending !== undefined) for (const node of replicas) ping(turn, node);
+}
+
+/** Completes `rejoinShard` when the successor is known, or when no replica is left to wait for. */
+export function followSuccessor(turn: Turn): void {
+  const { state, nowMs } = turn;
+  const change = state.shardChange;
+  if (change?.pending === undefined) return;
+  const successor = successorOf(state);
+  const isPromoted = successor !== undefined && change.members.includes(successor.id);
+  if (!isPromoted && change.pending.replicas.length > 0 && nowMs < change.pending.untilMs) return;
+  state.shardChange = undefined;
+  if ((state.mastersSeat(state.myself)?.slotCount ?? 0) > 0) return; // it was assigned slots meanwhile
+  const master = successor ?? largestTaker(state, change);
+  if (master === undefined) return;
+  const tookNothingElse = master.slotCount <= (change.takers.get(master.id) ?? 0);
+  if (successor === undefined && !tookNothingElse && !state.options.allowReplicaMigration) return;
+  turn.log("notice", `Configuration change detected. Reconfiguring myself as a replica of ${master.id}`);
+  const isComplete = change.takers.size === 1 || nowMs - change.sinceMs < COMPLETE_DATA_MS;
+  becomeReplicaOf(turn, master, isPromoted && change.takers.has(master.id) && isComplete);
+}
+
+/** The shard's current master: a promoted member, or else a node that took slots and that a member replicates. */
+export function successorOf(state: ClusterState): ClusterNode | undefined {
+  const change = state.shardChange;
+  if (change === undefined) return undefined;
+  const members = change.members.flatMap((id) => state.nodes.get(id) ?? []);
+  const masters = members.flatMap((node) => state.masterOf(node) ?? []);
+  const takers = masters.filter(({ id }) => change.takers.has(id));
+  return mostSlotsTaken(members, change) ?? mostSlotsTaken(takers, change);
+}
+
+function largestTaker({ nodes }: ClusterState, change: ShardChange): ClusterNode | undefined {
+  return mostSlotsTaken(
+    [...change.takers.keys()].flatMap((id) => nodes.get(id) ?? []),
+    change,
+  );
+}
+
+function mostSlotsTaken(nodes: readonly ClusterNode[], { takers }: ShardChange): ClusterNode | undefined {
+  const taken = ({ id }: ClusterNode): number => takers.get(id) ?? 0;
+  return nodes
+    .filter((node) => isMaster(node) && node.slotCount > 0)
+    .toSorted((a, b) => taken(b) - taken(a) || b.configEpoch - a.configEpoch)[0];
+}
+
+/** At every tick. A master that still serves slots long after the change heads a shard of its own. */
+export function ageShardChange(turn: Turn): void {
+  const { state, nowMs } = turn;
+  followSuccessor(turn);
+  const change = state.shardChange;
+  if (change === undefined || change.pending !== undefined) return;
+  const isServing = isMaster(state.myself) ? state.current : state.replication.masterLinkUp;
+  if (!isServing || nowMs - change.sinceMs <= 2 * state.options.nodeTimeoutMs) return;
+  state.shardChange = undefined;
+  turn.saveSoon();
+}

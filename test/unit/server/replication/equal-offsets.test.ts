@@ -1,0 +1,33 @@
+// A node without its master's data may have the same offset, or the same replication id, as the master.
+import { expect, test } from "bun:test";
+import { ClusterEffects } from "../../../../src/server/cluster/effects.ts";
+import { fileScope } from "../../../support/cleanup.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { startFakeMaster } from "../../../support/fakemaster.ts";
+import { bareNode, Peer } from "../../../support/node.ts";
+
+const scope = fileScope();
+
+test("a master that never had a replica does not pause for a manual failover at offset 0", () => {
+  const node = bareNode(scope, { "cluster-enabled": "yes" });
+  expect(new Peer(node).ask("SET", "key", "value")).toBe("+OK\r\n");
+  const offsets: number[] = [];
+  const effects = new ClusterEffects(node, () => offsets.push(node.replication.offset));
+  effects.carryOut({ type: "pauseWrites", untilMs: Date.now() + 60_000 });
+  expect(offsets).toEqual(["*1\r\n$4\r\nPING\r\n".length]);
+});
+
+test("a replica that lost its data in an interrupted full sync refuses PSYNC FAILOVER", async () => {
+  const replId = "a".repeat(40);
+  const master = await startFakeMaster(scope, (socket, turn) => {
+    if (turn === 0) socket.write(`+FULLRESYNC ${replId} 100\r\n$14\r\nREDIS0010\x01\x02\x03\x04\x05`);
+  });
+  const node = bareNode(scope);
+  node.replication.resume({ replId, offset: 50, database: 0 }, false);
+  const peer = new Peer(node);
+  expect(peer.ask("REPLICAOF", "127.0.0.1", master.port)).toBe("+OK\r\n");
+  const { replica } = node.replication;
+  await eventually(() => !replica.hasHistory && replica.machine.state === "connect", 30_000);
+  expect(peer.ask("PSYNC", replId, 101, "FAILOVER")).toStartWith("-ERR PSYNC FAILOVER replid must match");
+  expect(node.replication.isFollowing).toBe(true);
+}, 60_000);
