@@ -15,13 +15,22 @@ export type Ending = { readonly code: number } | { readonly signal: string } | {
  */
 const TETHERED = "SLOTMESH_TETHERED";
 
+/**
+ * Windows cannot deliver these: SIGTERM terminates a process before it can save, and the others do not exist. There the
+ * parent writes the signal's name to the child's standard input, and the child acts on it: see `onRelayedSignal`.
+ */
+const RELAYED_SIGNALS = ["SIGTERM", "SIGSTOP", "SIGCONT"] as const;
+export type RelayedSignal = (typeof RELAYED_SIGNALS)[number];
+
+const isRelayed = (text: string): text is RelayedSignal => RELAYED_SIGNALS.some((name) => name === text);
+
 export interface Child {
   /** Undefined when it could not be started. */
   readonly pid: number | undefined;
   /** Never rejects. */
   readonly ended: Promise<Ending>;
   /** Does nothing once the process has ended. */
-  signal(name: "SIGTERM" | "SIGKILL" | "SIGSTOP" | "SIGCONT"): void;
+  signal(name: RelayedSignal | "SIGKILL"): void;
   /** Sends it anything that JSON can hold. Does nothing once it has ended. */
   tell(message: unknown): void;
 }
@@ -90,6 +99,7 @@ export function startChild(
     const child = begin(program, args, {
       stdio: ["pipe", log ?? "inherit", log ?? "inherit", ...(heard === undefined ? [] : ["ipc" as const])],
       detached: true,
+      windowsHide: true,
       env: { ...process.env, [TETHERED]: JSON.stringify(told) },
     });
     if (child instanceof Error) {
@@ -98,6 +108,9 @@ export function startChild(
     }
     if (heard !== undefined) child.on("message", heard);
     child.stdin?.on("error", () => {}); // it may end while it is told something
+    const writeLine = (line: string): void => {
+      if (child.stdin?.writable === true) child.stdin.write(`${line}\n`);
+    };
     let endWatch: (() => void) | undefined;
     const isAwake = (): void => {
       endWatch?.();
@@ -109,13 +122,12 @@ export function startChild(
       ended: endingOf(child),
       signal(name) {
         if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
+        if (process.platform === "win32" && isRelayed(name)) return writeLine(name);
         if (name === "SIGSTOP") endWatch ??= wakeWhenAlone(child.pid);
         if (name === "SIGCONT") isAwake();
         sendSignal(child, name);
       },
-      tell(message) {
-        if (child.stdin?.writable === true) child.stdin.write(`${JSON.stringify(message)}\n`);
-      },
+      tell: (message) => writeLine(JSON.stringify(message)),
     };
   } finally {
     if (log !== undefined) closeSync(log);
@@ -139,12 +151,25 @@ export function onAbandoned(run: () => void): void {
 
 /** In a child: takes what the process that started it says by `tell`. To be called with `onAbandoned`, or the first words are lost. */
 export function onTold(run: (message: unknown) => void): void {
+  onParentLine((line) => {
+    if (!isRelayed(line)) run(JSON.parse(line));
+  });
+}
+
+/** In a child on Windows: receives the signals that the parent cannot send. Call it in the same turn as `onAbandoned`. */
+export function onRelayedSignal(run: (signal: RelayedSignal) => void): void {
+  onParentLine((line) => {
+    if (isRelayed(line)) run(line);
+  });
+}
+
+function onParentLine(run: (line: string) => void): void {
   if (!wasStartedByUs()) return;
   let unread = "";
   process.stdin.on("data", (chunk) => {
     const lines = (unread + String(chunk)).split("\n");
     unread = lines.pop()!;
-    for (const line of lines) run(JSON.parse(line));
+    for (const line of lines) run(line);
   });
 }
 
@@ -177,6 +202,7 @@ export async function startDaemon(
   const child = begin(program, args, {
     stdio: ["ignore", log, log, "pipe"],
     detached: true,
+    windowsHide: true,
     env: { ...untethered(), [HANDED_OVER]: configuration },
   });
   if (child instanceof Error) return { reason: child.message };
@@ -233,8 +259,11 @@ export function runToEnd([program = "", ...args]: readonly string[]): void {
  */
 export async function runInForeground([program = "", ...args]: readonly string[]): Promise<number> {
   const child = spawn(program, args, { stdio: "inherit" });
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
-    process.on(signal, () => sendSignal(child, signal));
+  // A Windows console sends ctrl-C to the child too. Forwarding it there would terminate the child before it has saved.
+  if (process.platform === "win32") process.on("SIGINT", () => {});
+  else
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
+      process.on(signal, () => sendSignal(child, signal));
   const ending = await endingOf(child);
   if ("signal" in ending) return 128 + constants.signals[ending.signal as NodeJS.Signals];
   return "code" in ending ? ending.code : 127;

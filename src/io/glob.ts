@@ -6,7 +6,9 @@ const SPECIAL = /[*?[\\]/;
 const MARKS = /\\(.)|\*|\?|\[([!^]?)(\]?[^\]]*)\]|[^]/g;
 
 /** Paths of the files a pattern names, sorted; none when there are none. */
-export function expand(pattern: string): readonly string[] {
+export function expand(path: string): readonly string[] {
+  // On Windows a backslash separates folders and escapes nothing.
+  const pattern = process.platform === "win32" ? path.replaceAll("\\", "/") : path;
   const parts = pattern.split("/").filter((part) => part !== "");
   let found = [pattern.startsWith("/") ? "/" : ""];
   for (const [i, part] of parts.entries()) {

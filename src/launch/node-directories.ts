@@ -1,5 +1,5 @@
 // Where the nodes of a cluster that is run from one place keep their files: `node-1`, `node-2` ... in one directory.
-import { exists, listDirectory, makeDirectory, readByteText, replaceFile } from "../io/disk.ts";
+import { absolute, exists, listDirectory, makeDirectory, readByteText, replaceFile } from "../io/disk.ts";
 import { bytesOf, fromUnicode } from "../resp/byte-text.ts";
 import { quote } from "../resp/words.ts";
 import { StartError } from "../server/config/start-error.ts";
@@ -13,7 +13,7 @@ export function makeNodeDirectories(dir: string, count: number): readonly string
   if (found > 0 && found !== count) {
     throw new StartError(`${dir} keeps a cluster of ${found} nodes, and ${count} are asked for`);
   }
-  const dirs = Array.from({ length: count }, (_, i) => `${dir}/node-${i + 1}`);
+  const dirs = Array.from({ length: count }, (_, i) => absolute(`node-${i + 1}`, dir));
   for (const each of dirs) makeDirectory(each);
   return dirs;
 }

@@ -1,7 +1,7 @@
 // A node that has a process to itself: its signals and exit codes, its process id in a file, its name in `ps`, and the word
 // to the service manager that it serves.
 import { chooseEngine, chosenEngine, type EngineBuild } from "../engine/binary.ts";
-import { onAbandoned, onTold, toldAtStart } from "../io/children.ts";
+import { onAbandoned, onRelayedSignal, onTold, toldAtStart } from "../io/children.ts";
 import { after, nowMs } from "../io/clock.ts";
 import { absolute, DiskError, readText, remove, replaceFile } from "../io/disk.ts";
 import {
@@ -21,6 +21,7 @@ import {
   tellSystemd,
   tellUpstart,
 } from "../io/service-manager.ts";
+import { turn } from "../io/turn.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import type { Config } from "../server/config/config.ts";
 import { StartError } from "../server/config/start-error.ts";
@@ -122,7 +123,14 @@ function endWithSignals(node: Node, removePidFile: () => void): void {
   // In the node's domain, as a client's SHUTDOWN is: the file of a save that is broken off goes with it.
   for (const signal of ["SIGTERM", "SIGINT"] as const)
     onSignal(signal, () => node.domain.run(told, signal, undefined));
+  onRelayedSignal((signal) => {
+    if (signal === "SIGTERM") return node.domain.run(told, signal, undefined);
+    if (signal === "SIGCONT") return node.domain.resume();
+    turn.flush();
+    node.domain.pause();
+  });
   onAbandoned(() => {
+    node.domain.resume();
     node.log.write("warning", "The cluster's supervisor is gone, shutting down.");
     node.shutdown.prepare({ save: undefined, now: true, force: true });
     node.ended();

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { expand } from "../../../src/io/glob.ts";
 import { fileScope } from "../../support/cleanup.ts";
+import { withPlatform } from "../../support/file-systems.ts";
 import { run } from "../../support/process.ts";
 import { tempDir } from "../../support/temp.ts";
 
@@ -37,4 +38,11 @@ test("a pattern names what the shell says it names", async () => {
     const named = stdout.split("\n").filter((line) => line !== "");
     expect([pattern, ...expand(`${dir}/${pattern}`)]).toEqual([pattern, ...named.toSorted()]);
   }
+});
+
+test("on Windows a backslash separates folders", async () => {
+  const dir = tempDir(scope);
+  mkdirSync(`${dir}/sub`);
+  writeFileSync(`${dir}/sub/a.conf`, "");
+  await withPlatform("win32", () => expect(expand(`${dir}\\sub\\*.conf`)).toEqual([`${dir}/sub/a.conf`]));
 });
