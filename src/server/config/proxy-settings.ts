@@ -4,6 +4,7 @@ import { isMap, isScalar, isSeq, LineCounter, type Pair, parseDocument, type Sca
 import { runtimeName } from "../../io/runtime.ts";
 import { DISTRIBUTIONS, MOST_WEIGHT, type Placed, type Spread } from "../../proxy/distribution.ts";
 import { HASH_NAMES } from "../../proxy/hashes.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
 import { parseMemory } from "./kinds.ts";
 import { nearest } from "./nearest.ts";
 import { StartError } from "./start-error.ts";
@@ -121,7 +122,12 @@ type Values = { -readonly [Name in keyof typeof DEFAULTS]: string | number | boo
 /** Throws a StartError that names the line. @param file its name, for that */
 export function readSettings(text: string, file: string): readonly PoolSettings[] {
   const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines });
+  const document = parseDocument(text.replace(/\r(?!\n)/g, "\n"), {
+    lineCounter: lines,
+    // Twemproxy's parser also accepts CR line ends, and a comment that touches a closing quote.
+    strict: false,
+    uniqueKeys: (a, b) => textOf(a) === textOf(b),
+  });
   const fail = (node: unknown, reason: string): never => {
     const range = (node as { readonly range?: readonly number[] | null } | null)?.range;
     const at = range === undefined || range === null ? "" : `, line ${lines.linePos(range[0]!).line}`;
@@ -145,12 +151,18 @@ export const isSamePlace = (a: Address | undefined, b: Address): boolean =>
 
 type Fail = (node: unknown, reason: string) => never;
 
-/** As Twemproxy, which knows text alone: a password that looks like a number is none, and a number may stand in quotes. */
-function valueOf(name: string, { value, source }: Scalar): string | number | boolean {
+/** Returns a node's text before YAML gives it a type: to Twemproxy, `007` and `null` are plain text. */
+function textOf(node: unknown): string {
+  return isScalar(node) && typeof node.value !== "string" ? (node.source ?? String(node)) : String(node);
+}
+
+/** Converts a scalar to the type of its setting. Quotes make no difference, as in Twemproxy. */
+function valueOf(name: string, scalar: Scalar): string | number | boolean {
   const kind = typeof DEFAULTS[name as keyof typeof DEFAULTS];
-  if (kind === "string" && typeof value !== "string") return source ?? String(value);
-  if (kind === "number" && typeof value === "string" && /^\d+$/.test(value)) return Number(value);
-  return value as string | number | boolean;
+  const text = textOf(scalar);
+  if (kind === "number" && /^\d+$/.test(text)) return Number(text);
+  if (kind === "boolean" && (text === "true" || text === "false")) return text === "true";
+  return typeof scalar.value === kind ? (scalar.value as string | number | boolean) : text;
 }
 
 class PoolReader {
@@ -163,7 +175,7 @@ class PoolReader {
     private readonly pair: Pair,
     private readonly fail: Fail,
   ) {
-    this.#name = String(pair.key);
+    this.#name = textOf(pair.key);
     const { value } = pair;
     if (!isMap(value)) return fail(pair.key, `the pool ${this.#name} has no settings`);
     for (const setting of value.items) this.#set(setting);
@@ -171,7 +183,7 @@ class PoolReader {
 
   read(): PoolSettings {
     const values = this.#values;
-    if (values.redis !== true) this.#refuse("redis", "pools of memcached are not served: redis must be true");
+    if (!this.#flag("redis")) this.#refuse("redis", "pools of memcached are not served: redis must be true");
     const [sentinels, cluster] = (["sentinels", "cluster"] as const).map((name) =>
       this.#list(name).map(({ text, node }) => this.#address(text, node)),
     ) as [Address[], Address[]];
@@ -221,7 +233,7 @@ class PoolReader {
   }
 
   #set({ key, value }: Pair): void {
-    const name = String(key);
+    const name = textOf(key);
     if (!KNOWN.includes(name)) {
       const meant = nearest(
         name,
@@ -236,9 +248,10 @@ class PoolReader {
       else
         this.#lists.set(
           name,
-          value.items.map((node) => ({ text: String(node), node })),
+          value.items.map((node) => ({ text: textOf(node), node })),
         );
-    } else if (!isScalar(value) || value.value === null) this.fail(key, `'${name}' has no value`);
+    } else if (!isScalar(value) || (value.value === null && value.source === ""))
+      this.fail(key, `'${name}' has no value`);
     else if (name !== "listen") this.#values[name as keyof Values] = valueOf(name, value);
   }
 
@@ -288,6 +301,7 @@ class PoolReader {
   #hashTag(): string {
     const value = String(this.#values.hash_tag);
     if (value.length === 0 || value.length === 2) return value;
+    if (fromUnicode(value).length === 2) return fromUnicode(value); // Twemproxy counts bytes
     return this.#refuse("hash_tag", "'hash_tag' must be two characters, as '{}'");
   }
 
@@ -300,9 +314,10 @@ class PoolReader {
       backlog: Math.max(1, this.#number("backlog")), // of 0 the system makes 1, and some runtimes make 511
       isShared: isShared || Number(this.#values.workers) > 1,
     };
-    const text = String(node);
+    const text = textOf(node);
     if (!text.startsWith("/")) return { ...this.#address(text, node), mode: 0, ...more };
-    const [, path = "", mode = "0"] = /^(\/\S*)(?: ([0-7]{1,4}))?$/.exec(text) ?? [];
+    // The permissions follow the last space, so only a path with permissions can contain a space.
+    const [, path = "", mode = "0"] = /^(\/.*) ([0-7]+)$/.exec(text) ?? /^(\/[^ ]*)$/.exec(text) ?? [];
     if (path === "" || parseInt(mode, 8) > 0o777)
       this.fail(
         node,
@@ -335,7 +350,7 @@ class PoolReader {
   /** `host:port:weight name` or `/path:weight name`, the name may be missing. */
   #shard(text: string, node: unknown): ShardSettings {
     if (text.startsWith("/")) return this.#local(text, node);
-    const [, place = "", weight = "", name] = /^(\S+:\d+):(\d+)(?: (\S+))?$/.exec(text) ?? [];
+    const [, place = "", weight = "", name] = /^(\S+:\d+):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
     if (place === "") this.fail(node, `'${text}' must be 'host:port:weight name', the name may be missing`);
     const address = this.#address(place, node);
     const usual = address.port === NAMELESS_PORT ? place.replace(/:\d+$/, "") : place;
@@ -343,7 +358,7 @@ class PoolReader {
   }
 
   #local(text: string, node: unknown): ShardSettings {
-    const [, path = "", weight = "", name] = /^(\/\S*):(\d+)(?: (\S+))?$/.exec(text) ?? [];
+    const [, path = "", weight = "", name] = /^(\/.*?):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
     if (path === "") this.fail(node, `'${text}' must be '/path:weight name', the name may be missing`);
     // Twemproxy leaves out the port alone, and not the colon before it.
     return {

@@ -99,6 +99,31 @@ test("numbers in quotes, and those that mean as little as possible", () => {
   expect(() => read(pool("timeout: '5 s'"))).toThrow("'timeout' must be");
 });
 
+// nutcracker 0.5.0 accepts each of these spellings: it reads every scalar as text.
+test.each<[string, object]>([
+  [pool('preconnect: "true"', "tcpkeepalive: 'true'"), { connectsAtOnce: true, keepsAlive: true }],
+  [pool('redis: "true"', 'auto_eject_hosts: "false"'), { ejectsShards: false }],
+  [pool("auto_eject_hosts: >-", "  true"), { ejectsShards: true }],
+  [pool("redis_auth: null"), { password: "null" }],
+  [pool("redis_auth: ~"), { password: "~" }],
+  [pool("hash_tag: é"), { spread: { hashTag: "\xc3\xa9" } }],
+  [pool('hash_tag: "{}"# comment'), { spread: { hashTag: "{}" } }],
+  [pool("timeout: 5").replaceAll("\n", "\r"), { timeoutMs: 5 }],
+  [pool().replace("a:", "007:"), { name: "007" }],
+  [`${pool().replace("a:", "1.0:")}\n${pool().replace("a:", "1:").replace(".1:1", ".1:2")}`, { name: "1.0" }],
+  [pool().replace("h:1:1", "h:1:1 x\u00a0y"), { shards: [{ name: "x\u00a0y" }] }],
+  [pool().replace("h:1:1", '"h:1:1 "'), { shards: [{ name: "" }] }],
+  [pool().replace("h:1:1", "/run/a b:1 x"), { shards: [{ name: "x", address: { path: "/run/a b" } }] }],
+  [pool().replace("127.0.0.1:1", "/run/a b 00660"), { listen: { path: "/run/a b", mode: 0o660 } }],
+])("reads %j as Twemproxy does", (text, settings) => {
+  expect(read(text)[0]).toMatchObject(settings);
+});
+
+test("a master name that looks like a number keeps its spelling", () => {
+  const [a] = read(pool("sentinels: [h:1]").replace("h:1:1", "007"));
+  expect(a!.shards[0]!.name).toBe("007");
+});
+
 test.each([
   ["", "proxy.yml: there is no pool"],
   ["a: [", "proxy.yml, line 1: "],
@@ -111,6 +136,7 @@ test.each([
   [pool("timeout: -1"), "'timeout' must be"],
   [pool("server_connections: 0"), "'server_connections' must be a whole number from 1 on, not '0'"],
   [pool("preconnect: maybe"), "'preconnect' must be true or false, not 'maybe'"],
+  [pool('redis: "false"'), "pools of memcached are not served"],
   [pool("redis: false"), "pools of memcached are not served"],
   [pool("cluster: [127.0.0.1:7000]"), "no 'servers'"],
   [
