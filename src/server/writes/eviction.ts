@@ -61,9 +61,12 @@ export class Eviction {
   #ceiling = 0;
   #patienceUs = 0;
   #overSinceUs: number | undefined;
+  /** Memory in use without any key: neither eviction nor lazy freeing gets below it. */
+  readonly #emptyBytes: number;
 
   constructor(private readonly parts: EvictionParts) {
     const { config, memory } = parts;
+    this.#emptyBytes = memory.usedBytes;
     config.watch("maxmemory", (bytes) => (this.#ceiling = bytes));
     config.onChange("maxmemory", () => parts.cron.wake());
     config.watch("maxmemory-eviction-tenacity", (tenacity) => (this.#patienceUs = patienceUs(tenacity)));
@@ -94,7 +97,8 @@ export class Eviction {
     if (hasRoom !== undefined) return hasRoom;
     this.#overSinceUs ??= monotonicUs();
     this.parts.cron.wake();
-    return true;
+    // The request runs before there is room, provided that there can ever be room.
+    return this.#ceiling >= this.#emptyBytes;
   }
 
   /** Whether there is room now; undefined = not yet, and more could be evicted. */

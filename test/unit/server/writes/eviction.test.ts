@@ -42,6 +42,24 @@ function start(policy: string, directives: Readonly<Record<string, string>> = {}
   };
 }
 
+test.each(["noeviction", "allkeys-lru"])(
+  "with %s a limit below an empty node's memory refuses the first write after FLUSHALL",
+  (policy) => {
+    // With no tenacity a request does not wait until the flushed keys are freed.
+    const firstWrite = (limitOf: (emptyBytes: number) => number): string => {
+      const { node, peer, fill } = start(policy, { "maxmemory-eviction-tenacity": "0" });
+      const limit = limitOf(node.memory.usedBytes);
+      fill("k", 1000);
+      peer.ask("FLUSHALL");
+      peer.ask("CONFIG", "SET", "maxmemory", limit);
+      return peer.ask("SET", "first", VALUE);
+    };
+    expect(firstWrite(() => 1)).toBe(OOM);
+    expect(firstWrite(() => 100_000)).toBe(OOM);
+    expect(firstWrite((emptyBytes) => emptyBytes)).toBe("+OK\r\n");
+  },
+);
+
 test("without a policy writes that take memory are refused, and others are not", () => {
   const bench = start("noeviction");
   bench.fill("k", 100);
