@@ -1,7 +1,7 @@
 // The kinds of values a directive can hold: how each is read from words, what is refused, how it prints.
 // Pure: a kind knows nothing of which directive uses it. Words and texts stand for bytes, see resp/byte-text.ts.
 import { isUnicode } from "../../resp/byte-text.ts";
-import { quote, quoteIfNeeded } from "../../resp/words.ts";
+import { quote, quoteIfNeeded, splitWords } from "../../resp/words.ts";
 
 /** A refused value; the text says why and becomes the last part of CONFIG SET's error. */
 export class ConfigError extends Error {
@@ -227,8 +227,15 @@ export function list(limit: number, tooMany: string): Kind<readonly string[]> {
       if (value.length > limit) throw new ConfigError(tooMany);
       return { value, text: value.join(" ") };
     },
-    lines: (setting) => [setting.value.length === 0 ? '""' : setting.value.map(quoteIfNeeded).join(" ")],
+    lines: ({ value }) => [listText(value)],
   };
+}
+
+function listText(words: readonly string[]): string {
+  const [only = "", another] = words;
+  // A directive's only argument is split into words again when it is read, so it may need a second pair of quotes.
+  if (only !== "" && another === undefined && splitWords(only)?.[0] !== only) return quote(quote(only));
+  return words.length === 0 ? '""' : words.map(quoteIfNeeded).join(" ");
 }
 
 export interface Address {

@@ -129,6 +129,20 @@ describe("CONFIG GET and SET", () => {
 });
 
 describe("CONFIG REWRITE", () => {
+  test.each(['a"b', "a'b", "a\r\nport", "a\tb", "a\\", "#a", "\xff", "a\nb c'"])(
+    "the value %j is read back unchanged",
+    (value) => {
+      const names = ["cluster-bus-secret", "requirepass", "masterauth", "masteruser"] as const;
+      const config = new Config();
+      accept(
+        config,
+        names.map((name) => [name, value]),
+      );
+      const again = fromFile(rewriteConfiguration("", config));
+      expect(names.map((name) => again.value(name))).toEqual(names.map((name) => config.value(name)));
+    },
+  );
+
   test("lines change where they stand, comments stay, new ones go under the marker", () => {
     const old = '# mine\nport 1\n\n  slave-priority 100 \n# pass\nrequirepass "x"\nunknown thing\nport 2\n';
     const config = fromFile(old.replace("unknown thing\n", ""));
