@@ -11,6 +11,7 @@ import {
   type as systemName,
 } from "node:os";
 import { fromUnicode, toUnicode } from "../resp/byte-text.ts";
+import { printableText } from "../resp/printable.ts";
 import { builtin, runtimeName } from "./runtime.ts";
 
 export const processId = process.pid;
@@ -165,6 +166,13 @@ export function exitAtEnd(code: number): void {
   process.exitCode = code;
 }
 
+/**
+ * Stands for ESC in slotmesh's own terminal commands. `print` escapes a real ESC, which may come from a server. This is a
+ * lone surrogate, so no text decoded from bytes contains it.
+ */
+export const OWN_ESCAPE = "\uD800";
+
+/** Writes to standard output. Control characters other than line feeds and tabs are escaped. */
 export function print(text: string): void {
   write(process.stdout, text);
 }
@@ -181,5 +189,5 @@ function write(stream: NodeJS.WriteStream, text: string): void {
     heeded.add(stream);
     stream.on("error", () => {});
   }
-  stream.write(text);
+  stream.write(printableText(text).replaceAll(`${OWN_ESCAPE}[`, "\u001B["));
 }

@@ -4,6 +4,7 @@ import { after, nowMs, pause } from "../io/clock.ts";
 import { connect, type Connection } from "../io/sockets.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { ReplyError } from "../resp/errors.ts";
+import { printableLine } from "../resp/printable.ts";
 import { ReplyReader, type ReplyValue } from "../resp/reply-reader.ts";
 
 /** Between two times a node that loads its data is asked. */
@@ -82,7 +83,8 @@ export class CommandLink {
   #received(chunk: Uint8Array): void {
     const wrong = this.#reader.read(chunk, (value) => {
       const waiting = this.#waiting.shift();
-      if (value instanceof ReplyError) waiting?.reject(value);
+      // The message ends up in terminal output, where it must not start a line of its own.
+      if (value instanceof ReplyError) waiting?.reject(new ReplyError(printableLine(value.message)));
       else waiting?.resolve(value);
     });
     if (wrong === undefined) return;

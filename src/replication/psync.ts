@@ -1,4 +1,5 @@
 // What a master answers to PSYNC: go on from an offset, or start over with a full copy; and what a replica makes of it.
+import { toUnicode } from "../resp/byte-text.ts";
 import { type History, isOffset, isReplId } from "./history.ts";
 
 export interface PsyncRequest {
@@ -31,7 +32,9 @@ export function answerPsync(
   if (!ours && !former) {
     if (id === "?") return full("a full copy was asked for");
     if (id !== history.replId2)
-      return full(`replication id ${request.replId} is neither ${history.replId} nor ${history.replId2}`);
+      return full(
+        `replication id ${toUnicode(request.replId)} is neither ${history.replId} nor ${history.replId2}`,
+      );
     return full(`offset ${request.offset} is beyond ${history.secondOffset}, where the former id ended`);
   }
   if (kept === undefined) return full("no backlog is kept");

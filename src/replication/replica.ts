@@ -3,7 +3,7 @@
 //
 //   idle -> waiting -> connecting -> greeting -> introducing -> asking -> (copying -> loading) -> online
 //             ^------------- anything that goes wrong -------------------------------------------'
-import { byteText } from "../resp/byte-text.ts";
+import { byteText, toUnicode } from "../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./holders.ts";
 import { PayloadReader } from "./payload.ts";
@@ -223,7 +223,7 @@ export class ReplicaMachine {
       return new Uint8Array(0);
     }
     this.#line = new Uint8Array(0);
-    this.#answer(byteText(line).replace(/\r$/, ""));
+    this.#answer(toUnicode(byteText(line)).replace(/\r$/, ""));
     return bytes.subarray(end + 1);
   }
 

@@ -1,4 +1,33 @@
-/** What INFO and its like tell, by the names of the fields: their lines are `field:value`, all others are passed over. */
+// The text format of INFO and CLUSTER INFO: `field:value` lines under `# Section` headings. Names and values are text
+// that stands for bytes (see byte-text.ts).
+
+/** The value of a field such as `slave0:ip=10.0.0.1,port=6379`. */
+export type Attributes = Readonly<Record<string, string | number>>;
+export type Field = readonly [name: string, value: string | number | Attributes];
+export type Section = readonly [name: string, fields: readonly Field[]];
+
+/** Replaces the characters that would end a field's name or line, as Redis does. */
+export const safeFieldName = (name: string): string => name.replace(/[#:\r\n]/g, "_");
+
+/** Keeps a value on its line. */
+export const safeFieldValue = (value: string | number): string =>
+  typeof value === "number" ? String(value) : value.replace(/[\r\n]/g, " ");
+
+function renderValue(value: Field[1]): string {
+  if (typeof value !== "object") return safeFieldValue(value);
+  return Object.entries(value)
+    .map(([name, each]) => `${name}=${safeFieldValue(each).replaceAll(",", "_")}`)
+    .join(",");
+}
+
+/** No name or value can add a line, a field or an attribute, whatever characters it has. */
+export const renderFields = (fields: readonly Field[]): string =>
+  fields.map(([name, value]) => `${safeFieldName(name)}:${renderValue(value)}\r\n`).join("");
+
+export const renderSections = (sections: readonly Section[]): string =>
+  sections.map(([name, fields]) => `# ${name}\r\n${renderFields(fields)}`).join("\r\n");
+
+/** Parses another server's reply. Lines that are not `field:value` are skipped. */
 export function infoFields(text: string): ReadonlyMap<string, string> {
   const fields = new Map<string, string>();
   for (const line of text.split("\r\n")) {

@@ -12,6 +12,7 @@ const REPLY_LIMIT = 67_108_864;
 const CR = 13;
 const LF = 10;
 const decoder = new TextDecoder();
+const decodeUtf8 = (bytes: Uint8Array): string => decoder.decode(bytes);
 
 /** Thrown, and caught in `next`, when the bytes end inside a reply. */
 const UNFINISHED = Symbol("unfinished");
@@ -23,6 +24,9 @@ export class ReplyReader {
   #end = 0;
   /** The reply that begins at `#at` cannot be whole before `#end` is here. */
   #neededEnd = 0;
+
+  /** @param decode turns the bytes of a string into text. Default: UTF-8. */
+  constructor(private readonly decode: (bytes: Uint8Array) => string = decodeUtf8) {}
 
   feed(chunk: Uint8Array): void {
     const kept = this.#end - this.#at;
@@ -93,7 +97,7 @@ export class ReplyReader {
     const end = this.#bytes.indexOf(CR, this.#at);
     if (end < 0 || end + 1 >= this.#end) throw UNFINISHED;
     if (this.#bytes[end + 1] !== LF) throw new Error("a line of a reply that does not end in CRLF");
-    const line = decoder.decode(this.#bytes.subarray(this.#at, end));
+    const line = this.decode(this.#bytes.subarray(this.#at, end));
     this.#at = end + 2;
     return line;
   }
@@ -104,7 +108,7 @@ export class ReplyReader {
       this.#neededEnd = end + 2;
       throw UNFINISHED;
     }
-    const text = decoder.decode(this.#bytes.subarray(this.#at, end));
+    const text = this.decode(this.#bytes.subarray(this.#at, end));
     this.#at = end + 2;
     return text;
   }

@@ -1,5 +1,5 @@
 // Writes RESP2 and RESP3 replies into an arena of bytes. The one place that knows how a reply looks on the wire.
-import { bytesOf } from "./byte-text.ts";
+import { bytesOf, fromUnicode } from "./byte-text.ts";
 import type { ReplyError } from "./errors.ts";
 
 /** Where replies are appended: a growing run of bytes with one write position. */
@@ -27,6 +27,13 @@ const FEW_BYTES = 64;
 
 const encoder = new TextEncoder();
 
+/**
+ * Returns the line of an error reply, one byte per character. A character above U+00FF is encoded as UTF-8: its low byte
+ * alone could be CR or LF.
+ */
+export const errorLine = (text: string): string =>
+  `-${text.replace(/[\r\n]/g, " ").replace(/[\u0100-\uffff]+/g, fromUnicode)}\r\n`;
+
 export class Reply {
   /** 2 or 3, the version the client at hand speaks. */
   protocol: 2 | 3 = 2;
@@ -40,8 +47,7 @@ export class Reply {
 
   /** `-text`, one byte per character (what a text quotes of a request may be any bytes); no CR or LF gets through. */
   error(error: ReplyError | string): void {
-    const text = typeof error === "string" ? error : error.message;
-    this.#text(`-${text.replace(/[\r\n]/g, " ")}\r\n`);
+    this.#text(errorLine(typeof error === "string" ? error : error.message));
   }
 
   ok(): void {

@@ -8,6 +8,7 @@
 // - Carry the effects out in their order. What operators and other sentinels ask goes through `ask`, whose effects are
 //   carried out before the answer is told.
 import type { Random } from "../cluster/options.ts";
+import { fromUnicode } from "../resp/byte-text.ts";
 import { checkDown, checkObjectivelyDown } from "./availability.ts";
 import { dropCommands, dropHellos, reconnect, sendPeriodically } from "./connections.ts";
 import { askPeers } from "./election.ts";
@@ -102,7 +103,7 @@ export class SentinelMachine {
         for (const master of state.masters.values()) withdraw(turn, master);
         return turn.log(
           "warning",
-          `WARNING: Sentinel was not able to save the new configuration on disk!!!: ${event.reason}`,
+          `WARNING: Sentinel was not able to save the new configuration on disk!!!: ${fromUnicode(event.reason)}`,
         );
       case "scriptStarted":
         return state.scripts.started(event.job, event.pid);

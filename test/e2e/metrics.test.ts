@@ -1,7 +1,9 @@
 // `metrics-port`: what a node tells Prometheus, by the names that redis_exporter made known.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
+import { exchange } from "../support/half-close.ts";
 import { freePort } from "../support/ports.ts";
+import { follow } from "../support/replication.ts";
 import { startOurs } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -33,6 +35,57 @@ test("INFO and CLUSTER INFO as metrics", async () => {
   expect(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).not.toMatch(
     /latency_percentiles|NaN/,
   );
+});
+
+test("an error code is one label, whatever characters it has", async () => {
+  const port = await freePort();
+  const client = await (await startOurs(scope, { "metrics-port": port, "cluster-enabled": "no" })).connect();
+  const codes = ["quota:user=7,count=-1,limit=5", "x\r\nused_memory:7\r\n", 'a"}\\', "é€", "a:b", "a#b"];
+  for (const code of codes)
+    await client.reply("EVAL", "return {err=ARGV[1]}", 0, Buffer.from(`${code} exceeded`));
+  const response = await fetch(`http://127.0.0.1:${port}/metrics`);
+  expect(response.status).toBe(200);
+  const text = await response.text();
+  expect(text.match(/^redis_errors_total.*/gm)?.toSorted()).toEqual([
+    'redis_errors_total{err="a\\"}\\\\"} 1',
+    'redis_errors_total{err="a_b"} 2',
+    'redis_errors_total{err="quota_user=7,count=-1,limit=5"} 1',
+    'redis_errors_total{err="x"} 1',
+    'redis_errors_total{err="é€"} 1',
+  ]);
+  expect(text).not.toContain("redis_memory_used_bytes 7\n");
+  expect(await client.ask("PING")).toBe("PONG");
+});
+
+test("a master and its replica label each other by address", async () => {
+  const ports = [await freePort(), await freePort()];
+  const [master, replica] = await Promise.all(
+    ports.map((port) => startOurs(scope, { "metrics-port": port, "cluster-enabled": "no" })),
+  );
+  await follow(replica!, master!);
+  const [ofMaster, ofReplica] = await Promise.all(
+    ports.map(async (port) => (await fetch(`http://127.0.0.1:${port}/metrics`)).text()),
+  );
+  const link = `\\{slave_ip="127.0.0.1",slave_port="${replica!.port}",slave_state="\\w+"\\} \\d+\n`;
+  expect(ofMaster).toMatch(new RegExp(`\nredis_connected_slave_offset_bytes${link}`));
+  expect(ofMaster).toMatch(new RegExp(`\nredis_connected_slave_lag_seconds${link}`));
+  const place = `{master_host="127.0.0.1",master_port="${master!.port}"}`;
+  expect(ofReplica).toContain(`\nredis_master_link_up${place} 1\n`);
+  expect(ofReplica).toContain(`\nredis_master_sync_in_progress${place} 0\n`);
+  expect(ofReplica).toContain(`\nredis_slave_repl_offset${place} `);
+});
+
+test("a query string, HEAD and a half-closed client are served", async () => {
+  const port = await freePort();
+  await startOurs(scope, { "metrics-port": port });
+  expect(await exchange(port, "GET /metrics?x=1 HTTP/1.1\r\n\r\n")).toMatch(
+    /^HTTP\/1.1 200 OK\r\n.*\nredis_up 1\n/s,
+  );
+  expect(await exchange(port, "HEAD /metrics HTTP/1.1\r\n\r\n")).toMatch(
+    /^HTTP\/1.1 200 OK\r\n.*Content-Length: \d{4,}\r\nConnection: close\r\n\r\n$/s,
+  );
+  expect(await exchange(port, "GET /metricsx HTTP/1.1\r\n\r\n")).toStartWith("HTTP/1.1 404 ");
+  expect(await exchange(port, "")).toBe("");
 });
 
 test("any other request is refused", async () => {

@@ -8,6 +8,7 @@ import { fileScope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
 import { nodesOf, startCluster } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
+import { exchange } from "../support/half-close.ts";
 import { tagsFor } from "../support/load/slots.ts";
 import { hasNutcracker, restartNutcracker, startNutcracker } from "../support/nutcracker.ts";
 import { freePort, freePortRun } from "../support/ports.ts";
@@ -174,6 +175,15 @@ test("its port of statistics tells numbers, and whether it is well", async () =>
   const numbers = JSON.parse((await raw.untilClosed()).toString()) as Record<string, Record<string, unknown>>;
   expect(numbers["curr_connections"]).toBe(1 as never);
   expect(numbers["pool"]?.["shard-0"]).toMatchObject({ server_connections: 1, server_eof: 0, out_queue: 0 });
+  expect(raw.received.toString()).toEndWith("}\n");
+  for (const [request, ending] of [
+    ["", /^\{.*\}\n$/],
+    ["GET / HTTP/1.0\r\n\r\n", /\r\n\r\n\{.*\}\n$/],
+    ["GET /health?probe=1 HTTP/1.0\r\n\r\n", /\r\n\r\n\{"status":"ok"/],
+    ["HEAD /health HTTP/1.0\r\n\r\n", /^HTTP\/1.1 200 OK\r\n[^{]*\r\n\r\n$/],
+  ] as const) {
+    expect(await exchange(statsPort, request)).toMatch(ending);
+  }
   const health = (): Promise<Response> => fetch(`http://127.0.0.1:${statsPort}/health`);
   expect(await (await health()).json()).toEqual({
     status: "ok",

@@ -1,5 +1,6 @@
 // What the reading subcommands of CLUSTER tell, as data; how it looks on the wire is the command's affair.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
+import { type Field, renderFields } from "../../resp/info-fields.ts";
 import { describeNode } from "../nodes-conf.ts";
 import type { BodyType, LinkId, NodeId } from "../bus/message.ts";
 import { countFailureReportsOf } from "../failure.ts";
@@ -30,30 +31,32 @@ const TYPE_NAMES = [
  * CLUSTER INFO, each line ended by CRLF.
  * @param linksOverLimit how many links were closed for holding too much unsent data
  */
-export function describeInfo(state: State, linksOverLimit: number): string {
+export const describeInfo = (state: State, linksOverLimit: number): string =>
+  renderFields(clusterInfoFields(state, linksOverLimit));
+
+export function clusterInfoFields(state: State, linksOverLimit: number): readonly Field[] {
   const seat = state.mastersSeat(state.myself) ?? state.myself;
   const counts = countSlots(state);
-  const lines = [
-    `cluster_state:${state.ok || state.solo ? "ok" : "fail"}`,
-    `cluster_slots_assigned:${state.slots.assigned}`,
-    `cluster_slots_ok:${counts.ok}`,
-    `cluster_slots_pfail:${counts.suspected}`,
-    `cluster_slots_fail:${counts.failed}`,
-    `cluster_known_nodes:${state.nodes.size}`,
-    `cluster_size:${state.size}`,
-    `cluster_current_epoch:${state.currentEpoch}`,
-    `cluster_my_epoch:${seat.configEpoch}`,
+  return [
+    ["cluster_state", state.ok || state.solo ? "ok" : "fail"],
+    ["cluster_slots_assigned", state.slots.assigned],
+    ["cluster_slots_ok", counts.ok],
+    ["cluster_slots_pfail", counts.suspected],
+    ["cluster_slots_fail", counts.failed],
+    ["cluster_known_nodes", state.nodes.size],
+    ["cluster_size", state.size],
+    ["cluster_current_epoch", state.currentEpoch],
+    ["cluster_my_epoch", seat.configEpoch],
     ...messageLines(state.sent, "sent"),
     ...messageLines(state.received, "received"),
-    `total_cluster_links_buffer_limit_exceeded:${linksOverLimit}`,
+    ["total_cluster_links_buffer_limit_exceeded", linksOverLimit],
     ...lineIfAny("total_cluster_links_refused", state.malformed),
     ...lineIfAny("total_cluster_messages_unknown", state.received.get("unknown")),
   ];
-  return `${lines.join("\r\n")}\r\n`;
 }
 
 /** Redis has no such line, so it is there only when there is something to tell. */
-const lineIfAny = (name: string, count = 0): string[] => (count === 0 ? [] : [`${name}:${count}`]);
+const lineIfAny = (name: string, count = 0): Field[] => (count === 0 ? [] : [[name, count]]);
 
 function countSlots(state: State): { ok: number; suspected: number; failed: number } {
   const counts = { ok: 0, suspected: 0, failed: 0 };
@@ -64,15 +67,15 @@ function countSlots(state: State): { ok: number; suspected: number; failed: numb
   return counts;
 }
 
-function messageLines(counts: MessageCounts, direction: "sent" | "received"): string[] {
-  const lines: string[] = [];
+function messageLines(counts: MessageCounts, direction: "sent" | "received"): Field[] {
+  const lines: Field[] = [];
   let total = 0;
   for (const [type, name] of TYPE_NAMES) {
     const count = counts.get(type) ?? 0;
     total += count;
-    if (count > 0) lines.push(`cluster_stats_messages_${name}_${direction}:${count}`);
+    if (count > 0) lines.push([`cluster_stats_messages_${name}_${direction}`, count]);
   }
-  return [...lines, `cluster_stats_messages_${direction}:${total}`];
+  return [...lines, [`cluster_stats_messages_${direction}`, total]];
 }
 
 // --- SLOTS and SHARDS -----------------------------------------------------------------------------------------

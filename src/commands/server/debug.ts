@@ -2,6 +2,7 @@
 import { EVENT_MODIFIED, FAULT_ACCESS, FAULT_UNREACHABLE } from "../../../assembly/abi.ts";
 import { listLinks } from "../../cluster/requests/replies.ts";
 import type { Args } from "../../engine/args.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
 import {
   LOADING,
   NOT_IN_TRANSACTION,
@@ -81,7 +82,7 @@ function onceLoaded(run: Run): Run {
 }
 
 function log(ctx: Context, args: Args, reply: Reply): void {
-  ctx.server.admin.warn(`DEBUG LOG: ${args.latin1(2)}`);
+  ctx.server.admin.warn(`DEBUG LOG: ${toUnicode(args.latin1(2))}`);
   reply.ok();
 }
 

@@ -1,5 +1,6 @@
 // Commands about the whole node: FLUSHALL, FLUSHDB, TIME, INFO, SHUTDOWN and their like.
 import type { Args } from "../../engine/args.ts";
+import { bytesOf } from "../../resp/byte-text.ts";
 import { NO_SHUTDOWN, ReplyError, SLOWLOG_COUNT, SYNTAX, wrongForm } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
@@ -36,7 +37,7 @@ export function time(ctx: Context, _args: Args, reply: Reply): void {
 export function info(ctx: Context, args: Args, reply: Reply): void {
   const sections = new Set<string>();
   for (let i = 1; i < args.count; i++) sections.add(lowerAscii(args.latin1(i)));
-  reply.verbatim("txt", ctx.server.admin.info(sections));
+  reply.verbatim("txt", bytesOf(ctx.server.admin.info(sections)));
 }
 
 export function shutdown(ctx: Context, args: Args, reply: Reply): void {

@@ -1,7 +1,7 @@
 // The talk with the operator: a plan and a question, how far it is, and what ctrl-C leaves behind.
 import { after, nowMs } from "../../io/clock.ts";
 import { exit, isIgnored, onSignal, print } from "../../io/process.ts";
-import { readLine, terminalWidth } from "../../io/terminal.ts";
+import { readLine, replaceLine, terminalWidth } from "../../io/terminal.ts";
 import { INTERRUPTED } from "../command-line/commands.ts";
 import type { Options } from "./options.ts";
 
@@ -51,7 +51,7 @@ export class Dialogue {
   showBar(text: string): void {
     const width = terminalWidth();
     if (width !== undefined) {
-      print(`\r${text.slice(0, width - 1)}\u001B[K`);
+      replaceLine(text.slice(0, width - 1));
       this.#hasBar = true;
     } else if (nowMs() - this.#toldAtMs >= TELL_EVERY_MS) {
       this.#toldAtMs = nowMs();

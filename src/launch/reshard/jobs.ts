@@ -1,4 +1,5 @@
 // What a node tells of the slots it has on their way: the reply of CLUSTER GETSLOTMIGRATIONS, as Valkey 9 gives it.
+import { printableLine } from "../../resp/printable.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 
 export interface Job {
@@ -28,7 +29,7 @@ export function exportsIn(reply: ReplyValue): Job[] {
       target: text("target_node"),
       slots: text("slot_ranges"),
       state: ENDS.find((end) => end === text("state")) ?? "active",
-      message: text("message"),
+      message: printableLine(text("message")),
       keysSent: typeof sent === "number" ? sent : undefined,
     };
   });

@@ -1,5 +1,6 @@
 // What SENTINEL MASTER, REPLICAS and SENTINELS tell of an instance: pairs of names and values, as clients and tools know
 // them from Redis. Times are milliseconds since then.
+import type { Field } from "../../resp/info-fields.ts";
 import { type Instance, joined, type Master, type Peer, type Server } from "../instance.ts";
 import { isConnected } from "../link.ts";
 import { failoverState, isPromoted } from "../phase.ts";
@@ -95,7 +96,7 @@ function flagsOf(instance: Instance): readonly string[] {
 }
 
 /** The sentinel section of INFO. */
-export function sentinelFields(state: SentinelState, nowMs: number): Fields {
+export function sentinelFields(state: SentinelState, nowMs: number): readonly Field[] {
   const { masters, tiltSinceMs, scripts, crashes } = state;
   const statusOf = ({ isDown, isObjectivelyDown }: Master): string =>
     isObjectivelyDown ? "odown" : isDown ? "sdown" : "ok";
@@ -115,8 +116,8 @@ export function sentinelFields(state: SentinelState, nowMs: number): Fields {
     ...Array.from(masters.values(), (master, i) => {
       const { name, address, replicas, sentinels } = master;
       const place = joined(state.announced(address), address.port);
-      const counts = `slaves=${replicas.size},sentinels=${sentinels.size + 1}`;
-      return [`master${i}`, `name=${name},status=${statusOf(master)},address=${place},${counts}`] as const;
+      const counts = { slaves: replicas.size, sentinels: sentinels.size + 1 };
+      return [`master${i}`, { name, status: statusOf(master), address: place, ...counts }] as const;
     }),
   ];
 }

@@ -1,11 +1,12 @@
-// `metrics-port`: whoever asks there gets what INFO tells, for Prometheus.
+// `metrics-port`: the HTTP endpoint that Prometheus scrapes.
 import { after } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
+import { reasonOf } from "../../io/reason.ts";
 import type { Connection, ConnectionUser } from "../../io/sockets.ts";
 import { byteText } from "../../resp/byte-text.ts";
-import { endWith, httpAnswer } from "../client/http-answer.ts";
+import { endWith, httpAnswer, type HttpRequest, parseRequestLine } from "../client/http-answer.ts";
 import { Ports, type PortsParts } from "../client/ports.ts";
-import { expose } from "./exposition.ts";
+import { expose, type Sample } from "./exposition.ts";
 
 /** Whoever asks for nothing for so long is sent away. */
 const SILENCE_MS = 5000;
@@ -15,10 +16,9 @@ const LONGEST = 8192;
 export class MetricsPort {
   readonly #ports: Ports;
 
-  /** @param info lines of INFO, and of CLUSTER INFO where there is a cluster */
   constructor(
-    parts: PortsParts,
-    private readonly info: () => string,
+    private readonly parts: PortsParts,
+    private readonly collect: () => readonly Sample[],
   ) {
     this.#ports = new Ports(parts);
     this.#ports.serve((connection) => this.#accept(connection));
@@ -35,21 +35,41 @@ export class MetricsPort {
 
   #accept(connection: Connection): ConnectionUser {
     const silence = after(SILENCE_MS, () => connection.close());
-    let asked = "";
+    let input = "";
+    let isAnswered = false;
+    const answer = (): void => {
+      if (isAnswered) return;
+      isAnswered = true;
+      silence.stop();
+      if (input === "") return connection.finish();
+      void this.#respond(parseRequestLine(input)).then(contained((text) => endWith(connection, text)));
+    };
     return {
       received: (chunk) => {
-        asked += byteText(chunk);
-        if (!asked.includes("\n") && asked.length < LONGEST) return;
-        silence.stop();
-        const [method, path] = asked.split(/\s/, 2);
-        if (method !== "GET" || path !== "/metrics")
-          return endWith(connection, httpAnswer("404 Not Found", "GET /metrics\n", "text/plain"));
-        const told = contained(({ text, type }: { text: string; type: string }) =>
-          endWith(connection, httpAnswer("200 OK", text, type)),
-        );
-        void expose(this.info()).then(told);
+        if (isAnswered) return;
+        input += byteText(chunk);
+        if (input.includes("\n") || input.length >= LONGEST) answer();
       },
+      ended: answer, // a half-closed client still reads
       closed: () => silence.stop(),
     };
+  }
+
+  /** Never rejects. Collecting only reads, so an exception leaves the node intact and fails just the scrape. */
+  async #respond(request: HttpRequest): Promise<string> {
+    if (!["GET", "HEAD"].includes(request.method) || request.path !== "/metrics")
+      return httpAnswer(request, "404 Not Found", "GET /metrics\n", "text/plain");
+    try {
+      const { text, type } = await expose(this.collect());
+      return httpAnswer(request, "200 OK", text, type);
+    } catch (error) {
+      this.parts.log.warn(`Cannot collect metrics: ${reasonOf(error)}`);
+      return httpAnswer(
+        request,
+        "500 Internal Server Error",
+        "Cannot collect metrics: see the log.\n",
+        "text/plain",
+      );
+    }
   }
 }

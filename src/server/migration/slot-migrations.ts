@@ -34,6 +34,7 @@ import { randomHex } from "../../io/random.ts";
 import { slotsByTarget } from "../../migration/remarks.ts";
 import { type ExportPhase, foreignRefusal } from "../../migration/slot-export.ts";
 import { FLUSHED, type ImportEvent, type ImportPhase } from "../../migration/slot-import.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
 import { BAD_SLOT, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { type ClientConnection, connectionOf } from "../client/client.ts";
@@ -358,7 +359,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     const { id, ranges } = party.move;
     const { id: self } = this.#cluster.state.myself;
     const { times, machine } = party;
-    const shared = { id, ranges, ...times, message: machine.message, retries: 0 };
+    const shared = { id, ranges, ...times, message: toUnicode(machine.message), retries: 0 };
     const endedAtMs = machine.isOver ? times.updatedAtMs : undefined;
     if (party instanceof SlotSource) {
       const { keysSent, backlogBytes } = party;

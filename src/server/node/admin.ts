@@ -32,7 +32,7 @@ export class Admin implements Administration {
   readonly persistence: Administration["persistence"];
   readonly appendOnly: Administration["appendOnly"];
   readonly debugging: NodeDebugging;
-  readonly #facts: NodeFacts;
+  readonly facts: NodeFacts;
   readonly #startupBytes: number;
 
   constructor(private readonly node: Node) {
@@ -44,7 +44,7 @@ export class Admin implements Administration {
     this.appendOnly = node.aof;
     this.debugging = new NodeDebugging(node);
     this.#startupBytes = node.memory.usedBytes;
-    this.#facts = new NodeFacts(node, () => this.memoryFacts());
+    this.facts = new NodeFacts(node, () => this.memoryFacts());
     config.watch("slowlog-log-slower-than", (us) => (this.slowlog.thresholdUs = us));
     config.watch("latency-monitor-threshold", (ms) => (latencyMonitor.thresholdMs = ms));
     config.watch("slowlog-max-len", (count) => (this.slowlog.limit = count));
@@ -64,7 +64,7 @@ export class Admin implements Administration {
   }
 
   info(sections: ReadonlySet<string>): string {
-    return renderInfo(this.#facts, sections);
+    return renderInfo(this.facts, sections);
   }
 
   heapShape(): HeapShape {

@@ -1,12 +1,16 @@
 // What INFO tells of a node, read from it when INFO runs.
+import { clusterInfoFields } from "../../cluster/requests/replies.ts";
 import type { MemoryFacts } from "../../commands/administration.ts";
 import { nowMs, nowUs } from "../../io/clock.ts";
 import { executable, operatingSystem, processId, processorSeconds, threadSeconds } from "../../io/process.ts";
 import { serviceManager } from "../../io/service-manager.ts";
 import { runtime } from "../../io/runtime.ts";
 import { randomHex } from "../../io/random.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
+import type { Field } from "../../resp/info-fields.ts";
 import { sentinelFields } from "../../sentinel/commands/fields.ts";
-import type { Field, InfoFacts } from "./info.ts";
+import { type ReplicaStatus, replicaStatus } from "../replication/replica-status.ts";
+import type { InfoFacts } from "./info.ts";
 import type { Node } from "./node.ts";
 import { VERSION } from "./version.ts";
 
@@ -124,8 +128,19 @@ export class NodeFacts implements InfoFacts {
     return sentinel === undefined ? undefined : sentinelFields(sentinel.state, nowMs());
   }
 
+  clusterInfo(): readonly Field[] {
+    const { cluster } = this.node;
+    return cluster === undefined ? [] : clusterInfoFields(cluster.state, cluster.linksOverLimit);
+  }
+
   replication(): readonly Field[] {
-    return this.node.replication.fields();
+    return this.node.replication
+      .fields()
+      .map(([name, value]) => [name, typeof value === "string" ? fromUnicode(value) : value]);
+  }
+
+  replicas(): readonly ReplicaStatus[] {
+    return this.node.replication.master.replicas.map((link) => replicaStatus(link, nowMs()));
   }
 
   keyspace(): ReturnType<InfoFacts["keyspace"]> {

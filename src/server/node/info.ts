@@ -3,12 +3,15 @@
 import type { MemoryFacts } from "../../commands/administration.ts";
 import type { Row } from "../../commands/table.ts";
 import { socketWatch } from "../../io/process.ts";
+import { fromUnicode } from "../../resp/byte-text.ts";
 import { REDIS_VERSION } from "../../resp/compatibility.ts";
+import { type Field, renderSections, type Section } from "../../resp/info-fields.ts";
 import type { Config } from "../config/config.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
+import type { ReplicaStatus } from "../replication/replica-status.ts";
 import type { Stats } from "./stats.ts";
 
-export type Field = readonly [name: string, value: string | number];
+export type { Field };
 
 /** The data on disk. */
 export interface PersistenceFacts {
@@ -118,6 +121,9 @@ export interface InfoFacts {
   readonly defrag: { readonly movedBlocks: number; readonly totalMs: number };
   /** Lines of the replication section, from whoever replicates. */
   replication(): readonly Field[];
+  replicas(): readonly ReplicaStatus[];
+  /** Fields of CLUSTER INFO; none if cluster mode is off. */
+  clusterInfo(): readonly Field[];
   /** Lines of the sentinel section; undefined = this is a server. */
   sentinel(): readonly Field[] | undefined;
   /** By database number, those that hold keys. */
@@ -152,7 +158,7 @@ const SECTIONS: Readonly<Record<string, (facts: InfoFacts) => readonly Field[]>>
   Modules: () => [],
   Commandstats: commandSection,
   Errorstats: ({ stats }) =>
-    Array.from(stats.errors, ([code, count]) => [`errorstat_${code}`, `count=${count}`] as const).toSorted(
+    Array.from(stats.errors, ([code, count]) => [`errorstat_${code}`, { count }] as const).toSorted(
       ([a], [b]) => (a < b ? -1 : 1),
     ),
   Latencystats: latencySection,
@@ -172,32 +178,26 @@ const OF_SENTINELS = new Set(["Server", "Clients", "Stats", "CPU", "Sentinel"]);
 /** Left out unless asked for. */
 const NOT_BY_DEFAULT = new Set(["Commandstats", "Latencystats"]);
 
-/** @param asked section names in lower case; none = the default ones */
+/** Whether the node has this section: a Sentinel has few, and a server lacks the Sentinel section. */
+export const hasSection = ({ config }: InfoFacts, name: string): boolean =>
+  config.isSentinel ? OF_SENTINELS.has(name) : name !== "Sentinel";
+
+/** Reads the fields of the node's sections that `isWanted` accepts. */
+export const readSections = (facts: InfoFacts, isWanted: (name: string) => boolean): readonly Section[] =>
+  Object.entries(SECTIONS)
+    .filter(([name]) => hasSection(facts, name) && isWanted(name))
+    .map(([name, fields]) => [name, fields(facts)]);
+
+/**
+ * @param asked section names in lower case; none = the default ones
+ * @returns text that stands for bytes
+ */
 export function renderInfo(facts: InfoFacts, asked: ReadonlySet<string>): string {
   const all = asked.has("all") || asked.has("everything");
   const byDefault = asked.size === 0 || asked.has("default");
-  const isSentinel = facts.config.isSentinel;
-  const wanted = Object.entries(SECTIONS)
-    .filter(([name]) => (isSentinel ? OF_SENTINELS.has(name) : name !== "Sentinel"))
-    .filter(([name]) => all || (byDefault && !NOT_BY_DEFAULT.has(name)) || asked.has(name.toLowerCase()));
-  return renderSections(wanted.map(([name, fields]) => [name, fields(facts)]));
-}
-
-export const renderSections = (
-  sections: readonly (readonly [name: string, fields: readonly Field[]])[],
-): string =>
-  sections
-    .map(
-      ([name, fields]) =>
-        `# ${name}\r\n${fields
-          .map(([key, value]) => `${key}:${typeof value === "string" ? onOneLine(value) : value}\r\n`)
-          .join("")}`,
-    )
-    .join("\r\n");
-
-/** A value that holds a line break, as a name somebody chose may, must not look like a field of its own. */
-function onOneLine(value: string): string {
-  return value.replace(/[\r\n]/g, " ");
+  const isWanted = (name: string): boolean =>
+    all || (byDefault && !NOT_BY_DEFAULT.has(name)) || asked.has(name.toLowerCase());
+  return renderSections(readSections(facts, isWanted));
 }
 
 function serverSection(facts: InfoFacts): readonly Field[] {
@@ -211,7 +211,7 @@ function serverSection(facts: InfoFacts): readonly Field[] {
     ["redis_git_dirty", 0],
     ["redis_build_id", "0"],
     ["redis_mode", config.mode],
-    ["os", process.operatingSystem],
+    ["os", fromUnicode(process.operatingSystem)],
     ["arch_bits", 64],
     ["monotonic_clock", "POSIX clock_gettime"],
     ["multiplexing_api", socketWatch],
@@ -228,8 +228,8 @@ function serverSection(facts: InfoFacts): readonly Field[] {
     ["hz", config.number("hz")],
     ["configured_hz", config.number("hz")],
     ["lru_clock", Math.floor(nowUs / 1e6) % 2 ** 24],
-    ["executable", process.executable],
-    ["config_file", config.file ?? ""],
+    ["executable", fromUnicode(process.executable)],
+    ["config_file", fromUnicode(config.file ?? "")],
     ["io_threads_active", 0],
     ...(process.endsInMs === undefined ? [] : [["shutdown_in_milliseconds", process.endsInMs] as const]),
   ];
@@ -472,32 +472,61 @@ function cpuSection({ process }: InfoFacts): readonly Field[] {
   ];
 }
 
-function commandSection({ stats, rows }: InfoFacts): readonly Field[] {
-  const fields: Field[] = [];
-  for (const { id, fullName } of rows) {
-    const calls = stats.calls[id] ?? 0;
-    const rejected = stats.rejected[id] ?? 0;
-    const failed = stats.failed[id] ?? 0;
-    if (calls === 0 && rejected === 0 && failed === 0) continue;
-    const us = Math.floor(stats.us[id] ?? 0);
-    const perCall = calls === 0 ? "0.00" : (us / calls).toFixed(2);
-    const counts = `rejected_calls=${rejected},failed_calls=${failed}`;
-    fields.push([`cmdstat_${fullName}`, `calls=${calls},usec=${us},usec_per_call=${perCall},${counts}`]);
-  }
-  return fields;
+/** The counters of one command. */
+export interface CommandCounters {
+  readonly name: string;
+  readonly calls: number;
+  readonly us: number;
+  readonly rejected: number;
+  readonly failed: number;
 }
 
-function latencySection({ stats, rows, config }: InfoFacts): readonly Field[] {
+/** Returns the commands that were called or rejected since the last reset. */
+export function commandCounters({ stats, rows }: InfoFacts): readonly CommandCounters[] {
+  return rows
+    .map(({ id, fullName }) => ({
+      name: fullName,
+      calls: stats.calls[id] ?? 0,
+      us: Math.floor(stats.us[id] ?? 0),
+      rejected: stats.rejected[id] ?? 0,
+      failed: stats.failed[id] ?? 0,
+    }))
+    .filter(({ calls, rejected, failed }) => calls > 0 || rejected > 0 || failed > 0);
+}
+
+function commandSection(facts: InfoFacts): readonly Field[] {
+  return commandCounters(facts).map(({ name, calls, us, rejected, failed }) => [
+    `cmdstat_${name}`,
+    { calls, usec: us, usec_per_call: ratio(us, calls), rejected_calls: rejected, failed_calls: failed },
+  ]);
+}
+
+/** The latency of one command at each configured percentile, rounded to a nanosecond. */
+export interface CommandLatency {
+  readonly name: string;
+  readonly points: readonly { readonly percentile: number; readonly us: number }[];
+}
+
+export function commandLatencies({ stats, rows, config }: InfoFacts): readonly CommandLatency[] {
   if (!config.flag("latency-tracking")) return [];
-  const shares = config.value("latency-tracking-info-percentiles");
-  const fields: Field[] = [];
-  for (const { id, fullName } of rows) {
+  const percentiles = config.value("latency-tracking-info-percentiles");
+  return rows.flatMap(({ id, fullName }) => {
     const histogram = stats.latency[id];
-    if (histogram === undefined) continue;
-    const points = shares.map((share) => `p${share}=${(histogram.percentile(share) / 1000).toFixed(3)}`);
-    fields.push([`latency_percentiles_usec_${fullName}`, points.join(",")]);
-  }
-  return fields;
+    if (histogram === undefined) return [];
+    const usAt = (percentile: number): number => Math.round(histogram.percentile(percentile)) / 1000;
+    return {
+      name: fullName,
+      points: percentiles.map((percentile) => ({ percentile, us: usAt(percentile) })),
+    };
+  });
+}
+
+function latencySection(facts: InfoFacts): readonly Field[] {
+  return commandLatencies(facts).map(({ name, points }) => [
+    `latency_percentiles_usec_${name}`,
+    // Not attributes: the same percentile may be configured twice.
+    points.map(({ percentile, us }) => `p${percentile}=${us.toFixed(3)}`).join(","),
+  ]);
 }
 
 function keyspaceSection(facts: InfoFacts): readonly Field[] {
@@ -505,6 +534,6 @@ function keyspaceSection(facts: InfoFacts): readonly Field[] {
     .keyspace()
     .map(({ database, keys, expires, averageTtlMs }) => [
       `db${database}`,
-      `keys=${keys},expires=${expires},avg_ttl=${Math.floor(averageTtlMs)}`,
+      { keys, expires, avg_ttl: Math.floor(averageTtlMs) },
     ]);
 }

@@ -3,6 +3,7 @@ import type { LogLevel } from "../../cluster/events.ts";
 import { append } from "../../io/disk.ts";
 import { print, processId } from "../../io/process.ts";
 import { reasonOf } from "../../io/reason.ts";
+import { printableLine } from "../../resp/printable.ts";
 
 const LEVELS: readonly LogLevel[] = ["debug", "verbose", "notice", "warning"];
 const MARKS: Readonly<Record<LogLevel, string>> = { debug: ".", verbose: "-", notice: "*", warning: "#" };
@@ -42,9 +43,10 @@ export class Log {
     this.write("warning", text);
   }
 
+  /** @param text Unicode text: pass bytes from a client or a peer through `toUnicode` first */
   write(level: LogLevel, text: string): void {
     if (LEVELS.indexOf(level) < LEVELS.indexOf(this.level)) return;
-    const line = `${this.#lineOf(level, onOneLine(text))}\n`;
+    const line = `${this.#lineOf(level, printableLine(text))}\n`;
     if (this.file === undefined) return print(line);
     try {
       append(this.file, line);
@@ -69,15 +71,6 @@ export class Log {
       .map(([name, value]) => `${name}=${/^\w+$/.test(String(value)) ? value : JSON.stringify(value)}`)
       .join(" ");
   }
-}
-
-/** Control characters escaped: what others sent, and some lines quote it, begins no line and commands no terminal. */
-function onOneLine(text: string): string {
-  return text.replace(
-    // oxlint-disable-next-line no-control-regex
-    /[\0-\x1f\x7f-\x9f]/g,
-    (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, "0")}`,
-  );
 }
 
 /** Local time is ahead of UTC by the same all through a quarter of an hour, and asking for it takes long. */

@@ -9,7 +9,6 @@ import {
   STATE_KEEP_EXPIRED,
   STATE_STRING_MAX,
 } from "../../../assembly/abi.ts";
-import { describeInfo } from "../../cluster/requests/replies.ts";
 import { commandTable } from "../../commands/families.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Server } from "../../commands/context.ts";
@@ -46,6 +45,7 @@ import { Cron } from "../upkeep/cron.ts";
 import { CallTimer } from "../request/call-timer.ts";
 import { Dispatcher } from "../request/dispatch.ts";
 import { watchEncodingLimits } from "../writes/encoding-limits.ts";
+import { collectSamples } from "./metric-samples.ts";
 import { Shutdown } from "./shutdown.ts";
 import { NodeDatabases } from "../writes/databases.ts";
 import { ExecutionFrame } from "../request/frame.ts";
@@ -220,7 +220,7 @@ export class Node implements ClientHost, Server {
     this.feed = new KeyFeed(this.memory);
     this.clients = new Clients(this);
     this.ports = new Ports(this);
-    this.metrics = new MetricsPort(this, () => this.#everyFact());
+    this.metrics = new MetricsPort(this, () => collectSamples(this.admin.facts));
     this.eviction = new Eviction(this);
     this.slotDeletions = new SlotDeletions(this, DEPARTED_DATABASE, (slots) =>
       this.departures.tellLeft(slots),
@@ -281,13 +281,6 @@ export class Node implements ClientHost, Server {
     config.watch("cluster-slot-stats-enabled", (kept) => {
       if (this.slotStats.keep(kept)) this.dispatcher = this.#newDispatcher();
     });
-  }
-
-  /** All that INFO and CLUSTER INFO tell. */
-  #everyFact(): string {
-    const { admin, cluster } = this;
-    const info = admin.info(new Set(["everything"]));
-    return cluster === undefined ? info : info + describeInfo(cluster.state, cluster.linksOverLimit);
   }
 
   #newDispatcher(): Dispatcher {

@@ -60,6 +60,8 @@ export type Rate = (typeof RATES)[number];
 
 /** Error codes told apart; what comes after the last is counted in all only, so that a client cannot make codes up. */
 const ERROR_CODES = 128;
+/** Redis looks for the space in the first 32 bytes of the reply, which begins with `-`. */
+const LONGEST_CODE = 30;
 
 export class Stats {
   readonly totals: Totals = noTotals();
@@ -113,11 +115,11 @@ export class Stats {
     this.errorReply(text);
   }
 
-  /** An error was sent; its code is the first word of `text`. */
+  /** Counts an error reply under its first word, or under ERR if there is no space near its start. */
   errorReply(text: string): void {
     this.totals.errorReplies++;
-    const space = text.indexOf(" ");
-    const code = space < 0 ? text : text.slice(0, space);
+    const space = text.search(/[ \r\n]/); // the reply has spaces in place of CR and LF
+    const code = space < 0 || space > LONGEST_CODE ? "ERR" : text.slice(0, space);
     const seen = this.errors.get(code);
     if (seen === undefined && this.errors.size >= ERROR_CODES) return;
     this.errors.set(code, (seen ?? 0) + 1);

@@ -4,15 +4,16 @@ import type { Args } from "../../engine/args.ts";
 import { nowMs } from "../../io/clock.ts";
 import { processId } from "../../io/process.ts";
 import { runtime } from "../../io/runtime.ts";
+import { bytesOf, fromUnicode } from "../../resp/byte-text.ts";
 import { REDIS_VERSION } from "../../resp/compatibility.ts";
+import { renderSections, type Section } from "../../resp/info-fields.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { type Field, renderSections } from "../node/info.ts";
 import { VERSION } from "../node/version.ts";
 import type { ProxyClient } from "./client.ts";
 import type { Pool } from "./pool.ts";
 import { addressText } from "./shards/address.ts";
 
-const sectionsOf = (pool: Pool): readonly (readonly [name: string, fields: readonly Field[]])[] => [
+const sectionsOf = (pool: Pool): readonly Section[] => [
   [
     "Server",
     [
@@ -32,7 +33,7 @@ const sectionsOf = (pool: Pool): readonly (readonly [name: string, fields: reado
     "Shards",
     pool.set.shards.map(({ name, address }, i) => {
       const place = address === undefined ? "?" : addressText(address);
-      return [`shard${i}`, `name=${name},addr=${place}`];
+      return [`shard${i}`, { name: fromUnicode(name), addr: fromUnicode(place) }];
     }),
   ],
 ];
@@ -42,5 +43,5 @@ export function info({ pool }: ProxyClient, args: Args, reply: Reply): void {
   for (let i = 1; i < args.count; i++) asked.add(lowerAscii(args.latin1(i)));
   const wantsAll = asked.size === 0 || ["all", "everything", "default"].some((word) => asked.has(word));
   const wanted = sectionsOf(pool).filter(([name]) => wantsAll || asked.has(name.toLowerCase()));
-  reply.verbatim("txt", renderSections(wanted));
+  reply.verbatim("txt", bytesOf(renderSections(wanted)));
 }

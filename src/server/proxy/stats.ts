@@ -6,7 +6,7 @@ import type { Connection, ConnectionUser, Listener } from "../../io/sockets.ts";
 import { addedUp, type Numbers } from "../../proxy/numbers.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
-import { endWith, httpAnswer } from "../client/http-answer.ts";
+import { endWith, httpAnswer, type HttpRequest, parseRequestLine } from "../client/http-answer.ts";
 import { listenOnAll } from "../client/listen.ts";
 import { VERSION } from "../node/version.ts";
 import type { Pool } from "./pool.ts";
@@ -40,20 +40,25 @@ export class Stats {
   }
 
   #accept(connection: Connection): ConnectionUser {
-    const silence = after(SILENCE_MS, () => void this.#tellNumbers((text) => endWith(connection, text)));
+    let isAnswered = false;
+    /** @param request undefined = the client sent nothing, and gets the counters without HTTP */
+    const answer = (request?: HttpRequest): void => {
+      if (isAnswered) return;
+      isAnswered = true;
+      silence.stop();
+      if (request?.path === "/health") void this.#tellHealth(connection, request);
+      else void this.#sendCounters(connection, request);
+    };
+    const silence = after(SILENCE_MS, answer);
     return {
-      received: (chunk) => {
-        silence.stop();
-        const [, path] = byteText(chunk).split(" ", 2); // some ask by HEAD or OPTIONS
-        if (path === "/health") void this.#tellHealth(connection);
-        else void this.#tellNumbers((text) => endWith(connection, httpAnswer("200 OK", text)));
-      },
+      received: (chunk) => answer(parseRequestLine(byteText(chunk))),
+      ended: answer, // a half-closed client still reads
       closed: () => silence.stop(),
     };
   }
 
   /** It is well as long as any shard is reached: without any, the other proxy may be better placed. */
-  async #tellHealth(connection: Connection): Promise<void> {
+  async #tellHealth(connection: Connection, request: HttpRequest): Promise<void> {
     const { shards } = this.pool.set;
     const reached = await Promise.all(
       shards.map((shard) => Promise.race([this.#reaches(shard), pause(PING_MS)])),
@@ -63,7 +68,10 @@ export class Stats {
       status: isWell ? "ok" : "no shard is reached",
       shards: Object.fromEntries(shards.map(({ name }, i) => [name, reached[i] === true])),
     };
-    endWith(connection, httpAnswer(isWell ? "200 OK" : "503 Service Unavailable", JSON.stringify(told)));
+    endWith(
+      connection,
+      httpAnswer(request, isWell ? "200 OK" : "503 Service Unavailable", JSON.stringify(told)),
+    );
   }
 
   #reaches(shard: Shard): Promise<boolean> {
@@ -74,17 +82,17 @@ export class Stats {
     });
   }
 
-  async #tellNumbers(tell: (text: string) => void): Promise<void> {
+  async #sendCounters(connection: Connection, request: HttpRequest | undefined): Promise<void> {
     const { pool } = this;
-    tell(
-      JSON.stringify({
-        service: "slotmesh",
-        source: machineName(),
-        version: VERSION,
-        uptime: Math.floor((nowMs() - pool.startedAtMs) / 1000),
-        timestamp: Math.floor(nowMs() / 1000),
-        ...addedUp([pool.numbers(), ...(await this.others())]),
-      }),
-    );
+    const counters = {
+      service: "slotmesh",
+      source: machineName(),
+      version: VERSION,
+      uptime: Math.floor((nowMs() - pool.startedAtMs) / 1000),
+      timestamp: Math.floor(nowMs() / 1000),
+      ...addedUp([pool.numbers(), ...(await this.others())]),
+    };
+    const text = `${JSON.stringify(counters)}\n`;
+    endWith(connection, request === undefined ? text : httpAnswer(request, "200 OK", text));
   }
 }

@@ -1,7 +1,7 @@
 // The sockets of a sentinel's connections. What is to be sent before one is up waits for that.
 import { contained } from "../../io/fault-domain.ts";
 import { connect, type Connection } from "../../io/sockets.ts";
-import { bytesOf } from "../../resp/byte-text.ts";
+import { bytesOf, byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { ReplyReader } from "../../resp/reply-reader.ts";
 import type { SentinelEvent } from "../../sentinel/events.ts";
@@ -55,7 +55,7 @@ export class Channels {
       connection.user = expectNothing;
       return connection.close();
     }
-    const reader = new ReplyReader();
+    const reader = new ReplyReader(byteText); // master names are bytes, and hello messages must match them
     connection.user = {
       received: (chunk) => this.#received(id, reader, chunk),
       closed: () => this.#lost(id, channel),

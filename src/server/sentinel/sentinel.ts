@@ -104,11 +104,11 @@ export class Sentinel implements SentinelFace {
       case "resolve":
         return this.#resolve(effect.host);
       case "event":
-        log.write(effect.level, `${effect.name} ${effect.text}`);
+        log.write(effect.level, `${effect.name} ${toUnicode(effect.text)}`);
         if (effect.level !== "debug") pubsub.publish("channel", bytesOf(effect.name), bytesOf(effect.text));
         return;
       case "log":
-        return log.write(effect.level, effect.text);
+        return log.write(effect.level, toUnicode(effect.text));
       case "runScript":
         return this.#run(effect.job, effect.command);
       case "killScript":

@@ -21,7 +21,7 @@ test("a part of bytes that lie in the middle of others", () => {
   expect(byteText(ALL.subarray(100), 20, 23)).toBe("xyz");
 });
 
-test("what a master answers is told as it came", () => {
+test("a master's error is decoded as UTF-8 for the log", () => {
   const around = {
     replId: undefined,
     isLoading: false,
@@ -39,11 +39,11 @@ test("what a master answers is told as it came", () => {
   const machine = new ReplicaMachine({ ...around, timeoutMs: 1000 });
   machine.step({ type: "follow", host: "10.0.0.1", port: 7000 }, 1);
   machine.step({ type: "connected" }, 1);
-  const bytes = Uint8Array.of(45, 0x80, 0x9f, 13, 10);
+  const bytes = Uint8Array.of(45, 0xe2, 0x82, 0xac, 13, 10);
   const effects = machine.step({ type: "received", bytes }, 1);
   expect(effects).toContainEqual({
     type: "log",
     level: "warning",
-    text: expect.stringContaining("-\x80\x9f"),
+    text: expect.stringContaining("-€"),
   });
 });

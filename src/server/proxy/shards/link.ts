@@ -4,6 +4,7 @@
 import { contained } from "../../../io/fault-domain.ts";
 import { reasonOf } from "../../../io/reason.ts";
 import type { Connection } from "../../../io/sockets.ts";
+import { fromUnicode } from "../../../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../../../resp/encode.ts";
 import { ReplyError } from "../../../resp/errors.ts";
 import { ReplyScanner } from "../../../resp/reply-scanner.ts";
@@ -213,7 +214,7 @@ export class Link {
       if (this.#early !== attempt) return;
       this.#counts.failed++;
       this.destination.missed();
-      this.#refuse(this.#error(reasonOf(reason)));
+      this.#refuse(this.#error(fromUnicode(reasonOf(reason))));
     });
     connectTo(address, this.destination.connectTimeoutMs).then(opened, refused);
     return undefined;
@@ -325,6 +326,6 @@ export class Link {
     const { name, address } = this.destination;
     const at = address === undefined ? name : addressText(address);
     const place = name.startsWith(at) ? "" : ` at ${at}`;
-    return new ReplyError(`ERR shard ${name}${place}: ${reason}`);
+    return new ReplyError(`ERR shard ${fromUnicode(name + place)}: ${reason}`);
   }
 }

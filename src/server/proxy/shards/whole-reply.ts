@@ -2,12 +2,12 @@
 import { joinBytes } from "../../../resp/copies.ts";
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import { NO_PASSWORD, type ReplyError } from "../../../resp/errors.ts";
+import { errorLine } from "../../../resp/reply.ts";
 import type { Asker, Link } from "./link.ts";
 
 const LF = 10;
 
-export const errorBytes = (error: ReplyError): Uint8Array =>
-  bytesOf(`-${error.message.replace(/[\r\n]/g, " ")}\r\n`);
+export const errorBytes = (error: ReplyError): Uint8Array => bytesOf(errorLine(error.message));
 
 /** What an error reply says. */
 export const errorText = (reply: Uint8Array): string => byteText(reply, 1, reply.length - 2);

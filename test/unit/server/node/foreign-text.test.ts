@@ -1,9 +1,11 @@
 // What others say of themselves is shown as it is: none of it may look like a line, or a field, that is ours.
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { type Field, renderFields } from "../../../../src/resp/info-fields.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
+import { freePort } from "../../../support/ports.ts";
 
 const scope = fileScope();
 
@@ -42,6 +44,72 @@ test("INFO keeps a value on its line", () => {
   const info = peer.ask("INFO", "replication");
   expect(info.match(/^role:/gm)).toEqual(["role:"]);
   expect(info).toContain("master_host:host  role:master\r\n");
+});
+
+// The codes are those that redis-server 7.0.15 reports, with one character per byte.
+test.each([
+  ["x\r\nrole:slave\r\ny no", "x"],
+  ["a#b:c d", "a_b_c"],
+  ["nospace", "ERR"],
+  [`${"a".repeat(30)} x`, "a".repeat(30)],
+  [`${"a".repeat(31)} x`, "ERR"],
+  ["\xc3\xa9 UTF-8", "\xc3\xa9"],
+  ["\xff binary", "\xff"],
+])("the error %j is counted as %j", (text, code) => {
+  const peer = new Peer(bareNode(scope));
+  peer.ask("EVAL", "return {err=ARGV[1]}", 0, Buffer.from(text, "latin1"));
+  const section = `# Errorstats\r\nerrorstat_${code}:count=1\r\n`;
+  expect(peer.ask("INFO", "errorstats")).toBe(`$${section.length}\r\n${section}\r\n`);
+});
+
+test("an error that a script raises cannot add a line to INFO either", () => {
+  const peer = new Peer(bareNode(scope));
+  peer.ask("EVAL", "error({err=ARGV[1]})", 0, "x\r\nrole:slave\r\ny no");
+  expect(peer.ask("INFO", "errorstats")).toEndWith("# Errorstats\r\nerrorstat_x:count=1\r\n\r\n");
+});
+
+test("no field name, value or attribute can add a line or an attribute", () => {
+  const fields: Field[] = [
+    ["a#b:c\r\nd", "e\r\nf:g"],
+    ["master0", { name: "x,status=odown\n", slaves: 1 }],
+  ];
+  expect(renderFields(fields)).toBe("a_b_c__d:e  f:g\r\nmaster0:name=x_status=odown ,slaves=1\r\n");
+});
+
+test("INFO returns the bytes of the master's host", () => {
+  const peer = new Peer(bareNode(scope));
+  peer.ask("REPLICAOF", Buffer.from("é€"), 1);
+  expect(peer.ask("INFO", "replication")).toContain("master_host:\xc3\xa9\xe2\x82\xac\r\n");
+});
+
+test("an exception in a scrape gives HTTP 500, and the node keeps serving", async () => {
+  const node = bareNode(scope);
+  const port = await freePort();
+  await node.metrics.move(["127.0.0.1"], port);
+  const url = `http://127.0.0.1:${port}/metrics`;
+  const broken = spyOn(node.stats, "rate").mockImplementation(() => {
+    throw new Error("injected");
+  });
+  expect((await fetch(url)).status).toBe(500);
+  broken.mockRestore();
+  expect((await fetch(url)).status).toBe(200);
+  expect(new Peer(node).ask("PING")).toBe("+PONG\r\n");
+  expect(readFileSync(join(node.directory, "node.log"), "utf8")).toContain(
+    "Cannot collect metrics: injected",
+  );
+});
+
+test("the log shows UTF-8 once, and escapes line separators and text direction controls", () => {
+  const node = bareNode(scope, { "enable-debug-command": "yes" });
+  const peer = new Peer(node);
+  const text = Buffer.from("é€\u2028\u202e\u009b\n");
+  peer.ask("DEBUG", "LOG", text);
+  new Peer(node).ask("PSYNC", Buffer.from("é€"), 5);
+  peer.ask("EVAL", "redis.log(redis.LOG_WARNING, ARGV[1])", 0, text);
+  const log = readFileSync(join(node.directory, "node.log"), "utf8");
+  expect(log).toContain("replication id é€ is neither");
+  expect(log).toContain("# DEBUG LOG: é€\\u2028\\u202e\\u009b\\x0a\n");
+  expect(log).toContain("# é€\\u2028\\u202e\\u009b\\x0a\n");
 });
 
 test("the log keeps what it quotes on its line", () => {
