@@ -31,6 +31,12 @@ local function recurse(...) return 1 + recurse(...) end
 local function hostile(f)
   return setmetatable({}, {__index = f, __newindex = f, __call = f, __tostring = f, __lt = f, __concat = f, __gc = f})
 end
+local ballast
+local function fillMemory()
+  for _, size in ipairs({60000, 1000, 10}) do
+    pcall(function() while true do ballast = {ballast, size > 100 and {unpack({}, 1, size / 16)}} end end)
+  end
+end
 local function use(f, ...) if type(f) == 'function' then pcall(f) end return f, ... end`;
 
 // prettier-ignore
@@ -75,6 +81,8 @@ function scriptOf(random: Random, name: string): string {
     : Array.from({ length: random.below(5) }, () => random.pick(Object.keys(KINDS)));
   const args = types.map((type) => random.pick(KINDS[type as Kind])).join(", ");
   const call = `use(${name}(${args}))`;
+  if (random.chance(0.03))
+    return `local function call() return ${call} end fillMemory() return {pcall(call)}`;
   return random.pick([
     `return {${call}}`,
     `return {pcall(function() return ${call} end)}`,
