@@ -56,7 +56,7 @@ export class World {
       throw new ReplyError(describeException(error));
     }
     this.sandbox.onBroken = (text) => {
-      parts.host.log(WARNING, `Restarting the Lua interpreter after a script failed with: ${text}`);
+      parts.host.log(WARNING, `Restarting the Lua interpreter after this error: ${text}`);
       discard();
     };
     this.sandbox.longRuns.look = (canSuspend) => parts.host.look(canSuspend);

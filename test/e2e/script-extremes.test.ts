@@ -25,7 +25,7 @@ return names`;
 const PRELUDE = `
 local function nest(depth) local t = {} for _ = 1, depth do t = {t} end return t end
 local function range(count) local t = {} for i = 1, count do t[i] = count - i end return t end
-local function cycle() local t = {} t[1] = t t.map = t return t end
+local function cycle() local t = {} t[1] = t return t end
 local function powers() local t = {1} for i = 30, 1, -1 do t[2^i] = i end return t end
 local function recurse(...) return 1 + recurse(...) end
 local function hostile(f)

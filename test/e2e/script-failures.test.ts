@@ -200,6 +200,13 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
     await expectIntact();
   });
 
+  test("a script that catches its memory error leaves no garbage that makes later scripts fail", async () => {
+    const fill = "local t pcall(function() while true do t = {t} end end) return 1";
+    expect(await evaluate(fill)).toBe(1);
+    expect(await evaluate(`return #'${"x".repeat(1e6)}'`)).toBe(1e6);
+    await expectIntact();
+  });
+
   test("an endless pattern match rejects a library", async () => {
     const reply = await client.ask("FUNCTION", "LOAD", library("endless", "return 1", BACKTRACK));
     expect(reply).toBe("-ERR Error registering functions: ERR FUNCTION LOAD timeout");

@@ -20,6 +20,8 @@ interface World {
   /** Linear memory never grows beyond; Lua raises "not enough memory" instead. */
   limitBytes(): number;
   grown(): void;
+  /** Called when the memory could not grow. */
+  refused(): void;
   /** Called every POLL_INTERVAL loop iterations of the C code. It must not call into Lua, but may throw. */
   poll(): void;
   /** Called when Lua raises an error outside any protected call, after which it cannot continue. */
@@ -28,6 +30,10 @@ interface World {
 
 export function importsOf(world: World): Imports {
   const missing = (): number => ENOSYS;
+  const refuse = (): number => {
+    world.refused();
+    return 0;
+  };
   /** C functions by their place in the table, which never changes. */
   const protectedCalls: ((L: number, data: number) => void)[] = [];
   const known = {
@@ -53,13 +59,13 @@ export function importsOf(world: World): Imports {
       const { memory } = world.instance().api;
       const wanted = asked >>> 0;
       const limit = world.limitBytes();
-      if (wanted > limit) return 0;
+      if (wanted > limit) return refuse();
       const held = memory.buffer.byteLength;
       const next = Math.min(limit, Math.max(wanted, held + (held >>> 2)));
       try {
         memory.grow(Math.ceil((next - held) / PAGE));
       } catch {
-        return 0;
+        return refuse();
       }
       world.grown();
       return 1;

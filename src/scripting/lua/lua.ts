@@ -77,6 +77,8 @@ export class Lua {
    * server and must stop the node. Any other exception can only have damaged the interpreter.
    */
   isInServer = false;
+  /** True once an allocation has failed. */
+  hasReachedLimit = false;
   /** Called every few milliseconds while library code runs. It must not call into Lua, but may throw. */
   onPoll: () => void = () => {};
   /** Work that host functions may do before the next poll. */
@@ -97,6 +99,7 @@ export class Lua {
         instance: () => this,
         limitBytes,
         grown: () => this.#refresh(),
+        refused: () => (this.hasReachedLimit = true),
         poll: () => this.onPoll(),
         // The only unprotected operations that can fail are allocations, such as growing the stack of another thread.
         panic: () => {

@@ -187,6 +187,7 @@ export class Sandbox {
       });
       const text = status === LUA_OK ? "" : lineText(lua.readBytes(state, -1)!);
       api.lua_settop(state, THREAD);
+      if (reference === undefined) this.#retireIfFull();
       return reference ?? text;
     } catch (error) {
       return this.#contain(error).text.replace(/^ERR /, "");
@@ -259,12 +260,15 @@ export class Sandbox {
       if (this.lua.api.lua_type(thread, 1) !== LUA_TTABLE) {
         use(thread, this.lua); // there is nothing that could need memory
         this.lua.api.lua_settop(thread, 0);
+        this.#retireIfFull();
         return undefined;
       }
       this.longRuns.startPolling();
       const status = this.lua.attempt(thread, use, 1);
       this.longRuns.stopPolling();
-      return status === LUA_OK ? undefined : this.#fail(thread, status);
+      if (status !== LUA_OK) return this.#fail(thread, status);
+      this.#retireIfFull();
+      return undefined;
     } catch (error) {
       return this.#contain(error);
     }
@@ -274,9 +278,18 @@ export class Sandbox {
   #contain(error: unknown): ScriptFailure {
     if (this.lua.isInServer && !(error instanceof ReplyError)) throw error;
     const text = error instanceof LuaOutOfMemory ? OUT_OF_SCRIPT_MEMORY : describeException(error);
+    this.#break(text);
+    return failureOf(text);
+  }
+
+  /** A script may catch its memory error. Lua 5.1 does not collect garbage when it is out of memory, so later scripts would fail. */
+  #retireIfFull(): void {
+    if (this.lua.hasReachedLimit) this.#break(OUT_OF_SCRIPT_MEMORY);
+  }
+
+  #break(text: string): void {
     this.isBroken = true;
     this.onBroken(text);
-    return failureOf(text);
   }
 
   /** Describes the Lua error that ended a thread, and replaces the script's thread. */
@@ -286,6 +299,7 @@ export class Sandbox {
     const failure = { ...this.#error(L), place: this.#place(L) };
     this.#tables.restore(this.lua.state);
     this.#renewThread();
+    this.#retireIfFull();
     return failure;
   }
 
