@@ -60,6 +60,7 @@ test("nesting and numbers of results end at the same limits", async () => {
 test("what would fill all memory is an error", async () => {
   const error = (before: string, call: string): Promise<string> =>
     subject.text("EVAL", `${before} return select(2, pcall(function() return ${call} end))`, 0);
+  await subject.ok("CONFIG", "SET", "busy-reply-threshold", 0); // or a busy machine reaches the time limit first
   const endless = "local t = {} for i = 1, 9 do t[i] = t end";
   expect(await error(endless, "cmsgpack.pack(t)")).toBe("not enough memory");
   expect(await error("cjson.encode_sparse_array(false, 0)", "cjson.encode({[2 ^ 31 - 1] = 1})")).toBe(
