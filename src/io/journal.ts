@@ -10,6 +10,7 @@ import { Buffer } from "node:buffer";
 import { closeSync, constants, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { attempt, exists, NO_FILE, refuseSpecialFile } from "./disk.ts";
 import { FaultDomain, type Resource } from "./fault-domain.ts";
+import { syncData } from "./files/fsync.ts";
 import { digest } from "./hash.ts";
 
 const HEAD = /^([0-9a-f]{40}) ([0-9a-f]{40}) (\d{10})\n/;
@@ -73,12 +74,16 @@ export class Journal implements Resource {
     this.#put(record, HEAD_BYTES + length);
   }
 
-  /** The file says it all now. Throws DiskError. */
-  clear(): void {
+  /**
+   * The file says it all now. Throws DiskError.
+   * @param isLasting sync the journal: after a power failure its old record would apply again if the file has its old text
+   */
+  clear(isLasting = false): void {
     this.#isClear ??= !exists(journalOf(this.path));
     if (this.#isClear) return;
     try {
       this.#put(NOTHING, NOTHING.length);
+      if (isLasting) syncData(this.#file);
     } catch {
       this.#remove();
     }

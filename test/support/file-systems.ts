@@ -49,6 +49,20 @@ export function failingDirectorySync(code: string): FsCalls {
   };
 }
 
+/** A file system that `statfs` reports with this magic number. */
+export function fileSystemOfType(type: number): FsCalls {
+  return { statfsSync: ((path: string) => ({ ...realFs.statfsSync(path), type })) as typeof live.statfsSync };
+}
+
+/** Calls `synced` with the path of every file and directory after a blocking sync of it. Linux only. */
+export function watchingSyncs(synced: (path: string) => void): FsCalls {
+  const sync = (file: number): void => {
+    realFs.fsyncSync(file);
+    synced(realFs.readlinkSync(`/proc/self/fd/${file}`));
+  };
+  return { fsyncSync: sync, fdatasyncSync: sync };
+}
+
 /** A system without /proc/sys/kernel/random/boot_id. */
 export const WITHOUT_BOOT_ID: FsCalls = {
   readFileSync: ((path: string, encoding: BufferEncoding) => {

@@ -4,7 +4,7 @@
 // lacks after a crash of the machine is taken from here.
 //
 // The journal begins with the kernel's boot id, which distinguishes a machine crash from an operator's edit of the growing file. Where
-// there is no boot id, or the directory cannot be synced, no journal is used. Records lie behind one another,
+// there is no boot id, the directory cannot be synced or the file system is unsuitable, no journal is used. Records lie behind one another,
 // numbered without a gap; what follows the last is left from earlier:
 //
 //   | CRC-32 of all that follows u32 | length of the bytes u32 | number f64 | where they belong in the growing file f64 | bytes |
@@ -17,10 +17,11 @@ import {
   readFileSync,
   readSync,
   rmSync,
+  statfsSync,
   statSync,
   writeSync,
 } from "node:fs";
-import { attempt, directoryOf, exists, problemOf, refuseSpecialFile, remove } from "../disk.ts";
+import { attempt, directoryOf, exists, isFile, problemOf, refuseSpecialFile, remove } from "../disk.ts";
 import { syncData, syncDirectory } from "../files/fsync.ts";
 import { journalOf } from "../journal.ts";
 import { crc32a } from "../../proxy/hashes.ts";
@@ -36,6 +37,23 @@ const LONGEST = 32_768;
 /** Linux generates a UUID at every boot. */
 const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
 const UUID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
+/**
+ * Magic numbers of statfs(2). Network and user-space file systems can lose unsynced data without a reboot of this machine, and
+ * their timestamps come from another clock. FAT can expose old blocks after a crash, which recovery would take for an edit.
+ */
+const UNSAFE_FILE_SYSTEMS = new Set(
+  Object.values({
+    nfs: 0x6969,
+    smb: 0x517b,
+    smb2: 0xfe534d42,
+    cifs: 0xff534d42,
+    ceph: 0xc36400,
+    fuse: 0x65735546,
+    plan9: 0x1021997,
+    fat: 0x4d44,
+    exfat: 0x2011bab0,
+  }),
+);
 
 export class SyncJournal {
   /** To be synced after `write`. */
@@ -53,10 +71,10 @@ export class SyncJournal {
   /** Up to here the growing file is in its records. */
   #end = 0;
 
-  /** Returns undefined on a system without a boot id. Throws DiskError. @param path of the growing file */
+  /** Returns undefined where a journal would not be safe. Throws DiskError. @param path of the growing file */
   static create(path: string): SyncJournal | undefined {
     const bootId = readBootId();
-    return bootId === undefined ? undefined : new SyncJournal(path, bootId);
+    return bootId === undefined || !isSafeFileSystem(path) ? undefined : new SyncJournal(path, bootId);
   }
 
   private constructor(path: string, bootId: string) {
@@ -151,10 +169,11 @@ function checksumOfRuntime(): Checksum {
   return crc32 ?? ((bytes) => crc32a(bytes, 0, bytes.length));
 }
 
-/** Gives a file back what a crash of the machine has taken from it, and removes its journal. Throws DiskError. */
+/** Restores what a machine crash has taken from a file, syncs the file and removes its journal. Throws DiskError. */
 export function restoreEnd(path: string): void {
   const journal = journalOf(path);
-  if (!exists(journal)) return;
+  // A killed process may have left the end in the page cache. If the file cannot be opened, loading it reports why.
+  if (!exists(journal)) return void problemOf(() => isFile(path) && attempt(path, () => restore(path, [])));
   refuseSpecialFile(journal);
   const bytes = attempt(journal, () => readFileSync(journal));
   const records = isEdited(path, bytes) ? [] : readRecords(bytes);
@@ -177,6 +196,14 @@ function isEdited(path: string, journal: Buffer): boolean {
 function touchedAtMs(path: string): number {
   const times = attempt(path, () => statSync(path));
   return Math.max(times.mtimeMs, times.ctimeMs);
+}
+
+function isSafeFileSystem(path: string): boolean {
+  try {
+    return !UNSAFE_FILE_SYSTEMS.has(statfsSync(path).type >>> 0);
+  } catch {
+    return false;
+  }
 }
 
 function readBootId(): string | undefined {

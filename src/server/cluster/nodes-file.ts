@@ -62,7 +62,7 @@ export class NodesFile {
     this.#newest = this.#text = text;
     this.#isBehind = false;
     this.#changedAtMs = this.clock();
-    this.#journal.clear();
+    this.#journal.clear(this.isLasting);
   }
 
   /**

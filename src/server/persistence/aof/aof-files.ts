@@ -2,7 +2,9 @@
 // had instead.
 import {
   absolute,
+  attempt,
   changedAtMs,
+  directoryOf,
   DiskError,
   exists,
   isFile,
@@ -29,6 +31,7 @@ import {
   withoutHistory,
 } from "../../../log/aof-manifest.ts";
 import { bytesOf, toUnicode } from "../../../resp/byte-text.ts";
+import { syncDirectory } from "../../../io/files/fsync.ts";
 import { journalOf } from "../../../io/journal.ts";
 import { restoreEnd } from "../../../io/append-file/sync-journal.ts";
 import { DataFileName, type DataFileNameHost } from "../data-file-name.ts";
@@ -139,7 +142,7 @@ export class AofFiles {
    * @param isOn the files are being written; otherwise somebody may have removed them since they were seen last
    */
   prepare(isOn: boolean): void {
-    makeDirectory(this.directory);
+    this.#makeDirectory();
     this.know();
     if (exists(this.#manifestPath)) return;
     if (!isOn) {
@@ -244,6 +247,13 @@ export class AofFiles {
       throw new DiskError(this.#manifestPath, `it is missing, and ${found} holds data`);
   }
 
+  #makeDirectory(): void {
+    const { directory } = this;
+    const make = (): void => makeDirectory(directory);
+    if (!this.host.isLasting || exists(directory) || !exists(directoryOf(directory))) make();
+    else attempt(directory, () => syncDirectory(directory, make));
+  }
+
   #findLegacyFile(): void {
     const { base, increments } = this.#manifest;
     const isHalfMigrated = base?.name === this.name && !exists(this.pathOf(base));
@@ -259,7 +269,7 @@ export class AofFiles {
   migrateLegacyFile(): void {
     if (!this.#isLegacy) return;
     const old = this.#oldPath;
-    makeDirectory(this.directory);
+    this.#makeDirectory();
     this.save(this.#manifest);
     rename(old, absolute(toUnicode(this.name), this.directory));
     this.#isLegacy = false;

@@ -108,7 +108,9 @@ export class AofWriter {
   }
 
   set policy(policy: SyncPolicy) {
-    if (this.#policy === "always") this.finish(); // replies that wait were made under that promise
+    if (this.#policy === "always")
+      this.finish(); // replies that wait were made under that promise
+    else if (policy === "always" && this.#isFormerSyncing) this.finish(); // a commit syncs only the current file
     this.#policy = policy;
     this.#chooseOutput();
   }

@@ -1,29 +1,39 @@
 // What was synced of a growing file outlives a crash of the machine, in the file or in its journal.
-import { expect, test } from "bun:test";
+import { expect, test as anyTest } from "bun:test";
 import {
   copyFileSync,
   existsSync,
   readFileSync,
   rmSync,
+  statfsSync,
   statSync,
   truncateSync,
   utimesSync,
   writeFileSync,
 } from "node:fs";
 import { createRequire } from "node:module";
-import { join } from "node:path";
+import { tmpdir } from "node:os";
+import { basename, join } from "node:path";
 import { AppendFile } from "../../../../src/io/append-file/append-file.ts";
 import { journalOf } from "../../../../src/io/journal.ts";
 import { restoreEnd } from "../../../../src/io/append-file/sync-journal.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { inNextRun, withCrashes } from "../../../support/crashes.ts";
 import { eventually } from "../../../support/eventually.ts";
-import { failingDirectorySync, WITHOUT_BOOT_ID, withFs } from "../../../support/file-systems.ts";
+import {
+  failingDirectorySync,
+  fileSystemOfType,
+  watchingSyncs,
+  WITHOUT_BOOT_ID,
+  withFs,
+} from "../../../support/file-systems.ts";
 import { seeded } from "../../../support/random.ts";
 import { smallDisk } from "../../../support/small-disk.ts";
 import { tempDir } from "../../../support/temp.ts";
 
 const scope = fileScope();
+/** No journal is used where the temporary directory is on NFS, FUSE or 9P. */
+const test = anyTest.skipIf([0x6969, 0x65735546, 0x1021997].includes(statfsSync(tmpdir()).type));
 /** Where the journal's records begin, and the bytes before what one holds. */
 const [FIRST_AT, HEAD] = [64, 24];
 /** The most bytes that the journal takes at once. */
@@ -239,18 +249,32 @@ test("where there is no room for a journal the file is synced itself, and has th
 test.each([
   ["without a boot id", WITHOUT_BOOT_ID],
   ["where a directory cannot be synced", failingDirectorySync("EINVAL")],
+  ["on NFS", fileSystemOfType(0x6969)],
+  ["on a FUSE mount", fileSystemOfType(0x65735546)],
 ])("%s the file itself is synced and no journal remains", async (_, calls) => {
-  const directory = tempDir(scope);
-  await withFs(calls, async () => {
-    const file = new AppendFile(join(directory, "file"), true, true);
+  const synced: string[] = [];
+  await withFs({ ...calls, ...watchingSyncs((path) => synced.push(basename(path))) }, async () => {
+    const file = new AppendFile(join(tempDir(scope), "file"), true, true);
     await eventually(() => {
       grow(file, 10);
       sync(file);
+      expect(synced.splice(0)).toEqual(["file"]);
       return !existsSync(journalOf(file.path));
     }, 5000);
     expect(file.syncedBytes).toBe(file.sizeBytes);
     file.close();
   });
+});
+
+test("a file without a journal is synced before it is loaded: a killed process may have left it in the page cache", async () => {
+  const path = join(tempDir(scope), "file");
+  writeFileSync(path, "written");
+  const synced: string[] = [];
+  await withFs(
+    watchingSyncs((name) => synced.push(basename(name))),
+    () => restoreEnd(path),
+  );
+  expect(synced).toEqual(["file"]);
 });
 
 test.each([

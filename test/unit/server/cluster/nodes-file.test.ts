@@ -13,6 +13,7 @@ import { join } from "node:path";
 import { DiskError } from "../../../../src/io/disk.ts";
 import { journalOf } from "../../../../src/io/journal.ts";
 import { NodesFile } from "../../../../src/server/cluster/nodes-file.ts";
+import { watchingSyncs, withFs } from "../../../support/file-systems.ts";
 
 let directory: string;
 let path: string;
@@ -49,6 +50,20 @@ test("a file that says again what it once said has left its journal behind", () 
   file.replace("one\n");
   expect(readAnew()).toEqual({ text: "one\n", isBehind: false });
   file.close();
+});
+
+test("a cleared journal is synced, so that a power failure cannot bring its record back", async () => {
+  const file = new NodesFile(path, true);
+  file.replace("one\n");
+  file.note("two\n");
+  let journalOnDisk = readFileSync(journalOf(path)); // written back by the kernel
+  const calls = watchingSyncs((name) => {
+    if (name.endsWith(".journal")) journalOnDisk = readFileSync(name);
+  });
+  await withFs(calls, () => file.replace("one\n"));
+  file.close();
+  writeFileSync(journalOf(path), journalOnDisk);
+  expect(readAnew()).toEqual({ text: "one\n", isBehind: false });
 });
 
 test("what another process left in the journal is gone once the file is replaced", () => {

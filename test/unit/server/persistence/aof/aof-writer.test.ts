@@ -550,3 +550,12 @@ test("replies are held no longer once the policy is another", async () => {
   await turnOver();
   expect(client.seen).toBe("OKOK");
 });
+
+test("switching to always syncs the previous increment first: a reply must not follow a gap", () => {
+  const world = new World("everysec");
+  world.set("1");
+  world.writer.goOnIn(new TestFile());
+  expect(world.file.syncedBytes).toBe(0);
+  world.writer.policy = "always";
+  expect(world.file.syncedBytes).toBe(world.file.sizeBytes);
+});

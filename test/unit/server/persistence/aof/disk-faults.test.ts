@@ -1,0 +1,51 @@
+// The names of the AOF's files stay consistent with its manifest when syncs fail or the process is killed.
+import { expect, test } from "bun:test";
+import { readdirSync, realpathSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Node } from "../../../../../src/server/node/node.ts";
+import { fileScope } from "../../../../support/cleanup.ts";
+import { eventually } from "../../../../support/eventually.ts";
+import { failingDirectorySync, watchingSyncs, withFs } from "../../../../support/file-systems.ts";
+import { bareNode, loadDump, Peer } from "../../../../support/node.ts";
+import { tempDir } from "../../../../support/temp.ts";
+
+const scope = fileScope();
+
+function start(dir: string): Node {
+  const node = bareNode(scope, { dir, appendonly: "yes", save: "" }, true);
+  loadDump(node);
+  node.aof.begin();
+  return node;
+}
+
+test("a new appendonlydir is synced into its parent", async () => {
+  const dir = realpathSync(tempDir(scope));
+  const synced: string[] = [];
+  await withFs(
+    watchingSyncs((path) => synced.push(path)),
+    () => start(dir).stop(),
+  );
+  expect(synced).toContain(dir);
+});
+
+test("a new base stays if the manifest that lists it was renamed but could not be synced", async () => {
+  const node = start(tempDir(scope));
+  new Peer(node).chunk("SET a 1\r\nBGREWRITEAOF\r\n");
+  const { fsyncSync } = failingDirectorySync("EIO");
+  await withFs({ fsyncSync: fsyncSync! }, () => eventually(() => !node.aof.isRewriting, 5000).then(() => {}));
+  expect(node.aof.lastSucceeded).toBe(false);
+  node.stop();
+  expect(new Peer(start(node.directory)).ask("GET", "a")).toBe("$1\r\n1\r\n");
+});
+
+test("a start deletes the incomplete base files of a killed process, and no others", () => {
+  const dir = tempDir(scope);
+  start(dir).stop();
+  const files = join(dir, "appendonlydir");
+  writeFileSync(join(files, "other.aof.2.base.rdb.tmp-1"), "of another node");
+  const before = readdirSync(files).toSorted();
+  for (const name of ["2", "received"])
+    writeFileSync(join(files, `appendonly.aof.${name}.base.rdb.tmp-1`), "");
+  start(dir);
+  expect(readdirSync(files).toSorted()).toEqual(before);
+});
