@@ -9,7 +9,7 @@ import { runtime } from "./io/runtime.ts";
 import { serviceManager } from "./io/service-manager.ts";
 import { lacksPackages, setUpAndRerun } from "./launch/engine-build.ts";
 import { toUnicode } from "./resp/byte-text.ts";
-import { readArguments } from "./server/config/arguments.ts";
+import { hasFlag, readArguments } from "./server/config/arguments.ts";
 import { FatalConfigError } from "./server/config/lines.ts";
 import { AROUND, configure, describeFatal, type Mode } from "./server/config/start.ts";
 import { StartError } from "./server/config/start-error.ts";
@@ -40,9 +40,10 @@ async function main(args: readonly string[]): Promise<void> {
  * @param program the command, where it is a program of Redis's
  */
 async function serve(command: string, args: readonly string[], mode: Mode, program?: string): Promise<void> {
-  const [first = ""] = args; // elsewhere these words are values
-  if (["--version", "-v"].includes(first)) return print(`slotmesh ${VERSION} (${runtime})\n`);
-  if (["--help", "-h"].includes(first))
+  // redis-server accepts these flags only as its first argument.
+  const searched = program === undefined ? args : args.slice(0, 1);
+  if (hasFlag(searched, "--version", "-v")) return print(`slotmesh ${VERSION} (${runtime})\n`);
+  if (hasFlag(searched, "--help", "-h"))
     return print((await import("./launch/command-line/help.ts")).helpOf(mode));
   ignoreSignals("SIGHUP", "SIGALRM"); // as redis-server does: a terminal that closes takes no data with it
   const refusal = await start(command, args, mode, program).catch(refusalOf);

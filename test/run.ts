@@ -13,7 +13,7 @@ import { provideTools } from "./support/tools.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 /** From the quickest to tell to the slowest. */
-const GROUPS = ["unit", "sim", "conformance", "e2e"] as const;
+const GROUPS = ["unit", "sim", "conformance", "compatibility", "e2e"] as const;
 /** Run only when they are named. */
 const LONG = "long";
 const FAST = "fast";

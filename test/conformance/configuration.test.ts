@@ -59,16 +59,21 @@ describe("a refused command line", () => {
     [["--list-max-ziplist-entries", "1", "2"]],
     [["--replicaof", "host"]],
     [["-p", "7000"]],
-    [["--hz", "20", "--help"]],
-  ])("%p", async (args) => {
+  ])("%p", (args) => expectSameRefusal(OURS, args));
+
+  // `slotmesh server` prints its help here.
+  test("--help after a directive, when called as redis-server", () =>
+    expectSameRefusal([process.execPath, MAIN, "redis-server"], ["--hz", "20", "--help"]));
+
+  async function expectSameRefusal(command: readonly string[], args: readonly string[]): Promise<void> {
     const cwd = tempDir(scope);
     const [theirs, ours] = [
       await run(["redis-server", ...args], { cwd }),
-      await run([...OURS, ...args], { cwd }),
+      await run([...command, ...args], { cwd }),
     ];
     expect([ours.code, last(ours.output)]).toEqual([theirs.code, last(theirs.output)]);
     expect(ours.code).toBe(1);
-  });
+  }
 });
 
 test("names that were directives once, aliases and bytes in a file", async () => {

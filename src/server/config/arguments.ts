@@ -57,6 +57,12 @@ export function readArguments(args: readonly string[]): Arguments {
   return { file, stdin, lines, isSentinel: args.includes("--sentinel"), engine };
 }
 
+/** True if one of `flags` is among the arguments, and not as the value of a directive: `--requirepass --help` has no flag. */
+export function hasFlag(args: readonly string[], ...flags: readonly string[]): boolean {
+  const wantsValue = (arg = ""): boolean => /^--[\w-]+$/.test(arg) && arg !== "--sentinel";
+  return args.some((arg, i) => flags.includes(arg) && !wantsValue(args[i - 1]));
+}
+
 const isEngine = ({ words }: Line): boolean => words[0]?.toLowerCase() === "engine";
 
 function buildOf(line: Line): EngineBuild {

@@ -1,0 +1,54 @@
+// The checkout that the compatibility tests run: this one, or the built checkout that SLOTMESH_CHECKOUT names.
+import { copyFileSync, mkdirSync, symlinkSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import type { Scope } from "../support/cleanup.ts";
+import { freePortRun } from "../support/ports.ts";
+import { type Child, run, spawn, type SpawnOptions } from "../support/process.ts";
+import { type Flags, ROOT, type Server, start, type StartOptions } from "../support/servers.ts";
+import { tempDir } from "../support/temp.ts";
+
+export const RELEASES = ["6c12dee", "b2bb7648"] as const;
+export type Release = (typeof RELEASES)[number];
+
+const CHECKOUT = resolve(process.env["SLOTMESH_CHECKOUT"] ?? ROOT);
+const SLOTMESH = [process.execPath, join(CHECKOUT, "src/main.ts")];
+export const START_MS = 60_000;
+
+type Words = readonly (string | number)[];
+
+/** Runs a command of slotmesh to completion. */
+export const runSlotmesh = (args: Words, options?: SpawnOptions): ReturnType<typeof run> =>
+  run([...SLOTMESH, ...args.map(String)], options);
+
+export const spawnSlotmesh = (scope: Scope, args: Words, options?: SpawnOptions): Child =>
+  spawn(scope, [...SLOTMESH, ...args.map(String)], options);
+
+/** Starts `slotmesh <args>` with a port and a directory, and waits until it replies to PING. */
+export const startNode = (
+  scope: Scope,
+  args: Words,
+  flags: Flags = {},
+  options: StartOptions = {},
+): Promise<Server> => start(scope, "slotmesh", [...SLOTMESH, ...args.map(String)], flags, options);
+
+/** Starts `slotmesh cluster` on consecutive ports and waits until it is ready. */
+export async function startSupervisor(scope: Scope, firstPort: number, args: Words): Promise<Child> {
+  const child = spawnSlotmesh(scope, ["cluster", "--port", firstPort, ...args]);
+  await child.waitForOutput(args.includes("--json") ? "}\n" : "next: redis-cli", START_MS);
+  return child;
+}
+
+export async function consecutivePorts(count: number): Promise<readonly [number, ...number[]]> {
+  const first = await freePortRun(count);
+  return [first, ...Array.from({ length: count - 1 }, (_, i) => first + 1 + i)];
+}
+
+/** Runs a program in an empty project where `slotmesh` resolves to the checkout. */
+export function runProgram(scope: Scope, runtime: string, file: string, args: Words): ReturnType<typeof run> {
+  const cwd = tempDir(scope);
+  mkdirSync(join(cwd, "node_modules"));
+  symlinkSync(CHECKOUT, join(cwd, "node_modules/slotmesh"));
+  for (const each of [file, join(import.meta.dir, "request.mjs")])
+    copyFileSync(each, join(cwd, basename(each)));
+  return run([runtime, basename(file), ...args.map(String)], { cwd }, 110_000);
+}
