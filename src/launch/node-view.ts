@@ -1,6 +1,8 @@
 // What one node says of its cluster, read from the text of CLUSTER NODES, and when several nodes say the same.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { rangeText, type SlotRange } from "../cluster/bus/slot-bitmap.ts";
+import { printableLine } from "../resp/printable.ts";
+import { OperatorError } from "./command-line/operator-error.ts";
 
 /** One line of CLUSTER NODES. */
 export interface NodeLine {
@@ -27,11 +29,11 @@ export interface NodeView {
   readonly nodes: readonly NodeLine[];
 }
 
-/** Throws an Error naming the line that cannot be read. */
+/** Throws an OperatorError naming the line that cannot be read. */
 export function parseView(text: string): NodeView {
   const nodes = text.split("\n").filter(Boolean).map(parseLine);
   const myself = nodes.find((node) => node.flags.has("myself"));
-  if (myself === undefined) throw new Error("CLUSTER NODES names no node as myself");
+  if (myself === undefined) throw new OperatorError("CLUSTER NODES names no node as myself");
   return { myself, nodes };
 }
 
@@ -39,7 +41,7 @@ function parseLine(line: string): NodeLine {
   const [id, address, flags, master, , , epoch, link, ...slots] = line.split(" ");
   const parts = /^(.*):(\d+)@(\d+)(?:,([^,]*).*)?$/.exec(address ?? "");
   if (id === undefined || flags === undefined || link === undefined || parts === null) {
-    throw new Error(`CLUSTER NODES has a line that cannot be read: ${line}`);
+    throw new OperatorError(`CLUSTER NODES has a line that cannot be read: ${printableLine(line)}`);
   }
   return {
     id,

@@ -40,6 +40,15 @@ test.each(["status", "rebalance"])(
   },
 );
 
+test("status reports an unreadable CLUSTER NODES in one escaped line", async () => {
+  const { port } = await FakeTarget.start(scope, () => bulk(`${ESCAPES}\n`));
+  const { code, output } = await run(slotmesh("status", port));
+  expect([code, output]).toEqual([
+    1,
+    `slotmesh status: CLUSTER NODES has a line that cannot be read: ${SHOWN}\n`,
+  ]);
+});
+
 test("status on a terminal keeps its own colours and escapes those of the server", async () => {
   const { port } = await startNoisyMaster();
   const terminal = ["env", "-i", `PATH=${process.env["PATH"]}`, "TERM=xterm", "script", "-qfc"];

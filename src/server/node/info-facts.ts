@@ -6,7 +6,6 @@ import { executable, operatingSystem, processId, processorSeconds, threadSeconds
 import { serviceManager } from "../../io/service-manager.ts";
 import { runtime } from "../../io/runtime.ts";
 import { randomHex } from "../../io/random.ts";
-import { fromUnicode } from "../../resp/byte-text.ts";
 import type { Field } from "../../resp/info-fields.ts";
 import { sentinelFields } from "../../sentinel/commands/fields.ts";
 import { type ReplicaStatus, replicaStatus } from "../replication/replica-status.ts";
@@ -134,9 +133,7 @@ export class NodeFacts implements InfoFacts {
   }
 
   replication(): readonly Field[] {
-    return this.node.replication
-      .fields()
-      .map(([name, value]) => [name, typeof value === "string" ? fromUnicode(value) : value]);
+    return this.node.replication.fields();
   }
 
   replicas(): readonly ReplicaStatus[] {

@@ -11,8 +11,6 @@ import type { LoadProgress } from "../persistence/stepped-load.ts";
 import type { ReplicaStatus } from "../replication/replica-status.ts";
 import type { Stats } from "./stats.ts";
 
-export type { Field };
-
 /** The data on disk. */
 export interface PersistenceFacts {
   /** Since the last save. */

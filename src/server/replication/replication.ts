@@ -5,15 +5,16 @@ import { randomHex } from "../../io/random.ts";
 import { History } from "../../replication/history.ts";
 import type { PsyncRequest } from "../../replication/psync.ts";
 import type { RdbOrigin } from "../../rdb/writer.ts";
-import { toUnicode } from "../../resp/byte-text.ts";
+import { fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import { TAKEOVER_OF_MASTER, TAKEOVER_OF_OTHERS } from "../../resp/errors.ts";
+import type { Field } from "../../resp/info-fields.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { AckedWrites } from "../../cluster/state.ts";
 import { connectionOf } from "../client/client.ts";
-import type { Field } from "../node/info.ts";
 import { CoordinatedFailover } from "./coordinated-failover.ts";
 import type { ReplicationHost } from "./host.ts";
 import { ReplicationMaster } from "./master.ts";
+import { replicaStatus } from "./replica-status.ts";
 import { ReplicationReplica } from "./replica.ts";
 
 const TICK_MS = 100;
@@ -310,7 +311,7 @@ export class NodeReplication implements Replication {
     const { config } = this.host;
     const seconds = (sinceMs: number): number => Math.floor((nowMs() - sinceMs) / 1000);
     const fields: Field[] = [
-      ["master_host", machine.master?.host ?? ""],
+      ["master_host", fromUnicode(machine.master?.host ?? "")],
       ["master_port", machine.master?.port ?? 0],
       ["master_link_status", machine.isOnline ? "up" : "down"],
       ["master_last_io_seconds_ago", machine.isOnline ? seconds(machine.heardAtMs) : -1],
@@ -352,20 +353,7 @@ export class NodeReplication implements Replication {
       fields.push(["min_slaves_good_slaves", goodCount]);
     }
     const now = nowMs();
-    for (const [i, link] of replicas.entries()) {
-      const state = {
-        introduced: "wait_bgsave",
-        waiting: "wait_bgsave",
-        copying: "send_bulk",
-        awaiting: "send_bulk",
-        online: "online",
-      };
-      const lag = link.phase === "online" ? Math.floor((now - link.ackAtMs) / 1000) : 0;
-      fields.push([
-        `slave${i}`,
-        `ip=${link.ip},port=${link.port},state=${state[link.phase]},offset=${link.ackOffset},lag=${lag}`,
-      ]);
-    }
+    for (const [i, link] of replicas.entries()) fields.push([`slave${i}`, replicaStatus(link, now)]);
     return fields;
   }
 }

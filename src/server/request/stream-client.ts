@@ -3,6 +3,7 @@
 // since the data would be others from there on.
 import { withClusterModeHint } from "../../commands/cluster-mode.ts";
 import type { Connection } from "../../io/sockets.ts";
+import { toUnicode } from "../../resp/byte-text.ts";
 import { DATABASE_OUT_OF_RANGE, NOT_IN_STREAM, OUT_OF_MEMORY, SELECT_IN_CLUSTER } from "../../resp/errors.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { Clients } from "../client/clients.ts";
@@ -41,11 +42,11 @@ export function adoptStream(
     client.finish();
   };
   client.onUnknown = (name) => {
-    if (!HARMLESS.has(name.toUpperCase())) stop(`${name}, unknown here`);
+    if (!HARMLESS.has(name.toUpperCase())) stop(`${toUnicode(name)}, unknown here`);
     return true;
   };
   client.onError = (text) => {
-    listener.failed(text);
+    listener.failed(toUnicode(text));
     const what = FAULTS.get(text);
     if (what !== undefined) stop(what);
   };

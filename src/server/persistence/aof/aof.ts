@@ -22,6 +22,7 @@ import {
   withIncrement,
 } from "../../../log/aof-manifest.ts";
 import { AofStream } from "../../../log/aof-stream.ts";
+import { toUnicode } from "../../../resp/byte-text.ts";
 import { LOADING, OVERTAKEN } from "../../../resp/errors.ts";
 import { ConfigError } from "../../config/kinds.ts";
 import { StartError } from "../../config/start-error.ts";
@@ -408,7 +409,7 @@ export class NodeAof implements AppendOnly {
     const { manifest, name } = this.#files;
     const base = nextBase(manifest, name, this.host.config.flag("aof-use-rdb-preamble"));
     this.#baseFile(base).writeAtOnce();
-    this.host.log.notice(`Creating AOF base file ${base.name}`);
+    this.host.log.notice(`Creating AOF base file ${toUnicode(base.name)}`);
     return withBase(manifest, base, undefined);
   }
 
@@ -419,7 +420,9 @@ export class NodeAof implements AppendOnly {
   #goOn(manifest: AofManifest): void {
     const last = manifest.increments.at(-1);
     const increment = last ?? nextIncrement(manifest, this.#files.name);
-    this.host.log.notice(`${last === undefined ? "Creating" : "Opening"} AOF incr file ${increment.name}`);
+    this.host.log.notice(
+      `${last === undefined ? "Creating" : "Opening"} AOF incr file ${toUnicode(increment.name)}`,
+    );
     const file = new AppendFile(this.#files.pathOf(increment), last === undefined, this.host.isLasting);
     try {
       if (last === undefined) this.#files.save(withIncrement(manifest, increment));
@@ -461,7 +464,7 @@ export class NodeAof implements AppendOnly {
       throw error;
     }
     this.#settledBytes = settledBytes;
-    this.host.log.notice(`Creating AOF incr file ${part.name} on background rewrite`);
+    this.host.log.notice(`Creating AOF incr file ${toUnicode(part.name)} on background rewrite`);
     return part;
   }
 
@@ -592,7 +595,7 @@ export class NodeAof implements AppendOnly {
       const base = nextBase(this.#files.manifest, this.#files.name, true);
       received.moveTo(this.#files.pathOf(base));
       this.#goOn(withBase(this.#files.manifest, base, undefined));
-      log.notice(`The RDB received from the master is the AOF base file ${base.name}`);
+      log.notice(`The RDB received from the master is the AOF base file ${toUnicode(base.name)}`);
     });
     if (problem !== undefined)
       return log.warn(`Cannot use the received RDB as the AOF base: ${problem.reason}`);
