@@ -6,6 +6,28 @@ import { isMaster, isReplica, type ClusterNode } from "./node.ts";
 import { emptyBitmap, forEachSlotBeyond, hasSlot } from "./bus/slot-bitmap.ts";
 import type { ClusterState } from "./state.ts";
 
+/** The part of the cluster's state that routes a request. */
+export interface RoutingState extends Pick<ClusterState, "solo" | "ok" | "options" | "myself" | "nodes"> {
+  readonly slots: Pick<ClusterState["slots"], "owner" | "migrating" | "importing"> & {
+    readonly leaving: { has(slot: number): boolean };
+  };
+}
+
+/** Returns a copy that keeps the slot owners, the open slots and the cluster's health as they are now. */
+export function copyRoutingState({ solo, ok, options, myself, nodes, slots }: RoutingState): RoutingState {
+  const owners = Array.from({ length: SLOT_COUNT }, (_, slot) => slots.owner(slot));
+  const leaving = new Set([...owners.keys()].filter((slot) => slots.leaving.has(slot)));
+  const [migrating, importing] = [new Map(slots.migrating), new Map(slots.importing)];
+  return {
+    solo,
+    ok,
+    options,
+    myself,
+    nodes,
+    slots: { owner: (slot) => owners[slot], migrating, importing, leaving },
+  };
+}
+
 /** What routing has to know of a request. */
 export interface RouteRequest {
   /** Slot of the first key. */
@@ -40,7 +62,7 @@ export type Settled = Exclude<Verdict, { type: "held" }>;
 
 const HERE: Settled = { type: "here" };
 
-export function route(state: ClusterState, request: RouteRequest): Verdict {
+export function route(state: RoutingState, request: RouteRequest): Verdict {
   const { slot } = request;
   if (state.solo) return HERE;
   const owner = state.slots.owner(slot);
@@ -51,7 +73,7 @@ export function route(state: ClusterState, request: RouteRequest): Verdict {
   return routeOpen(state, owner, request) ?? routeSettled(state, owner, request);
 }
 
-function reasonDown(state: ClusterState, request: RouteRequest): Verdict | undefined {
+function reasonDown(state: RoutingState, request: RouteRequest): Verdict | undefined {
   if (state.ok) return undefined;
   const { options } = state;
   if (request.shardPubsub) return options.allowPubsubShardWhenDown ? undefined : { type: "down" };
@@ -66,7 +88,7 @@ function reasonDown(state: ClusterState, request: RouteRequest): Verdict | undef
  * 3. We take it over: only whoever was sent on by the other side, and only if all of several keys have arrived.
  * @returns undefined = as if the slot were settled
  */
-function routeOpen(state: ClusterState, owner: ClusterNode, request: RouteRequest): Verdict | undefined {
+function routeOpen(state: RoutingState, owner: ClusterNode, request: RouteRequest): Verdict | undefined {
   const { migrating, importing } = state.slots;
   const { slot } = request;
   if (owner === state.myself && state.slots.leaving.has(slot)) return { type: "held" };
@@ -87,20 +109,20 @@ function routeOpen(state: ClusterState, owner: ClusterNode, request: RouteReques
 }
 
 /** Whether a request of one key of this slot is served here after ASKING; what is served in another way is not told. */
-export function servesAsking({ ok, slots, myself }: Readonly<ClusterState>, slot: number): boolean {
+export function servesAsking({ ok, slots, myself }: RoutingState, slot: number): boolean {
   if (!ok || !slots.importing.has(slot)) return false;
   const owner = slots.owner(slot);
   return owner !== undefined && owner !== myself;
 }
 
-function routeSettled(state: ClusterState, owner: ClusterNode, request: RouteRequest): Verdict {
+function routeSettled(state: RoutingState, owner: ClusterNode, request: RouteRequest): Verdict {
   if (owner === state.myself) return HERE;
   const mayRead = (request.readonly || request.shardPubsub) && !request.write;
   return mayRead && copies(state, owner) ? HERE : redirect(state, "moved", request.slot, owner);
 }
 
 /** Whether this node is a replica of that one. */
-function copies({ myself }: ClusterState, { id }: ClusterNode): boolean {
+function copies({ myself }: RoutingState, { id }: ClusterNode): boolean {
   return isReplica(myself) && myself.masterId === id;
 }
 
@@ -124,12 +146,12 @@ export function routeWaiting(state: ClusterState, { slot, crossSlot, mayRead }: 
   return mayRead && copies(state, owner) ? HERE : redirect(state, "moved", slot, owner);
 }
 
-function redirect(state: ClusterState, type: "moved" | "ask", slot: number, node: ClusterNode): Settled {
+function redirect(state: RoutingState, type: "moved" | "ask", slot: number, node: ClusterNode): Settled {
   return { type, slot, host: preferredEndpoint(state, node) ?? "", port: node.port };
 }
 
 /** What clients are told to connect to; undefined = where they reach the node they are talking to. */
-export function preferredEndpoint(state: ClusterState, node: ClusterNode): string | undefined {
+export function preferredEndpoint(state: RoutingState, node: ClusterNode): string | undefined {
   const hostname = node === state.myself ? state.options.hostname : node.hostname;
   switch (state.options.preferredEndpoint) {
     case "ip":

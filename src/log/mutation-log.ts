@@ -55,8 +55,13 @@ export class MutationLog {
     this.#choose();
   }
 
-  /** These are not told of what follows. */
+  get withheld(): readonly Audience[] {
+    return this.#withheld;
+  }
+
+  /** Excludes these readers from the records that follow. */
   withhold(audiences: readonly Audience[]): void {
+    if (audiences === this.#withheld) return;
     this.#withheld = audiences;
     this.#choose();
   }

@@ -114,9 +114,6 @@ export const aofMisconfForScript = (reason: string): ReplyError =>
     "MISCONF Redis is configured to persist data to AOF, but it's currently unable to persist to disk. " +
       `${NO_WRITING_SCRIPTS} AOF error: ${reason}`,
   );
-export const KEY_IN_FLIGHT = fixed(
-  "TRYAGAIN Script attempted to write a key that is on its way to another server",
-);
 export const NO_SCRIPT_RUNS = fixed("NOTBUSY No scripts in execution right now.");
 export const busyWith = (kind: string): ReplyError =>
   new ReplyError(`BUSY Redis is busy running a script. You can only call ${kind} KILL or SHUTDOWN NOSAVE.`);

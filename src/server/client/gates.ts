@@ -5,7 +5,6 @@ import { flagBit } from "../../commands/flags.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import {
   LOADING,
-  KEY_IN_FLIGHT,
   MASTER_DOWN,
   NO_AUTH,
   NO_REPLICAS,
@@ -103,8 +102,6 @@ export interface GateFacts {
   waitsForSnapshot(id: number, client: ClientConnection): boolean;
   /** Whether the request at hand would change a key that is on its way to another server; it is held then. */
   waitsForArrival(id: number, client: ClientConnection): boolean;
-  /** Whether the request at hand would change such a key. */
-  writesArrivingKey(id: number): boolean;
   /** Whether the request at hand is prepared first; its client is blocked then. */
   prepares(client: ClientConnection): boolean;
   /** Forgets keys that clients cache, where they are too many. */
@@ -228,14 +225,9 @@ export class Gates {
     return (this.closed & NEEDS_MEMORY) !== 0 && facts.memoryCeiling > 0 && !facts.makeRoom(client);
   }
 
-  /**
-   * As `pass`, for a request that a script makes: it cannot wait.
-   * @param hasWritten the script has changed something: no state of the server stops it halfway
-   */
-  passInScript(shut: number, id: number, hasWritten: boolean): ReplyError | undefined {
+  /** As `pass`, for a command of a script that has not written yet. The command cannot wait. */
+  passInScript(shut: number): ReplyError | undefined {
     const { facts } = this;
-    if ((shut & NEEDS_ARRIVAL) !== 0 && facts.writesArrivingKey(id)) return KEY_IN_FLIGHT;
-    if (hasWritten) return undefined;
     if ((shut & NEEDS_WRITABLE) !== 0 && facts.isReadOnlyReplica) return READ_ONLY_REPLICA;
     if ((shut & NEEDS_DISK) !== 0 && facts.diskRefusal !== undefined) return facts.diskRefusal;
     if ((shut & NEEDS_WRITABLE) !== 0 && facts.hasTooFewReplicas) return NO_REPLICAS;

@@ -1,5 +1,4 @@
 // The node's part in the cluster: the machine, its bus, nodes.conf, and what the machine decides about requests.
-import { Buffer } from "node:buffer";
 import { createMachine, type ClusterMachine } from "../../cluster/machine.ts";
 import type { Mark } from "../../cluster/bus/interest.ts";
 import { TYPES } from "../../cluster/bus/layout.ts";
@@ -10,13 +9,9 @@ import { formatNodesConf, NodesConfError, parseNodesConf, type NodesConf } from 
 import type { ClusterOptions, KeyspaceView } from "../../cluster/options.ts";
 import { rehearse } from "../../cluster/requests/rehearsal.ts";
 import { unsaved, type Answer, type ClusterRequest } from "../../cluster/requests/request.ts";
-import { refusalText, route, routeWaiting, servesAsking, type WaitingRequest } from "../../cluster/route.ts";
+import { refusalText, routeWaiting, type WaitingRequest } from "../../cluster/route.ts";
 import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";
 import type { ClusterFace } from "../../commands/context.ts";
-import { flagBit } from "../../commands/flags.ts";
-import type { CommandTable } from "../../commands/table.ts";
-import { HOW_PEEK, type Keys } from "../../engine/keys.ts";
-import type { Memory } from "../../engine/memory.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { absolute, DiskError } from "../../io/disk.ts";
 import { contained } from "../../io/fault-domain.ts";
@@ -28,9 +23,6 @@ import { hmac, isSameSecret } from "../../io/hash.ts";
 import { randomBytes, randomFraction } from "../../io/random.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import type { ClientConnection } from "../client/client.ts";
-import { HOLD } from "../client/gates.ts";
-import { HeldClients } from "../client/held-clients.ts";
 import { ClusterBus } from "../../cluster/bus/bus.ts";
 import { SignedTransport } from "../../cluster/bus/signed/transport.ts";
 import { BusPort, sockets } from "./sockets.ts";
@@ -41,14 +33,11 @@ import { NodesFile } from "./nodes-file.ts";
 import { StartError } from "../config/start-error.ts";
 import type { NodeScripting } from "../scripting/scripting.ts";
 import type { SlotHolder } from "../subscribe/pubsub.ts";
-import type { Detour, SlotAuthority, SlotRequest } from "../request/router.ts";
+import { SlotRouting, type SlotRoutingParts } from "./slot-routing.ts";
 
 /** What the cluster asks of the rest of the node. */
-export interface ClusterParts extends EffectParts {
+export interface ClusterParts extends EffectParts, SlotRoutingParts {
   readonly config: Config;
-  readonly table: CommandTable;
-  readonly keys: Keys;
-  readonly memory: Memory;
   readonly migration: NodeMigration;
   readonly scripting: NodeScripting;
   /** Where nodes.conf is kept, absolute. */
@@ -84,7 +73,8 @@ const DIRECTIVES = [
 /** After nodes.conf could not be saved it is tried again so often, milliseconds. */
 const RETRY_MS = 1000;
 
-export class Cluster implements ClusterFace, SlotAuthority {
+export class Cluster implements ClusterFace {
+  readonly routing: SlotRouting;
   readonly #machine: ClusterMachine;
   readonly #bus: ClusterBus;
   readonly #busPort: BusPort;
@@ -93,8 +83,6 @@ export class Cluster implements ClusterFace, SlotAuthority {
   /** Of nodes.conf. */
   readonly #path: string;
   readonly #effects: ClusterEffects;
-  /** Clients whose request is for a slot that changes hands at this moment. */
-  readonly #held = new HeldClients();
   /** Slots into which the master's stream has imported keys since the machine was last notified. */
   readonly #imported = new Set<number>();
   /** The state has moved on from what was saved. */
@@ -123,6 +111,7 @@ export class Cluster implements ClusterFace, SlotAuthority {
     };
     const saved = this.#readSaved();
     this.#machine = createMachine(saved, randomFraction, this.#options(), keyspace, nowMs());
+    this.routing = new SlotRouting(parts, this.#machine.state, this.#machine.serveHere);
     const signer = { sign: hmac, isSame: isSameSecret, randomBytes };
     const transport = new SignedTransport(sockets, signer);
     this.#bus = new ClusterBus(this.#machine, transport, {
@@ -142,14 +131,6 @@ export class Cluster implements ClusterFace, SlotAuthority {
 
   get state(): Readonly<ClusterState> {
     return this.#machine.state;
-  }
-
-  get isAlone(): boolean {
-    return this.#machine.state.solo;
-  }
-
-  get serveHere(): Uint8Array {
-    return this.#machine.serveHere;
   }
 
   get bus(): ClusterBus {
@@ -324,45 +305,6 @@ export class Cluster implements ClusterFace, SlotAuthority {
     this.#bus.feed({ type: "subscribed", mark });
   }
 
-  servesAsking(slot: number): boolean {
-    return servesAsking(this.#machine.state, slot);
-  }
-
-  refusal(
-    { slot, isCrossSlot, id, flags, eachKey }: SlotRequest,
-    client: ClientConnection,
-  ): Detour | undefined {
-    const { table, keys, memory } = this.parts;
-    const row = table.rows[id]!;
-    const verdict = route(this.#machine.state, {
-      slot,
-      crossSlot: isCrossSlot,
-      multipleKeys: hasDifferentKeys(memory, eachKey),
-      write: (flags & flagBit.write) !== 0,
-      asking: client.asking || (flags & flagBit.asking) !== 0,
-      readonly: client.readsReplica,
-      migrate: row.command.name === "migrate",
-      shardPubsub: row.group === "pubsub",
-      countKeys: () => {
-        let present = 0;
-        let missing = 0;
-        eachKey((key) => (keys.has(key, HOW_PEEK) ? present++ : missing++));
-        return { present, missing };
-      },
-    });
-    if (verdict.type === "held") {
-      this.#held.add(client);
-      return HOLD;
-    }
-    const text = refusalText(verdict);
-    return text === undefined ? undefined : new ReplyError(text);
-  }
-
-  /** Slots have other owners, or are served again: requests that waited for that are routed anew. */
-  routesChanged(): void {
-    this.#held.release();
-  }
-
   /** Why a client that waits for a key waits for nothing. */
   refusalToWait(request: WaitingRequest): ReplyError | undefined {
     const text = refusalText(routeWaiting(this.#machine.state, request));
@@ -452,16 +394,6 @@ export class Cluster implements ClusterFace, SlotAuthority {
       solo: config.flag("cluster-solo"),
     };
   }
-}
-
-function hasDifferentKeys(memory: Memory, eachKey: SlotRequest["eachKey"]): boolean {
-  let first: Uint8Array | undefined;
-  let differ = false;
-  eachKey((key) => {
-    if (first === undefined) first = memory.copy(key);
-    else differ ||= Buffer.compare(first, memory.copy(key)) !== 0;
-  });
-  return differ;
 }
 
 function lockNodesFile(path: string): FileLock {

@@ -34,6 +34,7 @@ export interface EffectParts {
   readonly pauses: Pauses;
   readonly pubsub: NodePubSub;
   readonly replication: NodeReplication;
+  readonly scripting: { whenIdle(work: () => void): void };
   readonly slotDeletions: SlotDeletions;
   readonly slotMigrations: NodeSlotMigrations;
   readonly slotStats: NodeSlotStats;
@@ -89,7 +90,7 @@ export class ClusterEffects {
         slotMigrations.routesChanged();
         for (const slot of cluster?.state.slots.importing.keys() ?? []) departures.noteImport(slot);
         if (cluster !== undefined) this.#deleteServed(cluster.servedSlots);
-        cluster?.routesChanged();
+        cluster?.routing.routesChanged();
         slotStats.routesChanged();
         blocking.recheck();
         return pubsub.routesChanged();
@@ -110,7 +111,7 @@ export class ClusterEffects {
       departures.left(slots.filter((slot) => !hasSlot(served, slot)));
       cron.wake();
     };
-    queueMicrotask(contained(() => soon(hide)));
+    queueMicrotask(contained(() => soon(() => this.parts.scripting.whenIdle(hide))));
   }
 
   /** What is still to be deleted of slots that may be served here from now on: it is not to be taken for what is written then. */

@@ -9,6 +9,8 @@ import { HeldClients } from "../client/held-clients.ts";
 import { NEEDS_ARRIVAL, type Gates } from "../client/gates.ts";
 
 export class KeysInFlight {
+  /** A script waits until no key is in flight. New MIGRATE requests wait too, so that they cannot starve it. */
+  isDraining = false;
   /** Of each request that moves keys, whatever their database. */
   readonly #moving = new Set<MovingKeys>();
   /** Clients whose request waits for one of them. */
@@ -32,6 +34,7 @@ export class KeysInFlight {
   remove(keys: MovingKeys): void {
     this.#moving.delete(keys);
     this.gates.set(NEEDS_ARRIVAL, !this.isEmpty);
+    if (this.isEmpty) this.isDraining = false;
     this.#held.release();
   }
 

@@ -45,6 +45,7 @@ export interface SlotSourceParts {
   readonly changes: Changes;
   readonly departures: Departures;
   readonly pauses: Pauses;
+  readonly scripting: { readonly isHalfDone: boolean };
   readonly snapshots: Snapshots;
 }
 
@@ -166,6 +167,7 @@ export class SlotSource {
           this.#say(encodeRequest(["CLUSTER", "SYNCSLOTS", ...effect.words]));
           break;
         case "copy":
+          if (this.parts.scripting.isHalfDone) return this.stop("failed", HELD);
           this.#cut();
           break;
         case "announce":

@@ -1,7 +1,6 @@
 // What the gates look at, read from the node when one of them is closed.
 import { aofMisconf, MISCONF, type ReplyError } from "../../resp/errors.ts";
 import type { ClientConnection } from "../client/client.ts";
-import type { Transaction } from "../client/transaction.ts";
 import type { GateFacts, HOLD } from "../client/gates.ts";
 import type { Node } from "./node.ts";
 
@@ -64,21 +63,22 @@ export class GateKeeping implements GateFacts {
   }
 
   waitsForArrival(id: number, client: ClientConnection): boolean {
-    const { migration, transactions } = this.node;
+    const { migration, router, table, transactions } = this.node;
+    const { inFlight } = migration;
     const { transaction } = client;
     if (transaction !== undefined && !transactions.executes(id)) return false;
-    const waits = this.writesArrivingKey(id, transaction);
-    if (waits) migration.inFlight.hold(client);
-    return waits;
-  }
-
-  writesArrivingKey(id: number, transaction?: Transaction): boolean {
-    const { migration, router } = this.node;
-    let isOne = false;
-    router.eachWritten(id, transaction, (key) => {
-      isOne ||= key === undefined || migration.inFlight.has(key);
+    // A script may use keys that it does not declare, and cannot wait for one once it runs.
+    let runsScript = false;
+    router.eachRequest(id, transaction, (row) => {
+      runsScript ||= table.rows[row]!.command.runs !== undefined;
     });
-    return isOne;
+    if (runsScript) inFlight.isDraining = true;
+    let waits = runsScript || (inFlight.isDraining && table.rows[id]!.command.name === "migrate");
+    router.eachWritten(id, transaction, (key) => {
+      waits ||= key === undefined || inFlight.has(key);
+    });
+    if (waits) inFlight.hold(client);
+    return waits;
   }
 
   prepares(client: ClientConnection): boolean {

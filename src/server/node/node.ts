@@ -255,7 +255,7 @@ export class Node implements ClientHost, Server {
     this.cluster = config.flag("cluster-enabled") ? this.domain.within(() => new Cluster(this)) : undefined;
     this.sentinel = role === undefined ? undefined : new role.Sentinel(this);
     this.admin = new Admin(this);
-    this.router = new Router(this.table, this.requests, this.args, this.cluster, this.declared);
+    this.router = new Router(this.table, this.requests, this.args, this.cluster?.routing, this.declared);
     this.context = new RequestContext(this);
     this.observer = new Observer(this);
     this.dispatcher = this.#newDispatcher();

@@ -107,7 +107,7 @@ export class ReplicaCopies {
   }
 
   #beginIfDue(): void {
-    if (this.#copies.size >= MOST_COPIES) return;
+    if (this.#copies.size >= MOST_COPIES || this.host.scripting.isHalfDone) return;
     if (this.#producing().length > 0 && !this.#isPressing) return;
     const { config } = this.host;
     const delayMs = config.number("repl-diskless-sync-delay") * 1000;

@@ -51,6 +51,7 @@ export class ReplicationReplica {
   readonly #waiting: ReplicaEvent[] = [];
   #isFeeding = false;
   #mustAcknowledge = false;
+  #isInputPaused = false;
   readonly #synced: SyncedOffset;
   /** Our master asked how far we are when not all up to here was on disk; it is told again as that changes. */
   #askedAt: number | undefined;
@@ -168,13 +169,15 @@ export class ReplicationReplica {
 
   /** See Replication. */
   follow(host: string, port: number, sharesHistory: boolean | undefined): void {
-    const { backlog, config, changes, memory } = this.host;
+    const { backlog, config, changes, memory, scripting } = this.host;
+    // The writes of a suspended script are in memory and will never be in the backlog: the offset does not describe the data.
+    const hasDiverged = !this.isFollowing && scripting.isHalfDone;
     changes.apart(); // in a transaction, what it wrote before this ends here
     backlog.isFollowing = true;
     backlog.window = config.number("repl-backlog-size");
     memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_HIDDEN);
     this.feed({ type: "follow", host, port, sharesHistory: sharesHistory === true });
-    if (sharesHistory === false) this.forgetHistory();
+    if (sharesHistory === false || hasDiverged) this.forgetHistory();
   }
 
   /** The data is our own from here on. */
@@ -196,6 +199,17 @@ export class ReplicationReplica {
     this.holders = undefined;
     if (this.isFollowing) this.#hasHistory = false;
     else this.history.renew(randomHex(20));
+  }
+
+  /** Reads nothing from the master until `resumeInput`. Nothing is applied, loaded or acknowledged meanwhile. */
+  pauseInput(): void {
+    this.#isInputPaused = true;
+    this.#connection?.holdBack();
+  }
+
+  resumeInput(): void {
+    this.#isInputPaused = false;
+    this.#connection?.letGo();
   }
 
   tick(): void {
@@ -263,6 +277,7 @@ export class ReplicationReplica {
   #opened(attempt: number, connection: Connection): void {
     const isCurrent = (): boolean => attempt === this.#attempt;
     if (!isCurrent()) return connection.close();
+    if (this.#isInputPaused) connection.holdBack();
     connection.user = {
       received: (bytes) => {
         this.host.stats.totals.replicationInputBytes += bytes.length;

@@ -30,6 +30,8 @@ export interface SlotAuthority {
   servesAsking(slot: number): boolean;
   /** Decides for all else. */
   refusal(request: SlotRequest, client: ClientConnection): Detour | undefined;
+  /** Returns an authority that keeps deciding as this one does now. */
+  pinned(): SlotAuthority;
 }
 
 /** What a request, or a whole transaction, wants of the slot of its first key. */
@@ -59,6 +61,11 @@ export class Router {
   ) {
     this.hasKeys = table.hasKeys;
     this.#onlyKey = table.onlyKey;
+  }
+
+  /** Returns a router that later changes of the cluster's state do not affect. */
+  pinned(): Router {
+    return new Router(this.table, this.requests, this.args, this.authority?.pinned(), this.declared);
   }
 
   /** Finds the slot of the request in the argv table. @returns why it is not served here now, if it is not */

@@ -89,6 +89,8 @@ export class ScriptCalls {
   #replyMode: ClientConnection["replyMode"] = "on";
   /** Its bytes are no RESP: what is logged is put together from the words. */
   readonly #source = new Decoder();
+  /** Routes by the cluster's state at an earlier time; see `pinRoutes`. */
+  #pinnedRouter: Router | undefined;
 
   constructor(
     private readonly parts: ScriptCallParts,
@@ -114,6 +116,7 @@ export class ScriptCalls {
     this.#lacksMemory = !client.isMaster && gates.lacksMemory(client);
     this.#slot = u32[SLOT]!;
     this.hasWritten = false;
+    this.#pinnedRouter = undefined;
     this.#isAsked = client.asking;
     this.#enter(client, client.database);
   }
@@ -123,6 +126,14 @@ export class ScriptCalls {
     this.#state.fill(0); // what sent it is no more
     this.#enter(client, this.#scriptDatabase);
     this.timer.restart(client);
+  }
+
+  /**
+   * Called when the script is suspended. If it has written, its remaining commands are routed by the cluster's state of this
+   * moment. Otherwise a failure elsewhere in the cluster would abort it between two writes.
+   */
+  pinRoutes(): void {
+    if (this.hasWritten) this.#pinnedRouter ??= this.parts.router.pinned();
   }
 
   /** What went before was the script's own time: no command that it calls is said to have taken it. */
@@ -208,11 +219,11 @@ export class ScriptCalls {
     if ((flags & flagBit.noscript) !== 0 && !this.parts.scripting.allowsAll) return NOT_ALLOWED;
     if ((flags & flagBit.blocking) !== 0 && this.#waits())
       return `ERR ${this.parts.args.latin1(0)} command is not allowed with BLOCK option from scripts`;
-    const isChecked = shut !== 0 && !client.isMaster;
+    const isChecked = shut !== 0 && !client.isMaster && !this.hasWritten;
     if (isChecked && gates.seesStale(shut)) return STALE_FOR_SCRIPT.message;
     if ((flags & (flagBit.write | flagBit.may_replicate)) !== 0 && this.#rights.isReadOnly) return READ_ONLY;
     if (isChecked) {
-      const refusal = gates.passInScript(shut, id, this.hasWritten);
+      const refusal = gates.passInScript(shut);
       if (refusal !== undefined) return refusal.message;
     }
     if ((flags & flagBit.write) === 0) return undefined;
@@ -231,7 +242,8 @@ export class ScriptCalls {
 
   /** Why the keys of the request cannot be used here. */
   #detour(client: ClientConnection, id: number, argc: number): string | undefined {
-    const { requests, router } = this.parts;
+    const { requests } = this.parts;
+    const router = this.#pinnedRouter ?? this.parts.router;
     const detour = router.place(id, argc, client);
     if (detour !== undefined) return detourText(detour);
     if (!router.bindsKeys) return undefined;

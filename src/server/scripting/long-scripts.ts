@@ -1,6 +1,9 @@
-// Scripts that run longer than `busy-reply-threshold`. Such a script is suspended again and again, so that the node goes on: it hears
-// its peers and its clients, who are told that it is busy. Nothing but the script changes keys meanwhile; what it has changed so far is
-// logged at each suspension, as one.
+// Scripts that run longer than `busy-reply-threshold`. Such a script runs in slices. Between them the node serves the cluster bus
+// and replies -BUSY to clients. The script stays atomic:
+// - Its records enter the mutation log as one unit when it ends.
+// - Nothing else changes keys: clients, expiry, eviction, the master's stream and the deletion of lost slots wait.
+// - No snapshot starts after its first write (`isHalfDone`).
+// - After its first write, a change of the cluster's state does not affect its commands (`ScriptCalls.pinRoutes`).
 //
 // What cannot be suspended, a script within EXEC for one, is ended by an error instead after twice the time, unless it has written.
 import type { RunningFunction } from "../../commands/scripting/functions.ts";
@@ -36,6 +39,9 @@ export class LongScripts {
   #startMs = 0;
   #sliceEndMs = Infinity;
   #thresholdMs = 0;
+  /** The node was a master when the script was first suspended. */
+  #wasMaster = false;
+  readonly #postponed: (() => void)[] = [];
 
   constructor(
     private readonly node: Node,
@@ -68,7 +74,7 @@ export class LongScripts {
    */
   suspend(running: Omit<RunningFunction, "durationMs">, goOn: () => boolean): void {
     this.#running = running;
-    const { clients, log, pauses, waiting } = this.node;
+    const { log, pauses, replication, waiting } = this.node;
     log.warn(
       `Slow script detected: still in execution after ${nowMs() - this.#startMs} milliseconds. ` +
         `You can try killing the script using the ${this.#kind} KILL command.`,
@@ -76,13 +82,13 @@ export class LongScripts {
     this.busy = busyWith(this.#kind);
     waiting.begin(this.#client!, 0, {});
     pauses.begin("script", "all", Infinity);
-    // Our master's stream passes all gates.
-    for (const client of clients.all()) if (client.isMaster) client.isHeld = true;
+    replication.replica.pauseInput();
+    this.#wasMaster = !replication.isFollowing;
     soon(() => this.#slice(goOn));
   }
 
   #slice(goOn: () => boolean): void {
-    const { frame, isStopped, memory, pauses } = this.node;
+    const { frame, isStopped, memory, pauses, replication } = this.node;
     if (isStopped) return;
     frame.begin();
     const { nowMs: present } = memory;
@@ -94,6 +100,8 @@ export class LongScripts {
       this.busy = undefined;
       this.#isKilled = false;
       pauses.end("script");
+      replication.replica.resumeInput();
+      for (const work of this.#postponed.splice(0)) work();
       frame.serveBlocked();
       frame.flushLog();
     }
@@ -104,6 +112,17 @@ export class LongScripts {
   /** The script was suspended, and has changed something: that is half of what it is to change. */
   get isHalfDone(): boolean {
     return this.busy !== undefined && this.hasWritten();
+  }
+
+  /** The script has written on a master that has become a replica since. */
+  get isOverruled(): boolean {
+    return this.#wasMaster && this.isHalfDone && this.node.replication.isFollowing;
+  }
+
+  /** Runs `work` now, or when the suspended script has ended. */
+  whenIdle(work: () => void): void {
+    if (this.busy === undefined) work();
+    else this.#postponed.push(work);
   }
 
   /** Undefined = nothing runs. Throws a ReplyError when a script does. */

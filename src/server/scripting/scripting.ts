@@ -55,8 +55,8 @@ export class NodeScripting implements Scripting, ScriptHost {
   readonly #engine: ScriptEngine;
   /** What runs the commands of the script at hand; undefined = no script runs. */
   #calls: ScriptCalls | undefined;
-  /** `redis.set_repl` was called. */
-  #isWithheld = false;
+  /** Readers of the log that the script has excluded with `redis.set_repl`. */
+  #withheld: readonly Audience[] = [];
   allowsAll = false;
   #protocol: 2 | 3 = 2;
   readonly #long: LongScripts;
@@ -124,6 +124,11 @@ export class NodeScripting implements Scripting, ScriptHost {
     return this.#long.isHalfDone;
   }
 
+  /** See LongScripts. */
+  whenIdle(work: () => void): void {
+    this.#long.whenIdle(work);
+  }
+
   look(canSuspend: boolean): Verdict {
     this.#calls?.setTimeAside();
     return this.#long.look(canSuspend);
@@ -162,13 +167,11 @@ export class NodeScripting implements Scripting, ScriptHost {
         args.latin1(KEYS_AT + i),
       );
     calls.begin(client, rights);
+    changes.deferUnit();
     this.#long.begin(client, kind);
     if (!byDigest) calls.setTimeAside(); // it may have been compiled
     const stop = engine.run(code, KEYS_AT, keyCount);
-    if (this.#isWithheld) changes.withhold([]);
-    this.#isWithheld = false;
-    calls.end();
-    this.#calls = undefined;
+    this.#leave(calls, stop);
     if (stop === SUSPENDED) {
       const running = { name: code.name, words: wordsOf(args, 0, args.count) };
       return this.#long.suspend(running, () => this.#goOn(client, engine, code.name));
@@ -181,6 +184,19 @@ export class NodeScripting implements Scripting, ScriptHost {
     if (!failure.isCounted) throw new ReplyError(text);
     reply.error(text);
     this.#noteFailure();
+  }
+
+  /** Ends a slice of the script. A suspended script keeps its records and its routes for the next slice. */
+  #leave(calls: ScriptCalls, stop: ScriptStop | undefined): void {
+    const { changes } = this.node;
+    changes.handleEvents();
+    if (this.#withheld.length > 0) changes.withhold([]);
+    calls.end();
+    this.#calls = undefined;
+    if (stop === SUSPENDED) {
+      changes.suspendUnit();
+      calls.pinRoutes();
+    } else if (this.#withheld.length > 0) this.#withheld = [];
   }
 
   /** The request at hand has failed by an error that was counted when it arose. */
@@ -198,21 +214,22 @@ export class NodeScripting implements Scripting, ScriptHost {
     const { protocol } = this;
     calls.resume(client);
     this.protocol = protocol;
-    changes.together();
+    changes.resumeUnit();
+    if (this.#withheld.length > 0) changes.withhold(this.#withheld);
     const stop = engine.resume();
-    if (this.#isWithheld) changes.withhold([]);
-    this.#isWithheld = false;
-    changes.handleEvents();
-    calls.end();
-    changes.apart();
-    this.#calls = undefined;
-    frame.flushLog();
+    this.#leave(calls, stop);
     if (stop === SUSPENDED) return false;
+    changes.apart();
+    frame.flushLog();
+    client.noteLogs(this.node);
     client.scriptKeys = undefined;
-    waiting.answer(client, () => {
-      const failure = stop ?? engine.reply();
-      if (failure !== undefined) throw new ReplyError(textOf(name, failure));
-    });
+    // The full sync from the new master will discard the script's writes, so they must not be acknowledged.
+    if (this.#long.isOverruled) waiting.refuseForRole(client);
+    else
+      waiting.answer(client, () => {
+        const failure = stop ?? engine.reply();
+        if (failure !== undefined) throw new ReplyError(textOf(name, failure));
+      });
     return true;
   }
 
@@ -251,7 +268,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     const withheld: Audience[] = [];
     if ((readers & REPLICATE_AOF) === 0) withheld.push("file");
     if ((readers & REPLICATE_REPLICAS) === 0) withheld.push("replicas");
-    this.#isWithheld = withheld.length > 0;
+    this.#withheld = withheld;
     this.node.changes.withhold(withheld);
   }
 

@@ -50,7 +50,9 @@ export class Changes {
   #runSlot = 0;
   /** How many requests the run is made of. */
   #runCount = 0;
-  readonly #unit: LogUnit;
+  #unit: LogUnit;
+  /** The unit of a suspended script. */
+  #suspended: LogUnit | undefined;
 
   constructor(
     private readonly memory: Memory,
@@ -188,7 +190,6 @@ export class Changes {
   /** Readers of these kinds are not told of what follows. */
   withhold(audiences: readonly Audience[]): void {
     this.flush();
-    this.#unit.settle();
     this.log.withhold(audiences);
   }
 
@@ -204,10 +205,28 @@ export class Changes {
     this.#unit.end();
   }
 
-  /** A transaction has changed something and goes on. */
+  /** Keeps the current unit out of the log until `apart`, so that it can be suspended. */
+  deferUnit(): void {
+    this.#unit.defer();
+  }
+
+  /** Sets the deferred unit aside. Records that the node logs until `resumeUnit` precede it in the log. */
+  suspendUnit(): void {
+    this.flush();
+    this.#suspended = this.#unit;
+    this.#unit = new LogUnit(this.log);
+  }
+
+  resumeUnit(): void {
+    this.flush();
+    this.#unit = this.#suspended!;
+    this.#suspended = undefined;
+  }
+
+  /** A transaction or script has changed something and has not ended. */
   get isAmidUnit(): boolean {
     this.flush();
-    return this.#unit.isBegun;
+    return this.#unit.isBegun || this.#suspended?.isBegun === true;
   }
 
   #hasSeveralRecords(): boolean {

@@ -1,78 +1,63 @@
-// What one request, or one transaction, tells the mutation log. A record by itself is logged as it is; several stand
-// between a beginning and an end, so that whoever reads the log sees them take effect at once. So the first one waits here
-// until it is known whether another follows.
+// The records of one request, transaction or script. A single record is logged as it is. Several records are logged between
+// `beginUnit` and `endUnit`, so that readers of the log apply all of them or none. The first record is therefore buffered
+// until a second one follows or the unit ends.
 import type { LogRecord, MutationLog } from "../../log/mutation-log.ts";
+import { PendingRecords } from "./pending-records.ts";
 
 export class LogUnit {
-  /** closed = every record is a unit by itself. */
-  #state: "closed" | "empty" | "held" | "open" = "closed";
-  #heldDatabase = 0;
-  #heldSlot = 0;
-  #held: LogRecord = new Uint8Array(0);
-  #isHeldMessage = false;
+  /**
+   * - closed: every record is logged at once, as a unit of its own.
+   * - starting: at most one record is buffered.
+   * - deferred: all records are buffered until the end.
+   * - open: the log has received `beginUnit`.
+   */
+  #state: "closed" | "starting" | "deferred" | "open" = "closed";
+  readonly #pending: PendingRecords;
 
-  constructor(private readonly log: MutationLog) {}
+  constructor(private readonly log: MutationLog) {
+    this.#pending = new PendingRecords(log);
+  }
 
   begin(): void {
-    if (this.#state === "closed") this.#state = "empty";
+    if (this.#state === "closed") this.#state = "starting";
   }
 
-  /** Something has been logged that waits for its end. */
+  /** Keeps all records of the current unit out of the log until `end`. */
+  defer(): void {
+    if (this.#state === "starting") this.#state = "deferred";
+  }
+
+  /** The unit has a record and has not ended. */
   get isBegun(): boolean {
-    return this.#state === "held" || this.#state === "open";
+    return this.#state === "open" || this.#pending.count > 0;
   }
 
-  /** Nothing has been logged in it. */
+  /** The unit has started and has no record. */
   get isEmpty(): boolean {
-    return this.#state === "empty";
+    return this.#state !== "closed" && !this.isBegun;
   }
 
   /**
    * @param isSeveral whether `record` is more than one record; matters only while the unit is empty
-   * @param isMessage it changes nothing
+   * @param isMessage it is a Pub/Sub message and changes nothing
    */
   append(database: number, slot: number, record: LogRecord, isSeveral: boolean, isMessage = false): void {
-    if (this.#state === "empty" && !isSeveral) {
-      this.#state = "held";
-      this.#heldDatabase = database;
-      this.#heldSlot = slot;
-      this.#held = kept(record);
-      this.#isHeldMessage = isMessage;
-      return;
-    }
-    if (this.#state === "empty") this.#open();
-    else if (this.#state === "held") {
-      this.#open();
-      this.#release();
-    }
+    if (this.#state === "deferred" || (this.isEmpty && !isSeveral))
+      return this.#pending.add(database, slot, record, isMessage, isSeveral);
+    if (this.#state === "starting") this.#open();
     this.log.append(database, slot, record, isMessage);
   }
 
-  /** What waits is logged now, by itself: others are told of what follows. */
-  settle(): void {
-    if (this.#state !== "held") return;
-    this.#state = "empty";
-    this.#release();
-  }
-
   end(): void {
-    if (this.#state === "held") this.#release();
-    else if (this.#state === "open") this.log.endUnit();
+    if (this.#pending.count > 1) this.#open();
+    else this.#pending.drain();
+    if (this.#state === "open") this.log.endUnit();
     this.#state = "closed";
   }
 
   #open(): void {
     this.#state = "open";
     this.log.beginUnit();
+    this.#pending.drain();
   }
-
-  #release(): void {
-    this.log.append(this.#heldDatabase, this.#heldSlot, this.#held, this.#isHeldMessage);
-    this.#held = new Uint8Array(0);
-  }
-}
-
-/** The record with bytes that stay as they are; those of a long one do. */
-function kept(record: LogRecord): LogRecord {
-  return record instanceof Uint8Array ? record.slice() : record;
 }

@@ -1,0 +1,92 @@
+// Decides whether a request is served on this node, from the cluster's state and the keys that the node has.
+import { Buffer } from "node:buffer";
+import {
+  copyRoutingState,
+  refusalText,
+  route,
+  type RoutingState,
+  servesAsking,
+} from "../../cluster/route.ts";
+import { flagBit } from "../../commands/flags.ts";
+import type { CommandTable } from "../../commands/table.ts";
+import { HOW_PEEK, type Keys } from "../../engine/keys.ts";
+import type { Memory } from "../../engine/memory.ts";
+import { ReplyError } from "../../resp/errors.ts";
+import type { ClientConnection } from "../client/client.ts";
+import { HOLD } from "../client/gates.ts";
+import { HeldClients } from "../client/held-clients.ts";
+import type { Detour, SlotAuthority, SlotRequest } from "../request/router.ts";
+
+export interface SlotRoutingParts {
+  readonly table: CommandTable;
+  readonly keys: Keys;
+  readonly memory: Memory;
+}
+
+export class SlotRouting implements SlotAuthority {
+  /** Clients whose request waits for the ownership transfer of its slot. */
+  readonly #held = new HeldClients();
+
+  constructor(
+    private readonly parts: SlotRoutingParts,
+    private readonly state: RoutingState,
+    readonly serveHere: Uint8Array,
+  ) {}
+
+  get isAlone(): boolean {
+    return this.state.solo;
+  }
+
+  pinned(): SlotAuthority {
+    return new SlotRouting(this.parts, copyRoutingState(this.state), this.serveHere.slice());
+  }
+
+  servesAsking(slot: number): boolean {
+    return servesAsking(this.state, slot);
+  }
+
+  refusal(
+    { slot, isCrossSlot, id, flags, eachKey }: SlotRequest,
+    client: ClientConnection,
+  ): Detour | undefined {
+    const { table, keys, memory } = this.parts;
+    const row = table.rows[id]!;
+    const verdict = route(this.state, {
+      slot,
+      crossSlot: isCrossSlot,
+      multipleKeys: hasDifferentKeys(memory, eachKey),
+      write: (flags & flagBit.write) !== 0,
+      asking: client.asking || (flags & flagBit.asking) !== 0,
+      readonly: client.readsReplica,
+      migrate: row.command.name === "migrate",
+      shardPubsub: row.group === "pubsub",
+      countKeys: () => {
+        let present = 0;
+        let missing = 0;
+        eachKey((key) => (keys.has(key, HOW_PEEK) ? present++ : missing++));
+        return { present, missing };
+      },
+    });
+    if (verdict.type === "held") {
+      this.#held.add(client);
+      return HOLD;
+    }
+    const text = refusalText(verdict);
+    return text === undefined ? undefined : new ReplyError(text);
+  }
+
+  /** Slots have other owners, or are served again: routes the waiting requests again. */
+  routesChanged(): void {
+    this.#held.release();
+  }
+}
+
+function hasDifferentKeys(memory: Memory, eachKey: SlotRequest["eachKey"]): boolean {
+  let first: Uint8Array | undefined;
+  let differ = false;
+  eachKey((key) => {
+    if (first === undefined) first = memory.copy(key);
+    else differ ||= Buffer.compare(first, memory.copy(key)) !== 0;
+  });
+  return differ;
+}

@@ -1,0 +1,81 @@
+// Records that are not in the mutation log yet, in order. The bytes are copied into shared blocks, and neighbouring records
+// with the same properties form one entry, so a script with millions of writes needs few JavaScript objects.
+import type { Audience, LogRecord, MutationLog } from "../../log/mutation-log.ts";
+import type { LongRequest } from "../../resp/encode.ts";
+
+const BLOCK_BYTES = 16_384;
+const NO_BLOCK = new Uint8Array(0);
+
+interface Entry {
+  readonly database: number;
+  readonly slot: number;
+  readonly isMessage: boolean;
+  /** Readers that `redis.set_repl` excluded when the records were added. */
+  readonly withheld: readonly Audience[];
+  /** A block, of which the entry is the range `from` to `to`; or a long request, which is kept without a copy. */
+  readonly source: Uint8Array | LongRequest;
+  readonly from: number;
+  to: number;
+}
+
+export class PendingRecords {
+  /** Number of records. Several that were added at once count as two. */
+  count = 0;
+  #entries: Entry[] = [];
+  #block = NO_BLOCK;
+  #usedBytes = 0;
+
+  constructor(private readonly log: MutationLog) {}
+
+  add(database: number, slot: number, record: LogRecord, isMessage: boolean, isSeveral: boolean): void {
+    const { bySlot, withheld } = this.log;
+    this.count += isSeveral ? 2 : 1;
+    if (!(record instanceof Uint8Array)) {
+      this.#entries.push({ database, slot, isMessage, withheld, source: record, from: 0, to: 0 });
+      return;
+    }
+    const from = this.#copy(record);
+    const to = this.#usedBytes;
+    const last = this.#entries.at(-1);
+    const continuesLast =
+      last?.source === this.#block &&
+      last.database === database &&
+      last.isMessage === isMessage &&
+      last.withheld === withheld &&
+      (last.slot === slot || !bySlot);
+    if (continuesLast) last.to = to;
+    else this.#entries.push({ database, slot, isMessage, withheld, source: this.#block, from, to });
+  }
+
+  /** Appends all records to the log, each for the readers that it was meant for. */
+  drain(): void {
+    if (this.count === 0) return;
+    const { log } = this;
+    const current = log.withheld;
+    for (const { database, slot, isMessage, withheld, source, from, to } of this.#entries) {
+      log.withhold(withheld);
+      log.append(
+        database,
+        slot,
+        source instanceof Uint8Array ? source.subarray(from, to) : source,
+        isMessage,
+      );
+    }
+    log.withhold(current);
+    this.#entries = [];
+    this.count = this.#usedBytes = 0;
+    if (this.#block.length > BLOCK_BYTES) this.#block = NO_BLOCK;
+  }
+
+  /** @returns the position of the copy in the current block */
+  #copy(bytes: Uint8Array): number {
+    if (this.#usedBytes + bytes.length > this.#block.length) {
+      this.#block = new Uint8Array(Math.max(BLOCK_BYTES, bytes.length));
+      this.#usedBytes = 0;
+    }
+    const from = this.#usedBytes;
+    this.#block.set(bytes, from);
+    this.#usedBytes += bytes.length;
+    return from;
+  }
+}
