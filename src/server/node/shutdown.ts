@@ -54,9 +54,16 @@ export class Shutdown {
       return void this.#wait.answers.push(answer);
     const answers = [...(this.#wait?.answers ?? []), answer];
     this.stop();
-    if (isUnsaved || !scripting.isHalfDone) return this.#awaitHeir(request, answers);
+    if (!this.#awaitsScript(request, answers)) this.#awaitHeir(request, answers);
+  }
+
+  /** Returns true if a suspended script has written. The shutdown then starts over when the script has ended. */
+  #awaitsScript(request: ShutdownRequest, answers: Answer[]): boolean {
+    const { scripting } = this.node;
+    if (request.save === false || !scripting.isHalfDone) return false;
     const hasEnded = (): boolean => !scripting.isHalfDone;
     this.#await({ untilMs: Infinity, answers }, hasEnded, () => this.#awaitHeir(request, answers));
+    return true;
   }
 
   /** Looks until it is so and then goes on; whoever asks meanwhile is among the answers. */
@@ -101,6 +108,7 @@ export class Shutdown {
 
   /** Many keys are saved as BGSAVE does it, with everybody held: whoever insists on the end is heard meanwhile. */
   #saveAndEnd(request: ShutdownRequest, answers: Answer[]): void {
+    if (this.#awaitsScript(request, answers)) return; // it may have started to write while replicas were awaited
     const { changes, isLoading, keys, log, pauses, persistence } = this.node;
     if (!this.#mustSave(request) || isLoading || keys.total() <= FEW_KEYS) return this.#end(request, answers);
     const untilMs = nowMs() + SAVE_MS;
@@ -147,23 +155,35 @@ export class Shutdown {
    */
   prepare(request: ShutdownRequest): string | undefined {
     const { node } = this;
-    const { aof, persistence, slotDeletions } = node;
-    node.frame.run(() => slotDeletions.finish());
+    node.frame.run(() => node.slotDeletions.finish());
     node.frame.flushLog();
-    persistence.abandon();
-    if (!aof.finish() && !request.force) return REFUSAL;
-    // What is half loaded would replace what is whole.
-    if (this.#mustSave(request) && !node.isLoading) {
-      node.log.write("notice", SAVING);
-      if (!persistence.save(false)) {
-        const goesOn = request.force ? "exit anyway" : "can't exit";
-        node.log.write("warning", `Error trying to save the DB, ${goesOn}.`);
-        if (!request.force) return REFUSAL;
-      }
-    }
+    node.persistence.abandon();
+    const isSaved = node.scripting.isHalfDone ? this.#saveDuringScript(request) : this.#save(request);
+    if (!isSaved && !request.force) return REFUSAL;
     node.pauses.begin("shutdown", "all", nowMs() + LAST_MS);
     node.log.write("warning", "slotmesh is now ready to exit, bye bye...");
     return undefined;
+  }
+
+  /** Returns false if the AOF or the final snapshot could not be written. */
+  #save(request: ShutdownRequest): boolean {
+    const { aof, isLoading, log, persistence } = this.node;
+    if (!aof.finish() && !request.force) return false;
+    // What is half loaded would replace what is whole.
+    if (!this.#mustSave(request) || isLoading) return true;
+    log.write("notice", SAVING);
+    if (persistence.save(false)) return true;
+    log.write("warning", `Error trying to save the DB, ${request.force ? "exit anyway" : "can't exit"}.`);
+    return false;
+  }
+
+  /** As `#save`, but writes no snapshot: it would contain a part of the script's writes. */
+  #saveDuringScript(request: ShutdownRequest): boolean {
+    const { aof, log } = this.node;
+    if (aof.state === "on") return aof.finish();
+    if (aof.state === "off" && !this.#mustSave(request)) return true;
+    log.write("warning", "Cannot save a snapshot: a script has written and is still running.");
+    return false;
   }
 
   stop(): void {
