@@ -162,6 +162,8 @@ export function setAddress(node: ClusterNode, address: NodeAddress): void {
   node.busPort = address.busPort;
 }
 
+export const addressKey = ({ ip, busPort }: NodeAddress): string => `${ip}@${busPort}`;
+
 type Flags = Pick<ClusterNode, "flags">;
 
 const has =

@@ -15,6 +15,7 @@ import {
 } from "./bus/message.ts";
 import {
   addFlags,
+  addressKey,
   createNode,
   dropFlags,
   isInHandshake,
@@ -160,8 +161,8 @@ export class ClusterState {
   readonly slots = new SlotTable();
   readonly links = new Map<LinkId, Link>();
   readonly blacklist = new Map<NodeId, number>();
-  /** Nodes that sent MEET while they were unknown. A PING from one of them restarts an expired handshake. */
-  readonly meetSenders = new Set<NodeId>();
+  /** Unknown peers whose PING restarts a handshake: the ids of MEET senders, and the `addressKey`s of our own expired MEETs. */
+  readonly expectedPeers = new Set<string>();
   /** Nodes whose failure we have seen the quorum for, and when we are to broadcast it (see gossip/fail-broadcast.ts). */
   readonly delayedFails = new Map<NodeId, number>();
   /** Who has answered us last, oldest first (see gossip/heartbeats.ts). */
@@ -251,7 +252,8 @@ export class ClusterState {
     this.slots.dismiss(node);
     this.nodes.delete(node.id);
     this.heirs.delete(node.id);
-    this.meetSenders.delete(node.id);
+    this.expectedPeers.delete(node.id);
+    this.expectedPeers.delete(addressKey(node));
     for (const other of this.nodes.values()) {
       other.reports?.delete(node.id);
       other.untold?.delete(node.id);

@@ -82,6 +82,21 @@ describe.each([
     world.runUntil("agreed", 2 * TIMEOUT_MS);
   });
 
+  test("the sender resumes an expired handshake with a slow receiver that never sends MEET", () => {
+    const world = twoNodes(7, compact);
+    world.pause("m1");
+    world.introduce("m0", "m1");
+    world.run(TIMEOUT_MS + 500);
+    world.resume("m1");
+    world.runUntil(() => knows(world, "m1", "m0"), 100);
+    neverRepeatMeet(world, "m1");
+    world.runUntil("agreed", 100);
+    world.run(100);
+    world.ask("m0", { type: "forget", node: world.node("m1").id });
+    world.run(5 * TIMEOUT_MS);
+    expect(knows(world, "m0", "m1")).toBe(false);
+  });
+
   test.each([
     ["m0", "m1"],
     ["m1", "m0"],

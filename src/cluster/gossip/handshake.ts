@@ -2,7 +2,7 @@
 // the reply. Either handshake can expire while the other completes, so two rules keep a join from staying one-sided:
 //
 // 1. A node whose handshake completed repeats MEET until the peer shows that it knows the node too.
-// 2. A node that received a MEET restarts its expired handshake when the sender pings it. redis-server 7 never repeats a MEET.
+// 2. A node whose handshake expired restarts it when the peer pings. This covers redis-server 7, which never repeats a MEET.
 //
 // Both rules end with the join, so neither undoes a later CLUSTER FORGET or CLUSTER RESET.
 import {
@@ -15,7 +15,7 @@ import {
 } from "../bus/message.ts";
 import { hearHeader } from "../claims.ts";
 import { senderAddress } from "../links.ts";
-import { type ClusterNode, dropFlags, isMaster, type NodeAddress, setAddress } from "../node.ts";
+import { addressKey, type ClusterNode, dropFlags, isMaster, type NodeAddress, setAddress } from "../node.ts";
 import { endSolo } from "../solo.ts";
 import type { Link } from "../state.ts";
 import type { Turn } from "../turn.ts";
@@ -27,8 +27,8 @@ const MIN_TIMEOUT_MS = 1000;
 const FIRST_RETRY_MS = 500;
 /** Unknown peers cannot start a handshake while this many are in progress. Each costs a node entry and up to two connections. */
 const MAX_HANDSHAKES = 128;
-/** Limit of `ClusterState.meetSenders`. The oldest entry is dropped first. */
-const MAX_MEET_SENDERS = 1024;
+/** Limit of `ClusterState.expectedPeers`. The oldest entry is dropped first. */
+const MAX_EXPECTED_PEERS = 1024;
 
 const timeoutMs = ({ state }: Turn): number => Math.max(state.options.nodeTimeoutMs, MIN_TIMEOUT_MS);
 
@@ -46,14 +46,19 @@ export function introduceOurselves(turn: Turn, ip: string, port: number, busPort
  */
 export function admitPeer(turn: Turn, link: Link, header: Header, type: "ping" | "meet"): boolean {
   const { state } = turn;
-  const { meetSenders } = state;
-  if (type === "meet") meetSenders.add(header.sender);
-  else if (!meetSenders.has(header.sender)) return true;
-  if (meetSenders.size > MAX_MEET_SENDERS) meetSenders.delete(meetSenders.values().next().value!);
+  const address = senderAddress(link, header);
+  // The address entry is used once. From then on the peer is recognized by its id.
+  if (type === "meet" || state.expectedPeers.delete(addressKey(address))) remember(turn, header.sender);
+  else if (!state.expectedPeers.has(header.sender)) return true;
   if (state.handshakeCount >= MAX_HANDSHAKES) return false;
   endSolo(turn);
-  startHandshake(turn, senderAddress(link, header), 0);
+  startHandshake(turn, address, 0);
   return true;
+}
+
+function remember({ state: { expectedPeers } }: Turn, idOrAddress: string): void {
+  expectedPeers.add(idOrAddress);
+  if (expectedPeers.size > MAX_EXPECTED_PEERS) expectedPeers.delete(expectedPeers.values().next().value!);
 }
 
 /** Adds a node that is known by its address only, and connects to it. */
@@ -80,7 +85,9 @@ export function tendHandshake(turn: Turn, node: ClusterNode): void {
       "warning",
       `Cluster bus handshake timeout: no reply from ${address} after ${Math.round(ageMs)} ms.`,
     );
-    return turn.removeNode(node);
+    turn.removeNode(node);
+    if ((node.flags & FLAG_MEET) !== 0) remember(turn, addressKey(node));
+    return;
   }
   const retryAfterMs = Math.max(FIRST_RETRY_MS, node.linkCreatedAtMs - node.createdAtMs);
   if (nowMs - node.linkCreatedAtMs > retryAfterMs) {

@@ -159,7 +159,7 @@ function reset(turn: Turn, hard: boolean): Answer {
   }
   state.election = { phase: "idle" };
   state.unsettledSinceMs = undefined;
-  state.meetSenders.clear();
+  state.expectedPeers.clear();
   state.claimedForKeys.clear();
   state.lostSlots.clear();
   state.replacedTicks = 0;
