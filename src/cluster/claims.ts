@@ -31,7 +31,7 @@ import {
   slotRanges,
   slotsIn,
 } from "./bus/slot-bitmap.ts";
-import type { Link } from "./state.ts";
+import type { ClusterState, Link } from "./state.ts";
 import type { Turn } from "./turn.ts";
 
 /** Any packet of a known node: the epoch it knows, and its offset. */
@@ -121,8 +121,10 @@ export function takeClaim(
     if (isImported && !replacesSource(turn, slot, claimed)) return;
     const owner = slots.owner(slot);
     const isExpected = slots.leaving.get(slot) === claimant.id && state.isUnclaimed(slot);
-    if (owner !== undefined && owner.configEpoch >= configEpoch && !slots.isDisowned(slot) && !isExpected)
-      return;
+    // A promoted replica wins a tie with its old master, which took the same epoch without a vote and failed before announcing it.
+    const winsTie = isHeir && owner === mySeat && owner?.configEpoch === configEpoch;
+    const isOutranked = owner !== undefined && owner.configEpoch >= configEpoch && !winsTie;
+    if (isOutranked && !slots.isDisowned(slot) && !isExpected) return;
     slots.migrating.delete(slot);
     if (slots.leaving.delete(slot)) handedOver.push(slot);
     else if (owner === myself && keyspace.countKeysInSlot(slot) > 0) withKeys.push(slot);
@@ -294,6 +296,7 @@ function settleCollision(turn: Turn, sender: ClusterNode, senderEpoch: number): 
   const { myself } = state;
   if (!isMaster(myself) || senderEpoch !== myself.configEpoch || sender.id <= myself.id) return;
   // Settled at a later heartbeat, then.
+  if (mayBeReplaced(state)) return;
   if (state.saveFault !== undefined || !hasNextEpoch(state.currentEpoch)) return;
   turn.promise();
   state.currentEpoch++;
@@ -302,6 +305,13 @@ function settleCollision(turn: Turn, sender: ClusterNode, senderEpoch: number): 
   turn.log(
     "verbose",
     `configEpoch collision with node ${sender.id}. Updating my configEpoch to ${state.currentEpoch}`,
+  );
+}
+
+/** True for a master that was away and has not heard from the cluster yet. A new epoch would outrank a replica that was promoted meanwhile. */
+export function mayBeReplaced(state: Readonly<ClusterState>): boolean {
+  return (
+    !state.current && state.myself.slotCount > 0 && state.peers().some((node) => state.isOfOurShard(node))
   );
 }
 

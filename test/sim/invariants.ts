@@ -1,5 +1,6 @@
 // What must hold after every event, whatever went wrong.
 import type { BusMessage, NodeId } from "../../src/cluster/bus/message.ts";
+import { mayBeReplaced } from "../../src/cluster/claims.ts";
 import { isOurs, KINDS } from "../../src/cluster/failover/heirs/messages.ts";
 import { isReplica } from "../../src/cluster/node.ts";
 import { parseNodesConf } from "../../src/cluster/nodes-conf.ts";
@@ -124,6 +125,7 @@ export class Invariants {
     if (state.nodes.get(sender)?.configEpoch !== configEpoch) return;
     if (configEpoch === myself.configEpoch) {
       if (myself.id > sender || state.saveFault !== undefined) return; // the sender goes higher, or this node once it can save
+      if (mayBeReplaced(state)) return; // this node goes higher once it has heard from the cluster
       for (const slot of this.watched)
         if (hasSlot(slots, slot) && state.slots.owner(slot) === myself)
           this.world.fail(
