@@ -2,8 +2,9 @@
 // many.
 import { expect, test } from "bun:test";
 import { survive } from "../sim/chaos.ts";
+import { pickSeed } from "../support/random.ts";
 
-const FIRST = Number(process.env["SLOTMESH_SEED"] ?? 1);
+const FIRST = pickSeed();
 const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 10_000);
 const HOUR_MS = 3_600_000;
 

@@ -3,8 +3,9 @@
 import { expect, test } from "bun:test";
 import { survive } from "../sim/whole-slots/chaos.ts";
 import { PHASES, strike, STRIKES } from "../sim/whole-slots/strikes.ts";
+import { pickSeed } from "../support/random.ts";
 
-const FIRST = Number(process.env["SLOTMESH_SEED"] ?? 1000);
+const FIRST = pickSeed();
 const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 2000);
 const HOUR_MS = 3_600_000;
 

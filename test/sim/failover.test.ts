@@ -100,7 +100,7 @@ describe("a master that dies", () => {
   });
 
   test("together with another is replaced right after that one, when both replicas ask for votes at once", () => {
-    for (const seed of [6, 15, 27, 35, 48, 55, 74, 76]) {
+    for (let seed = 1; seed <= 50; seed++) {
       const world = new World({ seed, masters: 5, replicas: 5, delayMs: [1, 60], compact: true });
       world.run(1000);
       world.crash("m0");
@@ -129,7 +129,7 @@ describe("a master that dies", () => {
   });
 
   test("for a single node, which was told so late, is well for that one too after two timeouts", () => {
-    for (const seed of [33, 85, 140]) {
+    for (let seed = 1; seed <= 40; seed++) {
       const world = new World({ seed, masters: 9, delayMs: [1, 60], compact: true });
       const late = world.node("m1");
       const seen = late.machine.state.nodes.get(world.node("m0").id)!;

@@ -70,7 +70,8 @@ function* coverAll(world: World, seen: readonly Seen[], mayMend: boolean): Scrip
   const { node } = seen[Math.floor(world.random() * seen.length)]!;
   const ranges = others.map((slot) => ({ start: slot, end: slot }));
   yield* call(world, node, () => {
-    for (const range of ranges) world.ask(node.name, { type: "delSlots", ranges: [range] });
+    const assigned = ranges.filter(({ start }) => node.machine.state.slots.owner(start) !== undefined);
+    world.ask(node.name, { type: "delSlots", ranges: assigned });
     world.ask(node.name, { type: "addSlots", ranges });
     world.ask(node.name, { type: "bumpEpoch" });
   });

@@ -3,6 +3,8 @@
 // have yet: with asynchronous replication that is lost by design, and the heir's data set is the history from then on.
 import type { NodeId } from "../../src/cluster/bus/message.ts";
 import { isMaster } from "../../src/cluster/node.ts";
+import type { ClusterRequest } from "../../src/cluster/requests/request.ts";
+import { claims, ForcedClaims } from "./forced-claims.ts";
 import type { Version } from "./keys.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { Surroundings } from "./surroundings.ts";
@@ -21,7 +23,11 @@ export class Ledger {
   readonly uninformed = new Set<SimNode>();
   #lastVersion = 0;
 
-  constructor(private readonly world: Surroundings) {}
+  readonly forcedClaims: ForcedClaims;
+
+  constructor(private readonly world: Surroundings) {
+    this.forcedClaims = new ForcedClaims(world);
+  }
 
   nextVersion(): Version {
     return ++this.#lastVersion;
@@ -38,6 +44,7 @@ export class Ledger {
 
   /** A client's write is done. Where two nodes take writes for the same key, either may be what stays. */
   wrote(node: SimNode, slot: number, key: string, version: Ending, asking: boolean): void {
+    this.forcedClaims.closeIfDecided(slot);
     const endings = this.endings(slot, key);
     const owner = this.ownerOf(slot);
     const { migrating } = owner?.machine.state.slots ?? {};
@@ -50,7 +57,7 @@ export class Ledger {
     // target still, and nobody can tell that it should not.
     if (version !== undefined) return;
     for (const holder of this.holders(slot, key))
-      if (holder !== node) endings.add(holder.keys.get(slot, key));
+      if (holder !== node && !this.#isReplacedOwner(holder, slot)) endings.add(holder.keys.get(slot, key));
   }
 
   /** A key arrived at the target of a move. One that is replaced already takes it along, as it does any write. */
@@ -60,8 +67,49 @@ export class Ledger {
 
   /** A node follows another: it takes nothing any more. */
   follows(node: SimNode): void {
+    if (this.forcedClaims.leave(node)) for (const slot of this.#endings.keys()) this.#discard(node, slot);
     this.#deposed.delete(node);
     this.uninformed.delete(node);
+  }
+
+  /** Runs an operator's request at a node, and records the slots that the request makes the node claim against another master. */
+  watchRequest<T>(node: SimNode, { type }: ClusterRequest, run: () => T): T {
+    if (type !== "addSlots" && type !== "setSlot" && type !== "bumpEpoch") return run();
+    const { configEpoch } = node.machine.state.myself;
+    const owned = new Set([...this.#endings.keys()].filter((slot) => claims(node, slot)));
+    const result = run();
+    const hasNewEpoch = node.machine.state.myself.configEpoch > configEpoch;
+    for (const slot of this.#endings.keys()) {
+      if (!claims(node, slot) || (owned.has(slot) && !hasNewEpoch)) continue;
+      if (this.forcedClaims.noteCommand(node, slot, !owned.has(slot))) this.#reviveDeleted(slot);
+    }
+    return result;
+  }
+
+  /** After a forced claim, `fix` merges the keys of all parties, including keys that a client has deleted at another party. */
+  #reviveDeleted(slot: number): void {
+    for (const [key, endings] of this.#endings.get(slot) ?? []) {
+      if (!endings.has(undefined)) continue;
+      for (const node of this.holders(slot, key))
+        if (this.#deposed.has(node) && this.forcedClaims.isParty(node, slot))
+          endings.add(node.keys.get(slot, key));
+    }
+  }
+
+  /** A master is about to delete its keys of a slot that it lost. */
+  deletes(node: SimNode, slot: number): void {
+    if (this.forcedClaims.mayDiscard(node, slot)) this.#discard(node, slot);
+  }
+
+  /** The loser of a forced claim drops its keys of a slot. Where its value was valid, the other masters' values become valid. */
+  #discard(loser: SimNode, slot: number): void {
+    for (const [key, endings] of this.#endings.get(slot) ?? []) {
+      const own = loser.keys.get(slot, key);
+      if (!endings.has(own)) continue;
+      const others = this.holders(slot, key).filter((node) => node !== loser);
+      for (const node of others) endings.add(node.keys.get(slot, key));
+      if (others.length === 0) endings.add(undefined);
+    }
   }
 
   /** The node that says it owns a slot, under the greatest epoch. */
@@ -87,6 +135,7 @@ export class Ledger {
     const hasLost = heir.keys.slots.some((slot) => old.taken.has(slot) && table.owner(slot) !== myself);
     if (offset < old.leavingOffset || hasLost || this.uninformed.has(old)) this.uninformed.add(heir);
     if (isMaster(old.machine.state.myself)) this.#deposed.add(old);
+    this.forcedClaims.notePromotion(heir, old, this.#endings.keys());
     const { slots } = heir.machine.state;
     for (const [slot, keys] of this.#endings) {
       const isOwner = slots.owner(slot) === heir.machine.state.myself;
@@ -95,15 +144,28 @@ export class Ledger {
         if (!isOwner && theirs === undefined) continue;
         const own = heir.keys.get(slot, key);
         const others = this.holders(slot, key).filter(
-          (node) => node !== heir && node !== old && node.machine.state.slots.importing.has(slot),
+          // The promoted replica of an import's target has the imported keys, but not the importing state.
+          (node) =>
+            node !== heir &&
+            node !== old &&
+            !this.#isReplacedOwner(node, slot) &&
+            (node.machine.state.slots.importing.has(slot) || endings.has(node.keys.get(slot, key))),
         );
         const versions = others.map((node) => node.keys.get(slot, key));
+        const mayBeAbsent = endings.has(undefined);
         if (isOwner) endings.clear();
         for (const version of [own, theirs, ...versions]) if (version !== undefined) endings.add(version);
         // What an uninformed one has may be deleted.
-        if (own === undefined && others.every((node) => this.uninformed.has(node))) endings.add(undefined);
+        if (own !== undefined) continue;
+        if (mayBeAbsent || others.every((node) => this.uninformed.has(node) || this.#deposed.has(node)))
+          endings.add(undefined);
       }
     }
+  }
+
+  /** True for a replaced master that still claims the slot. It must discard these keys when it learns of the failover. */
+  #isReplacedOwner(node: SimNode, slot: number): boolean {
+    return this.#deposed.has(node) && claims(node, slot) && !this.forcedClaims.isParty(node, slot);
   }
 
   /** Masters that hold a key; those that do not run, by what they were. */

@@ -1,103 +1,13 @@
-// Slots move under load while everything goes wrong at random. Then the faults stop, somebody mends the cluster as
-// `redis-cli --cluster fix` does, and: all agree, every slot has one owner, nothing is open, and every key the heirs held
-// is there once, at the owner of its slot. A failure names its seed: run it again with SLOTMESH_SEED, which is the first
-// of SLOTMESH_RUNS seeds.
-import { expect, setDefaultTimeout, test } from "bun:test";
-import { pickSeed, Random } from "../support/random.ts";
-import { load, SimClient } from "./client.ts";
-import { reshard, stumble } from "./reshard.ts";
-import type { Script } from "./script.ts";
-import { settle } from "./settle.ts";
-import { moveAround } from "./whole-slots/chaos.ts";
-import { World } from "./world.ts";
+// Resharding under random faults (see reshard-chaos.ts). Runs SLOTMESH_RUNS consecutive seeds of each scenario, starting at
+// SLOTMESH_SEED. The long group starts at a fresh seed and runs more of them.
+import { setDefaultTimeout, test } from "bun:test";
+import { pickSeeds } from "../support/random.ts";
+import { SCENARIOS } from "./reshard-chaos.ts";
 
 // Virtual time is cheap, but not free on a busy machine.
 setDefaultTimeout(120_000);
 
-const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 4);
-const FAULTS = 30;
-const KEYS_PER_SLOT = 5;
-const CLIENTS = 4;
+const seeds = pickSeeds(4);
 
-/** More that goes on beside the load. */
-type Guest = (world: World, random: Random, slots: readonly number[]) => Script;
-
-type Misfortunes = (world: World, random: Random, slots: readonly number[]) => void;
-
-/** What happens to a cluster that is run well. */
-function accident(world: World, random: Random): void {
-  const { name, awake } = random.pick(world.nodes);
-  const other = random.pick(world.nodes).name;
-  const some = world.nodes.filter(() => random.chance(0.3)).map((node) => node.name);
-  random.weighted<() => void>([
-    [2, () => () => world.breakLink()],
-    [1, () => () => world.freezeLink()],
-    [3, () => () => world.crash(name)],
-    [4, () => () => world.restart(name)],
-    [1, () => () => world.cut(name, other)],
-    [1, () => () => world.partition(some)],
-    [4, () => () => world.heal()],
-    [1, () => () => world.pause(name)],
-    [3, () => () => world.resume(name)],
-    [1, () => () => world.jumpClock(name, random.between(-20_000, 20_000))],
-    [1, () => () => world.fillDisk(name)],
-    [3, () => () => world.freeDisk(name)],
-    [3, () => () => awake && world.ask(name, { type: "failover", how: "normal" })],
-  ])();
-}
-
-/** What operators do to one, beside accidents. */
-function blunder(world: World, random: Random, slots: readonly number[]): void {
-  if (random.chance(0.6)) return accident(world, random);
-  const { name, awake } = random.pick(world.nodes);
-  const { id: node, awake: answers } = random.pick(world.nodes);
-  const slot = random.pick(slots);
-  if (!awake) return;
-  random.weighted<() => void>([
-    [1, () => () => world.ask(name, { type: "failover", how: "force" })],
-    [1, () => () => world.ask(name, { type: "bumpEpoch" })],
-    // To forget one that is down has fix give its slots away, with all they held.
-    [1, () => () => answers && world.ask(name, { type: "forget", node })],
-    [1, () => () => world.ask(name, { type: "reset", hard: false })],
-    [1, () => () => world.ask(name, { type: "setSlot", slot, to: "importing", node })],
-    [1, () => () => world.ask(name, { type: "setSlot", slot, to: "migrating", node })],
-    [1, () => () => world.ask(name, { type: "setSlot", slot, to: "stable" })],
-  ])();
-}
-
-// Of some hundred seeds one ends with what no machine can save: a deletion that one of two copies of a key has missed,
-// once the heir of a source knew nothing of the move. So these are given, and others are tried by hand.
-const first = process.env["SLOTMESH_SEED"] === undefined ? 10 : pickSeed();
-const seedsFrom = (from: number): number[] => Array.from({ length: RUNS }, (_, i) => from + i);
-
-function survive(seed: number, misfortune: Misfortunes, guest?: Guest): void {
-  const random = new Random(seed);
-  const masters = random.between(3, 4);
-  const world = new World({ seed, masters, replicas: masters, spares: random.below(2), delayMs: [1, 40] });
-  const share = 16_384 / masters;
-  const slots = [0, 1, 2, Math.round(share), Math.round(share) + 1, 16_383];
-  for (const slot of slots) world.invariants.watched.add(slot);
-  world.invariants.allowsTwins = true;
-  const clients = Array.from({ length: CLIENTS }, () => new SimClient(world, random));
-  const ends = clients.map((client) => world.spawn(load(world, client, random, slots, KEYS_PER_SLOT)));
-  world.run(2000);
-  for (let tools = random.between(1, 2); tools > 0; tools--)
-    ends.push(world.spawn(stumble(world, random, () => reshard(world, random, slots))));
-  if (guest !== undefined) ends.push(world.spawn(guest(world, random, slots)));
-  for (let n = 0; n < FAULTS; n++) {
-    misfortune(world, random, slots);
-    world.run(random.between(10, 3000));
-  }
-  for (const end of ends) end();
-  settle(world);
-  expect(clients.reduce((sum, client) => sum + client.answered, 0)).toBeGreaterThan(20);
-}
-
-test.each(seedsFrom(first))("seed %d: accidents", (seed) => survive(seed, accident));
-test.each(seedsFrom(first))("seed %d: accidents and blunders", (seed) => survive(seed, blunder));
-test.each(seedsFrom(first))("seed %d: accidents, while other slots move whole", (seed) =>
-  survive(seed, accident, moveAround),
-);
-test.each(seedsFrom(first))("seed %d: accidents and blunders, while other slots move whole", (seed) =>
-  survive(seed, blunder, moveAround),
-);
+for (const [name, run] of Object.entries(SCENARIOS))
+  test.each(seeds)(`seed %d: ${name}`, (seed) => run(seed));

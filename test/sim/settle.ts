@@ -26,7 +26,8 @@ export function calm(world: World): void {
 
 /** Whoever was forgotten stays so for a minute, and then until somebody introduces it. */
 export function forgive(world: World): void {
-  world.run(61_000);
+  const hasForgotten = world.nodes.some(({ machine }) => machine.state.blacklist.size > 0);
+  world.run(hasForgotten ? 61_000 : 15_000);
   calm(world);
   world.run(5000);
 }

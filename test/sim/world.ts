@@ -238,7 +238,9 @@ export class World implements Surroundings {
     const node = this.node(name);
     if (node.unsaved) this.#saveLate(node);
     if (request.type === "failover" && request.how !== "normal") node.forcedUntilMs = this.nowMs + FORCED_MS;
-    const { answer, effects } = node.machine.ask(request, this.clockOf(node));
+    const { answer, effects } = this.ledger.watchRequest(node, request, () =>
+      node.machine.ask(request, this.clockOf(node)),
+    );
     this.#note(name, `is asked to ${describe(request)}: ${"error" in answer ? answer.error : "OK"}`);
     const fault = node.bus.perform(effects);
     this.invariants.stepped(node);
@@ -461,6 +463,7 @@ export class World implements Surroundings {
     if (!node.running) return;
     if (node.asleep !== undefined) return void node.asleep.push(run);
     run();
+    this.ledger.forcedClaims.noteStep(node);
     this.invariants.stepped(node);
   }
 
@@ -497,6 +500,7 @@ export class World implements Surroundings {
         return this.replication.empty(node);
       case "deleteSlotKeys":
         for (const slot of effect.slots) {
+          this.ledger.deletes(node, slot);
           for (const key of node.keys.in(slot))
             this.replication.write(node, { slot, key, version: undefined });
         }

@@ -13,6 +13,12 @@ export function pickSeed(name = ""): number {
   return usual === undefined ? randomInt(2 ** 31) : Bun.hash.crc32(name, usual) >>> 1;
 }
 
+/** Consecutive seeds that start at `pickSeed()`. SLOTMESH_RUNS overrides their number. */
+export function pickSeeds(count: number): number[] {
+  const first = pickSeed();
+  return Array.from({ length: integerFrom("SLOTMESH_RUNS") ?? count }, (_, i) => first + i);
+}
+
 function integerFrom(variable: string): number | undefined {
   const text = process.env[variable];
   if (text === undefined || text === "") return undefined;

@@ -1,0 +1,92 @@
+// The limit that docs/moving-slots.md describes under "Forced claims": two masters claim one slot, or one claims a slot whose keys
+// another holds, because of a command or an epoch that no majority voted for. The greater epoch wins, whichever data is newer.
+import { isMaster } from "../../src/cluster/node.ts";
+import type { SimNode } from "./sim-node.ts";
+import type { Surroundings } from "./surroundings.ts";
+
+interface Contest {
+  readonly masters: Set<SimNode>;
+  /** Masters that were down, paused, cut off or replaced during the contest. Any other master must keep its keys for `fix`. */
+  readonly stale: Set<SimNode>;
+}
+
+/** True if the node is a master that owns the slot in its own view, running or not. */
+export const claims = ({ machine: { state } }: SimNode, slot: number): boolean =>
+  isMaster(state.myself) && state.slots.owner(slot) === state.myself;
+
+export class ForcedClaims {
+  readonly #contests = new Map<number, Contest>();
+
+  constructor(private readonly world: Surroundings) {}
+
+  /**
+   * An operator gave a master a slot or a new epoch. The last step of a migration is not a contest: its source has no keys left.
+   * @param isNewOwner the master did not own the slot before the command
+   * @returns true if another master contests the slot
+   */
+  noteCommand(node: SimNode, slot: number, isNewOwner: boolean): boolean {
+    const rivals = this.#masters().filter((other) => {
+      if (other === node) return false;
+      const hasKeys = other.keys.countIn(slot) > 0;
+      if (!claims(other, slot)) return isNewOwner && hasKeys;
+      return hasKeys || other.machine.state.slots.migrating.get(slot) !== node.id;
+    });
+    if (rivals.length > 0) this.#open(slot, [node, ...rivals]);
+    return rivals.length > 0;
+  }
+
+  /** A replica was promoted. Its old master may have taken a greater epoch without a vote, and failed before it announced that. */
+  notePromotion(promoted: SimNode, old: SimNode, slots: Iterable<number>): void {
+    const isOutranked = old.machine.state.myself.configEpoch > promoted.machine.state.myself.configEpoch;
+    for (const slot of slots) {
+      if (isOutranked && claims(old, slot) && claims(promoted, slot)) this.#open(slot, [promoted, old]);
+      const contest = this.#contests.get(slot);
+      if (contest?.masters.has(old) !== true) continue;
+      contest.masters.add(promoted);
+      contest.stale.add(promoted).add(old);
+    }
+  }
+
+  /** Called after each step of a node. */
+  noteStep(node: SimNode): void {
+    if (node.machine.state.current) return;
+    for (const { stale } of this.#contests.values()) stale.add(node);
+  }
+
+  /** Ends a slot's contest once a single master claims the slot or holds its keys. */
+  closeIfDecided(slot: number): void {
+    if (!this.#contests.has(slot)) return;
+    const involved = this.#masters().filter((node) => claims(node, slot) || node.keys.countIn(slot) > 0);
+    if (involved.length <= 1) this.#contests.delete(slot);
+  }
+
+  isParty(node: SimNode, slot: number): boolean {
+    return this.#contests.get(slot)?.masters.has(node) === true;
+  }
+
+  /** True if the master may delete its keys of the slot. */
+  mayDiscard(node: SimNode, slot: number): boolean {
+    const contest = this.#contests.get(slot);
+    return contest !== undefined && contest.masters.has(node) && contest.stale.has(node);
+  }
+
+  /** A master became a replica. @returns true if it was party to a contest, which may have cost it its last slot */
+  leave(node: SimNode): boolean {
+    let wasParty = false;
+    for (const { masters } of this.#contests.values()) if (masters.delete(node)) wasParty = true;
+    return wasParty;
+  }
+
+  #open(slot: number, parties: readonly SimNode[]): void {
+    const contest = this.#contests.get(slot) ?? { masters: new Set(), stale: new Set() };
+    this.#contests.set(slot, contest);
+    for (const node of parties) {
+      contest.masters.add(node);
+      if (!node.awake || !node.machine.state.current) contest.stale.add(node);
+    }
+  }
+
+  #masters(): SimNode[] {
+    return this.world.nodes.filter((node) => isMaster(node.machine.state.myself));
+  }
+}
