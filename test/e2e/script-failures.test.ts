@@ -4,6 +4,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
+import { payload } from "../support/rdbforms.ts";
 import { type Server, startOurs } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -228,6 +229,11 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
       await expectIntact();
     });
 
+    test("a script that was suspended before is ended in an endless pattern match", async () => {
+      expect(await evaluate(`for i = 1, 2e7 do end ${BACKTRACK}`)).toBe(TOO_LONG);
+      await expectIntact();
+    });
+
     test("SCRIPT KILL ends a script that spreads its instructions over many pcalls", async () => {
       const killer = await server.connect();
       const reply = evaluate(
@@ -237,4 +243,12 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
       expect(await reply).toMatch(/Script killed by user/);
     });
   });
+});
+
+test("FUNCTION RESTORE rejects a library that never ends", async () => {
+  const client = await (await startOurs(scope)).connect();
+  const code = Buffer.from("#!lua name=endless\nwhile true do end");
+  const FUNCTION_OPCODE = 0xf5;
+  const dump = Buffer.from(payload([FUNCTION_OPCODE, code.length, ...code]));
+  expect(await client.ask("FUNCTION", "RESTORE", dump)).toMatch(/FUNCTION LOAD timeout/);
 });

@@ -21,6 +21,8 @@ import type { Node } from "../node/node.ts";
 
 /** How long it runs between two suspensions. */
 const SLICE_MS = 10;
+/** A slice may overrun at least this long where the script cannot be suspended, so that a brief stall does not end it. */
+const MIN_OVERRUN_MS = 1000;
 
 /** Functions are told the same. */
 const KILLED: Verdict = { ends: "ERR Script killed by user with SCRIPT KILL..." };
@@ -63,8 +65,11 @@ export class LongScripts {
     if (now < this.#sliceEndMs) return "goes on";
     if (canSuspend && this.#client?.transaction === undefined && this.#client?.isMaster === false)
       return "suspended";
-    const isTooLong = now > this.#startMs + 2 * this.#thresholdMs && this.busy === undefined;
-    return isTooLong && !this.hasWritten() ? TOO_LONG : "goes on";
+    const deadlineAtMs =
+      this.busy === undefined
+        ? this.#startMs + 2 * this.#thresholdMs
+        : this.#sliceEndMs + Math.max(2 * this.#thresholdMs, MIN_OVERRUN_MS);
+    return now > deadlineAtMs && !this.hasWritten() ? TOO_LONG : "goes on";
   }
 
   /**
