@@ -6,7 +6,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { parseInfo } from "../support/info.ts";
-import { follow } from "../support/replication.ts";
+import { follow, untilCaughtUp } from "../support/replication.ts";
 import { type Flags, type Server, startOurs, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -132,4 +132,19 @@ test("writes are refused while the first base cannot be written", async () => {
     return true;
   }, 10_000);
   expect(Number(await (await killAndRestart(server)).ask("DBSIZE"))).toBe(KEYS + 1);
+});
+
+test("a replica acknowledges nothing until its first base is on disk", async () => {
+  const master = await startRedis(scope, STANDALONE);
+  const writer = await populated(master);
+  const flags = { ...ALWAYS, ...STALLED_REWRITE, appendonly: "no" };
+  const replica = await startOurs(scope, flags);
+  const client = await follow(replica, master);
+  await client.ok("CONFIG", "SET", "appendonly", "yes");
+  await writer.ok("SET", "streamed", "write");
+  await untilCaughtUp(writer, client);
+  expect(Number(await writer.ask("WAIT", 1, 300))).toBe(0);
+  await resumeRewrite(client);
+  expect(Number(await writer.ask("WAIT", 1, 0))).toBe(1);
+  expect(Number(await (await killAndRestart(replica)).ask("DBSIZE"))).toBe(KEYS + 1);
 });

@@ -115,7 +115,8 @@ export class Cluster implements ClusterFace {
     const signer = { sign: hmac, isSame: isSameSecret, randomBytes };
     const transport = new SignedTransport(sockets, signer);
     this.#bus = new ClusterBus(this.#machine, transport, {
-      save: (when) => (when === "soon" ? this.#saveSoon() : this.#save(when === "briefly")),
+      save: (when) =>
+        when === "soon" ? this.#saveSoon() : this.#save(when === "briefly" && !this.#syncsEveryWrite),
       carryOut: (effect) => this.#effects.carryOut(effect),
     });
     this.#busPort = new BusPort(this.#bus, transport);
@@ -343,6 +344,12 @@ export class Cluster implements ClusterFace {
     if (this.#fault !== undefined && monotonicMs() - this.#triedAtMs < RETRY_MS) return undefined;
     if (this.#file.isDue) return this.#save();
     return this.#saveIsDue ? this.#save(true) : undefined;
+  }
+
+  /** With `appendfsync always`, a slot's state must survive a power failure like the keys that are written to it next. */
+  get #syncsEveryWrite(): boolean {
+    const { config } = this.parts;
+    return config.flag("appendonly") && config.value("appendfsync") === "always";
   }
 
   #saveSoon(): undefined {

@@ -103,6 +103,7 @@ export class NodeFacts implements InfoFacts {
       progress,
       loaded,
       loading,
+      isLoadingAsync: this.node.replication.replica.isLoadingAsync,
       aof,
     };
   }

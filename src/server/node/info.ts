@@ -27,6 +27,8 @@ export interface PersistenceFacts {
   readonly loaded: { readonly keys: number; readonly expired: number };
   /** Data on its way into memory. */
   readonly loading: LoadProgress | undefined;
+  /** A full sync is arriving while the old data is served. */
+  readonly isLoadingAsync: boolean;
   readonly aof: AofFacts;
 }
 
@@ -314,7 +316,7 @@ function persistenceSection({ persistence, nowUs }: InfoFacts): readonly Field[]
   const { keysDone, keysTotal } = progress ?? aof.progress ?? { keysDone: 0, keysTotal: 0 };
   return [
     ["loading", loading === undefined ? 0 : 1],
-    ["async_loading", 0],
+    ["async_loading", persistence.isLoadingAsync ? 1 : 0],
     ["current_cow_peak", 0],
     ["current_cow_size", 0],
     ["current_cow_size_age", 0],

@@ -74,7 +74,7 @@ export class ReplicationReplica {
     host.aof.syncBegins = () => synced.note();
     const hasHistory = (): boolean => this.#hasHistory;
     const session = this.#session;
-    const isWithholding = (): boolean => this.withholdsAcks;
+    const isWithholding = (): boolean => this.withholdsAcks || this.#awaitsDisk;
     const masterId = (): string | undefined => this.#masterId;
     const filled = (value: string): Uint8Array | undefined => (value === "" ? undefined : bytesOf(value));
     this.machine = new ReplicaMachine({
@@ -124,6 +124,21 @@ export class ReplicationReplica {
   get isHolder(): boolean {
     const { cluster } = this.host;
     return cluster !== undefined && isAmong(this.holders, { id: cluster.id, session: this.#session });
+  }
+
+  /**
+   * True while an ACK would cover writes that `appendfsync always` has not stored. Once the link is a client, its ACKs wait for the
+   * next fsync like any reply.
+   */
+  get #awaitsDisk(): boolean {
+    const { aof } = this.host;
+    return this.#client === undefined ? aof.isBehind : aof.lacksBase;
+  }
+
+  /** True while `repl-diskless-load swapdb` receives an RDB and the old data is still served. */
+  get isLoadingAsync(): boolean {
+    const isSwapping = this.host.config.value("repl-diskless-load") === "swapdb";
+    return isSwapping && this.#loader !== undefined && !this.isLoading;
   }
 
   /** Whose replica this node of a cluster is. */

@@ -1,6 +1,6 @@
 // The names of the AOF's files stay consistent with its manifest when syncs fail or the process is killed.
 import { expect, test } from "bun:test";
-import { readdirSync, realpathSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Node } from "../../../../../src/server/node/node.ts";
 import { fileScope } from "../../../../support/cleanup.ts";
@@ -48,4 +48,11 @@ test("a start deletes the incomplete base files of a killed process, and no othe
     writeFileSync(join(files, `appendonly.aof.${name}.base.rdb.tmp-1`), "");
   start(dir);
   expect(readdirSync(files).toSorted()).toEqual(before);
+});
+
+test("with appendfsync always, a slot change is in nodes.conf itself when it is acknowledged", () => {
+  const node = bareNode(scope, { "cluster-enabled": "yes", appendonly: "yes", appendfsync: "always" }, true);
+  node.cluster!.start(false);
+  expect(new Peer(node).ask("CLUSTER", "ADDSLOTSRANGE", 100, 200)).toBe("+OK\r\n");
+  expect(readFileSync(join(node.directory, "nodes.conf"), "utf8")).toContain(" 100-200");
 });
