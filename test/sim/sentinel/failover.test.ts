@@ -36,6 +36,15 @@ test("the replica that has most of the data takes over", () => {
   expect(world.master?.name).toBe("s2");
 });
 
+test("at equal offsets, a replica that has synchronized goes before one that never has", () => {
+  const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 2 });
+  world.crash("s0");
+  const [, empty, synchronized] = world.servers;
+  Object.assign(empty!, { isLinked: false, linkDownSinceMs: undefined, offset: synchronized!.offset });
+  world.runUntil(() => world.master !== undefined && world.master.name !== "s0", 5000);
+  expect(world.master?.name).toBe("s2");
+});
+
 test("a minority of the sentinels fails nothing over", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 1, quorum: 1 });
   world.crash("w1");

@@ -8,7 +8,8 @@ export class SimServer {
   /** Port of the server it follows; undefined = it is a master. */
   follows: number | undefined;
   isLinked = false;
-  linkDownSinceMs = 0;
+  /** undefined = the link has never been up. */
+  linkDownSinceMs: number | undefined = 0;
   offset = 0;
   readonly #boots: string[] = [];
 
@@ -61,6 +62,7 @@ export class SimServer {
   }
 
   #info(replicas: readonly SimServer[], nowMs: number): string {
+    const downSec = this.linkDownSinceMs === undefined ? -1 : Math.floor((nowMs - this.linkDownSinceMs) / 1000);
     const role =
       this.follows === undefined
         ? [
@@ -75,7 +77,7 @@ export class SimServer {
             `slave_repl_offset:${this.offset}`,
             ...(this.isLinked
               ? []
-              : [`master_link_down_since_seconds:${Math.floor((nowMs - this.linkDownSinceMs) / 1000)}`]),
+              : [`master_link_down_since_seconds:${downSec}`]),
             "slave_priority:100",
             "replica_announced:1",
           ];
