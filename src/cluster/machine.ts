@@ -53,7 +53,7 @@ import { followMaster } from "./roles.ts";
 import { RouteTable } from "./route.ts";
 import { slotsIn } from "./bus/slot-bitmap.ts";
 import { isAlone, settleSlotsWithKeys, settleWhenDue } from "./solo.ts";
-import { noteReplicatedImports, suspectDepartedKeys, verifyDepartures } from "./stale-keys.ts";
+import { noteReplicatedImports, noteResync, suspectDepartedKeys, verifyDepartures } from "./stale-keys.ts";
 import { ClusterState, randomId, type ReplicationFacts } from "./state.ts";
 import { ageShardChange, recallSuccessor } from "./successor.ts";
 import { tick } from "./tick.ts";
@@ -243,6 +243,7 @@ class Machine implements ClusterMachine {
     // A replica without data is in no CLUSTER SLOTS: others should hear at once that it has some.
     const hasData = facts.offset > 0;
     if (isReplica(state.myself) && hasData !== state.replication.offset > 0) turn.notes.announce = true;
+    if (facts.masterLinkUp && !state.replication.masterLinkUp) noteResync(turn);
     const masterLastSeenAtMs =
       facts.masterLastSeenAtMs === 0 ? 0 : this.#clock.inner(facts.masterLastSeenAtMs);
     state.replication = { ...facts, masterLastSeenAtMs };

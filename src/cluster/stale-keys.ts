@@ -58,6 +58,12 @@ export function noteReplicatedImports(turn: Turn, imported: readonly number[]): 
   slots.lastImportOffset = replication.offset;
 }
 
+/** Replica: the link to the master came up. A full sync may have included the keys of an import. */
+export function noteResync(turn: Turn): void {
+  const { given, unverified } = turn.state.slots;
+  for (const slot of given) if (!unverified.has(slot)) watchRemainingKeys(turn, slot);
+}
+
 /** A heartbeat of a master, whose claims are already applied. */
 export function checkClaims(turn: Turn, sender: ClusterNode, header: Header): void {
   const { myself } = turn.state;

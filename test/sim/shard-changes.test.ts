@@ -127,6 +127,21 @@ describe("the only copy of a key is kept", () => {
     }
   });
 
+  test("by a replica that received such an import in a full sync, restarted and was promoted", () => {
+    const world = start();
+    move(world, "m0", "m1");
+    world.run(1000);
+    world.node("r0").stuck = true;
+    importBack(world);
+    world.node("r0").stuck = false;
+    world.run(6000);
+    for (const name of ["r0", "r3", "m0"]) world.crash(name);
+    world.restart("r0");
+    world.run(500);
+    promote(world, "r0");
+    expect(keyCount(world, "r0")).toBe(KEYS);
+  });
+
   test("by a master that loses power during such an import", () => {
     const world = start();
     move(world, "m0", "m1");

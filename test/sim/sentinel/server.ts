@@ -62,7 +62,8 @@ export class SimServer {
   }
 
   #info(replicas: readonly SimServer[], nowMs: number): string {
-    const downSec = this.linkDownSinceMs === undefined ? -1 : Math.floor((nowMs - this.linkDownSinceMs) / 1000);
+    const downSec =
+      this.linkDownSinceMs === undefined ? -1 : Math.floor((nowMs - this.linkDownSinceMs) / 1000);
     const role =
       this.follows === undefined
         ? [
@@ -75,9 +76,7 @@ export class SimServer {
             `master_port:${this.follows}`,
             `master_link_status:${this.isLinked ? "up" : "down"}`,
             `slave_repl_offset:${this.offset}`,
-            ...(this.isLinked
-              ? []
-              : [`master_link_down_since_seconds:${downSec}`]),
+            ...(this.isLinked ? [] : [`master_link_down_since_seconds:${downSec}`]),
             "slave_priority:100",
             "replica_announced:1",
           ];
