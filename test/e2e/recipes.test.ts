@@ -1,34 +1,61 @@
-// The tests that the documentation shows, run from its text as a reader would copy them.
+// The example tests of the documentation, run from its text. package.test.ts runs those for Jest, Vitest and Deno.
 import { expect, test } from "bun:test";
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { basename } from "node:path";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";
-import { run } from "../support/process.ts";
+import { type Ended, run } from "../support/process.ts";
+import { INJECTED_FAILURE, recipeFor, recipesOf, withFailure } from "../support/recipes.ts";
 import { ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
-const dir = tempDir(fileScope());
-mkdirSync(`${dir}/node_modules/slotmesh`, { recursive: true });
-writeFileSync(`${dir}/node_modules/slotmesh/index.ts`, `export * from "${ROOT}src/embed/index.ts";`);
-for (const name of ["bullmq", "ioredis", "redis"])
-  symlinkSync(`${ROOT}node_modules/${name}`, `${dir}/node_modules/${name}`);
+const scope = fileScope();
+const RUN_MS = 110_000;
 
-const recipes = ["README.md", "docs/testing.md"].flatMap((page) =>
-  readFileSync(`${ROOT}${page}`, "utf8")
-    .split(/^```/m)
-    .filter((block) => block.startsWith("ts\n") && block.includes('from "bun:test"'))
-    .map((block, i) => ({ page, file: `${basename(page, ".md")}-${i + 1}.test.ts`, text: block.slice(3) })),
-);
+/** Runs a command in a new project that has each recipe as a test file. */
+function runRecipes(
+  command: readonly string[],
+  recipes: readonly string[],
+  extension: string,
+): Promise<Ended> {
+  const cwd = tempDir(scope);
+  const library = `${cwd}/node_modules/slotmesh`;
+  mkdirSync(library, { recursive: true });
+  writeFileSync(`${cwd}/package.json`, "{}");
+  writeFileSync(`${library}/package.json`, JSON.stringify({ type: "module", main: "index.js" }));
+  writeFileSync(`${library}/index.js`, `export * from "${ROOT}dist/index.js";`);
+  for (const name of ["bullmq", "ioredis", "redis"])
+    symlinkSync(`${ROOT}node_modules/${name}`, `${cwd}/node_modules/${name}`);
+  for (const [i, text] of recipes.entries()) writeFileSync(`${cwd}/recipe-${i + 1}.test.${extension}`, text);
+  return run(command, { cwd }, RUN_MS);
+}
 
-test("the README's is under ten lines", () => {
-  const [first] = recipes;
-  expect(first?.page).toBe("README.md");
-  expect(first?.text.trimEnd().split("\n").length).toBeLessThan(10);
+const ofReadme = recipesOf("README.md", "bun:test");
+const ofGuide = recipesOf("docs/testing.md", "bun:test");
+const BUN_TEST = [process.execPath, "test", "--timeout=30000"];
+
+test("the README's first example is under ten lines, and passes", async () => {
+  expect(ofReadme[0]!.trimEnd().split("\n").length).toBeLessThan(10);
+  const { code, output } = await runRecipes(BUN_TEST, ofReadme, "ts");
+  expect(code, output).toBe(0);
 });
 
-test("all of them pass", async () => {
-  for (const { file, text } of recipes) writeFileSync(`${dir}/${file}`, text);
-  const { code, output } = await run([process.execPath, "test", "--timeout=30000"], { cwd: dir }, 110_000);
+test("the recipes for bun test set a timeout, and pass", async () => {
+  for (const recipe of ofGuide) expect(recipe).toMatch(/^(\}, |setDefaultTimeout\()60_000\);$/m);
+  const { code, output } = await runRecipes(BUN_TEST, ofGuide, "ts");
   expect(code, output).toBe(0);
-  expect(output).toContain(`across ${recipes.length} files`);
+  expect(output).toContain(`across ${ofGuide.length} files`);
+});
+
+test("the recipes for bun test fail cleanly", async () => {
+  const { code, output } = await runRecipes(BUN_TEST, ofGuide.map(withFailure), "ts");
+  expect(code, output).toBe(1);
+  expect(output).toContain(` ${ofGuide.length} fail\n`);
+  expect(output).not.toMatch(/timed out|Unhandled error between tests/);
+});
+
+test("the recipe for node --test passes, and fails cleanly", async () => {
+  const recipe = recipeFor("node:test");
+  const passed = await runRecipes(["node", "--test"], [recipe], "mjs");
+  expect(passed.code, passed.output).toBe(0);
+  const failed = await runRecipes(["node", "--test"], [withFailure(recipe)], "mjs");
+  expect(failed).toMatchObject({ code: 1, output: expect.stringContaining(INJECTED_FAILURE) });
 });

@@ -1,5 +1,6 @@
 // Projects as users have them: each installs the package from its file, and its own test runner starts a cluster.
 import { readFileSync } from "node:fs";
+import { INJECTED_FAILURE, recipeFor, recipesOf, withFailure } from "./recipes.ts";
 import { ROOT } from "./servers.ts";
 
 /** What a package of the registry is pinned to, as none of these are in our lock file. */
@@ -9,6 +10,7 @@ const VERSIONS = {
   ioredis: "6.0.0",
   jest: "30.5.2",
   "jest-environment-jsdom": "30.5.2",
+  "ts-jest": "29.4.15",
   typescript: "6.0.3",
   vitest: "4.1.12",
   webpack: "5.114.3",
@@ -33,10 +35,9 @@ const asRequires = (imports: string): string =>
 const REQUIRES = asRequires(IMPORTS);
 
 /** The README's tests, as they stand there. */
-const README_TESTS = readFileSync(`${ROOT}README.md`, "utf8")
-  .split(/^```/m)
-  .filter((block) => block.startsWith("ts\n") && block.includes(' from "vitest";'))
-  .map((block, i) => [`readme-${i + 1}.test.ts`, block.slice(3)] as const);
+const README_TESTS = recipesOf("README.md", "vitest").map(
+  (text, i) => [`readme-${i + 1}.test.ts`, text] as const,
+);
 if (README_TESTS.length < 2) throw new Error("README.md has no tests of a cluster and of a queue");
 
 /** Files of docs/testing.md, by the names in their first lines: one cluster for all tests of vitest (`ts`), and of jest (`js`). */
@@ -157,6 +158,18 @@ const bundled = (tool: "esbuild" | "webpack", format: "cjs" | "esm"): Project =>
   command: ["node", "bundle.mjs", tool, format],
 });
 
+/** Runs a passing and a failing test file in Jest's own process, which exits only if both clean up. Requires one result of each kind. */
+const PASS_AND_FAIL = `
+import { deepStrictEqual, match } from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+
+const args = ["node_modules/jest/bin/jest.js", "--preset=ts-jest", "--runInBand", "test.ts$"];
+const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", timeout: 240_000 });
+deepStrictEqual(status, 1, stderr);
+match(stderr, /^Tests: +1 failed, 1 passed, 2 total$/m);
+match(stderr, /${INJECTED_FAILURE}/);
+`;
+
 /** Deno looks for what a test leaves behind where it is asked to. */
 const DENO_TEST = `
 const test = (name, fn) => Deno.test({ name, fn, sanitizeOps: true, sanitizeResources: true });
@@ -185,6 +198,20 @@ const typed = (name: string, flags: string): Project => ({
   command: ["npx", "tsc", "--noEmit", "--strict", ...flags.split(" "), "check.ts", "check.cts"],
 });
 
+/** One installation for the tests in JavaScript and those in TypeScript. */
+const JEST: Pick<Project, "packages" | "files"> = {
+  packages: ["ioredis", "jest", "jest-environment-jsdom", "ts-jest", "typescript", "@types/node"],
+  files: {
+    "cluster.test.js": `${REQUIRES}${STORY}`,
+    "nodes.test.js": NODES_TEST,
+    "dom.test.js": JSDOM_TEST,
+    ...shownFiles("js"),
+    "passing.test.ts": recipeFor("@jest/globals"),
+    "failing.test.ts": withFailure(recipeFor("@jest/globals")),
+    "pass-and-fail.mjs": PASS_AND_FAIL,
+  },
+};
+
 /** How long a test may take on a busy machine, as vitest and jest are told. */
 const LIMIT = "--testTimeout=60000";
 
@@ -196,21 +223,13 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
     files: {
       "cluster.test.ts": `import { test } from "vitest";${IMPORTS}${STORY}`,
       ...Object.fromEntries(README_TESTS),
+      "recipe.test.ts": recipeFor("vitest"),
       ...shownFiles("ts"),
     },
     command: ["npx", "vitest", "run", LIMIT],
   },
-  {
-    name: "jest",
-    packages: ["ioredis", "jest", "jest-environment-jsdom"],
-    files: {
-      "cluster.test.js": `${REQUIRES}${STORY}`,
-      "nodes.test.js": NODES_TEST,
-      "dom.test.js": JSDOM_TEST,
-      ...shownFiles("js"),
-    },
-    command: ["npx", "jest", "--detectOpenHandles", LIMIT],
-  },
+  { name: "jest", ...JEST, command: ["npx", "jest", "--detectOpenHandles", LIMIT, "test.js$"] },
+  { name: "ts-jest", ...JEST, command: ["env", "FORCE_COLOR=0", "node", "pass-and-fail.mjs"] },
   {
     name: "Node's own runner",
     packages: ["ioredis"],
@@ -220,7 +239,7 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
   {
     name: "deno test",
     packages: ["ioredis"],
-    files: { "cluster_test.js": `${DENO_TEST}${IMPORTS}${STORY}` },
+    files: { "cluster_test.js": `${DENO_TEST}${IMPORTS}${STORY}`, "recipe.test.mjs": recipeFor("node:test") },
     command: [deno, "test", "-A", "--no-check"], // ioredis asks for the types of Node
   },
   {
