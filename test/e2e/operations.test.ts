@@ -15,6 +15,22 @@ const begin = (cluster: FakeCluster, ...words: (string | number)[]): Child => {
 const run = (cluster: FakeCluster, ...words: (string | number)[]): Promise<Ended> =>
   begin(cluster, ...words).exited;
 
+test("a plan that cannot be confirmed exits with 1 and names --yes", async () => {
+  const cluster = await FakeCluster.start(scope, 3);
+  const [first, , last, added] = cluster.ports.map(String) as [string, string, string, string];
+  const before = cluster.slotCounts;
+  for (const words of [
+    ["drain", last],
+    ["rebalance", "--weight", `${first}=2`],
+    ["add-node", added],
+    ["add-node", added, "--replica-of", first],
+  ]) {
+    const child = spawn(scope, [process.execPath, MAIN, ...words, "--port", first], { stdin: "" });
+    expect(await child.exited).toMatchObject({ code: 1, output: expect.stringContaining("--yes") });
+  }
+  expect([cluster.slotCounts, cluster.asked("MEET"), cluster.asked("FORGET")]).toEqual([before, [], []]);
+});
+
 describe("add-node", () => {
   test("shows its plan, asks, and gives the new node its share", async () => {
     const cluster = await FakeCluster.start(scope, 3);
@@ -35,12 +51,13 @@ describe("add-node", () => {
     await child.waitForOutput("(yes/no) ");
     child.say("no\n");
     expect(await child.exited).toMatchObject({
-      code: 0,
+      code: 1,
       output: expect.stringContaining("Nothing was changed."),
     });
-    expect((await run(cluster, "cluster", "add-node", cluster.ports[3]!, "--dry-run")).output).toContain(
-      "4,096",
-    );
+    expect(await run(cluster, "cluster", "add-node", cluster.ports[3]!, "--dry-run")).toMatchObject({
+      code: 0,
+      output: expect.stringContaining("4,096"),
+    });
     expect(cluster.asked("MEET")).toEqual([]);
     expect(cluster.jobs).toEqual([]);
   });

@@ -54,6 +54,30 @@ test.each([
   expect(stdout).toMatch(new RegExp(`^  ${replica.port}  replica +copies ${master.port} .*connect`, "m"));
 });
 
+test("the slots of a dead master are unreachable before the cluster has detected its failure", async () => {
+  const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 600_000, requirepass: password };
+  const [alive, dead] = await Promise.all([
+    startOurs(scope, flags, { password }),
+    startOurs(scope, flags, { password }),
+  ]);
+  const [first, second] = await Promise.all([alive.connect(), dead.connect()]);
+  await first.ok("CLUSTER", "ADDSLOTSRANGE", 0, 9999);
+  await second.ok("CLUSTER", "ADDSLOTSRANGE", 10_000, 16_383);
+  await first.ok("CLUSTER", "MEET", "127.0.0.1", dead.port);
+  await eventually(async () => (await status(alive.port)).code === 0, 20_000, "the cluster is ok");
+
+  await dead.stop("SIGKILL");
+  expect(await status(alive.port)).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining(
+      "cluster fail: 2 nodes, 10,000 of 16,384 slots served, 6,384 unreachable",
+    ),
+  });
+  const { code, stdout } = await status(alive.port, "--json");
+  expect([code, JSON.parse(stdout)]).toMatchObject([1, { state: "fail", unreachableSlots: 6384 }]);
+  expect(await first.text("CLUSTER", "INFO")).toContain("cluster_state:ok");
+});
+
 test("a node that never met another serves every slot", async () => {
   const { port } = await startOurs(scope, { requirepass: password }, { password });
   const { code, stdout } = await status(port, "--json");

@@ -3,6 +3,7 @@ import { after, nowMs } from "../../io/clock.ts";
 import { exit, isIgnored, onSignal, print } from "../../io/process.ts";
 import { readLine, replaceLine, terminalWidth } from "../../io/terminal.ts";
 import { INTERRUPTED } from "../command-line/commands.ts";
+import { OperatorError } from "../command-line/operator-error.ts";
 import type { Options } from "./options.ts";
 
 /** However long that takes. */
@@ -31,15 +32,22 @@ export class Dialogue {
     void this.beforeLeaving().then(() => exit(INTERRUPTED));
   }
 
-  /** Shows what is to happen and asks for it. @returns false = it is not to happen */
+  /**
+   * Prints the plan and asks for confirmation. Rejects with an OperatorError if none is given, so that a script does not
+   * continue as if the plan had been carried out.
+   * @returns false for a dry run
+   */
   async agreesTo(plan: string, question: string): Promise<boolean> {
     this.say(plan);
     if (this.options.isDry) return false;
     if (this.options.isSure) return true;
     print(`${question} (yes/no) `);
-    const isAgreed = /^y(es)?$/i.test((await readLine()).trim());
-    if (!isAgreed) this.say("Nothing was changed.");
-    return isAgreed;
+    const answer = (await readLine()).trim();
+    if (/^y(es)?$/i.test(answer)) return true;
+    if (answer === "") print("\n"); // standard input may have ended without a line end
+    throw new OperatorError(
+      "the plan was not confirmed. Nothing was changed. Answer yes, or pass --yes in a script.",
+    );
   }
 
   say(text: string): void {
