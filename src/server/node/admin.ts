@@ -5,7 +5,8 @@ import type { Client } from "../../commands/context.ts";
 import { nowUs } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { addressBehind } from "../../io/names.ts";
-import { readOld, replaceFile, DiskError } from "../../io/disk.ts";
+import { readOld, DiskError } from "../../io/disk.ts";
+import { rewriteFile } from "../../io/files/rewrite-file.ts";
 import { machineBytes, residentBytes, scriptHeap } from "../../io/process.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -151,7 +152,7 @@ export class Admin implements Administration {
     if (file === undefined) return "The server is running without a config file";
     try {
       const old = readOld(file);
-      replaceFile(file, bytesOf(rewriteConfiguration(old, this.config, { isWhole })));
+      rewriteFile(file, bytesOf(rewriteConfiguration(old, this.config, { isWhole })));
       return undefined;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;

@@ -2,8 +2,9 @@
 // scripts. Its clients are those of the node it is part of.
 import { every, nowMs, type Timer } from "../../io/clock.ts";
 import { startScript, type Script } from "../../io/children.ts";
-import { DiskError, isExecutable, readOld, replaceFile } from "../../io/disk.ts";
+import { absolute, directoryFault, DiskError, isExecutable, readOld } from "../../io/disk.ts";
 import { contained } from "../../io/fault-domain.ts";
+import { rewriteFile } from "../../io/files/rewrite-file.ts";
 import { addressBehind } from "../../io/names.ts";
 import { randomFraction, randomHex } from "../../io/random.ts";
 import { bytesOf, toUnicode } from "../../resp/byte-text.ts";
@@ -129,11 +130,15 @@ export class Sentinel implements SentinelFace {
     void addressBehind(toUnicode(host)).then(found);
   }
 
-  #run(job: number, command: readonly string[]): void {
+  #run(job: number, [path = "", ...args]: readonly string[]): void {
     const ended = contained((ending: { readonly code: number; readonly signal: number }) => {
       if (this.#scripts.delete(job)) this.#feed({ type: "scriptEnded", job, ending });
     });
-    const script = startScript(command.map(toUnicode), ended);
+    const { config } = this.parts;
+    // A script with an absolute path must still run if `dir` has been removed.
+    const directory =
+      directoryFault(config.path("dir"), false) === undefined ? config.path("dir") : undefined;
+    const script = startScript([scriptPath(config, path), ...args.map(toUnicode)], ended, directory);
     this.#scripts.set(job, script);
     this.#feed({ type: "scriptStarted", job, pid: script.pid });
   }
@@ -144,7 +149,7 @@ export class Sentinel implements SentinelFace {
     try {
       const old = readOld(this.#file);
       const text = rewriteConfiguration(old, config, { sentinelLines: writeLines(this.state) });
-      replaceFile(this.#file, bytesOf(text), isLasting);
+      rewriteFile(this.#file, bytesOf(text), isLasting);
       return undefined;
     } catch (error) {
       if (error instanceof DiskError) return error.reason;
@@ -152,6 +157,9 @@ export class Sentinel implements SentinelFace {
     }
   }
 }
+
+/** Resolves a script's path against `dir`. As in Redis, PATH is not searched. */
+const scriptPath = (config: Config, path: string): string => absolute(toUnicode(path), config.path("dir"));
 
 /** Once a sentinel has written down what it knows, with its id, it has taken over what included files say. */
 function currentLines(lines: readonly Line[]): readonly Line[] {
@@ -170,7 +178,7 @@ export function readState(config: Config, refuse: Refuse = endAtOnce): SentinelS
     get password() {
       return config.text("requirepass");
     },
-    isExecutable: (path: string) => isExecutable(toUnicode(path)),
+    isExecutable: (path: string) => path !== "" && isExecutable(scriptPath(config, path)),
   };
   const state = new SentinelState(savedId(words) ?? randomHex(20), environment, new ScriptQueue());
   const inOrder = lines.toSorted((a, b) => readingOrder(a.words.slice(1)) - readingOrder(b.words.slice(1)));

@@ -1,0 +1,42 @@
+// Rewrites a file that an operator provides, such as redis.conf. The file may be writable although it cannot be replaced:
+// its directory may be read-only, or the file may be a bind mount.
+import { Buffer } from "node:buffer";
+import { closeSync, fstatSync, ftruncateSync, openSync, writeSync } from "node:fs";
+import { attempt, exists, problemOf, replaceFile } from "../disk.ts";
+import { syncFile } from "./fsync.ts";
+
+/** Errors of creating a file next to the target, or of renaming it over the target, that say nothing about the target. */
+const CANNOT_REPLACE: ReadonlySet<string> = new Set(["EACCES", "EPERM", "EROFS", "EBUSY", "EXDEV"]);
+
+/**
+ * Replaces a text file atomically or, where the system forbids that, overwrites it in place. Throws DiskError.
+ * @param isLasting false = skip fsync
+ */
+export function rewriteFile(path: string, bytes: Uint8Array, isLasting = true): void {
+  const problem = problemOf(() => replaceFile(path, bytes, isLasting));
+  if (problem === undefined) return;
+  if (!CANNOT_REPLACE.has(problem.code) || !exists(path)) throw problem;
+  attempt(path, () => overwrite(path, bytes, isLasting));
+}
+
+/** Pads with newlines, so that the file is complete between any two steps and a full disk leaves the old text. */
+function overwrite(path: string, bytes: Uint8Array, isLasting: boolean): void {
+  const file = openSync(path, "r+");
+  try {
+    const { size } = fstatSync(file);
+    const padded = Buffer.alloc(Math.max(size, bytes.length), "\n");
+    writeFrom(file, padded, size);
+    padded.set(bytes);
+    writeFrom(file, padded, 0);
+    // The new text must be on disk before the truncation, which could otherwise cut the old text.
+    if (isLasting) syncFile(file);
+    ftruncateSync(file, bytes.length);
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Writes the bytes from `start` on to the same offsets of the file. */
+function writeFrom(file: number, bytes: Uint8Array, start: number): void {
+  for (let at = start; at < bytes.length;) at += writeSync(file, bytes, at, bytes.length - at, at);
+}
