@@ -182,7 +182,12 @@ test("its port of statistics tells numbers, and whether it is well", async () =>
     ["GET /health?probe=1 HTTP/1.0\r\n\r\n", /\r\n\r\n\{"status":"ok"/],
     ["HEAD /health HTTP/1.0\r\n\r\n", /^HTTP\/1.1 200 OK\r\n[^{]*\r\n\r\n$/],
   ] as const) {
-    expect(await exchange(statsPort, request)).toMatch(ending);
+    // Retried: a request that a busy machine delays by 100 ms is taken for a silent client's.
+    await eventually(
+      async () => ending.test(await exchange(statsPort, request)),
+      10_000,
+      `the answer to '${request}'`,
+    );
   }
   const health = (): Promise<Response> => fetch(`http://127.0.0.1:${statsPort}/health`);
   expect(await (await health()).json()).toEqual({

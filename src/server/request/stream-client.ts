@@ -42,7 +42,7 @@ export function adoptStream(
     client.finish();
   };
   client.onUnknown = (name) => {
-    if (!HARMLESS.has(name.toUpperCase())) stop(`${toUnicode(name)}, unknown here`);
+    if (!HARMLESS.has(name.toUpperCase())) stop(`${name}, unknown here`);
     return true;
   };
   client.onError = (text) => {
