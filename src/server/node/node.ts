@@ -203,7 +203,7 @@ export class Node implements ClientHost, Server {
     this.stats = new Stats(this.table.rows.length);
     this.busPort = config.busPort;
     this.directory = absolute(config.path("dir"));
-    const fault = directoryFault(this.directory);
+    const fault = directoryFault(this.directory, !config.isSentinel);
     if (fault !== undefined) throw new StartError(`cannot use dir ${this.directory}: ${fault}`);
     config.recordPath("dir", this.directory); // as CONFIG GET and a rewritten file are to name it
     const logfile = config.path("logfile");
