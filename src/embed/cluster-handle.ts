@@ -5,20 +5,22 @@ import type { ClusterCondition, ClusterMember, ClusterPredicate, EmbeddedCluster
 import {
   ArgumentError,
   invalid,
-  readAmount,
   readInteger,
+  readNumber,
   readObject,
   readOptions,
   readTimeout,
   typeOf,
 } from "./arguments.ts";
 import type { Cluster } from "./cluster.ts";
-import { addressOf, createHandle, createRootHandle, nodeMethods } from "./handle.ts";
+import { addressOf, createHandle, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
 import type { EmbeddedNode } from "./node.ts";
 import { READY_TIMEOUT_MS } from "./readiness.ts";
 
 const CONDITIONS: readonly ClusterCondition[] = ["ok", "failed over", "resharded"];
 const LAST_SLOT = 16_383;
+/** `fill` returns the names in an array, which cannot be longer. */
+const MAX_KEYS = 2 ** 32 - 1;
 
 /** A node of a cluster and the handle that users have of it. */
 export interface Member {
@@ -72,11 +74,16 @@ export function createClusterHandle(cluster: Cluster): EmbeddedCluster {
     until: async (what, timeoutMs) =>
       cluster.until(readCondition(what), handle, readTimeout(timeoutMs ?? READY_TIMEOUT_MS)),
     failover: async (replica) => cluster.failover(nodeOf("replica", replica)),
-    fill: async (count) => cluster.fill(readAmount("count", count)),
-    reset: () => cluster.reset(),
+    fill: async (count) =>
+      cluster.fill(
+        readNumber("count", count, `a number from 0 to ${MAX_KEYS}`, (n) => n >= 0 && n <= MAX_KEYS),
+      ),
+    reset: () => cluster.reset().catch(rethrowWithPath),
     addNode: async (options = {}) => {
       const { replicaOf } = readOptions("addNode", options, ["replicaOf"]);
-      return cluster.addNode(replicaOf === undefined ? undefined : nodeOf("replicaOf", replicaOf));
+      return cluster
+        .addNode(replicaOf === undefined ? undefined : nodeOf("replicaOf", replicaOf))
+        .catch(rethrowWithPath);
     },
     reshard: async (move) => {
       const { slots, to } = readOptions("reshard", move, ["slots", "to"]);

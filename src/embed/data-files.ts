@@ -9,7 +9,7 @@ export class DataFiles {
   readonly #hasSavePoints: boolean;
   readonly #aof: { readonly dir: string; readonly prefix: string } | undefined;
 
-  /** @param node as it is configured at its start */
+  /** @param node has just started */
   constructor({ config, directory, isLasting, persistence }: Node) {
     this.snapshotPath = persistence.path;
     this.#isTemporary = !isLasting;

@@ -1,8 +1,10 @@
 // Handles: the objects that the library returns. They are plain objects whose methods are closures, so a method can be detached
 // (`afterAll(cluster.stop)`), and spreading, serializing or printing a handle shows its public state and no internals.
+import { DiskError, placeAndReasonOf } from "../io/disk.ts";
 import { fromUnicode } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { RequestFault } from "../server/client/faults.ts";
+import { StartError } from "../server/config/start-error.ts";
 import type { BreakableNode, EmbeddedServer } from "./api.ts";
 import {
   invalid,
@@ -58,7 +60,8 @@ export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Addre
     kill: () => node.kill(),
     stop: () => node.stop(),
     // The default keeps the function's length 0: Jest and Bun would take a parameter for a `done` callback.
-    restart: async (options = {}) => (readKeepData(options) ? node.restartWithData() : node.restart()),
+    restart: async (options = {}) =>
+      (readKeepData(options) ? node.restartWithData() : node.restart()).catch(rethrowWithPath),
     pause: () => node.pause(),
     resume: () => node.resume(),
     failOn: (value) => {
@@ -71,6 +74,11 @@ export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Addre
       node.running.faults.add({ ...readPattern(options), answer: readAmount("ms", options.ms) });
     },
   };
+}
+
+/** For operations that start nodes: the message of a DiskError lacks the path. */
+export function rethrowWithPath(error: unknown): never {
+  throw error instanceof DiskError ? new StartError(`cannot use ${placeAndReasonOf(error)}`) : error;
 }
 
 function readKeepData(value: unknown): boolean {

@@ -4,7 +4,7 @@
 //   const redis = new Redis.Cluster(cluster.ports.map((port) => ({ host: cluster.host, port })));
 //   ...
 //   await cluster.stop();
-import { absolute, DiskError, placeAndReasonOf, removeDirectory } from "../io/disk.ts";
+import { absolute, removeDirectory } from "../io/disk.ts";
 import { CommandLink } from "../launch/command-link.ts";
 import { join } from "../launch/join.ts";
 import { makeNodeDirectories } from "../launch/node-directories.ts";
@@ -21,7 +21,7 @@ import { ArgumentError } from "./arguments.ts";
 import { prepareClock } from "./clock.ts";
 import { createClusterHandle, createMember, type Member } from "./cluster-handle.ts";
 import { Cluster } from "./cluster.ts";
-import { addressOf, createRootHandle, nodeMethods } from "./handle.ts";
+import { addressOf, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
 import { makeWorkDirectory, startNode } from "./node-start.ts";
 import { ended, type EmbeddedNode } from "./node.ts";
 import { type Members, startMembers, startStranger } from "./members.ts";
@@ -51,8 +51,7 @@ async function start<Handle>(launch: () => Promise<Handle>): Promise<Handle> {
     return await launch();
   } catch (error) {
     if (error instanceof ArgumentError) throw new StartError(error.message);
-    if (error instanceof DiskError) throw new StartError(`cannot use ${placeAndReasonOf(error)}`);
-    throw error;
+    return rethrowWithPath(error);
   }
 }
 

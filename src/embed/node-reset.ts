@@ -102,10 +102,12 @@ export function restoreSettings(node: Node, settings: Settings): boolean {
  */
 export function disconnectStatefulClients(node: Node, memberPorts: readonly number[]): void {
   inDomain(node, () => {
-    const strangers = node.replication.master.replicas.filter(({ port }) => !memberPorts.includes(port));
+    const foreignReplicas = node.replication.master.replicas.filter(
+      ({ port }) => !memberPorts.includes(port),
+    );
     for (const client of [
       ...[...node.clients.all()].filter(isStateful),
-      ...strangers.map((link) => link.client),
+      ...foreignReplicas.map((link) => link.client),
     ]) {
       client.end();
       client.closed();

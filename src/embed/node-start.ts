@@ -69,7 +69,7 @@ export async function startSentinelNode(
   });
 }
 
-/** @param port any free one unless said */
+/** @param port default: a free port */
 async function startOnFreePort(
   port: number | undefined,
   make: (port: number) => EmbeddedNode,
@@ -80,7 +80,7 @@ async function startOnFreePort(
       await node.start();
       return node;
     } catch (error) {
-      // Somebody else's port, or its bus port is: with none asked for, the next may do.
+      // The port or its bus port is in use. Try another one, unless the caller chose the port.
       if (!(error instanceof PortTaken) || port !== undefined || attempt === ATTEMPTS) throw error;
     }
   }
@@ -90,7 +90,7 @@ async function startOnFreePort(
 export const makeNode = (config: Config, isLasting: boolean): Node =>
   refusing(() => new Node(config, isLasting));
 
-/** Directives for masters and replicas alike: a replica has to tell its master the password that masters ask of everybody. */
+/** Directives for masters and replicas alike: `requirepass` also becomes `masterauth`, so that replicas can authenticate. */
 export function forReplication(config: Directives): Directives {
   const password = config["requirepass"];
   return password === undefined ? config : { masterauth: String(password), ...config };

@@ -22,7 +22,7 @@ export class EmbeddedNode {
   readonly #changes = new Sequence();
   #pendingChanges = 0;
   #isClosed = false;
-  readonly files: DataFiles;
+  #files: DataFiles | undefined;
 
   /**
    * @param node is yet to be started
@@ -35,19 +35,23 @@ export class EmbeddedNode {
     readonly dir: string,
     private readonly ownsDir: boolean,
     private readonly onCrash: OnCrash = tellOperator,
-  ) {
-    this.files = new DataFiles(node);
-  }
+  ) {}
 
   /** Rejects with a StartError when it cannot serve; it does not run then. */
   async start(): Promise<void> {
     const { node, onCrash } = this;
     trackNode(node);
     await node.start();
+    this.#files = new DataFiles(node); // a node that shares its directory chooses its file names at the start
     node.crashed = (cause) => {
       const error = cause instanceof Error ? cause : new Error(String(cause));
       queueMicrotask(() => onCrash(error, node.port)); // in nobody's middle, and what it throws is its own affair
     };
+  }
+
+  /** As of the last successful start. */
+  get files(): DataFiles {
+    return this.#files!;
   }
 
   get isRunning(): boolean {

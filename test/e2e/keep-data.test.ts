@@ -2,7 +2,9 @@
 import { expect, test } from "bun:test";
 import { mkdirSync } from "node:fs";
 import { type ClusterMember, startCluster, startSentinels, startServer } from "../../src/embed/index.ts";
+import { fileScope } from "../support/cleanup.ts";
 import { ask } from "../support/client.ts";
+import { tempDir } from "../support/temp.ts";
 
 test("a shard keeps its keys with keepData, and loses them without", async () => {
   await using cluster = await startCluster({ masters: 1 });
@@ -37,6 +39,17 @@ test("a killed node with persistence loads its files", async () => {
   await server.kill();
   await server.restart({ keepData: true });
   expect(await ask(server, "GET", "key")).toBe("value");
+});
+
+test("two servers in one directory keep their own keys", async () => {
+  const dir = tempDir(fileScope());
+  await using first = await startServer({ dir, config: { "cluster-config-file": "first.conf" } });
+  await using second = await startServer({ dir, config: { "cluster-config-file": "second.conf" } });
+  for (const server of [first, second]) await ask(server, "SET", "port", String(server.port));
+  for (const server of [first, second]) {
+    await server.restart({ keepData: true });
+    expect(await ask(server, "GET", "port")).toBe(String(server.port));
+  }
 });
 
 test("a paused master and a sentinel restart with keepData", async () => {

@@ -1,6 +1,6 @@
 // Wrong options and arguments of the library, as JavaScript callers can pass them: each error names the mistake.
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import {
   type EmbeddedCluster,
   startCluster,
@@ -73,6 +73,19 @@ test("numbers from environment variables and unset values are accepted", async (
   await cluster.until("ok", Infinity);
 });
 
+test("addNode, restart and reset name a directory that they cannot create", async () => {
+  const own = tempDir(fileScope());
+  await using cluster = await startCluster({ masters: 1, replicas: 0, dir: own });
+  const node = cluster.ownerOf("key");
+  writeFileSync(`${own}/node-2`, "");
+  await expect(cluster.addNode()).rejects.toThrow(`cannot use ${own}/node-2`);
+  await node.kill();
+  rmSync(node.dir, { recursive: true });
+  writeFileSync(node.dir, "");
+  for (const method of [node.restart, cluster.reset])
+    await expect(method()).rejects.toThrow(`cannot use ${node.dir}`);
+});
+
 describe("methods", () => {
   let cluster: EmbeddedCluster;
 
@@ -93,6 +106,7 @@ describe("methods", () => {
       [cluster.failover, [node.port], `replica must be one of cluster.nodes, not ${node.port}`],
       [cluster.fill, [], "count must be"],
       [cluster.fill, [-1], "not -1"],
+      [cluster.fill, [1e10], "count must be a number from 0 to 4294967295"],
       [cluster.addNode, [{ replicaof: node }], "did you mean 'replicaOf'?"],
       [cluster.addNode, [{ replicaOf: node.id }], "replicaOf must be one of cluster.nodes"],
       [cluster.reshard, [{ slots }], "to must be one of cluster.nodes, not undefined"],
