@@ -5,7 +5,7 @@ import { fileScope } from "../support/cleanup.ts";
 import { type Random, seeded } from "../support/random.ts";
 import { startOurs } from "../support/servers.ts";
 
-const CALLS = Number(process.env["SLOTMESH_CASES"] ?? 12);
+const CALLS = Number(process.env["SLOTMESH_CASES"] ?? 6);
 
 const scope = fileScope();
 

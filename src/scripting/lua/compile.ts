@@ -54,6 +54,7 @@ const POLLED: readonly (readonly [first: number, last: number])[] = [
   [225, 225], // the garbage collector's sweep
   [336, 356], // the parser
   [362, 384], // string interning and the string library
+  [385, 387], // resizing a table
   [395, 406], // the table library
   [463, 480], // memchr, memcmp, strcmp, strlen and similar
 ];
