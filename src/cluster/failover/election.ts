@@ -141,7 +141,7 @@ function reasonToStay(turn: Turn, manual: boolean): string | undefined {
   const ageMs = Math.max(0, turn.nowMs - sinceMs - options.nodeTimeoutMs);
   const limitMs = options.replicationPingPeriodSec * 1000 + options.nodeTimeoutMs * options.validityFactor;
   if (ageMs <= limitMs) return undefined;
-  return "it has not heard its master for too long; CLUSTER FAILOVER FORCE takes over all the same";
+  return "it has not heard its master for too long; start the master again, or accept losing its newer writes with CLUSTER FAILOVER FORCE";
 }
 
 /** The master stood still until this replica had caught up, and no copy is taking the place of that. */

@@ -30,7 +30,7 @@ export function whyItMayLackWrites({ state }: Turn): string | undefined {
   const { options, replication } = state;
   if (replication.acked === undefined ? options.writeAcks === 0 : replication.acked.isHolder)
     return undefined;
-  return "it may lack acknowledged writes; CLUSTER FAILOVER TAKEOVER takes over all the same";
+  return "it may lack acknowledged writes; start the master again, or accept losing them with CLUSTER FAILOVER TAKEOVER";
 }
 
 /** Whether this replica is known to have every acknowledged write; as long as it is not, siblings are asked. */

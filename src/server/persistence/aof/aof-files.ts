@@ -122,7 +122,7 @@ export class AofFiles {
     }
   }
 
-  /** Reads the manifest anew, or uses an old single file as the base where that is all there is. Throws StartError. */
+  /** Reads the manifest again, or uses an old single file as the base where that is all there is. Throws StartError. */
   open(): void {
     this.#knownIn = undefined;
     try {
