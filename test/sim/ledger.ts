@@ -16,10 +16,7 @@ export class Ledger {
   readonly #endings = new Map<number, Map<string, Set<Ending>>>();
   /** Masters that were replaced and do not know it yet. */
   readonly #deposed = new Set<SimNode>();
-  /**
-   * Masters that took over without having heard that slots were handed over whole, or that their master had taken some and
-   * lost them in its last moments: they have keys of these still.
-   */
+  /** Promoted replicas whose master took slots atomically and died before any node heard its claim. They still have those keys. */
   readonly uninformed = new Set<SimNode>();
   #lastVersion = 0;
 
@@ -126,14 +123,13 @@ export class Ledger {
 
   /**
    * A replica became a master in the place of another: what it holds is what there is.
-   * @param offset how far it had followed
    */
-  tookOver(heir: SimNode, master: NodeId | undefined, offset: number): void {
+  tookOver(heir: SimNode, master: NodeId | undefined): void {
     const old = this.world.nodes.find((node) => node.id === master);
     if (old === undefined) return;
     const { myself, slots: table } = heir.machine.state;
     const hasLost = heir.keys.slots.some((slot) => old.taken.has(slot) && table.owner(slot) !== myself);
-    if (offset < old.leavingOffset || hasLost || this.uninformed.has(old)) this.uninformed.add(heir);
+    if (hasLost || this.uninformed.has(old)) this.uninformed.add(heir);
     if (isMaster(old.machine.state.myself)) this.#deposed.add(old);
     this.forcedClaims.notePromotion(heir, old, this.#endings.keys());
     const { slots } = heir.machine.state;

@@ -72,7 +72,6 @@ export class Replication {
 
   note(node: SimNode, note: SlotsNote): void {
     node.offset++;
-    if (note.note === "leaving") node.leavingOffset = node.offset;
     if (note.note === "arrived") for (const slot of note.slots) node.taken.add(slot);
     this.#apply(node, note);
   }

@@ -41,8 +41,6 @@ export class SimNode {
   readonly leaving = new Map<number, NodeId>();
   /** Slots it has ever taken whole. */
   readonly taken = new Set<number>();
-  /** Where its stream said last that slots are being handed over whole. */
-  leavingOffset = 0;
   moves!: NodeMoves;
   readonly connections = new Set<SimConnection>();
   incarnation = 0;

@@ -490,11 +490,11 @@ export class World implements Surroundings {
         this.ledger.follows(node);
         return this.replication.follow(node, effect.node, effect.sharesHistory);
       case "promote": {
-        const { following, offset } = node;
+        const { following } = node;
         this.replication.promote(node);
         node.moves.settle();
         this.invariants.tookOver(node, following);
-        return this.ledger.tookOver(node, following, offset);
+        return this.ledger.tookOver(node, following);
       }
       case "emptyKeyspace":
         return this.replication.empty(node);

@@ -31,9 +31,8 @@ export function unrest(world: World): string | undefined {
 }
 
 /**
- * A replica that followed nobody while its master handed slots over, and then took over from it, has their keys still, as after
- * any other move; and so has the heir of a target that died as it took them, and was not heard. They are nobody's loss, and an
- * operator's affair.
+ * If a target dies as it takes slots, and no node hears its claim, its promoted replica keeps their keys: it cannot know that they
+ * are not the only copy. An operator deletes them.
  */
 function tidy(world: World): void {
   for (const node of world.ledger.uninformed) {
