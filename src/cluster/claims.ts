@@ -22,7 +22,7 @@ import {
   noteMemberRole,
   noteTakenSlots,
   rejoinShard,
-} from "./successor.ts";
+} from "./failover/successor.ts";
 import {
   bitmapsEqual,
   countSlots,

@@ -55,7 +55,7 @@ import { slotsIn } from "./bus/slot-bitmap.ts";
 import { isAlone, settleSlotsWithKeys, settleWhenDue } from "./solo.ts";
 import { noteReplicatedImports, noteResync, suspectDepartedKeys, verifyDepartures } from "./stale-keys.ts";
 import { ClusterState, randomId, type ReplicationFacts } from "./state.ts";
-import { ageShardChange, recallSuccessor } from "./successor.ts";
+import { ageShardChange, recallSuccessor } from "./failover/successor.ts";
 import { tick } from "./tick.ts";
 import { Turn, UNASKED_PER_TICK } from "./turn.ts";
 

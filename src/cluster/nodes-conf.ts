@@ -7,7 +7,7 @@
 // `disowned` is there while the owner of a slot, as far as this node knows, does not claim it: one that forgot that would speak for
 // the owner. `given` are slots that left this node's shard (see stale-keys.ts). `leaving` is there while another node may be taking slots of ours whole (see requests/handover.ts); redis-server reads over it.
 // `rivals` are the candidates for whose elections this node acknowledges no writes (see failover/heirs/withholding.ts).
-// `successor-<id> 1` names the replica that has taken some of the master's slots (see successor.ts). The id is part of the name because
+// `successor-<id> 1` names the replica that has taken some of the master's slots (see failover/successor.ts). The id is part of the name because
 // earlier releases skip an unknown variable only if its value is a number.
 // Newer Redis writes more after the host name; that is read over.
 import { rivalsOf } from "./failover/heirs/withholding.ts";
@@ -28,7 +28,7 @@ import { BUS_OFFSET } from "./options.ts";
 import { rangeText, slotRanges, type SlotRange } from "./bus/slot-bitmap.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { ClusterState } from "./state.ts";
-import { promotedMember } from "./successor.ts";
+import { promotedMember } from "./failover/successor.ts";
 
 /** In the order they are printed. `slave` is the protocol's word. */
 const FLAG_NAMES = [

@@ -6,7 +6,7 @@ import { endManual } from "./failover/manual-failover.ts";
 import { type ClusterNode, hasFailed, isMaster } from "./node.ts";
 import { markDeparted, suspectDepartedKeys } from "./stale-keys.ts";
 import { NOTHING_REPLICATED } from "./state.ts";
-import { isBeingReplaced, successorOf } from "./successor.ts";
+import { isBeingReplaced, successorOf } from "./failover/successor.ts";
 import type { Turn } from "./turn.ts";
 
 /**

@@ -30,7 +30,7 @@ import type { Reservation } from "./requests/reservations.ts";
 import type { ClusterOptions, Random } from "./options.ts";
 import type { Told, Wanted } from "./bus/publications.ts";
 import { SlotTable } from "./slot-table.ts";
-import type { ShardChange } from "./successor.ts";
+import type { ShardChange } from "./failover/successor.ts";
 
 /** How long a node stays forgotten: gossip about it is ignored meanwhile. */
 export const BLACKLIST_MS = 60_000;
@@ -206,7 +206,7 @@ export class ClusterState {
   readonly lostSlots = new Map<number, number>();
   /** We were replaced, and for so many ticks more what others claim of ours is taken for newer than what we have. */
   replacedTicks = 0;
-  /** Set while the shard's master is being replaced, as far as this node knows (see successor.ts). */
+  /** Set while the shard's master is being replaced, as far as this node knows (see failover/successor.ts). */
   shardChange: ShardChange | undefined;
   /** Epochs for slots that this node takes whole, or takes back. */
   readonly reservations = new Map<number, Reservation>();

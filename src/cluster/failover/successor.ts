@@ -3,18 +3,18 @@
 // A master that was drained follows the node that took the last slot, as in Redis. But a master that was replaced while it was away,
 // and any replica that missed the failover, must rejoin their own shard, which may have passed slots on since. Their claims arrive in
 // any order. The bus of Redis 7.0 carries no shard id, so the shard is identified by its members: the master and its replicas.
-import type { NodeId } from "./bus/message.ts";
-import { ping } from "./gossip/heartbeats.ts";
-import { RESTART_DELAY_MS } from "./health.ts";
-import { type ClusterNode, hasFailed, isMaster } from "./node.ts";
-import { becomeReplicaOf } from "./roles.ts";
-import type { ClusterState } from "./state.ts";
-import type { Turn } from "./turn.ts";
+import type { NodeId } from "../bus/message.ts";
+import { ping } from "../gossip/heartbeats.ts";
+import { RESTART_DELAY_MS } from "../health.ts";
+import { type ClusterNode, hasFailed, isMaster } from "../node.ts";
+import { becomeReplicaOf } from "../roles.ts";
+import type { ClusterState } from "../state.ts";
+import type { Turn } from "../turn.ts";
 
-/** A replaced master deletes the keys of lost slots after about 2 s (lost-slots.ts). Before that, its data set is complete. */
+/** A replaced master deletes the keys of lost slots after about 2 s (../lost-slots.ts). Before that, its data set is complete. */
 const COMPLETE_DATA_MS = 1500;
 
-/** What a node has learned about the replacement of its shard's master. Immutable, because a step may be undone (picture.ts). */
+/** What a node has learned about the replacement of its shard's master. Immutable, because a step may be undone (../picture.ts). */
 export interface ShardChange {
   readonly sinceMs: number;
   /** Former replicas of the master: they were promoted, or replicate another node. */
