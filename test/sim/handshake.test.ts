@@ -126,11 +126,11 @@ describe.each([
 
   test("random pauses, cuts and lost links never leave a join one-sided", () =>
     seeded((seeds) => {
-      for (let run = 0; run < 100; run++) joinAmidFaults(seeds.below(2 ** 31), compact);
+      for (let run = 0; run < 100; run++) joinDuringFaults(seeds.below(2 ** 31), compact);
     }));
 });
 
-function joinAmidFaults(seed: number, compact: boolean): void {
+function joinDuringFaults(seed: number, compact: boolean): void {
   const random = new Random(seed);
   const world = twoNodes(seed, compact);
   world.introduce("m0", "m1");
