@@ -18,6 +18,8 @@ export class Ledger {
   readonly #deposed = new Set<SimNode>();
   /** Promoted replicas whose master took slots atomically and died before any node heard its claim. They still have those keys. */
   readonly uninformed = new Set<SimNode>();
+  /** Slots that a promoted replica's master was importing. The importing state is not replicated, so nothing protects their keys. */
+  readonly #inheritedImports = new Map<SimNode, Set<number>>();
   #lastVersion = 0;
 
   readonly forcedClaims: ForcedClaims;
@@ -42,13 +44,15 @@ export class Ledger {
   /** A client's write is done. Where two nodes take writes for the same key, either may be what stays. */
   wrote(node: SimNode, slot: number, key: string, version: Ending, asking: boolean): void {
     this.forcedClaims.closeIfDecided(slot);
+    this.#inheritedImports.get(node)?.delete(slot);
     const endings = this.endings(slot, key);
     const owner = this.ownerOf(slot);
     const { migrating } = owner?.machine.state.slots ?? {};
     const isHis = asking
       ? owner !== undefined && migrating?.get(slot) === node.id && !owner.keys.has(slot, key)
       : owner === node;
-    if (isHis) endings.clear();
+    // A replaced target still accepts ASKING writes, which are lost when it learns of the failover.
+    if (isHis && !(asking && this.#deposed.has(node))) endings.clear();
     endings.add(version);
     // Once the source of a move is replaced its heir knows nothing of the move: what is deleted there may stand at the
     // target still, and nobody can tell that it should not.
@@ -65,6 +69,8 @@ export class Ledger {
   /** A node follows another: it takes nothing any more. */
   follows(node: SimNode): void {
     if (this.forcedClaims.leave(node)) for (const slot of this.#endings.keys()) this.#discard(node, slot);
+    for (const slot of this.#inheritedImports.get(node) ?? []) this.clearsForImport(node, slot);
+    this.#inheritedImports.delete(node);
     this.#deposed.delete(node);
     this.uninformed.delete(node);
   }
@@ -98,7 +104,13 @@ export class Ledger {
     if (this.forcedClaims.mayDiscard(node, slot)) this.#discard(node, slot);
   }
 
-  /** The loser of a forced claim drops its keys of a slot. Where its value was valid, the other masters' values become valid. */
+  /** A node is about to replace its keys of a slot with those of an atomic migration or a full sync. */
+  clearsForImport(node: SimNode, slot: number): void {
+    const isUnprotected = this.#inheritedImports.get(node)?.delete(slot) === true;
+    if (isUnprotected && node.keys.countIn(slot) > 0) this.#discard(node, slot);
+  }
+
+  /** A master drops its keys of a slot under a documented limit. Where its value was valid, the other masters' values become valid. */
   #discard(loser: SimNode, slot: number): void {
     for (const [key, endings] of this.#endings.get(slot) ?? []) {
       const own = loser.keys.get(slot, key);
@@ -132,12 +144,20 @@ export class Ledger {
     if (hasLost || this.uninformed.has(old)) this.uninformed.add(heir);
     if (isMaster(old.machine.state.myself)) this.#deposed.add(old);
     this.forcedClaims.notePromotion(heir, old, this.#endings.keys());
+    const inherited = new Set<number>();
+    this.#inheritedImports.set(heir, inherited);
     const { slots } = heir.machine.state;
     for (const [slot, keys] of this.#endings) {
       const isOwner = slots.owner(slot) === heir.machine.state.myself;
+      // The old master may have completed the import without announcing it.
+      const wasTarget =
+        old.machine.state.slots.importing.has(slot) ||
+        this.#inheritedImports.get(old)?.has(slot) === true ||
+        (claims(old, slot) && !old.machine.state.slots.leaving.has(slot));
+      if (wasTarget && !isOwner) inherited.add(slot);
       for (const [key, endings] of keys) {
         const theirs = old.keys.get(slot, key);
-        if (!isOwner && theirs === undefined) continue;
+        if (!isOwner && !wasTarget && theirs === undefined) continue;
         const own = heir.keys.get(slot, key);
         const others = this.holders(slot, key).filter(
           // The promoted replica of an import's target has the imported keys, but not the importing state.
@@ -152,7 +172,7 @@ export class Ledger {
         if (isOwner) endings.clear();
         for (const version of [own, theirs, ...versions]) if (version !== undefined) endings.add(version);
         // What an uninformed one has may be deleted.
-        if (own !== undefined) continue;
+        if (own !== undefined || (!isOwner && theirs === undefined)) continue;
         if (mayBeAbsent || others.every((node) => this.uninformed.has(node) || this.#deposed.has(node)))
           endings.add(undefined);
       }

@@ -20,6 +20,7 @@ export class MoveTarget {
     const { nodeTimeoutMs } = node.machine.state.options;
     this.machine = new SlotImport(nodeTimeoutMs / 2, world.nowMs);
     for (const slot of slots) {
+      world.ledger.clearsForImport(node, slot);
       for (const key of node.keys.in(slot)) world.replication.write(node, { slot, key, version: undefined });
       this.#deleteArrived(slot);
     }
