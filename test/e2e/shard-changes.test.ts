@@ -91,8 +91,12 @@ async function moveKeyByKey(from: ClusterMember, to: ClusterMember): Promise<voi
 
 async function replaceMaster({ master, replica }: Shards): Promise<void> {
   await master.kill();
-  await ok(replica, "CLUSTER", "FAILOVER", "FORCE");
-  await eventually(() => replica.role === "master", LIMIT_MS);
+  // A manual failover expires after 5 s, which a busy machine may exceed. Each request extends it.
+  const isPromoted = async (): Promise<boolean> => {
+    await ask(replica, "CLUSTER", "FAILOVER", "FORCE");
+    return replica.role === "master";
+  };
+  await eventually(isPromoted, LIMIT_MS, "the replica is promoted");
 }
 
 describe.each([
