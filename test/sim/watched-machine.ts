@@ -1,7 +1,8 @@
 // A node's machine, and what the invariants want to see of it: what it hears and what it says.
-import type { BusMessage } from "../../src/cluster/bus/message.ts";
+import type { BusMessage, LinkId } from "../../src/cluster/bus/message.ts";
 import type { ClusterEffect, ClusterEvent } from "../../src/cluster/events.ts";
 import type { ClusterMachine } from "../../src/cluster/machine.ts";
+import { isInHandshake } from "../../src/cluster/node.ts";
 import type { Answer, ClusterRequest } from "../../src/cluster/requests/request.ts";
 
 export class WatchedMachine implements ClusterMachine {
@@ -26,9 +27,16 @@ export class WatchedMachine implements ClusterMachine {
   }
 
   step(event: ClusterEvent, nowMs: number): readonly ClusterEffect[] {
+    const isTakenIn = event.type === "received" && !this.#endsRedundantHandshake(event.link, event.message);
     const effects = this.#watch(this.machine.step(event, nowMs));
-    if (event.type === "received") this.heard(event.message);
+    if (isTakenIn) this.heard(event.message);
     return effects;
+  }
+
+  /** As in Redis, the reply to a MEET of a known node only ends the handshake. Its claims arrive with the next heartbeat. */
+  #endsRedundantHandshake(link: LinkId, { header }: BusMessage): boolean {
+    const node = this.state.links.get(link)?.node;
+    return node !== undefined && isInHandshake(node) && this.state.nodes.has(header.sender);
   }
 
   ask(request: ClusterRequest, nowMs: number): { answer: Answer; effects: readonly ClusterEffect[] } {
