@@ -114,7 +114,7 @@ export class Invariants {
    * A node took a heartbeat in: once a master claimed a slot under a greater epoch, the node does not serve it; and if
    * both own it under one epoch, the one with the smaller id has gone higher.
    */
-  heard(node: SimNode, { header, body }: BusMessage): void {
+  heard(node: SimNode, { header, body }: BusMessage, deferredCollisions: boolean): void {
     if (this.watched.size === 0 || header.master !== null) return;
     if (body.type !== "ping" && body.type !== "pong") return;
     const { state } = node.machine;
@@ -125,7 +125,7 @@ export class Invariants {
     if (state.nodes.get(sender)?.configEpoch !== configEpoch) return;
     if (configEpoch === myself.configEpoch) {
       if (myself.id > sender || state.saveFault !== undefined) return; // the sender goes higher, or this node once it can save
-      if (mayBeReplaced(state)) return; // this node goes higher once it has heard from the cluster
+      if (deferredCollisions || mayBeReplaced(state)) return; // this node goes higher once it has heard from the cluster
       for (const slot of this.watched)
         if (hasSlot(slots, slot) && state.slots.owner(slot) === myself)
           this.world.fail(

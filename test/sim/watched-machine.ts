@@ -1,5 +1,6 @@
 // A node's machine, and what the invariants want to see of it: what it hears and what it says.
 import type { BusMessage, LinkId } from "../../src/cluster/bus/message.ts";
+import { mayBeReplaced } from "../../src/cluster/claims.ts";
 import type { ClusterEffect, ClusterEvent } from "../../src/cluster/events.ts";
 import type { ClusterMachine } from "../../src/cluster/machine.ts";
 import { isInHandshake } from "../../src/cluster/node.ts";
@@ -16,7 +17,7 @@ export class WatchedMachine implements ClusterMachine {
   constructor(
     private readonly machine: ClusterMachine,
     private readonly speaking: BusMessage[],
-    private readonly heard: (message: BusMessage) => void,
+    private readonly heard: (message: BusMessage, deferredCollisions: boolean) => void,
   ) {
     this.state = machine.state;
     this.serveHere = machine.serveHere;
@@ -28,8 +29,9 @@ export class WatchedMachine implements ClusterMachine {
 
   step(event: ClusterEvent, nowMs: number): readonly ClusterEffect[] {
     const isTakenIn = event.type === "received" && !this.#endsRedundantHandshake(event.link, event.message);
+    const deferredCollisions = isTakenIn && mayBeReplaced(this.state); // this very message may end that state
     const effects = this.#watch(this.machine.step(event, nowMs));
-    if (isTakenIn) this.heard(event.message);
+    if (isTakenIn) this.heard(event.message, deferredCollisions);
     return effects;
   }
 

@@ -411,8 +411,8 @@ export class World implements Surroundings {
     const random = seeded(Math.floor(this.random() * 2 ** 32));
     const nowMs = this.clockOf(node);
     const machine = createMachine(saved, random, this.#options(node), view, nowMs);
-    node.machine = new WatchedMachine(machine, node.speaking, (message) =>
-      this.invariants.heard(node, message),
+    node.machine = new WatchedMachine(machine, node.speaking, (message, deferredCollisions) =>
+      this.invariants.heard(node, message, deferredCollisions),
     );
     node.epochSeen = 0;
     const handlers: BusHandlers = {
