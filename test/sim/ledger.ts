@@ -51,8 +51,9 @@ export class Ledger {
     const isHis = asking
       ? owner !== undefined && migrating?.get(slot) === node.id && !owner.keys.has(slot, key)
       : owner === node;
-    // A replaced target still accepts ASKING writes, which are lost when it learns of the failover.
-    if (isHis && !(asking && this.#deposed.has(node))) endings.clear();
+    // A replaced master may still accept writes, which are lost when it learns of the failover.
+    const isReplaced = asking ? this.#deposed.has(node) : this.#isReplacedOwner(node, slot);
+    if (isHis && !isReplaced) endings.clear();
     endings.add(version);
     // Once the source of a move is replaced its heir knows nothing of the move: what is deleted there may stand at the
     // target still, and nobody can tell that it should not.
