@@ -342,18 +342,25 @@ test("replicas of either kind have them, from a copy and as they change", async 
   }
 }, 60_000);
 
-test("a copy with libraries comes again once the function has ended that runs", async () => {
+test("a full sync replaces the libraries only after the running function has ended", async () => {
   const endless =
     "redis.register_function{function_name='endless', callback=function() while true do end end, flags={'no-writes'}}";
   const server = await startSubject(scope, { "cluster-enabled": "no", "busy-reply-threshold": 20 });
   const [replica, caller] = [await server.connect(), await server.connect()];
   await (await judgeServer.connect()).text("FUNCTION", "LOAD", "REPLACE", library(one("return 1")));
   await replica.text("FUNCTION", "LOAD", library(endless, "mine"));
-  await replica.ok("REPLICAOF", "127.0.0.1", judgeServer.port);
-  const ended = caller.reply("FCALL", "endless", 0);
-  await eventually(() => server.child.output.includes("BUSY a function is running"), 10_000);
+  const master = await judgeServer.connect();
+  const handshakes = async (): Promise<number> =>
+    (await master.text("CLIENT", "LIST")).split("cmd=ping").length;
+  const before = await handshakes();
+  const ended = caller.pipeline([
+    ["REPLICAOF", "127.0.0.1", judgeServer.port],
+    ["FCALL", "endless", 0],
+  ]);
+  await eventually(async () => (await handshakes()) > before, 10_000, "the replica has connected");
+  expect(await replica.ask("PING")).toStartWith("-BUSY");
   await replica.ok("FUNCTION", "KILL");
-  expect((await ended).raw.toString()).toContain("killed by user");
+  expect((await ended)[1]!.raw.toString()).toContain("killed by user");
   await eventually(
     async () => (await replica.text("INFO", "replication")).includes("link_status:up"),
     10_000,
