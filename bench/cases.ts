@@ -73,7 +73,7 @@ export const CASES: Readonly<Record<string, Case>> = {
     topic: "Lua scripts and BullMQ jobs",
     needs: ["redis-server", "redis-benchmark"],
   },
-  memory: { run: memory, seconds: 20, topic: "memory per key", needs: ["redis-server"] },
+  memory: { run: memory, seconds: 40, topic: "memory per key", needs: ["redis-server"] },
   pauses: { run: pauses, seconds: 600, topic: "latency with 5 million keys", needs: ["redis-server"] },
   elements: { run: elements, seconds: 600, topic: "memory per collection element", needs: ["redis-server"] },
   start: { run: start, seconds: 15, topic: "startup time", needs: ["redis-cli"] },
@@ -144,9 +144,9 @@ export const CASES: Readonly<Record<string, Case>> = {
 export const HEADLINE: Readonly<Record<string, Case>> = {
   crc16: CASES["crc16"]!,
   start: CASES["start"]!,
-  wire: { ...CASES["wire"]!, run: (options) => wire(options, 0.5), seconds: 90 },
+  wire: { ...CASES["wire"]!, run: (options) => wire(options, 0.5), seconds: 110 },
   memory: CASES["memory"]!,
-  failover: { ...CASES["failover"]!, run: (options) => failover(options, 1), seconds: 50 },
+  failover: { ...CASES["failover"]!, run: (options) => failover(options, 1), seconds: 40 },
 };
 
 /** Resolves the names of the command line. Throws an Error for an unknown name. */
