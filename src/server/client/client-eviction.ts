@@ -35,7 +35,9 @@ export class ClientEviction {
     if (total <= this.#limitBytes) return;
     const candidates = counted.filter(({ isEvictable }) => isEvictable);
     for (const client of candidates.toSorted((a, b) => takes.get(b)! - takes.get(a)!)) {
-      client.close(`clients take ${total} bytes, more than maxmemory-clients allows, and this one most`);
+      client.close(
+        `Evicting client with the highest memory use: all clients use ${total} bytes, above maxmemory-clients`,
+      );
       this.parts.stats.totals.evictedClients++;
       total -= takes.get(client)!;
       if (total <= this.#limitBytes) return;

@@ -39,7 +39,7 @@ export interface ClientHost {
 /** The connection behind a client as handlers see it: all clients of a node are such. */
 export function connectionOf(client: Client): ClientConnection {
   if (client instanceof ClientConnection) return client;
-  throw new Error(`client ${client.id} is no connection of this node`);
+  throw new Error(`client ${client.id} is not a ClientConnection`);
 }
 
 /** What is written is logged for replicas and for the append-only file. */
@@ -432,7 +432,8 @@ export class ClientConnection implements Client, ConnectionUser {
 
   holdChunk(chunk: Uint8Array): void {
     this.#held.add(chunk);
-    if (this.#held.byteCount > this.inputLimit) this.close("its requests exceed client-query-buffer-limit");
+    if (this.#held.byteCount > this.inputLimit)
+      this.close("reached max query buffer length (client-query-buffer-limit)");
   }
 
   /** Goes on with what was put aside, unless it waits for an answer. */

@@ -37,7 +37,7 @@ export class RequestFaults {
   /** Throws an Error when there is no such command. */
   add(fault: RequestFault): void {
     const row = this.parts.table.named(fault.command);
-    if (row === undefined) throw new Error(`there is no command '${fault.command}'`);
+    if (row === undefined) throw new Error(`unknown command '${fault.command}'`);
     const ids = [row, ...row.subcommands].map(({ id }) => id);
     this.#faults.push({ ids, fault, left: fault.times });
     this.#setGate();

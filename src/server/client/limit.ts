@@ -27,7 +27,7 @@ export function limitClients(config: Config, log: Log): void {
   if (files.now < wanted) {
     if (files.now <= RESERVED_FILES) {
       throw new StartError(
-        `'ulimit -n' is ${files.now}, too few open files for a server to start: raise it to at least ${wanted}`,
+        `the open file limit ('ulimit -n') of ${files.now} is too low to start the server: raise it to at least ${wanted}`,
       );
     }
     limit = files.now - RESERVED_FILES;
@@ -38,7 +38,7 @@ export function limitClients(config: Config, log: Log): void {
     );
     config.record("maxclients", [String(limit)]);
   } else if (files.now > files.before) {
-    log.write("notice", `Increased the limit of open files from ${files.before} to ${files.now}`);
+    log.write("notice", `Increased maximum number of open files from ${files.before} to ${files.now}`);
   }
   config.onChange("maxclients", (count) => {
     if (count > limit) {

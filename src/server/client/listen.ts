@@ -24,7 +24,7 @@ export async function listenOnAll(
   try {
     for (const result of results) if (result.status === "rejected") throw result.reason;
     if (listeners.length === 0)
-      throw new StartError(`cannot listen on port ${port}: no address of bind is usable`);
+      throw new StartError(`Failed listening on port ${port}: none of the 'bind' addresses is available`);
   } catch (error) {
     for (const listener of listeners) listener.stop();
     throw error;
@@ -48,14 +48,14 @@ export async function listenOnPath(
   const open = (): Promise<Listener> => listenAt(path, shown, options);
   try {
     // To ask loads a part of the runtime, which takes longer than all the rest.
-    if (exists(path) && (await isServed(path))) throw new Error("another process uses it");
+    if (exists(path) && (await isServed(path))) throw new Error("the socket is in use by another process");
     removeSocket(path);
     const socket = await (domain === undefined ? open() : domain.within(open));
     if (mode !== 0) setMode(path, mode);
     return socket;
   } catch (error) {
-    const reason = codeOf(error) === "EINVAL" ? "its path is too long" : reasonOf(error);
-    throw new StartError(`cannot open the unix socket ${path}: ${reason}`);
+    const reason = codeOf(error) === "EINVAL" ? "the path is too long" : reasonOf(error);
+    throw new StartError(`Failed opening Unix socket ${path}: ${reason}`);
   }
 }
 
@@ -71,7 +71,7 @@ function apart(hosts: readonly string[]): readonly string[] {
   if (![...machineAddresses()].some((address) => address.includes(":"))) return hosts;
   if (hosts.some((word) => addressOf(word) === "0.0.0.0")) return hosts.filter((word) => !isIpv4(word));
   throw new StartError(
-    "Deno listens on all IPv6 addresses together with all IPv4 ones: bind * ::*, or name those of IPv6",
+    "Deno cannot bind '::*' together with specific IPv4 addresses: use 'bind * ::*', or list specific IPv6 addresses",
   );
 }
 
@@ -84,7 +84,7 @@ async function listenOn(word: string, port: number, options: ListenOptions): Pro
   } catch (error) {
     const code = codeOf(error);
     if (isOptional && code !== "EADDRINUSE") return undefined;
-    const text = `cannot listen on ${host}:${port}: ${reasonOf(error)}`;
+    const text = `Failed listening on port ${port} (${host}): ${reasonOf(error)}`;
     throw code === "EADDRINUSE" ? new PortTaken(text, port) : new StartError(text);
   }
 }

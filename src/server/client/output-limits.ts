@@ -32,13 +32,15 @@ export class OutputLimits {
     const { hardBytes, softBytes, softSeconds } = this.#limits[kind];
     if (hardBytes === 0 && softBytes === 0) return;
     const outputBytes = client.outputBytes + Math.max(0, aheadBytes - FREE_BYTES);
-    if (hardBytes > 0 && outputBytes >= hardBytes) return client.close("output buffer limit");
+    if (hardBytes > 0 && outputBytes >= hardBytes)
+      return client.close("overcoming of output buffer limits (client-output-buffer-limit, hard limit)");
     if (softBytes === 0 || outputBytes < softBytes) {
       this.#overSoftSinceMs.delete(client);
       return;
     }
     const since = this.#overSoftSinceMs.get(client);
     if (since === undefined) this.#overSoftSinceMs.set(client, nowMs);
-    else if (nowMs - since > softSeconds * 1000) client.close("output buffer limit");
+    else if (nowMs - since > softSeconds * 1000)
+      client.close("overcoming of output buffer limits (client-output-buffer-limit, soft limit)");
   }
 }

@@ -89,14 +89,14 @@ export class PeerLink {
       at = end + 1;
     }
     this.#rest = bytes.slice(at);
-    if (this.#rest.length > LONGEST_LINE) this.#end("what it says is no answer");
+    if (this.#rest.length > LONGEST_LINE) this.#end("protocol error: the reply line is too long");
   }
 
   #hear(line: string): void {
     if (!this.#awaitsWelcome) return this.user.heard(line);
     this.#awaitsWelcome = false;
     if (line === "+OK") this.user.connected();
-    else this.#end(`it refuses masterauth: ${line.slice(1)}`);
+    else this.#end(`authentication with masterauth failed: ${line.slice(1)}`);
   }
 
   #end(reason: string): void {

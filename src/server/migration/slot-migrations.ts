@@ -121,12 +121,13 @@ export class NodeSlotMigrations implements SlotMigrations {
     const connection = connectionOf(client);
     this.parts.waiting.begin(connection, AGREEMENT_MS, {
       timedOut: () => {
-        throw new ReplyError("ERR the source does not answer");
+        throw new ReplyError("ERR timed out waiting for the source node");
       },
       ended: () => link.close(),
     });
     const refuse = (reason: string): void => {
-      const why = foreignRefusal(reason, "Source") ?? `the source does not agree: ${reason}`;
+      const why =
+        foreignRefusal(reason, "Source") ?? `the source node did not start the migration: ${reason}`;
       this.parts.waiting.refuse(connection, new ReplyError(`ERR ${why}`));
     };
     const words = rangeWords(ranges);
@@ -211,7 +212,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   get #cluster(): Cluster {
-    if (this.parts.cluster === undefined) throw new Error("slots move without a cluster");
+    if (this.parts.cluster === undefined) throw new Error("slot migration requires cluster mode");
     return this.parts.cluster;
   }
 
@@ -266,7 +267,7 @@ export class NodeSlotMigrations implements SlotMigrations {
       const refusal = refusalToTake(this.#cluster.state, slots, source);
       if (refusal !== undefined) return this.parts.waiting.refuse(client, new ReplyError(refusal.error));
       // They are its source's, which would not begin anew if it had not given up what it began before.
-      this.#giveUp(slots, { type: "closed", reason: "the source has begun anew" });
+      this.#giveUp(slots, { type: "closed", reason: "the source started a new migration of these slots" });
       if (!this.parts.arrivals.clear(slots)) {
         connection.send(STILL_CLEARING);
         return void after(CLEARING_REST_MS, begin);
@@ -336,7 +337,7 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   #report({ id, operation, source, target, phase, message }: SlotMigrationJob, slotCount: number): void {
     const where = operation === "export" ? `to ${target}` : `from ${source}`;
-    const text = `Move ${id} of ${slotCount} slots ${where}: ${phase}${message && `, ${message}`}`;
+    const text = `Slot migration ${id} of ${slotCount} slots ${where}: ${phase}${message && `, ${message}`}`;
     this.parts.log.write(phase === "failed" ? "warning" : "notice", text);
   }
 
@@ -347,7 +348,10 @@ export class NodeSlotMigrations implements SlotMigrations {
     for (const agreement of this.#agreements) {
       if (!agreement.open.delete(source)) continue;
       if (phase === "failed" || phase === "cancelled")
-        this.parts.waiting.refuse(agreement.client, new ReplyError(`ERR ${message || "it was cancelled"}`));
+        this.parts.waiting.refuse(
+          agreement.client,
+          new ReplyError(`ERR ${message || "the slot migration was cancelled"}`),
+        );
       else if (agreement.open.size === 0) {
         this.#agreements.delete(agreement);
         this.parts.waiting.answer(agreement.client, agreement.answer);

@@ -35,9 +35,10 @@ const AHEAD_BYTES = 1 << 18;
 /** Bytes handed to the socket before everybody else has a turn. */
 const TURN_BYTES = 1 << 20;
 
-const FLUSHED = "all keys of the source were deleted";
-const HELD = "writes are held at the source";
-const TOO_SLOW = "the target is slower than what is written here: client-output-buffer-limit replica";
+const FLUSHED = "the source was flushed";
+const HELD = "writes are paused on the source";
+const TOO_SLOW =
+  "the target cannot keep up with writes: the backlog exceeds the replica class of client-output-buffer-limit";
 
 export interface SlotSourceParts {
   readonly config: Config;
@@ -205,7 +206,7 @@ export class SlotSource {
   #connect(): void {
     const node = this.cluster.state.nodes.get(this.move.target);
     const closed = (reason: string): void => this.#feed({ type: "closed", reason });
-    if (node === undefined) return soon(() => closed("the target is not known any more"));
+    if (node === undefined) return soon(() => closed("the target is no longer a known node"));
     const link = new PeerLink(this.parts.config, node, this.cluster.state.options.nodeTimeoutMs, {
       connected: () => this.#feed({ type: "connected" }),
       heard: (line) => {

@@ -96,7 +96,7 @@ export class SlotTarget {
     if (this.machine.isOver) return;
     // Nothing may reach the log then: a replica that takes over is to have all of it.
     if (this.parts.pauses.holdsWrites)
-      return this.#feed({ type: "closed", reason: "writes are held at the target" });
+      return this.#feed({ type: "closed", reason: "writes are paused on the target" });
     if (this.#copy.done) return this.#run(bytes);
     if (this.#copy.mustWait) return this.#wait(bytes);
     try {

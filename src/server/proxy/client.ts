@@ -241,7 +241,9 @@ export class ProxyClient implements ConnectionUser, Answered {
       case "everywhere":
         return sendIfAllowed(this, route.merge);
       case "refused":
-        throw new ReplyError("ERR this command concerns one server, and a proxy stands before many");
+        throw new ReplyError(
+          "ERR this command applies to a single server and is not supported by the proxy: send it directly to a shard",
+        );
       default:
         route satisfies never;
     }

@@ -52,7 +52,7 @@ export function split(client: ProxyClient, id: number, merge: Merge): void {
 export function sendIfAllowed(client: ProxyClient, merge: Merge): void {
   if (!client.pool.settings.fansOut)
     throw new ReplyError(
-      "ERR this command concerns all shards: the proxy passes it on with 'fan_out: yes' only",
+      "ERR this command runs on all shards: set 'fan_out: yes' in the proxy configuration to allow it",
     );
   sendEverywhere(client, merge);
 }

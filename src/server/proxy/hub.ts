@@ -32,7 +32,9 @@ const MESSAGES: Readonly<Record<string, Kind>> = {
   smessage: "shard",
 };
 const CONFIRMATIONS: ReadonlyMap<string, Kind> = new Map(KINDS.map((kind) => [VERBS[kind][0], kind]));
-const NOBODYS_SLOT = new ReplyError("ERR the nodes do not agree who serves the slot of this channel");
+const NOBODYS_SLOT = new ReplyError(
+  "ERR too many redirections: the cluster nodes disagree about the owner of this channel's slot",
+);
 /** A master says so, unasked, when the slot of a channel leaves it. */
 const LOST = VERBS.shard[1];
 const PUSH = ">".charCodeAt(0);

@@ -131,7 +131,9 @@ export class Pool {
   sendAway({ id, connection }: ProxyClient, unread: number): void {
     if (connection.isClosed) return;
     const place = formatAddress(connection.remoteAddress, connection.remotePort);
-    this.log.warn(`Client ${id} at ${place} has left ${unread} bytes unread and is sent away`);
+    this.log.warn(
+      `Closing client ${id} at ${place}: output buffer limit exceeded with ${unread} unread bytes`,
+    );
     connection.close();
   }
 

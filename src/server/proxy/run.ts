@@ -14,7 +14,7 @@ import { VERSION } from "../node/version.ts";
 import { Proxy } from "./proxy.ts";
 import { answerForNumbers, Workers } from "./workers.ts";
 
-const MISUSED = "it takes a file and --port, nothing else: see slotmesh proxy --help";
+const MISUSED = "expected one configuration file and an optional --port: see slotmesh proxy --help";
 /** Operators of Twemproxy change its log with them. */
 const SIGNALS_OF_TWEMPROXY = ["SIGUSR1", "SIGUSR2", "SIGTTIN", "SIGTTOU"] as const;
 /** How often the file is looked at. */
@@ -77,10 +77,10 @@ function limitClients(): void {
 async function takeUp(proxy: Proxy, log: Log, read: () => readonly PoolSettings[]): Promise<void> {
   try {
     await proxy.apply(read());
-    log.notice("The configuration file was read again");
+    log.notice("Configuration reloaded");
     tell(proxy, log);
   } catch (error) {
-    log.warn(`The configuration stays as it was: ${reasonOf(error)}`);
+    log.warn(`Configuration reload failed, keeping the previous configuration: ${reasonOf(error)}`);
   }
 }
 
@@ -90,7 +90,9 @@ function tell(proxy: Proxy, log: Log): void {
     const names = settings.shards.map(({ name }) => name);
     const shards = names.length === 0 ? "a cluster" : names.join(", ");
     const [place, flag] = path === undefined ? [`port ${port}`, `-p ${port}`] : [path, `-s ${path}`];
-    log.notice(`Pool ${settings.name}: ${place}, before ${shards}. Try: redis-cli ${flag} set key value`);
+    log.notice(
+      `Pool ${settings.name}: listening on ${place}, proxying to ${shards}. Try: redis-cli ${flag} set key value`,
+    );
   }
 }
 
@@ -121,8 +123,8 @@ function poolsOf(file: string, port: number | undefined): readonly PoolSettings[
   if (port === undefined) return pools;
   const [only, another] = pools;
   if (only === undefined || another !== undefined)
-    throw new StartError(`--port is for one pool, and ${file} has ${pools.length}`);
+    throw new StartError(`--port requires exactly one pool, but ${file} defines ${pools.length}`);
   if (only.listen.path !== undefined)
-    throw new StartError(`--port is for a pool that listens on one, and that of ${file} has a unix socket`);
+    throw new StartError(`--port cannot be used: the pool in ${file} listens on a Unix socket`);
   return [{ ...only, listen: { ...only.listen, port } }];
 }

@@ -41,7 +41,7 @@ const LANE: Lane = { protocol: 2, database: 0 };
 export function scan(client: ProxyClient, args: Args): void {
   if (client.transaction.isOpen)
     return client.transaction.spoil(
-      new ReplyError("ERR SCAN goes from shard to shard, a transaction does not"),
+      new ReplyError("ERR the proxy does not support SCAN inside a transaction"),
     );
   const cursor = cursorAt(args, 1);
   const { slots, shards } = client.shardSet;
@@ -79,7 +79,9 @@ function step(
     if (head === null) return giveWhole(answer, reply);
     const cursor = after(BigInt(head[1]!));
     if (cursor >= CURSORS)
-      return answer.fail(new ReplyError("ERR a shard's cursor leaves no room for the proxy's"));
+      return answer.fail(
+        new ReplyError("ERR the SCAN cursor of a shard is too large for the proxy to encode"),
+      );
     const text = String(cursor);
     const told = bytesOf(`*2\r\n$${text.length}\r\n${text}\r\n`);
     giveWhole(answer, joinBytes([told, reply.subarray(head[0].length)]));

@@ -35,7 +35,7 @@ export function select(client: ProxyClient, args: Args): void {
     const refusal = told.find((reason) => reason !== undefined && reason !== UNREACHED);
     if (refusal !== undefined) return answer.fail(new ReplyError(refusal));
     if (!told.includes(undefined))
-      return answer.fail(new ReplyError("ERR no shard can tell whether there is such a database"));
+      return answer.fail(new ReplyError("ERR cannot select the database: no shard is reachable"));
     if (!told.includes(UNREACHED)) databases.add(database);
     choose(client, database, answer);
   });

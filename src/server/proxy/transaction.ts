@@ -93,7 +93,9 @@ export class Transaction {
     if ((table.flags[id]! & flagBit.no_multi) !== 0) throw NOT_IN_TRANSACTION;
     const { type } = routes.of[id]!;
     if (type !== "whole" && type !== "split")
-      throw new ReplyError("ERR a transaction behind a proxy is for commands with keys");
+      throw new ReplyError(
+        "ERR the proxy does not support this command inside a transaction: it cannot be routed to a single shard",
+      );
     const place = this.client.placeOfAll(id);
     if (place !== (this.#place ?? place))
       throw new ReplyError("CROSSSLOT the keys of a transaction belong to different shards");
@@ -120,7 +122,7 @@ export class Transaction {
     if (watch.place !== place) {
       watch.link.send(unheard, UNWATCH);
       throw new ReplyError(
-        "CROSSSLOT the keys of a transaction and those it watches belong to different shards",
+        "CROSSSLOT the keys of the transaction and the watched keys belong to different shards",
       );
     }
     // What has changed since the connection was lost nobody knows: as good as a change.

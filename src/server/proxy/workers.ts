@@ -62,7 +62,7 @@ export class Workers {
     void child.ended.then(() => {
       this.#workers.delete(worker);
       if (this.#isStopping) return;
-      this.log.warn(`Worker ${child.pid} has ended and is started again`);
+      this.log.warn(`Worker ${child.pid} exited; restarting it`);
       after(RESTART_MS, () => this.#startOne());
     });
   }

@@ -75,7 +75,7 @@ export class Dispatcher {
   /** Runs every whole request of a client's chunk and sends the replies. */
   receive(client: ClientConnection, chunk: Uint8Array): void {
     if (client.isHeld) return client.holdChunk(chunk);
-    if (!client.input.receive(chunk)) return client.close("out of memory for its requests");
+    if (!client.input.receive(chunk)) return client.close("out of memory for the query buffer");
     const { stats } = this.parts;
     stats.totals.reads++;
     stats.totals.inputBytes += chunk.length;
@@ -118,7 +118,7 @@ export class Dispatcher {
     if (client.isFinishing || client.isHeld) input.release();
     else input.keep();
     if (client.isFinishing) this.parts.transactions.left(client);
-    if (client.isOverInputLimit) client.close("its requests exceed client-query-buffer-limit");
+    if (client.isOverInputLimit) client.close("reached max query buffer length (client-query-buffer-limit)");
     requests.trim();
   }
 

@@ -32,7 +32,10 @@ export class Refusals {
   unknown(client: ClientConnection): void {
     const { table, args, replies, stats, tracking } = this.parts;
     // What a browser sends: no client of ours, and maybe one that was tricked into talking to us.
-    if (args.is(0, "POST") || args.is(0, "HOST:")) return client.close("possible cross-protocol attack");
+    if (args.is(0, "POST") || args.is(0, "HOST:"))
+      return client.close(
+        "Possible SECURITY ATTACK detected: received POST or Host:, which suggests Cross Protocol Scripting",
+      );
     if (client.onUnknown?.(args.text(0)) === true) return;
     if (client.transaction === undefined) client.asking = false;
     else client.transaction.isAborted = true;

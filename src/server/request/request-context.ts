@@ -72,7 +72,7 @@ export class RequestContext implements Context {
   }
 
   get client(): ClientConnection {
-    if (this.#client === undefined) throw new Error("no request is being served");
+    if (this.#client === undefined) throw new Error("the request context was used outside of a request");
     return this.#client;
   }
 

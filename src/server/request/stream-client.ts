@@ -12,14 +12,17 @@ import { NEEDS_CLIENT } from "../client/gates.ts";
 /** What may be among them that leaves our keys alone whether we know it or not. */
 const HARMLESS = new Set(["PUBLISH", "SPUBLISH", "SCRIPT"]);
 
-const NO_DATABASE = "keys of a database this server does not have";
+const NO_DATABASE = "keys for a database that this server does not have";
 /** Errors after which nothing that follows can be right, as what the requests hold. */
 const FAULTS: ReadonlyMap<string, string> = new Map([
-  [OUT_OF_MEMORY.message, "more than there is memory for here"],
+  [OUT_OF_MEMORY.message, "more data than fits in this server's memory"],
   [DATABASE_OUT_OF_RANGE.message, NO_DATABASE],
   [SELECT_IN_CLUSTER.message, NO_DATABASE],
-  [withClusterModeHint(SELECT_IN_CLUSTER.message), `${NO_DATABASE} (it needs 'cluster-enabled no')`],
-  [NOT_IN_STREAM.message, "what is no change"],
+  [
+    withClusterModeHint(SELECT_IN_CLUSTER.message),
+    `${NO_DATABASE} (multiple databases require 'cluster-enabled no')`,
+  ],
+  [NOT_IN_STREAM.message, "a command that is not a write"],
 ]);
 
 export interface StreamListener {
@@ -42,7 +45,7 @@ export function adoptStream(
     client.finish();
   };
   client.onUnknown = (name) => {
-    if (!HARMLESS.has(name.toUpperCase())) stop(`${name}, unknown here`);
+    if (!HARMLESS.has(name.toUpperCase())) stop(`the unknown command '${name}'`);
     return true;
   };
   client.onError = (text) => {

@@ -26,7 +26,7 @@ const MIN_OVERRUN_MS = 1000;
 
 /** Functions are told the same. */
 const KILLED: Verdict = { ends: "ERR Script killed by user with SCRIPT KILL..." };
-const TOO_LONG: Verdict = { ends: "ERR Script ran for too long where it cannot be suspended" };
+const TOO_LONG: Verdict = { ends: "ERR Script timed out at a point where it cannot be suspended" };
 
 export type ScriptKind = "SCRIPT" | "FUNCTION";
 

@@ -58,7 +58,7 @@ export class ClusterShards implements ShardSet, Redirects {
     private readonly log: Log,
     private readonly changed: () => void,
   ) {
-    this.#nobody = this.#create("of this slot", undefined);
+    this.#nobody = this.#create("for this slot", undefined);
     this.#owners = Array.from({ length: SLOT_COUNT }, () => [this.#nobody]);
     this.shards = settings.cluster.map((address) => this.#node(address));
     this.#ask();
@@ -175,7 +175,7 @@ export class ClusterShards implements ShardSet, Redirects {
         try {
           this.#hear(readSlots(readReply(reply), node.address?.host ?? ""), node);
         } catch (error) {
-          this.log.write("verbose", `Node ${node.name} tells no slots: ${String(error)}`);
+          this.log.write("verbose", `CLUSTER SLOTS failed on node ${node.name}: ${String(error)}`);
           this.#ask();
         }
       });

@@ -91,7 +91,7 @@ export class Feed {
     if (this.#isConnecting || this.#isClosed || this.#connection !== undefined) return;
     this.#retry?.stop();
     const { address } = this.shard;
-    if (address === undefined) return this.#failed("it is not known where it is");
+    if (address === undefined) return this.#failed("its address is unknown");
     this.#isConnecting = true;
     const opened = contained((connection: Connection) => {
       if (this.#isClosed || address !== this.shard.address) return connection.close();

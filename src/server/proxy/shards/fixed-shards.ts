@@ -91,7 +91,9 @@ export class FixedShards implements ShardSet {
     const { name } = shard;
     shard.ejectionCount++;
     shard.ejectedAtMs = nowMs();
-    this.log.warn(`Shard ${name} has failed: its keys go to others for ${retryAfterMs} ms`);
+    this.log.warn(
+      `Shard ${name} ejected after reaching its failure limit: its keys are routed to other shards for ${retryAfterMs} ms`,
+    );
     this.#retries[index] = after(retryAfterMs, () => this.#admit(index));
     this.#spread();
   }
@@ -101,7 +103,7 @@ export class FixedShards implements ShardSet {
     if (retry === undefined) return;
     retry.stop();
     this.#retries[index] = undefined;
-    this.log.notice(`Shard ${this.shards[index]!.name} is tried again`);
+    this.log.notice(`Shard ${this.shards[index]!.name} added back to the pool`);
     this.#spread();
   }
 

@@ -159,7 +159,7 @@ export class Link {
     if (!this.isSilent(limitMs)) return;
     this.#counts.timedOut++;
     this.destination.missed();
-    this.close(`no reply within ${limitMs} ms, and what was asked may have happened`);
+    this.close(`no reply within ${limitMs} ms; the command may have been executed`);
   }
 
   /** Whether nobody who waits for a reply, and not for an element of a list, has got one for so long. */
@@ -202,7 +202,7 @@ export class Link {
   #connect(): ReplyError | undefined {
     const { address } = this.destination;
     if (this.#hasEnded) return this.#error("the connection was closed");
-    if (address === undefined) return this.#error("it is not known where it is");
+    if (address === undefined) return this.#error("its address is unknown");
     if (this.#failure !== undefined && this.nowMs() < this.#failure.untilMs) return this.#failure.error;
     this.#early = [];
     const attempt = this.#early;
@@ -242,7 +242,7 @@ export class Link {
         if (hasEnded) this.#counts.lost++;
         else this.#counts.failed++;
         if (this.askedCount > 0) this.destination.missed();
-        this.close("the connection was lost, and what was asked may have happened");
+        this.close("the connection was lost; the command may have been executed");
       },
     };
     this.#greet(new Outbox(connection, () => false, SHARD_ROOM), this.#greetings());
@@ -292,7 +292,7 @@ export class Link {
       const asker = this.#asked.first;
       if (end === undefined || asker === undefined) {
         this.#counts.failed++;
-        return this.close("it sent what is no reply");
+        return this.close("protocol error: invalid or unexpected reply");
       }
       if (end < 0) return asker.take(chunk, at, chunk.length, false);
       this.#asked.shift();

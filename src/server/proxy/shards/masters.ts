@@ -32,7 +32,7 @@ export class Masters {
     const login = ["AUTH", ...(sentinelUser === "" ? [] : [sentinelUser]), sentinelPassword];
     this.#watchers = sentinels.map((sentinel) => {
       const place = formatAddress(sentinel.host, sentinel.port);
-      const complain = (why: string): void => log.write("warning", `Sentinel ${place} is of no use: ${why}`);
+      const complain = (why: string): void => log.write("warning", `Cannot use sentinel ${place}: ${why}`);
       return new Watcher(
         sentinel,
         sentinelPassword === "" ? undefined : login,
@@ -71,7 +71,7 @@ export class Masters {
       return;
     this.log.write(
       before === undefined ? "notice" : "warning",
-      `Shard ${name} is at ${formatAddress(address.host, address.port)} now`,
+      `The master of shard ${name} is now at ${formatAddress(address.host, address.port)}`,
     );
     shard.moveTo(address);
   }
@@ -180,7 +180,9 @@ class Watcher {
   #answered(name: string, value: ReplyValue): void {
     if (!Array.isArray(value)) {
       this.known.delete(name);
-      return this.#note(value instanceof Error ? value.message : `it watches no master ${name}`);
+      return this.#note(
+        value instanceof Error ? value.message : `it does not monitor a master named ${name}`,
+      );
     }
     this.#flaw = "";
     this.known.set(name, { host: String(value[0]), port: Number(value[1]) });

@@ -7,8 +7,8 @@ import { Link } from "./link.ts";
 
 /** Without a `timeout` of the pool. */
 const CONNECT_TIMEOUT_MS = 2000;
-const REPLACED = "another server is the master now, and what was asked may have happened";
-const REPLACES = "it is the master now, and what was asked of the one before may have happened";
+const REPLACED = "this node is no longer the master; the command may have been executed";
+const REPLACES = "the master changed; the previous master may have executed the command";
 /** A master that was replaced, and lives, tells those who wait within this time that it is none any more. */
 const REPLACED_MS = 1000;
 
