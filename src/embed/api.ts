@@ -2,49 +2,82 @@
 // test/unit/embed/api.test.ts holds index.ts to it.
 /// <reference lib="esnext.disposable" />
 
-/** A directive's value: `yes` or `no` for a boolean, several words for an array. */
+/**
+ * The value of a configuration directive. A boolean stands for `yes` or `no`. An array supplies several
+ * arguments.
+ */
 export type DirectiveValue = string | number | boolean | readonly (string | number)[];
 
-/** Directives of redis.conf by name: `{ maxmemory: "1gb", "cluster-node-timeout": 2000 }`. */
+/**
+ * Configuration directives, named as in redis.conf: `{ maxmemory: "1gb", "cluster-node-timeout": 2000 }`. The
+ * process-level directives `daemonize`, `pidfile` and `supervised` are rejected.
+ */
 export type Directives = Readonly<Record<string, DirectiveValue>>;
 
 /**
- * Told when a defect of slotmesh has ended the node on that port: its clients and peers see what `kill -9` would show them,
- * nothing is saved, and this process goes on. The node's log has more.
+ * Called when a node crashes because of an internal error. `port` identifies the node. Clients and other
+ * nodes see the same as after `kill -9`, and nothing is saved. The calling process keeps running. The node's
+ * log has the details.
  */
 export type OnCrash = (error: Error, port: number) => void;
 
-/** Why a node cannot start; its message is for the operator, in one line. */
+/**
+ * The reason why a node could not start, such as an invalid option, a port in use or an unusable directory.
+ * The message is one line.
+ */
 export declare class StartError extends Error {
-  /** Tells it from other errors where two copies of the package are loaded. */
+  /**
+   * Always `"StartError"`. Unlike `instanceof`, comparing the name also works when two copies of the package
+   * are loaded.
+   */
   override readonly name = "StartError";
 }
 
-/** For `startServer`. */
+/** Options for `startServer`. */
 export interface ServerOptions {
-  /** Any free one, unless said. */
+  /** TCP port for clients, from 1 to 65535. Default: a free port. */
   readonly port?: number | undefined;
-  /** Where its files are kept; a temporary directory, removed by `stop`, unless said. */
+  /**
+   * Directory for the server's files. It is created if necessary and is kept after `stop`. Default: a
+   * temporary directory that `stop` removes.
+   */
   readonly dir?: string | undefined;
-  /** The log goes to `node.log` in the directory unless `logfile` says otherwise (`""` = standard output). */
+  /**
+   * Configuration directives. The log goes to `node.log` in `dir` unless `logfile` is set (`""` means
+   * standard output). In a temporary directory, `save` defaults to `""`. Default: none.
+   */
   readonly config?: Directives | undefined;
-  /** Milliseconds to wait for the server to accept a connection. Default: 30 000. */
+  /**
+   * Milliseconds to wait for the server to accept a connection. `Infinity` disables the timeout. Default: 30
+   * 000.
+   */
   readonly timeoutMs?: number | undefined;
-  /** Unless it is given, standard error says so. */
+  /**
+   * Called if the server crashes because of an internal error. Default: print a message to standard error.
+   */
   readonly onCrash?: OnCrash | undefined;
 }
 
-/** Which requests of clients are meant. */
+/** Selects the client requests that `failOn` or `slowOn` affects. */
 export interface RequestPattern {
-  /** Its name, `"get"`; a subcommand's is `"client|list"`, and `"client"` stands for all of them. */
+  /**
+   * Command name, such as `"get"`. A subcommand is written `"client|list"`, and `"client"` matches all of its
+   * subcommands.
+   */
   readonly command: string;
-  /** One of the keys is this one, or matches; any request of the command unless said. */
+  /**
+   * Matches only requests with a key that equals this string or matches this regular expression. Default:
+   * every request of the command.
+   */
   readonly key?: string | RegExp | undefined;
-  /** The next so many, at least one; unless said all, until the node ends or its cluster is `reset`. */
+  /**
+   * Number of matching requests to affect, at least 1. Default: all of them, until the node stops or its
+   * cluster is `reset`.
+   */
   readonly times?: number | undefined;
 }
 
-/** For `restart`. */
+/** Options for `restart`. */
 export interface RestartOptions {
   /**
    * Saves a snapshot before the node stops, so that it keeps its keys and functions without persistence. If the snapshot cannot be
@@ -54,19 +87,26 @@ export interface RestartOptions {
   readonly keepData?: boolean | undefined;
 }
 
-/** A node that can be broken on purpose: others see what they would see of a process of its own. */
+/**
+ * An embedded node with methods for fault injection. Clients and other nodes see the same effects as if the
+ * node had its own process.
+ */
 export interface BreakableNode {
-  /** The address that it is reached at. */
+  /** Host address to connect to. */
   readonly host: string;
-  /** The port for clients. */
+  /** TCP port for clients. */
   readonly port: number;
-  /** Absolute path of its directory, which contains `node.log`. */
+  /** Absolute path of the node's directory, which contains `node.log`. */
   readonly dir: string;
-  /** Ends it at once, as `kill -9`: what it has not written to its files is gone. Nothing happens when it does not run. */
+  /**
+   * Stops the node immediately, like `kill -9`. Data that is not in its files is lost. Does nothing if the
+   * node is not running.
+   */
   kill(): Promise<void>;
   /**
-   * Ends it in order, as `SHUTDOWN`: replicas have what was written, and data is saved as `save` says. Rejects with an Error when it
-   * could not be saved; it has ended all the same.
+   * Shuts the node down gracefully, like `SHUTDOWN`: waits for replicas to catch up, and saves a snapshot if
+   * the `save` directive has save points. Rejects with an Error if the data could not be saved. The node
+   * stops in that case too.
    */
   stop(): Promise<void>;
   /**
@@ -78,155 +118,206 @@ export interface BreakableNode {
    */
   restart(options?: RestartOptions): Promise<void>;
   /**
-   * Has it stand still, as a process after `SIGSTOP`: connections stay open and new ones are taken, but nothing is answered. Throws
-   * an Error when it does not run.
+   * Pauses the node, like `SIGSTOP`. Connections stay open and new ones are accepted, but the node does not
+   * reply. Throws an Error if the node is not running.
    */
   pause(): void;
-  /** Has it go on, as after `SIGCONT`: it finds what came meanwhile. Nothing happens when it does not stand still. */
+  /**
+   * Resumes a paused node, like `SIGCONT`. The node then handles the input that arrived during the pause.
+   * Does nothing if the node is not paused.
+   */
   resume(): void;
   /**
-   * Has it refuse requests that it would run, with an error whose code comes first: `"TRYAGAIN Multiple keys request during rehashing of
-   * slot"`. What a script asks for is no request. Throws an Error when it does not run, or knows no such command.
+   * Makes the node reply to matching requests with an error instead of running them. Commands that a script
+   * calls are not affected. Throws an Error if the node is not running or the command is unknown.
    */
   failOn(requests: RequestPattern & { readonly error: string }): void;
-  /** Has requests wait so many milliseconds before they run, while it goes on with those of other clients. Throws as `failOn`. */
+  /**
+   * Delays matching requests before they run. The node keeps serving other clients. Throws an Error if the
+   * node is not running or the command is unknown.
+   */
   slowOn(requests: RequestPattern & { readonly ms: number }): void;
 }
 
-/** The time that all nodes of this process live by, whatever started them; the process itself goes on by its own. Fake timers do not affect it. */
+/**
+ * The clock that all embedded nodes in this process share, across all start functions. It does not affect the
+ * process's own `Date` and timers, and a test runner's fake timers do not affect it.
+ */
 export interface EmbeddedClock {
   /**
-   * Puts it so many milliseconds forward: keys expire, waits run out, and nodes that are silent are found and replaced. Resolves when
-   * that time has come: of each second but the last sixty nothing is noticed, as when a machine sleeps, and those take a second.
-   * `reset` and `restart` do not set it back. It returns to real time when a start function is called while no node is running.
+   * Advances the clock by `ms` milliseconds: keys expire, timeouts fire, and unresponsive nodes are detected
+   * and failed over. The last 60 seconds are simulated in small steps, which takes about one real second. Any
+   * time before that is skipped at once, as if the machine had been suspended. Resolves when the clock has
+   * reached the new time. Rejects with an Error unless `ms` is a finite number of 0 or more.
+   *
+   * `reset` and `restart` do not set the clock back. It returns to real time when a start function is called
+   * while no node is running.
    */
   advance(ms: number): Promise<void>;
 }
 
-/** A node alone, in this process. */
+/** A single server that runs in this process. Returned by `startServer`. */
 export interface EmbeddedServer extends BreakableNode {
-  /** Can be put forward. */
+  /** The clock of all embedded nodes, which tests can advance. */
   readonly clock: EmbeddedClock;
-  /** The port, for what works on servers and clusters alike. */
+  /** `port` as an array, for code that accepts either a server or a cluster. */
   readonly ports: [number];
-  /** As that of every node; a temporary directory goes with it, so that `restart` begins with nothing. */
+  /**
+   * Shuts the server down gracefully, like `SHUTDOWN`. A temporary directory is removed, so a later `restart`
+   * starts without data. Rejects with an Error if the data could not be saved. The server stops in that case
+   * too.
+   */
   stop(): Promise<void>;
-  /** `stop`, for `await using server = await startServer()`. */
+  /** Calls `stop`. Supports `await using server = await startServer()`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Starts one server: a node alone that serves every key. Rejects with a StartError when it cannot. */
+/**
+ * Starts a single server that serves all keys, in this process. Resolves when the server accepts connections.
+ * Rejects with a StartError if an option is invalid, the port is in use or the directory is unusable.
+ */
 export declare function startServer(options?: ServerOptions): Promise<EmbeddedServer>;
 
-/** For `startCluster`. */
+/** Options for `startCluster`. */
 export interface ClusterOptions {
-  /** 3 unless said. */
+  /** Number of masters, from 1 to 1000. Default: 3. */
   readonly masters?: number | undefined;
-  /** Per master; 1 unless said. */
+  /** Number of replicas per master, from 0 to 1000. Default: 1. */
   readonly replicas?: number | undefined;
-  /** Of the first node; the others' follow. Any free ones unless said. */
+  /**
+   * Client port of the first node. The other nodes use the ports that follow it. Each cluster bus port is 10
+   * 000 above the client port. Default: free ports.
+   */
   readonly port?: number | undefined;
-  /** Where the nodes' files are kept, for the next start as well; a temporary directory unless said. */
+  /**
+   * Directory for the nodes' files, with one subdirectory per node. It is kept after `stop`, and a later
+   * start with the same number of nodes reuses it. Default: a temporary directory that `stop` removes.
+   */
   readonly dir?: string | undefined;
-  /** Directives for every node. */
+  /**
+   * Configuration directives for every node. `requirepass` is also the default for `masterauth`. Default:
+   * none.
+   */
   readonly config?: Directives | undefined;
-  /** How long the nodes may take to agree, 30 s unless said. */
+  /**
+   * Milliseconds to wait for the cluster to become ready. `Infinity` disables the timeout. Default: 30 000.
+   */
   readonly timeoutMs?: number | undefined;
-  /** Told of each node that a defect of slotmesh has ended; the others go on without it. As a server's. */
+  /**
+   * Called for each node that crashes because of an internal error. The other nodes keep running. Default:
+   * print a message to standard error.
+   */
   readonly onCrash?: OnCrash | undefined;
 }
 
-/** Slots from the first to the last, both included. */
+/** An inclusive range of hash slots. */
 export interface SlotRange {
-  /** From 0. */
+  /** First slot, from 0 to 16383. */
   readonly start: number;
-  /** Up to 16383. */
+  /** Last slot, from `start` to 16383. */
   readonly end: number;
 }
 
-/** A node, as it sees itself at this moment. */
+/**
+ * A node of an embedded cluster. The properties are live and show the node's own view of the cluster; for a
+ * stopped node, its last view.
+ */
 export interface ClusterMember extends BreakableNode {
-  /** Its name in `CLUSTER NODES`. */
+  /** Node ID, as shown by `CLUSTER NODES`. */
   readonly id: string;
-  /** Changed by failovers. */
+  /** Current role. A failover changes it. */
   readonly role: "master" | "replica";
-  /** Port of a replica's master. */
+  /** Client port of this replica's master. Undefined for a master. */
   readonly masterPort: number | undefined;
-  /** Of a master. */
+  /** Slots that this master owns. Empty for a replica. */
   readonly slots: readonly SlotRange[];
 }
 
 /**
- * What a test can wait for.
- * - `"ok"`: every running node serves, reaches all others and agrees with them about the slots; replicas have what their masters
- *   had when the wait began.
- * - `"failed over"`: a replica has taken its master's place, and all who can be reached know. One that has done so before the
- *   wait began counts, unless it was waited for already.
- * - `"resharded"`: no slot is on its way from master to master, and all nodes know who has which.
+ * A condition that `until` can wait for.
+ * - `"ok"`: every running node reports `cluster_state:ok`, is connected to the other running nodes, and
+ *   agrees with them about slot ownership. Replicas have caught up with the writes that their masters
+ *   received before the wait.
+ * - `"failed over"`: a replica has been promoted, and every node that it can reach knows that. A failover
+ *   that happened before the call also counts, unless an earlier call has already waited for it.
+ * - `"resharded"`: no slot is being migrated, and all running nodes agree about slot ownership.
  */
 export type ClusterCondition = "ok" | "failed over" | "resharded";
 
-/** What changes in a cluster, as its nodes tell it of themselves. */
+/** A change in a cluster, as reported by `events`. Each event reflects the affected node's own view. */
 export type ClusterEvent =
-  /** A node has become a master, or the replica of another one. */
+  /** A node was promoted to master, or became a replica of a different master. */
   | {
       readonly type: "role";
       readonly node: ClusterMember;
       readonly role: "master" | "replica";
       readonly masterPort: number | undefined;
     }
-  /** Slots have another master, by a failover or because they were moved. */
+  /** Slots changed owner, through a failover or a migration. */
   | {
       readonly type: "slots";
       readonly slots: readonly SlotRange[];
       readonly from: ClusterMember | undefined;
       readonly to: ClusterMember;
     }
-  /** A node serves its clients, answers them with CLUSTERDOWN, or does not run. */
+  /** A node's state changed. */
   | { readonly type: "state"; readonly node: ClusterMember; readonly state: "ok" | "fail" | "down" };
 
-/** For `addNode`. */
+/** Options for `addNode`. */
 export interface AddedNode {
-  /** A master; the node is one without slots unless said. */
+  /** The master that the new node replicates. Default: none; the new node is a master without slots. */
   readonly replicaOf?: ClusterMember | undefined;
 }
 
-/** For `reshard`. */
+/** The slot migration that `reshard` performs. */
 export interface SlotMove {
-  /** All of one master's. */
+  /** Slots to migrate. They must all belong to the same master. */
   readonly slots: readonly SlotRange[];
-  /** The master that gets them. */
+  /** The master that receives the slots. */
   readonly to: ClusterMember;
 }
 
-/** Asked every few milliseconds until it gives true; while it throws, it counts as not met. */
+/**
+ * A custom condition for `until`. It is called every few milliseconds until it returns true. A call that
+ * throws or rejects counts as false.
+ */
 export type ClusterPredicate = (cluster: EmbeddedCluster) => boolean | Promise<boolean>;
 
-/** A cluster in this process. */
+/** A cluster that runs in this process. Returned by `startCluster`. */
 export interface EmbeddedCluster {
-  /** Can be put forward. */
+  /** The clock of all embedded nodes, which tests can advance. */
   readonly clock: EmbeddedClock;
-  /** The address that its nodes are reached at. */
+  /** Host address of all nodes. */
   readonly host: string;
-  /** Of all nodes, those made masters first. */
+  /**
+   * Client ports of all nodes: the initial masters, then the initial replicas, then nodes added with
+   * `addNode`.
+   */
   readonly ports: number[];
-  /** In the order of `ports`. */
+  /** All nodes, including stopped ones, in the order of `ports`. */
   readonly nodes: ClusterMember[];
   /**
-   * The master that serves this key now; during a failover, the one with the highest configEpoch. Throws an Error when no running node
-   * does.
+   * Returns the master that currently owns the key's slot. During a failover, that is the master with the
+   * highest configEpoch. Throws an Error if the slot has no owner or its owner is not running.
    */
   ownerOf(key: string | Uint8Array): ClusterMember;
-  /** A running replica of the key's master, if it has one. */
+  /** Returns a running replica of the master that owns the key's slot, or undefined if there is none. */
   replicaOf(key: string | Uint8Array): ClusterMember | undefined;
-  /** Waits until that is so. Rejects with an Error that says what was still missing when the time was up: 30 s unless said. */
+  /**
+   * Waits until the condition is met, for at most `timeoutMs` milliseconds. Default: 30 000. On timeout,
+   * rejects with an Error that describes what was still unmet. Also rejects if the cluster is stopped.
+   */
   until(what: ClusterCondition | ClusterPredicate, timeoutMs?: number): Promise<void>;
   /**
-   * Has a replica take its master's place without losing a write, as CLUSTER FAILOVER does. Resolves when all know; the former master
-   * is its replica then. Rejects with an Error when it cannot.
+   * Promotes a replica without losing writes, using `CLUSTER FAILOVER`. The former master becomes its
+   * replica. Resolves when all reachable nodes know the new master. Rejects with an Error if the failover is
+   * refused, fails, or takes longer than 30 seconds.
    */
   failover(replica: ClusterMember): Promise<void>;
-  /** Writes so many keys: `key:0` with `value:0`, `key:1` with `value:1` … Their hashes spread them over all masters. Resolves with their names. */
+  /**
+   * Writes `count` string keys: `key:0` = `value:0`, `key:1` = `value:1`, and so on. The keys hash to slots
+   * on all masters. Resolves with the key names. Rejects with an Error if a write fails.
+   */
   fill(count: number): Promise<readonly string[]>;
   /**
    * Returns the cluster to the state of a fresh start, for the next test. Deletes keys, functions and cached scripts, undoes
@@ -237,89 +328,152 @@ export interface EmbeddedCluster {
    * script that is still running, or a change of a node's address, directory or initial password.
    */
   reset(): Promise<void>;
-  /** Starts one more node. Resolves when all know it, and it has the others' functions, or as a replica all its master's data. */
+  /**
+   * Starts a new node and adds it to the cluster. Resolves with the node when all running nodes know it. By
+   * then, a new master has the cluster's function libraries, and a new replica has finished its full sync.
+   * Rejects with an Error if the node cannot start or join, or if `replicaOf` is not a master.
+   */
   addNode(options?: AddedNode): Promise<ClusterMember>;
-  /** Moves slots with their keys while clients go on. Resolves when all nodes know; rejects with an Error when they stay where they are. */
+  /**
+   * Migrates slots and their keys to another master while the cluster keeps serving clients. Resolves when
+   * all running nodes know the new owner. Rejects with an Error if the migration is refused, fails, or takes
+   * longer than 30 seconds.
+   */
   reshard(move: SlotMove): Promise<void>;
   /**
-   * Nodes of different groups do not reach each other until `heal`: connections stay open and silent, what they are to carry waits,
-   * and new ones neither open nor are refused. Nodes in no group are a group together. Clients reach every node, unless `"clients"`
-   * is in a group: then that one's alone. Another call replaces the partition.
+   * Partitions the network until `heal` is called. Nodes in different groups cannot reach each other. Their
+   * connections stay open but deliver nothing until the partition ends, and attempts to connect hang. Nodes
+   * that are not listed form one more group. Clients can reach every node, unless `"clients"` is in a group:
+   * they then reach only the nodes of that group.
+   *
+   * A later call replaces the partition. Throws an Error if a node is listed twice or the cluster is stopped.
    */
   partition(...groups: readonly (readonly (ClusterMember | "clients")[])[]): void;
-  /** Ends partition, delays and drops: what is still on its way arrives now. */
+  /**
+   * Removes all network faults set by `partition`, `delay` and `drop`. Data that was delayed is delivered
+   * immediately.
+   */
   heal(): void;
-  /** What one node sends to another arrives so many milliseconds later; 0 ends that. `cluster.nodes` stands for all. */
+  /**
+   * Delays traffic from the nodes in `from` to the nodes in `to` by `ms` milliseconds, in that direction
+   * only. 0 removes the delay. Pass `cluster.nodes` for all nodes. Throws an Error if `ms` is negative or the
+   * cluster is stopped.
+   */
   delay(
     from: ClusterMember | readonly ClusterMember[],
     to: ClusterMember | readonly ClusterMember[],
     ms: number,
   ): void;
   /**
-   * Loses this share of what nodes send each other, from 0 to less than 1. TCP sends again what was lost, so nothing is missing in
-   * the end: it arrives 200 ms later, 600 ms when it is lost twice, and what was sent behind it by the same connection waits for it.
+   * Simulates packet loss between nodes. `rate` is the probability of a loss, from 0 to less than 1. As with
+   * TCP, lost data is retransmitted: it arrives 200 ms late, or 600 ms late if it is lost twice, and later
+   * data on the same connection waits for it. Throws an Error if `rate` is out of range or the cluster is
+   * stopped.
    */
   drop(rate: number): void;
-  /** Changes from now on, until the cluster is stopped. What changes back within 5 ms may be missing. */
+  /**
+   * Returns an iterator over the changes from this call until the cluster is stopped. The nodes are polled
+   * every 5 ms, so a change that is reverted sooner may be missed.
+   */
   events(): AsyncIterableIterator<ClusterEvent>;
-  /** Saves the data of all nodes as `save` says and ends them for good; a temporary directory goes with them. */
+  /**
+   * Stops all nodes permanently and removes a temporary directory. Nodes save a snapshot first if the `save`
+   * directive has save points. Rejects with an Error if data could not be saved. The nodes stop in that case
+   * too.
+   */
   stop(): Promise<void>;
-  /** `stop`, for `await using cluster = await startCluster()`. */
+  /** Calls `stop`. Supports `await using cluster = await startCluster()`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
- * Starts a cluster: slots shared out, every node agreeing, every replica in step with its master when it resolves.
- * Rejects with an Error that says what was missing, and leaves nothing behind.
+ * Starts a cluster in this process. Resolves when all slots are assigned, all nodes agree about the topology,
+ * and every replica is in sync with its master.
+ *
+ * Rejects with a StartError if an option is invalid or a node cannot start. Rejects with an Error that
+ * describes the unmet condition if the cluster is not ready within `timeoutMs`. In both cases, all nodes are
+ * stopped and a temporary directory is removed.
  */
 export declare function startCluster(options?: ClusterOptions): Promise<EmbeddedCluster>;
 
-/** For `startSentinels`. */
+/** Options for `startSentinels`. */
 export interface SentinelsOptions {
-  /** 3 unless said. */
+  /** Number of sentinels, from 1 to 1000. The quorum is a majority of them. Default: 3. */
   readonly sentinels?: number | undefined;
-  /** 1 unless said: `mymaster`. Further ones are `mymaster2`, `mymaster3` … */
+  /**
+   * Number of monitored masters, from 1 to 1000. They are named `mymaster`, `mymaster2`, `mymaster3`, and so
+   * on. Default: 1.
+   */
   readonly masters?: number | undefined;
-  /** Per master; 1 unless said. */
+  /** Number of replicas per master, from 0 to 1000. Default: 1. */
   readonly replicas?: number | undefined;
-  /** Of the first master; those of the others, and of the replicas, follow. Any free ones unless said. */
+  /**
+   * Client port of the first master. The other masters, and then the replicas, use the ports that follow it.
+   * Sentinels always use free ports. Default: free ports.
+   */
   readonly port?: number | undefined;
-  /** Directives for every master and replica. */
+  /**
+   * Configuration directives for every master and replica, but not for the sentinels. `requirepass` is also
+   * the default for `masterauth`. Default: none.
+   */
   readonly config?: Directives | undefined;
-  /** A master that is silent for so long is replaced; 500 ms unless said. */
+  /**
+   * Milliseconds without a reply after which sentinels consider a master down (`down-after-milliseconds`).
+   * Default: 500.
+   */
   readonly downAfterMs?: number | undefined;
-  /** How long all may take to know each other, 30 s unless said. */
+  /**
+   * Milliseconds to wait for replicas to sync and for sentinels to discover all nodes. `Infinity` disables
+   * the timeout. Default: 30 000.
+   */
   readonly timeoutMs?: number | undefined;
-  /** Told of each node that a defect of slotmesh has ended; the others go on without it. As a server's. */
+  /**
+   * Called for each node that crashes because of an internal error. The other nodes keep running. Default:
+   * print a message to standard error.
+   */
   readonly onCrash?: OnCrash | undefined;
 }
 
-/** A master and its replicas, as they stood when all was ready: sentinels change who is which. */
+/**
+ * A master that sentinels monitor, with its replicas. The object describes the roles at startup and is not
+ * updated after a failover.
+ */
 export interface WatchedMaster extends BreakableNode {
-  /** What sentinels call it. */
+  /** The name under which sentinels monitor this master, such as `mymaster`. */
   readonly name: string;
-  /** Its replicas. */
+  /** The nodes that started as replicas of this master. */
   readonly replicas: readonly BreakableNode[];
-  /** In the order of `replicas`. */
+  /** Client ports of `replicas`, in the same order. */
   readonly replicaPorts: readonly number[];
 }
 
-/** Sentinels in this process, and what they watch. */
+/**
+ * Sentinels and the masters and replicas that they monitor, all in this process. Returned by
+ * `startSentinels`.
+ */
 export interface EmbeddedSentinels {
-  /** Can be put forward. */
+  /** The clock of all embedded nodes, which tests can advance. */
   readonly clock: EmbeddedClock;
-  /** What client libraries are given: `new Redis({ sentinels, name: "mymaster" })`. */
+  /**
+   * The sentinels. Each has `host` and `port`, so the array can be passed to a client library: `new Redis({
+   * sentinels, name: "mymaster" })`.
+   */
   readonly sentinels: BreakableNode[];
-  /** With their replicas. */
+  /** The monitored masters, with their replicas. */
   readonly masters: readonly WatchedMaster[];
-  /** Ends all of them; their data goes with them. */
+  /** Stops all sentinels, masters and replicas permanently, and deletes their files. */
   stop(): Promise<void>;
-  /** `stop`, for `await using sentinels = await startSentinels()`. */
+  /** Calls `stop`. Supports `await using sentinels = await startSentinels()`. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
- * Starts masters with their replicas, which are no cluster, and sentinels that watch them and replace a master that fails.
- * When it resolves all sentinels know all. Rejects with an Error that says what was missing, and leaves nothing behind.
+ * Starts masters and replicas with cluster mode disabled, and sentinels that monitor them and perform
+ * failovers, all in this process. Resolves when every sentinel has discovered all masters, replicas and other
+ * sentinels.
+ *
+ * Rejects with a StartError if an option is invalid or a node cannot start. Rejects with an Error that
+ * describes the unmet condition if the nodes are not ready within `timeoutMs`. In both cases, all nodes are
+ * stopped and their files are deleted.
  */
 export declare function startSentinels(options?: SentinelsOptions): Promise<EmbeddedSentinels>;
