@@ -1,5 +1,5 @@
-// What the library offers, in types alone: the package's declarations are this text as it stands, so it imports nothing.
-// test/unit/embed/api.test.ts holds index.ts to it.
+// The public API of the slotmesh library. This file is published unchanged as the package's type declarations, so it must not
+// depend on other files. test/unit/embed/api.test.ts checks that index.ts matches it.
 /// <reference lib="esnext.disposable" />
 
 /**
@@ -131,12 +131,22 @@ export interface BreakableNode {
    * Makes the node reply to matching requests with an error instead of running them. Commands that a script
    * calls are not affected. Throws an Error if the node is not running or the command is unknown.
    */
-  failOn(requests: RequestPattern & { readonly error: string }): void;
+  failOn(
+    requests: RequestPattern & {
+      /** The error reply, starting with its error code: `"TRYAGAIN Multiple keys request during rehashing of slot"`. */
+      readonly error: string;
+    },
+  ): void;
   /**
    * Delays matching requests before they run. The node keeps serving other clients. Throws an Error if the
    * node is not running or the command is unknown.
    */
-  slowOn(requests: RequestPattern & { readonly ms: number }): void;
+  slowOn(
+    requests: RequestPattern & {
+      /** Milliseconds that each matching request waits before it runs. */
+      readonly ms: number;
+    },
+  ): void;
 }
 
 /**
@@ -248,20 +258,35 @@ export type ClusterCondition = "ok" | "failed over" | "resharded";
 export type ClusterEvent =
   /** A node was promoted to master, or became a replica of a different master. */
   | {
+      /** The kind of event. */
       readonly type: "role";
+      /** The node whose role or master changed. */
       readonly node: ClusterMember;
+      /** The node's new role. */
       readonly role: "master" | "replica";
+      /** Client port of the node's new master. Undefined if the node is a master. */
       readonly masterPort: number | undefined;
     }
   /** Slots changed owner, through a failover or a migration. */
   | {
+      /** The kind of event. */
       readonly type: "slots";
+      /** The slots that changed owner. */
       readonly slots: readonly SlotRange[];
+      /** The previous owner. Undefined if no node owned the slots at the previous poll. */
       readonly from: ClusterMember | undefined;
+      /** The new owner. */
       readonly to: ClusterMember;
     }
   /** A node's state changed. */
-  | { readonly type: "state"; readonly node: ClusterMember; readonly state: "ok" | "fail" | "down" };
+  | {
+      /** The kind of event. */
+      readonly type: "state";
+      /** The node whose state changed. */
+      readonly node: ClusterMember;
+      /** `"ok"`: the node serves clients. `"fail"`: it replies with CLUSTERDOWN. `"down"`: it is not running. */
+      readonly state: "ok" | "fail" | "down";
+    };
 
 /** Options for `addNode`. */
 export interface AddedNode {
