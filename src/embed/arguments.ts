@@ -1,15 +1,19 @@
-// Checks of what callers pass to the library. JavaScript callers have no type checker, so each error names the argument and the value.
+// Validates the arguments that callers pass to the library. JavaScript callers have no type checker, so each
+// error names the argument and the value.
 import { nearest } from "../server/config/nearest.ts";
 
-/** A wrong option or argument. */
+/** An invalid option or argument. */
 export class ArgumentError extends Error {}
 
 export type Options = Readonly<Record<string, unknown>>;
 
-/** Unlike `instanceof`, this also works for values of another realm, as under Jest. */
+/**
+ * Returns a value's built-in type tag, such as "RegExp". Unlike `instanceof`, this also works for values of
+ * another realm, as under Jest.
+ */
 export const typeOf = (value: unknown): string => Object.prototype.toString.call(value).slice(8, -1);
 
-/** A short description of a value, for an error message. */
+/** Returns a short description of a value, for an error message. */
 export function describe(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value === "function") return "a function";
@@ -28,8 +32,9 @@ export function readObject(name: string, value: unknown): Options {
 }
 
 /**
- * Reads an options object and rejects unknown options. An option that is `undefined` or `null` is left out.
- * @param explain a hint for an unknown option, if there is a better one than the nearest name
+ * Reads an options object and rejects unknown options. An option that is `undefined` or `null` counts as not
+ * set.
+ * @param explain returns a hint for an unknown option, to use instead of suggesting the most similar name
  */
 export function readOptions<Name extends string>(
   method: string,
@@ -60,7 +65,7 @@ export function readString(name: string, value: unknown): string {
   return value;
 }
 
-/** Also accepts a numeric string, which is what an environment variable contains. */
+/** Reads a number. Also accepts a numeric string, such as the value of an environment variable. */
 export function readNumber(
   name: string,
   value: unknown,
@@ -80,10 +85,10 @@ export const readInteger = (name: string, value: unknown, min: number, max: numb
     (n) => Number.isInteger(n) && n >= min && n <= max,
   );
 
-/** A finite number of 0 or more. */
+/** Reads a finite number of 0 or more. */
 export const readAmount = (name: string, value: unknown): number =>
   readNumber(name, value, "a number of 0 or more", (n) => n >= 0 && n < Infinity);
 
-/** `Infinity` disables the timeout. */
+/** Reads a timeout in milliseconds. `Infinity` disables the timeout. */
 export const readTimeout = (value: unknown): number =>
   value === Infinity ? value : readAmount("timeoutMs", value);

@@ -1,4 +1,5 @@
-// What has changed in a cluster: what its nodes say of themselves, beside what they said a moment ago.
+// Implements `cluster.events()`: polls the state of each embedded node and reports the differences between
+// consecutive topology snapshots.
 import { emptyBitmap, forEachSlotBeyond, hasSlot, rangesOf } from "../cluster/bus/slot-bitmap.ts";
 import type { SlotBitmap } from "../cluster/bus/message.ts";
 import { every, pause } from "../io/clock.ts";
@@ -6,7 +7,7 @@ import { shareSlots } from "../cluster/slot-table.ts";
 import type { ClusterEvent, ClusterMember } from "./api.ts";
 import type { Member } from "./cluster-handle.ts";
 
-/** Between two looks: what has changed and changed back meanwhile is not told. */
+/** Polling interval. A change that is reverted between two polls is not reported. */
 const LOOK_EVERY_MS = 5;
 
 interface Standing {
@@ -52,9 +53,10 @@ function* gainsOf(to: ClusterMember, before: Picture, now: Picture): Generator<C
 }
 
 /**
- * Collects changes from this moment on, also while nobody asks for the next.
- * @param before the picture changes are told since
- * @param look undefined = there will be no more
+ * Returns an iterator over cluster events. Polling starts immediately, and events are queued until the caller
+ * reads them.
+ * @param before the snapshot that the first poll is compared with
+ * @param takeSnapshot returns the current snapshot, or undefined to end the iteration
  */
 export function changesSince(
   before: Picture,

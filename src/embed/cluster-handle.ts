@@ -1,4 +1,5 @@
-// The public handles of an embedded cluster and of its nodes, and the checks of their arguments.
+// Creates the public handles of an embedded cluster and its nodes, and validates the arguments of their
+// methods.
 import { slotRanges } from "../cluster/bus/slot-bitmap.ts";
 import { isReplica } from "../cluster/node.ts";
 import type { ClusterCondition, ClusterMember, ClusterPredicate, EmbeddedCluster, SlotRange } from "./api.ts";
@@ -19,16 +20,19 @@ import { READY_TIMEOUT_MS } from "./readiness.ts";
 
 const CONDITIONS: readonly ClusterCondition[] = ["ok", "failed over", "resharded"];
 const LAST_SLOT = 16_383;
-/** `fill` returns the names in an array, which cannot be longer. */
+/** `fill` returns the key names in an array, and this is the maximum length of an array. */
 const MAX_KEYS = 2 ** 32 - 1;
 
-/** A node of a cluster and the handle that users have of it. */
+/** A cluster node and its public handle. */
 export interface Member {
   readonly node: EmbeddedNode;
   readonly handle: ClusterMember;
 }
 
-/** The handle reports the node's own view of the cluster; for a stopped node, its last view. */
+/**
+ * Creates the handle of a node. The handle reports the node's own view of the cluster; for a stopped node,
+ * its last view.
+ */
 export function createMember(node: EmbeddedNode): Member {
   const state = {
     get id() {
@@ -49,7 +53,10 @@ export function createMember(node: EmbeddedNode): Member {
   return { node, handle: createHandle(state, nodeMethods(node)) };
 }
 
-/** The member whose handle a caller has passed as the argument `name`. */
+/**
+ * Returns the member whose handle the caller passed as the argument `name`. Throws an ArgumentError if there
+ * is none.
+ */
 export function findMember(members: readonly Member[], name: string, handle: unknown): Member {
   const member = members.find((each) => each.handle === handle);
   if (member !== undefined) return member;

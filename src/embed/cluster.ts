@@ -1,4 +1,5 @@
-// A cluster inside the caller's process: the operations behind its handle.
+// An embedded cluster, which runs in the caller's process. Implements the operations behind the public
+// `EmbeddedCluster` handle.
 import { Sequence } from "../io/clock.ts";
 import { bitmapOf, isSubset, rangeWords, slotsIn } from "../cluster/bus/slot-bitmap.ts";
 import { type ClusterNode, isReplica } from "../cluster/node.ts";
@@ -27,7 +28,7 @@ import { type Lack, READY_TIMEOUT_MS, untilNothingLacks } from "./readiness.ts";
 import { ClusterReset } from "./reset.ts";
 
 export class Cluster {
-  /** The public `nodes` array. It follows `members`, and is separate because callers may sort it. */
+  /** The public `nodes` array. It mirrors `members`, but is a separate array because callers may sort it. */
   readonly handles: ClusterMember[];
   readonly #conditions: Conditions;
   readonly #network = new ClusterNetwork(() => this.members);
@@ -37,8 +38,8 @@ export class Cluster {
   #isStopped = false;
 
   /**
-   * @param addStranger starts one more node, which knows nobody yet
-   * @param end ends all nodes; rejects when one of them lost data
+   * @param startExtraNode starts a new node that has not met any other node yet
+   * @param end stops all nodes; rejects if a node could not save its data
    */
   constructor(
     readonly members: Member[],
@@ -67,7 +68,7 @@ export class Cluster {
     );
   }
 
-  /** @param handle the argument of a predicate */
+  /** @param handle the public handle, which is passed to a predicate */
   async until(
     what: ClusterCondition | ClusterPredicate,
     handle: EmbeddedCluster,
@@ -112,7 +113,7 @@ export class Cluster {
     });
   }
 
-  /** @param master the new node becomes its replica; undefined adds a master without slots */
+  /** @param master the master that the new node replicates; undefined adds a master without slots */
   async addNode(master: EmbeddedNode | undefined): Promise<ClusterMember> {
     const resetCount = await this.#resets.run(async () => this.#resetCount); // waits for a reset in progress
     this.#requireStarted();
@@ -125,7 +126,7 @@ export class Cluster {
       throw new Error("the cluster was reset while the node was being added");
     }
     const others = this.members.filter(({ node }) => node.isRunning);
-    // Listed before it meets the others, so that a reset removes it even if joining fails.
+    // Register the node before CLUSTER MEET, so that a reset removes it even if joining fails.
     this.members.push(member);
     this.#updateHandles();
     const meet = ({ handle: { host, port }, node }: Member): Promise<ReplyValue> =>
@@ -156,7 +157,7 @@ export class Cluster {
     await this.#wait(look, "the slots were not moved in time");
   }
 
-  /** For injecting network faults. Throws an Error once the cluster was stopped. */
+  /** The network fault injector. Throws an Error if the cluster has been stopped. */
   get network(): ClusterNetwork {
     this.#requireStarted();
     return this.#network;
@@ -174,7 +175,7 @@ export class Cluster {
 
   stop(): Promise<void> {
     this.#isStopped = true;
-    this.heal(); // or connections would wait for it
+    this.heal(); // otherwise connections could not close until the faults end
     return this.end();
   }
 
@@ -194,7 +195,7 @@ export class Cluster {
     if (this.#isStopped) throw new Error("the cluster was stopped");
   }
 
-  /** Gives a new master those of the first one. */
+  /** Copies the function libraries of the first running master to a new master. */
   async #bringFunctions(to: Member): Promise<void> {
     const from = this.members.find(({ node, handle }) => node.isRunning && handle.role === "master")!;
     const asked = ({ node }: Member) => ({ ask: (...request: readonly Part[]) => ask(node, ...request) });
@@ -209,7 +210,7 @@ export class Cluster {
   }
 }
 
-/** Asks a node as a client does. Rejects with a ReplyError when it refuses. */
+/** Sends one command to a node over a new client connection. Rejects with a ReplyError on an error reply. */
 async function ask({ target }: EmbeddedNode, ...request: readonly Part[]): Promise<ReplyValue> {
   const link = await CommandLink.open(target, READY_TIMEOUT_MS);
   try {
@@ -219,7 +220,10 @@ async function ask({ target }: EmbeddedNode, ...request: readonly Part[]): Promi
   }
 }
 
-/** A predicate that throws is not met yet: a client in it may be refused while things change. */
+/**
+ * Returns undefined if the predicate is true, otherwise the reason. An exception counts as false, because a
+ * client that the predicate uses may get errors while the topology changes.
+ */
 async function lackOfPredicate(predicate: ClusterPredicate, cluster: EmbeddedCluster): Promise<Lack> {
   try {
     return (await predicate(cluster)) ? undefined : `${predicate} is not met`;

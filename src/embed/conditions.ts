@@ -1,4 +1,5 @@
-// What a test can wait for, read from the nodes themselves.
+// Evaluates the conditions that `cluster.until()` can wait for, by reading the state of the embedded nodes
+// directly. Each check returns a description of what is still unmet, or undefined if the condition is met.
 import type { NodeId } from "../cluster/bus/message.ts";
 import { bitmapsEqual, isSubset } from "../cluster/bus/slot-bitmap.ts";
 import { type ClusterNode, isReplica, isSuspectedOrFailed } from "../cluster/node.ts";
@@ -7,22 +8,25 @@ import type { EmbeddedNode } from "./node.ts";
 import { type Lack, lackOf } from "./readiness.ts";
 
 export class Conditions {
-  /** Those that were replicas when a failover was last waited for. */
+  /**
+   * The nodes that were replicas at the last call of `forgetFailovers`. If one of them owns slots, a failover
+   * has happened since.
+   */
   #replicas: ReadonlySet<NodeId> = new Set();
 
-  /** @param nodes all there are at the time of a look */
+  /** @param nodes returns the cluster's current nodes */
   constructor(private readonly nodes: () => readonly EmbeddedNode[]) {
     this.forgetFailovers();
   }
 
-  /** Failovers until now are not waited for any more. */
+  /** Records the current roles, so that earlier failovers no longer satisfy "failed over". */
   forgetFailovers(): void {
     const all = this.nodes().map(({ cluster }) => cluster.state.myself);
     const replicas = all.filter((node) => isReplica(node) || all.some((other) => hasReplaced(other, node)));
     this.#replicas = new Set(replicas.map(({ id }) => id));
   }
 
-  /** @returns what is still missing, each time it is called */
+  /** Returns a function that checks the condition each time it is called. */
   lookFor(condition: ClusterCondition): () => Lack {
     switch (condition) {
       case "ok":
@@ -34,7 +38,10 @@ export class Conditions {
     }
   }
 
-  /** All running nodes serve, reach each other and agree, and then replicas come to have what masters had at that moment. */
+  /**
+   * Creates the check for "ok". First, all running nodes must be healthy and agree about the topology. Then
+   * each replica must reach the replication offset that its master had at that moment.
+   */
   #whole(): () => Lack {
     let written: ReadonlyMap<NodeId, number> | undefined;
     return () => {
@@ -52,7 +59,10 @@ export class Conditions {
     return heir === undefined ? "no replica has taken its master's place" : this.unaware(heir);
   }
 
-  /** Whether somebody whom a new master reaches does not serve with it yet. */
+  /**
+   * Checks that every node that the promoted replica can reach is in the `ok` state and knows its new role
+   * and slots.
+   */
   unaware(heir: EmbeddedNode): Lack {
     const unaware = this.#running.find((node) => {
       const { id, state } = node.cluster;
@@ -63,7 +73,7 @@ export class Conditions {
     return unaware && `port ${unaware.port} does not serve with port ${heir.port} as a master yet`;
   }
 
-  /** No slot is on its way, and all nodes know who has which. */
+  /** Checks that no slot is being migrated and that all nodes agree about slot ownership. */
   resharded(): Lack {
     return this.moving() ?? this.#disagreement();
   }
@@ -109,13 +119,19 @@ export class Conditions {
   }
 }
 
-/** Whether a node sees another as that sees itself. */
+/**
+ * Returns true if the first node's view of the second node's master and slots matches the second node's own
+ * view.
+ */
 function agree({ cluster }: EmbeddedNode, { cluster: other }: EmbeddedNode): boolean {
   const { myself } = other.state;
   const seen = cluster.state.nodes.get(myself.id);
   return seen !== undefined && seen.masterId === myself.masterId && bitmapsEqual(seen.slots, myself.slots);
 }
 
-/** Whether a node has another's place, who has ended or has yet to hear of it. */
+/**
+ * Returns true if `promoted` has taken over the slots of `node`, which still claims them because it is
+ * stopped or has not learned of the failover.
+ */
 const hasReplaced = (heir: ClusterNode, node: ClusterNode): boolean =>
   node.slotCount > 0 && heir.configEpoch > node.configEpoch && isSubset(node.slots, heir.slots);

@@ -1,4 +1,5 @@
-// The files from which an embedded node loads its keys when it restarts. The methods throw DiskError.
+// The RDB snapshot and AOF files from which an embedded node loads its keys when it restarts. The methods
+// throw DiskError.
 import { absolute, exists, listDirectory, remove } from "../io/disk.ts";
 import type { Node } from "../server/node/node.ts";
 
@@ -9,7 +10,7 @@ export class DataFiles {
   readonly #hasSavePoints: boolean;
   readonly #aof: { readonly dir: string; readonly prefix: string } | undefined;
 
-  /** @param node has just started */
+  /** @param node a node that has just started */
   constructor({ config, directory, isLasting, persistence }: Node) {
     this.snapshotPath = persistence.path;
     this.#isTemporary = !isLasting;
@@ -32,14 +33,18 @@ export class DataFiles {
   }
 
   /**
-   * Without save points FLUSHALL leaves an old snapshot, and a restart would load it. It stays in the caller's own directory, where it may
-   * be a fixture.
+   * Removes a snapshot that the node does not update. Without save points, FLUSHALL leaves an old snapshot in
+   * place, and a restart would load it. A snapshot in a directory supplied by the caller is kept, because it
+   * may be a test fixture.
    */
   removeUnmaintainedSnapshot(): void {
     if (this.#isTemporary && !this.#hasSavePoints) this.removeSnapshot();
   }
 
-  /** For a stopped node: removes the files that FLUSHALL would empty, and any snapshot in a temporary directory. */
+  /**
+   * Removes the files that FLUSHALL would empty, and any snapshot in a temporary directory. The node must be
+   * stopped.
+   */
   removeMaintainedData(): void {
     if (this.#isTemporary || this.#hasSavePoints) this.removeSnapshot();
     if (this.#aof === undefined) return;

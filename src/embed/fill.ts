@@ -1,12 +1,16 @@
-// Many keys at once, written as a client writes them: they reach replicas and files.
+// Implements `cluster.fill()`. The keys are written with ordinary SET commands, so they are replicated and
+// persisted.
 import { CommandLink } from "../launch/command-link.ts";
 import type { EmbeddedNode } from "./node.ts";
 import { READY_TIMEOUT_MS } from "./readiness.ts";
 
-/** Requests on their way at a time. */
+/** Maximum number of requests in flight. */
 const BATCH = 10_000;
 
-/** @returns the keys, by the names that DEBUG POPULATE gives them. Rejects with what a node refuses one with. */
+/**
+ * Writes `count` keys, named like those of DEBUG POPULATE, and returns their names. Rejects with the first
+ * error reply.
+ */
 export async function fill(
   count: number,
   ownerOf: (key: string) => { readonly node: EmbeddedNode },

@@ -45,7 +45,10 @@ export function createHandle<State extends object, Methods extends object>(
   return handle as State & Methods;
 }
 
-/** The handle that a start function returns. Its methods are enumerable: `{ ...cluster, client }` can still stop the cluster. */
+/**
+ * Creates the handle that a start function returns. Its methods are enumerable, so `{ ...cluster, client }`
+ * can still stop the cluster.
+ */
 export function createRootHandle<State extends object, Methods extends { stop(): Promise<void> }>(
   state: State,
   methods: Methods,
@@ -59,7 +62,8 @@ export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Addre
   return {
     kill: () => node.kill(),
     stop: () => node.stop(),
-    // The default keeps the function's length 0: Jest and Bun would take a parameter for a `done` callback.
+    // The default value keeps the function's `length` at 0. Jest and Bun would treat a declared parameter as
+    // a `done` callback.
     restart: async (options = {}) =>
       (readKeepData(options) ? node.restartWithData() : node.restart()).catch(rethrowWithPath),
     pause: () => node.pause(),
@@ -76,7 +80,10 @@ export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Addre
   };
 }
 
-/** For operations that start nodes: the message of a DiskError lacks the path. */
+/**
+ * Rethrows a DiskError as a StartError whose message includes the path, and any other error unchanged. For
+ * operations that start nodes.
+ */
 export function rethrowWithPath(error: unknown): never {
   throw error instanceof DiskError ? new StartError(`cannot use ${placeAndReasonOf(error)}`) : error;
 }

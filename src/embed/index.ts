@@ -1,4 +1,5 @@
-// The library: a server, a whole cluster, or masters that sentinels watch, inside the caller's process.
+// The library's entry point. Starts a server, a cluster, or sentinels with their masters and replicas inside
+// the caller's process. api.ts documents the public API.
 //
 //   const cluster = await startCluster({ masters: 3, replicas: 1 });
 //   const redis = new Redis.Cluster(cluster.ports.map((port) => ({ host: cluster.host, port })));
@@ -44,7 +45,7 @@ export function startSentinels(options: SentinelsOptions = {}): Promise<Embedded
   return start(() => launchSentinels(readSentinelsOptions(options)));
 }
 
-/** Reports a wrong option or an unusable path as a StartError. */
+/** Runs `launch`, and reports an invalid option or an unusable path as a StartError. */
 async function start<Handle>(launch: () => Promise<Handle>): Promise<Handle> {
   prepareClock();
   try {
@@ -72,7 +73,7 @@ async function launchCluster(options: ClusterOptions): Promise<EmbeddedCluster> 
   const isTemporary = options.dir === undefined;
   const dir = isTemporary ? makeWorkDirectory() : absolute(options.dir);
   const nodes: EmbeddedNode[] = [];
-  /** Nodes that were asked for later; some may be starting. */
+  /** Nodes added by `addNode`, including those that are still starting. */
   const added: Promise<Member>[] = [];
   const stop = async (): Promise<void> => {
     await Promise.allSettled(added);
@@ -93,7 +94,7 @@ async function launchCluster(options: ClusterOptions): Promise<EmbeddedCluster> 
     };
     return createClusterHandle(new Cluster(nodes.map(createMember), addStranger, stop));
   } catch (error) {
-    await stop().catch(() => {}); // it was not to be
+    await stop().catch(() => {}); // report the start error, not a cleanup error
     throw error;
   }
 }
@@ -102,19 +103,22 @@ async function launchSentinels(options: SentinelsOptions): Promise<EmbeddedSenti
   const { masters = 1, replicas = 1, sentinels = 3, timeoutMs = READY_TIMEOUT_MS } = options;
   const dir = makeWorkDirectory();
   const nodes: EmbeddedNode[] = [];
-  const stop = (): Promise<void> => closeAll(nodes.toReversed(), dir); // who watches goes first
+  const stop = (): Promise<void> => closeAll(nodes.toReversed(), dir); // sentinels stop first
   try {
     const dirs = makeNodeDirectories(dir, masters * (1 + replicas) + sentinels);
     const shape = { masters, replicas, sentinels, timeoutMs };
     const watched = await startWatched(nodes, dirs, { ...options, ...shape });
     return createRootHandle(watched, { stop });
   } catch (error) {
-    await stop().catch(() => {}); // it was not to be
+    await stop().catch(() => {}); // report the start error, not a cleanup error
     throw error;
   }
 }
 
-/** Ends them for good, in this order. Rejects when one of them lost data. @param dir goes with them */
+/**
+ * Stops the nodes permanently, in the given order. Rejects if a node could not save its data.
+ * @param dir a temporary directory to remove afterwards
+ */
 async function closeAll(nodes: readonly EmbeddedNode[], dir: string | undefined): Promise<void> {
   const problems = await Promise.all(nodes.map((node) => node.close()));
   if (dir !== undefined) removeDirectory(dir);

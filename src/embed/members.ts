@@ -1,5 +1,6 @@
-// The nodes of a cluster inside the caller's process. All are made before any of them runs, and those of a new cluster know each
-// other from the start: their nodes.conf says what it would say had they met before.
+// Starts the nodes of an embedded cluster. All nodes are constructed before any of them starts. The nodes of
+// a new cluster get generated nodes.conf files that already list all nodes and slots, so they need no CLUSTER
+// MEET.
 import { absolute, exists, isVersionOf, listDirectory, remove, replaceFile } from "../io/disk.ts";
 import { randomFraction } from "../io/random.ts";
 import { BUS_OFFSET } from "../cluster/options.ts";
@@ -16,7 +17,10 @@ import { EmbeddedNode } from "./node.ts";
 
 export interface Members {
   readonly nodes: readonly EmbeddedNode[];
-  /** They had not run before: all that is left to do for them is to connect. */
+  /**
+   * True if the nodes start for the first time, from generated nodes.conf files. They then only have to
+   * connect to each other.
+   */
   readonly areNew: boolean;
 }
 
@@ -26,7 +30,10 @@ const forMember = ({ config = {} }: ClusterOptions): Directives => ({
   "cluster-enabled": true,
 });
 
-/** Starts one more, which knows nobody yet. Rejects with a StartError when it cannot start. */
+/**
+ * Starts an additional node that has not met any other node yet. Rejects with a StartError if it cannot
+ * start.
+ */
 export const startStranger = (dir: string, options: ClusterOptions): Promise<EmbeddedNode> =>
   startNode({
     dir,
@@ -36,8 +43,8 @@ export const startStranger = (dir: string, options: ClusterOptions): Promise<Emb
   });
 
 /**
- * Starts all of them. Rejects with a StartError when one cannot start; none runs then.
- * @param dirs of the nodes, the masters' first
+ * Starts all nodes. If one cannot start, stops the others and rejects with a StartError.
+ * @param dirs one directory per node, masters first
  */
 export async function startMembers(
   dirs: readonly string[],
@@ -59,9 +66,10 @@ export async function startMembers(
       if (areNew) introduce(configs, masters, isLasting);
       return { nodes: await startAll(configs, configure, dirs, options), areNew };
     } catch (error) {
-      // The next start may ask for another cluster.
+      // Remove the generated files: the next start may request a different topology.
       if (areNew) for (const file of files) remove(file);
-      // Somebody else was faster: other ports may do, unless it is one that the configuration gives to all nodes.
+      // Another process may have taken a randomly chosen port, so retry with new ports. A retry cannot help
+      // if the port was set in the options or the configuration.
       const isDrawn = error instanceof PortTaken && ports.flatMap(portsOf).includes(error.port);
       if (!isDrawn || port !== undefined || attempt === ATTEMPTS) throw error;
     }
@@ -69,8 +77,9 @@ export async function startMembers(
 }
 
 /**
- * Whether no node has run here. A start that was cut short may have left the nodes.conf of some of them, which no cluster comes of.
- * @param files the nodes.conf of each
+ * Returns true if no node has run in these directories. An interrupted start may have written nodes.conf for
+ * only some nodes. Such an incomplete set cannot form a cluster, so it also counts as unused.
+ * @param files the path of each node's nodes.conf
  */
 function areUnused(dirs: readonly string[], files: readonly string[]): boolean {
   const isUnused = (dir: string, file: string): boolean =>
@@ -78,14 +87,14 @@ function areUnused(dirs: readonly string[], files: readonly string[]): boolean {
   return !files.every(exists) && dirs.every((dir, i) => isUnused(dir, files[i]!));
 }
 
-/** Where a node keeps what it knows of the cluster; not in its directory if the configuration says so. */
+/** Returns the path of a node's nodes.conf. `cluster-config-file` can put it outside the node's directory. */
 const nodesFile = (config: Config): string =>
   absolute(config.path("cluster-config-file"), config.path("dir"));
 
-/** A node's own port and its bus port, unless the configuration gives it another. */
+/** Returns a client port and its default cluster bus port. */
 const portsOf = (port: number): readonly number[] => [port, port + BUS_OFFSET];
 
-/** Ports that nobody uses at this moment, nor the bus ports that go with them. */
+/** Returns `count` client ports that are currently free and whose cluster bus ports are free too. */
 async function freePorts(count: number, directives: Directives): Promise<readonly number[]> {
   const bind = configOf({ ...directives, port: randomPort() }, false)
     .value("bind")
@@ -113,7 +122,7 @@ async function isFree(bind: readonly string[], port: number): Promise<boolean> {
   }
 }
 
-/** Has the nodes of a new cluster remember each other. */
+/** Writes the initial nodes.conf of each node of a new cluster. */
 function introduce(configs: readonly Config[], masters: number, isLasting: boolean): void {
   const addresses = configs.map((config) => ({
     ip: reachableHost(config),
@@ -125,7 +134,7 @@ function introduce(configs: readonly Config[], masters: number, isLasting: boole
     replaceFile(nodesFile(configs[i]!), text, isLasting);
 }
 
-/** @param configure makes the configuration of one anew, for its next start */
+/** @param configure creates a fresh configuration for a node, for use when it restarts */
 async function startAll(
   configs: readonly Config[],
   configure: (index: number) => Config,
@@ -153,7 +162,7 @@ async function startAll(
   throw failed.reason;
 }
 
-/** Some have yet to load what their files hold: none may save. */
+/** Kills the nodes without saving. Some may not have loaded their data yet, and a save would overwrite it. */
 async function killAll(nodes: readonly EmbeddedNode[]): Promise<void> {
   await Promise.all(nodes.map((node) => node.kill()));
 }

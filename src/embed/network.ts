@@ -1,4 +1,5 @@
-// The network between the nodes of a cluster, for whoever holds the cluster to break.
+// Network fault injection for an embedded cluster. Validates the arguments of `partition`, `delay` and
+// `drop`, and maps public handles to nodes.
 import { Network, type NetworkNode, type Place } from "../io/network.ts";
 import { invalid, readAmount, readNumber } from "./arguments.ts";
 import { findMember, type Member } from "./cluster-handle.ts";
@@ -6,7 +7,7 @@ import { findMember, type Member } from "./cluster-handle.ts";
 export class ClusterNetwork {
   readonly #network: Network;
 
-  /** @param members of the cluster at the moment */
+  /** @param members returns the cluster's current members */
   constructor(private readonly members: () => readonly Member[]) {
     this.#network = new Network(() => members().map(({ node }) => node));
   }

@@ -1,5 +1,6 @@
-// Returns a running node to the state of its start without restarting it, so that idle clients stay connected. The functions work on
-// the node directly: a test may have made it refuse commands, for example with `requirepass`, `maxclients` or `min-replicas-to-write`.
+// Resets a running node to its initial state without restarting it, so that idle clients stay connected. The
+// functions access the node directly instead of sending commands, because a test may have made it reject
+// commands, for example with `requirepass`, `maxclients` or `min-replicas-to-write`.
 import { after, untilSoon } from "../io/clock.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { ClientConnection } from "../server/client/client.ts";
@@ -10,11 +11,19 @@ import type { Node } from "../server/node/node.ts";
 /** The value of each directive, as CONFIG GET shows it. */
 export type Settings = ReadonlyMap<Name, string>;
 
-/** Directives that only a restart sets back: they move sockets or files. */
+/**
+ * Directives that can only be restored by a restart, because they change listening sockets or file locations.
+ */
 const RESTART_DIRECTIVES: ReadonlySet<Name> = new Set<Name>(["port", "bind", "metrics-port", "dir"]);
-/** Each round ends one blocking command of a client's pipeline. A client that blocks again and again is disconnected. */
+/**
+ * Each round unblocks one blocking command in a client's pipeline. A client that still has input after the
+ * last round is disconnected.
+ */
 const MAX_UNBLOCK_ROUNDS = 100;
-/** With `cluster-write-acks`, a reply may wait for a replica that is gone. */
+/**
+ * Maximum wait for buffered replies. With `cluster-write-acks`, a reply may be waiting for a replica that is
+ * down.
+ */
 const REPLY_TIMEOUT_MS = 1000;
 const WAS_RESET = new ReplyError("ERR the cluster was reset");
 
@@ -24,12 +33,15 @@ export function settingsOf(config: Config): Settings {
   return new Map(names.map((name) => [name, config.text(name)]));
 }
 
-/** Runs `work` in the node's fault domain, unless the node has stopped. */
+/**
+ * Runs `work` in the node's fault domain (the scope that owns its sockets and timers, and catches its
+ * crashes), unless the node has stopped.
+ */
 function inDomain(node: Node, work: () => void): void {
   if (!node.isStopped) node.domain.run(work, undefined, undefined);
 }
 
-/** Ends CLIENT PAUSE, `failOn` and `slowOn`. The postponed requests run. */
+/** Cancels CLIENT PAUSE, `failOn` and `slowOn`, which lets postponed requests run. */
 export function releaseRequests(node: Node): void {
   inDomain(node, () => {
     node.pauses.end("operator");
@@ -38,8 +50,8 @@ export function releaseRequests(node: Node): void {
 }
 
 /**
- * Ends blocking commands as if they had timed out. Closing the connection is not enough: client libraries reconnect and send the command
- * again, and it would take the next test's data.
+ * Unblocks blocked clients as if their commands had timed out. Closing the connections would not work: client
+ * libraries reconnect and resend the command, which would then consume the next test's data.
  */
 export async function unblockClients(node: Node): Promise<void> {
   for (let round = 1; round <= MAX_UNBLOCK_ROUNDS; round++) {
@@ -57,8 +69,9 @@ export async function unblockClients(node: Node): Promise<void> {
 }
 
 /**
- * Call before the node is killed, so that clients have no request to send again. Requests that cannot time out, such as a script, get
- * an error. Resolves when all replies are written, including those that wait for an fsync or for replicas.
+ * Replies to all pending requests before the node is killed, so that clients have nothing to resend. Requests
+ * that cannot time out, such as a script, get an error. Resolves when all replies are written, including
+ * those that wait for an fsync or for replicas, or after `REPLY_TIMEOUT_MS`.
  */
 export async function finishRequests(node: Node): Promise<void> {
   const written: Promise<void>[] = [];
@@ -78,12 +91,12 @@ export async function finishRequests(node: Node): Promise<void> {
   });
 }
 
-/** Whether the node is running a script, shutting down, or in a manual failover. */
+/** Returns true if the node is running a script, shutting down, or in a manual failover. */
 export function isOccupied({ scripting, shutdown, cluster }: Node): boolean {
   return scripting.busy !== undefined || shutdown.isUnderWay || cluster!.state.manual.phase !== "idle";
 }
 
-/** Undoes CONFIG SET. @returns false if only a restart can */
+/** Undoes CONFIG SET. Returns false if that requires a restart. */
 export function restoreSettings(node: Node, settings: Settings): boolean {
   const changed = (): [Name, string][] =>
     [...settings].filter(([name, text]) => node.config.text(name) !== text);
@@ -97,8 +110,9 @@ export function restoreSettings(node: Node, settings: Settings): boolean {
 }
 
 /**
- * Disconnects every client that is not idle. Its library notices, as after a restart; state that was dropped silently would mislead it.
- * @param memberPorts ports of the cluster's nodes: other replicas are disconnected too
+ * Disconnects clients that have subscriptions, a transaction or similar connection state. A client library
+ * notices a disconnect, as after a restart, but would not notice state that was dropped silently.
+ * @param memberPorts ports of the cluster's nodes; replicas on other ports are disconnected too
  */
 export function disconnectStatefulClients(node: Node, memberPorts: readonly number[]): void {
   inDomain(node, () => {
@@ -136,12 +150,13 @@ export function flushData(node: Node): void {
     node.scripting.flush();
     node.frame.run(() => {
       if (isRenamed) {
-        // Replicas and the AOF loader would not know the commands, so each node discards its own data.
+        // The commands are renamed, so replicas and the AOF loader would not recognize them. Each node
+        // discards its own data instead.
         databases.discard(false);
         databases.settled();
         node.persistence.saveFlushed(0);
       } else if (!node.replication.isFollowing) {
-        // Functions first: FLUSHALL saves a snapshot.
+        // Delete the functions first, because FLUSHALL saves a snapshot.
         functions.clear();
         changes.propagate(0, ["FUNCTION", "FLUSH"]);
         databases.flush();

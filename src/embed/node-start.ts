@@ -20,11 +20,11 @@ import type { Directives, DirectiveValue, OnCrash, ServerOptions } from "./api.t
 import { EmbeddedNode } from "./node.ts";
 
 export interface NodeOptions extends ServerOptions {
-  /** True when the caller removes `dir` after the node's end: nothing in it needs to survive a crash. */
+  /** True if the caller removes `dir` after the node stops, so writes to it need not be durable. */
   readonly isTemporary?: boolean | undefined;
 }
 
-/** Ports looked for lie below those the system gives to outgoing connections, and so do their bus ports. */
+/** Random ports and their bus ports are chosen below the operating system's ephemeral port range. */
 const LOWEST_PORT = 10_001;
 const PORT_COUNT = 12_000;
 export const ATTEMPTS = 100;
@@ -32,8 +32,8 @@ export const ATTEMPTS = 100;
 export const randomPort = (): number => LOWEST_PORT + Math.floor(randomFraction() * PORT_COUNT);
 
 /**
- * Starts a node. Rejects with a StartError when it cannot: a directive is wrong, the port is taken, the directory is not
- * usable.
+ * Starts a node. Rejects with a StartError if a directive is invalid, the port is in use or the directory is
+ * unusable.
  */
 export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
   const ownsDir = options.dir === undefined;
@@ -52,8 +52,8 @@ export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
 }
 
 /**
- * Starts a sentinel on a port that is free. Nothing in its directory needs to survive a crash.
- * @param file its configuration, in that directory
+ * Starts a sentinel on a free port. Writes to its directory are not durable.
+ * @param file path of the sentinel's configuration file, inside `dir`
  */
 export async function startSentinelNode(
   dir: string,
@@ -86,20 +86,25 @@ async function startOnFreePort(
   }
 }
 
-/** A node that is yet to be started. Throws a StartError. */
+/** Constructs a node without starting it. Throws a StartError if the configuration is invalid. */
 export const makeNode = (config: Config, isLasting: boolean): Node =>
   refusing(() => new Node(config, isLasting));
 
-/** Directives for masters and replicas alike: `requirepass` also becomes `masterauth`, so that replicas can authenticate. */
+/**
+ * Makes `requirepass` the default for `masterauth`, so that any of the nodes can authenticate to its master.
+ */
 export function forReplication(config: Directives): Directives {
   const password = config["requirepass"];
   return password === undefined ? config : { masterauth: String(password), ...config };
 }
 
-/** Directives for a process that is all the node's. */
+/** Directives that apply to a whole process. An embedded node rejects them. */
 const OF_PROCESS = ["daemonize", "pidfile", "supervised"] as const;
 
-/** @param isLasting false = what is removed at the end need not be written before it. Throws a StartError */
+/**
+ * Builds a node's configuration from directives. Throws a StartError if they are invalid.
+ * @param isDurable false for a temporary directory, where snapshots are disabled by default
+ */
 export function configOf(directives: Directives, isLasting: boolean): Config {
   const config = new Config();
   const whole = { logfile: "node.log", ...(isLasting ? {} : { save: "" }), ...directives };
@@ -116,7 +121,10 @@ export function configOf(directives: Directives, isLasting: boolean): Config {
   return config;
 }
 
-/** A fault of the directives is a StartError here: they come from no file that could be named. */
+/**
+ * Calls `make` and converts a FatalConfigError to a StartError, because there is no configuration file or
+ * line to report.
+ */
 function refusing<T>(make: () => T): T {
   try {
     return make();
@@ -131,7 +139,7 @@ function wordsOf(value: DirectiveValue): readonly string[] {
   return typeof value === "object" ? value.map(String) : [String(value)];
 }
 
-/** A temporary directory, by its absolute path. Throws a StartError. */
+/** Creates a temporary directory and returns its absolute path. Throws a StartError on failure. */
 export function makeWorkDirectory(): string {
   try {
     return absolute(makeTemporaryDirectory("slotmesh-"));

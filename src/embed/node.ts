@@ -1,4 +1,5 @@
-// One node inside the caller's process: its starts, stops and injected faults.
+// Manages the lifecycle of one embedded node (a node that runs in the caller's process): start, stop,
+// restart, kill and pause.
 import { pause, Sequence } from "../io/clock.ts";
 import { makeDirectory, removeDirectory } from "../io/disk.ts";
 import type { FaultDomain } from "../io/fault-domain.ts";
@@ -13,21 +14,21 @@ import type { OnCrash } from "./api.ts";
 import { trackNode } from "./clock.ts";
 import { DataFiles } from "./data-files.ts";
 
-/** Between two looks at whether a node has ended. */
+/** Interval for polling whether a shutdown has finished. */
 const LOOK_EVERY_MS = 1;
 
-/** A node that serves, until somebody ends it; it can be started again. */
+/** A restartable node. Each start uses a new `Node` instance. */
 export class EmbeddedNode {
-  /** Its ends in order and its starts. */
+  /** Serializes graceful stops and restarts. */
   readonly #changes = new Sequence();
   #pendingChanges = 0;
   #isClosed = false;
   #files: DataFiles | undefined;
 
   /**
-   * @param node is yet to be started
-   * @param remake makes another like it, for the next start
-   * @param ownsDir its directory goes with it
+   * @param node a node that has not been started yet
+   * @param remake creates a new node with the same configuration, for a restart
+   * @param ownsDir true if `dir` is removed when the node is stopped
    */
   constructor(
     private node: Node,
@@ -37,19 +38,19 @@ export class EmbeddedNode {
     private readonly onCrash: OnCrash = tellOperator,
   ) {}
 
-  /** Rejects with a StartError when it cannot serve; it does not run then. */
+  /** Starts the node. On failure, rejects with a StartError and leaves the node stopped. */
   async start(): Promise<void> {
     const { node, onCrash } = this;
     trackNode(node);
     await node.start();
-    this.#files = new DataFiles(node); // a node that shares its directory chooses its file names at the start
+    this.#files = new DataFiles(node); // a node that shares its directory chooses its file names at startup
     node.crashed = (cause) => {
       const error = cause instanceof Error ? cause : new Error(String(cause));
-      queueMicrotask(() => onCrash(error, node.port)); // in nobody's middle, and what it throws is its own affair
+      queueMicrotask(() => onCrash(error, node.port)); // run outside the node's call stack, so an exception cannot affect it
     };
   }
 
-  /** As of the last successful start. */
+  /** The node's data files, as of the last successful start. */
   get files(): DataFiles {
     return this.#files!;
   }
@@ -58,13 +59,13 @@ export class EmbeddedNode {
     return !this.node.isStopped && !this.node.domain.hasEnded;
   }
 
-  /** The node itself. Throws an Error when it has ended. */
+  /** The underlying node. Throws an Error if it is not running. */
   get running(): Node {
     if (!this.isRunning) throw new Error(`the node on port ${this.port} does not run: see its log`);
     return this.node;
   }
 
-  /** Its part of a cluster, which can be looked at when it has ended too. */
+  /** The node's cluster state, which stays readable after the node has stopped. */
   get cluster(): Cluster {
     return this.node.cluster!;
   }
@@ -77,12 +78,15 @@ export class EmbeddedNode {
     return this.node.port;
   }
 
-  /** Where others reach it: as clients and replicas do, and by the bus. */
+  /** The client port and the cluster bus port. */
   get ports(): readonly number[] {
     return [this.port, this.node.config.busPort];
   }
 
-  /** What it does runs in this one. */
+  /**
+   * The current node's fault domain: the scope that owns its sockets and timers, and that can be paused or
+   * aborted.
+   */
   get domain(): FaultDomain {
     return this.node.domain;
   }
@@ -91,20 +95,25 @@ export class EmbeddedNode {
     return passwordOf(this.node.config);
   }
 
-  /** How a client reaches it. Throws an Error when it would get no answer: the node has ended or stands still. */
+  /**
+   * The address and password for a client connection. Throws an Error if the node is stopped or paused,
+   * because it would not reply.
+   */
   get target(): LinkTarget {
     const { host, port, password } = this;
     if (this.running.domain.isPaused) throw new Error(`the node on port ${port} is paused: resume it first`);
     return { host, port, password };
   }
 
-  /** At once, whatever it is at. */
+  /** Stops the node immediately, without saving. */
   async kill(): Promise<void> {
     this.node.domain.abort();
     await socketsReleased();
   }
 
-  /** Ends it as SHUTDOWN does. Rejects when data could not be saved: it has ended all the same. */
+  /**
+   * Stops the node like SHUTDOWN. Rejects if the data could not be saved; the node stops in that case too.
+   */
   stop(): Promise<void> {
     return this.#change(async () => {
       const problem = await this.#shutDown();
@@ -113,7 +122,7 @@ export class EmbeddedNode {
     });
   }
 
-  /** Whether a stop or a restart is in progress. */
+  /** True while a stop or a restart is in progress. */
   get isChanging(): boolean {
     return this.#pendingChanges > 0;
   }
@@ -123,17 +132,20 @@ export class EmbeddedNode {
     return this.#changes.run(() => work().finally(() => this.#pendingChanges--));
   }
 
-  /** Kills the node, and kills it again after the restarts that were already requested. */
+  /** Kills the node now, and again after any restarts that are already queued. */
   async halt(): Promise<void> {
     await Promise.all([this.kill(), this.#change(() => this.kill())]);
   }
 
-  /** Stops the node if it is running, and starts it again. Rejects if it cannot start: it is not running then. */
+  /**
+   * Stops the node if it is running, and starts it again. If the start fails, rejects and leaves the node
+   * stopped.
+   */
   restart(): Promise<void> {
     return this.restartAfter(() => {});
   }
 
-  /** As `restart`. @param prepare runs while the node is stopped */
+  /** Like `restart`, but calls `prepare` while the node is stopped. */
   restartAfter(prepare: () => void): Promise<void> {
     return this.#change(async () => {
       this.#requireOpen();
@@ -142,7 +154,7 @@ export class EmbeddedNode {
     });
   }
 
-  /** As `restart`, but saves a snapshot first. If that fails, it rejects and the node keeps running. */
+  /** Like `restart`, but saves a snapshot first. If the save fails, rejects and leaves the node running. */
   restartWithData(): Promise<void> {
     if (this.node.sentinel !== undefined) return this.restart();
     return this.#change(async () => {
@@ -154,7 +166,7 @@ export class EmbeddedNode {
         );
       if (this.isRunning && this.node.persistence.path !== files.snapshotPath)
         throw new Error(`cannot keep the data: CONFIG SET has changed dir or dbfilename on port ${port}`);
-      // A snapshot that nothing updates would bring old keys back at a later restart.
+      // Without persistence, nothing updates the snapshot, so a later restart would load stale keys from it.
       const isSnapshotTransient = !files.hasPersistence && !files.hasSnapshot;
       await ended([await this.#shutDown(true)]);
       await this.#startAgain();
@@ -174,8 +186,8 @@ export class EmbeddedNode {
   }
 
   /**
+   * Shuts the node down gracefully. Returns an error message if the data could not be saved.
    * @param mustSave saves a snapshot even without save points, and leaves the node running if that fails
-   * @returns what went wrong, if anything
    */
   async #shutDown(mustSave = false): Promise<string | undefined> {
     const { node } = this;
@@ -193,7 +205,7 @@ export class EmbeddedNode {
     return problem;
   }
 
-  /** Has it stand still, once what it has answered is on its way. Throws an Error when it has ended. */
+  /** Flushes pending replies, then pauses the node. Throws an Error if the node is not running. */
   pause(): void {
     const { domain } = this.running;
     turn.flush();
@@ -205,15 +217,16 @@ export class EmbeddedNode {
   }
 
   /**
-   * Saves what is to be saved and ends it for good, come what may, without a word to others that end with it.
-   * @returns what went wrong, if anything
+   * Saves the data if the configuration requires it, and stops the node permanently even if the save fails.
+   * Does not wait for replicas or trigger a failover, because the other nodes are usually stopping too.
+   * Returns an error message if the data could not be saved.
    */
   close(): Promise<string | undefined> {
     this.#isClosed = true;
     return this.#change(async () => {
       const { node } = this;
       this.resume();
-      let isSaved = !this.isRunning; // nobody may save what a crash left
+      let isSaved = !this.isRunning; // never save the state of a crashed node
       const end = (): void => {
         isSaved = node.shutdown.prepare({ save: undefined, now: true, force: false }) === undefined;
         node.stop();
@@ -233,7 +246,10 @@ export class EmbeddedNode {
   }
 }
 
-/** Resolves when nodes that were ended are gone. @param problems what they said. Rejects when one of them lost data */
+/**
+ * Waits until the sockets of stopped nodes are released. Rejects if any node could not save its data.
+ * @param problems each node's error message, or undefined
+ */
 export async function ended(problems: readonly (string | undefined)[]): Promise<void> {
   await socketsReleased();
   const told = problems.filter((problem) => problem !== undefined);

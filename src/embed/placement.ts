@@ -1,5 +1,5 @@
-// Who serves a key, as the nodes themselves tell. While a failover is under way they tell different things: the master with the
-// highest configEpoch has the slot, as it will for all of them in a moment.
+// Finds the slot of a key and the master that owns it in an embedded cluster. During a failover the nodes'
+// views differ. The master with the highest configEpoch wins, which is also what the nodes will converge on.
 import type { ClusterNode } from "../cluster/node.ts";
 import { slotOf } from "../proxy/slots.ts";
 import type { EmbeddedNode } from "./node.ts";
@@ -11,7 +11,10 @@ export function slotOfKey(key: string | Uint8Array): number {
   return slotOf(bytes, 0, bytes.length);
 }
 
-/** The master of a slot: itself or a replica that follows it says so. It may have ended. */
+/**
+ * Returns the master that owns a slot, according to that master or one of its replicas. The master may be
+ * stopped.
+ */
 export function masterOfSlot(slot: number, nodes: readonly EmbeddedNode[]): ClusterNode | undefined {
   let found: ClusterNode | undefined;
   for (const { cluster, isRunning } of nodes) {

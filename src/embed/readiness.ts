@@ -1,4 +1,5 @@
-// When a cluster inside this process is whole. Its nodes are looked at, not asked: sixty that have just begun have enough to do.
+// Waits for an embedded cluster to become healthy. The checks read each node's state directly, because
+// polling with commands would slow down the startup of a large cluster.
 import {
   isInHandshake,
   isMaster,
@@ -10,18 +11,17 @@ import { after, pause, processMs } from "../io/clock.ts";
 import type { NodeId } from "../cluster/bus/message.ts";
 import type { EmbeddedNode } from "./node.ts";
 
-/** How long nodes may take to answer and to agree, unless said. */
+/** Default timeout for connecting to a node and for waiting on a cluster condition. */
 export const READY_TIMEOUT_MS = 30_000;
-/** Between two looks. */
 const POLL_MS = 5;
 
-/** What is still missing; undefined = nothing. */
+/** A description of what is still unmet, or undefined if the condition is met. */
 export type Lack = string | undefined;
 
 /**
- * Looks until nothing is missing. Rejects with an Error that says what still was when the time was up, though a look may wait for
- * an answer that never comes; and with whatever `look` throws. It waits by the time of the process: a test may put that of its nodes
- * forward meanwhile.
+ * Polls `check` until it returns undefined. Rejects if `check` throws. On timeout, rejects with an Error that
+ * contains the last unmet condition, even if a check is still pending. The timeout uses real time, because a
+ * test may advance the nodes' clock during the wait.
  */
 export async function untilNothingLacks(
   look: () => Lack | Promise<Lack>,
@@ -50,7 +50,7 @@ export async function untilNothingLacks(
   });
 }
 
-/** Waits until nothing is missing at any node. */
+/** Waits until every node is healthy. */
 export async function untilWhole(nodes: readonly EmbeddedNode[], timeoutMs: number): Promise<void> {
   const deadlineMs = processMs() + timeoutMs;
   for (const node of nodes)
@@ -60,9 +60,9 @@ export async function untilWhole(nodes: readonly EmbeddedNode[], timeoutMs: numb
 const NOBODY: ReadonlySet<NodeId> = new Set();
 
 /**
- * What a node still needs to serve, to be linked to all others and to know that each replica has its master's data. Throws an Error when
- * it does not run.
- * @param ended nodes that it is to do without
+ * Checks that a node is in the `ok` state, is connected to all other nodes, and sees every replica as synced.
+ * Returns the first unmet condition. Throws an Error if the node is not running.
+ * @param stopped IDs of stopped nodes; they need not be reachable, but must not own slots
  */
 export function lackOf({ running, port }: EmbeddedNode, ended = NOBODY): Lack {
   const { state } = running.cluster!;
@@ -82,7 +82,10 @@ export function lackOf({ running, port }: EmbeddedNode, ended = NOBODY): Lack {
   return online < wanted ? `port ${port} has ${online} of ${wanted} replicas online` : undefined;
 }
 
-/** It can be reached, and a replica has data: CLUSTER SLOTS names it. */
+/**
+ * Returns true if the node is reachable and, if it is a replica, has a nonzero replication offset, so that
+ * CLUSTER SLOTS lists it.
+ */
 const isWell = (node: ClusterNode): boolean =>
   node.linkUp &&
   !isInHandshake(node) &&

@@ -1,5 +1,5 @@
-// Clocks that a test runner cannot fake, even if it installed fake timers before the library was loaded. Only embedded nodes use
-// them: a server process saves the cost of a second realm.
+// Clocks that a test runner cannot fake, even if it installed fake timers before the library was loaded. Only
+// embedded nodes use them, so that a server process avoids the cost of creating a second JavaScript realm.
 import { performance } from "node:perf_hooks";
 import { runInNewContext } from "node:vm";
 import { runtimeName } from "../io/runtime.ts";
@@ -13,10 +13,16 @@ export function createRealClocks(): Clocks {
   return { wallMs: isNative ? wallMs : createWallClock(), elapsedMs, originMs: performance.timeOrigin };
 }
 
-/** The call is compiled in the other realm: once Bun optimizes it, that realm's bare `Date.now` reads the caller's fake clock. */
+/**
+ * Returns the `Date.now` of a new realm. The call must be compiled in that realm: if `Date.now` itself were
+ * returned, Bun's optimized code would read the caller's fake clock.
+ */
 const createWallClock = (): (() => number) => runInNewContext("() => Date.now()") as () => number;
 
-/** Monotonic time follows `performance.now`, or the wall clock while that is fake. It never goes back when the source changes. */
+/**
+ * Creates the clocks for Bun. Monotonic time follows `performance.now`, or the real wall clock while fake
+ * timers are installed. It never goes backwards when the source changes.
+ */
 function createBunClocks(performanceNow: () => number): Clocks {
   const realWallMs = createWallClock();
   let wasFake = areBunTimersFake();

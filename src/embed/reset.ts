@@ -1,5 +1,5 @@
-// `cluster.reset()`. The nodes are reset in place where that is possible, which takes milliseconds and keeps idle clients connected.
-// Otherwise all of them restart with the nodes.conf that they had at the start.
+// Implements `cluster.reset()`. The nodes are reset in place if possible, which takes milliseconds and keeps
+// idle clients connected. Otherwise all nodes restart with their initial nodes.conf.
 import { slotRanges } from "../cluster/bus/slot-bitmap.ts";
 import { pause } from "../io/clock.ts";
 import { removeDirectory } from "../io/disk.ts";
@@ -21,7 +21,7 @@ import {
 import type { EmbeddedNode } from "./node.ts";
 import { READY_TIMEOUT_MS } from "./readiness.ts";
 
-/** A cluster that is not healthy this long after a reset in place is restarted. */
+/** If the cluster is not healthy within this time after an in-place reset, it is restarted. */
 const IN_PLACE_TIMEOUT_MS = 10_000;
 
 interface InitialState {
@@ -54,7 +54,7 @@ export class ClusterReset {
   async run(): Promise<void> {
     for (const { node } of this.members) node.resume();
     for (const node of this.#running) releaseRequests(node);
-    await pause(1); // requests that were postponed or are in transit run before the data is deleted
+    await pause(1); // let postponed and in-flight requests run before the data is deleted
     await Promise.all(this.#running.map(unblockClients));
     if (!(await this.#resetInPlace())) {
       await this.#restartAll();
@@ -108,7 +108,7 @@ export class ClusterReset {
     return this.members.filter(({ node }) => node.isRunning).map(({ node }) => node.running);
   }
 
-  /** All nodes run, no lengthy operation is in progress, and the topology is the initial one. */
+  /** True if all nodes are running, no long operation is in progress, and the topology is the initial one. */
   get #isIntact(): boolean {
     return (
       this.members.every(({ node }) => node.isRunning && !node.isChanging && !isOccupied(node.running)) &&
@@ -117,7 +117,10 @@ export class ClusterReset {
     );
   }
 
-  /** Each node's view of the cluster: the known nodes with their masters and slots, and its own configEpoch. */
+  /**
+   * Serializes each node's view of the cluster for comparison: the known nodes with their masters and slots,
+   * and a master's own configEpoch.
+   */
   #describeTopology(): string {
     const views = this.members.map(({ node }) => {
       const { myself, nodes } = node.cluster.state;

@@ -1,4 +1,5 @@
-// Masters with their replicas and the sentinels that watch them, all in the caller's process.
+// Implements `startSentinels()`: starts masters, their replicas, and the sentinels that monitor them, all in
+// the caller's process.
 import { bytesOf } from "../resp/byte-text.ts";
 import { replaceFile } from "../io/disk.ts";
 import { nowMs, pause } from "../io/clock.ts";
@@ -12,7 +13,7 @@ import type { EmbeddedNode } from "./node.ts";
 
 const LOOK_EVERY_MS = 5;
 
-/** How many of each, and how long they may take. */
+/** The node counts and the startup timeout, with defaults applied. */
 interface Shape {
   readonly masters: number;
   readonly replicas: number;
@@ -35,8 +36,9 @@ function createMasterHandle(
 }
 
 /**
- * Starts them, masters first, each part once what it needs is there.
- * @param nodes what was started, for the caller to stop, also when this rejects
+ * Starts the masters, then the replicas, then the sentinels, and waits until the sentinels have discovered
+ * all nodes.
+ * @param nodes receives each started node, so that the caller can stop them even if this function rejects
  */
 export async function startWatched(
   nodes: EmbeddedNode[],

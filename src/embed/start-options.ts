@@ -69,7 +69,10 @@ function readCount(name: string, value: unknown, min: number): number {
   );
 }
 
-/** Checks the types only: the configuration parser checks names and values. A directive that is `undefined` is left out. */
+/**
+ * Checks only the types of the directives; the configuration parser checks names and values. Omits directives
+ * that are `undefined`.
+ */
 function readDirectives(value: unknown): Directives {
   const isWord = (word: unknown): boolean => ["string", "number", "bigint", "boolean"].includes(typeof word);
   const entries = Object.entries(readObject("config", value)).filter(([, words]) => words !== undefined);

@@ -1,38 +1,38 @@
-// The commands of `slotmesh` as data, each with its flags and exit statuses. The parser of flags, `--help`, completion in shells
-// and docs/command-line.md derive from this table.
+// The table of `slotmesh` subcommands, with their flags and exit statuses. Flag parsing, `--help`, shell
+// completion and docs/command-line.md are all derived from this table.
 import type { Name } from "../../server/config/directives.ts";
 
 export interface Flag {
-  /** What its value is called; a flag without one stands alone. */
+  /** Placeholder for the flag's value in the help text. Undefined for a boolean flag. */
   readonly value?: string;
-  /** All values there are. */
+  /** The allowed values, if the flag accepts only a fixed set. */
   readonly choices?: readonly string[];
   readonly about: string;
 }
 
 export interface Command {
   readonly summary: string;
-  /** What follows the name on the command line. */
+  /** The arguments shown after the subcommand in the usage line. */
   readonly synopsis: string;
-  /** The words of which one follows the name, and what each does. */
+  /** The choices for the first positional argument, with their descriptions. */
   readonly words?: Readonly<Record<string, string>>;
   readonly flags?: Readonly<Record<string, Flag>>;
-  /** Directives of redis.conf are flags as well. */
+  /** True if the subcommand also accepts redis.conf directives as flags. */
   readonly takesDirectives?: true;
-  /** Those of them that most will want. */
+  /** The most commonly used directives, which `--help` lists by name. */
   readonly usual?: readonly Name[];
   readonly exits: Readonly<Record<number, string>>;
 }
 
-/** Of a command that ctrl-C has ended: 128 and the number of SIGINT, as shells have it. */
+/** Exit status after Ctrl-C. By shell convention it is 128 plus the number of SIGINT. */
 export const INTERRUPTED = 130;
-/** How a command line ends that cannot be read. */
+/** Exit status for an invalid command line. */
 export const MISUSED = 1;
 
-/** What masters can have alike. */
+/** The quantities that `--by` can balance across masters. */
 export const MEASURES = ["slots", "keys", "memory"] as const;
 
-/** Of every command that starts nodes. */
+/** Flags of every subcommand that accepts directives. */
 const NODE_FLAGS = {
   engine: {
     value: "build",
@@ -41,7 +41,7 @@ const NODE_FLAGS = {
   },
 } as const satisfies Record<string, Flag>;
 
-/** How a running cluster is reached. */
+/** Flags that specify how to connect to a running cluster. */
 const ENTRY = {
   port: { value: "port", about: "of any node of the running cluster; 8001 unless said" },
   host: { value: "host", about: "where that node runs; 127.0.0.1 unless said" },
@@ -186,11 +186,13 @@ export const COMMANDS = {
 export type CommandName = keyof typeof COMMANDS;
 export type Shell = keyof typeof COMMANDS.completion.words;
 
-/** What changes a running cluster. */
+/** Subcommands that reshard a running cluster. */
 const OPERATIONS = ["rebalance", "add-node", "drain"] as const satisfies readonly CommandName[];
 export type Operation = (typeof OPERATIONS)[number];
 
-/** What is said to a running cluster: `slotmesh cluster drain` as well as `slotmesh drain`. */
+/**
+ * Subcommands that act on a running cluster. They also accept a `cluster` prefix: `slotmesh cluster drain`.
+ */
 export const OF_RUNNING = ["status", "chaos", ...OPERATIONS] as const satisfies readonly CommandName[];
 
 export const commandEntries = Object.entries<Command>(COMMANDS);

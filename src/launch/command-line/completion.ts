@@ -1,14 +1,15 @@
-// What `slotmesh completion` prints: the commands, their flags and the directives as a script of the shell. All is in it, for a
-// runtime that had to start at each press of the Tab key would be waited for.
+// Generates the bash, zsh and fish scripts that `slotmesh completion` prints. Each script lists all
+// subcommands, flags and directives itself, because starting a JavaScript runtime on every press of Tab would
+// be too slow.
 import { ABOUT } from "../../server/config/about.ts";
 import { DIRECTIVES, type Name } from "../../server/config/directives.ts";
 import { type Command, commandEntries, flagsOf, type Shell } from "./commands.ts";
 
-/** A word that may come next, and what it means. */
+/** A completion candidate and its description. */
 type Offer = readonly [word: string, about: string];
 
 const commands: readonly Offer[] = commandEntries.map(([name, { summary }]) => [name, summary]);
-/** Those that have an effect. */
+/** Directives that slotmesh implements. Those that it only accepts and ignores are not offered. */
 const directives: readonly Offer[] = (Object.keys(DIRECTIVES) as Name[])
   .filter((name) => DIRECTIVES[name].built === true)
   .map((name) => [`--${name}`, ABOUT[name]]);
@@ -17,8 +18,9 @@ const plain = (words: readonly string[]): readonly Offer[] => words.map((word) =
 const inQuotes = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
 
 /**
- * The statement, in the words of bash and of zsh, that fills the array `offers`. It stays empty where file names are to be
- * offered. `$line` holds the command, the word before and the word that is being typed, a space between them.
+ * Returns shell code, valid in bash and zsh, that fills the array `offers` with completion candidates. The
+ * array stays empty where the shell should complete file names. `$line` contains the subcommand, the previous
+ * word and the current word, separated by spaces.
  */
 function choose(written: (offer: Offer) => string): string {
   const branch = (pattern: string, offers: readonly Offer[]): string =>

@@ -1,4 +1,5 @@
-// Reads the command line of a command that takes no directives; those have a grammar of their own (server/config/arguments.ts).
+// Parses the flags of subcommands that take no directives. The other subcommands use redis-server's argument
+// syntax (server/config/arguments.ts).
 import { parseArgs } from "node:util";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { suggestion } from "../../server/config/nearest.ts";
@@ -8,7 +9,7 @@ import { type Command, type CommandName, commandEntries, COMMANDS } from "./comm
 export const misused = (command: CommandName, why: string): OperatorError =>
   new OperatorError(`${why}: see slotmesh ${command} --help`);
 
-/** What may help who said a flag that the command does not have. */
+/** Returns a hint for an unknown flag: the subcommands that accept it, or else a flag with a similar name. */
 function hintAt(flag: string, own: readonly string[]): string {
   const owners = commandEntries.filter(([, { flags = {} }]) => Object.hasOwn(flags, flag));
   if (owners.length > 0) return `, it is for ${owners.map(([name]) => name).join(" and ")}`;
@@ -19,11 +20,14 @@ function hintAt(flag: string, own: readonly string[]): string {
 }
 
 export class Flags {
-  /** What is no flag and no value of one. */
+  /** The positional arguments. */
   readonly words: readonly string[];
   readonly #said: readonly { readonly name: string; readonly value: string | undefined }[];
 
-  /** @param args the words after the command, as text that stands for bytes. Throws an OperatorError. */
+  /**
+   * Throws an OperatorError for an unknown flag or an invalid value.
+   * @param args the arguments after the subcommand, as byte strings (one character per byte)
+   */
   constructor(command: CommandName, args: readonly string[]) {
     const { flags = {} }: Command = COMMANDS[command];
     const options = Object.fromEntries(
@@ -32,7 +36,7 @@ export class Flags {
         { type: value === undefined ? ("boolean" as const) : ("string" as const) },
       ]),
     );
-    // Not strict: a password may begin with a dash.
+    // Strict mode would reject a value that starts with a dash, which a password may do.
     const { tokens } = parseArgs({
       args: [...args],
       options,
@@ -64,7 +68,7 @@ export class Flags {
     return this.#said.flatMap(({ name, value }) => (name === flag && value !== undefined ? [value] : []));
   }
 
-  /** What was said last. */
+  /** Returns the flag's value. If the flag is repeated, the last value wins. */
   value(flag: string): string | undefined {
     return this.all(flag).at(-1);
   }

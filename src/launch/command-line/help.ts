@@ -1,4 +1,4 @@
-// What `--help` prints, and docs/command-line.md, from the table of commands.
+// Generates the `--help` texts and docs/command-line.md from the subcommand table.
 import { ABOUT } from "../../server/config/about.ts";
 import { VERSION } from "../../server/node/version.ts";
 import { type Command, type CommandName, COMMANDS, commandEntries, flagsOf } from "./commands.ts";
@@ -32,7 +32,7 @@ export function helpOf(name: CommandName): string {
     .join("\n");
 }
 
-/** Markdown. */
+/** Returns the help of all subcommands as Markdown. */
 export function helpPages(): string {
   const pages = commandEntries.map(
     ([name]) => `## slotmesh ${name}\n\n\`\`\`\n${helpOf(name as CommandName)}\`\`\`\n`,

@@ -1,2 +1,4 @@
-/** Why the operator's command cannot go on, in words for the operator. */
+/**
+ * An expected failure of a command-line operation. The message is printed to the user without a stack trace.
+ */
 export class OperatorError extends Error {}
