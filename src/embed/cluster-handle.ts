@@ -61,7 +61,7 @@ export function findMember(members: readonly Member[], name: string, handle: unk
   const member = members.find((each) => each.handle === handle);
   if (member !== undefined) return member;
   if (typeof handle === "object" && handle !== null && "port" in handle && "kill" in handle)
-    throw new ArgumentError(`port ${String(handle.port)} is no node of this cluster`);
+    throw new ArgumentError(`port ${String(handle.port)} is not a node of this cluster`);
   throw invalid(name, "one of cluster.nodes", handle);
 }
 

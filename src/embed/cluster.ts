@@ -56,7 +56,7 @@ export class Cluster {
     const master = this.#masterOf(slot);
     const owner = this.members.find(({ handle }) => handle.id === master?.id);
     if (owner?.node.isRunning === true) return owner;
-    const why = master === undefined ? "no node" : `port ${master.port}, which does not run,`;
+    const why = master === undefined ? "no node" : `port ${master.port}, which is not running,`;
     throw new Error(`${why} serves slot ${slot}`);
   }
 
@@ -75,13 +75,13 @@ export class Cluster {
     timeoutMs: number,
   ): Promise<void> {
     if (typeof what === "string") return this.#untilCondition(what, timeoutMs);
-    await this.#wait(() => lackOfPredicate(what, handle), `not so within ${timeoutMs} ms`, timeoutMs);
+    await this.#wait(() => lackOfPredicate(what, handle), `timed out after ${timeoutMs} ms`, timeoutMs);
   }
 
   async #untilCondition(condition: ClusterCondition, timeoutMs = READY_TIMEOUT_MS): Promise<void> {
     await this.#wait(
       this.#conditions.lookFor(condition),
-      `not "${condition}" within ${timeoutMs} ms`,
+      `timed out after ${timeoutMs} ms waiting for "${condition}"`,
       timeoutMs,
     );
     if (condition === "failed over") this.#conditions.forgetFailovers();
@@ -92,10 +92,10 @@ export class Cluster {
     const look = (): Lack => {
       const { manual, myself } = node.cluster.state;
       if (!isReplica(myself)) return this.#conditions.unaware(node);
-      if (manual.phase === "idle") throw new Error(`port ${node.port} could not take over: see its log`);
-      return "it is a replica still";
+      if (manual.phase === "idle") throw new Error(`the failover to port ${node.port} failed: see its log`);
+      return "it is still a replica";
     };
-    await this.#wait(look, `port ${node.port} has not taken over`);
+    await this.#wait(look, `the failover to port ${node.port} timed out`);
     this.#conditions.forgetFailovers();
   }
 
@@ -118,7 +118,7 @@ export class Cluster {
     const resetCount = await this.#resets.run(async () => this.#resetCount); // waits for a reset in progress
     this.#requireStarted();
     if (master !== undefined && isReplica(master.cluster.state.myself))
-      throw new Error(`port ${master.port} is a replica, and only masters can have one`);
+      throw new Error(`port ${master.port} is a replica: replicaOf must be a master`);
     const member = await this.addStranger();
     if (resetCount !== this.#resetCount) {
       await member.node.close();
@@ -149,12 +149,12 @@ export class Cluster {
         each.node.isRunning ? each.node.running.slotMigrations.jobs : [],
       );
       const failed = jobs.find((job) => job.id === id && ["failed", "cancelled"].includes(job.phase));
-      if (failed !== undefined) throw new Error(`the slots were not moved: ${failed.message}`);
+      if (failed !== undefined) throw new Error(`the slot migration failed: ${failed.message}`);
       return isSubset(wanted, node.cluster.state.myself.slots)
         ? this.#conditions.resharded()
-        : `port ${node.port} does not have them yet`;
+        : `port ${node.port} does not own the slots yet`;
     };
-    await this.#wait(look, "the slots were not moved in time");
+    await this.#wait(look, "the slot migration timed out");
   }
 
   /** The network fault injector. Throws an Error if the cluster has been stopped. */

@@ -56,7 +56,7 @@ export class Conditions {
     const heir = this.#running.find(
       ({ cluster: { id, state } }) => this.#replicas.has(id) && state.myself.slotCount > 0,
     );
-    return heir === undefined ? "no replica has taken its master's place" : this.unaware(heir);
+    return heir === undefined ? "no replica has been promoted" : this.unaware(heir);
   }
 
   /**
@@ -70,7 +70,10 @@ export class Conditions {
       const isReached = seen !== undefined && !isSuspectedOrFailed(seen);
       return isReached && !(state.ok && agree(node, heir));
     });
-    return unaware && `port ${unaware.port} does not serve with port ${heir.port} as a master yet`;
+    return (
+      unaware &&
+      `port ${unaware.port} does not accept port ${heir.port} as a master yet, or reports cluster_state:fail`
+    );
   }
 
   /** Checks that no slot is being migrated and that all nodes agree about slot ownership. */
@@ -84,7 +87,7 @@ export class Conditions {
       const isOpen = importing.size + leaving.size + migrating.size > 0;
       return isOpen || running.slotMigrations.jobs.some(({ endedAtMs }) => endedAtMs === undefined);
     });
-    return busy && `slots are on their way from or to port ${busy.port}`;
+    return busy && `port ${busy.port} is still importing or exporting slots`;
   }
 
   get #running(): readonly EmbeddedNode[] {
@@ -93,14 +96,15 @@ export class Conditions {
 
   #disagreement(): Lack {
     const running = this.#running;
-    if (running.length === 0) return "no node runs";
+    if (running.length === 0) return "no node is running";
     const ended = this.nodes().filter((node) => !running.includes(node));
     const ids = new Set(ended.map(({ cluster }) => cluster.id));
     for (const node of running) {
       const lack = lackOf(node, ids);
       if (lack !== undefined) return lack;
       const other = running.find((each) => !agree(each, node));
-      if (other !== undefined) return `port ${other.port} does not know what port ${node.port} serves`;
+      if (other !== undefined)
+        return `port ${other.port} has an outdated view of the role or slots of port ${node.port}`;
     }
     return undefined;
   }
@@ -115,7 +119,7 @@ export class Conditions {
       const { masterId } = state.myself;
       return masterId !== null && offsets.get(id)! < (written.get(masterId) ?? 0);
     });
-    return laggard && `port ${laggard.port} does not have all of its master's data`;
+    return laggard && `port ${laggard.port} has not caught up with its master`;
   }
 }
 

@@ -21,7 +21,7 @@ export class ClusterNetwork {
       );
     });
     const all = places.flat();
-    if (new Set(all).size < all.length) throw new Error("a node is in one group of a partition only");
+    if (new Set(all).size < all.length) throw new Error("a node can be in only one group of a partition");
     this.#network.partition(places);
   }
 

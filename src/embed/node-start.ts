@@ -117,7 +117,7 @@ export function configOf(directives: Directives, isLasting: boolean): Config {
   if (conflict !== undefined) throw new StartError(conflict);
   const foreign = OF_PROCESS.find((name) => !config.isDefault(name));
   if (foreign !== undefined)
-    throw new StartError(`${foreign} has no effect on a node within a process of yours: leave it out`);
+    throw new StartError(`${foreign} is not supported for an embedded node: remove it from config`);
   return config;
 }
 

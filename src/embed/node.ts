@@ -61,7 +61,7 @@ export class EmbeddedNode {
 
   /** The underlying node. Throws an Error if it is not running. */
   get running(): Node {
-    if (!this.isRunning) throw new Error(`the node on port ${this.port} does not run: see its log`);
+    if (!this.isRunning) throw new Error(`the node on port ${this.port} is not running: see its log`);
     return this.node;
   }
 
@@ -175,7 +175,7 @@ export class EmbeddedNode {
   }
 
   #requireOpen(): void {
-    if (this.#isClosed) throw new Error(`the node on port ${this.port} has ended for good`);
+    if (this.#isClosed) throw new Error(`the node on port ${this.port} has been stopped permanently`);
   }
 
   async #startAgain(prepare?: () => void): Promise<void> {
@@ -238,7 +238,7 @@ export class EmbeddedNode {
   }
 
   get #loss(): string {
-    return `the data of ${this.dir} could not be saved: see its log`;
+    return `the data in ${this.dir} could not be saved: see the node's log`;
   }
 
   #removeDir(): void {

@@ -29,7 +29,7 @@ export async function untilNothingLacks(
   failure: string,
 ): Promise<void> {
   const deadlineMs = processMs() + timeoutMs;
-  let lack: Lack = "no answer yet";
+  let lack: Lack = "the first check did not finish";
   const late = (): Error => new Error(`${failure}: ${lack}`);
   const looking = async (): Promise<void> => {
     while ((lack = await look()) !== undefined) {
@@ -67,15 +67,17 @@ const NOBODY: ReadonlySet<NodeId> = new Set();
 export function lackOf({ running, port }: EmbeddedNode, ended = NOBODY): Lack {
   const { state } = running.cluster!;
   const { myself, replication } = state;
-  if (!state.ok) return `port ${port} says cluster_state:fail`;
+  if (!state.ok) return `port ${port} reports cluster_state:fail`;
   const flawed = state.peers().find((node) => (ended.has(node.id) ? node.slotCount > 0 : !isWell(node)));
   if (flawed !== undefined) {
-    const flaw = ended.has(flawed.id) ? "still sees slots at" : "has yet to hear more of";
+    const flaw = ended.has(flawed.id)
+      ? "still assigns slots to the stopped node on"
+      : "has not yet seen a healthy node on";
     return `port ${port} ${flaw} port ${flawed.port}`;
   }
   if (isReplica(myself)) {
     const isInStep = replication.masterLinkUp && replication.offset > 0;
-    return isInStep ? undefined : `port ${port} is not in step with its master`;
+    return isInStep ? undefined : `port ${port} is not in sync with its master`;
   }
   const online = running.replication.master.replicas.filter(({ phase }) => phase === "online").length;
   const wanted = state.replicasOf(myself).filter(({ id }) => !ended.has(id)).length;

@@ -100,7 +100,8 @@ async function untilLinked(node: EmbeddedNode, deadlineMs: number): Promise<void
   const link = await CommandLink.open(node.target, deadlineMs - nowMs());
   try {
     while (!(await link.text("INFO", "replication")).includes("master_link_status:up")) {
-      if (nowMs() > deadlineMs) throw new Error(`the replica on port ${node.port} does not reach its master`);
+      if (nowMs() > deadlineMs)
+        throw new Error(`the replica on port ${node.port} did not sync with its master in time`);
       await pause(LOOK_EVERY_MS);
     }
   } finally {

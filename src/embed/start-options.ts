@@ -65,7 +65,7 @@ function readCount(name: string, value: unknown, min: number): number {
   if (typeof value === "number" && Number.isInteger(value) && value >= min && value <= MAX_COUNT)
     return value;
   throw new ArgumentError(
-    `${name} is to be a whole number from ${min} to ${MAX_COUNT}, not ${describe(value)}`,
+    `${name} must be a whole number from ${min} to ${MAX_COUNT}, not ${describe(value)}`,
   );
 }
 

@@ -37,149 +37,175 @@ const NODE_FLAGS = {
   engine: {
     value: "build",
     choices: ["release", "debug"],
-    about: "debug = the engine that checks itself, for tracking a fault down",
+    about: "release or debug; debug checks the keyspace after each command and is slow (default: release)",
   },
 } as const satisfies Record<string, Flag>;
 
 /** Flags that specify how to connect to a running cluster. */
 const ENTRY = {
-  port: { value: "port", about: "of any node of the running cluster; 8001 unless said" },
-  host: { value: "host", about: "where that node runs; 127.0.0.1 unless said" },
-  user: { value: "name", about: "the user to be, where passwords belong to users" },
-  pass: { value: "password", about: "better in REDISCLI_AUTH, where no list of processes shows it" },
+  port: { value: "port", about: "port of any node of the running cluster (default: 8001)" },
+  host: { value: "host", about: "host of that node (default: 127.0.0.1)" },
+  user: { value: "name", about: "ACL user to authenticate as (default: the default user)" },
+  pass: {
+    value: "password",
+    about: "password; prefer the REDISCLI_AUTH environment variable, which ps does not show",
+  },
 } as const satisfies Record<string, Flag>;
 
 const CHANGE = {
   ...ENTRY,
-  by: { value: "measure", choices: MEASURES, about: "what masters are to have alike: slots, keys or memory" },
-  weight: { value: "node=2", about: "twice as much for this master; 0 = nothing" },
-  "dry-run": { about: "show the plan and change nothing" },
-  yes: { about: "do not ask for confirmation; needed in scripts" },
+  by: {
+    value: "measure",
+    choices: MEASURES,
+    about: "what to balance across masters: slots, keys or memory (default: slots)",
+  },
+  weight: {
+    value: "node=2",
+    about: "relative share of a master; 0 moves all its slots away; repeatable (default: 1)",
+  },
+  "dry-run": { about: "show the plan without changing anything" },
+  yes: { about: "do not ask for confirmation; required in scripts" },
 } as const satisfies Record<string, Flag>;
 
 const SERVED = {
-  0: "it ended as it was told",
-  1: "it did not start, or its disk failed; standard error or its log says why",
-  70: "a defect of slotmesh ended it; its log has a crash report",
+  0: "shut down on request",
+  1: "failed to start, or a disk error occurred; see standard error or the log",
+  70: "crashed because of an internal error; the log has a crash report",
 };
 const CHANGED = {
-  0: "done, or nothing to do",
-  1: "refused, failed, or the plan was not confirmed",
-  [INTERRUPTED]: "ended by ctrl-C",
+  0: "success, or nothing to do",
+  1: "the operation was rejected or failed, or the plan was not confirmed",
+  [INTERRUPTED]: "interrupted by Ctrl-C",
 };
 
 export const COMMANDS = {
   server: {
-    summary: "runs one node",
+    summary: "run a single node",
     synopsis: "[redis.conf] [--directive value ...]",
     takesDirectives: true,
     usual: ["port", "dir", "bind", "requirepass", "maxmemory", "appendonly", "replicaof", "daemonize"],
     exits: SERVED,
   },
   cluster: {
-    summary: "runs a whole cluster, a process for each node, until ctrl-C",
+    summary: "run a local cluster, one process per node, until Ctrl-C",
     synopsis: "[redis.conf] [--masters 3] [--replicas 1] [--port 8001] [--directive value ...]",
     flags: {
-      masters: { value: "count", about: "3 unless said; with sentinels 1" },
-      replicas: { value: "count", about: "of each master; 1 unless said" },
+      masters: { value: "count", about: "number of masters (default: 3, or 1 with --sentinels)" },
+      replicas: { value: "count", about: "number of replicas per master (default: 1)" },
       port: {
         value: "port",
-        about: "of the first node, the others follow; 8001 unless said, with sentinels 6379",
+        about: "first of the nodes' consecutive ports (default: 8001, or 6379 with --sentinels)",
       },
-      dir: { value: "path", about: "keeps the nodes' files for the next start; without it they are removed" },
-      sentinels: { value: "count", about: "so many sentinels watch the masters, and there is no cluster" },
-      "sentinel-port": { value: "port", about: "of the first sentinel; 20000 above --port unless said" },
-      json: { about: "print one line of JSON when all nodes are ready, and nothing else" },
+      dir: {
+        value: "path",
+        about: "keep the nodes' files here for the next start (default: a temporary directory)",
+      },
+      sentinels: {
+        value: "count",
+        about: "disable cluster mode and monitor the masters with this many sentinels",
+      },
+      "sentinel-port": { value: "port", about: "port of the first sentinel (default: --port + 20000)" },
+      json: { about: "print only one line of JSON, when all nodes are ready" },
     },
     takesDirectives: true,
-    exits: { 0: "it ended as it was told", 1: "it did not start, or no node is left" },
+    exits: { 0: "shut down on request", 1: "failed to start, or all nodes have exited" },
   },
   sentinel: {
-    summary: "watches masters and replaces one that fails",
+    summary: "run a sentinel, which monitors masters and performs automatic failover",
     synopsis: "sentinel.conf [--port 26379] [--directive value ...]",
     takesDirectives: true,
     exits: SERVED,
   },
   proxy: {
-    summary: "stands before several masters, or a cluster, on one port",
+    summary: "run a sharding proxy in front of several masters or a cluster",
     synopsis: "proxy.yml [--port 22121]",
-    flags: { port: { value: "port", about: "where it listens, whatever the file says" } },
-    exits: { 0: "it ended as it was told", 1: "it did not start" },
+    flags: { port: { value: "port", about: "port to listen on; overrides the configuration file" } },
+    exits: { 0: "shut down on request", 1: "failed to start" },
   },
   status: {
-    summary: "shows the nodes of a running cluster: roles, slots, keys, memory, requests and links",
+    summary: "show the roles, slots, keys, memory, throughput and links of a running cluster",
     synopsis: "[host:port] [--watch] [--json]",
     flags: {
       ...ENTRY,
-      watch: { about: "show it anew each second, until ctrl-C" },
-      json: { about: "one line of JSON" },
+      watch: { about: "refresh every second until Ctrl-C" },
+      json: { about: "print one line of JSON instead of a table" },
     },
     exits: {
       0: "the cluster serves all slots",
-      1: "it does not, or a master that owns slots does not answer",
-      [INTERRUPTED]: "ended by ctrl-C",
+      1: "the cluster is down or unreachable, or a master that owns slots does not respond",
+      [INTERRUPTED]: "interrupted by Ctrl-C",
     },
   },
   rebalance: {
-    summary: "evens out the slots of a running cluster",
+    summary: "balance the slots of a running cluster across its masters",
     synopsis: "[--by slots|keys|memory] [--weight node=2]",
     flags: CHANGE,
     exits: CHANGED,
   },
   "add-node": {
-    summary: "has a running node join a cluster and gives it its share",
+    summary: "add a running, empty node to a cluster, as a master with a share of the slots or as a replica",
     synopsis: "host:port [--replica-of node|fewest]",
     flags: {
       ...CHANGE,
-      "replica-of": { value: "node", about: "make it a replica; fewest = of the master that has fewest" },
+      "replica-of": {
+        value: "node",
+        about: 'add the node as a replica of this master; "fewest" picks the master with the fewest replicas',
+      },
     },
     exits: CHANGED,
   },
   drain: {
-    summary: "spreads what a node has over the others, which then forget it: it can be stopped",
+    summary: "move a node's slots and replicas to other masters, then remove the node from the cluster",
     synopsis: "node",
     flags: CHANGE,
     exits: CHANGED,
   },
   chaos: {
-    summary: "breaks nodes of a running `slotmesh cluster` and its network on purpose",
+    summary: "inject node and network faults into a running `slotmesh cluster`",
     synopsis: "fault port... | heal | --for 60",
     words: {
-      kill: "ends a node as kill -9; it stays down until it is restarted",
-      stop: "ends it as SHUTDOWN does",
+      kill: "kill nodes, like kill -9; they stay down until restarted",
+      stop: "shut nodes down gracefully, like SHUTDOWN; they stay down until restarted",
       restart:
-        "starts it again from its files; without --dir or --keep-data, a master's shard loses its keys",
-      pause: "has it stand still: connections stay open, and nothing is answered",
-      resume: "has it go on",
-      failover: "has a replica take its master's place, without losing a write",
-      partition: "cuts the network between parts, 8001,8004 8002, and the rest",
-      delay: "has what nodes send others arrive later: 8001 8002 50, in milliseconds; all = all nodes",
-      drop: "loses a share of what nodes send each other, 0.01, which comes later then",
-      heal: "undoes all of that, and waits until the cluster is whole",
+        "restart nodes from their files; without --dir or --keep-data, a master's shard loses its keys",
+      pause: "pause nodes, like SIGSTOP: connections stay open, but nothing is answered",
+      resume: "resume paused nodes",
+      failover: "promote a replica to master without losing writes",
+      partition:
+        "split the network into groups; unlisted nodes form one more group: partition 8001,8004 8002",
+      delay: "delay traffic from some nodes to others, in milliseconds: delay 8001 8002 50, delay all all 50",
+      drop: "drop a fraction of the traffic between nodes, which arrives late as if retransmitted: drop 0.01",
+      heal: "undo all faults and wait until the cluster is healthy",
     },
     flags: {
-      "keep-data": { about: "for restart: save a snapshot first, so that the node keeps its keys" },
-      for: { value: "seconds", about: "faults at random for so long, each healed before the next" },
-      seed: { value: "number", about: "draws the same faults as the run that told it" },
-      port: { value: "port", about: "the first port of the cluster, where several run" },
+      "keep-data": { about: "with restart: save a snapshot first, so that the node keeps its keys" },
+      for: {
+        value: "seconds",
+        about: "inject random faults for this long, healing each one before the next",
+      },
+      seed: { value: "number", about: "with --for: repeat the faults of the run that printed this seed" },
+      port: {
+        value: "port",
+        about: "first port of the target cluster; required if several clusters are running",
+      },
     },
-    exits: { 0: "done", 1: "refused, or the cluster did not become whole" },
+    exits: { 0: "done", 1: "the fault was rejected, or the cluster did not recover" },
   },
   "check-config": {
-    summary: "tells what a start would make of a configuration",
+    summary: "validate a configuration without starting a node",
     synopsis: "redis.conf|sentinel.conf|proxy.yml [--directive value ...]",
     takesDirectives: true,
-    exits: { 0: "a node would start with it", 1: "none would" },
+    exits: { 0: "the configuration is valid", 1: "the configuration is invalid" },
   },
   completion: {
-    summary: "prints what has a shell complete this command line",
+    summary: "print a shell completion script",
     synopsis: "shell",
     words: {
-      bash: "source <(slotmesh completion bash)",
-      zsh: "source <(slotmesh completion zsh), after compinit",
-      fish: "slotmesh completion fish | source",
+      bash: "load with: source <(slotmesh completion bash)",
+      zsh: "load after compinit with: source <(slotmesh completion zsh)",
+      fish: "load with: slotmesh completion fish | source",
     },
-    exits: { 0: "printed", [MISUSED]: "no such shell" },
+    exits: { 0: "printed", [MISUSED]: "unknown shell" },
   },
 } as const satisfies Record<string, Command>;
 

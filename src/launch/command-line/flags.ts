@@ -12,7 +12,7 @@ export const misused = (command: CommandName, why: string): OperatorError =>
 /** Returns a hint for an unknown flag: the subcommands that accept it, or else a flag with a similar name. */
 function hintAt(flag: string, own: readonly string[]): string {
   const owners = commandEntries.filter(([, { flags = {} }]) => Object.hasOwn(flags, flag));
-  if (owners.length > 0) return `, it is for ${owners.map(([name]) => name).join(" and ")}`;
+  if (owners.length > 0) return `; it belongs to ${owners.map(([name]) => name).join(" and ")}`;
   return suggestion(
     `--${flag}`,
     own.map((name) => `--${name}`),
@@ -49,12 +49,15 @@ export class Flags {
       const flag = flags[name];
       if (flag === undefined || rawName !== `--${name}`) {
         const hint = hintAt(name, Object.keys(flags));
-        throw misused(command, `${toUnicode(rawName)} is no flag of this command${hint}`);
+        throw misused(command, `unknown flag ${toUnicode(rawName)}${hint}`);
       }
       if (flag.value === undefined && value !== undefined) throw misused(command, `--${name} takes no value`);
       if (flag.value !== undefined && !value) throw misused(command, `--${name} needs a value`);
       if (flag.choices?.includes(value!) === false)
-        throw misused(command, `--${name} is ${flag.choices.join(", ")}, not ${toUnicode(value!)}`);
+        throw misused(
+          command,
+          `--${name} must be one of ${flag.choices.join(", ")}, not ${toUnicode(value!)}`,
+        );
     }
     this.#said = said;
     this.words = tokens.filter((token) => token.kind === "positional").map(({ value }) => value);

@@ -20,7 +20,7 @@ export function helpOf(name: CommandName): string {
   });
   const directives = usual.map((each) => [`--${each} <value>`, ABOUT[each]] as const);
   const others = takesDirectives
-    ? [["--<directive> <value>", "any other directive of redis.conf"] as const]
+    ? [["--<directive> <value>", "any other redis.conf directive"] as const]
     : [];
   return [
     `slotmesh ${name}: ${summary}\n\nusage: slotmesh ${name} ${synopsis}\n`,
