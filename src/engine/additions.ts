@@ -1,23 +1,25 @@
-// Requests that add the elements of a long collection to its key, made of their RDB form some at a time: see
-// assembly/rdb/additions.ts.
+// Converts a large collection from its RDB encoding into commands that each add a batch of elements to the
+// key. See assembly/rdb/additions.ts.
 import { REFUSED_OUT_OF_MEMORY, STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Memory } from "./memory.ts";
 
-/** Bytes of elements brought into linear memory at a time, unless one is longer. */
+/** Bytes copied into linear memory per step, unless a single element is larger. */
 const WINDOW = 65_536;
 const MOST = 0xffffffff;
 
 export class Additions {
-  /** How many bytes it must see at once to go on; 0 = there are no more elements. */
+  /**
+   * Minimum number of bytes that the next `feed` needs to make progress; 0 once all elements have been read.
+   */
   needed = 1;
-  /** Elements still to come; undefined = their number is. */
+  /** Number of unread elements; undefined until the element count has been read. */
   #left: number | undefined;
 
   /**
-   * @param type of the collection, as assembly/rdb/format.ts has it
-   * @param take gets each request, whose bytes are its own
-   * @param refuse throws where the bytes make no sense
+   * @param type RDB type of the collection (see assembly/rdb/format.ts)
+   * @param onRequest receives each command and owns its bytes
+   * @param refuse called on corrupt input; must throw
    */
   constructor(
     private readonly memory: Memory,
@@ -27,7 +29,10 @@ export class Additions {
     private readonly refuse: () => never,
   ) {}
 
-  /** Takes bytes from the front; returns how many. Throws what `refuse` and `take` do, and OUT_OF_MEMORY. */
+  /**
+   * Consumes bytes from the start of the input and returns the number consumed. Throws OUT_OF_MEMORY and
+   * errors from the callbacks.
+   */
   feed(bytes: Uint8Array): number {
     let taken = 0;
     while (this.needed > 0 && bytes.length - taken >= this.needed)

@@ -1,4 +1,5 @@
-// The reply arena as resp/reply.ts sees it: the block of linear memory that engine commands append to as well.
+// The reply arena: the buffer in WebAssembly linear memory to which both engine commands and TypeScript
+// handlers append their replies. This class implements the `Arena` interface of resp/reply.ts on top of it.
 import { STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Arena } from "../resp/reply.ts";
@@ -23,7 +24,7 @@ export class ReplyArena implements Arena {
     this.memory.u32[STATE_REPLY_END >>> 2] = at;
   }
 
-  /** How many bytes wait to be sent. */
+  /** Number of bytes waiting to be sent. */
   get length(): number {
     return this.end - this.start;
   }
@@ -34,24 +35,24 @@ export class ReplyArena implements Arena {
     if (this.memory.wasm.reserveReply(length) === 0) throw OUT_OF_MEMORY;
   }
 
-  /** The bytes that wait, as a view that dies with the next call into the engine. */
+  /** Returns the pending bytes, as a view that is valid until the next engine call. */
   written(): Uint8Array {
     return this.memory.bytes.subarray(this.start, this.end);
   }
 
-  /** Takes back what was appended since `end` was at `at` bytes from the start. */
+  /** Discards everything after the first `at` bytes. */
   truncate(at: number): void {
     this.end = this.start + at;
   }
 
-  /** Takes out `length` bytes at `at` bytes from the start. */
+  /** Removes `length` bytes, starting at offset `at`. */
   cut(at: number, length: number): void {
     const from = this.start + at;
     this.memory.bytes.copyWithin(from, from + length, this.end);
     this.end -= length;
   }
 
-  /** Forgets what is written; an arena that has grown large is given back. */
+  /** Empties the arena, and frees its memory if it has grown large. */
   reset(): void {
     this.memory.wasm.resetReply();
   }

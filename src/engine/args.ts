@@ -1,5 +1,6 @@
-// The arguments of the request at hand, read from the argv table in linear memory. Nothing is allocated unless a
-// method says so. Index 0 is the command's name.
+// Reads the arguments of the current request from the argv table in WebAssembly linear memory. Index 0 is the
+// command name. Methods do not copy the argument unless they return a string or are documented to return a
+// copy.
 import { STATE_ARGC, STATE_ARGV } from "../../assembly/abi.ts";
 import { byteText } from "../resp/byte-text.ts";
 import type { Slice } from "../resp/reply.ts";
@@ -9,7 +10,10 @@ const MINUS = 45;
 const MAX_INTEGER = 2n ** 63n - 1n;
 const MIN_INTEGER = -(2n ** 63n);
 
-/** Where arguments lie: the engine's memory, or any that has a state block and an argv table like it. */
+/**
+ * Memory that contains the arguments: the engine's, or any buffer with the same state block and argv table
+ * layout.
+ */
 export interface ArgsMemory {
   readonly bytes: Uint8Array;
   readonly u32: Uint32Array;
@@ -22,7 +26,7 @@ export class Args {
     return this.memory.u32[STATE_ARGC >>> 2] as number;
   }
 
-  /** Address of an argument's bytes. */
+  /** Returns the address of an argument's bytes. */
   ptr(index: number): number {
     const { u32 } = this.memory;
     return u32[((u32[STATE_ARGV >>> 2] as number) >>> 2) + index * 2] as number;
@@ -33,36 +37,36 @@ export class Args {
     return u32[((u32[STATE_ARGV >>> 2] as number) >>> 2) + index * 2 + 1] as number;
   }
 
-  /** An argument in place: it stays where it is until the request is done. */
+  /** Returns the address and length of an argument, which are valid until the request finishes. */
   at(index: number): Slice {
     return { ptr: this.ptr(index), length: this.length(index) };
   }
 
-  /** An argument's bytes in place, as a view that dies with the next call into the engine. */
+  /** Returns an argument as a view that is valid until the next engine call. */
   view(index: number): Uint8Array {
     const ptr = this.ptr(index);
     return this.memory.bytes.subarray(ptr, ptr + this.length(index));
   }
 
-  /** A copy of an argument's bytes. */
+  /** Returns a copy of an argument. */
   bytes(index: number): Uint8Array {
     const ptr = this.ptr(index);
     return this.memory.bytes.slice(ptr, ptr + this.length(index));
   }
 
-  /** An argument as text (UTF-8; what is not becomes U+FFFD). */
+  /** Decodes an argument as UTF-8. Invalid sequences become U+FFFD. */
   text(index: number): string {
     const ptr = this.ptr(index);
     return decoder.decode(this.memory.bytes.subarray(ptr, ptr + this.length(index)));
   }
 
-  /** An argument as text, one character per byte: nothing is lost. */
+  /** Decodes an argument losslessly, with one character per byte. */
   latin1(index: number): string {
     const ptr = this.ptr(index);
     return byteText(this.memory.bytes, ptr, ptr + this.length(index));
   }
 
-  /** Whether an argument is this word, whatever its case. `word` is ASCII in capitals. */
+  /** Returns true if an argument equals `word`, ignoring case. `word` must be uppercase ASCII. */
   is(index: number, word: string): boolean {
     if (index >= this.count || this.length(index) !== word.length) return false;
     const { bytes } = this.memory;
@@ -75,7 +79,7 @@ export class Args {
     return true;
   }
 
-  /** Whether the bytes of an argument are exactly this ASCII text. */
+  /** Returns true if an argument equals the ASCII `text` exactly. */
   equals(index: number, text: string): boolean {
     if (index >= this.count || this.length(index) !== text.length) return false;
     const { bytes } = this.memory;
@@ -84,7 +88,10 @@ export class Args {
     return true;
   }
 
-  /** An argument that spells a 64-bit integer canonically (no plus, no leading zeros, no spaces). */
+  /**
+   * Parses a canonical 64-bit integer (no plus sign, leading zeros or spaces). Returns undefined for anything
+   * else.
+   */
   integer(index: number): bigint | undefined {
     const small = this.number(index);
     if (small !== undefined) return BigInt(small);
@@ -93,7 +100,7 @@ export class Args {
     return value >= MIN_INTEGER && value <= MAX_INTEGER ? value : undefined;
   }
 
-  /** As `integer` for numbers a double holds exactly; those beyond 2^53 are undefined. */
+  /** Like `integer`, but returns a number. Returns undefined outside the safe integer range (2^53). */
   number(index: number): number | undefined {
     if (!this.#isCanonical(index)) return undefined;
     const { bytes } = this.memory;

@@ -1,15 +1,16 @@
-// The builds of the engine: the release engine, or the one that checks itself.
+// Selects, loads and compiles the engine (the WebAssembly module that contains the keyspace), in its release
+// or debug build.
 import { checkout, readModule } from "./wasm-files.ts";
 
 /**
- * `debug` has assertions on and checks the values a command touched after it (assembly/debug): slower, for tests and for
- * tracking a fault down.
+ * The `debug` build enables assertions and validates every value that a command touched (assembly/debug). It
+ * is slower and is meant for tests and debugging.
  */
 export type EngineBuild = "release" | "debug";
 
 export const ENGINE_BUILDS: readonly EngineBuild[] = ["release", "debug"];
 
-/** What each is called among the engine's files. */
+/** File name of each build, without the `.wasm` extension. */
 export const MODULE_NAMES = { release: "engine", debug: "engine.debug" } as const satisfies Record<
   EngineBuild,
   string
@@ -18,7 +19,7 @@ export const MODULE_NAMES = { release: "engine", debug: "engine.debug" } as cons
 let chosen: EngineBuild = "release";
 const compiled = new Map<EngineBuild, { readonly module: WebAssembly.Module; readonly bytes: Uint8Array }>();
 
-/** From here on, engines of this process are of this build. */
+/** Selects the build for all engines that this process creates from now on. */
 export function chooseEngine(build: EngineBuild): void {
   chosen = build;
 }
@@ -29,7 +30,10 @@ export function chosenEngine(): EngineBuild {
 
 export class EngineMissing extends Error {}
 
-/** The module of the chosen build, compiled once. Throws EngineMissing, which says how to build it. */
+/**
+ * Returns the compiled module of the selected build, which is cached. Throws EngineMissing, with build
+ * instructions, if the file is missing.
+ */
 export function engineModule(): WebAssembly.Module {
   let found = compiled.get(chosen);
   if (found === undefined) {
@@ -40,7 +44,7 @@ export function engineModule(): WebAssembly.Module {
   return found.module;
 }
 
-/** The module that runs: what is on disk by now may be another. */
+/** Returns the bytes of the running module. The file on disk may have changed since it was loaded. */
 export function engineBytes(): Uint8Array {
   return compiled.get(chosen)?.bytes ?? new Uint8Array(0);
 }

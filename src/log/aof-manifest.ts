@@ -1,11 +1,12 @@
-// The manifest of an append-only file, which is several files: a base with all data as they were at one moment, increments
-// with what has changed since, and a history of files that count no more and are about to be deleted. A line for each:
+// Parses and formats the manifest of a multi-part AOF. The AOF consists of a base file (a snapshot),
+// incremental files (the writes since the snapshot) and history files (obsolete, waiting to be deleted). The
+// manifest has one line per file:
 //
 //   file appendonly.aof.2.base.rdb seq 2 type b
 //   file appendonly.aof.1.incr.aof seq 1 type h
 //   file appendonly.aof.2.incr.aof seq 2 type i
 //
-// Names are text that stands for bytes, see resp/byte-text.ts.
+// File names are binary strings with one character per byte (see resp/byte-text.ts).
 import { quote, quoteIfNeeded, splitWords } from "../resp/words.ts";
 
 export interface AofPart {
@@ -16,9 +17,9 @@ export interface AofPart {
 export interface AofManifest {
   readonly base: AofPart | undefined;
   readonly history: readonly AofPart[];
-  /** In the order in which they were written. */
+  /** Incremental files, oldest first. */
   readonly increments: readonly AofPart[];
-  /** Numbers given last. */
+  /** The most recently assigned sequence numbers. */
   readonly baseSeq: number;
   readonly incrementSeq: number;
 }
@@ -31,18 +32,18 @@ export const NO_FILES: AofManifest = {
   incrementSeq: 0,
 };
 
-/** The manifest cannot be read; the message says what is wrong, and with which line. */
+/** An invalid manifest. The message gives the cause and the line. */
 export class ManifestError extends Error {
   override readonly name = "ManifestError";
 }
 
-/** What a manifest says before there are files: an empty one is refused, by redis-server too. */
+/** Content of a manifest that lists no files. Both slotmesh and redis-server reject an empty manifest. */
 const NOTHING_YET = "# no files yet\n";
 
-/** The longest line, its end included, as redis-server reads it. */
+/** Maximum line length in bytes, including the newline. Same as in redis-server. */
 const LINE_LIMIT = 1024;
 
-/** Throws ManifestError. */
+/** Parses a manifest. Throws ManifestError. */
 export function parseManifest(text: string): AofManifest {
   if (text === "") throw new ManifestError("Found an empty AOF manifest");
   let manifest = NO_FILES;
@@ -101,12 +102,15 @@ export function formatManifest({ base, history, increments }: AofManifest): stri
   return lines.length === 0 ? NOTHING_YET : lines.join("");
 }
 
-/** The files that make up the data, in the order in which they are read. */
+/** Returns the files that contain the data, in load order. */
 export function partsOf({ base, increments }: AofManifest): readonly AofPart[] {
   return base === undefined ? increments : [base, ...increments];
 }
 
-/** @param name `appendfilename` */
+/**
+ * Returns the name and sequence number of the next base file.
+ * @param name the value of `appendfilename`
+ */
 export function nextBase({ baseSeq }: AofManifest, name: string, isRdb: boolean): AofPart {
   return { name: `${name}.${baseSeq + 1}.base.${isRdb ? "rdb" : "aof"}`, seq: baseSeq + 1 };
 }
@@ -120,8 +124,9 @@ export function withIncrement(manifest: AofManifest, increment: AofPart): AofMan
 }
 
 /**
- * A new base is there: what it was made of is history.
- * @param following the increment that was begun with it, where one was
+ * Returns the manifest after a rewrite: the new base replaces the old base and incremental files, which
+ * become history.
+ * @param following the incremental file that was opened when the rewrite started, if any
  */
 export function withBase(manifest: AofManifest, base: AofPart, following: AofPart | undefined): AofManifest {
   const past = manifest.increments.filter(({ seq }) => seq !== following?.seq);
@@ -139,7 +144,10 @@ export function withoutHistory(manifest: AofManifest): AofManifest {
   return { ...manifest, history: [] };
 }
 
-/** Numbers go on: a file that is still being deleted must not be met again. */
+/**
+ * Returns a manifest without files. Sequence numbers are kept, so that the name of a file that is still being
+ * deleted is not reused.
+ */
 export function withoutFiles({ baseSeq, incrementSeq }: AofManifest): AofManifest {
   return { ...NO_FILES, baseSeq, incrementSeq };
 }

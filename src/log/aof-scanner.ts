@@ -1,8 +1,8 @@
-// Reads the text of an append-only file, fed in pieces of any size: requests in RESP, and between them lines that begin
-// with `#`, which are remarks. It finds where requests end, so that a file whose end is missing can be cut behind the last
-// one that is whole; a transaction is whole with its EXEC.
+// Incremental scanner for an AOF, which contains RESP commands and annotation lines that start with `#`.
+// Input can arrive in chunks of any size. The scanner tracks command boundaries, so that a truncated file can
+// be cut after its last complete command. A transaction is complete only after its EXEC.
 
-/** The file cannot be loaded; the message says what is wrong, `offset` where. */
+/** An AOF that cannot be loaded. The message gives the cause and `offset` the position in the file. */
 export class AofError extends Error {
   override readonly name = "AofError";
 
@@ -20,32 +20,33 @@ const HASH = 35;
 const BULK = 36;
 const ARRAY = 42;
 const ZERO = 48;
-/** The longest number or remark, bytes. */
+/** Maximum length of an annotation line, in bytes. */
 const LINE_LIMIT = 1024;
 const LONGEST = 2 ** 32;
 
-/** What the next byte belongs to. `end` = the two bytes behind an argument. */
+/** What the scanner expects next. `end` is the CRLF after an argument. */
 type Place = "request" | "remark" | "count" | "length" | "argument" | "end";
 
 export class AofScanner {
-  /** Where the file would end if it were cut behind its last whole request, or transaction. */
+  /** Offset of the end of the last complete command or transaction. */
   wholeTo: number;
   #at: number;
   #place: Place = "request";
-  /** Bytes of the line at hand. */
+  /** Bytes read of the current line. */
   #lineLength = 0;
-  /** The number in it, so far. */
+  /** The number parsed so far from the current line; -1 before the first digit. */
   #number = -1;
   #argumentsLeft = 0;
-  /** Of the argument at hand. */
+  /** Unread bytes of the current argument. */
   #bytesLeft = 0;
-  /** MULTI and EXEC stand alone; a request with more words, or a longer one, is neither. */
+  /** The command name, collected only if it can be MULTI or EXEC: a short name without arguments. */
   #word: string | undefined;
   #isInTransaction = false;
 
   /**
-   * @param take gets the bytes of requests, in order and in pieces of the input, and the offset behind each piece
-   * @param from the offset of the first byte
+   * @param onCommandBytes receives the command bytes in order, as views into the input, with the file offset
+   * of the end of each view
+   * @param from file offset of the first byte
    */
   constructor(
     private readonly take: (bytes: Uint8Array, endsAt: number) => void,
@@ -54,7 +55,9 @@ export class AofScanner {
     this.#at = this.wholeTo = from;
   }
 
-  /** Throws AofError, before anything of the request that is damaged is known to be whole. */
+  /**
+   * Scans the next chunk. Throws AofError on malformed input; the malformed command never counts as complete.
+   */
   feed(bytes: Uint8Array): void {
     const start = this.#at;
     let taken = 0;
@@ -83,7 +86,7 @@ export class AofScanner {
     handOn(bytes.length);
   }
 
-  /** Whether the input ends with a whole request, or transaction. */
+  /** True if the input so far ends with a complete command or transaction. */
   get isWhole(): boolean {
     return this.wholeTo === this.#at;
   }
@@ -131,7 +134,7 @@ export class AofScanner {
     if (this.#bytesLeft === 0) this.#enter("end");
   }
 
-  /** Takes a byte of a number's line, digits and CRLF; true = it was the last. */
+  /** Consumes one byte of a number line (digits, then CRLF). Returns true at the end of the line. */
   #endsNumber(byte: number): boolean {
     const hasEnded = this.#lineLength < 0;
     if (hasEnded) {
@@ -155,7 +158,7 @@ export class AofScanner {
     this.#number = -1;
   }
 
-  /** The byte at hand is its last. */
+  /** Finishes the command or annotation that ends with the current byte. */
   #endRequest(): void {
     const word = this.#place === "remark" ? undefined : this.#word?.toUpperCase();
     if (word === "MULTI") this.#isInTransaction = true;

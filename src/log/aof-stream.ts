@@ -1,24 +1,24 @@
-// What the append-only file is to be told and has not been told yet. With `aof-timestamp-enabled` a line before the first
-// record of a second says which that is: `#TS:1797841369`.
+// The AOF buffer: records that have not been written to the append-only file yet. With
+// `aof-timestamp-enabled`, an annotation such as `#TS:1797841369` precedes the first record of each second.
 import type { LogRecord } from "./mutation-log.ts";
 import { RecordStream } from "./record-stream.ts";
 import type { LogReader } from "./shared-bytes.ts";
 
 const encoder = new TextEncoder();
 
-/** Says when the records behind it were written, unix seconds. */
+/** Returns the timestamp annotation for a Unix time in seconds. */
 export const timestampLine = (second: number): Uint8Array => encoder.encode(`#TS:${second}\r\n`);
 
 export class AofStream extends RecordStream {
   readonly audience = "file";
-  /** `aof-timestamp-enabled`. */
+  /** True if `aof-timestamp-enabled` is set. */
   hasTimestamps = false;
-  /** Told of whatever comes, once it is here. */
+  /** Called after each record is appended. */
   appended: () => void = () => {};
   #file: LogReader | undefined;
   #stampedSecond = 0;
 
-  /** @param nowMs the clock of the requests that are logged, unix milliseconds */
+  /** @param nowMs returns the time of the command that is being logged, in Unix milliseconds */
   constructor(private readonly nowMs: () => number) {
     super();
   }
@@ -27,29 +27,29 @@ export class AofStream extends RecordStream {
     return this.#file !== undefined;
   }
 
-  /** Bytes the file has not been given. */
+  /** Number of bytes not yet written to the file. */
   get length(): number {
     return this.#file === undefined ? 0 : this.end - this.#file.position;
   }
 
-  /** From here on records are kept for the file. */
+  /** Starts buffering records for the file. */
   begin(): void {
     this.#file ??= this.open("append-only file");
     this.forgetDatabase();
   }
 
-  /** Records are dropped from here on, and those that were kept. */
+  /** Stops buffering and discards the buffered records. */
   stop(): void {
     this.restart(this.end);
     this.#file = undefined;
   }
 
-  /** All that the file has not been given; the log's own bytes, until `written`. */
+  /** Returns all unwritten bytes, as views that are valid until `markWritten` is called. */
   pieces(): readonly Uint8Array[] {
     return this.#file === undefined ? [] : this.peekAll(this.#file);
   }
 
-  /** The file has so many bytes more. */
+  /** Records that `length` more bytes were written to the file. */
   written(length: number): void {
     if (this.#file !== undefined) this.advance(this.#file, length);
   }
@@ -66,7 +66,7 @@ export class AofStream extends RecordStream {
   }
 
   override endUnit(): void {
-    if (this.wantsRecords) super.endUnit(); // it may have been stopped within the unit
+    if (this.wantsRecords) super.endUnit(); // the AOF may have been turned off during the unit
   }
 
   #stamp(): void {

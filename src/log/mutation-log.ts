@@ -1,48 +1,60 @@
-// The mutation log: every change of the keyspace as a record, told to all who read it. The replication backlog is one of
-// them; what only a stream to replicas holds (PING, offsets, a master's own bytes) is its affair, not a record's.
+// The mutation log propagates every keyspace change, as a record, to its readers, such as the replication
+// backlog and the AOF. Data that only replicas need (PING, offsets, the stream from a master) is handled by
+// the backlog and is not a record.
 //
-// A record is a RESP command that does again what was done: members that were really popped, moments at which keys expire.
+// A record is a RESP command that reproduces a change deterministically: it lists the members that were
+// actually popped, and uses absolute expiry times. A *unit* is a group of records that must be applied
+// atomically, like MULTI … EXEC.
 import type { LongRequest } from "../resp/encode.ts";
 
 /**
- * Whole requests in RESP, one behind another; bytes of the engine's die with the next call into it. Those of a
- * long one stay as they are, and may be kept without a copy.
+ * One or more complete RESP commands. A view into engine memory is valid only until the next engine call. The
+ * blocks of a LongRequest are immutable and can be retained without copying.
  */
 export type LogRecord = Uint8Array | LongRequest;
 
-/** Readers that a script may choose between. */
+/** The propagation targets that a script can select with `redis.set_repl`. */
 export type Audience = "replicas" | "file";
 
 export interface RecordReader {
-  /** Undefined = it is always told. */
+  /** Undefined if a script cannot exclude this reader. */
   readonly audience?: Audience;
-  /** Whether it wants records now. */
+  /** True if the reader currently accepts records. */
   readonly wantsRecords: boolean;
-  /** Whether it also wants what is published: it changes nothing, and has its moment only. */
+  /** True if the reader also accepts Pub/Sub messages, which are transient and change no data. */
   readonly wantsMessages?: boolean;
-  /** Whether all requests of a record must have their keys in the same slot. */
+  /** True if all commands in one record must have their keys in the same slot. */
   readonly bySlot: boolean;
-  /** Whether it does anything with records of a slot; a reader without this does with all. */
+  /** Returns true if the reader uses the records of a slot. Default: all slots. */
   wantsSlot?(slot: number): boolean;
-  /** All records up to `endUnit` take effect at once; the first is of this database. */
+  /**
+   * Starts a unit: the records up to `endUnit` are applied atomically. `database` is the database of the
+   * first record.
+   */
   beginUnit(database: number): void;
-  /** @param slot of its first key; NO_SLOT (abi.ts) = it names none, and concerns all */
+  /**
+   * @param slot slot of the record's first key, or NO_SLOT (abi.ts) if the record has no key and concerns all
+   * slots
+   */
   append(database: number, slot: number, record: LogRecord): void;
   endUnit(): void;
 }
 
 export class MutationLog {
-  /** Whether a reader wants records of one slot each. */
+  /** True if any reader needs each record to be limited to one slot. */
   bySlot = false;
-  /** What is done is no news to its readers: they hold it already. */
+  /** True while changes are not propagated because the readers already have them. */
   isMuted = false;
-  /** Bytes of all records so far. */
+  /** Total size of all records so far, in bytes. */
   loggedBytes = 0;
   #all: readonly RecordReader[] = [];
-  /** Those of them that are told now. */
+  /** The readers that are not currently excluded. */
   #readers: readonly RecordReader[] = [];
   #withheld: readonly Audience[] = [];
-  /** Who has been told of a record of the unit at hand: a reader may begin to want them amid one. */
+  /**
+   * The readers that have received a record of the current unit. A reader can start accepting records in the
+   * middle of a unit.
+   */
   #unit: Set<RecordReader> | undefined;
 
   add(reader: RecordReader): void {
@@ -73,20 +85,20 @@ export class MutationLog {
     this.bySlot = this.#readers.some(({ bySlot }) => bySlot);
   }
 
-  /** Whether anybody wants records now. */
+  /** True if any reader currently accepts records. */
   get wanted(): boolean {
     if (this.isMuted) return false;
     for (const reader of this.#readers) if (reader.wantsRecords) return true;
     return false;
   }
 
-  /** Whether anybody wants records of a slot now. */
+  /** Returns true if any reader currently accepts records of this slot. */
   wantsSlot(slot: number): boolean {
     if (this.isMuted) return false;
     return this.#readers.some((reader) => reader.wantsRecords && reader.wantsSlot?.(slot) !== false);
   }
 
-  /** Records up to `endUnit` take effect at once. */
+  /** Starts a unit: the records up to `endUnit` are applied atomically. */
   beginUnit(): void {
     this.#unit = new Set();
   }

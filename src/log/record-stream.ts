@@ -1,18 +1,19 @@
-// Records as one stream of requests, for whoever carries them out later: replicas, or this server when it reads its
-// append-only file. SELECT stands where the database changes, MULTI and EXEC around what takes effect at once.
+// Serializes mutation log records into one command stream, for replicas or for the AOF. It inserts SELECT
+// when the database changes, and wraps records that must be applied atomically in MULTI and EXEC.
 //
-// A database that no client gets into (rdb/hidden-databases.ts) is told as database 0, with a remark that means nothing to redis-server,
-// which then has its keys there: `SELECT 0`, `ECHO slotmesh:arriving`. It counts until the next SELECT.
+// A staging database (rdb/staging-databases.ts) is written as database 0 plus a control record: `SELECT 0`,
+// `ECHO slotmesh:arriving`. The control record applies until the next SELECT. It has no effect on
+// redis-server, which stores the keys in database 0.
 import { hiddenName } from "../rdb/hidden-databases.ts";
 import { joinBytes } from "../resp/copies.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import type { LogRecord, RecordReader } from "./mutation-log.ts";
 import { SharedBytes } from "./shared-bytes.ts";
 
-/** What remarks begin with. */
+/** Prefix of all control records: the ECHO commands that carry slotmesh metadata in the stream. */
 export const REMARK = "slotmesh:";
 
-/** The requests that lead into a database. */
+/** Encodes the commands that select a database. */
 export function selecting(database: number): Uint8Array {
   const hidden = hiddenName(database);
   if (hidden === undefined) return encodeRequest(["SELECT", database]);
@@ -41,12 +42,12 @@ export abstract class RecordStream extends SharedBytes implements RecordReader {
     this.appendBare(["EXEC"]);
   }
 
-  /** What belongs to no database. */
+  /** Appends a command that does not depend on the selected database. */
   appendBare(parts: readonly Part[]): void {
     this.write(encodeRequest(parts));
   }
 
-  /** The next record says its database anew: a reader that knows nothing joins here. */
+  /** Forces a SELECT before the next record. Needed when a new reader starts at the current offset. */
   forgetDatabase(): void {
     this.#selected = -1;
   }

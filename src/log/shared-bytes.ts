@@ -1,28 +1,28 @@
-// A run of bytes that only grows, kept once for all who read it, each at its own position. Bytes live in blocks that
-// are cut off in front once neither the window nor the slowest reader needs them, and used again behind. Much that comes
-// at once may bring blocks of its own.
+// An append-only byte buffer shared by several readers, each with its own position. The bytes are stored in
+// blocks. A block is dropped, and recycled for new data, once it is outside the retention window and every
+// reader has passed it. Large writes can add their own blocks without copying (`adopt`).
 //
 //                 start                                   end
-//    | block 0      .      | block 1          | block 2    . room |
-//                   <----- kept: readers and window ------->
+//    | block 0      .      | block 1          | block 2    . free |
+//                   <--- retained: readers and window ----->
 
 export const BLOCK_SIZE = 65536;
-/** Blocks kept for reuse: 1 MiB, so that a busy log of the default window allocates nothing. */
+/** Number of blocks kept for reuse (1 MiB), so that a busy log with the default window does not allocate. */
 const SPARE_BLOCKS = 16;
 const NOTHING = new Uint8Array(0);
 
 interface Block {
   readonly bytes: Uint8Array;
-  /** Offset of its first byte; it ends where the next one begins. */
+  /** Offset of the block's first byte. The block ends where the next one starts. */
   readonly start: number;
-  /** Made here: it may be written over once nobody reads it. */
+  /** True if this class allocated the block and may recycle it. False for an adopted block. */
   readonly isOwn: boolean;
 }
 
-/** A position among the bytes; made by `SharedBytes.open`, moved by `advance`. */
+/** A read position. Created by `SharedBytes.open` and moved by `advance`. */
 export interface LogReader {
   readonly name: string;
-  /** Absolute offset of the next byte this reader takes. */
+  /** Absolute offset of the next byte to read. */
   readonly position: number;
 }
 
@@ -31,10 +31,13 @@ interface Position extends LogReader {
 }
 
 export class SharedBytes {
-  /** Bytes kept behind the end for those who come back; 0 keeps what readers need only. */
+  /**
+   * Number of most recent bytes retained for readers that reconnect. 0 retains only what the current readers
+   * need.
+   */
   #window = 0;
   #blocks: Block[] = [];
-  /** Bytes of all blocks, and those behind the end in the last one. */
+  /** Total size of all blocks, and the unused bytes in the last block. */
   #blockBytes = 0;
   #room = 0;
   #spare: Uint8Array[] = [];
@@ -46,12 +49,12 @@ export class SharedBytes {
     this.#start = this.#end = offset;
   }
 
-  /** Offset of the oldest byte still here. */
+  /** Offset of the oldest retained byte. */
   get start(): number {
     return this.#start;
   }
 
-  /** Offset the next byte gets. */
+  /** Offset of the next byte to be written. */
   get end(): number {
     return this.#end;
   }
@@ -65,12 +68,12 @@ export class SharedBytes {
     this.#trim();
   }
 
-  /** Whether anybody needs what comes: a reader, or the window for a reader to come. */
+  /** True if new bytes are retained: there is a reader, or a window for future readers. */
   get wanted(): boolean {
     return this.#readers.size > 0 || this.#window > 0;
   }
 
-  /** Bytes the blocks take, spare ones included. */
+  /** Memory used by the blocks, including spare blocks, in bytes. */
   get memoryBytes(): number {
     return this.#blockBytes + this.#spare.length * BLOCK_SIZE;
   }
@@ -80,7 +83,9 @@ export class SharedBytes {
     this.#trim();
   }
 
-  /** As `write`, of blocks that are full and that nobody will change: they are not copied, and others may keep them too. */
+  /**
+   * Appends full blocks without copying them. The blocks must never be modified; other owners may share them.
+   */
   adopt(blocks: readonly Uint8Array[]): void {
     for (const bytes of blocks) {
       this.#push(bytes, false);
@@ -90,7 +95,10 @@ export class SharedBytes {
     this.#trim();
   }
 
-  /** A reader at `position` (the end unless told), or undefined when those bytes are gone or not yet written. */
+  /**
+   * Opens a reader at `position` (default: the end). Returns undefined if that offset is no longer retained
+   * or not yet written.
+   */
   open(name: string, position = this.#end): LogReader | undefined {
     if (position < this.#start || position > this.#end) return undefined;
     const reader: Position = { name, position };
@@ -104,21 +112,21 @@ export class SharedBytes {
   }
 
   /**
-   * What the reader has not taken, as far as it lies in one run; empty at the end of the log.
-   * The bytes are the log's own: use or copy them before the next append.
+   * Returns the reader's next contiguous run of unread bytes, which is empty at the end of the buffer. The
+   * result is a view: use or copy it before the next append.
    */
   peek(reader: LogReader): Uint8Array {
     return this.#run(reader.position);
   }
 
-  /** As `peek`, of all that the reader has not taken. */
+  /** Like `peek`, but returns all unread bytes. */
   peekAll(reader: LogReader): Uint8Array[] {
     const runs: Uint8Array[] = [];
     for (let at = reader.position; at < this.#end; at += runs.at(-1)!.length) runs.push(this.#run(at));
     return runs;
   }
 
-  /** The reader took `length` bytes of what `peek` showed. */
+  /** Moves the reader forward by `length` bytes. */
   advance(reader: LogReader, length: number): void {
     const before = reader.position;
     const position = before + length;
@@ -127,7 +135,7 @@ export class SharedBytes {
     if (before < this.#endOf(0)) this.#trim();
   }
 
-  /** All is dropped and counting goes on from `offset`: another history begins. Readers end here. */
+  /** Discards all bytes, closes all readers and continues at `offset`. */
   restart(offset: number): void {
     this.#readers.clear();
     this.#recycle(this.#blocks.length);
@@ -144,7 +152,7 @@ export class SharedBytes {
     return block.bytes.subarray(position - block.start, to - block.start);
   }
 
-  /** Of the last block that begins at or before a position. */
+  /** Returns the index of the last block that starts at or before `position`. */
   #indexOf(position: number): number {
     let [low, high] = [0, this.#blocks.length - 1];
     while (low < high) {
@@ -155,7 +163,7 @@ export class SharedBytes {
     return low;
   }
 
-  /** Where a block ends; one that has room has no end yet. */
+  /** Returns the end offset of a block, or Infinity for a last block that is not full. */
   #endOf(index: number): number {
     const next = this.#blocks[index + 1];
     if (next !== undefined) return next.start;
@@ -174,7 +182,8 @@ export class SharedBytes {
         this.#push(this.#spare.pop() ?? new Uint8Array(BLOCK_SIZE), true);
         this.#room = BLOCK_SIZE;
       }
-      // Nearly all fit whole, and a view takes as long as the copy.
+      // Most writes fit in the current block. Skip `subarray` then: creating the view costs as much as the
+      // copy.
       const isWhole = taken === 0 && bytes.length <= this.#room;
       const part = isWhole ? bytes : bytes.subarray(taken, taken + this.#room);
       (this.#blocks.at(-1) as Block).bytes.set(part, BLOCK_SIZE - this.#room);
@@ -190,7 +199,8 @@ export class SharedBytes {
     let whole = 0;
     while (whole < this.#blocks.length && this.#endOf(whole) <= needed) whole++;
     if (whole > 0) this.#recycle(whole);
-    // What lies before `needed` in the first block is gone for newcomers too: the window is exact.
+    // New readers cannot start before `needed`, even if the first block still contains those bytes: the
+    // window is exact.
     this.#start = needed;
   }
 

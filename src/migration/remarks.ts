@@ -1,12 +1,13 @@
-// Remarks in the stream of changes, by which those that follow a node learn of slots that change hands whole. Each is the one
-// argument of an ECHO, which does nothing where it is not understood, as by redis-server:
+// Control records that inform replicas and the AOF about atomic slot migrations. Each record is the single
+// argument of an ECHO in the replication stream, so it has no effect on a server that does not understand it,
+// such as redis-server:
 //
-//   slotmesh:arriving          behind SELECT 0, until the next SELECT: these keys are of slots on their way here
-//   slotmesh:departed          the same of slots that have left
-//   slotmesh:arrived 0-99 205  they are this node's, and so are their keys
-//   slotmesh:leaving id 0-99   they are being handed over to that node
-//   slotmesh:staying 0-99 205  they are not, or not any more
-//   slotmesh:left 0-99 205     they are another node's: their keys are nobody's to see, and are about to be deleted
+//   slotmesh:arriving          after SELECT 0, until the next SELECT: the keys belong to slots that are being imported
+//   slotmesh:departed          the same, for slots that have been exported
+//   slotmesh:arrived 0-99 205  this node now owns these slots and their keys
+//   slotmesh:leaving id 0-99   ownership of these slots is being transferred to node `id`
+//   slotmesh:staying 0-99 205  no ownership transfer of these slots is in progress (any more)
+//   slotmesh:left 0-99 205     another node now owns these slots: their keys are hidden from clients and will be deleted
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { NodeId } from "../cluster/bus/message.ts";
 import { rangesOf, rangeText } from "../cluster/bus/slot-bitmap.ts";
@@ -25,7 +26,7 @@ export function formatRemark(remark: Exclude<Remark, { type: "database" }>): str
   return `${REMARK}${remark.type}${target} ${formatSlots(remark.slots)}`;
 }
 
-/** @returns undefined when it is none */
+/** Parses a control record. Returns undefined if the text is not one of these records. */
 export function parseRemark(text: string): Remark | undefined {
   const database = text.startsWith(REMARK) ? hiddenDatabase(text.slice(REMARK.length)) : undefined;
   if (database !== undefined) return { type: "database", database };
@@ -36,7 +37,7 @@ export function parseRemark(text: string): Remark | undefined {
   return { type: type as "arrived" | "left" | "staying", slots };
 }
 
-/** `0-99 205` */
+/** Formats slots as ranges, for example `0-99 205`. */
 export function formatSlots(slots: readonly number[]): string {
   return rangesOf(slots).map(rangeText).join(" ");
 }
@@ -50,7 +51,10 @@ export function parseSlots(text: string): number[] {
   return slots;
 }
 
-/** The slots that each node is to have. @param targets by slot, who is to have it */
+/**
+ * Groups slots by their target node.
+ * @param targets target node of each slot
+ */
 export function slotsByTarget(targets: ReadonlyMap<number, NodeId>): ReadonlyMap<NodeId, readonly number[]> {
   const byTarget = new Map<NodeId, number[]>();
   for (const [slot, target] of targets) {

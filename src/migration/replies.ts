@@ -1,6 +1,6 @@
-// What the target of a MIGRATE answers: a line for AUTH and one for SELECT where they were sent, then one for each
-// RESTORE. A key is acknowledged when nothing before its line, nor the line itself, was an error; the first error is
-// what the client is told.
+// Parses the replies from the target of a MIGRATE: one line each for AUTH and SELECT (if they were sent),
+// then one line per RESTORE. A key is acknowledged if AUTH, SELECT and its own RESTORE all succeeded. The
+// client receives the first error.
 import { byteText } from "../resp/byte-text.ts";
 import { joinBytes } from "../resp/copies.ts";
 
@@ -9,35 +9,37 @@ const LF = 10;
 const CR = 13;
 const MINUS = 45;
 
-/** A line that goes on for longer is no reply to any of these requests. */
+/** Maximum line length in bytes. A longer line cannot be a reply to these requests. */
 const LONGEST_LINE = 65_536;
 
 const NOTHING = new Uint8Array(0);
 
 export class RestoreReplies {
-  /** For each RESTORE answered so far, whether the target has the key now. */
+  /** One entry per RESTORE reply received so far: true if the target stored the key. */
   readonly acknowledged: boolean[] = [];
-  /** The first error, without its minus. */
+  /** The first error, without the leading "-". */
   error: string | undefined;
-  /** What came and is not a whole line yet; before anything was asked, all that came. */
+  /** Unparsed input: an incomplete line, or everything received before `expect` is called. */
   #rest = NOTHING;
   #preludesLeft = 0;
-  /** How many RESTOREs there are; undefined = they are not written yet. */
+  /** Number of RESTORE requests; undefined until they have all been written. */
   #restores: number | undefined;
-  /** AUTH or SELECT was refused: so is all that follows, whatever it is answered. */
+  /**
+   * The error that AUTH or SELECT returned. If set, every RESTORE counts as failed regardless of its reply.
+   */
   #prelude: string | undefined;
 
-  /** Whether every request is answered. Nothing is before it was asked, whatever the target says. */
+  /** True once every request has a reply. Always false before `expect` is called. */
   get isWhole(): boolean {
     return this.#preludesLeft === 0 && this.acknowledged.length === this.#restores;
   }
 
   /**
-   * All requests are written. What came before (a server that is full says so and closes) is taken for the first
-   * answers, as redis-server takes it.
-   * @param preludes requests before the first RESTORE: AUTH, SELECT
-   * @param restores how many RESTOREs there are
-   * @returns as `feed`
+   * Starts parsing, once all requests have been written. Input that arrived earlier (a server at `maxclients`
+   * sends an error and closes) is treated as the first replies, as in redis-server.
+   * @param setupCount number of requests before the first RESTORE (AUTH, SELECT)
+   * @param restores number of RESTORE requests
+   * @returns the same as `feed`
    */
   expect(preludes: number, restores: number): boolean {
     this.#preludesLeft = preludes;
@@ -45,12 +47,15 @@ export class RestoreReplies {
     return this.feed(NOTHING);
   }
 
-  /** More came than was asked for: what comes next would be taken for the answer to something else. */
+  /**
+   * True if extra bytes follow the last reply. The connection cannot be reused: they would be read as the
+   * next request's reply.
+   */
   get hasSurplus(): boolean {
     return this.isWhole && this.#rest.length > 0;
   }
 
-  /** Takes what came. @returns false = it is no answer to what was asked */
+  /** Parses received bytes. Returns false on a protocol error. */
   feed(chunk: Uint8Array): boolean {
     const bytes = this.#rest.length === 0 ? chunk : joinBytes([this.#rest, chunk]);
     const end = this.#restores === undefined ? 0 : this.#lines(bytes);
@@ -59,7 +64,7 @@ export class RestoreReplies {
     return this.isWhole || this.#rest.length <= LONGEST_LINE;
   }
 
-  /** Reads the answers. @returns where the last whole one ends; undefined = there is something else */
+  /** Parses complete reply lines. Returns the offset after the last one, or undefined on a protocol error. */
   #lines(bytes: Uint8Array): number | undefined {
     let at = 0;
     while (!this.isWhole) {
@@ -70,7 +75,7 @@ export class RestoreReplies {
       }
       const end = bytes.indexOf(LF, at);
       if (end < 0) break;
-      if (end === at) return undefined; // redis-server takes a line of nothing, not even a CR, for a connection that broke
+      if (end === at) return undefined; // redis-server treats a bare LF as a broken connection
       this.#line(bytes, at, bytes[end - 1] === CR && end > at ? end - 1 : end);
       at = end + 1;
     }
@@ -90,7 +95,7 @@ export class RestoreReplies {
   }
 }
 
-/** Whether the line that begins there is the answer that is expected. */
+/** Returns true if the line at `at` is `+OK`. */
 function isOk(bytes: Uint8Array, at: number): boolean {
   for (let i = 0; i < OK.length; i++) if (bytes[at + i] !== OK[i]) return false;
   return true;

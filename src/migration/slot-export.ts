@@ -1,12 +1,21 @@
-// Slots that move whole, the source's side: what it says to the target, and what it makes of the answers. The shell around
-// it owns the connection, the keys and the clock, and puts the cluster machine's answers in.
+// The source side of an atomic slot migration, as a state machine without I/O. It decides which `CLUSTER
+// SYNCSLOTS` requests to send to the target and handles the replies. The server owns the connection, the keys
+// and the clock, and passes in the results of the cluster state machine.
 //
 //   connecting -> asking -> copying -> following -> holding -> taking -> done
-//                                 ^---- another epoch ---'-------'  |
-//                                                                 '- no answer -> doubting -> done, or all as it was
+//                                       ^---- epoch is stale ---'  |
+//                                                                  '- no reply -> doubting -> done, or rolled
+//                                                                  back
 //
-// From `holding` on nobody is served the slots, so that the target can have all of them. Once it was told to take them, they
-// are its own or will never be, and only it can say which: so it is asked again until it, or the cluster, has answered.
+//   asking     BEGIN was sent
+//   copying    a snapshot of the slots is being sent
+//   following  later writes are being streamed; MARK requests measure the target's lag
+//   holding    requests for the slots are being paused, so that the target can catch up completely
+//   taking     TAKE was sent; the slots remain paused
+//   doubting   the outcome of TAKE is unknown
+//
+// After TAKE, only the target knows whether it took ownership. The source therefore repeats an OUTCOME
+// request until the target replies or the cluster state shows the result.
 import type { Fate } from "../cluster/requests/handover.ts";
 
 export type ExportPhase =
@@ -25,49 +34,62 @@ export type ExportEvent =
   | { readonly type: "connected" }
   | { readonly type: "closed"; readonly reason: string }
   /**
-   * A line from the target, without its end.
-   * @param behindBytes what has been written since that it did not have when it was asked
+   * A reply line from the target, without the line ending.
+   * @param behindBytes bytes written to the target since the request that this line answers
    */
   | { readonly type: "answered"; readonly line: string; readonly behindBytes: number }
-  /** All keys as they were at the cut are on their way. */
+  /** The whole snapshot has been written to the connection. */
   | { readonly type: "copied" }
-  /** The cluster machine holds the slots. */
+  /** The cluster state machine has paused the slots. */
   | { readonly type: "held" }
-  /** It has taken them back, as a `release` in doubt asked for. */
+  /** The cluster state machine has reclaimed the slots after a `release` with `isInDoubt`. */
   | { readonly type: "released" }
-  /** @param fate what the cluster knows of slots that are held */
+  /** `fate` is what the cluster state shows about the paused slots. */
   | { readonly type: "tick"; readonly fate: Fate }
-  /** What was begun cannot be completed, or is not to be. */
+  /** The migration has failed or was cancelled. */
   | { readonly type: "stop"; readonly as: "failed" | "cancelled"; readonly reason: string };
 
 export type ExportEffect =
   | { readonly type: "connect" }
   | { readonly type: "disconnect" }
-  /** A request of `CLUSTER SYNCSLOTS`; what was written before it goes out before it. */
+  /** Send a `CLUSTER SYNCSLOTS` request, after all data that is already queued. */
   | { readonly type: "say"; readonly words: readonly (string | number)[] }
-  /** Cut here: the keys go out, and then everything that happens to them. */
+  /** Take the snapshot now. Send its keys, then stream all later writes to the slots. */
   | { readonly type: "copy" }
-  /** Our replicas are to know that the target may have the slots soon: one that takes over from here asks it. */
+  /**
+   * Inform this node's replicas that the target may soon own the slots, so that a promoted replica asks the
+   * target for the outcome.
+   */
   | { readonly type: "announce" }
-  /** @param epoch the target's, for these slots */
+  /** Pause the slots. `epoch` is the epoch that the target reserved for them. */
   | { readonly type: "hold"; readonly epoch: number }
-  /** In doubt it is to be told whether it was done: it takes an epoch, and so votes and a disk with room. */
+  /**
+   * Resume serving the slots. With `isInDoubt` this needs a new epoch (and so votes and a writable disk), and
+   * a `released` event reports success.
+   */
   | { readonly type: "release"; readonly isDoubtful: boolean }
-  /** It is to be followed by a `tick` at once: the slots are given unless they are claimed with a greater epoch. */
+  /**
+   * Assign the slots to the target, unless a claim with a higher epoch exists. The server must send a `tick`
+   * immediately afterwards.
+   */
   | { readonly type: "give"; readonly epoch: number }
   | { readonly type: "ended" };
 
-/** With so little left, or twice that after a second, and so on, the slots are held: some milliseconds for the target. */
+/**
+ * The slots are paused once the target lags by at most this many bytes, which it applies in a few
+ * milliseconds. The limit doubles every second.
+ */
 const NEARLY_ALL_BYTES = 65_536;
-/** A target that says nothing for so long, and takes nothing either, is given up. */
+/** The migration fails if the target neither replies nor reads data for this long. */
 const SILENCE_MS = 10_000;
-/** One that was told to take the slots is asked over a new connection after so long. */
+/** After TAKE, reconnect and ask for the outcome if the target has not replied for this long. */
 const DOUBT_MS = 1000;
 const RETRY_MS = 100;
 
 /**
- * Why the other end, a redis-server, refuses what it does not know; undefined = it has another reason.
- * @param reason its error, without the "-"
+ * Returns an explanation if the error shows that the peer (a redis-server) does not support atomic slot
+ * migration. Returns undefined for other errors.
+ * @param reason the peer's error reply, without the leading "-"
  */
 export function foreignRefusal(reason: string, end: "Source" | "Target"): string | undefined {
   if (!reason.startsWith("ERR unknown subcommand")) return undefined;
@@ -76,29 +98,30 @@ export function foreignRefusal(reason: string, end: "Source" | "Target"): string
 }
 
 export class SlotExport {
-  /** Why it ended as it did; empty when all went well. */
+  /** Why the migration failed or was cancelled; empty on success. */
   message = "";
-  /** How long nobody was served the slots, milliseconds. */
+  /** How long the slots were paused, in milliseconds. */
   pauseMs = 0;
   #heldAtMs = 0;
   #heardAtMs: number;
   #followsSinceMs = 0;
   #marks = 0;
-  /** The target's, for these slots. */
+  /** The epoch that the target reserved for these slots. */
   #epoch = 0;
-  /** There is a connection, or one is being made. */
+  /** True if a connection is open or being established. */
   #hasLink = true;
-  /** The last try to ask what became of the slots came to nothing. */
+  /** True if the last attempt to ask the target for the outcome failed. */
   #isUnreachable = false;
   #nowMs = 0;
   #effects: ExportEffect[] = [];
 
   /**
-   * @param id 40 hex digits
-   * @param source our own node's id
-   * @param ranges first and last slot of each run, as words of a request
-   * @param nowMs here and below: of a clock that nobody sets
-   * @param phase "doubting" for slots that this node held when it ended, or its master did: nobody knows who has them
+   * @param id migration ID, 40 hex digits
+   * @param source this node's ID
+   * @param ranges first and last slot of each range, flattened as in the request
+   * @param nowMs monotonic time, here and in all methods
+   * @param phase "doubting" if the slots were paused when this node or its former master stopped, so their
+   * owner is unknown
    */
   constructor(
     private readonly id: string,
@@ -115,17 +138,20 @@ export class SlotExport {
     return this.phase === "done" || this.phase === "failed" || this.phase === "cancelled";
   }
 
-  /** Whether it can still be called off: not once the target may have the slots. */
+  /** True if the migration can still be cancelled. That is impossible once the target may own the slots. */
   get canStop(): boolean {
     return !this.isOver && !this.#isDoubtful;
   }
 
-  /** The target may have the slots. */
+  /** True if the target may already own the slots. */
   get #isDoubtful(): boolean {
     return this.phase === "taking" || this.phase === "doubting";
   }
 
-  /** The connection has taken more of what the target must have before it can answer: the keys, or changes before a mark. */
+  /**
+   * Resets the timeout. Called when the connection accepts more of the data that the target must read before
+   * it can reply: the snapshot, or the writes before a MARK.
+   */
   progressed(nowMs: number): void {
     if (this.phase === "copying" || this.phase === "following") this.#heardAtMs = nowMs;
   }
@@ -177,11 +203,12 @@ export class SlotExport {
   }
 
   #hear(line: string, behindBytes: number): void {
-    if (line === "") return; // it is getting ready
+    if (line === "") return; // keepalive
     const epoch = /^\+TAKEN (\d+)$/.exec(line)?.[1];
     if (epoch !== undefined) return this.#do({ type: "give", epoch: Number(epoch) });
     if (this.phase === "doubting") {
-      // Whatever else it says, that it is loading for one, settles nothing; a third node that has them is heard on the bus.
+      // Other replies, such as LOADING, do not settle the outcome. If a third node owns the slots, the
+      // cluster bus reports that.
       if (line === "+NEVER") this.#fail("the connection to the target broke before it had taken the slots");
       return;
     }
@@ -204,7 +231,7 @@ export class SlotExport {
     }
   }
 
-  /** The target has not taken them, and will not. */
+  /** Handles an error reply: the target has not taken the slots and will not take them. */
   #refused(reason: string): void {
     const foreign = this.phase === "asking" ? foreignRefusal(reason, "Target") : undefined;
     this.#fail(foreign ?? `Target replied: ${reason}`);
@@ -218,7 +245,8 @@ export class SlotExport {
     }
     if (fate === "given") return this.#end("done", "");
     if (fate === "moot") return this.#end("failed", "this node is not a master any more");
-    // Others may have called a target failed that was cut off from them a moment ago, and answers again.
+    // A FAIL flag alone is not enough: the target may have been partitioned from the other nodes and be
+    // reachable again.
     if (fate === "abandoned" && this.#isUnreachable) return this.#do({ type: "release", isDoubtful: true });
     if (this.#hasLink && silentMs > DOUBT_MS) {
       this.#lose();
@@ -230,7 +258,7 @@ export class SlotExport {
     }
   }
 
-  /** The connection is gone, or as good as gone: the target is asked over another. */
+  /** Handles a lost or unresponsive connection after TAKE. A later tick reconnects to ask for the outcome. */
   #lose(): void {
     this.#hasLink = false;
     this.#heardAtMs = this.#nowMs;
@@ -248,7 +276,10 @@ export class SlotExport {
     this.#do({ type: "hold", epoch: this.#epoch });
   }
 
-  /** The target has taken other slots meanwhile, and needs another epoch for these: they are served until it has one. */
+  /**
+   * Resumes serving the slots until the target has reserved a new epoch. The old epoch is stale because the
+   * target took other slots in the meantime.
+   */
   #resume(): void {
     this.phase = "following";
     this.#do({ type: "release", isDoubtful: false });
@@ -264,7 +295,7 @@ export class SlotExport {
     if (this.#heldAtMs > 0) this.pauseMs = Math.round(this.#nowMs - this.#heldAtMs);
     this.phase = as;
     this.message = message;
-    // Where the cluster has given or taken them back already, there is nothing to release.
+    // The release has no effect if the cluster state machine has already transferred or reclaimed the slots.
     if (as !== "done" && (phase === "holding" || phase === "taking" || phase === "doubting"))
       this.#do({ type: "release", isDoubtful: false });
     this.#do({ type: "disconnect" });

@@ -1,57 +1,71 @@
-// Slots that move whole, the target's side. Their keys arrive where no client sees them, and are served once all have come and
-// the slots are this node's; whatever goes wrong before that, they are dropped, and the source has lost nothing.
+// The target side of an atomic slot migration, as a state machine without I/O. Keys are imported into a
+// staging database that clients cannot access. They are served only after all of them have arrived and this
+// node owns the slots. Any earlier failure discards them, and the source loses nothing.
 //
 //   copying -> following -> taking -> taken
 //      '-----------'-----------'----> dropped
 //
-// The source is told that all is here only once the masters have voted for an epoch to take the slots with, so that nobody waits for that.
-// Replicas have what the source is told that we have: one that takes over from here loses no slot.
+//   copying    the snapshot of the slots is being received
+//   following  later writes are being applied
+//   taking     the source has paused the slots and sent TAKE
+//
+// The target replies to a MARK only after the masters have voted for the epoch of the ownership transfer, so
+// the vote does not lengthen the pause. It also waits for its own replicas first, so that a promoted replica
+// has the imported keys.
 
 export type ImportPhase = "copying" | "following" | "taking" | "taken" | "dropped" | "cancelled";
 
 export type ImportEvent =
-  /** All keys as they were at the cut are here. */
+  /** The whole snapshot has been received. */
   | { readonly type: "copied" }
-  /** The source asks to be told when everything before this is here. */
+  /** MARK: the source asks for a reply once everything before this request has been applied. */
   | { readonly type: "marked"; readonly mark: number }
   | { readonly type: "told"; readonly epoch: number }
-  /** Our replicas have what we had when `follow` was asked for, or are not waited for any longer. */
+  /** The replicas have reached the offset of the `waitForReplicas` effect, or the wait has timed out. */
   | { readonly type: "followed" }
-  /** The cluster machine's answer to `reserve`; undefined = the masters have not voted yet. */
+  /**
+   * The cluster state machine's response to `reserve`. `epoch` is undefined if the masters have not voted
+   * yet.
+   */
   | { readonly type: "reserved"; readonly epoch: number | undefined }
-  /** They must have it (cluster-write-acks), and too few do so far. */
+  /** The wait timed out, but `cluster-write-acks` requires more replicas to have the data. */
   | { readonly type: "lagging" }
-  /** How the cluster machine answered; undefined = the slots are ours. */
+  /**
+   * The cluster state machine's response to `take`. `refusal` is undefined if this node now owns the slots.
+   */
   | { readonly type: "answered"; readonly refusal: string | undefined }
-  /** The source asks what became of it: what has not been taken will not be. */
+  /** OUTCOME: the source asks for the result. If the slots have not been taken yet, the import is aborted. */
   | { readonly type: "asked" }
-  /** An operator does not want it any more. */
+  /** An operator cancelled the migration. */
   | { readonly type: "cancelled" }
-  /** All keys here are being deleted, and soon those of the source, it may be: none is to slip through in between. */
+  /**
+   * This node is being flushed. The source may be flushed next, so abort the import: otherwise its keys could
+   * survive both flushes.
+   */
   | { readonly type: "flushed" }
   | { readonly type: "closed"; readonly reason: string }
   | { readonly type: "tick" };
 
 export type ImportEffect =
-  /** A line to the source, without its end. */
+  /** Send a reply line to the source. `line` has no line ending. */
   | { readonly type: "say"; readonly line: string }
-  /** Tell when replicas have everything up to here. */
+  /** Wait until the replicas have reached the current replication offset. */
   | { readonly type: "follow"; readonly withinMs: number }
-  /** Ask the cluster machine for an epoch to take the slots with. */
+  /** Ask the cluster state machine to reserve an epoch for the ownership transfer. */
   | { readonly type: "reserve" }
-  /** Ask it for the slots. */
+  /** Ask the cluster state machine to take ownership of the slots. */
   | { readonly type: "take"; readonly epoch: number }
-  /** They are ours, and served from now on. */
+  /** This node owns the slots: start serving the imported keys. */
   | { readonly type: "adopt" }
   | { readonly type: "discard" }
   | { readonly type: "ended" };
 
-/** Replicas that lag are waited for as long as this, and not as long while nobody is served the slots. */
+/** Timeouts for lagging replicas. The shorter one applies while the slots are paused. */
 const FOLLOW_MS = 1000;
 const FOLLOW_HELD_MS = 100;
-/** A source that says nothing for so long is given up. */
+/** The import is aborted if the source sends nothing for this long. */
 const SILENCE_MS = 10_000;
-/** Masters that vote for no epoch are waited for so long: the source would give us up soon after. */
+/** Timeout for the masters' votes. It expires shortly before the source would time out. */
 const VOTE_MS = 8000;
 
 export const FLUSHED = "ERR all keys of the target were deleted";
@@ -61,18 +75,18 @@ export class SlotImport {
   message = "";
   #heardAtMs: number;
   #answeredAtMs = 0;
-  /** What is answered once replicas follow. */
+  /** The MARK or TAKE request that is waiting for the replicas. */
   #awaited: { readonly mark: number } | { readonly epoch: number } | undefined;
-  /** What is answered once we have an epoch, and since when it waits for that. */
+  /** The MARK request that is waiting for an epoch, and the start of that wait. */
   #unvoted: { readonly mark: number; readonly sinceMs: number } | undefined;
-  /** The one we were told to take the slots with. */
+  /** The epoch in the source's TAKE request. */
   #epoch = 0;
   #effects: ImportEffect[] = [];
 
   /**
-   * @param nowMs here and below: of a clock that nobody sets
-   * @param graceMs a request to take the slots counts only so soon after the source was last told something: one that was
-   * read late comes from a source that may have taken them back, or been replaced
+   * @param nowMs monotonic time, here and in all methods
+   * @param graceMs TAKE is valid only for this long after the last reply to a MARK. By a later time, the
+   * source may have reclaimed the slots or been replaced.
    */
   constructor(
     private readonly graceMs: number,
@@ -91,7 +105,7 @@ export class SlotImport {
     return this.#effects;
   }
 
-  /** Something has come from the source. */
+  /** Resets the timeout. Called when data arrives from the source. */
   heard(nowMs: number): void {
     this.#heardAtMs = nowMs;
   }
@@ -164,7 +178,10 @@ export class SlotImport {
     this.#effects.push({ type: "say", line: `:${waiting.mark} ${epoch}` });
   }
 
-  /** The source deletes its keys once the slots are ours: what replicas lack of them then would be lost with us. */
+  /**
+   * Keeps waiting for the replicas. The source deletes its keys after the transfer, so keys that the replicas
+   * lack would be lost if this node failed.
+   */
   #goOnWaiting(nowMs: number): void {
     const awaited = this.#awaited;
     if (awaited === undefined || ("epoch" in awaited && this.#isLate(nowMs))) return;
@@ -186,7 +203,7 @@ export class SlotImport {
         { type: "ended" },
       );
     } else if (refusal === "EPOCH") {
-      this.phase = "following"; // it needs another
+      this.phase = "following"; // the epoch is stale: the next MARK reserves a new one
       this.#effects.push({ type: "say", line: "-EPOCH" });
     } else this.#refuse(refusal);
   }

@@ -1,9 +1,11 @@
-// Data as requests that make them anew: what replicas are told of keys that come as an RDB, or the base of an append-only file
-// that is to hold none. Strings are SET; of other values nobody but the engine knows how they look, so they are RESTORE, with
-// the payload that DUMP would give. Each takes the place of whatever is there.
+// Converts RDB contents into the commands that recreate them. Used to propagate keys that arrive as an RDB to
+// replicas, and to write an AOF base file without an RDB preamble. Strings become SET. Other values become
+// RESTORE with a DUMP payload, because only the engine knows their encoding. Both commands overwrite an
+// existing key.
 //
-// A RESTORE is one step for whoever runs it, and must be whole before it can be told. So a long collection is many requests, which
-// add some elements each to a key that is not there before: no step grows with the value, here or elsewhere.
+// A RESTORE must be buffered completely and executes in one step. A large collection is therefore split into
+// many commands that each add a few elements, so that no step takes time proportional to the size of the
+// value. The key must not exist beforehand.
 import {
   RDB_TYPE_HASH,
   RDB_TYPE_LIST_QUICKLIST_2,
@@ -18,12 +20,12 @@ import type { KeyspaceSink } from "./keyspace-sink.ts";
 import { keyText, RdbError, type RdbKey, type RdbSink, type RdbValue } from "./reader.ts";
 
 /**
- * A string up to this length is copied once more, so that its request is one piece, and a collection up to this length
- * is one request, bytes.
+ * Size limit in bytes. Up to this size, a command is joined into one contiguous buffer and a collection
+ * becomes a single command.
  */
 const SHORT = 65_536;
 
-/** The forms snapshots have long collections in. */
+/** The RDB types in which snapshots store large collections. */
 const IN_PARTS: ReadonlySet<number> = new Set([
   RDB_TYPE_HASH,
   RDB_TYPE_LIST_QUICKLIST_2,
@@ -31,7 +33,7 @@ const IN_PARTS: ReadonlySet<number> = new Set([
   RDB_TYPE_ZSET_2,
 ]);
 
-/** What is told of a request that makes none. */
+/** Placeholder for a command that creates no key. */
 const OF_NO_KEY: RdbKey = {
   database: 0,
   key: new Uint8Array(0),
@@ -40,14 +42,15 @@ const OF_NO_KEY: RdbKey = {
   frequency: undefined,
 };
 
-/** Takes the request that makes a key; its bytes are the taker's. */
+/** Receives a command that creates a key. The callback owns the bytes. */
 export type RequestTaker = (about: RdbKey, request: Uint8Array | LongRequest) => void;
 
 export class RequestSink implements RdbSink {
   /**
-   * @param keyspace takes the keys before they are told, and finds where values end; it need not keep them
-   * @param add takes the requests that make a long collection, which the keyspace is not given
-   * @param isHeard whether `take` does anything now with what it is given
+   * @param keyspace receives each key before its command is emitted, and finds the end of each value; it need
+   * not store the keys
+   * @param add receives the commands that build a large collection, which `keyspace` does not receive
+   * @param isWanted returns true if `onRequest` currently uses the commands that it receives
    */
   constructor(
     private readonly keyspace: KeyspaceSink,
@@ -134,13 +137,19 @@ export class RequestSink implements RdbSink {
 const expiryOf = ({ expireAtMs }: RdbKey): readonly Part[] =>
   expireAtMs === undefined ? [] : ["PXAT", expireAtMs];
 
-/** A value, copies of whose bytes are handed on when it is whole, or given to another that it turns into. */
+/**
+ * Wraps a value and collects a copy of its bytes. The copy is emitted when the value is complete, or passed
+ * to a replacement value if it grows too large.
+ */
 class Gathered implements RdbValue {
   #pieces: Uint8Array[] = [];
   #length = 0;
   #isLong = false;
 
-  /** @param long what takes the place of a value that proves to be long; undefined = nothing does */
+  /**
+   * @param createLarge creates the replacement for a value that turns out to be large; undefined if there is
+   * none
+   */
   constructor(
     private value: RdbValue,
     private readonly whole: (pieces: readonly Uint8Array[]) => void,
@@ -155,7 +164,7 @@ class Gathered implements RdbValue {
   feed(bytes: Uint8Array): number {
     const taken = this.value.feed(bytes);
     if (this.#isLong) return taken;
-    // One huge element need not be copied for nobody.
+    // Avoid copying a possibly huge element if the result is not used.
     if (this.needed === 0 && !this.isHeard()) return taken;
     if (taken > 0) this.#pieces.push(bytes.slice(0, taken));
     this.#length += taken;
@@ -164,7 +173,10 @@ class Gathered implements RdbValue {
     return taken;
   }
 
-  /** It has taken whole elements, so the other takes them all. */
+  /**
+   * Switches to the replacement. The collected bytes end at an element boundary, so the replacement consumes
+   * all of them.
+   */
   #lengthen(long: RdbValue): void {
     this.value.abandon();
     this.value = long;

@@ -1,5 +1,6 @@
-// Databases that no client gets into. They have no number to others: those that follow a node, or read its files, are told of them as
-// of database 0, and by a name beside it that means nothing to redis-server, which then has their keys there.
+// Names of the staging databases: internal databases, inaccessible to clients, for the keys of slots that are
+// being imported or have been exported. In the replication stream and in files, a staging database appears as
+// database 0 plus its name. redis-server ignores the name and stores the keys in database 0.
 import { ARRIVING_DATABASE, DEPARTED_DATABASE } from "../../assembly/abi.ts";
 
 const NAMES: ReadonlyMap<number, string> = new Map([
@@ -7,12 +8,12 @@ const NAMES: ReadonlyMap<number, string> = new Map([
   [DEPARTED_DATABASE, "departed"],
 ]);
 
-/** @returns undefined where clients get into it */
+/** Returns the name of a staging database, or undefined for a regular database. */
 export function hiddenName(database: number): string | undefined {
   return NAMES.get(database);
 }
 
-/** @returns undefined where the name is none */
+/** Returns the number of the staging database with this name, or undefined if there is none. */
 export function hiddenDatabase(name: string | undefined): number | undefined {
   for (const [database, each] of NAMES) if (each === name) return database;
   return undefined;

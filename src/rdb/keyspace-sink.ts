@@ -1,4 +1,4 @@
-// What is read from an RDB, be it a file or a master's copy, on its way into the keyspace.
+// Stores the contents of an RDB, from a file or from a full sync, in the keyspace.
 import { LARGEST_STRING } from "../../assembly/abi.ts";
 import { RDB_TYPE_STRING } from "../../assembly/rdb/format.ts";
 import type { Incoming } from "../engine/incoming.ts";
@@ -27,7 +27,10 @@ export interface KeyspaceParts {
 
 const FOR_EVER = {};
 
-/** What an RdbReader needs of the engine. What was written while proto-max-bulk-len was larger is read all the same. */
+/**
+ * Returns the engine functions that an RdbReader needs. The string limit is independent of
+ * `proto-max-bulk-len`, so data that was saved under a higher setting still loads.
+ */
 export function codecOf(rdb: Rdb): RdbCodec {
   return {
     longestString: LARGEST_STRING,
@@ -36,32 +39,35 @@ export function codecOf(rdb: Rdb): RdbCodec {
   };
 }
 
-/** Whether this server has such a database. */
+/** Returns true if the number is a valid database index on this server. */
 export function isDatabase({ loadedDatabases }: KeyspaceParts, database: number): boolean {
   return Number.isInteger(database) && database >= 0 && database < loadedDatabases;
 }
 
 export interface KeyspaceSinkOptions {
-  /** A fact about the file. */
+  /** Receives each AUX field. */
   aux(name: string, value: string): void;
-  /** The text of a library of functions; they are passed over unless told. */
+  /** Receives the source code of each function library. Default: libraries are skipped. */
   library?(code: Uint8Array): void;
-  /** False = the key is left out, but looked through for faults. Every key is kept unless told. */
+  /** Returns false to skip a key; its value is still validated. Default: all keys are kept. */
   keeps?(about: RdbKey): boolean;
-  /** Where all keys go; undefined = into the databases the file says. */
+  /** Destination database for all keys. Default: the databases that the file specifies. */
   readonly database?: number;
-  /** `keeps` is asked only about keys that expire before this moment, Unix milliseconds. */
+  /** `shouldKeep` is called only for keys that expire before this time, in Unix milliseconds. */
   readonly keepsFromMs?: number | undefined;
 }
 
-/** Longer pieces hold long values, which are brought to the engine bit by bit. */
+/**
+ * Largest chunk, in bytes, that the engine loads directly. Larger chunks contain large values, which are
+ * copied to the engine incrementally.
+ */
 const LONGEST_PIECE = 262_144;
 
-/** Puts all that is read into the keyspace. Throws RdbErrors, and OUT_OF_MEMORY. */
+/** An RdbSink that stores keys in the keyspace. Throws RdbError and OUT_OF_MEMORY. */
 export class KeyspaceSink implements RdbSink {
-  /** How many keys there are now that came through here. */
+  /** Number of keys stored so far. */
   keys = 0;
-  /** What the data took in memory where they were written, if that is said. */
+  /** The `used-mem` AUX field: memory usage of the server that wrote the RDB, in bytes. 0 if absent. */
   usedMemory = 0;
 
   constructor(
@@ -127,14 +133,14 @@ function holdsKeys(parts: KeyspaceParts, database: number): boolean {
   return hiddenName(database) !== undefined || isDatabase(parts, database);
 }
 
-/** What a number names that is no database of this server's. */
+/** Returns the error for a database index that this server does not have. */
 export function beyond({ loadedDatabases, clusterEnabled }: KeyspaceParts, database: number): RdbError {
   const cause =
     clusterEnabled === true ? "other databases need 'cluster-enabled no'" : "see the 'databases' directive";
   return new RdbError(`database ${database} is beyond the ${loadedDatabases} this server has (${cause})`);
 }
 
-/** Puts a string into the keyspace with the expiry and the age it had. */
+/** Stores a string with its expiry time and its LRU or LFU data. */
 function storeString(parts: KeyspaceParts, about: RdbKey, value: Uint8Array): void {
   const { memory, keys } = parts;
   const { database, key, expireAtMs } = about;
@@ -146,7 +152,7 @@ function storeString(parts: KeyspaceParts, about: RdbKey, value: Uint8Array): vo
   else keys.stamped(clock, store);
 }
 
-/** Puts a value that is whole under its key, with the age it had. */
+/** Stores a completely loaded value with its LRU or LFU data. */
 function storeValue({ keys, memory }: KeyspaceParts, about: RdbKey, incoming: Incoming): void {
   const clock = keys.clockFor(about);
   const store = (): void => memory.unheard(() => incoming.store(about.database));
@@ -154,7 +160,7 @@ function storeValue({ keys, memory }: KeyspaceParts, about: RdbKey, incoming: In
   else keys.stamped(clock, store);
 }
 
-/** A long string on its way into the keyspace: its bytes go where they are to stay as they come. */
+/** Loads a large string incrementally, copying each chunk directly to its final location. */
 class TextSink implements RdbValue {
   readonly #incoming: Incoming | undefined;
   #left: number;
@@ -193,11 +199,11 @@ class TextSink implements RdbValue {
   }
 }
 
-/** A collection on its way into the keyspace, with the expiry and the age it had. One without elements is left out. */
+/** Loads a collection with its expiry time and its LRU or LFU data. An empty collection is skipped. */
 class CollectionSink implements RdbValue {
   readonly #incoming: Incoming;
 
-  /** @param isKept false: it is only looked through for faults */
+  /** @param isKept false to validate the value without storing it */
   constructor(
     private readonly parts: KeyspaceParts,
     private readonly about: RdbKey,
@@ -205,7 +211,7 @@ class CollectionSink implements RdbValue {
     private readonly isKept: boolean,
     private readonly stored: () => void,
   ) {
-    const key = about.key.slice(); // the reader's own dies
+    const key = about.key.slice(); // the reader reuses its buffer
     this.#incoming = parts.rdb.incoming(about.key, type, about.expireAtMs ?? 0, isKept, () => {
       throw new RdbError(`the value of key ${keyText(key)} is damaged`);
     });

@@ -1,5 +1,6 @@
-// Reads an RDB file fed in pieces of any size. Each record is taken whole or not at all: when bytes are missing the
-// reader remembers how many it needs, collects pieces until they are there and starts the record again.
+// Incremental RDB parser that accepts input in chunks of any size. Each record is parsed completely or not at
+// all. If bytes are missing, the reader notes how many it needs, buffers input until it has them, and parses
+// the record again from its start.
 import {
   RDB_AUX,
   RDB_ENCODED,
@@ -48,7 +49,7 @@ import { quoteIfNeeded } from "../resp/words.ts";
 import { hiddenDatabase, hiddenName } from "./hidden-databases.ts";
 import { type Checksum, HIDDEN_FIELD } from "./writer.ts";
 
-/** The input is damaged, cut off, or holds what this server cannot. */
+/** The input is corrupt or truncated, or contains data that this server does not support. */
 export class RdbError extends Error {
   constructor(text: string) {
     super(text);
@@ -56,70 +57,91 @@ export class RdbError extends Error {
   }
 }
 
-/** A key as it stands in a message: of one line, and not too long. */
+/** Formats a key for an error message: escaped, and truncated to 100 bytes. */
 export const keyText = (key: Uint8Array): string =>
   quoteIfNeeded(byteText(key, 0, Math.min(key.length, 100)));
 
-/** A key with what stands around it. */
+/** A key and its metadata. */
 export interface RdbKey {
   readonly database: number;
-  /** The reader's own bytes, as the value's: copy what is kept. */
+  /** A view into the reader's buffer, as are string values. Copy it to retain it. */
   readonly key: Uint8Array;
-  /** Unix milliseconds; undefined = never. */
+  /** Expiry time in Unix milliseconds; undefined if the key does not expire. */
   readonly expireAtMs: number | undefined;
   readonly idleSeconds: number | undefined;
   readonly frequency: number | undefined;
 }
 
-/** Who takes what is read. May throw an RdbError to refuse it. */
+/** Receives the parsed contents. Any method may throw an RdbError to reject the input. */
 export interface RdbSink {
   aux(name: string, value: string): void;
-  /** The text of a library of functions; the taker's to keep. */
+  /** Receives the source code of a function library. The sink owns the bytes. */
   library?(code: Uint8Array): void;
-  /** How many keys the database will get, as far as the writer knew; nothing to those whose tables grow evenly. */
+  /**
+   * Receives the RESIZEDB hint: the expected number of keys. Tables that grow incrementally do not need it.
+   */
   resize?(database: number, keys: number, expires: number): void;
   string(key: RdbKey, value: Uint8Array): void;
-  /** A string of so many bytes begins, too long to be waited for. Without this it is, and comes as any other. */
+  /**
+   * Starts a string of `length` bytes that is too large to buffer. Without this method, the string is
+   * buffered and passed to `string`.
+   */
   text?(key: RdbKey, length: number): RdbValue;
-  /** Takes keys out of a piece of the file by itself, if it can; good until the next piece. */
+  /**
+   * Optional fast path: lets the sink load keys directly from a chunk of input. The result is valid until the
+   * next call.
+   */
   piece?(bytes: Uint8Array): RdbPiece | undefined;
-  /** A value of one of the types of collections begins. @param type as the file has it, see assembly/rdb/format.ts */
+  /**
+   * Starts a collection value.
+   * @param type the RDB type byte (see assembly/rdb/format.ts)
+   */
   collection(key: RdbKey, type: number): RdbValue;
 }
 
-/** A piece of the file in the hands of whoever takes the keys. */
+/** A chunk of input from which the sink loads keys directly. */
 export interface RdbPiece {
-  /** Takes as many keys as need no looking after; returns where the first is that does. */
+  /**
+   * Loads consecutive keys that need no special handling, starting at `from`. Returns the offset at which it
+   * stopped.
+   */
   take(database: number, from: number): number;
 }
 
-/** A collection on its way in, which takes care of what it has been given. Throws RdbErrors. */
+/**
+ * A collection or large string that is being loaded incrementally. It retains what it consumes. Throws
+ * RdbError.
+ */
 export interface RdbValue {
-  /** Takes bytes from the front of what is there, at most to its end; returns how many. */
+  /**
+   * Consumes bytes from the start of the input, at most to the end of the value. Returns the number consumed.
+   */
   feed(bytes: Uint8Array): number;
-  /** So many bytes it must see at once to go on; 0 = it is whole. */
+  /** Minimum number of bytes that the next `feed` needs to make progress; 0 once the value is complete. */
   readonly needed: number;
-  /** Its end will not come. */
+  /** Discards the incomplete value. */
   abandon(): void;
 }
 
-/** What the engine does for the reader. */
+/** The engine functions that the reader uses. */
 export interface RdbCodec {
-  /** Bytes of the longest string that is taken: more must not be waited for, whatever is claimed. */
+  /** Maximum string length in bytes. A longer declared length is rejected without waiting for the data. */
   readonly longestString: number;
   readonly crc64: Checksum;
-  /** LZF; undefined when the input is damaged or does not give `length` bytes. */
+  /**
+   * Decompresses LZF data. Returns undefined if the input is corrupt or does not expand to `length` bytes.
+   */
   decompress(packed: Uint8Array, length: number): Uint8Array | undefined;
 }
 
-/** Types of values this server does not hold. */
+/** Descriptions of the RDB value types that this server does not support. */
 const FOREIGN: Readonly<Record<number, string>> = {
   6: "a module's value", 7: "a module's value",
   22: "a hash with fields that expire", 23: "a hash with fields that expire",
   24: "a hash with fields that expire", 25: "a hash with fields that expire",
 }; // prettier-ignore
 
-/** Types of collections, the old forms included. */
+/** RDB types of collections, including legacy encodings. */
 const COLLECTIONS: ReadonlySet<number> = new Set([
   RDB_TYPE_LIST, RDB_TYPE_SET, RDB_TYPE_ZSET, RDB_TYPE_HASH, RDB_TYPE_ZSET_2, RDB_TYPE_HASH_ZIPMAP,
   RDB_TYPE_LIST_ZIPLIST, RDB_TYPE_SET_INTSET, RDB_TYPE_ZSET_ZIPLIST, RDB_TYPE_HASH_ZIPLIST, RDB_TYPE_LIST_QUICKLIST,
@@ -130,11 +152,14 @@ const COLLECTIONS: ReadonlySet<number> = new Set([
 const MISSING = Symbol("bytes are missing");
 const CUT_SHORT = "the input ends in the middle";
 const HEAD_LENGTH = 9;
-/** Strings up to this length are waited for, bytes. */
+/** Strings up to this many bytes are buffered completely. Longer strings are streamed to the sink. */
 const LONG_TEXT = 262_144;
-/** Room behind a long record for what comes with its end, bytes; room of so much is kept for the next records. */
+/**
+ * Extra buffer capacity, in bytes, for the chunk that completes a large record. Also the largest buffer that
+ * is kept for reuse.
+ */
 const LAST_PIECE = 1 << 20;
-/** A long record is given so many times the room of what is there. */
+/** The buffer for a large record grows to at most this multiple of the bytes received so far. */
 const AHEAD = 16;
 const NOTHING = new Uint8Array(0);
 const encoder = new TextEncoder();
@@ -149,44 +174,50 @@ export function hasRdbSignature(bytes: Uint8Array): boolean {
 }
 
 export class RdbReader {
-  /** Version in the file's head; 0 until that is read. */
+  /** RDB version from the header; 0 until the header has been read. */
   version = 0;
-  /** True once the end and its checksum were read. */
+  /** True once the EOF opcode and the checksum have been read. */
   done = false;
   #bytes: Uint8Array = NOTHING;
   #view: DataView = new DataView(new ArrayBuffer(0));
   #at = 0;
-  /** The beginning of a record that is not whole yet, and how much of it is there. */
+  /** Buffer with the start of an incomplete record, and the number of bytes in it. */
   #kept: Uint8Array = NOTHING;
   #keptLength = 0;
   #needed = HEAD_LENGTH;
-  /** Bytes of the whole input; Infinity = not known. */
+  /** Total size of the input in bytes; Infinity if unknown. */
   #inputBytes = Infinity;
-  /** Those of them that stood before `#bytes`. */
+  /** Number of input bytes that precede `#bytes`. */
   #behind = 0;
   #crc = 0n;
   #database = 0;
   #expireAtMs: number | undefined;
   #idleSeconds: number | undefined;
   #frequency: number | undefined;
-  /** The collection in the middle of which the bytes so far end. */
+  /** The value that is being loaded incrementally, if any. */
   #value: RdbValue | undefined;
 
   constructor(
     private readonly sink: RdbSink,
     private readonly codec: RdbCodec,
-    /** Whether the checksum at the end must be right. */
+    /** True to verify the checksum at the end of the input. */
     private readonly verifies = true,
-    /** Takes what follows the end, whose memory may be used again; undefined = nothing may. */
+    /**
+     * Receives the bytes after the end of the RDB, as a temporary view. If undefined, such bytes are an
+     * error.
+     */
     private readonly takeRest?: (bytes: Uint8Array) => void,
   ) {}
 
-  /** So many bytes will come in all: what is said to end behind them is neither waited for nor given memory. */
+  /**
+   * Sets the total input size. A record that claims to extend past it is rejected without waiting or
+   * allocating.
+   */
   expect(bytes: number): void {
     this.#inputBytes = bytes;
   }
 
-  /** Takes the next bytes; what is complete goes to the sink. Throws RdbError. */
+  /** Parses the next chunk and passes complete records to the sink. Throws RdbError. */
   feed(bytes: Uint8Array): void {
     if (bytes.length === 0) return;
     if (this.done) return this.#passOn(bytes);
@@ -210,33 +241,34 @@ export class RdbReader {
     this.#keepFrom(recordAt);
   }
 
-  /** The bytes so far end in the middle of a collection, or of a long string. */
+  /** True if the input so far ends inside a collection or a large string. */
   get isInside(): boolean {
     return this.#value !== undefined;
   }
 
-  /** Nothing that belongs to the next key has been read. */
+  /** True if no part of the next key has been read, including its expiry and LRU or LFU data. */
   get #isBetweenKeys(): boolean {
     if (this.version === 0 || this.#value !== undefined || this.#expireAtMs !== undefined) return false;
     return this.#idleSeconds === undefined && this.#frequency === undefined;
   }
 
-  /** No more bytes will come; throws when the end was not reached. */
+  /** Signals the end of the input. Throws RdbError if the RDB is incomplete. */
   finish(): void {
     if (!this.done) throw new RdbError(CUT_SHORT);
   }
 
-  /** The input is given up. */
+  /** Aborts the load and discards any incomplete value. */
   abandon(): void {
     this.#value?.abandon();
     this.#value = undefined;
   }
 
-  /** Copies a piece behind those before it: it may be part of a receive buffer that is used again. */
+  /** Appends a chunk to the buffer. The chunk is copied because the caller may reuse its memory. */
   #keep(bytes: Uint8Array): void {
     const length = this.#keptLength + bytes.length;
     if (length > this.#kept.length) {
-      // Room for all of a long record, once some of it is there: a length that is only claimed costs nothing.
+      // Grow towards the declared size only in proportion to the bytes received, so that a false length
+      // cannot force a large allocation.
       const room = length < LAST_PIECE ? length * 2 : Math.min(this.#needed + LAST_PIECE, length * AHEAD);
       const larger = new Uint8Array(Math.max(length, room));
       larger.set(this.#kept.subarray(0, this.#keptLength));
@@ -296,7 +328,7 @@ export class RdbReader {
         return;
       case RDB_SELECTDB:
         this.#database = this.#length();
-        // No server of ours has it, and its number means something else here.
+        // This index is reserved for a staging database, so a file must not select it directly.
         if (hiddenName(this.#database) !== undefined)
           throw new RdbError(`database ${this.#database} is beyond those slotmesh has`);
         return;
@@ -306,7 +338,8 @@ export class RdbReader {
         return this.sink.resize?.(this.#database, keys, expires);
       }
       case RDB_SLOT_INFO:
-        // Slot number, its keys, those of them that expire: hints for another layout of tables.
+        // Skip the slot number, key count and expiring key count. slotmesh's tables do not need these sizing
+        // hints.
         for (let i = 0; i < 3; i++) this.#length();
         return;
       case RDB_AUX: {
@@ -367,7 +400,10 @@ export class RdbReader {
     this.#frequency = undefined;
   }
 
-  /** The length of the string that follows, if it is to be taken as it comes; a compressed one cannot be. */
+  /**
+   * Returns the length of the next string if it should be streamed to the sink. Returns undefined for a short
+   * or compressed string.
+   */
   #longText(): number | undefined {
     const from = this.#at;
     const first = this.#byte();
@@ -381,7 +417,10 @@ export class RdbReader {
     return undefined;
   }
 
-  /** A collection may be longer than memory: it takes what is there, and what it took need not be kept. */
+  /**
+   * Feeds the available bytes to the current value. Consumed bytes are not buffered, so the value can be
+   * arbitrarily large.
+   */
   #goOn(value: RdbValue): void {
     const taken = value.feed(this.#bytes.subarray(this.#at));
     this.#at += taken;
@@ -397,13 +436,13 @@ export class RdbReader {
     if (this.version >= 5) {
       const found = this.#view.getBigUint64(this.#take(8), true);
       this.#sum(end);
-      // 0: the writer was told not to compute one.
+      // A checksum of 0 means that the file was written with checksums disabled.
       if (this.verifies && found !== 0n && found !== this.#crc) throw new RdbError("wrong checksum");
     }
     this.done = true;
   }
 
-  /** Adds the bytes at hand, up to `end`, to the checksum. */
+  /** Adds the current chunk, up to `end`, to the checksum. */
   #sum(end: number): void {
     if (this.verifies) this.#crc = this.codec.crc64(this.#crc, this.#bytes.subarray(0, end));
   }
@@ -412,7 +451,7 @@ export class RdbReader {
     return this.#view.getUint8(this.#take(1));
   }
 
-  /** Where the next `length` bytes stand; they are behind the reader afterwards. */
+  /** Consumes `length` bytes and returns their offset. Throws MISSING if they have not arrived yet. */
   #take(length: number): number {
     const at = this.#at;
     if (at + length > this.#bytes.length) {
@@ -467,12 +506,15 @@ export class RdbReader {
     }
   }
 
-  /** What a length claims to be of a string is refused before its bytes are waited for. */
+  /** Rejects an excessive string length before any of its bytes are buffered. */
   #checkLength(length: number): void {
     if (length > this.codec.longestString) throw new RdbError(`a string said to be ${length} bytes long`);
   }
 
-  /** @param end where something at hand would end, in `#bytes` or behind them */
+  /**
+   * Throws if the current record would extend past the known input size.
+   * @param end end of the record, relative to the start of `#bytes`
+   */
   #checkEnd(end: number): void {
     if (this.#behind + end > this.#inputBytes) throw new RdbError(CUT_SHORT);
   }

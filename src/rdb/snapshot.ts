@@ -1,74 +1,88 @@
-// A snapshot: all keys as they are at one moment, the cut, written in small steps while the server goes on serving. What
-// is about to change is written first, so that what is written is the state at the cut, and everything later is in the
-// mutation log from the cut's offset on.
+// Writes a point-in-time RDB snapshot without `fork`, in small steps while the server continues to serve
+// requests. A key that is about to change is written first. The RDB therefore contains the state at the start
+// of the snapshot, and the mutation log contains every later change.
 //
-// Slots are written one after another. Of a slot whose turn has not come, the keys that are about to change are written, and
-// no more: a pipeline of writes may touch hundreds of slots before anybody else is served. A long value takes steps of its
-// own, and whoever wants to change it waits for them. In the file nothing may stand between the pieces of a value.
+// Slots are written in order. A write to a slot that has not been reached causes only the affected keys to be
+// written early, not the whole slot, because one pipeline can touch hundreds of slots before another client
+// is served. A large value is written in several steps, and a command that modifies it waits until they
+// finish. The chunks of one value must be contiguous in the file.
 //
-// Keys that expire or are evicted meanwhile may be missing: the log holds their DEL.
+// Keys that expire or are evicted during the snapshot may be missing from it. The mutation log contains their
+// DEL.
 //
-// Slots that arrive from another node pass into database 0 when they are this node's, and out of it when they leave
-// (server/migration/). What is to be written of them is found elsewhere from then on, and goes into the file as it was at the cut.
+// Atomic slot migration (server/migration/) moves slots between database 0 and the staging databases. The
+// snapshot reads a moved slot from its new database, and writes it under the database that it had at the
+// start.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { Bytes } from "../engine/scratch.ts";
 import { byteText } from "../resp/byte-text.ts";
 import { GrowingBytes } from "../resp/growing-bytes.ts";
 import type { RdbOrigin, RdbWriter } from "./writer.ts";
 
-/** Entries of keys that were about to change are written to the file once there are so many bytes of them. */
+/**
+ * Keys that are written early are buffered, and flushed to the file once the buffer reaches this many bytes.
+ */
 const EARLY_BYTES = 65_536;
 
-/** The entries of one slot, written in steps. Bytes die with the next call. Throws without memory. */
+/**
+ * Serializes the keys of one slot in steps. Returned bytes are valid until the next call. Methods throw when
+ * out of memory.
+ */
 export interface SlotSource {
-  /** All are written. */
+  /** True once all keys have been written. */
   readonly isWhole: boolean;
-  /** It stopped inside a value. */
+  /** True if the last step ended in the middle of a value. */
   readonly isInside: boolean;
-  /** Keys of the slot when it was begun. */
+  /** Number of keys in the slot when serialization started. */
   readonly keyCount: number;
   more(): Uint8Array;
-  /** Adds the entry of a key that is about to change, if it is still to be written; false = its value is long. */
+  /**
+   * Appends the entry of a key that is about to change to `out`, unless it is already written. Returns false
+   * if the value is too large for one step.
+   */
   key(key: Bytes, out: GrowingBytes): boolean;
-  /** A key to be kept. */
+  /** Returns a copy of the key name. */
   copy(key: Bytes): Uint8Array;
-  /** Begins to write the long value of a key before its turn. */
+  /** Starts writing a large value out of order and returns its first chunk. */
   long(key: Uint8Array): Uint8Array;
-  /** Its database has changed places with another one. */
+  /** Updates the database number after the slot's keys have moved, for example by SWAPDB. */
   follow(database: number): void;
-  /** Leaves out what is not written, but for the rest of a value it stopped inside. */
+  /** Skips all unwritten keys. A partly written value is still completed. */
   end(): void;
   close(): void;
 }
 
-/** What a snapshot needs of the keyspace. */
+/** The keyspace operations that a snapshot needs. */
 export interface SnapshotSource {
-  /** Databases that hold keys. */
+  /** Returns the non-empty databases. */
   databases(): readonly number[];
-  /** Keys of a database, and those of them that expire. */
+  /** Returns the number of keys in a database, and the number of keys with an expiry. */
   sizes(database: number): { readonly keys: number; readonly expires: number };
-  /** Begins to write a slot; undefined = it holds nothing. */
+  /** Starts serializing a slot. Returns undefined if the slot is empty. */
   begin(database: number, slot: number): SlotSource | undefined;
 }
 
 interface Remaining {
-  /** Its number at the cut, and in the file. */
+  /** Database number at the start of the snapshot, which is also its number in the file. */
   readonly database: number;
-  /** Its number now: SWAPDB may have changed it. */
+  /** Current database number, which SWAPDB may have changed. */
   current: number;
   readonly sizes: { readonly keys: number; readonly expires: number };
-  /** By slot: 1 = begun, and whole unless it is open. */
+  /** Per slot: 1 if writing has started. A started slot is complete unless it is in `open`. */
   readonly begun: Uint8Array;
-  /** By slot: the database its keys are in now. */
+  /** Per slot: the database that currently contains its keys. */
   readonly places: Uint8Array;
   readonly open: Map<number, SlotSource>;
-  /** Entries of keys that were about to change, for the file. They are many, and small: each by itself would leave garbage. */
+  /**
+   * Buffered entries of keys that were written early. One shared buffer avoids an allocation for each of
+   * these small entries.
+   */
   readonly early: GrowingBytes;
-  /** Slots below are whole. */
+  /** All slots below this number are complete. */
   next: number;
 }
 
-/** A value that somebody waits for. */
+/** A large value that a command is waiting to modify. */
 interface Awaited {
   readonly remaining: Remaining;
   readonly slot: number;
@@ -76,19 +90,19 @@ interface Awaited {
 }
 
 export class Snapshot {
-  /** Told when a value that somebody waited for is written. */
+  /** Called when a value that a command was waiting for has been written. */
   written: () => void = () => {};
-  /** Keys of the slots that are whole. */
+  /** Number of keys in the completed slots. */
   keysDone = 0;
   readonly #remaining: Remaining[];
-  /** The slot that stopped inside a value. */
+  /** The slot whose last step ended in the middle of a value. */
   #inside: readonly [Remaining, number, SlotSource] | undefined;
-  /** Long values to be written next, by database and key. */
+  /** Large values to write next, by database and key. */
   readonly #awaited = new Map<string, Awaited>();
   #isWaitedFor = false;
   #isDone = false;
 
-  /** Cuts here: the head is written at once. */
+  /** Starts the snapshot at the current state and writes the RDB header. */
   constructor(
     private readonly source: SnapshotSource,
     private readonly writer: RdbWriter,
@@ -107,19 +121,19 @@ export class Snapshot {
     writer.head(origin);
   }
 
-  /** Whether everything is written, the end included. */
+  /** True once everything has been written, including the RDB trailer. */
   get isDone(): boolean {
     return this.#isDone;
   }
 
-  /** Somebody waits for a value that is still to be written, or being written. */
+  /** True if a command is waiting for a value that has not been written completely. */
   get isWaitedFor(): boolean {
     return this.#isWaitedFor;
   }
 
   /**
-   * Writes until all is written or time is up.
-   * @param mayGoOn asked after each piece, and now and then between empty slots
+   * Writes until the snapshot is complete or `shouldContinue` returns false.
+   * @param shouldContinue called after each chunk, and periodically while skipping empty slots
    */
   step(mayGoOn: () => boolean): void {
     while (!this.#isDone) {
@@ -128,15 +142,15 @@ export class Snapshot {
     }
   }
 
-  /** Writes all that is left. */
+  /** Writes the rest of the snapshot synchronously. */
   complete(): void {
     this.step(() => true);
   }
 
   /**
-   * Writes what is left of a database, or of all, before that of others.
-   * @param database its number now; undefined = all
-   * @returns false when there was no time for all of it
+   * Writes the rest of one database ahead of the others, or the rest of the whole snapshot.
+   * @param database current database number; undefined for all databases
+   * @returns false if `shouldContinue` stopped the work before it was complete
    */
   hasWritten(database: number | undefined, mayGoOn: () => boolean): boolean {
     const isLeft = (): boolean =>
@@ -146,7 +160,7 @@ export class Snapshot {
     return !isLeft();
   }
 
-  /** Two databases have changed places. */
+  /** Called after SWAPDB. */
   swapped(a: number, b: number): void {
     const placeOf = (database: number): number => (database === a ? b : database === b ? a : database);
     for (const remaining of this.#remaining) {
@@ -157,34 +171,36 @@ export class Snapshot {
     }
   }
 
-  /** The keys of a slot are about to pass from one database into another, which has none of it. */
+  /** Called before the keys of a slot move to another database, which has no keys in that slot. */
   moving(slot: number, from: number, to: number): void {
     for (const remaining of this.#remaining) {
       const { places, open } = remaining;
       if (places[slot] === from) {
         places[slot] = to;
         open.get(slot)?.follow(to);
-      } else if (places[slot] === to) this.#end(remaining, slot); // what comes is written as of where it was, or not at all
+      } else if (places[slot] === to) this.#end(remaining, slot); // the incoming keys are written under their original database, or not at all
     }
   }
 
   /**
-   * No database holds a key of a slot any more, and the log says so. It may be filled again by other ways than requests, which ask
-   * `prepare`: whatever comes is in the log alone.
+   * Called after a slot has been emptied in every database and the deletions have been logged. Stops writing
+   * the slot: an import can refill it without calling `prepare`, and those keys belong only in the mutation
+   * log.
    */
   emptied(slot: number): void {
     for (const remaining of this.#remaining) this.#end(remaining, slot);
   }
 
-  /** Whether nothing of a slot is left to be written, in any database. */
+  /** Returns true if the slot has been written completely in every database. */
   isWhole(slot: number): boolean {
     for (const { begun, open } of this.#remaining) if (begun[slot] !== 1 || open.has(slot)) return false;
     return true;
   }
 
   /**
-   * A key of a slot is about to change, in whichever database.
-   * @returns whether it may now; if not, `written` is called when it is time to ask again
+   * Writes a key, in every database, before a command modifies it.
+   * @returns true if the key may be modified now. Otherwise `onValueWritten` is called when the caller should
+   * retry.
    */
   prepare(slot: number, key: Bytes): boolean {
     let mayChange = true;
@@ -197,12 +213,12 @@ export class Snapshot {
     return mayChange;
   }
 
-  /** As `prepare`, for those who cannot wait. */
+  /** Like `prepare`, but writes large values synchronously, for callers that cannot wait. */
   prepareAtOnce(slot: number, key: Bytes): void {
     while (!this.prepare(slot, key)) this.step(() => this.#isWaitedFor);
   }
 
-  /** Gives up what is not written. */
+  /** Aborts the snapshot and releases its resources. */
   close(): void {
     for (const { open } of this.#remaining) {
       for (const source of open.values()) source.close();
@@ -212,14 +228,18 @@ export class Snapshot {
     this.#isDone = true;
   }
 
-  /** Writes a piece of what is due next; false = there was nothing to write, and it may be asked again at once. */
+  /**
+   * Writes the next chunk. Returns false if there was no work, so the caller can call again without checking
+   * the time.
+   */
   #writePiece(): boolean {
     if (this.#inside !== undefined) {
       const [remaining, slot, source] = this.#inside;
       this.#put(remaining, slot, source, source.more());
       return true;
     }
-    // This runs for every slot, empty ones too, and mostly nobody waits: only then may it cost an iterator.
+    // Check the size first: this runs for every slot, even empty ones, and creating an iterator each time
+    // would be expensive.
     if (this.#awaited.size > 0) {
       const [name, awaited] = this.#awaited.entries().next().value!;
       this.#awaited.delete(name);
@@ -241,7 +261,7 @@ export class Snapshot {
     return true;
   }
 
-  /** Writes on in the slot whose turn it is. */
+  /** Continues with the next slot in order. */
   #writeNext(current: Remaining): boolean {
     const slot = current.next;
     if (slot === SLOT_COUNT) {
@@ -258,7 +278,7 @@ export class Snapshot {
     return current.next % 1024 === 0;
   }
 
-  /** Begins a slot, of which nothing is written yet; undefined = it holds nothing. */
+  /** Starts writing a slot. Returns undefined if the slot is empty. */
   #begin(remaining: Remaining, slot: number): SlotSource | undefined {
     remaining.begun[slot] = 1;
     const source = this.source.begin(remaining.places[slot]!, slot);
@@ -266,7 +286,7 @@ export class Snapshot {
     return source;
   }
 
-  /** Writes nothing more of a slot than the value it is inside of. */
+  /** Skips the rest of a slot, except for a partly written value. */
   #end(remaining: Remaining, slot: number): void {
     remaining.begun[slot] = 1;
     const source = remaining.open.get(slot);
@@ -280,7 +300,7 @@ export class Snapshot {
     source.close();
   }
 
-  /** @returns whether the key may change */
+  /** Writes a key early, or queues it if its value is large. Returns true if the key may be modified now. */
   #writeKey(remaining: Remaining, slot: number, source: SlotSource, key: Bytes): boolean {
     const { database, early } = remaining;
     if (!source.key(key, early)) {
@@ -299,7 +319,7 @@ export class Snapshot {
     this.#write(remaining, early.bytes.subarray(0, end));
   }
 
-  /** Takes a piece of a slot, and notes how far that has come. */
+  /** Writes a chunk of a slot and updates the slot's progress. */
   #put(remaining: Remaining, slot: number, source: SlotSource, bytes: Uint8Array): void {
     this.#write(remaining, bytes);
     if (source.isInside) {
@@ -316,7 +336,7 @@ export class Snapshot {
     this.writer.entries(database, sizes, bytes);
   }
 
-  /** A long value may have been written: those who waited ask again. */
+  /** Notifies waiting commands that a large value may have been written, so that they retry. */
   #tellWaiting(): void {
     if (!this.#isWaitedFor || this.#inside !== undefined) return;
     this.#isWaitedFor = this.#awaited.size > 0;

@@ -1,5 +1,5 @@
-// Writes the frame of an RDB file: its head, the databases, its end with the checksum. Entries come serialised by the
-// engine, which alone knows how values look.
+// Writes the structure of an RDB file: the header, the database selectors, and the trailer with the checksum.
+// The key-value entries are serialized by the engine, because only the engine knows how values are encoded.
 import {
   RDB_AUX,
   RDB_ENCODED,
@@ -17,36 +17,43 @@ import {
 import { REDIS_VERSION } from "../resp/compatibility.ts";
 import { hiddenName } from "./hidden-databases.ts";
 
-/** Behind SELECTDB 0: the entries that follow are of a hidden database, see hidden-databases.ts. */
+/**
+ * AUX field after SELECTDB 0: the following entries belong to the named staging database (see
+ * staging-databases.ts).
+ */
 export const HIDDEN_FIELD = "slotmesh-database";
-/** Behind `repl-stream-db` 0: so are the keys of the stream that follows, until its next SELECT. */
+/**
+ * AUX field after `repl-stream-db` 0: the replication stream continues in the named staging database until
+ * its next SELECT.
+ */
 export const HIDDEN_STREAM_FIELD = "slotmesh-stream-database";
 
 /**
- * What the log has said that still holds, for a replica that reads it from here on: of slots that are leaving (migration/remarks.ts), or who
- * the holders are (replication/holders.ts).
+ * AUX field with a control record that is still in effect, for a replica that joins the stream at this
+ * snapshot. It describes slots that are being exported (migration/control-records.ts) or the in-sync replicas
+ * (replication/in-sync-replicas.ts).
  */
 export const REMARK_FIELD = "slotmesh-remark";
 
-/** CRC-64 of `bytes`, going on from `crc`; the engine's. */
+/** Updates the CRC-64 `crc` with `bytes`. Implemented by the engine. */
 export type Checksum = (crc: bigint, bytes: Uint8Array) => bigint;
 
-/** What the head says about whoever wrote the file. */
+/** Metadata for the RDB header. */
 export interface RdbOrigin {
   readonly createdAtMs: number;
   readonly usedMemory: number;
-  /** True in the base file of an append-only file. */
+  /** True if the RDB is the base file of an AOF. */
   readonly aofBase: boolean;
-  /** Which history the data is part of, so that a restarted server can go on from here. */
+  /** Replication ID and offset of the data, which allow a partial resync after a restart. */
   readonly replication?: { readonly database: number; readonly replId: string; readonly offset: number };
-  /** The mark of an append-only file that lies beside it and is older. */
+  /** Identifies an AOF in the same directory that is older than this RDB. */
   readonly newerThan?: string;
   readonly remarks?: readonly string[];
-  /** Libraries of functions: their texts as strings of an RDB. */
+  /** Source code of the function libraries, each already encoded as an RDB string. */
   readonly libraries?: readonly Uint8Array[];
 }
 
-/** The name of `newerThan` in the file; redis-server passes over names it does not know. */
+/** Name of the AUX field for `newerThan`. redis-server ignores unknown AUX fields. */
 export const NEWER_THAN = "newer-than-aof";
 
 const encoder = new TextEncoder();
@@ -56,8 +63,8 @@ export class RdbWriter {
   #database = -1;
 
   /**
-   * @param checksum undefined = the file gets none
-   * @param write takes each piece; the bytes are the caller's again afterwards
+   * @param checksum undefined to write the file without a checksum
+   * @param write receives each chunk as a view that is valid only during the call
    */
   constructor(
     private readonly checksum: Checksum | undefined,
@@ -87,8 +94,8 @@ export class RdbWriter {
   }
 
   /**
-   * Entries of one database, as the engine serialised them.
-   * @param sizes how many keys there are and how many of them expire: a hint for the reader's tables
+   * Writes entries of one database that the engine has serialized.
+   * @param sizes number of keys and of keys with an expiry, written as the RESIZEDB hint
    */
   entries(database: number, sizes: { keys: number; expires: number }, bytes: Uint8Array): void {
     if (bytes.length === 0) return;
@@ -119,7 +126,7 @@ export class RdbWriter {
   }
 }
 
-/** A length in as few bytes as the format has for it. */
+/** Encodes a length in the shortest RDB length encoding. */
 export function rdbLength(value: number): number[] {
   if (value < 64) return [value];
   if (value < 16384) return [0x40 | (value >> 8), value & 255];

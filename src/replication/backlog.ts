@@ -1,11 +1,12 @@
-// The replication backlog: the stream replicas are sent, each byte with an absolute offset. Every record of the mutation
-// log goes into it, and what belongs to the stream alone: PING, REPLCONF GETACK. On a replica it is the master's stream,
-// byte for byte, so that offsets mean the same there and here.
+// The replication backlog: the byte stream that is sent to replicas, addressed by replication offset. On a
+// master it receives every record of the mutation log, plus commands that exist only in the replication
+// stream (PING, REPLCONF GETACK). On a replica it is a byte-for-byte copy of the master's stream, so offsets
+// match on both nodes.
 import { RecordStream } from "../log/record-stream.ts";
 
 export class Backlog extends RecordStream {
   readonly audience = "replicas";
-  /** A master's stream is what it holds: our own records have no place in it. */
+  /** True on a replica: the backlog contains the master's stream and accepts no local records. */
   isFollowing = false;
   readonly wantsMessages = true;
 
@@ -13,7 +14,7 @@ export class Backlog extends RecordStream {
     return !this.isFollowing && this.wanted;
   }
 
-  /** Our master's stream, as it comes. */
+  /** Appends bytes received from the master, unchanged. */
   appendStream(bytes: Uint8Array): void {
     this.write(bytes);
   }

@@ -1,27 +1,30 @@
-// Which history a data set is part of. Two servers that share a replication id and an offset hold the same data; a
-// promoted replica starts a new id and still answers for the old one up to where it left it.
+// The replication IDs of a data set. Two servers with the same replication ID and offset have the same data.
+// A promoted replica gets a new ID and still accepts PSYNC for the old ID, up to the offset of the promotion.
 
-/** A replication id nobody has: 40 zeros. */
+/** The empty replication ID: 40 zeros. */
 export const NO_ID = "0".repeat(40);
 
-/** Beyond this no offset is believed: as much again can be counted on from here before a double is inexact. */
+/**
+ * Largest offset accepted from a peer or a file. It can still double before a JavaScript number loses
+ * precision.
+ */
 const LARGEST_OFFSET = 2 ** 52;
 
-/** Whether a number somebody names can be how many bytes a history has. */
+/** Returns true if the number is a valid replication offset. */
 export function isOffset(value: number): boolean {
   return Number.isInteger(value) && value >= 0 && value <= LARGEST_OFFSET;
 }
 
-/** Whether a text can be a replication id. */
+/** Returns true if the text is a valid replication ID. */
 export function isReplId(text: string): boolean {
   return /^[0-9a-f]{40}$/i.test(text);
 }
 
 export class History {
   replId: string;
-  /** The id this server's data had before, valid below `secondOffset`. */
+  /** The previous replication ID, valid up to `secondOffset`. */
   replId2 = NO_ID;
-  /** First PSYNC offset that `replId2` does not answer for any more; -1 = there is no second id. */
+  /** Highest PSYNC offset that is accepted for `replId2`; -1 if there is no previous ID. */
   secondOffset = -1;
 
   /** @param replId 40 hexadecimal digits */
@@ -29,7 +32,7 @@ export class History {
     this.replId = replId;
   }
 
-  /** Writes made from here on belong to nobody else's history. */
+  /** Starts a new history that is shared with no other server, and clears the previous ID. */
   renew(replId: string): void {
     this.replId = replId;
     this.replId2 = NO_ID;
@@ -37,12 +40,13 @@ export class History {
   }
 
   /**
-   * The id changes while the data goes on: by promotion, or because the master above was promoted.
-   * @param offset bytes of the old history this server has
+   * Switches to a new ID and keeps the current one as `replId2`. Called when this server or its master is
+   * promoted.
+   * @param offset replication offset that this server reached under the old ID
    */
   shift(replId: string, offset: number): void {
     this.replId2 = this.replId;
-    // +1: a replica asks for the first byte it lacks, counted from one.
+    // +1: a replica requests the first byte that it lacks, and PSYNC offsets start at 1.
     this.secondOffset = offset + 1;
     this.replId = replId;
   }

@@ -1,29 +1,43 @@
-// cluster-write-acks: which writes may be acknowledged, and which replica may take its master's place so that none of them
-// is lost. A write is held when `copies` of the *holders* have it: replicas that can be asked once their master is gone.
+// Tracks the in-sync replicas for `cluster-write-acks`. They determine when a write may be acknowledged to
+// the client, and which replica may be promoted without losing such a write. A write is *committed* once
+// `requiredAcks` in-sync replicas have it.
 //
-// 1. Of R holders any R - copies + 1 include one that has a given held write, so a replica that has as much of the stream as
-//    each of so many, itself included, has them all (cluster/failover/heirs/standing.ts).
-// 2. For that all must mean the same holders. They stand in the stream itself, as a remark that means nothing to redis-server:
+// 1. Among R in-sync replicas, any R - requiredAcks + 1 include at least one that has a given committed
+//    write. A candidate whose
+//    offset is the highest in a group of that size (itself included) therefore has every committed write.
+// 2. This requires all nodes to agree on the set. The master announces it in the replication stream, as a
+//    control record that
+//    has no effect on redis-server:
 //
-//      ECHO slotmesh:holders copies epoch id/session id/session …
+//      ECHO slotmesh:holders requiredAcks epoch id/session id/session …
 //
-//    Whoever lacks the remark goes by the one before it. So what follows it counts as held only once `copies` of the
-//    former holders have the remark too: then nobody who lacks it can have as much as R - copies + 1 of these.
-// 3. A process that was started anew has lost what it had in memory. Each has a session, drawn at its start: a replica is a
-//    holder once the stream names its own, since it has then all that its master had when it came.
-// 4. A full copy carries the last remark before its cut. So a holder that needs one stays a holder, also if its master dies meanwhile.
+//    A replica that has not received the record still uses the previous set. Later writes are therefore
+//    committed only after
+//    `requiredAcks` members of the previous set have the record too. From then on, a replica without the
+//    record cannot have
+//    the highest offset among R - requiredAcks + 1 members of the previous set.
+// 3. A restarted process has lost its in-memory data, so each process picks a random session ID at startup. A
+//    replica is in
+//    sync once the stream lists its current session: by then it has everything that the master had when it
+//    connected.
+// 4. The RDB of a full sync includes the last record before the snapshot. An in-sync replica that needs a
+//    full sync therefore
+//    stays in the set, even if its master fails in the meantime.
 import { REMARK } from "../log/record-stream.ts";
 
 export interface Holders {
-  /** How many of them must have a write. */
+  /** Number of in-sync replicas that must have a write before it is committed. */
   readonly copies: number;
-  /** The master's configEpoch: a later master's stream has what those before it acknowledged. */
+  /**
+   * The master's configEpoch. The stream of a later master contains every write that earlier masters
+   * acknowledged.
+   */
   readonly epoch: number;
-  /** By node id. */
+  /** Session ID of each in-sync replica, by node ID. */
   readonly sessions: ReadonlyMap<string, string>;
 }
 
-/** One process of a replica. */
+/** Identifies one process of a replica. The session changes with each restart. */
 export interface Member {
   readonly id: string;
   readonly session: string;
@@ -35,14 +49,17 @@ export const isAmong = (holders: Holders | undefined, member: Member | undefined
 const NAME = `${REMARK}holders `;
 const MEMBER = /^([0-9a-f]{40})\/([0-9a-f]{8})$/;
 
-/** Before the capabilities by which a replica of ours says who it is, and whose replica. */
+/**
+ * Prefixes of the `REPLCONF capa` values with which a slotmesh replica identifies itself and its expected
+ * master.
+ */
 export const MEMBER_CAPABILITY = "slotmesh:";
 export const MASTER_CAPABILITY = "slotmesh-master:";
 
-/** What a replica says of itself when it introduces itself to its master. */
+/** Formats the `id/session` text that a replica sends to its master in the handshake. */
 export const memberName = (id: string, session: string): string => `${id}/${session}`;
 
-/** @returns undefined when it is none */
+/** Parses `id/session`. Returns undefined if the text is malformed. */
 export function parseMember(text: string): Member | undefined {
   const [, id, session] = MEMBER.exec(text) ?? [];
   return id === undefined || session === undefined ? undefined : { id, session };
@@ -54,7 +71,7 @@ export function formatHolders({ copies, epoch, sessions }: Holders): string {
   );
 }
 
-/** @returns undefined when the text is no such remark */
+/** Parses a `slotmesh:holders` control record. Returns undefined for any other text. */
 export function parseHolders(text: string): Holders | undefined {
   if (!text.startsWith(NAME)) return undefined;
   const [copies = "", epoch = "", ...names] = text.slice(NAME.length).split(" ");
@@ -68,36 +85,40 @@ export function parseHolders(text: string): Holders | undefined {
   return { copies: Number(copies), epoch: Number(epoch), sessions };
 }
 
-/** A replica that follows the stream; the same object for as long as its connection lasts. */
+/**
+ * A replica that receives the replication stream. The object's identity is stable for the lifetime of the
+ * connection.
+ */
 export interface Follower {
   readonly member: Member | undefined;
-  /** How much of the stream it has acknowledged. */
+  /** Replication offset that the replica has acknowledged. */
   readonly ackOffset: number;
 }
 
-/** Holders that the stream named before the present ones. */
+/** An in-sync replica set that a later control record has replaced. */
 interface Former {
   readonly holders: Holders;
-  /** Where the remark ends that named others. */
+  /** Offset of the end of the control record that replaced this set. */
   readonly until: number;
 }
 
 const NOBODY: Holders = { copies: 0, epoch: 0, sessions: new Map() };
 
-/** The master's side: who the holders are, and what they hold. */
+/** Master-side state: the current in-sync replica set and the committed offset. */
 export class HeldWrites {
-  /** The stream is held up to here. */
+  /** The replication stream is committed up to this offset. */
   heldTo = 0;
-  /** The last stretch of the stream that holds no write. */
+  /** The most recent offset range that contains no writes. */
   #idle = { from: 0, to: 0 };
   #holders = NOBODY;
   #former: Former[] = [];
-  /** Followers that the stream has named since they came. */
+  /** Replicas that a control record has listed since they connected. */
   readonly #named = new WeakSet<Follower>();
 
   /**
-   * @param ownId a master that was a replica is one of the holders it learned of from its own master
-   * @param mayInherit whether a node may still take the place of this master, or of the one before it
+   * @param ownId returns this node's ID; a promoted replica is itself a member of the set that its old master
+   * announced
+   * @param canBePromoted returns true if a node can still replace this master or the previous one
    */
   constructor(
     private readonly ownId: () => string | undefined,
@@ -105,15 +126,19 @@ export class HeldWrites {
     private readonly epoch: () => number,
   ) {}
 
-  /** This node takes its master's place. @param holders as the stream named them last */
+  /**
+   * Initializes the state when this node is promoted.
+   * @param inSyncReplicas the set that the old master announced last
+   */
   inherit(holders: Holders | undefined, offset: number): void {
     this.#holders = holders ?? NOBODY;
     this.#former = [];
-    // All of it was at the old master and is here, as with one copy each acknowledged write was.
+    // The old master and this node both have everything up to `offset`, which is enough when `requiredAcks`
+    // is 1.
     this.heldTo = this.#holders.copies > 1 ? 0 : offset;
   }
 
-  /** As the stream named them last; undefined = there are none. */
+  /** The set that was announced last; undefined if there is none. */
   get holders(): Holders | undefined {
     return this.#holders.copies > 0 ? this.#holders : undefined;
   }
@@ -123,8 +148,10 @@ export class HeldWrites {
   }
 
   /**
-   * To be called when a replica has come or gone, or `copies` has changed.
-   * @returns who the holders are from now on: to be told in the stream, and then to `named`. undefined = as before
+   * Computes the next in-sync replica set. Call it when a replica connects or disconnects, or when
+   * `requiredAcks` changes.
+   * @returns the new set, or undefined if it is unchanged. The caller appends it to the stream and then calls
+   * `onAnnounced`.
    */
   choose(copies: number, followers: readonly Follower[]): Holders | undefined {
     const present = followers.filter(({ member }) => member !== undefined);
@@ -140,14 +167,20 @@ export class HeldWrites {
     return { copies, epoch: this.epoch(), sessions };
   }
 
-  /** @param end where the remark ends */
+  /**
+   * Records that a new set was appended to the stream.
+   * @param end offset of the end of the control record
+   */
   named(holders: Holders, followers: readonly Follower[], end: number): void {
     if (this.#holders.copies > 0) this.#former.push({ holders: this.#holders, until: end });
     this.#holders = holders;
     for (const follower of followers) this.#named.add(follower);
   }
 
-  /** What the stream has from here to there is no write: PINGs and the like need not be held. */
+  /**
+   * Marks an offset range as containing no writes (PING, for example), so it counts as committed without
+   * acknowledgements.
+   */
   pass(from: number, to: number): void {
     if (from >= this.#idle.from && from <= this.#idle.to) this.#idle.to = Math.max(this.#idle.to, to);
     else this.#idle = { from, to };
@@ -158,7 +191,7 @@ export class HeldWrites {
     if (this.heldTo >= this.#idle.from) this.heldTo = Math.max(this.heldTo, this.#idle.to);
   }
 
-  /** Works out anew how much is held. @returns whether that is more than before */
+  /** Recomputes the committed offset. Returns true if it advanced. */
   count(followers: readonly Follower[]): boolean {
     this.#former = this.#former.filter((former) => !this.#isOver(former, followers));
     if (this.#former.length > 0) return false;
@@ -174,7 +207,10 @@ export class HeldWrites {
     return true;
   }
 
-  /** Whether these are enough for more to be held, as soon as those of them know who the holders are who must. */
+  /**
+   * Returns true if the given replicas are enough to commit more writes, once they have acknowledged the
+   * pending control records.
+   */
   suffice(copies: number, followers: readonly Follower[]): boolean {
     const named = followers.filter((follower) => this.#named.has(follower));
     return (
@@ -183,7 +219,10 @@ export class HeldWrites {
     );
   }
 
-  /** Whether nobody can win an election by the former holders who lacks the remark that named others. */
+  /**
+   * Returns true if a previous set is obsolete: a replica that lacks the record that replaced it can no
+   * longer win an election.
+   */
   #isOver({ holders, until }: Former, followers: readonly Follower[]): boolean {
     const own = this.ownId();
     const ids = [...holders.sessions.keys()].filter((id) => id === own || this.mayInherit(id));

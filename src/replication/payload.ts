@@ -1,9 +1,9 @@
-// Finds the end of a full copy in what a master sends. Two forms:
+// Parses the framing of the RDB payload that a master sends in a full sync. There are two formats:
 //
-//   $<length>\r\n  bytes                 the size was known beforehand; the stream follows at once
-//   $EOF:<mark>\r\n  bytes  <mark>       40 random bytes end it; nothing follows until the replica has answered
+//   $<length>\r\n  bytes                 the size is known in advance; the replication stream follows immediately
+//   $EOF:<mark>\r\n  bytes  <mark>       diskless: a 40-byte random mark ends the payload; nothing follows until the replica's ACK
 //
-// Empty lines before either mean the master is still preparing.
+// Empty lines before the header are keepalives: the master is still preparing the RDB.
 
 const MARK_LENGTH = 40;
 const HEAD_LIMIT = 128;
@@ -11,12 +11,12 @@ const LF = 10;
 const NOTHING = new Uint8Array(0);
 
 export interface PayloadPart {
-  /** Bytes of the copy; they share memory with what was given. */
+  /** RDB bytes. They are views into the input, not copies. */
   readonly pieces: readonly Uint8Array[];
   readonly ended: boolean;
-  /** What follows the copy. */
+  /** Input that follows the payload. */
   readonly rest: Uint8Array;
-  /** The master sent something else. */
+  /** Error message, set if the master sent something other than a payload. */
   readonly problem?: string;
 }
 
@@ -26,7 +26,7 @@ export class PayloadReader {
   #received = 0;
   #total: number | undefined;
 
-  /** Whether the head was read. */
+  /** True once the header line has been parsed. */
   get begun(): boolean {
     return this.#form !== undefined;
   }
@@ -83,7 +83,7 @@ export class PayloadReader {
     };
   }
 
-  /** The last 40 bytes are held back: they may be the mark. */
+  /** Reads a diskless payload. The last 40 bytes stay buffered because they may be the end mark. */
   #untilMark(form: { mark: Uint8Array; tail: Uint8Array }, bytes: Uint8Array): PayloadPart {
     const { tail } = form;
     const keepFromTail = Math.max(0, Math.min(tail.length, MARK_LENGTH - bytes.length));

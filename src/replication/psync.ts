@@ -1,25 +1,26 @@
-// What a master answers to PSYNC: go on from an offset, or start over with a full copy; and what a replica makes of it.
+// PSYNC negotiation: the master's choice between a partial resync and a full sync, and the replica's parsing
+// of the reply.
 import { toUnicode } from "../resp/byte-text.ts";
 import { type History, isOffset, isReplId } from "./history.ts";
 
 export interface PsyncRequest {
-  /** The history the replica believes in; `?` when it has none. */
+  /** The replica's replication ID; `?` if it has none. */
   readonly replId: string;
-  /** The first byte it lacks, counted from one. */
+  /** The first byte that the replica lacks. PSYNC offsets start at 1. */
   readonly offset: number;
 }
 
 export type PsyncAnswer =
-  /** @param position where the replica's reader of the log begins */
+  /** `position` is the backlog offset from which the replica is served. */
   | { readonly type: "partial"; readonly position: number }
-  /** @param reason for the log, never sent */
+  /** `reason` is only logged, never sent to the replica. */
   | { readonly type: "full"; readonly reason: string };
 
 /**
- * Decides on a PSYNC.
- * 1. The id is ours, or our former one and the offset not beyond where that ended.
- * 2. Every byte from the offset on is still in the log.
- * @param kept first and last offset of the log a replica may start at; undefined = no backlog is kept
+ * Decides how to answer a PSYNC. A partial resync requires both:
+ * 1. The ID is the current one, or it is the previous one and the offset does not exceed `secondOffset`.
+ * 2. The backlog still contains every byte from the requested offset on.
+ * @param kept first and last backlog offset at which a replica can start; undefined if there is no backlog
  */
 export function answerPsync(
   request: PsyncRequest,
@@ -49,18 +50,21 @@ function full(reason: string): PsyncAnswer {
   return { type: "full", reason };
 }
 
-/** What a master's answer to PSYNC means to the replica that asked. */
+/** The master's reply to PSYNC, as parsed by the replica. */
 export type PsyncReply =
   | { readonly type: "full"; readonly replId: string; readonly offset: number }
-  /** @param replId the id the history goes on under; undefined = as before */
+  /** `replId` is the master's current replication ID; undefined if it is unchanged. */
   | { readonly type: "partial"; readonly replId: string | undefined }
-  /** It may answer otherwise another time. */
+  /** A temporary error: a later attempt may succeed. */
   | { readonly type: "notNow" }
-  /** It is a master from before PSYNC. */
+  /** The master does not support PSYNC. */
   | { readonly type: "unknown" }
   | { readonly type: "wrong" };
 
-/** @param hasData whether there is something to go on from */
+/**
+ * Parses the master's reply to PSYNC.
+ * @param hasData true if the replica has a replication ID and offset to resume from
+ */
 export function readPsyncAnswer(line: string, hasData: boolean): PsyncReply {
   const [word, replId, offset = ""] = line.split(" ");
   if (word === "+FULLRESYNC") {
@@ -68,7 +72,7 @@ export function readPsyncAnswer(line: string, hasData: boolean): PsyncReply {
     return isRight ? { type: "full", replId: replId ?? "", offset: Number(offset) } : { type: "wrong" };
   }
   if (word === "+CONTINUE") {
-    // An id that is given must be one that others can ask us by.
+    // Validate a new ID, because sub-replicas will use it in their own PSYNC requests.
     const isRight = hasData && (replId === undefined || isReplId(replId));
     return isRight ? { type: "partial", replId } : { type: "wrong" };
   }

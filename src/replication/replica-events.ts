@@ -1,35 +1,51 @@
-// What a replica's machine (replica.ts) is told, what it wants done, and what it reads of the server around it.
+// Types for the replica state machine (replica.ts): its input events, its output effects, and the server
+// state that it reads.
 import type { Part } from "../resp/encode.ts";
 
-/** What the machine reads of the server around it, anew at each step. */
+/** Server state that the state machine reads. Values are read again at each step. */
 export interface ReplicaSurroundings {
-  /** The history the data at hand is part of; undefined when it is nobody's and only a full copy will do. */
+  /** Replication ID of the current data; undefined if there is none, which forces a full sync. */
   readonly replId: string | undefined;
-  /** Bytes of that history applied so far. */
+  /** Replication offset applied so far. */
   readonly offset: number;
-  /** How many of them the append-only file has on disk; undefined = there is none. */
+  /** Replication offset up to which the AOF is fsynced; undefined if the AOF is off. */
   readonly syncedOffset: number | undefined;
-  /** Port and address the master shall name for this server. */
+  /** Port and IP address that this replica announces to the master. */
   readonly port: number;
   readonly announceIp: Part | undefined;
   readonly user: Part | undefined;
   readonly password: Part | undefined;
-  /** Who this server is (holders.ts), for a master that counts on its acknowledgements; undefined = no node of a cluster. */
+  /**
+   * This replica's `id/session` (see in-sync-replicas.ts), which the master needs to count its
+   * acknowledgements. Undefined outside cluster mode.
+   */
   readonly member: string | undefined;
-  /** The node that alone may replace our data: another may have got its address. Undefined = we are no node of a cluster. */
+  /**
+   * Node ID of the expected master. It prevents a sync from another node that has taken over the master's
+   * address. Undefined outside cluster mode.
+   */
   readonly masterId: string | undefined;
-  /** Nothing is acknowledged: another replica is about to take the master's place (cluster/failover/heirs/standing.ts). */
+  /** True while this replica sends no acknowledgements, because a sibling replica is about to be promoted. */
   readonly withholdsAcks: boolean;
-  /** The master is a replica of ours as yet, and learns by our PSYNC that it is to take our place. */
+  /**
+   * True during a FAILOVER: the new master is still this server's replica, and `PSYNC … FAILOVER` promotes
+   * it.
+   */
   readonly isHandingOver: boolean;
-  /** The data of the last run is still being loaded: which history it is part of, and up to where, shows later. */
+  /**
+   * True while the server loads its data at startup. The replication ID and offset are not known until the
+   * load ends.
+   */
   readonly isLoading: boolean;
-  /** Silence after which the master counts as gone: repl-timeout. */
+  /** `repl-timeout`: the link is closed if the master sends nothing for this long. */
   readonly timeoutMs: number;
 }
 
 export type ReplicaEvent =
-  /** `sharesHistory`: it is our master at another address, or its heir. A copy that came whole is loaded first. */
+  /**
+   * Starts replicating from an address. `sharesHistory` is true if that is the same master at a new address,
+   * or the replica promoted in its place. In that case an RDB that was received completely is loaded first.
+   */
   | {
       readonly type: "follow";
       readonly host: string;
@@ -40,10 +56,10 @@ export type ReplicaEvent =
   | { readonly type: "connected" }
   | { readonly type: "closed"; readonly reason: string }
   | { readonly type: "received"; readonly bytes: Uint8Array }
-  /** The copy is in place. */
+  /** The RDB has been loaded. */
   | { readonly type: "loaded" }
   | { readonly type: "loadFailed"; readonly reason: string }
-  /** The stream held REPLCONF GETACK. */
+  /** The replication stream contained REPLCONF GETACK. */
   | { readonly type: "acknowledge" }
   | { readonly type: "tick" };
 
@@ -51,7 +67,7 @@ export type ReplicaEffect =
   | { readonly type: "connect"; readonly host: string; readonly port: number }
   | { readonly type: "send"; readonly bytes: Uint8Array }
   | { readonly type: "disconnect" }
-  /** A full copy begins: from its end on the data is part of this history. */
+  /** An RDB transfer starts. Once the RDB is loaded, the data has this replication ID and offset. */
   | {
       readonly type: "copyBegins";
       readonly replId: string | undefined;
@@ -60,10 +76,13 @@ export type ReplicaEffect =
     }
   | { readonly type: "copy"; readonly bytes: Uint8Array }
   | { readonly type: "copyEnds" }
-  /** The master goes on from our offset; under which id. */
+  /** The master accepted a partial resync. `replId` is its current ID, if it sent one. */
   | { readonly type: "continues"; readonly replId: string | undefined }
-  /** The replica that is to take our place has done so; or it has not, and what it said. */
+  /**
+   * Result of `PSYNC … FAILOVER`. `refusal` is the target's reply if it refused, or undefined if it is now
+   * the master.
+   */
   | { readonly type: "handedOver"; readonly refusal: string | undefined }
-  /** Commands to apply; the shell counts them as applied. */
+  /** Commands to apply. The server advances the replication offset. */
   | { readonly type: "stream"; readonly bytes: Uint8Array }
   | { readonly type: "log"; readonly level: "notice" | "warning"; readonly text: string };

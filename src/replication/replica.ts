@@ -1,8 +1,9 @@
-// A replica's side of replication, as a machine: events in, effects out. It speaks to the master (handshake, copy,
-// acknowledgements) and decides when to start over; the shell around it owns the socket, the data and the clock.
+// The replica side of replication, as a state machine without I/O: events go in, effects come out. It runs
+// the handshake, receives the RDB, sends acknowledgements and decides when to reconnect. The server owns the
+// socket, the data and the clock.
 //
-//   idle -> waiting -> connecting -> greeting -> introducing -> asking -> (copying -> loading) -> online
-//             ^------------- anything that goes wrong -------------------------------------------'
+//   idle -> waiting -> connecting -> ping -> replconf -> psync -> (transfer -> loading) -> online
+//             ^------------------------------ any error -------------------------------------'
 import { byteText, toUnicode } from "../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./holders.ts";
@@ -14,7 +15,10 @@ type Phase =
   | { readonly name: "idle" }
   | { readonly name: "waiting"; readonly retryAtMs: number }
   | { readonly name: "connecting" | "greeting" | "asking" }
-  /** `isLastOfLink`: another is followed afterwards, and who sent the copy is told nothing more. */
+  /**
+   * `switchesMaster`: after the load, connect to the new master instead of going online with the sender of
+   * the RDB.
+   */
   | { readonly name: "loading"; readonly isLastOfLink?: true }
   | { readonly name: "introducing"; readonly awaited: string[] }
   | {
@@ -25,14 +29,17 @@ type Phase =
     }
   | { readonly name: "online" };
 
-/** ROLE and INFO name the state of the link in these words. */
+/** The state of the link, as ROLE and INFO report it. */
 export type LinkState = "none" | "connect" | "connecting" | "handshake" | "sync" | "connected";
 
 const RETRY_FIRST_MS = 100;
 const RETRY_LONGEST_MS = 1000;
 const ACK_EVERY_MS = 1000;
 const LINE_LIMIT = 65536;
-/** Bytes of the stream kept while the copy before it is loaded: what a master keeps for a replica that does not read. */
+/**
+ * Maximum bytes of the replication stream buffered while the RDB loads. Equals a master's default output
+ * buffer limit for replicas.
+ */
 const HELD_LIMIT = 256 << 20;
 const LF = 10;
 
@@ -42,7 +49,7 @@ export class ReplicaMachine {
   #line: Uint8Array = new Uint8Array(0);
   #held: Uint8Array[] = [];
   #heldBytes = 0;
-  /** Why the link is gone, or is to go, once the copy is loaded. */
+  /** Why the link was lost or must be closed. Handled after the RDB has been loaded. */
   #lost: string | undefined;
   #retryMs = RETRY_FIRST_MS;
   #heardAtMs = 0;
@@ -82,17 +89,17 @@ export class ReplicaMachine {
     return this.#phase.name === "online";
   }
 
-  /** When bytes last came from the master. */
+  /** Time at which bytes were last received from the master. */
   get heardAtMs(): number {
     return this.#heardAtMs;
   }
 
-  /** Since when there is no link; 0 when there never was one. */
+  /** Time at which the link last went down; 0 if that has never happened. */
   get wentDownAtMs(): number {
     return this.#wentDownAtMs;
   }
 
-  /** How much of a full copy came, and how much is to come when the master said. */
+  /** Bytes of the RDB received so far, and the total size if the master announced it. */
   get copyProgress(): { readonly received: number; readonly total: number | undefined } | undefined {
     return this.#phase.name === "copying" ? this.#phase.payload.progress : undefined;
   }
@@ -119,7 +126,8 @@ export class ReplicaMachine {
         this.#send("PING");
         break;
       case "closed":
-        // A copy that came whole is put in place all the same: it may be all that is left of a master that died.
+        // Finish loading a completely received RDB: it may be the only remaining copy of a failed master's
+        // data.
         if (this.#phase.name === "loading") this.#lost ??= event.reason;
         else if (this.#hasLink()) this.#fail(event.reason, "warning");
         break;
@@ -131,7 +139,7 @@ export class ReplicaMachine {
         this.#loaded();
         break;
       case "loadFailed":
-        // A copy that was given up because the link is gone already says so too.
+        // A load that was aborted because the link had already closed also sends this event. Ignore it then.
         if (this.state === "sync") this.#fail(`the copy cannot be loaded: ${event.reason}`, "warning");
         break;
       case "acknowledge":
@@ -154,7 +162,7 @@ export class ReplicaMachine {
       return;
     }
     if (phase.name === "loading") {
-      // A long load must not look like a dead replica: a line break means nothing and shows life.
+      // Send a newline as a keepalive, so that the master does not time out the replica during a long load.
       if (this.#nowMs - this.#ackAtMs >= ACK_EVERY_MS) {
         this.#ackAtMs = this.#nowMs;
         this.#effects.push({ type: "send", bytes: Uint8Array.of(LF) });
@@ -203,7 +211,10 @@ export class ReplicaMachine {
     }
   }
 
-  /** What follows the copy waits until the copy is in place; what is too much then is asked for again. */
+  /**
+   * Buffers the stream that arrives while the RDB loads. Bytes over the limit are dropped and requested again
+   * after a reconnect.
+   */
   #hold(bytes: Uint8Array): void {
     if (this.#lost !== undefined) return;
     this.#heldBytes += bytes.length;
@@ -228,7 +239,7 @@ export class ReplicaMachine {
   }
 
   #answer(line: string): void {
-    // An empty line keeps the link alive while the master prepares its answer.
+    // An empty line is a keepalive that the master sends while it prepares its reply.
     if (line === "") return;
     const phase = this.#phase;
     if (phase.name === "greeting") this.#greeted(line);
@@ -289,7 +300,7 @@ export class ReplicaMachine {
       case "wrong":
         return this.#fail(`PSYNC was answered ${line}`, "warning");
       case "unknown":
-        // A master from before PSYNC: its copy comes without an id, so that nobody can follow us from an offset.
+        // Fall back to SYNC. The RDB then has no replication ID, so a later partial resync is not possible.
         this.#log("notice", `the master does not know PSYNC: ${line}`);
         this.#expectCopy(undefined, 0);
         return this.#send("SYNC");
@@ -335,15 +346,16 @@ export class ReplicaMachine {
   #goOnline(): void {
     this.#phase = { name: "online" };
     this.#retryMs = RETRY_FIRST_MS;
-    // At once: a master that streamed its copy holds back all else until it hears this.
+    // Acknowledge immediately: after a diskless sync, the master starts the stream only when it receives an
+    // ACK.
     this.#acknowledge();
   }
 
   #acknowledge(): void {
     this.#ackAtMs = this.#nowMs;
     const { offset, syncedOffset, withholdsAcks } = this.around;
-    if (withholdsAcks) return void this.#effects.push({ type: "send", bytes: Uint8Array.of(LF) }); // a sign of life
-    // Masters older than 7.2 read no further than the offset.
+    if (withholdsAcks) return void this.#effects.push({ type: "send", bytes: Uint8Array.of(LF) }); // keepalive
+    // Masters older than Redis 7.2 ignore the arguments after the offset.
     if (syncedOffset === undefined) this.#send("REPLCONF", "ACK", offset);
     else this.#send("REPLCONF", "ACK", offset, "FACK", syncedOffset);
   }
