@@ -55,7 +55,7 @@ function read(build: EngineBuild): Uint8Array<ArrayBuffer> {
   } catch {
     throw new EngineMissing(
       checkout === undefined
-        ? `the ${build} engine is only in a checkout of slotmesh's sources`
+        ? `the ${build} engine is available only in a source checkout of slotmesh`
         : `the engine is not built: run src/setup.ts in ${checkout}, with Bun or Deno`,
     );
   }

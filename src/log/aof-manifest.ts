@@ -53,7 +53,7 @@ export function parseManifest(text: string): AofManifest {
     if (!line.startsWith("#")) manifest = withLine(manifest, line, index + 1);
   }
   if (last !== "" && last?.startsWith("#") === false)
-    throw broken(lines.length + 1, "the line has no end", last);
+    throw broken(lines.length + 1, "The last line does not end with a newline", last);
   return manifest;
 }
 

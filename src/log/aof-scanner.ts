@@ -77,7 +77,7 @@ export class AofScanner {
       } else if (this.#place === "remark") {
         taken = i + 1;
         if (byte === LF) this.#endRequest();
-        else if (++this.#lineLength > LINE_LIMIT) throw this.#error("a remark without an end");
+        else if (++this.#lineLength > LINE_LIMIT) throw this.#error("annotation line is too long");
       } else {
         this.#structure(byte);
       }
@@ -98,17 +98,17 @@ export class AofScanner {
   #structure(byte: number): void {
     switch (this.#place) {
       case "request":
-        if (byte !== ARRAY) throw this.#error("a request was expected");
+        if (byte !== ARRAY) throw this.#error("expected '*' at the start of a command");
         return this.#enter("count");
       case "count":
         if (!this.#endsNumber(byte)) return;
-        if (this.#number < 1) throw this.#error("a request without words");
+        if (this.#number < 1) throw this.#error("command has an argument count of 0");
         this.#argumentsLeft = this.#number;
         this.#word = this.#number === 1 ? "" : undefined;
         return this.#enter("length");
       case "length":
         if (this.#lineLength === 0) {
-          if (byte !== BULK) throw this.#error("the length of a word was expected");
+          if (byte !== BULK) throw this.#error("expected '$' at the start of an argument");
           this.#lineLength = 1;
           return;
         }
@@ -118,7 +118,7 @@ export class AofScanner {
         return this.#enter(this.#bytesLeft === 0 ? "end" : "argument");
       case "end":
         if (byte !== (this.#lineLength++ === 0 ? CR : LF))
-          throw this.#error("the end of a word was expected");
+          throw this.#error("expected CRLF after an argument");
         if (byte !== LF) return;
         if (--this.#argumentsLeft > 0) return this.#enter("length");
         return this.#endRequest();
@@ -138,7 +138,7 @@ export class AofScanner {
   #endsNumber(byte: number): boolean {
     const hasEnded = this.#lineLength < 0;
     if (hasEnded) {
-      if (byte !== LF) throw this.#error("a number was expected");
+      if (byte !== LF) throw this.#error("expected LF after a number");
       return true;
     }
     if (byte === CR && this.#number >= 0) {
@@ -146,9 +146,9 @@ export class AofScanner {
       return false;
     }
     const digit = byte - ZERO;
-    if (!(digit >= 0 && digit <= 9)) throw this.#error("a number was expected");
+    if (!(digit >= 0 && digit <= 9)) throw this.#error("expected a digit in a count or length");
     this.#number = Math.max(this.#number, 0) * 10 + digit;
-    if (this.#number > LONGEST) throw this.#error("a number that is too large");
+    if (this.#number > LONGEST) throw this.#error("count or length is too large");
     return false;
   }
 

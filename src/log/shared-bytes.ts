@@ -130,7 +130,8 @@ export class SharedBytes {
   advance(reader: LogReader, length: number): void {
     const before = reader.position;
     const position = before + length;
-    if (length < 0 || position > this.#end) throw new RangeError(`${reader.name} ran past the log's end`);
+    if (length < 0 || position > this.#end)
+      throw new RangeError(`reader '${reader.name}' advanced past the end of the log`);
     (reader as Position).position = position;
     if (before < this.#endOf(0)) this.#trim();
   }

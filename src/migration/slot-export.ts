@@ -94,7 +94,7 @@ const RETRY_MS = 100;
 export function foreignRefusal(reason: string, end: "Source" | "Target"): string | undefined {
   if (!reason.startsWith("ERR unknown subcommand")) return undefined;
   const what = end === "Source" ? "give" : "take";
-  return `${end} node does not know how to ${what} whole slots; move them key by key, with redis-cli --cluster reshard`;
+  return `${end} node does not support atomic slot migration and cannot ${what} the slots; migrate them key by key with redis-cli --cluster reshard`;
 }
 
 export class SlotExport {
@@ -191,7 +191,7 @@ export class SlotExport {
         this.phase = "taking";
         return this.#say("TAKE", this.#epoch);
       case "released":
-        return this.#fail("the target failed before it was known to have the slots");
+        return this.#fail("the target failed before it confirmed ownership of the slots");
       case "tick":
         return this.#tick(event.fate);
       case "stop":
@@ -209,7 +209,8 @@ export class SlotExport {
     if (this.phase === "doubting") {
       // Other replies, such as LOADING, do not settle the outcome. If a third node owns the slots, the
       // cluster bus reports that.
-      if (line === "+NEVER") this.#fail("the connection to the target broke before it had taken the slots");
+      if (line === "+NEVER")
+        this.#fail("the connection to the target was lost before the target took ownership of the slots");
       return;
     }
     if (line === "-EPOCH" && this.phase === "taking") return this.#resume();
@@ -240,11 +241,11 @@ export class SlotExport {
   #tick(fate: Fate): void {
     const silentMs = this.#nowMs - this.#heardAtMs;
     if (!this.#isDoubtful) {
-      if (silentMs > SILENCE_MS) this.#fail("the target does not answer");
+      if (silentMs > SILENCE_MS) this.#fail("timed out waiting for the target to reply");
       return;
     }
     if (fate === "given") return this.#end("done", "");
-    if (fate === "moot") return this.#end("failed", "this node is not a master any more");
+    if (fate === "moot") return this.#end("failed", "this node is no longer a master");
     // A FAIL flag alone is not enough: the target may have been partitioned from the other nodes and be
     // reachable again.
     if (fate === "abandoned" && this.#isUnreachable) return this.#do({ type: "release", isDoubtful: true });

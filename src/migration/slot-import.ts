@@ -68,7 +68,7 @@ const SILENCE_MS = 10_000;
 /** Timeout for the masters' votes. It expires shortly before the source would time out. */
 const VOTE_MS = 8000;
 
-export const FLUSHED = "ERR all keys of the target were deleted";
+export const FLUSHED = "ERR the target was flushed during the migration";
 
 export class SlotImport {
   phase: ImportPhase = "copying";
@@ -131,9 +131,9 @@ export class SlotImport {
       case "answered":
         return this.#answered(event.refusal);
       case "asked":
-        return this.#drop("the source has given it up");
+        return this.#drop("the source aborted the migration");
       case "cancelled":
-        this.#refuse("ERR cancelled at the target");
+        this.#refuse("ERR the migration was cancelled on the target");
         this.phase = "cancelled";
         return;
       case "flushed":
@@ -141,7 +141,7 @@ export class SlotImport {
       case "closed":
         return this.#drop(event.reason);
       case "tick":
-        if (nowMs - this.#heardAtMs > SILENCE_MS) this.#drop("the source is silent");
+        if (nowMs - this.#heardAtMs > SILENCE_MS) this.#drop("timed out waiting for data from the source");
         else if (this.#unvoted !== undefined) this.#effects.push({ type: "reserve" });
         return;
       default:
@@ -170,7 +170,7 @@ export class SlotImport {
     const waiting = this.#unvoted;
     if (waiting === undefined) return;
     if (epoch === undefined) {
-      if (nowMs - waiting.sinceMs > VOTE_MS) this.#refuse("ERR too few masters vote for the move");
+      if (nowMs - waiting.sinceMs > VOTE_MS) this.#refuse("ERR too few masters voted for the slot migration");
       return;
     }
     this.#unvoted = undefined;
@@ -190,7 +190,7 @@ export class SlotImport {
 
   #isLate(nowMs: number): boolean {
     const isLate = nowMs - this.#answeredAtMs > this.graceMs;
-    if (isLate) this.#refuse("ERR the request to take the slots came too late");
+    if (isLate) this.#refuse("ERR the ownership transfer request arrived too late");
     return isLate;
   }
 

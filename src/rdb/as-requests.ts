@@ -96,7 +96,7 @@ export class RequestSink implements RdbSink {
   #inParts(about: RdbKey, type: number): RdbValue {
     const { key, expireAtMs } = about;
     const refuse = (): never => {
-      throw new RdbError(`the value of key ${keyText(key)} is damaged`);
+      throw new RdbError(`the value of key ${keyText(key)} is corrupt`);
     };
     const additions = this.rdb.additions(key, type, (request) => this.add(about, request), refuse);
     return {

@@ -137,7 +137,7 @@ function holdsKeys(parts: KeyspaceParts, database: number): boolean {
 export function beyond({ loadedDatabases, clusterEnabled }: KeyspaceParts, database: number): RdbError {
   const cause =
     clusterEnabled === true ? "other databases need 'cluster-enabled no'" : "see the 'databases' directive";
-  return new RdbError(`database ${database} is beyond the ${loadedDatabases} this server has (${cause})`);
+  return new RdbError(`database ${database} is out of range: this server has ${loadedDatabases} (${cause})`);
 }
 
 /** Stores a string with its expiry time and its LRU or LFU data. */
@@ -175,7 +175,7 @@ class TextSink implements RdbValue {
     this.#left = length;
     if (!isKept) return;
     this.#incoming = parts.rdb.incoming(about.key, RDB_TYPE_STRING, about.expireAtMs ?? 0, true, () => {
-      throw new RdbError("a string is damaged");
+      throw new RdbError("a string value is corrupt");
     });
   }
 
@@ -213,7 +213,7 @@ class CollectionSink implements RdbValue {
   ) {
     const key = about.key.slice(); // the reader reuses its buffer
     this.#incoming = parts.rdb.incoming(about.key, type, about.expireAtMs ?? 0, isKept, () => {
-      throw new RdbError(`the value of key ${keyText(key)} is damaged`);
+      throw new RdbError(`the value of key ${keyText(key)} is corrupt`);
     });
   }
 

@@ -137,8 +137,8 @@ export interface RdbCodec {
 /** Descriptions of the RDB value types that this server does not support. */
 const FOREIGN: Readonly<Record<number, string>> = {
   6: "a module's value", 7: "a module's value",
-  22: "a hash with fields that expire", 23: "a hash with fields that expire",
-  24: "a hash with fields that expire", 25: "a hash with fields that expire",
+  22: "a hash with field expiration", 23: "a hash with field expiration",
+  24: "a hash with field expiration", 25: "a hash with field expiration",
 }; // prettier-ignore
 
 /** RDB types of collections, including legacy encodings. */
@@ -149,8 +149,8 @@ const COLLECTIONS: ReadonlySet<number> = new Set([
   RDB_TYPE_STREAM, RDB_TYPE_STREAM_2, RDB_TYPE_STREAM_3,
 ]); // prettier-ignore
 
-const MISSING = Symbol("bytes are missing");
-const CUT_SHORT = "the input ends in the middle";
+const MISSING = Symbol("incomplete record");
+const CUT_SHORT = "unexpected end of file";
 const HEAD_LENGTH = 9;
 /** Strings up to this many bytes are buffered completely. Longer strings are streamed to the sink. */
 const LONG_TEXT = 262_144;
@@ -305,7 +305,7 @@ export class RdbReader {
   }
 
   #passOn(bytes: Uint8Array): void {
-    if (this.takeRest === undefined) throw new RdbError("bytes after the end");
+    if (this.takeRest === undefined) throw new RdbError("unexpected data after the end of the RDB");
     this.takeRest(bytes);
   }
 
@@ -330,7 +330,7 @@ export class RdbReader {
         this.#database = this.#length();
         // This index is reserved for a staging database, so a file must not select it directly.
         if (hiddenName(this.#database) !== undefined)
-          throw new RdbError(`database ${this.#database} is beyond those slotmesh has`);
+          throw new RdbError(`database ${this.#database} is out of range for slotmesh`);
         return;
       case RDB_RESIZEDB: {
         const keys = this.#length();
@@ -353,9 +353,11 @@ export class RdbReader {
         return this.sink.library?.(code);
       }
       case RDB_FUNCTION_PRE_GA:
-        throw new RdbError("the input holds a library of functions as only previews of Redis 7.0 wrote them");
+        throw new RdbError(
+          "the RDB contains a function library in the pre-release format of Redis 7.0, which is not supported",
+        );
       case RDB_MODULE_AUX:
-        throw new RdbError("slotmesh has no modules; the input holds a module's data");
+        throw new RdbError("the RDB contains module data, and slotmesh does not support modules");
       case RDB_EOF:
         return this.#end();
       default:
@@ -369,10 +371,11 @@ export class RdbReader {
     const valkeyVersion = /^VALKEY(\d{3})$/.exec(head)?.[1];
     if (valkeyVersion !== undefined)
       throw new RdbError(`RDB version ${Number(valkeyVersion)} of Valkey 9 or later is not supported`);
-    if (!head.startsWith("REDIS")) throw new RdbError("wrong signature, this is no RDB");
+    if (!head.startsWith("REDIS")) throw new RdbError("Wrong signature: this is not an RDB file");
     const digits = head.slice(5);
     const version = /^\d{4}$/.test(digits) ? Number(digits) : 0;
-    if (version < 1 || version > RDB_NEWEST_READ) throw new RdbError(`cannot read RDB version ${digits}`);
+    if (version < 1 || version > RDB_NEWEST_READ)
+      throw new RdbError(`Can't handle RDB format version ${digits}`);
     this.version = version;
   }
 
@@ -382,7 +385,7 @@ export class RdbReader {
       throw new RdbError(`unknown value type ${type}`);
     const key = this.#string();
     if (foreign !== undefined)
-      throw new RdbError(`slotmesh cannot hold key ${keyText(key)}: it is ${foreign}`);
+      throw new RdbError(`cannot load key ${keyText(key)}: slotmesh does not support ${foreign}`);
     const length = type === RDB_TYPE_STRING ? this.#longText() : undefined;
     const value = type === RDB_TYPE_STRING && length === undefined ? this.#string() : undefined;
     const about: RdbKey = {
@@ -437,7 +440,7 @@ export class RdbReader {
       const found = this.#view.getBigUint64(this.#take(8), true);
       this.#sum(end);
       // A checksum of 0 means that the file was written with checksums disabled.
-      if (this.verifies && found !== 0n && found !== this.#crc) throw new RdbError("wrong checksum");
+      if (this.verifies && found !== 0n && found !== this.#crc) throw new RdbError("Wrong RDB checksum");
     }
     this.done = true;
   }
@@ -465,7 +468,7 @@ export class RdbReader {
   #length(): number {
     const first = this.#byte();
     if (first >> 6 === RDB_ENCODED)
-      throw new RdbError(`a length was expected, not an encoded string (${first})`);
+      throw new RdbError(`expected a length, found a string encoding (${first})`);
     return this.#lengthFrom(first);
   }
 
@@ -477,9 +480,9 @@ export class RdbReader {
         return ((first & 63) << 8) | this.#byte();
     }
     if (first === RDB_LENGTH_32) return this.#view.getUint32(this.#take(4));
-    if (first !== RDB_LENGTH_64) throw new RdbError(`unknown form of a length: ${first}`);
+    if (first !== RDB_LENGTH_64) throw new RdbError(`unknown length encoding ${first}`);
     const length = this.#view.getBigUint64(this.#take(8));
-    if (length > BigInt(Number.MAX_SAFE_INTEGER)) throw new RdbError(`a length of ${length}`);
+    if (length > BigInt(Number.MAX_SAFE_INTEGER)) throw new RdbError(`length ${length} is too large`);
     return Number(length);
   }
 
@@ -498,17 +501,17 @@ export class RdbReader {
         const length = this.#length();
         this.#checkLength(length);
         const whole = this.codec.decompress(this.#raw(packedLength), length);
-        if (whole === undefined) throw new RdbError("a compressed string is damaged");
+        if (whole === undefined) throw new RdbError("invalid LZF compressed string");
         return whole;
       }
       default:
-        throw new RdbError(`unknown encoding of a string: ${first & 63}`);
+        throw new RdbError(`unknown string encoding ${first & 63}`);
     }
   }
 
   /** Rejects an excessive string length before any of its bytes are buffered. */
   #checkLength(length: number): void {
-    if (length > this.codec.longestString) throw new RdbError(`a string said to be ${length} bytes long`);
+    if (length > this.codec.longestString) throw new RdbError(`string length ${length} exceeds the limit`);
   }
 
   /**

@@ -45,7 +45,8 @@ export class PayloadReader {
       const byte = bytes[i] as number;
       if (byte !== LF) {
         this.#head.push(byte);
-        if (this.#head.length > HEAD_LIMIT) return problem("the copy's head is no line");
+        if (this.#head.length > HEAD_LIMIT)
+          return problem("Bad protocol from MASTER: the header line of the RDB payload is too long");
         continue;
       }
       const line = String.fromCharCode(...this.#head).replace(/\r$/, "");
@@ -59,14 +60,14 @@ export class PayloadReader {
   }
 
   #begin(line: string): string | undefined {
-    if (line.startsWith("-")) return `the master gave up the copy: ${line}`;
+    if (line.startsWith("-")) return `MASTER aborted replication with an error: ${line}`;
     const mark = /^\$EOF:(.{40})$/s.exec(line)?.[1];
     if (mark !== undefined) {
       this.#form = { mark: Uint8Array.from(mark, (char) => char.charCodeAt(0)), tail: NOTHING };
       return undefined;
     }
     const length = /^\$(\d{1,15})$/.exec(line)?.[1];
-    if (length === undefined) return `a copy was expected, not ${line}`;
+    if (length === undefined) return `Bad protocol from MASTER: expected an RDB payload, got ${line}`;
     this.#total = Number(length);
     this.#form = { left: this.#total };
     return undefined;

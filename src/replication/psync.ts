@@ -31,17 +31,21 @@ export function answerPsync(
   const ours = id === history.replId;
   const former = id === history.replId2 && request.offset <= history.secondOffset;
   if (!ours && !former) {
-    if (id === "?") return full("a full copy was asked for");
+    if (id === "?") return full("the replica has no replication ID to resume from");
     if (id !== history.replId2)
       return full(
-        `replication id ${toUnicode(request.replId)} is neither ${history.replId} nor ${history.replId2}`,
+        `Replication ID mismatch (the replica asked for ${toUnicode(request.replId)}, this server has ${history.replId} and ${history.replId2})`,
       );
-    return full(`offset ${request.offset} is beyond ${history.secondOffset}, where the former id ended`);
+    return full(
+      `requested offset ${request.offset} is past ${history.secondOffset}, the last offset of the previous replication ID`,
+    );
   }
-  if (kept === undefined) return full("no backlog is kept");
+  if (kept === undefined) return full("lack of backlog (this server has no replication backlog)");
   const position = request.offset - 1;
   if (!(position >= kept.start && position <= kept.end)) {
-    return full(`offset ${request.offset} is not within the backlog, ${kept.start + 1} to ${kept.end + 1}`);
+    return full(
+      `lack of backlog (requested offset ${request.offset}, available ${kept.start + 1} to ${kept.end + 1})`,
+    );
   }
   return { type: "partial", position };
 }

@@ -140,7 +140,8 @@ export class ReplicaMachine {
         break;
       case "loadFailed":
         // A load that was aborted because the link had already closed also sends this event. Ignore it then.
-        if (this.state === "sync") this.#fail(`the copy cannot be loaded: ${event.reason}`, "warning");
+        if (this.state === "sync")
+          this.#fail(`Failed trying to load the MASTER synchronization DB: ${event.reason}`, "warning");
         break;
       case "acknowledge":
         if (this.#phase.name === "online") this.#acknowledge();
@@ -170,7 +171,10 @@ export class ReplicaMachine {
       return;
     }
     if (this.#nowMs - this.#heardAtMs > this.around.timeoutMs) {
-      this.#fail(`nothing heard for ${this.around.timeoutMs} ms while ${phase.name}`, "warning");
+      this.#fail(
+        `MASTER timeout: no data received for ${this.around.timeoutMs} ms (repl-timeout) in state '${phase.name}'`,
+        "warning",
+      );
     } else if (phase.name === "online" && this.#nowMs - this.#ackAtMs >= ACK_EVERY_MS) {
       this.#acknowledge();
     }
@@ -219,7 +223,7 @@ export class ReplicaMachine {
     if (this.#lost !== undefined) return;
     this.#heldBytes += bytes.length;
     if (this.#heldBytes <= this.heldLimit) this.#held.push(bytes.slice());
-    else this.#lost = "more came than is kept while a copy is loaded";
+    else this.#lost = "the replication stream exceeded the buffer limit while the RDB was loading";
   }
 
   #lines(bytes: Uint8Array): Uint8Array {
@@ -230,7 +234,8 @@ export class ReplicaMachine {
     line.set(part, this.#line.length);
     if (end < 0) {
       this.#line = line;
-      if (line.length > LINE_LIMIT) this.#fail("the master's answer is no line", "warning");
+      if (line.length > LINE_LIMIT)
+        this.#fail("Bad protocol from MASTER: the reply line is too long", "warning");
       return new Uint8Array(0);
     }
     this.#line = new Uint8Array(0);
@@ -249,7 +254,7 @@ export class ReplicaMachine {
 
   #greeted(line: string): void {
     const alive = line.startsWith("+") || /^-(NOAUTH|NOPERM|ERR operation not permitted)/.test(line);
-    if (!alive) return this.#fail(`PING was answered ${line}`, "warning");
+    if (!alive) return this.#fail(`Error reply to PING from master: ${line}`, "warning");
     const { user, password, port, announceIp, member, masterId } = this.around;
     const awaited: string[] = [];
     const ask = (name: string, ...parts: Part[]): void => {
@@ -270,8 +275,9 @@ export class ReplicaMachine {
   #introduced(awaited: string[], line: string): void {
     const asked = awaited.shift();
     if (line.startsWith("-")) {
-      if (asked === "AUTH") return this.#fail(`the master refuses to authenticate us: ${line}`, "warning");
-      this.#log("notice", `the master does not know ${asked}: ${line}`);
+      if (asked === "AUTH")
+        return this.#fail(`Unable to AUTH to MASTER (check masteruser and masterauth): ${line}`, "warning");
+      this.#log("notice", `(Non critical) Master does not understand ${asked}: ${line}`);
     }
     if (awaited.length > 0) return;
     this.#phase = { name: "asking" };
@@ -285,23 +291,23 @@ export class ReplicaMachine {
     if (this.around.isHandingOver) {
       const isTaken = answer.type === "full" || answer.type === "partial";
       this.#effects.push({ type: "handedOver", refusal: isTaken ? undefined : line });
-      if (!isTaken) return this.#fail(`it does not take our place: ${line}`, "warning");
+      if (!isTaken) return this.#fail(`the FAILOVER target rejected the PSYNC request: ${line}`, "warning");
     }
     switch (answer.type) {
       case "full":
-        this.#log("notice", `full copy from the master, ${answer.replId}:${answer.offset}`);
+        this.#log("notice", `Full resync from master: ${answer.replId}:${answer.offset}`);
         return this.#expectCopy(answer.replId, answer.offset);
       case "partial":
-        this.#log("notice", "the master goes on where we were");
+        this.#log("notice", "Successful partial resynchronization with master.");
         this.#effects.push({ type: "continues", replId: answer.replId });
         return this.#goOnline();
       case "notNow":
-        return this.#fail(`the master cannot serve us now: ${line}`, "notice");
+        return this.#fail(`Master is currently unable to PSYNC, retrying: ${line}`, "notice");
       case "wrong":
-        return this.#fail(`PSYNC was answered ${line}`, "warning");
+        return this.#fail(`Unexpected reply to PSYNC from master: ${line}`, "warning");
       case "unknown":
         // Fall back to SYNC. The RDB then has no replication ID, so a later partial resync is not possible.
-        this.#log("notice", `the master does not know PSYNC: ${line}`);
+        this.#log("notice", `Master does not support PSYNC, retrying with SYNC: ${line}`);
         this.#expectCopy(undefined, 0);
         return this.#send("SYNC");
       default:
@@ -334,7 +340,7 @@ export class ReplicaMachine {
 
   #loaded(): void {
     if (this.#phase.name !== "loading") return;
-    this.#log("notice", "the copy is in place");
+    this.#log("notice", "MASTER <-> REPLICA sync: Finished with success");
     if (this.#phase.isLastOfLink) return this.#startOver();
     this.#goOnline();
     for (const bytes of this.#held) this.#effects.push({ type: "stream", bytes });
@@ -362,7 +368,7 @@ export class ReplicaMachine {
 
   #fail(reason: string, level: "notice" | "warning"): void {
     if (this.#phase.name === "idle") return;
-    this.#log(level, `link to the master: ${reason}`);
+    this.#log(level, `Replication link to MASTER is down: ${reason}`);
     this.#leave();
     this.#phase = { name: "waiting", retryAtMs: this.#nowMs + this.#retryMs };
     this.#retryMs = Math.min(this.#retryMs * 2, RETRY_LONGEST_MS);
