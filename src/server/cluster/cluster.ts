@@ -99,7 +99,7 @@ export class Cluster implements ClusterFace {
     this.#file = new NodesFile(this.#path, isLasting);
     this.#effects = new ClusterEffects(parts, () => this.tellReplication());
     if (this.#lock?.isExclusive === false) {
-      const text = `${runtimeName} cannot lock ${this.#path} here: see to it that no other node uses it`;
+      const text = `${runtimeName} cannot lock ${this.#path} on this system: make sure that no other node uses the file`;
       this.#effects.carryOut({ type: "log", level: "warning", text });
     }
     const keyspace: KeyspaceView = {
@@ -150,7 +150,7 @@ export class Cluster implements ClusterFace {
   start(isLoading: boolean): void {
     if (isLoading) this.#bus.feed({ type: "loading" });
     const fault = this.#bus.perform(this.#machine.start(nowMs()));
-    if (fault !== undefined) throw new StartError(`cannot save ${this.#path}: ${fault}`);
+    if (fault !== undefined) throw new StartError(`can't update cluster config file ${this.#path}: ${fault}`);
     this.#busPort.start(() => this.#beforeTick());
   }
 
@@ -234,7 +234,7 @@ export class Cluster implements ClusterFace {
   stop(): void {
     this.#busPort.stop();
     const reason = this.#saveIsDue || this.#file.isBehind ? this.#save() : undefined;
-    const text = `Cannot save the cluster configuration file: ${reason}`;
+    const text = `At shutdown, can't update cluster config file: ${reason}`;
     if (reason !== undefined) this.#effects.carryOut({ type: "log", level: "warning", text });
     this.#file.close();
     this.#lock?.release();
@@ -327,9 +327,12 @@ export class Cluster implements ClusterFace {
     try {
       return parseNodesConf(this.#file.read());
     } catch (error) {
-      if (error instanceof NodesConfError) throw new StartError(`${this.#path}, ${error.message}`);
+      if (error instanceof NodesConfError)
+        throw new StartError(
+          `Unrecoverable error: corrupted cluster config file ${this.#path}, ${error.message}`,
+        );
       const path = error instanceof DiskError ? error.path : this.#path; // the journal's, it may be
-      throw new StartError(`cannot read ${path}: ${reasonOf(error)}`);
+      throw new StartError(`Loading the cluster node config from ${path} failed: ${reasonOf(error)}`);
     }
   }
 
@@ -408,11 +411,11 @@ function lockNodesFile(path: string): FileLock {
   try {
     lock = lockFile(`${path}.lock`);
   } catch (error) {
-    throw new StartError(`cannot open ${path}.lock: ${reasonOf(error)}`);
+    throw new StartError(`Can't open ${path}.lock in order to acquire a lock: ${reasonOf(error)}`);
   }
   if (lock === undefined) {
     throw new StartError(
-      `${path} is in use by another node: give each node its own --dir, or its own --cluster-config-file`,
+      `the cluster configuration file ${path} is already used by a different node: give each node its own --dir or its own --cluster-config-file`,
     );
   }
   return lock;

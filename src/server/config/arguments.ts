@@ -68,7 +68,7 @@ const isEngine = ({ words }: Line): boolean => words[0]?.toLowerCase() === "engi
 function buildOf(line: Line): EngineBuild {
   const build = ENGINE_BUILDS.find((name) => line.words.length === 2 && name === line.words[1]);
   if (build === undefined)
-    throw FatalConfigError.at(line, `--engine takes one of ${ENGINE_BUILDS.join(", ")}`);
+    throw FatalConfigError.at(line, `--engine must be one of: ${ENGINE_BUILDS.join(", ")}`);
   return build;
 }
 

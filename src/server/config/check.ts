@@ -48,14 +48,18 @@ export async function checkConfig(args: readonly string[]): Promise<Verdict> {
 }
 
 async function checkProxy([name = "", ...rest]: readonly string[]): Promise<Verdict> {
-  if (rest.length > 0) return { report: "A proxy's file is checked without flags.\n", isFit: false };
+  if (rest.length > 0)
+    return { report: "Flags are not allowed when checking a proxy configuration file.\n", isFit: false };
   const { readSettingsFile } = await import("./proxy-file.ts");
   try {
     const pools = readSettingsFile(toUnicode(name)).map((pool) => pool.name);
-    return { report: `Pools: ${pools.join(", ")}\nA proxy would start with this.\n`, isFit: true };
+    return { report: `Pools: ${pools.join(", ")}\nThe proxy configuration is valid.\n`, isFit: true };
   } catch (error) {
     if (!(error instanceof DiskError || error instanceof StartError)) throw error;
-    return { report: `Wrong:\n  ${placeAndReasonOf(error)}\n\nNo proxy starts with this.\n`, isFit: false };
+    return {
+      report: `Errors:\n  ${placeAndReasonOf(error)}\n\nThe proxy configuration is invalid.\n`,
+      isFit: false,
+    };
   }
 }
 
@@ -137,14 +141,16 @@ const byPlace = (a = "~", b = "~"): number => a.localeCompare(b, "en", { numeric
 
 function describe({ subject, set, passedOver, idleCount, faults }: Findings): string {
   const inOrder = faults.toSorted((a, b) => byPlace(a.line?.place, b.line?.place));
-  const count = faults.length === 1 ? "1 fault" : `${faults.length} faults`;
+  const count = faults.length === 1 ? "1 fault" : `${faults.length} errors`;
   const verdict =
-    faults.length === 0 ? `A ${subject} would start with this.` : `${count}: no ${subject} starts with this.`;
+    faults.length === 0
+      ? `The ${subject} configuration is valid.`
+      : `The ${subject} configuration is invalid: ${count}.`;
   return [
     ...table("Set:", [...set.values()]),
-    ...table("Passed over:", [...passedOver.values()]),
+    ...table("Ignored:", [...passedOver.values()]),
     ...(faults.length === 0 ? [] : ["Wrong:", ...inOrder.map(describeFault), ""]),
-    ...(idleCount === 0 ? [] : [`What else is set (${idleCount}) is so by default.`]),
+    ...(idleCount === 0 ? [] : [`Directives set to their default value (not listed): ${idleCount}`]),
     verdict,
     "",
   ].join("\n");

@@ -55,8 +55,7 @@ const EMPTY_MEANS_DEFAULT: ReadonlySet<Name> = new Set<Name>([
   "unixsocketperm",
 ]);
 
-export const ACKS_WITHOUT_CLUSTER =
-  "cluster-write-acks counts on the elections of a cluster, and cluster-enabled is no";
+export const ACKS_WITHOUT_CLUSTER = "cluster-write-acks requires cluster-enabled yes";
 
 /** Where sentinels listen unless told otherwise. */
 const SENTINEL_PORT = 26_379;
@@ -193,7 +192,7 @@ export class Config implements Configuration {
       .filter((name) => meant?.includes(name) ?? true)
       .map((name) => {
         const value = toUnicode(this.text(name));
-        return `The directive '${name}' has no effect here: '${value}' is passed over (${ABOUT[name]})`;
+        return `The directive '${name}' has no effect in slotmesh: the value '${value}' is ignored (${ABOUT[name]})`;
       });
   }
 
@@ -216,7 +215,7 @@ export class Config implements Configuration {
   /** What the directives contradict each other in, if anything. For the end of start-up. */
   conflict(): string | undefined {
     if (this.isSentinel && this.flag("cluster-enabled")) {
-      return "a sentinel is no node of a cluster: cluster-enabled must be no";
+      return "a sentinel cannot run in cluster mode: set cluster-enabled no";
     }
     if (this.flag("cluster-enabled") && this.value("replicaof") !== undefined) {
       const reason = "replicaof directive not allowed in cluster mode";
@@ -226,11 +225,11 @@ export class Config implements Configuration {
     const port = this.number("port");
     const why = port === 0 ? "port 0" : this.value("bind").length === 0 ? "an empty bind" : undefined;
     if (why !== undefined && this.flag("cluster-enabled"))
-      return `${why}: the nodes of a cluster need a port and an address`;
+      return `${why}: cluster mode requires a TCP port and a bind address`;
     if (why !== undefined && this.text("unixsocket") === "")
-      return `${why}: configured not to listen anywhere`;
+      return `${why}: Configured to not listen anywhere; set port and bind, or unixsocket`;
     if (this.flag("cluster-enabled") && this.busPort > 65535) {
-      return `port ${port} leaves no room for the bus at port + ${BUS_OFFSET}: choose a lower port or set cluster-port`;
+      return `port number too high: the cluster bus port (${port} + ${BUS_OFFSET}) would exceed 65535; choose a lower port or set cluster-port`;
     }
     return this.#accessConflict();
   }
@@ -388,7 +387,7 @@ export class Config implements Configuration {
       const setting = kind.parse(words, kind.replacedAtRunTime === true ? undefined : before);
       refuseUnbuilt(name, setting);
       if (watched && setting.text !== before.text && !this.#watchers.has(name)) {
-        throw new ConfigError("it takes effect only at the start of this server");
+        throw new ConfigError("this directive can be set only at startup on this server");
       }
       return setting;
     } catch (error) {
@@ -417,5 +416,5 @@ function refuseUnbuilt(name: Name, setting: Setting): void {
   if (directiveOf(name).built !== false) return;
   const { text } = defaultOf(name);
   if (setting.text === text) return;
-  throw new ConfigError(`this server does not implement '${name}': only its default, '${text}', is accepted`);
+  throw new ConfigError(`slotmesh does not support '${name}': only its default, '${text}', is accepted`);
 }

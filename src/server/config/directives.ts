@@ -183,7 +183,7 @@ const keyspace = {
   maxmemory: row(
     memory({
       max: MEMORY_CEILING,
-      tooMuch: `argument must be at most ${MEMORY_CEILING}: a node's keyspace ends at 4 GiB`,
+      tooMuch: `argument must be at most ${MEMORY_CEILING}: a node's keyspace is limited to 4 GiB`,
     }),
     "0",
   ),
@@ -306,7 +306,10 @@ const cluster = {
   /** Ours: a process that has died is replaced at once. */
   "cluster-fast-fail": no(),
   /** Ours: nodes speak to those alone that know it too; while it is being changed, it and the one before. */
-  "cluster-bus-secret": row(list(MOST_SECRETS, "the new secret and the old one: no more"), ""),
+  "cluster-bus-secret": row(
+    list(MOST_SECRETS, "at most two secrets are allowed: the new one and the old one"),
+    "",
+  ),
   /** Valkey 9's. */
   "auto-failover-on-shutdown": no(),
   /** Ours: so many replicas have a write before it is answered, and none of those writes is lost at a failover. */
@@ -386,12 +389,12 @@ export const DIRECTIVES = {
 /** All of them again, by what they are about. */
 export const GROUPS = {
   Connections: network,
-  "The process": general,
+  General: general,
   "Keys and memory": keyspace,
-  "Watching it": observation,
+  "Monitoring, scripting and ACL": observation,
   Replicas: replication,
-  "The cluster": cluster,
-  "The disk": persistence,
+  Cluster: cluster,
+  Persistence: persistence,
   TLS: tls,
 } satisfies Record<string, object>;
 
@@ -403,10 +406,10 @@ export type NameOf<V> = { [N in Name]: [ValueOf<N>] extends [V] ? N : never }[Na
 
 /** Words a configuration of Redis may hold that are no settings; each is refused for its own reason. */
 export const FOREIGN: Readonly<Record<string, string>> = {
-  loadmodule: "modules cannot be loaded here",
-  "test-memory": "slotmesh does not test memory: memtester and memtest86 do",
+  loadmodule: "modules are not supported",
+  "test-memory": "slotmesh has no memory test; use memtester or memtest86",
   "check-system":
-    "there is nothing to check: what redis-server looks at concerns its forks, and slotmesh makes none",
+    "slotmesh has no system checks: those of redis-server concern fork(), which slotmesh does not use",
 };
 
 /** First words of lines that are obeyed and set nothing. */

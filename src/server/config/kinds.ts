@@ -197,12 +197,12 @@ export function choices<const W extends string>(
 
 /** Any bytes but NUL, where Redis would end the value without a word; `refuse` returns why others will not do. */
 export function string(refuse: (word: string) => string | undefined = () => undefined): Kind<string> {
-  return anyBytes((word) => (word.includes("\0") ? "argument must not hold a NUL byte" : refuse(word)));
+  return anyBytes((word) => (word.includes("\0") ? "argument must not contain a NUL byte" : refuse(word)));
 }
 
 /** The name of a file: the system's calls take text. */
 export function fileName(refuse: (word: string) => string | undefined = () => undefined): Kind<string> {
-  return string((word) => (isUnicode(word) ? refuse(word) : "a file name must be UTF-8"));
+  return string((word) => (isUnicode(word) ? refuse(word) : "a file name must be valid UTF-8"));
 }
 
 /** Any bytes; `refuse` returns why they will not do. */

@@ -65,7 +65,7 @@ function applyLine(config: Config, line: Line, reader: Reader): void {
   if (name.toLowerCase() === "sentinel") keepSentinelLine(config, line);
   else if (name.toLowerCase() === "rename-command" && words.length === 2) config.renames.push(line);
   else if (directive !== undefined) setDirective(config, line, directive);
-  else if (isRetired) return reader.passedOver?.(line, "it is no directive any more");
+  else if (isRetired) return reader.passedOver?.(line, "obsolete directive");
   else throw FatalConfigError.at(line, unknownReason(name, config.isSentinel));
   reader.obeyed?.(line, directive);
 }
@@ -97,7 +97,7 @@ function keepSentinelLine({ sentinelLines }: Config, line: Line): void {
 function declareUser(config: Config, line: Line, reader: Reader): void {
   config.defaultUsers.push(readDefaultUser(line));
   // The rules are left out of the report because they may contain a password.
-  reader.passedOver?.({ ...line, text: "user default" }, "requirepass alone controls access");
+  reader.passedOver?.({ ...line, text: "user default" }, "only requirepass controls access");
 }
 
 function include(config: Config, line: Line, files: Files, reader: Reader, within: readonly string[]): void {
@@ -106,7 +106,7 @@ function include(config: Config, line: Line, files: Files, reader: Reader, withi
   const refusal = (reason: string): FatalConfigError => FatalConfigError.at(line, reason);
   for (const path of filesNamed(inside(config, toUnicode(word)), files)) {
     if (within.includes(path) || within.length >= DEEPEST_INCLUDE)
-      throw refusal("files include each other without end");
+      throw refusal("include cycle, or more than ${DEEPEST_INCLUDE} levels of includes");
     const inner = readFileLines(readFile(files, path, refusal), path, reader.refuse, true);
     applyLines(config, inner, files, reader, [...within, path]);
   }

@@ -137,11 +137,12 @@ export function readSettings(text: string, file: string): readonly PoolSettings[
   if (wrong !== undefined)
     fail({ range: wrong.pos }, wrong.message.split("\n")[0]!.replace(/ at line .*$/, ""));
   if (!isMap(document.contents) || document.contents.items.length === 0)
-    return fail(document.contents, "there is no pool");
+    return fail(document.contents, "the file defines no pool");
   const pools = document.contents.items.map((pair) => new PoolReader(pair, fail).read());
   for (const [i, { listen, name }] of pools.entries()) {
     const other = pools.slice(0, i).find((pool) => isSamePlace(pool.listen, listen));
-    if (other !== undefined) fail(undefined, `the pools ${other.name} and ${name} have the same 'listen'`);
+    if (other !== undefined)
+      fail(undefined, `the pools ${other.name} and ${name} have the same 'listen' address`);
   }
   return pools;
 }
@@ -183,18 +184,18 @@ class PoolReader {
 
   read(): PoolSettings {
     const values = this.#values;
-    if (!this.#flag("redis")) this.#refuse("redis", "pools of memcached are not served: redis must be true");
+    if (!this.#flag("redis"))
+      this.#refuse("redis", "memcached pools are not supported: 'redis' must be true");
     const [sentinels, cluster] = (["sentinels", "cluster"] as const).map((name) =>
       this.#list(name).map(({ text, node }) => this.#address(text, node)),
     ) as [Address[], Address[]];
     for (const name of cluster.length > 0 ? NOT_OF_CLUSTERS : OF_CLUSTERS) {
       if (!this.#nodes.has(name)) continue;
-      const reason =
-        cluster.length > 0 ? "the nodes of a 'cluster' tell all there is" : "there is no 'cluster'";
-      this.#refuse(name, `${reason}: no '${name}'`);
+      const reason = cluster.length > 0 ? "cannot be combined with 'cluster'" : "requires 'cluster'";
+      this.#refuse(name, `'${name}' ${reason}`);
     }
     if (cluster.length > 0 && this.#nodes.has("hash_tag") && values.hash_tag !== "{}")
-      this.#refuse("hash_tag", "the 'hash_tag' of a cluster is '{}'");
+      this.#refuse("hash_tag", "'hash_tag' must be '{}' in a pool with 'cluster'");
     for (const [name, needed] of [
       ["sentinel_auth", "sentinels"],
       ["sentinel_user", "sentinel_auth"],
@@ -244,7 +245,7 @@ class PoolReader {
     this.#nodes.set(name, value);
     if ((LISTS as readonly string[]).includes(name)) {
       if (!isSeq(value) || !value.items.every((item) => isScalar(item)))
-        this.fail(key, `'${name}' must be a list, one of each line`);
+        this.fail(key, `'${name}' must be a list of plain values, one per line`);
       else
         this.#lists.set(
           name,
@@ -266,20 +267,23 @@ class PoolReader {
   #number(name: keyof Values, least = 0): number {
     const value = this.#values[name];
     if (typeof value === "number" && Number.isSafeInteger(value) && value >= least) return value;
-    return this.#refuse(name, `'${name}' must be a whole number from ${least} on, not '${value}'`);
+    return this.#refuse(name, `'${name}' must be an integer of at least ${least}, not '${value}'`);
   }
 
   #memory(name: keyof Values): number {
     const bytes = Number(parseMemory(String(this.#values[name])));
     if (bytes >= LEAST_OUTPUT && Number.isSafeInteger(bytes)) return bytes;
-    return this.#refuse(name, `'${name}' must be 1mb or more, as '512mb', not '${this.#values[name]}'`);
+    return this.#refuse(
+      name,
+      `'${name}' must be a size of at least 1mb, such as '512mb', not '${this.#values[name]}'`,
+    );
   }
 
   #workers(): number {
     const count = this.#number("workers", 1);
     if (count > 1 && runtimeName !== "Bun") this.#refuse("workers", "several 'workers' need Bun");
     if (count > 1 && this.#listen().path !== undefined)
-      this.#refuse("workers", "several 'workers' share a port, and cannot share a unix socket");
+      this.#refuse("workers", "multiple 'workers' require a TCP port: they cannot share a Unix socket");
     return count;
   }
 
@@ -302,12 +306,12 @@ class PoolReader {
     const value = String(this.#values.hash_tag);
     if (value.length === 0 || value.length === 2) return value;
     if (fromUnicode(value).length === 2) return fromUnicode(value); // Twemproxy counts bytes
-    return this.#refuse("hash_tag", "'hash_tag' must be two characters, as '{}'");
+    return this.#refuse("hash_tag", "'hash_tag' must be two characters, such as '{}'");
   }
 
   #listen(): ListenSettings {
     const node = this.#nodes.get("listen");
-    if (node === undefined) return this.#refuse("listen", `the pool ${this.#name} has no 'listen'`);
+    if (node === undefined) return this.#refuse("listen", `the pool ${this.#name} has no 'listen' address`);
     const isShared = this.#flag("reuseport");
     if (isShared && runtimeName !== "Bun") this.#refuse("reuseport", "'reuseport' needs Bun");
     const more = {
@@ -321,7 +325,7 @@ class PoolReader {
     if (path === "" || parseInt(mode, 8) > 0o777)
       this.fail(
         node,
-        `'${text}' must be the path of a socket and its permissions, as '/run/proxy.sock 0666'`,
+        `'${text}' must be a socket path with optional permissions, such as '/run/proxy.sock 0666'`,
       );
     return { host: "", port: 0, path, mode: parseInt(mode, 8), ...more };
   }
@@ -339,10 +343,10 @@ class PoolReader {
       areWatched ? this.#watched(text, node) : this.#shard(text, node),
     );
     if (shards.reduce((sum, { weight }) => sum + weight, 0) > MOST_WEIGHT)
-      this.#refuse("servers", `the weights of all servers must not add up to more than ${MOST_WEIGHT}`);
+      this.#refuse("servers", `the sum of the server weights must not exceed ${MOST_WEIGHT}`);
     for (const [i, { name }] of shards.entries()) {
       if (shards.findIndex((shard) => shard.name === name) !== i)
-        this.fail(lines[i]!.node, `two servers are called ${name}`);
+        this.fail(lines[i]!.node, `duplicate server name '${name}'`);
     }
     return shards;
   }
@@ -351,7 +355,7 @@ class PoolReader {
   #shard(text: string, node: unknown): ShardSettings {
     if (text.startsWith("/")) return this.#local(text, node);
     const [, place = "", weight = "", name] = /^(\S+:\d+):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
-    if (place === "") this.fail(node, `'${text}' must be 'host:port:weight name', the name may be missing`);
+    if (place === "") this.fail(node, `'${text}' must be 'host:port:weight name' (the name is optional)`);
     const address = this.#address(place, node);
     const usual = address.port === NAMELESS_PORT ? place.replace(/:\d+$/, "") : place;
     return { name: name ?? usual, weight: this.#weight(weight, node), address };
@@ -359,7 +363,7 @@ class PoolReader {
 
   #local(text: string, node: unknown): ShardSettings {
     const [, path = "", weight = "", name] = /^(\/.*?):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
-    if (path === "") this.fail(node, `'${text}' must be '/path:weight name', the name may be missing`);
+    if (path === "") this.fail(node, `'${text}' must be '/path:weight name' (the name is optional)`);
     // Twemproxy leaves out the port alone, and not the colon before it.
     return {
       name: name ?? `${path}:`,
@@ -372,7 +376,10 @@ class PoolReader {
   #watched(text: string, node: unknown): ShardSettings {
     const [, master = "", weight = "1"] = /^([^\s:]+)(?::(\d+))?$/.exec(text) ?? [];
     if (master === "")
-      this.fail(node, `'${text}' must be what sentinels call a master, as 'mymaster' or 'mymaster:2'`);
+      this.fail(
+        node,
+        `'${text}' must be a Sentinel master name with an optional weight, such as 'mymaster' or 'mymaster:2'`,
+      );
     return { name: master, weight: this.#weight(weight, node), address: undefined };
   }
 
@@ -380,6 +387,6 @@ class PoolReader {
     const weight = Number(text);
     return weight >= 1 && weight <= MOST_SERVER_WEIGHT
       ? weight
-      : this.fail(node, `a weight must be from 1 to ${MOST_SERVER_WEIGHT}, not ${text}`);
+      : this.fail(node, `a weight must be between 1 and ${MOST_SERVER_WEIGHT}, not ${text}`);
   }
 }

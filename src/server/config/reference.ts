@@ -12,7 +12,7 @@ const code = (text: string): string => (text === "" ? "" : "`" + text + "`");
 const line = (cells: readonly string[]): string => `| ${cells.join(" | ")} |\n`;
 
 const HEAD =
-  line(["directive", "default", "at run time", "what it does"]) + line(["---", "---", "---", "---"]);
+  line(["directive", "default", "at run time", "description"]) + line(["---", "---", "---", "---"]);
 
 function lineOf(name: Name, { initial, alias = "", change, built }: Directive): string {
   const spellings = [name, alias].filter((text) => text !== "").map(code);
@@ -29,5 +29,5 @@ export function directiveTables(): string {
   });
   const refused = Object.entries(FOREIGN).map(([name, why]) => `- ${code(name)}: ${why}\n`);
   const retired = [...RETIRED].map(code).join(", ");
-  return `${tables.join("")}## Lines that are refused\n\n${refused.join("")}\n${retired} are passed over, as by Redis 7.0.\n`;
+  return `${tables.join("")}## Rejected directives\n\n${refused.join("")}\n${retired} are obsolete and ignored, as in Redis 7.0.\n`;
 }

@@ -46,7 +46,8 @@ export function configure(node: Node, client: Client, pairs: Pairs, answer: Answ
   };
   if (JSON.stringify(next) === JSON.stringify(before)) return answer(node.reply, set());
   const argument = pairs.map(([name]) => name.toLowerCase()).find((name) => name in UNREACHABLE)!;
-  if (client.cannotWait) return answer(node.reply, { argument, reason: "it cannot be changed within MULTI" });
+  if (client.cannotWait)
+    return answer(node.reply, { argument, reason: "this directive cannot be changed inside MULTI" });
   const connection = connectionOf(client);
   waiting.begin(connection, 0, {});
   const tell = (refused?: SettingRefused): void =>

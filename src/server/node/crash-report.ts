@@ -33,13 +33,13 @@ export interface CrashedNode {
 export function crashReport(node: CrashedNode, cause: unknown): readonly string[] {
   const stack = stackLines(cause); // first: see stack.ts
   return [
-    "=== SLOTMESH CRASH REPORT: send all of it, up to its end ===",
+    "=== SLOTMESH BUG REPORT START: the node crashed; include every line up to the end marker ===",
     faultLine(cause),
     ...told("Request", () => requestLines(node)),
     `Build: slotmesh ${VERSION}, ${chosenEngine()} engine ${digest("sha256", engineBytes())}, ${runtime}, ${operatingSystem()}`,
     ...told("Memory", () => [`Memory: ${node.memory.bytes.length} bytes reserved by the engine`]),
     ...stack,
-    "=== END OF THE CRASH REPORT: nothing runs or is saved any more ===",
+    "=== SLOTMESH BUG REPORT END: the node stops without saving ===",
   ];
 }
 
@@ -51,7 +51,7 @@ function isTrap(cause: unknown): boolean {
 /** What is left of the report where `crash-log-enabled` is no. */
 export function faultLine(cause: unknown): string {
   const kind = isTrap(cause) ? "engine trap" : "exception";
-  return `Fault: ${kind}, ${causesOf(cause).map(String).join("; because of ")}`;
+  return `Error: ${kind}, ${causesOf(cause).map(String).join("; caused by ")}`;
 }
 
 function causesOf(cause: unknown): readonly unknown[] {
@@ -78,28 +78,28 @@ function told(what: string, lines: () => readonly string[]): readonly string[] {
   try {
     return lines();
   } catch (error) {
-    return [`${what}: cannot be told, ${String(error)}`];
+    return [`${what}: unavailable, ${String(error)}`];
   }
 }
 
 /** The request that ran: its words lie in the argv table still. */
 function requestLines({ memory, table, clients }: CrashedNode): readonly string[] {
   const client = [...clients.all()].find(({ isRunning }) => isRunning);
-  if (client === undefined) return ["Request: none, the node was at work of its own"];
+  if (client === undefined) return ["Request: none, no client command was running"];
   const args = new Args(memory);
   const { count } = args;
   const { bytes, u32 } = memory;
   const id = count === 0 ? UNKNOWN : table.resolveAny(bytes, u32, memory.getU32(STATE_ARGV) >>> 2, count);
   const row = table.rows[id];
-  const name = row === undefined ? "no command" : row.fullName;
+  const name = row === undefined ? "unknown command" : row.fullName;
   const sizes = Array.from({ length: Math.min(count, MOST_SIZES) }, (_, i) => args.length(i));
   const more = count > MOST_SIZES ? ` and ${count - MOST_SIZES} more` : "";
   const within = client.isExecuting ? ", within EXEC" : "";
-  const who = client.isMaster ? "our master" : `client ${client.id}`;
-  const head = `Request: ${name}${within}, of ${who}, RESP${client.protocol}, database ${memory.database}`;
+  const who = client.isMaster ? "the master" : `client ${client.id}`;
+  const head = `Request: ${name}${within}, from ${who}, RESP${client.protocol}, database ${memory.database}`;
   return [
     head,
-    `Arguments: ${count}, of ${sizes.join(" ")}${more} bytes`,
+    `Arguments: ${count}, sizes in bytes: ${sizes.join(" ")}${more}`,
     ...told("Key", () => keyLine(memory, args, row === undefined ? 0 : table.firstKey[id]!)),
   ];
 }

@@ -291,7 +291,8 @@ export class Node implements ClientHost, Server {
   }
 
   #knownSentinel(): Sentinel {
-    if (this.sentinel === undefined) throw new Error("a command of sentinels runs on a server");
+    if (this.sentinel === undefined)
+      throw new Error("a Sentinel command ran on a node that is not a sentinel");
     return this.sentinel;
   }
 
@@ -312,14 +313,14 @@ export class Node implements ClientHost, Server {
     this.#isStarting = true;
     try {
       await this.domain.within(() => this.#listen());
-      if (this.domain.hasEnded) throw new Error("the node has ended before it could serve");
+      if (this.domain.hasEnded) throw new Error("the node stopped during startup");
       let isLoaded = this.domain.within(() => this.#begin());
       serving();
       const pacer = new StepPacer(this.stats, WORK_US);
       while (!isLoaded) {
         await new Promise<void>((resolve) => pacer.next(resolve));
-        if (this.domain.hasEnded) throw new Error("the node has crashed while it loaded its data");
-        if (this.#isStopped) throw new StartError("told to end before the data was loaded");
+        if (this.domain.hasEnded) throw new Error("the node crashed while loading its data");
+        if (this.#isStopped) throw new StartError("shutdown requested before the data was loaded");
         isLoaded = this.domain.within(() => this.#load());
         if (isLoaded) this.domain.within(() => this.#loaded());
       }
@@ -432,7 +433,7 @@ export class Node implements ClientHost, Server {
   /** As `kill -9` would have it, for a failure that is simulated. */
   vanish(): void {
     this.domain.abort();
-    this.crashed(new SimulatedFailure("a failure was simulated"));
+    this.crashed(new SimulatedFailure("simulated failure"));
   }
 
   giveUp(reason: string): void {

@@ -95,13 +95,21 @@ export class Shutdown {
     const { inFlight } = node.migration;
     const isReady = (): boolean => nowMs() >= untilMs || (inFlight.isEmpty && lagging() === 0);
     if (request.now || isReady()) return this.#saveAndEnd(request, answers);
-    const awaited = inFlight.isEmpty ? "replicas" : "keys on their way to another server";
+    const awaited = inFlight.isEmpty ? "replicas" : "in-flight MIGRATE transfers";
     node.log.write("notice", `Waiting for ${awaited} before shutting down.`);
     node.pauses.begin("shutdown", "write", untilMs);
     this.#await({ untilMs, answers }, isReady, () => {
-      if (!inFlight.isEmpty) node.log.write("warning", "Keys on their way are here and maybe there as well.");
+      if (!inFlight.isEmpty)
+        node.log.write(
+          "warning",
+          "MIGRATE transfers did not finish within shutdown-timeout: their keys may exist on both this node and the target.",
+        );
       const count = lagging();
-      if (count > 0) node.log.write("warning", `${count} replicas lag when the wait for them is over.`);
+      if (count > 0)
+        node.log.write(
+          "warning",
+          `Lagging replicas after shutdown-timeout: ${count}. They may miss the latest writes.`,
+        );
       this.#saveAndEnd(request, answers);
     });
   }
@@ -173,7 +181,7 @@ export class Shutdown {
     if (!this.#mustSave(request) || isLoading) return true;
     log.write("notice", SAVING);
     if (persistence.save(false)) return true;
-    log.write("warning", `Error trying to save the DB, ${request.force ? "exit anyway" : "can't exit"}.`);
+    log.write("warning", `Error trying to save the DB${request.force ? ". Exit anyway" : ", can't exit"}.`);
     return false;
   }
 

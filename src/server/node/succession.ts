@@ -72,9 +72,9 @@ export class Succession {
     );
     if (heir === undefined) return;
     this.#asked.add(heir);
-    log.write("notice", `Replica ${heir.id} is asked to take over before this master ends.`);
+    log.write("notice", `Failover on shutdown: asking replica ${heir.id} to take over.`);
     const fail = (reason: string): void => {
-      log.write("warning", `It does not take over: ${reason}`);
+      log.write("warning", `Failover on shutdown: replica ${heir.id} did not take over: ${reason}`);
       this.end();
       this.#askNext();
     };
@@ -83,6 +83,6 @@ export class Succession {
       heard: (line) => line.startsWith("-") && fail(line.slice(1)),
       closed: fail,
     });
-    this.#attempt = { link, timer: after(LONGEST_MS, () => fail("its time is over")) };
+    this.#attempt = { link, timer: after(LONGEST_MS, () => fail("timeout")) };
   }
 }

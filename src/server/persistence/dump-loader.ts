@@ -96,7 +96,7 @@ export class DumpLoad implements DataLoad {
     if (nowMs() - this.#toldAtMs < TELL_EVERY_MS) return;
     this.#toldAtMs = nowMs();
     const { loadedBytes, totalBytes } = this.#load;
-    this.options.notice(`Loading ${this.path}: ${Math.floor((loadedBytes / totalBytes) * 100)} %`);
+    this.options.notice(`Loading ${this.path}: ${Math.floor((loadedBytes / totalBytes) * 100)}%`);
   }
 }
 
@@ -117,7 +117,7 @@ const HEAD_BYTES = 4096;
 export function markInDump(path: string): string | undefined {
   let mark: string | undefined;
   const stop = (): never => {
-    throw new RdbError("the data begin here");
+    throw new RdbError("end of the RDB header");
   };
   const aux = (name: string, value: string): void => {
     if (name === NEWER_THAN) mark = value;

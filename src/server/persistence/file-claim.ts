@@ -15,7 +15,7 @@ export class FileClaim {
     private readonly host: { readonly isLasting: boolean },
     directive: "dbfilename" | "appendfilename",
   ) {
-    this.#inUse = `another node uses it: give each node its own dir, or its own ${directive}`;
+    this.#inUse = `the file is in use by another node: give each node its own dir or its own ${directive}`;
   }
 
   /** Makes sure that no other node writes this file; one held before is let go. Throws DiskError. */

@@ -141,7 +141,7 @@ export class NodePersistence implements Persistence {
     try {
       this.#cut().writeAtOnce();
     } catch (error) {
-      host.log.warn(`Write error saving DB on disk(${refusalText(error)})`);
+      host.log.warn(`Write error saving DB on disk: ${refusalText(error)}`);
       return false;
     }
     host.log.notice("DB saved on disk");
@@ -188,7 +188,7 @@ export class NodePersistence implements Persistence {
     try {
       this.#hold();
       if (!exists(this.path)) return;
-      log.notice("Removing the RDB file: this replica has persistence disabled");
+      log.notice("Removing the RDB file after the full sync. This replica has persistence disabled");
       removeLater(this.path);
     } catch (error) {
       log.warn(`Cannot remove the RDB file: ${this.path}: ${refusalText(error)}`);
@@ -197,7 +197,9 @@ export class NodePersistence implements Persistence {
 
   #writeCopy(): void {
     const fail = (problem: unknown): void =>
-      this.host.log.warn(`The master's copy is in memory only: ${this.path}: ${refusalText(problem)}`);
+      this.host.log.warn(
+        `Cannot save the data of the full sync, which is now only in memory: ${this.path}: ${refusalText(problem)}`,
+      );
     try {
       const copied = this.#cut();
       this.#copied = copied;
@@ -221,7 +223,7 @@ export class NodePersistence implements Persistence {
   /** Gives up the save under way, if one is. */
   abandonSave(): void {
     if (this.#running === undefined) return;
-    this.host.log.warn("The background save under way is given up");
+    this.host.log.warn("Background saving aborted");
     this.#running.abandon();
     this.#running = undefined;
   }
@@ -297,7 +299,8 @@ export class NodePersistence implements Persistence {
     this.#loaded = load.loaded;
     this.#load = undefined;
     if (load instanceof AofLoad) return true;
-    if (this.host.keys.total() !== this.#loaded.keys) throw cannotLoad(this.path, "it holds a key twice");
+    if (this.host.keys.total() !== this.#loaded.keys)
+      throw cannotLoad(this.path, "the file contains a duplicated key");
     this.host.changes.sinceSave = 0;
     return true;
   }
@@ -317,13 +320,13 @@ export class NodePersistence implements Persistence {
       notice: () => {},
       keeps: ({ database, key }: RdbKey): boolean => {
         if (adds && host.keys.hasIn(database, key, HOW_PEEK))
-          throw new RdbError(`key ${keyText(key)} is there already`);
+          throw new RdbError(`key ${keyText(key)} already exists`);
         return false;
       },
       library: (code: Uint8Array): void => host.functions.check(code, adds),
     };
     try {
-      if (this.#loadAtOnce(look) === undefined) throw new StartError(`there is no ${this.path}`);
+      if (this.#loadAtOnce(look) === undefined) throw new StartError(`${this.path} does not exist`);
     } catch (error) {
       if (!(error instanceof StartError)) throw error;
       host.log.warn(error.message);
@@ -377,12 +380,12 @@ export class NodePersistence implements Persistence {
     this.#running = undefined;
     if (problem === OVERTAKEN) {
       // A database was flushed that it had not written yet.
-      host.log.warn("The background save under way is given up");
+      host.log.warn("Background saving aborted because its snapshot is outdated: a new save is scheduled");
       return this.scheduleSave();
     }
     this.lastSeconds = running.seconds;
     if (problem !== undefined) return this.#failed(problem, isLast);
-    host.log.notice("Background saving terminated with success");
+    host.log.notice("Background saving terminated with success: DB saved on disk");
     host.changes.sinceSave -= running.changes;
     this.#succeeded();
   }

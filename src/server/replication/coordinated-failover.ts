@@ -59,7 +59,7 @@ export class CoordinatedFailover {
       if (link === undefined) throw FAILOVER_NOT_REPLICA;
       if (link.phase !== "online") throw FAILOVER_OFFLINE;
     }
-    log.notice(`A failover to ${this.#name} was asked for`);
+    log.notice(`FAILOVER requested to ${this.#name}.`);
     this.state = "waiting-for-sync";
     master.askForOffsets();
     pauses.begin("failover", "write", Infinity);
@@ -70,7 +70,7 @@ export class CoordinatedFailover {
         const successor = this.#successor();
         if (successor === undefined || this.state !== "waiting-for-sync") return; // aborted a moment ago
         this.#target = { host: successor.ip, port: successor.port };
-        log.notice(`${this.#name} has everything and becomes master`);
+        log.notice(`Failover target ${this.#name} is synced, failing over.`);
         this.#handOver();
       },
     );
@@ -79,7 +79,7 @@ export class CoordinatedFailover {
   /** FAILOVER ABORT. Throws a ReplyError when none runs. */
   abort(): void {
     if (!this.isRunning) throw NO_FAILOVER;
-    this.#giveUp("it was aborted");
+    this.#giveUp("Failover manually aborted");
   }
 
   /** The replica has answered: it is our master now, or does not want to be. */
@@ -108,8 +108,8 @@ export class CoordinatedFailover {
 
   #timedOut(isForced: boolean): void {
     if (this.state !== "waiting-for-sync") return;
-    if (!isForced) return this.#giveUp("no replica had everything in time");
-    this.host.log.warn(`Failover to ${this.#name}: time out exceeded, failing over.`);
+    if (!isForced) return this.#giveUp("Replica never caught up before timeout");
+    this.host.log.warn(`FAILOVER to ${this.#name} time out exceeded, failing over.`);
     this.#handOver();
   }
 
@@ -120,7 +120,7 @@ export class CoordinatedFailover {
   }
 
   #giveUp(reason: string): void {
-    this.host.log.warn(`The failover to ${this.#name} is given up: ${reason}`);
+    this.host.log.warn(`FAILOVER to ${this.#name} aborted: ${reason}`);
     if (this.isOffered) this.node.followNobody();
     this.#end();
   }

@@ -160,7 +160,9 @@ export class ReplicationMaster {
         reply.simple(link.takesNewIds ? `CONTINUE ${history.replId}` : "CONTINUE");
         link.reader = backlog.open("replica", answer.position);
         link.phase = "online";
-        host.log.notice(`Replica ${link.ip}:${link.port} goes on from offset ${request.offset}`);
+        host.log.notice(
+          `Partial resynchronization request from ${link.ip}:${link.port} accepted. Continuing from offset ${request.offset}.`,
+        );
         return link.afterReply(() => {
           if (link.port !== 0) this.#beginStream();
           this.#pump(link);
@@ -219,7 +221,7 @@ export class ReplicationMaster {
     if (syncedOffset <= end) link.syncedOffset = Math.max(link.syncedOffset, syncedOffset);
     if (link.phase === "awaiting" && !link.copyOnly) {
       link.phase = "online";
-      this.host.log.notice(`Replica ${link.ip}:${link.port} is online`);
+      this.host.log.notice(`Synchronization with replica ${link.ip}:${link.port} succeeded`);
       this.#pump(link);
     }
     this.acks.acknowledged(link);
@@ -247,7 +249,7 @@ export class ReplicationMaster {
       this.#allowance -= link.pump(this.host.backlog, this.#allowance);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      link.client.close(`its copy failed: ${error.message}`);
+      link.client.close(`full SYNC failed: ${error.message}`);
     }
     if (phase === "copying") {
       if (link.phase !== "copying") this.#copies.leave(link);
@@ -275,7 +277,7 @@ export class ReplicationMaster {
     this.#links.delete(client.id);
     if (link.phase !== "introduced") {
       this.#leftAtMs = nowMs();
-      this.host.log.notice(`Replica ${link.ip}:${link.port} has left`);
+      this.host.log.notice(`Connection with replica ${link.ip}:${link.port} lost.`);
     }
     this.#copies.leave(link);
     link.wasClosed(this.host.backlog);
@@ -360,7 +362,9 @@ export class ReplicationMaster {
       // What is written from here on is in no log: whoever comes back must not think it has everything.
       backlog.window = 0;
       this.history.renew(randomHex(20));
-      host.log.notice("The replication backlog was given back: no replica came for its time to live");
+      host.log.notice(
+        "Replication backlog freed after ${keptForMs / 1000} seconds without connected replicas.",
+      );
     }
   }
 
@@ -465,22 +469,30 @@ export class ReplicationMaster {
     const heardAtMs = Math.max(link.ackAtMs, link.client.lastActiveAtMs);
     const mustSpeak = link.phase === "online" || (link.phase === "awaiting" && !link.copyOnly);
     if (mustSpeak && now - heardAtMs > config.number("repl-timeout") * 1000) {
-      return link.client.close("the replica has been silent for repl-timeout");
+      return link.client.close(
+        "Disconnecting timedout replica (streaming sync): nothing received within repl-timeout",
+      );
     }
     const tookAtMs = link.look(now);
     if (link.phase === "copying" && now - tookAtMs > config.number("repl-timeout") * 1000) {
-      return link.client.close("the replica has taken nothing of its copy for repl-timeout");
+      return link.client.close(
+        "Disconnecting timedout replica (full sync): the RDB transfer made no progress within repl-timeout",
+      );
     }
     const limit = config.value("client-output-buffer-limit").replica;
     const waiting = link.lagBytes(backlog);
     if (limit.hardBytes > 0 && waiting > limit.hardBytes)
-      return link.client.close("output buffer limit of replicas");
+      return link.client.close(
+        "overcoming of output buffer limits (hard limit for replicas in client-output-buffer-limit)",
+      );
     if (limit.softBytes === 0 || waiting <= limit.softBytes) {
       link.overSoftSinceMs = 0;
     } else if (link.overSoftSinceMs === 0) {
       link.overSoftSinceMs = now;
     } else if (now - link.overSoftSinceMs > limit.softSeconds * 1000) {
-      link.client.close("output buffer limit of replicas");
+      link.client.close(
+        "overcoming of output buffer limits (soft limit for replicas in client-output-buffer-limit)",
+      );
     }
   }
 }

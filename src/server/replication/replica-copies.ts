@@ -166,7 +166,7 @@ export class ReplicaCopies {
         if (!hasKeys) copy.produce(() => true, true);
       } catch (error) {
         if (!isRefusal(error)) throw error;
-        link.client.close(`its copy failed: ${error.message}`);
+        link.client.close(`full SYNC failed: ${error.message}`);
         continue;
       }
       waiter?.begun(copy.origin);
@@ -197,7 +197,7 @@ export class ReplicaCopies {
   #failed(copy: ReplicaCopy, error: unknown): void {
     if (!isRefusal(error)) throw error;
     this.#drop(copy);
-    for (const link of copy.links) link.client.close(`its copy failed: ${error.message}`);
+    for (const link of copy.links) link.client.close(`full SYNC failed: ${error.message}`);
   }
 
   #drop(copy: ReplicaCopy): void {

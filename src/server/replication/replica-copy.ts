@@ -166,7 +166,7 @@ export class ReplicaCopy {
 
   #marked(): MarkedReader {
     const reader = this.bytes.open("copy", 0);
-    if (reader === undefined) throw new Error("the copy's beginning is gone");
+    if (reader === undefined) throw new Error("the start of the RDB transfer is no longer buffered");
     return new MarkedReader(this, reader);
   }
 

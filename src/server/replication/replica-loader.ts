@@ -121,7 +121,7 @@ export class ReplicaLoader {
 
   /** The copy will not be completed. */
   abandon(): void {
-    this.#fail("it was given up");
+    this.#fail("the transfer was aborted");
   }
 
   #noteFact(name: string, value: string): void {

@@ -333,7 +333,7 @@ export class ReplicationReplica {
         this.host.frame.run(() => this.host.databases.discard(true));
         this.#hasHistory = false;
         this.holders = undefined;
-        this.listener.replicasMustReturn("our own master gave us another copy");
+        this.listener.replicasMustReturn("this node is loading a full sync from its own master");
         this.listener.changed();
       },
       loaded: (database: number, holders: Holders | undefined): void => {
@@ -372,7 +372,7 @@ export class ReplicationReplica {
   #continues(replId: string | undefined): void {
     if (replId === undefined || replId === this.history.replId) return;
     this.history.shift(replId, this.host.backlog.end);
-    this.listener.replicasMustReturn("the history goes on under another id");
+    this.listener.replicasMustReturn("the master's replication ID changed");
   }
 
   /** Runs the stream's commands and counts those that came whole. */
@@ -386,7 +386,7 @@ export class ReplicationReplica {
     host.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
     host.dispatcher.receive(client, bytes);
     host.memory.setU32(STATE_KEEP_EXPIRED, this.isFollowing ? EXPIRED_HIDDEN : EXPIRED_DELETED);
-    const fault = this.#fault ?? (client.isFinishing ? "its stream cannot be read on" : undefined);
+    const fault = this.#fault ?? (client.isFinishing ? "the replication stream cannot be parsed" : undefined);
     this.#fault = undefined;
     if (fault !== undefined) {
       // What cannot be read or run leaves our data another than the master's: only a full copy puts that right.
@@ -437,8 +437,10 @@ export class ReplicationReplica {
     if (this.#client === undefined && this.#connection !== undefined) {
       const client = adoptStream(this.host.clients, this.#connection, {
         failed: (text) =>
-          this.host.log.warn(`A command of our master failed here, so our data differ: ${text}`),
-        stopped: (what) => (this.#fault ??= `its stream holds ${what}`),
+          this.host.log.warn(
+            `== CRITICAL == A command from the master failed on this replica, so their data may differ: ${text}`,
+          ),
+        stopped: (what) => (this.#fault ??= `the replication stream contains ${what}`),
       });
       client.database = this.#database;
       client.onRemark = (text) => {

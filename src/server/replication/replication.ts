@@ -194,7 +194,7 @@ export class NodeReplication implements Replication {
     this.host.arrivals.forget();
     this.replica.follow(host, port, sharesHistory);
     this.host.config.recordMaster({ host, port });
-    this.master.dropReplicas("we follow another master now");
+    this.master.dropReplicas("this node now replicates a different master");
     this.master.acks.retire();
     this.host.waiting.disconnect();
     this.#stoodAtZero = true;
@@ -209,7 +209,7 @@ export class NodeReplication implements Replication {
     this.replica.holders = undefined;
     this.master.keepBacklogFromNow();
     this.host.config.recordMaster(undefined);
-    this.master.dropReplicas("we are a master now");
+    this.master.dropReplicas("this node was promoted to master");
     this.host.replicationChanged();
     this.host.arrivals.settle();
   }
@@ -217,7 +217,7 @@ export class NodeReplication implements Replication {
   /** The data was emptied behind the log's back: it is part of no history any more, and neither are copies of it. */
   wasEmptied(): void {
     this.replica.forgetHistory();
-    this.master.dropReplicas("our data was emptied");
+    this.master.dropReplicas("this node's data was flushed");
   }
 
   isReplica(client: Client): boolean {
@@ -249,7 +249,7 @@ export class NodeReplication implements Replication {
     if (!this.isFollowing) throw TAKEOVER_OF_MASTER;
     // After an interrupted full sync the id is still the master's, but the data is not.
     if (replId.toLowerCase() !== this.history.replId || !this.replica.hasHistory) throw TAKEOVER_OF_OTHERS;
-    this.host.log.warn("We take the place of our master, which asks for it");
+    this.host.log.warn("MASTER MODE enabled (failover request from the master)");
     this.followNobody();
   }
 
@@ -257,7 +257,7 @@ export class NodeReplication implements Replication {
     if (this.master.isAnothers(client)) return "NOMASTERLINK Can't SYNC with the replica of another node";
     if (this.isFailingOver) return "NOMASTERLINK Can't SYNC while failing over";
     if (this.host.cluster?.isRecovering === true)
-      return "NOMASTERLINK Can't SYNC while my replicas may have what I lost";
+      return "NOMASTERLINK Can't SYNC while recovering from a restart: a replica may have newer data";
     return this.isCutOff ? "NOMASTERLINK Can't SYNC while not connected with my master" : undefined;
   }
 

@@ -192,7 +192,10 @@ export class WriteAcks implements OutputBuffer {
     const isLong = nowMs() - (this.#shortSinceMs ?? Infinity) > timeoutMs;
     const wasGivenUp = this.#isGivenUp;
     this.#isGivenUp = this.#copies > 0 && !this.#holdsAll() && (wasGivenUp || isLong);
-    if (this.#isGivenUp && !wasGivenUp) this.#abandon("too few replicas have what it wrote or read");
+    if (this.#isGivenUp && !wasGivenUp)
+      this.#abandon(
+        "too few replicas acknowledged the data that this client wrote or read (cluster-write-acks)",
+      );
     if (wasShort !== this.hasTooFewReplicas || wasGivenUp !== this.#isGivenUp) gates.refresh();
   }
 
@@ -212,7 +215,7 @@ export class WriteAcks implements OutputBuffer {
   retire(): void {
     this.#shortSinceMs = undefined;
     this.#isGivenUp = false;
-    this.#abandon("we follow another master now, which may lack what it wrote or read");
+    this.#abandon("this node now replicates a master that may lack the data that this client wrote or read");
   }
 
   /** This node is a master from here on. @param holders as its own master named them last */

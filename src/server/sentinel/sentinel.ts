@@ -48,7 +48,9 @@ export class Sentinel implements SentinelFace {
   constructor(private readonly parts: SentinelParts) {
     const { config } = parts;
     if (config.file === undefined)
-      throw new StartError("a sentinel keeps its state in its configuration file: name one");
+      throw new StartError(
+        "Sentinel needs config file on disk to save state: run 'slotmesh sentinel <file>'",
+      );
     this.#file = config.file;
     this.state = readState(config);
     this.#machine = new SentinelMachine(this.state, randomFraction, nowMs());
@@ -58,7 +60,7 @@ export class Sentinel implements SentinelFace {
   start(): void {
     const fault = this.#save();
     if (fault !== undefined)
-      throw new StartError(`cannot write the configuration file ${this.#file}: ${fault}`);
+      throw new StartError(`Sentinel config file ${this.#file} is not writable: ${fault}`);
     this.parts.log.write("warning", `Sentinel ID is ${this.state.id}`);
     this.#carryOut(this.#machine.start(nowMs()));
     this.#feed({ type: "tick" });

@@ -222,7 +222,8 @@ export class Cron {
     if (timeoutMs === 0) return;
     for (const client of this.parts.clients.all()) {
       client.noteOutput(now);
-      if (client.mayIdle && now - client.lastActiveAtMs > timeoutMs) client.close("idle for too long");
+      if (client.mayIdle && now - client.lastActiveAtMs > timeoutMs)
+        client.close("idle client exceeded the configured timeout");
     }
   }
 }

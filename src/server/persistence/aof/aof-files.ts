@@ -244,7 +244,7 @@ export class AofFiles {
         sizeOf(absolute(file, this.directory)) > 0,
     );
     if (found !== undefined)
-      throw new DiskError(this.#manifestPath, `it is missing, and ${found} holds data`);
+      throw new DiskError(this.#manifestPath, `the manifest is missing, but ${found} contains data`);
   }
 
   #makeDirectory(): void {
@@ -273,6 +273,8 @@ export class AofFiles {
     this.save(this.#manifest);
     rename(old, absolute(toUnicode(this.name), this.directory));
     this.#isLegacy = false;
-    this.host.log.notice(`Successfully migrated an old-style AOF file (${old}) into ${this.directory}`);
+    this.host.log.notice(
+      `Successfully migrated an old-style AOF file (${old}) into the AOF directory (${this.directory})`,
+    );
   }
 }

@@ -84,8 +84,7 @@ export class AofReplay implements DataReader {
     this.#rdb?.finish();
     const scanner = this.#scanner;
     if (scanner === undefined || scanner.isWhole) return;
-    if (scanner.isInTransaction)
-      this.host.log.warn("Revert incomplete MULTI/EXEC transaction in the append-only file");
+    if (scanner.isInTransaction) this.host.log.warn("Revert incomplete MULTI/EXEC transaction in AOF file");
     this.options.cutShort(scanner.wholeTo);
   }
 
@@ -129,13 +128,13 @@ export class AofReplay implements DataReader {
     memory.withExpired(EXPIRED_ALIVE, () => dispatcher.receive(client, requests));
     mutations.isMuted = false;
     if (this.#fault !== undefined)
-      throw new AofError(`it holds ${this.#fault.what}`, endsAt - this.#fault.beforeEnd);
-    if (client.isFinishing) throw new AofError("a request that cannot be read", endsAt);
+      throw new AofError(`the file contains ${this.#fault.what}`, endsAt - this.#fault.beforeEnd);
+    if (client.isFinishing) throw new AofError("a command cannot be parsed", endsAt);
   }
 
   #adopt(): ClientConnection {
     const client = adoptStream(this.host.clients, unconnected(), {
-      failed: (text) => this.host.log.warn(`A command of the append-only file failed: ${text}`),
+      failed: (text) => this.host.log.warn(`A command from the append only file failed: ${text}`),
       stopped: (what) => {
         this.#fault ??= { what, beforeEnd: client.input.end - client.decoder.start };
       },

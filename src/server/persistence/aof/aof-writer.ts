@@ -253,7 +253,7 @@ export class AofWriter {
     this.#delayedAtMs = undefined;
     this.delayedSyncs++;
     this.host.notice(
-      "Asynchronous AOF fsync is taking too long (disk is busy?): writing without waiting for it, which may hold the server",
+      "Asynchronous AOF fsync is taking too long (disk is busy?). Writing without waiting for the fsync, which may block the server.",
     );
     return false;
   }

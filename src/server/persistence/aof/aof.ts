@@ -125,7 +125,7 @@ export class NodeAof implements AppendOnly {
     config.watch("appendfsync", (policy) => {
       this.#writer.policy = policy;
       this.#enter(this.state);
-      if (!this.lastSucceeded && !this.isRewriting) this.#barrier.failed("the last rewrite has failed");
+      if (!this.lastSucceeded && !this.isRewriting) this.#barrier.failed("the last AOF rewrite failed");
     });
     config.watch("aof-timestamp-enabled", (isOn) => (this.#stream.hasTimestamps = isOn));
     config.onChange("appendonly", (isOn) => {
@@ -136,9 +136,7 @@ export class NodeAof implements AppendOnly {
     config.onChange("dir", () => {
       if (!this.#files.areLeftBehind) return;
       if (this.state !== "off")
-        throw new ConfigError(
-          "the append-only file is kept there: turn appendonly off before, and on again behind",
-        );
+        throw new ConfigError("the AOF is in use: set appendonly no, change dir, then set appendonly yes");
       if (!this.isRewriting) return;
       // Its base lies where the data were kept, and the manifest that is to name it is another one now.
       this.#abandonRewrite();
@@ -251,7 +249,7 @@ export class NodeAof implements AppendOnly {
     this.#isStale = mark !== undefined && mark === staleMark;
     if (this.#isStale)
       this.host.log.warn(
-        "The append-only file was turned off before the data were saved: they are loaded from the dump",
+        "Loading the RDB file instead of the AOF: the RDB file was saved after the AOF was turned off",
       );
     return this.#isStale || partsOf(manifest).length === 0 ? undefined : new AofLoad(this.#files, this.host);
   }
@@ -272,7 +270,7 @@ export class NodeAof implements AppendOnly {
       this.#isStale = false;
     } catch (error) {
       const path = error instanceof DiskError ? error.path : this.#files.directory;
-      throw new StartError(`cannot write the append-only file: ${path}: ${refusalText(error)}`);
+      throw new StartError(`Can't open the append-only file for writing: ${path}: ${refusalText(error)}`);
     }
   }
 
@@ -283,7 +281,7 @@ export class NodeAof implements AppendOnly {
     try {
       if (this.state === "waiting") this.#writeFirstBase();
     } catch (error) {
-      this.host.log.warn(`Cannot write the first AOF base file: ${refusalText(error)}`);
+      this.host.log.warn(`Error writing initial AOF base file: ${refusalText(error)}`);
       return false;
     }
     this.#writer.finish();
@@ -358,7 +356,7 @@ export class NodeAof implements AppendOnly {
 
   /** The system writes on to a file without a name, and nobody would miss anything until the next start. */
   #beginAnew(): void {
-    this.host.log.warn("The append-only file was removed while it was written: it is made anew");
+    this.host.log.warn("The AOF was deleted while in use: scheduling a rewrite to recreate it");
     this.#abandonRewrite();
     this.#enter("waiting");
     this.scheduleRewrite();
@@ -385,7 +383,7 @@ export class NodeAof implements AppendOnly {
       return true;
     } catch (error) {
       host.giveUp(
-        `Cannot write the first AOF base file when the AOF fsync policy is 'always': ${refusalText(error)}`,
+        `Error writing initial AOF base file when the AOF fsync policy is 'always': ${refusalText(error)}`,
       );
       return false;
     }
@@ -480,7 +478,7 @@ export class NodeAof implements AppendOnly {
     if (problem === OVERTAKEN || isStale) {
       // A database was flushed that it had not written yet. Or, while nothing is logged, a dump was begun after it, which would
       // look older than these files.
-      log.warn("The AOF rewrite under way is given up, another will follow");
+      log.warn("Background AOF rewrite aborted because its snapshot is outdated: a new rewrite is scheduled");
       this.isScheduled = true;
       return;
     }
@@ -534,7 +532,9 @@ export class NodeAof implements AppendOnly {
   /** Schedules the first rewrite. Opens an increment already, so that the writer holds the transaction's reply. */
   #startAfterTransaction(): boolean {
     const { log } = this.host;
-    log.warn("AOF was enabled during a transaction: it begins when that is over.");
+    log.warn(
+      "AOF was enabled during a transaction. An AOF background was scheduled to start after the transaction.",
+    );
     this.scheduleRewrite();
     const problem = problemOf(() => {
       this.#files.prepare(false);
@@ -572,7 +572,7 @@ export class NodeAof implements AppendOnly {
       // An empty base takes no time, and then the discarded keys cannot come back after a crash.
       if (this.host.keys.total() === 0) return this.#writeFirstBase();
     } catch (error) {
-      this.host.log.warn(`Cannot write the first AOF base file: ${refusalText(error)}`);
+      this.host.log.warn(`Error writing initial AOF base file: ${refusalText(error)}`);
     }
     this.rewriteInBackground(); // tried again where that fails
   }
@@ -595,7 +595,7 @@ export class NodeAof implements AppendOnly {
       const base = nextBase(this.#files.manifest, this.#files.name, true);
       received.moveTo(this.#files.pathOf(base));
       this.#goOn(withBase(this.#files.manifest, base, undefined));
-      log.notice(`The RDB received from the master is the AOF base file ${toUnicode(base.name)}`);
+      log.notice(`Using the RDB received from the master as the AOF base file ${toUnicode(base.name)}`);
     });
     if (problem !== undefined)
       return log.warn(`Cannot use the received RDB as the AOF base: ${problem.reason}`);
