@@ -1,4 +1,5 @@
-// Single bits of a string: GETBIT and SETBIT. Bit 0 is the highest of the first byte; beyond a string's end all are 0.
+// GETBIT and SETBIT. Bit 0 is the most significant bit of the first byte. Bits past the end of the string
+// read as 0.
 import {
   EVENT_SETBIT,
   REFUSED_BIT_OFFSET,
@@ -16,10 +17,14 @@ import { parse, parsed } from "../base/integers";
 import { Place } from "../heap/heap";
 import { LINE_ROOM, Reply, replyInteger } from "../wire/reply";
 
-/** What `placeAt` says of an argument that is no place. */
+/** Returned by `parseBitOffset` if the argument is not a valid bit offset. */
 export const NO_PLACE: i64 = -1;
 
-/** An argument as the place of a bit in a string. @param unit with `#` before it a number counts so many bits each; 0 = none may */
+/**
+ * Parses argument `index` as a bit offset. Returns INVALID_OFFSET if it is malformed, negative or beyond the
+ * maximum string size.
+ * @param unit the multiplier for offsets of the form `#n` (the BITFIELD field width); 0 disallows that form
+ */
 export function placeAt(index: u32, unit: u32): i64 {
   const ptr = Args.ptr(index);
   const length = Args.length(index);
@@ -67,9 +72,10 @@ export function setbit(): i32 {
 }
 
 /**
- * Makes the string under the request's key, just looked up, long enough to have this byte; zeros are added.
- * @param entry 0 = there is none yet
- * @returns its entry, 0 = no memory
+ * Zero-extends or creates the string at the request's key so that it contains the byte at index `byte`. The
+ * key must be the most recent key lookup.
+ * @param entry the existing entry, or 0 if the key does not exist
+ * @returns the entry, which may have moved, or 0 if out of memory
  */
 export function reachByte(entry: usize, byte: u32): Place {
   const slot = Args.slot();

@@ -1,5 +1,8 @@
-// BITFIELD: integers of 1 to 64 bits anywhere in a string, the highest bit first. A request holds any number of
-// operations: they are read once to see that all are well formed and how far they reach, and once more to be done.
+// BITFIELD and BITFIELD_RO: integers of 1 to 64 bits at any bit offset in a string, most significant bit
+// first.
+//
+// A request can contain many operations and is parsed twice. The first pass validates all operations and
+// finds the last bit written. The second pass executes them.
 import {
   EVENT_SETBIT,
   REFUSED_BIT_OFFSET,
@@ -25,12 +28,12 @@ const SET: u32 = 1;
 const INCRBY: u32 = 2;
 const OVERFLOW: u32 = 3;
 
-/** What becomes of a number that its field cannot hold: its lowest bits, the nearest that fits, nothing. */
+/** OVERFLOW modes: wrap around, saturate at the field's minimum or maximum, or skip the write. */
 const WRAP: u32 = 0;
 const SAT: u32 = 1;
 const FAIL: u32 = 2;
 
-// The operation `readOperation` read last; an OVERFLOW is in force until the next one.
+// The operation most recently parsed by `readOperation`. An OVERFLOW mode applies until the next OVERFLOW.
 let operation: u32 = 0;
 let overflow: u32 = WRAP;
 let isSigned: bool = false;
@@ -71,7 +74,7 @@ function wordsOf(kind: u32): u32 {
   return kind == OVERFLOW ? 2 : kind == GET ? 3 : 4;
 }
 
-/** Reads the operation that begins at an argument; returns 0 or a REFUSED_ code. */
+/** Parses the operation that starts at argument `at`. Returns 0 or a REFUSED_ code. */
 function readOperation(at: u32): i32 {
   const left = Args.count() - at;
   if (isWord(at, "GET") && left > 2) operation = GET;
@@ -96,7 +99,10 @@ function readOperation(at: u32): i32 {
   return 0;
 }
 
-/** i1 to i64, u1 to u63: a reply could not say the highest numbers of 64 bits without a sign. */
+/**
+ * Parses a field type: i1 to i64 or u1 to u63. There is no u64 because RESP integers are signed 64-bit
+ * values.
+ */
 function readType(index: u32): bool {
   const ptr = Args.ptr(index);
   const length = Args.length(index);
@@ -146,20 +152,25 @@ function changeFields(replies: u32, lastByte: u32): i32 {
     }
   }
   if (changes > 0) Events.changed(EVENT_SETBIT, Args.ptr(1), Args.length(1));
-  // A string that has grown and holds nothing new is no event, as in Redis; but replicas are to have the same.
+  // As in Redis, growing the string without changing a field fires no event. The command must still be
+  // propagated, so it counts as one change.
   return changes == 0 && hasGrown ? 1 : changes;
 }
 
-/** What `fit` made of a number. */
+/** The result of `computeNewValue`. */
 let fitted: i64 = 0;
 
-/** Finds what the operation at hand, which writes, leaves in its field, which holds `old`; false = nothing, it overflows. */
+/**
+ * Computes the value that the current SET or INCRBY stores in a field that contains `old`. Returns false if
+ * the value overflows under OVERFLOW FAIL.
+ */
 function fit(old: i64): bool {
   const base = operation == SET ? 0 : old;
   fitted = base + amount;
   const most: i64 = ((<i64>1) << (width - u32(isSigned))) - 1;
   const least: i64 = isSigned ? -most - 1 : 0;
-  // The sum may be beyond 64 bits; how far there is to either end never is, without a sign.
+  // The sum may overflow 64 bits, but the unsigned distance from `base` to either limit cannot, so compare
+  // with that distance.
   const isAbove = amount > 0 ? <u64>amount > <u64>(most - base) : operation == SET && wrapsAround(most);
   const isBelow = !isAbove && amount < 0 && <u64>-amount > <u64>(base - least);
   if (!isAbove && !isBelow) return true;
@@ -169,20 +180,21 @@ function fit(old: i64): bool {
 }
 
 /**
- * Whether SET takes the number at hand, which is not above 0, for one that is too high, as Redis does: any below 0 where
- * the field has no sign, else those so low that they are further from its highest number than 63 bits can say.
+ * Returns true if SET treats a negative value as an overflow instead of an underflow, as Redis does. This
+ * applies to any negative value in an unsigned field, and in a signed field to values so low that `maxValue -
+ * amount` overflows an i64.
  */
 function wrapsAround(most: i64): bool {
   return amount < 0 && (!isSigned || (width < 64 && most - amount < 0));
 }
 
-/** The lowest bits of a number as a field of this type holds them. */
+/** Truncates a value to the current field's width, and sign-extends it if the field is signed. */
 function extend(bits: u64): i64 {
   const above = 64 - width;
   return isSigned ? (<i64>(bits << above)) >> above : <i64>((bits << above) >> above);
 }
 
-/** The number in the field at hand; beyond the string's end all bits are 0. */
+/** Reads the current field. Bits past the end of the string read as 0. */
 function fieldOf(bytes: usize, length: u32): i64 {
   let value: u64 = 0;
   let at = place;

@@ -1,7 +1,7 @@
-// BITOP: bits of several strings combined into another. The shorter ones count as if zeros followed them.
+// BITOP: bitwise AND, OR, XOR and NOT over strings. Shorter strings are treated as if padded with zeros.
 //
-// The result is put together in pieces that stay in the processor's nearest cache while one string after the other is
-// combined into them, 16 bytes at a time.
+// The result is computed in pieces that fit in the L1 cache. Each source is combined into the piece in turn,
+// with 16-byte SIMD operations.
 import {
   ENCODING_INT,
   ENCODING_RAW,
@@ -29,7 +29,10 @@ const NOT: u32 = 3;
 const UNKNOWN: u32 = 4;
 
 const PIECE: u32 = 8192;
-/** Of each string: | ptr u32 | length u32 | room for the digits of an integer, 24 bytes | */
+/**
+ * Size of a source descriptor: | ptr u32 | length u32 | 24 bytes for the digits of an integer-encoded string
+ * |
+ */
 const SOURCE: u32 = 32;
 
 /** BITOP operation destkey key … */
@@ -54,7 +57,10 @@ function operationAt(index: u32): u32 {
   return isWord(index, "NOT") ? NOT : UNKNOWN;
 }
 
-/** Notes where the strings are; returns the length of the longest, -1 = one of them is none. */
+/**
+ * Fills in a descriptor for each source key. Returns the length of the longest string, or -1 if a key has the
+ * wrong type.
+ */
 function gather(sources: usize, count: u32): i32 {
   let longest: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
@@ -77,7 +83,7 @@ function storeCombined(operation: u32, sources: usize, count: u32, length: u32):
   const keyLength = Args.length(2);
   if (length == 0) {
     replyInteger(0);
-    // What was there is deleted, and told to be, even if its time has come.
+    // An empty result deletes the destination. The `del` event fires even if that key has already expired.
     if (find(slot, key, keyLength) == 0) return 0;
     removeFound(slot);
     Events.changed(EVENT_DEL, key, keyLength);
@@ -108,8 +114,9 @@ function storeCombined(operation: u32, sources: usize, count: u32, length: u32):
 }
 
 /**
- * Whether the result can be written over what the destination holds: a string as long that never expires. It may be one of
- * the first two strings itself, which are read as the result is written, but none that is read later.
+ * Returns true if the result can overwrite the destination in place: the destination must be a string of the
+ * same length without a TTL. It may also be the first or second source, because those are read before each
+ * byte is written. It must not be a later source.
  */
 function canTake(old: usize, length: u32, sources: usize, count: u32): bool {
   if (!isString(old) || Entry.encoding(old) == ENCODING_INT) return false;
@@ -125,7 +132,7 @@ function combine(operation: u32, to: usize, length: u32, sources: usize, count: 
 }
 
 function combinePiece(operation: u32, to: usize, from: u32, size: u32, sources: usize, count: u32): void {
-  // What there is so far: the first string where it stands, then the piece itself.
+  // The left operand: initially the first source, then the partial result in `to`.
   let left = Source.bytes(sources, from);
   let leftSize = Source.size(sources, from, size);
   if (operation == NOT) invert(to, left, leftSize);
@@ -161,18 +168,24 @@ function invert(to: usize, from: usize, length: u32): void {
 }
 
 abstract class Source {
-  /** A string's bytes from a place on; behind its end there may be no memory, which must not even be named. */
+  /**
+   * Returns the address of a source's byte `from`, clamped to the end of the string. An address past the end
+   * may be outside WebAssembly memory, which traps even in a zero-length copy.
+   */
   @inline static bytes(source: usize, from: u32): usize {
     return <usize>load<u32>(source) + min(from, load<u32>(source, 4));
   }
-  /** How many of `size` bytes from there on it has. */
+  /** Returns how many of the `size` bytes starting at `from` exist in the source. */
   @inline static size(source: usize, from: u32, size: u32): u32 {
     return min(load<u32>(source, 4) - min(from, load<u32>(source, 4)), size);
   }
 }
 
 abstract class Piece {
-  /** Combines two runs of bytes into a third, which may be the first. Each call names its operation, to have a loop of its own. */
+  /**
+   * Combines `left` and `right` into `to`, which may equal `left`. Callers pass a constant `operation` so
+   * that inlining produces a specialized loop.
+   */
   @inline static merge(operation: u32, to: usize, left: usize, right: usize, length: u32): void {
     let at = to;
     let a = left;

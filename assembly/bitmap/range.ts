@@ -1,5 +1,5 @@
-// Bits within a part of a string: BITCOUNT and BITPOS. Both take a range of bytes, or of bits, whose ends may count from
-// the end of the string.
+// BITCOUNT and BITPOS. Both accept a range in bytes or bits, where negative indexes count from the end of the
+// string.
 import {
   REFUSED_BIT_SOUGHT,
   REFUSED_NOT_INTEGER,
@@ -14,7 +14,7 @@ import { lookupRead } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
 import { LINE_ROOM, Reply, replyInteger } from "../wire/reply";
 
-/** The range at hand as bits, both ends included; it is empty when the last comes before the first. */
+/** The selected range as inclusive bit offsets. The range is empty if `last < first`. */
 let first: i64 = 0;
 let last: i64 = 0;
 
@@ -37,7 +37,7 @@ export function bitcount(): i32 {
     const start = parsed;
     if (!parse(Args.ptr(3), Args.length(3))) return REFUSED_NOT_INTEGER;
     const end = parsed;
-    // Such a range is empty whatever the string, and whatever follows.
+    // This range is empty for any string, so the unit argument is not validated.
     if (start < 0 && end < 0 && start > end) {
       replyInteger(0);
       return 0;
@@ -78,14 +78,15 @@ export function bitpos(): i32 {
   let place: i64 = -1;
   if (first <= last) {
     place = findSelected(stringBytes(entry, DIGITS), bit);
-    // Where no end is given, the zeros behind the string count.
+    // Without an explicit end, the string counts as padded with zeros, so the first 0 bit is just past its
+    // end.
     if (place < 0 && bit == 0 && count < 5) place = (<i64>length) << 3;
   }
   replyInteger(place);
   return 0;
 }
 
-/** What a range counts: so many bits are one, as a power of two. */
+/** Range units, as log2 of the number of bits per unit. */
 const BITS: u32 = 0;
 const BYTES: u32 = 3;
 const NO_UNIT: u32 = 4;
@@ -115,9 +116,9 @@ function countSelected(bytes: usize): i64 {
   return <i64>countBits(from, <u32>(to - from) + 1) - popcnt(before) - popcnt(behind);
 }
 
-/** How many bits are 1. The processor counts 64 of them in one instruction, which is quicker than SIMD, that has none. */
+/** Counts the set bits. Uses the scalar 64-bit popcount instruction, which is faster here than SIMD. */
 export function countBits(ptr: usize, length: u32): u64 {
-  // Four sums, since none has to wait for another.
+  // Four independent accumulators let the CPU run the additions in parallel.
   let a: u64 = 0;
   let b: u64 = 0;
   let c: u64 = 0;
@@ -133,9 +134,9 @@ export function countBits(ptr: usize, length: u32): u64 {
   return a + b + c + d;
 }
 
-/** The place of the first selected bit that is `bit`; -1 = there is none. */
+/** Returns the offset of the first bit in the selected range that equals `bit`, or -1 if there is none. */
 function findSelected(bytes: usize, bit: u32): i64 {
-  // What is sought becomes 1, all else 0.
+  // XOR with `flip` turns matching bits into 1 and all others into 0.
   const flip: u32 = bit == 0 ? 0xff : 0;
   const end = <u32>(last >> 3);
   const lastMask: u32 = 0xff << (7 - ((<u32>last) & 7));

@@ -1,5 +1,5 @@
-// Adding an entry at the end of a stream: to its last listpack, or to a new one when that is full, as redis-server decides it,
-// so that a stream that saw the same commands has the same listpacks.
+// Appends an entry to a stream. The entry goes into the last listpack, or into a new one if that is full. The
+// fullness rule is the same as in redis-server, so the same commands produce the same listpacks.
 import { STATE_STREAM_MAX_BYTES, STATE_STREAM_MAX_ENTRIES } from "../abi";
 import { Listpack, LISTPACK_EMPTY, emptyListpack } from "../formats/listpack";
 import { elementIs, integerSize, seekText, writeElement, writeInteger } from "../formats/listpackelement";
@@ -18,19 +18,21 @@ import { insertId } from "./idchange";
 import { ID_BYTES, IdCell, addWeight, endCell, findId, isIdBefore } from "./idtree";
 import { Stream } from "./stream";
 
-/** No listpack of a stream gets longer than this, and no entry. */
+/** Maximum size in bytes of a stream listpack, and therefore of an entry. */
 export const LONGEST_PACK: u64 = 1 << 30;
-/** Room a listpack that grows is given ahead. */
+/** Maximum number of bytes to preallocate for a growing listpack. */
 const AHEAD: u32 = 4096;
 
 /**
- * Adds an entry whose ID is greater than the last: its `fields` fields and values are arguments of the request from `first` on.
- * @param bytes of all of them, at most LONGEST_PACK
- * @returns false = no memory, nothing changed
+ * Appends an entry whose ID is greater than the stream's last ID. Its `fields` field-value pairs are the
+ * request's arguments starting at index `first`.
+ * @param bytes total length of the fields and values, at most MAX_PACK_BYTES
+ * @returns false if out of memory; the stream is then unchanged
  */
 export function appendEntry(stream: usize, ms: u64, seq: u64, first: u32, fields: u32, bytes: u32): bool {
   const index = Stream.index(stream);
-  // A listpack may begin with this very ID, deleted.
+  // After XSETID has lowered the last ID, a listpack may already be indexed under this ID (from a deleted
+  // entry). Append to that listpack, because index keys must be unique.
   const same: usize = Stream.isMixed(stream) ? findId(index, ms, seq) : 0;
   const tail = same != 0 ? same : endCell(index, false);
   if (tail == 0 || (same == 0 && isFull(load<u32>(tail, ID_BYTES), bytes))) {
@@ -47,7 +49,10 @@ export function appendEntry(stream: usize, ms: u64, seq: u64, first: u32, fields
   return true;
 }
 
-/** Whether an entry of so many bytes goes into a new listpack. */
+/**
+ * Returns true if an entry of `bytes` bytes must start a new listpack (stream-node-max-bytes,
+ * stream-node-max-entries).
+ */
 function isFull(lp: usize, bytes: u32): bool {
   const setting = load<u32>(STATE_STREAM_MAX_BYTES);
   const mostBytes = setting == 0 ? LONGEST_PACK : min<u64>(setting, LONGEST_PACK);
@@ -56,13 +61,13 @@ function isFull(lp: usize, bytes: u32): bool {
   return most != 0 && EntryPack.live(lp) + EntryPack.deleted(lp) >= <i64>most;
 }
 
-/** The most bytes an argument takes as an element. */
+/** Returns an upper bound on the size of an argument when encoded as a listpack element. */
 function roomOf(argument: u32): u32 {
   const length = Args.length(argument);
   return length + (length < 64 ? 2 : length < 4096 ? 4 : 10);
 }
 
-/** The most bytes that every `step`th argument of an entry takes, from `first` on. */
+/** Returns an upper bound on the encoded size of every `step`th argument of an entry, starting at `first`. */
 function roomFrom(first: u32, fields: u32, step: u32): u32 {
   let room: u32 = 0;
   const end = first + fields * 2;
@@ -70,11 +75,11 @@ function roomFrom(first: u32, fields: u32, step: u32): u32 {
   return room;
 }
 
-/** Begins a listpack with an entry. */
+/** Creates a listpack that contains one entry and adds it to the index. Returns false if out of memory. */
 function beginPack(stream: usize, tail: usize, ms: u64, seq: u64, first: u32, fields: u32): bool {
   let ahead: u32 = 0;
   if (tail != 0) {
-    // Its successor is likely to become as long.
+    // The new listpack will probably grow to the size of the previous one.
     ahead = min(Listpack.bytes(load<u32>(tail, ID_BYTES)), AHEAD);
     store<u32>(tail, <u32>fitPack(load<u32>(tail, ID_BYTES)), ID_BYTES);
   }
@@ -122,7 +127,7 @@ function appendToPack(cell: usize, ms: u64, seq: u64, first: u32, fields: u32): 
   return true;
 }
 
-/** Whether an entry has the same fields as the first of a listpack. */
+/** Returns true if the new entry has the same field names as the listpack's master entry. */
 function hasFields(lp: usize, first: u32, fields: u32): bool {
   let at = Listpack.next(EntryPack.deletedAt(lp));
   if (integerOf(at) != <i64>fields) return false;
@@ -130,7 +135,7 @@ function hasFields(lp: usize, first: u32, fields: u32): bool {
     at = Listpack.next(at);
     const ptr = Args.ptr(i);
     const length = Args.length(i);
-    // Text of less than 64 bytes is compared as it stands.
+    // `elementIs` compares strings shorter than 64 bytes directly. Other encodings need `seekText` first.
     const head = <u32>load<u8>(at);
     if (head < 0x80 || head >= 0xc0) seekText(ptr, length);
     if (!elementIs(at, ptr, length)) return false;
@@ -139,8 +144,8 @@ function hasFields(lp: usize, first: u32, fields: u32): bool {
 }
 
 /**
- * Writes an entry at the end of a listpack, for which there is room.
- * @param before elements before it that the listpack does not count yet
+ * Writes an entry at the end of a listpack. The caller must have allocated enough space.
+ * @param before the number of elements already written but not yet included in the listpack's element count
  */
 function writeEntry(
   lp: usize,
@@ -171,7 +176,10 @@ function writeEntry(
   if (word != 65535) Listpack.setCountWord(lp, word + before + elements + 1);
 }
 
-/** Notes that entries may be out of order from here on: the next one's ID is smaller than that of a deleted one. */
+/**
+ * Sets the stream's last ID (XSETID). Lowering it marks the stream as unordered, because a new entry may then
+ * have a smaller ID than a deleted entry that is still in a listpack.
+ */
 export function noteLast(stream: usize, ms: u64, seq: u64): void {
   if (isIdBefore(ms, seq, Stream.lastMs(stream), Stream.lastSeq(stream))) Stream.setMixed(stream);
   Stream.setLast(stream, ms, seq);

@@ -1,5 +1,6 @@
-// A walk over the entries of a stream from one ID to another, forwards or backwards. The stream may not change meanwhile; other
-// trees of IDs may.
+// Iterator over the entries of a stream in an ID range, forwards or backwards. Its state is global, so only
+// one iteration can be active. The stream's entries must not change during the iteration, but other ID trees
+// (such as pending entries lists) may.
 //
 //   beginEntries(stream, fromMs, fromSeq, toMs, toSeq, false);
 //   while (nextEntry()) … Found.ms, Found.seq, Found.fields; beginFields(); nextField() …
@@ -8,17 +9,17 @@ import { DELETED, EntryPack, SAME_FIELDS, integerOf } from "./entrypack";
 import { ID_BYTES, IdCell, endCell, previousCell, seekBehind, seekId, seekUpTo } from "./idtree";
 import { Stream } from "./stream";
 
-/** The entry at hand. */
+/** The current entry. */
 export abstract class Found {
   static ms: u64 = 0;
   static seq: u64 = 0;
-  /** How many fields it has. */
+  /** Number of field-value pairs. */
   static fields: u32 = 0;
-  /** Its flags, and where its fields and values begin. */
+  /** Address of the flags element, and address of the first field or value. */
   static flagsAt: usize = 0;
   static at: usize = 0;
   static hasOwnFields: bool = false;
-  /** Its listpack, and where the fields of the first entry stand there. */
+  /** The listpack that contains the entry, and the address of the field names in its master entry. */
   static lp: usize = 0;
   static namesAt: usize = 0;
 }
@@ -29,17 +30,20 @@ let fromSeq: u64 = 0;
 let toMs: u64 = 0;
 let toSeq: u64 = 0;
 let isBackward: bool = false;
-/** Deleted entries are shown as well. */
+/** True if the iteration also returns entries that are flagged as deleted. */
 let showsDeleted: bool = false;
 
-/** Of the listpack at hand: its first ID, how many fields that entry has, and where it ends. */
+/** The current listpack's master ID, the number of fields in its master entry, and its end address. */
 let masterMs: u64 = 0;
 let masterSeq: u64 = 0;
 let masterFields: u32 = 0;
 let end: usize = 0;
-/** Forwards, where the next entry begins; backwards, the element before the entry shown last. 0 = a listpack is to be sought. */
+/**
+ * Forwards: the address of the next entry. Backwards: the address of the entry read last, or the end of the
+ * listpack.
+ */
 let place: usize = 0;
-/** Forwards, the entry at hand is yet to be passed. */
+/** True if `position` has not yet been advanced past the current entry (forwards only). */
 let isInside: bool = false;
 
 export function beginEntries(
@@ -64,17 +68,17 @@ export function beginEntries(
   enter(cell);
 }
 
-/** All entries of a stream, from the first on. */
+/** Starts a forward iteration over all entries of a stream. */
 export function beginAll(subject: usize): void {
   beginEntries(subject, 0, 0, u64.MAX_VALUE, u64.MAX_VALUE, false);
 }
 
-/** What is deleted is shown from here on. */
+/** Makes the current iteration also return deleted entries. */
 export function showDeleted(): void {
   showsDeleted = true;
 }
 
-/** Goes on in the listpack of a cell; 0 = there are no more. */
+/** Continues in the listpack that an index cell points to. A `cell` of 0 ends the iteration. */
 function enter(cell: usize): void {
   if (cell == 0) {
     Found.lp = 0;
@@ -92,7 +96,7 @@ function enter(cell: usize): void {
   else place = Listpack.next(skipElements(Found.namesAt, masterFields));
 }
 
-/** Goes to the next entry; false = that was the last. */
+/** Advances to the next entry. Returns false at the end of the range. */
 export function nextEntry(): bool {
   if (isInside) passEntry(skipElements(Found.at, Found.hasOwnFields ? Found.fields * 2 : Found.fields));
   while (Found.lp != 0) {
@@ -126,7 +130,10 @@ export function nextEntry(): bool {
   return false;
 }
 
-/** Says where the fields and values of the entry at hand end: whoever has read them need not have them passed once more. */
+/**
+ * Advances past the current entry, given the address of its trailing element count. A caller that has read
+ * all fields uses this so that they are not skipped a second time.
+ */
 export function passEntry(countAt: usize): void {
   place = Listpack.next(countAt);
   isInside = false;
@@ -156,7 +163,7 @@ function isBehind(): bool {
   return Found.ms != toMs ? Found.ms > toMs : Found.seq > toSeq;
 }
 
-/** Reads what stands before the fields of the entry at `at`. */
+/** Decodes the flags, ID and field count of the entry at `at` into `Found`. */
 function readHead(at: usize): void {
   Found.flagsAt = at;
   const msAt = at + 2;
@@ -169,9 +176,9 @@ function readHead(at: usize): void {
   Found.at = Found.hasOwnFields ? Listpack.next(next) : next;
 }
 
-// --- Fields and values of the entry at hand -----------------------------------------------------------------------------
+// --- Fields and values of the current entry ----------------------------------------------------------------
 
-/** Elements: a field and its value. */
+/** Addresses of the listpack elements of the current field and its value. */
 export let fieldAt: usize = 0;
 export let valueAt: usize = 0;
 let nextName: usize = 0;
@@ -182,7 +189,7 @@ export function beginFields(): void {
   nextValue = Found.at;
 }
 
-/** Goes to the next of its `Found.fields` fields. */
+/** Advances to the next field. Call it at most `Found.fields` times per entry. */
 export function nextField(): void {
   if (Found.hasOwnFields) {
     fieldAt = nextValue;
@@ -195,12 +202,12 @@ export function nextField(): void {
   nextValue = Listpack.next(valueAt);
 }
 
-/** All fields were gone through: the walk goes on behind them. */
+/** Call after reading all fields of an entry, so that `nextEntry` does not have to skip them again. */
 export function endFields(): void {
   if (!isBackward) passEntry(nextValue);
 }
 
-/** The ID of the last entry of a listpack, deleted or not; in `Found`. */
+/** Reads the ID of a listpack's last entry, deleted or not, into `Found`. Ends any active iteration. */
 export function readLastEntry(cell: usize): void {
   isBackward = true;
   enter(cell);
@@ -211,7 +218,7 @@ export function readLastEntry(cell: usize): void {
   Found.lp = 0;
 }
 
-/** First ID of the listpack the entry at hand is in. */
+/** Returns the master ID of the listpack that contains the current entry. */
 export function foundMasterMs(): u64 {
   return masterMs;
 }

@@ -1,31 +1,32 @@
-// The listpack that holds some entries of a stream, element by element as redis-server has it, so that what is held in memory
-// is what RDB files carry.
+// The listpack that stores a run of stream entries. The layout matches redis-server element for element, so
+// the in-memory format is also the RDB format.
 //
-//   | entries | deleted ones | fields | field … | 0 | entry | entry | …
-//   entry: | flags | milliseconds | sequence | fields, field, value … | elements before this one |
-//          | flags | milliseconds | sequence | value …                | elements before this one |
+//   listpack: | live count | deleted count | field count | field … | 0 | entry | entry | …
+//   entry:    | flags | ms delta | seq delta | field count | field, value … | element count |
+//             | flags | ms delta | seq delta | value …                      | element count |
 //
-// The ID of an entry is told as its distance from the first one's, which is the ID the listpack is found by. What the fields
-// of that one are called stands at the front: an entry of the same fields holds its values alone. An entry that is deleted
-// stays where it is, flagged, until the listpack has no others.
+// The elements up to the 0 are the master entry, which lists the field names of the first entry. An entry
+// with the same field names stores only its values (second form). IDs are stored as deltas from the master
+// ID: the ID of the first entry, under which the stream indexes the listpack. The trailing element count
+// allows backward iteration. A deleted entry is only flagged, and stays until the whole listpack is freed.
 import { isIdBefore } from "./idtree";
 import { elementInteger, integerSize, readElement, writeInteger } from "../formats/listpackelement";
 import { Listpack, replaceBytes } from "../formats/listpack";
 import { Place, alloc, free, roundUp, sizeOf } from "../heap/heap";
 
-/** Flags of an entry. */
+/** Entry flags. */
 export const DELETED: u32 = 1;
 export const SAME_FIELDS: u32 = 2;
-/** Elements of an entry beside fields and values: flags, both parts of its ID, their number. */
+/** Elements that every entry has before its fields and values: the flags and the two parts of the ID. */
 export const FIXED_ELEMENTS: u32 = 3;
 /**
- * Bytes kept behind a listpack: the two counts at its front may take a few more when entries are deleted, which must not
- * fail for want of memory.
+ * Spare bytes allocated after a listpack. Deleting entries can lengthen the encoding of the deleted count,
+ * and a deletion must not need to allocate.
  */
 export const SPARE: u32 = 4;
 
 export abstract class EntryPack {
-  /** Entries that are not deleted. */
+  /** Returns the number of entries that are not deleted. */
   @inline static live(lp: usize): i64 {
     return integerOf(Listpack.first(lp));
   }
@@ -37,7 +38,7 @@ export abstract class EntryPack {
   }
 }
 
-/** The integer an element holds. */
+/** Returns the value of an integer element. */
 export function integerOf(at: usize): i64 {
   const head = <u32>load<u8>(at);
   if (head < 0x80) return head;
@@ -45,7 +46,10 @@ export function integerOf(at: usize): i64 {
   return elementInteger;
 }
 
-/** Gives the integer at `at` another value; there is room. Returns by how many bytes what follows has moved. */
+/**
+ * Replaces the integer element at `at`. The listpack must have enough spare space. Returns the change in size
+ * in bytes.
+ */
 export function changeInteger(lp: usize, at: usize, value: i64): i32 {
   const had = <u32>(Listpack.next(at) - at);
   const size = integerSize(value);
@@ -54,19 +58,18 @@ export function changeInteger(lp: usize, at: usize, value: i64): i32 {
   return <i32>size - <i32>had;
 }
 
-/** Counts entries as deleted. */
+/** Subtracts `more` from the listpack's live count and adds it to the deleted count. */
 export function countDeleted(lp: usize, more: u32): void {
   changeInteger(lp, Listpack.first(lp), EntryPack.live(lp) - more);
   const at = EntryPack.deletedAt(lp);
   changeInteger(lp, at, integerOf(at) + more);
 }
 
-/** Flags an entry as deleted. */
 export function flagDeleted(flagsAt: usize): void {
   store<u8>(flagsAt, load<u8>(flagsAt) | (<u8>DELETED));
 }
 
-/** A block of about `room` bytes that holds a copy of a listpack; 0 = no memory. */
+/** Copies a listpack into a new block of at least `capacity` bytes. Returns 0 if out of memory. */
 export function copyPack(lp: usize, room: u32): usize {
   const bytes = Listpack.bytes(lp);
   const copy = alloc(max(room, bytes + SPARE));
@@ -74,7 +77,10 @@ export function copyPack(lp: usize, room: u32): usize {
   return copy;
 }
 
-/** Gives back room that a listpack does not need, as nothing is added to it any more; returns where it stands. */
+/**
+ * Releases the unused capacity of a listpack that will not grow any more. Returns its address, which may have
+ * changed.
+ */
 export function fitPack(lp: usize): Place {
   if (roundUp(Listpack.bytes(lp) + SPARE) >= sizeOf(lp)) return lp;
   const fitting = copyPack(lp, 0);
@@ -83,7 +89,9 @@ export function fitPack(lp: usize): Place {
   return fitting;
 }
 
-/** What `isEntryPack` saw: the IDs of the first entry and the last, and whether all come in order. */
+/**
+ * Results of `isEntryPack`: the IDs of the first and last entry, and whether all IDs are strictly ascending.
+ */
 export let packFirstMs: u64 = 0;
 export let packFirstSeq: u64 = 0;
 export let packLastMs: u64 = 0;
@@ -91,8 +99,9 @@ export let packLastSeq: u64 = 0;
 export let isPackOrdered: bool = true;
 
 /**
- * Whether a listpack, whole as such, is one of entries: everything that is read as a number is one, and every entry ends where
- * its number of elements says.
+ * Validates the stream structure of a listpack that is already known to be a well-formed listpack. Checks
+ * that every numeric element is an integer, and that the element counts and the live and deleted counts are
+ * correct.
  */
 export function isEntryPack(lp: usize, ms: u64, seq: u64): bool {
   let at = Listpack.first(lp);
@@ -150,14 +159,14 @@ function noteId(ms: u64, seq: u64, isFirst: bool): void {
   packLastSeq = seq;
 }
 
-/** The number of something at `at`; -1 = there is none. */
+/** Returns the count stored at `at`, or -1 if the element is missing, not an integer or out of range. */
 function countAt(at: usize, end: usize): i64 {
   return at < end && readElement(at) && elementInteger >= 0 && elementInteger <= (<i64>u32.MAX_VALUE) >> 2
     ? elementInteger
     : -1;
 }
 
-/** Where the element stands that comes `count` behind `at`; 0 = there is none. */
+/** Returns the address of the element `count` positions after `at`, or 0 if the listpack ends before it. */
 function skipWithin(at: usize, count: i64, end: usize): usize {
   let to = at;
   for (let left = count; left > 0; left--) {

@@ -1,10 +1,13 @@
-// Copies of consumer groups, for COPY.
+// Deep copy of a stream's consumer groups, for the COPY command.
 import { copyIds } from "./idcopy";
 import { IdNode, IdTree } from "./idtree";
 import { Name, Names, findName, insertName } from "./names";
 import { CONSUMER_BYTES, Consumer, GROUP_BYTES, Group, Pending, Stream } from "./stream";
 
-/** Gives a stream without groups copies of another's; false = no memory, and part of them is there. */
+/**
+ * Copies all groups of `from` to `to`, which has none. Returns false if out of memory, leaving a partial
+ * copy.
+ */
 export function copyGroups(from: usize, to: usize): bool {
   const groups = Stream.groups(from);
   for (let i: u32 = 0; i < Names.count(groups); i++) {
@@ -22,7 +25,9 @@ export function copyGroups(from: usize, to: usize): bool {
   return true;
 }
 
-/** A block of zeros of the same name as another, behind all others; 0 = no memory. */
+/**
+ * Appends a zeroed block to `names` that has the same name as the block `like`. Returns 0 if out of memory.
+ */
 function addLast(names: usize, like: usize, bytes: u32): usize {
   findName(names, Name.ptr(like), Name.length(like));
   return insertName(names, Name.ptr(like), Name.length(like), bytes);
@@ -42,7 +47,9 @@ function copyConsumers(from: usize, to: usize): bool {
   return true;
 }
 
-/** What is pending in a copy is its own consumers'. */
+/**
+ * Updates each cell of a copied pending entries list to point to the copied consumer instead of the original.
+ */
 function tellTwins(node: usize, height: u32, size: u32): void {
   for (let i: u32 = 0; i < IdNode.count(node); i++) {
     if (height != 0) {

@@ -1,5 +1,6 @@
-// Consumer groups of a stream, and the IDs that were delivered to their consumers and not acknowledged: each stands in the
-// group's tree, with whose it is, and in that consumer's.
+// Consumer groups of a stream and their pending entries lists (PELs). A pending ID has been delivered but not
+// acknowledged. It is stored twice: in the group's PEL, together with its owner, and in the PEL of that
+// consumer.
 import { dropAll, insertId, removeCell } from "./idchange";
 import { hasRoom } from "../heap/heap";
 import { ID_BYTES, IdCell, NODE_BYTES, endCell, findId, seekBehind } from "./idtree";
@@ -11,7 +12,7 @@ export function findGroup(stream: usize, name: usize, length: u32): usize {
   return findName(Stream.groups(stream), name, length);
 }
 
-/** Adds the group that was just not found; 0 = no memory. */
+/** Adds a group. Must directly follow a failed `findGroup` for the same name. Returns 0 if out of memory. */
 export function addGroup(stream: usize, name: usize, length: u32, ms: u64, seq: u64, read: i64): usize {
   const group = insertName(Stream.groups(stream), name, length, GROUP_BYTES);
   if (group == 0) return 0;
@@ -25,7 +26,10 @@ export function findConsumer(group: usize, name: usize, length: u32): usize {
   return findName(Group.consumers(group), name, length);
 }
 
-/** Adds the consumer that was just not found; 0 = no memory. */
+/**
+ * Adds a consumer. Must directly follow a failed `findConsumer` for the same name. Returns 0 if out of
+ * memory.
+ */
 export function addConsumer(group: usize, name: usize, length: u32, nowMs: i64): usize {
   const consumer = insertName(Group.consumers(group), name, length, CONSUMER_BYTES);
   if (consumer == 0) return 0;
@@ -34,12 +38,13 @@ export function addConsumer(group: usize, name: usize, length: u32, nowMs: i64):
   return consumer;
 }
 
-/** Blocks beyond this are runs of pages of their own. */
+/** Blocks larger than this many bytes are allocated as separate page runs. */
 const LARGE: u32 = 32768;
 
 /**
- * Whether so many IDs can be made pending for certain, for a consumer that may have to be made.
- * @param amidst of them may go anywhere among others: each may split a node of both trees
+ * Returns true if there is certainly enough memory to add `count` pending IDs and to create their consumer.
+ * @param unordered how many of the IDs may be inserted between existing ones; each of those may split a node
+ * in both PELs
  */
 export function hasRoomForIds(count: u32, amidst: u32, nameLength: u32): bool {
   const nodes = <f64>(amidst + 16) * 2 * NODE_BYTES + <f64>count * (2 * ID_BYTES + PENDING) * 1.25;
@@ -48,8 +53,8 @@ export function hasRoomForIds(count: u32, amidst: u32, nameLength: u32): bool {
 }
 
 /**
- * Makes an ID pending for a consumer, whoever's it was.
- * @returns its cell in the group's tree; 0 = no memory, nothing changed
+ * Makes an ID pending for a consumer, and takes it from its previous owner if it has one.
+ * @returns the ID's cell in the group's PEL, or 0 if out of memory (nothing is changed then)
  */
 export function deliver(group: usize, consumer: usize, ms: u64, seq: u64): usize {
   const pending = Group.pending(group);
@@ -67,7 +72,7 @@ export function deliver(group: usize, consumer: usize, ms: u64, seq: u64): usize
   return cell;
 }
 
-/** Takes an ID out of what is pending; false = it was not. */
+/** Removes an ID from the group's PEL and its owner's PEL. Returns false if the ID was not pending. */
 export function acknowledge(group: usize, ms: u64, seq: u64): bool {
   const pending = Group.pending(group);
   const cell = findId(pending, ms, seq);
@@ -83,7 +88,7 @@ function forget(tree: usize, ms: u64, seq: u64): void {
   else assert(false, "what is pending is no consumer's");
 }
 
-/** Takes out the group that was just found, with all that is pending there. */
+/** Deletes the group that `findGroup` has just found, including its consumers and PEL. */
 export function dropGroup(stream: usize): void {
   const groups = Stream.groups(stream);
   const place = nameIndex;
@@ -97,13 +102,13 @@ export function dropGroup(stream: usize): void {
   removeNameAt(groups, place);
 }
 
-/** Takes out the consumer that was just found, and what is pending for it. */
+/** Deletes the consumer that `findConsumer` has just found, and removes its IDs from the group's PEL. */
 export function dropConsumer(group: usize): void {
   const consumers = Group.consumers(group);
   const place = nameIndex;
   const own = Consumer.pending(Names.at(consumers, place));
   const pending = Group.pending(group);
-  // No ID but the consumer's own is looked up on the way.
+  // `removeId` overwrites the shared search path, so find each next ID with a new search.
   for (let cell = endCell(own, true); cell != 0; cell = seekBehind(own, lastMs, lastSeq)) {
     lastMs = IdCell.ms(cell);
     lastSeq = IdCell.seq(cell);
@@ -113,11 +118,14 @@ export function dropConsumer(group: usize): void {
   removeNameAt(consumers, place);
 }
 
-/** The ID at hand, while others are looked up. */
+/** The iteration position of `dropConsumer`. */
 let lastMs: u64 = 0;
 let lastSeq: u64 = 0;
 
-/** Gives back about `budget` blocks of what a stream's groups hold; returns how much of it is left: more than 0 = all is done. */
+/**
+ * Frees about `budget` blocks of a stream's groups. Returns the remaining budget; a positive result means
+ * that all groups are freed.
+ */
 export function releaseGroups(stream: usize, budget: i32): i32 {
   const groups = Stream.groups(stream);
   let left = budget;

@@ -1,6 +1,8 @@
-// Putting IDs into a tree (idtree.ts) and taking them out. A full node on the way down is split before the path goes through
-// it, so there is always room above; when memory ends on the way, the tree holds what it held. IDs that come in order leave
-// full nodes behind.
+// Insertion and removal for the B+tree of stream IDs (idtree.ts).
+//
+// Insertion splits full nodes on the way down, so a parent always has space for a new child. If an allocation
+// fails partway, the tree's contents are unchanged. Splits are arranged so that inserting ascending IDs
+// produces full nodes.
 import { alloc, free } from "../heap/heap";
 import {
   ID_BYTES,
@@ -18,10 +20,10 @@ import {
 } from "./idtree";
 import { freeHeld, leaveNode } from "./idrelease";
 
-/** A tree begins with a leaf of so many cells, which grows. */
+/** Initial capacity of the root leaf, in cells. It doubles as needed. */
 const FIRST_CELLS: u32 = 2;
 
-/** Cells of a full node. */
+/** Returns the capacity of a full-size node, for cells of `size` bytes. */
 function mostCells(size: u32): u32 {
   return (NODE_BYTES - NODE_HEAD) / size;
 }
@@ -34,7 +36,7 @@ function createNode(cells: u32, size: u32): usize {
   return node;
 }
 
-/** What the cells of a node weigh, in a tree that keeps weights. */
+/** Returns the sum of the weights of a node's cells, or 0 if the tree does not store weights. */
 function weigh(tree: usize, node: usize): u32 {
   if (IdTree.cellBytes(tree) != INNER_CELL) return 0;
   let sum: u32 = 0;
@@ -42,7 +44,7 @@ function weigh(tree: usize, node: usize): u32 {
   return sum;
 }
 
-/** Makes room for a cell; the node has some. */
+/** Opens a gap for one cell at `index` and returns its address. The node must not be full. */
 function openCell(node: usize, index: u32, size: u32): usize {
   const count = IdNode.count(node);
   const cell = IdNode.cell(node, index, size);
@@ -65,7 +67,10 @@ function putChild(node: usize, index: u32, ms: u64, seq: u64, child: usize, weig
   IdCell.setWeight(cell, weight);
 }
 
-/** Adds an ID that is not there: its cell, with a payload of zeros, is the one just found. 0 = no memory, nothing changed. */
+/**
+ * Inserts an ID that is not in the tree, and moves the cursor to it. Returns its cell with a zeroed payload,
+ * or 0 if out of memory (the contents are then unchanged).
+ */
 export function insertId(tree: usize, ms: u64, seq: u64): usize {
   const size = IdTree.cellBytes(tree);
   if (IdTree.root(tree) == 0) {
@@ -101,7 +106,10 @@ export function insertId(tree: usize, ms: u64, seq: u64): usize {
   return cell;
 }
 
-/** Only a leaf that is the root has less room than others. */
+/**
+ * Doubles the capacity of the root leaf, the only node that can be smaller than full size. Returns 0 if out
+ * of memory.
+ */
 function growRoot(tree: usize, size: u32): usize {
   const leaf = IdTree.root(tree);
   const room = min(IdNode.room(leaf) * 2, mostCells(size));
@@ -124,14 +132,18 @@ function addRoot(tree: usize): bool {
   return true;
 }
 
-/** Moves some cells of a full child, or none, to a new one behind it: the one an ID goes to has room then. */
+/**
+ * Splits a full child so that the ID can be inserted. Normally half of the cells move to a new right sibling.
+ * If the ID follows all cells, the left node stays as full as possible. Returns false if out of memory.
+ */
 function splitChild(tree: usize, node: usize, index: u32, size: u32, isLeaf: bool, ms: u64, seq: u64): bool {
   const left = IdNode.child(node, index);
   const right = createNode(mostCells(size), size);
   if (right == 0) return false;
   const count = IdNode.count(left);
   const isBehind = IdCell.isUpTo(IdNode.cell(left, count - 1, size), ms, seq);
-  // An inner node gives away the child that the path goes through.
+  // When appending, a leaf keeps all its cells. An inner node moves its last child, which the insertion
+  // descends into.
   const kept = !isBehind ? count >> 1 : isLeaf ? count : count - 1;
   memory.copy(right + NODE_HEAD, IdNode.cell(left, kept, size), (count - kept) * size);
   IdNode.setCount(right, count - kept);
@@ -152,7 +164,7 @@ function splitChild(tree: usize, node: usize, index: u32, size: u32, isLeaf: boo
   return true;
 }
 
-/** Takes out the cell just found, which weighs nothing any more. The place is lost. */
+/** Removes the cell at the cursor, whose weight must already be 0. Invalidates the cursor. */
 export function removeCell(tree: usize): void {
   const height = IdTree.height(tree);
   let node = foundLeaf;
@@ -175,7 +187,10 @@ export function removeCell(tree: usize): void {
   lowerRoot(tree);
 }
 
-/** Joins a child that has become nearly empty with a neighbour, if both fit one node with room left over. */
+/**
+ * Merges a nearly empty child with a sibling if the result is at most three quarters full. Returns true if it
+ * merged.
+ */
 function joinChild(node: usize, index: u32, size: u32, isLeaf: bool): bool {
   if (index + 1 < IdNode.count(node) && joinNext(node, index, size, isLeaf)) return true;
   return index > 0 && joinNext(node, index - 1, size, isLeaf);
@@ -192,7 +207,7 @@ function joinNext(node: usize, index: u32, size: u32, isLeaf: bool): bool {
   const next = IdNode.cell(node, index + 1, INNER_CELL);
   const to = IdNode.cell(left, count, size);
   memory.copy(to, right + NODE_HEAD, more * size);
-  // The first child of an inner node has no bound of its own: it gets its parent's.
+  // The first child of an inner node has no valid lower bound, so take the bound from the parent's cell.
   if (!isLeaf) IdCell.setId(to, IdCell.ms(next), IdCell.seq(next));
   IdNode.setCount(left, count + more);
   IdCell.setWeight(cell, IdCell.weight(cell) + IdCell.weight(next));
@@ -201,7 +216,7 @@ function joinNext(node: usize, index: u32, size: u32, isLeaf: bool): bool {
   return true;
 }
 
-/** A root of one child is not needed; one of none means that the tree is empty. */
+/** Removes root nodes that have only one child, and frees the root if the tree is empty. */
 function lowerRoot(tree: usize): void {
   let root = IdTree.root(tree);
   let height = IdTree.height(tree);
@@ -218,14 +233,17 @@ function lowerRoot(tree: usize): void {
   IdTree.setRoot(tree, root, height);
 }
 
-/** Takes all cells out, and leaves what they hold to be given back by and by. */
+/** Empties the tree and queues its nodes to be freed incrementally (idrelease.ts). */
 export function dropAll(tree: usize): void {
   if (IdTree.root(tree) != 0) leaveNode(tree, IdTree.root(tree), IdTree.height(tree));
   IdTree.setRoot(tree, 0, 0);
   IdTree.setCount(tree, 0);
 }
 
-/** As `dropAll`, of the cells before the one just found. The place is lost. */
+/**
+ * Removes all cells before the cursor. Whole subtrees are queued to be freed incrementally. Invalidates the
+ * cursor.
+ */
 export function dropBefore(tree: usize): void {
   const size = IdTree.cellBytes(tree);
   const height = IdTree.height(tree);
@@ -249,7 +267,7 @@ export function dropBefore(tree: usize): void {
   lowerRoot(tree);
 }
 
-/** Cells of the leaves below a node. */
+/** Returns the number of leaf cells in a subtree. */
 function countCells(node: usize, height: u32): u32 {
   const count = IdNode.count(node);
   if (height == 0) return count;

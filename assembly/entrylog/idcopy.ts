@@ -1,4 +1,4 @@
-// Copies of trees of IDs (idtree.ts), the bytes they take, and moving their nodes to other places in memory.
+// Copying, memory accounting and defragmentation for the B+tree of stream IDs (idtree.ts).
 import { alloc, sizeOf } from "../heap/heap";
 import { relocate } from "../heap/sparse";
 import { copyPack } from "./entrypack";
@@ -6,7 +6,10 @@ import { INNER_CELL, IdNode, IdPath, IdTree, NODE_HEAD } from "./idtree";
 
 let isWhole: bool = false;
 
-/** Makes a tree a copy of another, listpacks included; false = no memory, and part of it is there. */
+/**
+ * Deep-copies a tree, including any listpacks that it points to. Returns false if out of memory, leaving a
+ * partial copy.
+ */
 export function copyIds(from: usize, to: usize): bool {
   isWhole = true;
   memory.copy(to, from, 12);
@@ -16,7 +19,10 @@ export function copyIds(from: usize, to: usize): bool {
   return isWhole;
 }
 
-/** A copy of a node and all below it, as far as memory goes; 0 = not even of the node. */
+/**
+ * Copies a subtree. If memory runs out, clears `isComplete` and returns the part copied so far, or 0 if there
+ * is none.
+ */
 function copyNode(node: usize, height: u32, size: u32): usize {
   const copy = alloc(sizeOf(node));
   if (copy == 0) {
@@ -40,8 +46,8 @@ function copyNode(node: usize, height: u32, size: u32): usize {
 }
 
 /**
- * Bytes a tree takes with its listpacks.
- * @param samples so many of them are looked at, and the rest taken to be like them; 0 = all
+ * Estimates the memory used by a tree and its listpacks, in bytes.
+ * @param samples the maximum number of listpacks to measure and extrapolate from; 0 measures all
  */
 export function idBytes(tree: usize, samples: u32): f64 {
   const count = IdTree.count(tree);
@@ -67,7 +73,10 @@ function heldBytes(node: usize, height: u32): f64 {
   return bytes;
 }
 
-/** Moves the leaf just found, the nodes above it and what its cells lead to away from slabs that are to be emptied. */
+/**
+ * Defragments the leaf at the cursor, its ancestors and its listpacks by moving them out of sparse slabs.
+ * Leaves the cursor at the leaf's last cell.
+ */
 export function relocatePath(tree: usize): void {
   const height = IdTree.height(tree);
   let node = relocate(IdTree.root(tree));

@@ -1,26 +1,26 @@
-// Giving back the nodes of a tree of IDs (idtree.ts), with the listpacks a stream's tree leads to, in steps of any size.
+// Incremental freeing of ID trees (idtree.ts) and the listpacks that they point to.
 //
-// What a trim cuts off a long stream is more than can be given back while everybody waits. So parts of trees are left here,
-// chained by the unused word of their first nodes:
+// Trimming a long stream can detach more memory than can be freed without stalling clients. Detached subtrees
+// are therefore queued here, in a linked list that reuses the header of each subtree's root node:
 //
-//   first node of a part  | count u16 | height u16, the highest bit: it leads to listpacks | next part u32 | cells |
+//   queued root  | count u16 | height u16 (top bit: cells point to listpacks) | next subtree u32 | cells |
 import { free } from "../heap/heap";
 import { ID_BYTES, INNER_CELL, IdNode, IdTree } from "./idtree";
 
 const LEADS: u32 = 0x8000;
-/** Bytes behind the ID in a cell that leads to a listpack. */
+/** Payload size in bytes of a leaf cell that points to a listpack. */
 export const LEADING: u32 = INNER_CELL - ID_BYTES;
 
 let parts: usize = 0;
-/** The tree of the part at hand. */
+/** Temporary tree header for the subtree being freed. */
 const PART: usize = memory.data(16);
 
-/** Whether any part waits. */
+/** Returns true if any subtree is waiting to be freed. */
 export function hasLeftParts(): bool {
   return parts != 0;
 }
 
-/** Leaves all below a node of a tree, which nothing leads to any more, to be given back. */
+/** Queues a subtree that has been detached from `tree` to be freed later. */
 export function leaveNode(tree: usize, node: usize, height: u32): void {
   const leads = IdTree.cellBytes(tree) == INNER_CELL;
   store<u16>(node, <u16>(leads ? height | LEADS : height), 2);
@@ -28,12 +28,12 @@ export function leaveNode(tree: usize, node: usize, height: u32): void {
   parts = node;
 }
 
-/** Frees what a leaf's cell leads to, if it does. */
+/** Frees the listpack that a leaf cell points to. Does nothing for trees without listpacks. */
 export function freeHeld(cell: usize, size: u32): void {
   if (size == INNER_CELL) free(load<u32>(cell, ID_BYTES));
 }
 
-/** Gives back about `budget` blocks of the parts that wait; returns how much of it is left. */
+/** Frees about `budget` blocks of the queued subtrees. Returns the remaining budget. */
 export function releaseParts(budget: i32): i32 {
   let left = budget;
   while (parts != 0 && left > 0) {
@@ -48,7 +48,10 @@ export function releaseParts(budget: i32): i32 {
   return left;
 }
 
-/** Frees about `budget` blocks of a tree, its last first; returns how much of it is left. Nobody looks into the tree any more. */
+/**
+ * Frees about `budget` blocks of a tree, starting from its end. Returns the remaining budget. The tree must
+ * not be searched afterwards.
+ */
 export function releaseIds(tree: usize, budget: i32): i32 {
   const size = IdTree.cellBytes(tree);
   let left = budget;

@@ -1,20 +1,22 @@
-// A B+tree of 128-bit IDs, each with a few bytes of its own: a stream has its listpacks in one, a consumer group what was
-// delivered and not acknowledged, a consumer its part of that.
+// A B+tree keyed by 128-bit stream IDs, with a small fixed-size payload per ID. It serves as a stream's index
+// of listpacks, and as the pending entries list of a consumer group or a consumer.
 //
-//   tree (12 bytes)      | root u32, 0 = no cells | cells u32 | height u16, levels of inner nodes | payload u16 |
-//   node (up to 1 KiB)   | count u16 | room u16, in cells | unused u32 | cells |
-//   cell of a leaf       | milliseconds u64 | sequence u64 | payload |
-//   cell of an inner one | milliseconds u64 | sequence u64 | child u32 | weight u32 |
+//   tree (12 bytes)     | root u32 (0 if empty) | cell count u32 | height u16 (inner levels) | payload size u16 |
+//   node (up to 1 KiB)  | count u16 | capacity u16 (in cells) | unused u32 | cells |
+//   leaf cell           | milliseconds u64 | sequence u64 | payload |
+//   inner cell          | milliseconds u64 | sequence u64 | child u32 | weight u32 |
 //
-// What an inner node says of a child is a lower bound of its IDs, and means nothing for the first child. So an ID can be
-// taken out without telling the nodes above. Leaves do not know their neighbours: a walk goes by the path that led to a leaf.
+// The ID in an inner cell is only a lower bound on the child's IDs, and is ignored for the first child.
+// Removing an ID therefore needs no update of the bounds above it. Leaves have no sibling links: iteration
+// uses the cursor, the root-to-leaf path that the last search recorded.
 //
-// The weight of a child is the sum of the weights below, which the tree of a stream's listpacks keeps in the same place: how
-// many entries each has.
+// Weights are used only by a stream's index, whose leaf cells have the same layout as inner cells. A leaf
+// cell's weight is the number of live entries in its listpack. An inner cell's weight is the sum over its
+// subtree.
 
-/** Bytes of a tree. */
+/** Size of the tree header in bytes. */
 export const ID_TREE: u32 = 12;
-/** Bytes of an ID, and where the payload of a cell begins. */
+/** Size of an ID in bytes, which is also the offset of the payload in a cell. */
 export const ID_BYTES: u32 = 16;
 export const NODE_HEAD: u32 = 8;
 export const NODE_BYTES: u32 = 1024;
@@ -22,7 +24,7 @@ export const INNER_CELL: u32 = 24;
 const WEIGHT: usize = 20;
 
 export abstract class IdTree {
-  /** A tree without cells. */
+  /** Initializes an empty tree whose leaf cells have `payload` bytes after the ID. */
   @inline static init(tree: usize, payload: u32): void {
     store<u32>(tree, 0);
     store<u32>(tree, 0, 4);
@@ -44,7 +46,7 @@ export abstract class IdTree {
   @inline static setCount(tree: usize, count: u32): void {
     store<u32>(tree, count, 4);
   }
-  /** Bytes of a leaf's cell. */
+  /** Returns the size of a leaf cell in bytes. */
   @inline static cellBytes(tree: usize): u32 {
     return ID_BYTES + load<u16>(tree, 10);
   }
@@ -101,22 +103,25 @@ export abstract class IdCell {
   }
 }
 
-/** Whether one ID comes before another. */
+/** Returns true if the first ID is smaller than the second. */
 export function isIdBefore(ms: u64, seq: u64, otherMs: u64, otherSeq: u64): bool {
   return ms != otherMs ? ms < otherMs : seq < otherSeq;
 }
 
-// --- Places ---------------------------------------------------------------------------------------------------------
+// --- Cursor and search -------------------------------------------------------------------------------------
 
-/** A tree of 2^32 cells is a few levels high even where its nodes are nearly empty: | node u32 | index of the child u32 |. */
+/**
+ * The cursor's path, shared by all trees. Each level is | node u32 | child index u32 |. 32 levels are enough
+ * for 2^32 cells, even with nearly empty nodes.
+ */
 const PATH: usize = memory.data(256);
 
-/** Where the last search or step ended: a leaf and the index of a cell in it. */
+/** The cursor's position: the leaf and cell index where the last search or step ended. */
 export let foundLeaf: usize = 0;
 export let foundCell: u32 = 0;
 
 export abstract class IdPath {
-  /** Level 0 is the root. */
+  /** Returns the path's node at a level. Level 0 is the root. */
   @inline static node(level: u32): usize {
     return load<u32>(PATH + (level << 3));
   }
@@ -127,14 +132,14 @@ export abstract class IdPath {
     store<u32>(PATH + (level << 3), <u32>node);
     store<u32>(PATH + (level << 3), index, 4);
   }
-  /** Ends the path at a cell. */
+  /** Sets the cursor's leaf and cell index. */
   @inline static end(leaf: usize, cell: u32): void {
     foundLeaf = leaf;
     foundCell = cell;
   }
 }
 
-/** The child of an inner node in which an ID stands or would. */
+/** Returns the index of the child whose range covers an ID. */
 export function childFor(node: usize, ms: u64, seq: u64): u32 {
   let low: u32 = 0;
   let high = IdNode.count(node) - 1;
@@ -146,7 +151,7 @@ export function childFor(node: usize, ms: u64, seq: u64): u32 {
   return low;
 }
 
-/** How many cells of a leaf come before an ID. */
+/** Returns the number of cells in a leaf whose ID is smaller than the given ID. */
 export function cellsBefore(leaf: usize, size: u32, ms: u64, seq: u64): u32 {
   let low: u32 = 0;
   let high = IdNode.count(leaf);
@@ -158,7 +163,7 @@ export function cellsBefore(leaf: usize, size: u32, ms: u64, seq: u64): u32 {
   return low;
 }
 
-/** The first cell at or behind an ID; 0 = there is none. */
+/** Moves the cursor to the first cell at or after an ID. Returns the cell, or 0 if there is none. */
 export function seekId(tree: usize, ms: u64, seq: u64): usize {
   let node = IdTree.root(tree);
   if (node == 0) return 0;
@@ -174,38 +179,41 @@ export function seekId(tree: usize, ms: u64, seq: u64): usize {
   return foundCell < IdNode.count(node) ? IdNode.cell(node, foundCell, size) : nextLeaf(tree);
 }
 
-/** The cell of an ID; 0 = there is none. */
+/** Moves the cursor to the cell with exactly this ID. Returns the cell, or 0 if there is none. */
 export function findId(tree: usize, ms: u64, seq: u64): usize {
   const cell = seekId(tree, ms, seq);
   return cell != 0 && IdCell.is(cell, ms, seq) ? cell : 0;
 }
 
-/** The first cell behind an ID; 0 = there is none. */
+/** Moves the cursor to the first cell after an ID. Returns the cell, or 0 if there is none. */
 export function seekBehind(tree: usize, ms: u64, seq: u64): usize {
   const cell = seekId(tree, ms, seq);
   return cell != 0 && IdCell.is(cell, ms, seq) ? nextCell(tree) : cell;
 }
 
-/** The last cell at or before an ID; 0 = there is none. */
+/** Moves the cursor to the last cell at or before an ID. Returns the cell, or 0 if there is none. */
 export function seekUpTo(tree: usize, ms: u64, seq: u64): usize {
   if (IdTree.root(tree) == 0) return 0;
   const cell = seekId(tree, ms, seq);
   return cell != 0 && IdCell.is(cell, ms, seq) ? cell : previousCell(tree);
 }
 
-/** The first cell, or the last; 0 = there is none. */
+/** Moves the cursor to the first or last cell. Returns the cell, or 0 if the tree is empty. */
 export function endCell(tree: usize, isFirst: bool): usize {
   return IdTree.root(tree) == 0 ? 0 : goDown(tree, 0, IdTree.root(tree), isFirst);
 }
 
-/** The cell behind the one just found; 0 = there is none, and the place stays what it was. */
+/**
+ * Advances the cursor by one cell. Returns the cell, or 0 at the end; the cursor then stays just past the
+ * last cell.
+ */
 export function nextCell(tree: usize): usize {
   foundCell++;
   if (foundCell >= IdNode.count(foundLeaf)) return nextLeaf(tree);
   return IdNode.cell(foundLeaf, foundCell, IdTree.cellBytes(tree));
 }
 
-/** The cell before the one just found; 0 = there is none. */
+/** Moves the cursor back by one cell. Returns the cell, or 0 at the start. */
 export function previousCell(tree: usize): usize {
   if (foundCell > 0) {
     foundCell--;
@@ -216,14 +224,14 @@ export function previousCell(tree: usize): usize {
   return level == 0 ? 0 : step(tree, level - 1, false);
 }
 
-/** The first cell behind the leaf of the one just found; 0 = there is none. */
+/** Moves the cursor to the first cell of the next leaf. Returns the cell, or 0 if there is no next leaf. */
 export function nextLeaf(tree: usize): usize {
   let level = IdTree.height(tree);
   while (level > 0 && IdPath.index(level - 1) + 1 == IdNode.count(IdPath.node(level - 1))) level--;
   return level == 0 ? 0 : step(tree, level - 1, true);
 }
 
-/** Goes on with the next child of the path's node at a level, or with the one before. */
+/** Moves the cursor into the next or previous child of the path's node at `level`. */
 function step(tree: usize, level: u32, isForward: bool): usize {
   const node = IdPath.node(level);
   const index = isForward ? IdPath.index(level) + 1 : IdPath.index(level) - 1;
@@ -231,7 +239,7 @@ function step(tree: usize, level: u32, isForward: bool): usize {
   return goDown(tree, level + 1, IdNode.child(node, index), isForward);
 }
 
-/** Ends the path at the first cell below a node, or at the last. */
+/** Descends from `start` to the first or last cell of its subtree, recording the path. */
 function goDown(tree: usize, from: u32, start: usize, isFirst: bool): usize {
   const height = IdTree.height(tree);
   let node = start;
@@ -245,7 +253,7 @@ function goDown(tree: usize, from: u32, start: usize, isFirst: bool): usize {
   return IdNode.cell(node, foundCell, IdTree.cellBytes(tree));
 }
 
-/** Adds to the weight of the cell just found, and so to all above it. */
+/** Adds `more` to the weight of the cell at the cursor and of all its ancestors. */
 export function addWeight(tree: usize, more: i32): void {
   for (let level: u32 = 0; level < IdTree.height(tree); level++)
     addTo(IdNode.cell(IdPath.node(level), IdPath.index(level), INNER_CELL), more);
@@ -257,8 +265,8 @@ function addTo(cell: usize, more: i32): void {
 }
 
 /**
- * Finds the first cell up to which the weights add up to `weight`, which is not 0.
- * @returns 0 = all of them are less
+ * Moves the cursor to the first cell at which the cumulative weight reaches `weight`, which must be positive.
+ * @returns the cell, or 0 if the tree's total weight is smaller
  */
 export function seekWeight(tree: usize, weight: u32): usize {
   let node = IdTree.root(tree);
@@ -285,10 +293,10 @@ export function seekWeight(tree: usize, weight: u32): usize {
   return IdNode.cell(foundLeaf, foundCell, INNER_CELL);
 }
 
-/** What the cells before the one `seekWeight` found weigh. */
+/** Total weight of the cells before the cell that `seekWeight` found. */
 export let weightBefore: u32 = 0;
 
-/** What all cells before the one just found weigh. */
+/** Returns the total weight of the cells before the cursor. */
 export function weightBeforeFound(tree: usize): u32 {
   let sum = weightOfFirst(foundLeaf, foundCell);
   for (let level: u32 = 0; level < IdTree.height(tree); level++)

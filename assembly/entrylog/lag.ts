@@ -1,12 +1,15 @@
-// How far a consumer group is behind: how many entries its last ID stands behind of all that were ever added. That cannot be
-// told where entries were deleted out of turn.
+// Consumer group lag: the number of entries added to a stream after the group's last delivered ID. It is
+// computed from counters, and is unknown when XDEL has left gaps that make the counters unusable.
 import { isIdBefore } from "./idtree";
 import { Group, Stream } from "./stream";
 
-/** A group's number of entries read that is not known. */
+/** Value of a group's entries-read counter when the count is not known. */
 export const UNKNOWN: i64 = -1;
 
-/** Whether an entry was deleted by XDEL at or behind an ID, among those that are there. */
+/**
+ * Returns true if XDEL has left a gap at or after the given ID. Deletions before the stream's first entry do
+ * not count.
+ */
 export function hasGapBehind(stream: usize, ms: u64, seq: u64): bool {
   const deletedMs = Stream.deletedMs(stream);
   const deletedSeq = Stream.deletedSeq(stream);
@@ -15,7 +18,10 @@ export function hasGapBehind(stream: usize, ms: u64, seq: u64): bool {
   return !isIdBefore(deletedMs, deletedSeq, ms, seq);
 }
 
-/** How many entries were ever added up to an ID, if that can be told without counting. */
+/**
+ * Returns how many entries were ever added up to and including an ID, or UNKNOWN if the counters cannot
+ * determine it.
+ */
 export function estimateRead(stream: usize, ms: u64, seq: u64): i64 {
   const added = <i64>Stream.added(stream);
   if (added == 0) return 0;
@@ -32,7 +38,7 @@ export function estimateRead(stream: usize, ms: u64, seq: u64): i64 {
   return ms == firstMs && seq == firstSeq ? added - length + 1 : UNKNOWN;
 }
 
-/** How many entries a group has yet to read, once `knowsLag` has said that this can be told. */
+/** The number of entries that a group has not read yet. Valid only after `computeLag` has returned true. */
 export let lag: i64 = 0;
 
 export function knowsLag(stream: usize, group: usize): bool {

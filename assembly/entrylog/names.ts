@@ -1,12 +1,12 @@
-// What has a name and stands in the order of names: the groups of a stream and the consumers of a group, few of each. Their
-// addresses stand in one row.
+// A sorted array of pointers to named blocks, searched by binary search. It stores the groups of a stream and
+// the consumers of a group, which are expected to be few.
 //
-//   names (8 bytes)  | row u32, 0 = none | count u32 |
-//   a named block    | name's length u32 | its place in the block u32 | … | name |
+//   names (8 bytes)  | array u32 (0 if empty) | count u32 |
+//   named block      | name length u32 | name offset in the block u32 | … | name |
 import { Bytes, compare } from "../base/bytes";
 import { alloc, free, resize, sizeOf } from "../heap/heap";
 
-/** Where the last search by name ended. */
+/** Index of the name that `findName` last found, or its insertion position if it was not found. */
 export let nameIndex: u32 = 0;
 
 export abstract class Names {
@@ -33,7 +33,7 @@ export abstract class Name {
   }
 }
 
-/** The block of a name; 0 = there is none, and `nameIndex` is where it would stand. */
+/** Returns the block with the given name, or 0 if there is none. Sets `nameIndex`. */
 export function findName(names: usize, ptr: usize, length: u32): usize {
   let low: u32 = 0;
   let high = Names.count(names);
@@ -52,7 +52,7 @@ export function findName(names: usize, ptr: usize, length: u32): usize {
   return 0;
 }
 
-/** Lets the row grow when it is full; false = no memory. */
+/** Grows the array if it is full. Returns false if out of memory. */
 function hasRoomForOneMore(names: usize, count: u32): bool {
   const row = Names.row(names);
   const room: u32 = row == 0 ? 0 : sizeOf(row);
@@ -62,7 +62,11 @@ function hasRoomForOneMore(names: usize, count: u32): bool {
   return moved != 0;
 }
 
-/** A block of `bytes` zeros behind which a name stands, put where that was just not found; 0 = no memory, nothing changed. */
+/**
+ * Allocates a block of `bytes` zeroed bytes followed by the name, and inserts it at `nameIndex`. Must
+ * directly follow a failed `findName` for the same name. Returns the block, or 0 if out of memory (nothing is
+ * changed then).
+ */
 export function insertName(names: usize, ptr: usize, length: u32, bytes: u32): usize {
   const count = Names.count(names);
   const block = alloc(bytes + length);
@@ -82,7 +86,9 @@ export function insertName(names: usize, ptr: usize, length: u32, bytes: u32): u
   return block;
 }
 
-/** Takes out the name at an index and frees its block, whose contents are the caller's. */
+/**
+ * Removes the block at `index` and frees it. The caller must first release anything that the block points to.
+ */
 export function removeNameAt(names: usize, index: u32): void {
   const count = Names.count(names) - 1;
   free(Names.at(names, index));

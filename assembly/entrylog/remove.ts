@@ -1,4 +1,5 @@
-// Taking entries out of a stream: one by its ID, or all that are more than a length or older than an ID.
+// Removes entries from a stream: a single entry by ID (XDEL), or the oldest entries by length or minimum ID
+// (XTRIM).
 import { free } from "../heap/heap";
 import {
   Found,
@@ -27,7 +28,10 @@ import {
 } from "./idtree";
 import { Stream } from "./stream";
 
-/** Takes an entry out; false = there is none of this ID. What the stream says of its first ID is for the caller to mend. */
+/**
+ * Removes one entry. Returns false if the ID does not exist. The caller must update the stream's first ID
+ * (`updateFirstId`).
+ */
 export function removeEntry(stream: usize, ms: u64, seq: u64): bool {
   beginEntries(stream, ms, seq, ms, seq, false);
   if (!nextEntry()) return false;
@@ -47,24 +51,24 @@ export function removeEntry(stream: usize, ms: u64, seq: u64): bool {
   return true;
 }
 
-/** Finds the first entry anew. */
+/** Recomputes the stream's first ID from its entries. */
 export function renewFirst(stream: usize): void {
   if (Stream.length(stream) == 0) return Stream.setFirst(stream, 0, 0);
   beginAll(stream);
   if (nextEntry()) Stream.setFirst(stream, Found.ms, Found.seq);
 }
 
-/** What is trimmed to: a length, or an ID, which is the first that may stay. */
+/** The current trim target: a maximum length (MAXLEN), or the smallest ID to keep (MINID). */
 let toLength: bool = false;
 let mostLength: u64 = 0;
 let leastMs: u64 = 0;
 let leastSeq: u64 = 0;
 
 /**
- * Takes the oldest entries out until `length` are left.
- * @param wholeOnly only whole listpacks go
- * @param limit entries at most, 0 = any number
- * @returns how many went
+ * Removes the oldest entries until `length` remain.
+ * @param wholeOnly if true, removes only whole listpacks (approximate trimming)
+ * @param limit the maximum number of entries to remove; 0 means no limit
+ * @returns the number of entries removed
  */
 export function trimToLength(stream: usize, length: u64, wholeOnly: bool, limit: u64): u64 {
   toLength = true;
@@ -74,7 +78,8 @@ export function trimToLength(stream: usize, length: u64, wholeOnly: bool, limit:
   const surplus = had - length;
   const index = Stream.index(stream);
   const isLimited = limit != 0 && limit < surplus;
-  // Where the listpacks that stay begin: the one in which the surplus ends stays unless it ends there, too.
+  // Find the first listpack to keep. The listpack that contains the last surplus entry is kept, unless that
+  // entry is also its last.
   const cell = seekWeight(index, <u32>min<u64>(isLimited ? limit + 1 : surplus, u32.MAX_VALUE));
   assert(cell != 0, "a stream's listpacks have fewer entries than it");
   const endsThere = !isLimited && <u64>weightBefore + IdCell.weight(cell) == surplus;
@@ -84,7 +89,10 @@ export function trimToLength(stream: usize, length: u64, wholeOnly: bool, limit:
   return finishTrim(stream, gone, wholeOnly || isLimited);
 }
 
-/** As `trimToLength`, of all entries before an ID. */
+/**
+ * Removes the entries whose ID is smaller than the given ID. The other parameters and the result are as in
+ * `trimToLength`.
+ */
 export function trimToId(stream: usize, ms: u64, seq: u64, wholeOnly: bool, limit: u64): u64 {
   toLength = false;
   leastMs = ms;
@@ -93,7 +101,8 @@ export function trimToId(stream: usize, ms: u64, seq: u64, wholeOnly: bool, limi
   if (Stream.isMixed(stream)) return trimOneByOne(stream, wholeOnly, limit);
   const cell = seekUpTo(index, ms, seq);
   if (cell == 0) return finishTrim(stream, 0, wholeOnly);
-  // All listpacks before the one in which the ID stands or would go, and that one as well if its last entry is older.
+  // Drop all listpacks before the one that covers the ID. Drop that one too if its last entry is smaller than
+  // the ID.
   readLastEntry(cell);
   const isWhole = isIdBefore(Found.ms, Found.seq, ms, seq) && nextCell(index) == 0;
   const gone = isWhole ? Stream.length(stream) : weightBeforeFound(index);
@@ -108,7 +117,10 @@ export function trimToId(stream: usize, ms: u64, seq: u64, wholeOnly: bool, limi
   return finishTrim(stream, gone, wholeOnly);
 }
 
-/** As `trimToId` of a stream whose order says nothing of deleted entries: its first listpack goes while its last entry is older. */
+/**
+ * Implements `trimToId` for an unordered stream, where the index cannot locate the cut. Drops the first
+ * listpack repeatedly, as long as its last entry is smaller than the target ID.
+ */
 function trimOneByOne(stream: usize, wholeOnly: bool, limit: u64): u64 {
   const index = Stream.index(stream);
   let gone: u64 = 0;
@@ -125,7 +137,10 @@ function trimOneByOne(stream: usize, wholeOnly: bool, limit: u64): u64 {
   return finishTrim(stream, gone, wholeOnly);
 }
 
-/** Whole listpacks with `gone` entries have gone; goes on in the first that is left. */
+/**
+ * Completes a trim after whole listpacks with `removed` entries have been dropped. Unless `isDone`, also
+ * trims inside the first remaining listpack. Returns the total number of entries removed.
+ */
 function finishTrim(stream: usize, gone: u64, isDone: bool): u64 {
   Stream.setLength(stream, Stream.length(stream) - gone);
   const more = isDone ? 0 : trimFirst(stream);
@@ -133,7 +148,7 @@ function finishTrim(stream: usize, gone: u64, isDone: bool): u64 {
   return gone + more;
 }
 
-/** Flags entries of the first listpack as deleted; returns how many. */
+/** Flags entries of the first listpack as deleted until the trim target is reached. Returns their number. */
 function trimFirst(stream: usize): u32 {
   const index = Stream.index(stream);
   if (endCell(index, true) == 0) return 0;

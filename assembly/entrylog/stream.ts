@@ -1,21 +1,26 @@
-// What a stream is known by, which is its value in the entry; and what its consumer groups and their consumers are.
+// Memory layouts of a stream, its consumer groups and their consumers. The stream header is stored as the
+// value of the key's entry. "ID tree" refers to idtree.ts, "names" to names.ts, and PEL is a pending entries
+// list.
 //
 //   stream (88 bytes):
-//     | index: tree of IDs, 12 bytes | groups: names, 8 bytes | is mixed u32 | length u64 |
-//     | last ID 16 | first ID 16 | greatest ID deleted by XDEL 16 | entries ever added u64 |
+//     | index: ID tree, 12 bytes | groups: names, 8 bytes | unordered u32 | length u64 |
+//     | last ID, 16 bytes | first ID, 16 bytes | greatest ID deleted by XDEL, 16 bytes | entries added u64 |
 //
-//     index: of each listpack its first ID, its address, and how many entries it has that are not deleted
-//     is mixed: an entry may have a smaller ID than one before it, which is deleted: XSETID can bring that about
+//     index:      maps the first ID of each listpack to its address and its number of live entries
+//     unordered:  set once XSETID has lowered the last ID; an entry may then follow a deleted entry with a greater ID
 //
-//   group (64 bytes and its name):
-//     | name's length u32 | its place u32 | last ID delivered 16 | entries read i64, -1 = not known |
-//     | pending: tree of IDs, 12 bytes | consumers: names, 8 bytes | request u32 | unused u64 | name |
-//     request: the number of the last XREADGROUP that named it
-//     pending: | ID | delivered at, unix milliseconds i64 | deliveries u64 | consumer u32 |
+//   group (64 bytes plus the name):
+//     | name length u32 | name offset u32 | last delivered ID, 16 bytes | entries read i64 (-1 if unknown) |
+//     | PEL: ID tree, 12 bytes | consumers: names, 8 bytes | request u32 | unused u64 | name |
 //
-//   consumer (32 bytes and its name):
-//     | name's length u32 | its place u32 | seen at, unix milliseconds i64 | pending: tree of IDs, 12 bytes | twin u32 | name |
-//     twin: its copy, while the group is copied
+//     request:    sequence number of the last XREADGROUP request that named the group
+//     PEL cell:   | ID | delivery time i64 (Unix ms) | delivery count u64 | consumer u32 |
+//
+//   consumer (32 bytes plus the name):
+//     | name length u32 | name offset u32 | seen time i64 (Unix ms) | PEL: ID tree, 12 bytes | clone u32 |
+//     name |
+//
+//     clone:      address of this consumer's copy; valid only while the group is being copied
 import { IdTree } from "./idtree";
 import { LEADING } from "./idrelease";
 
@@ -28,11 +33,11 @@ const FIRST: usize = 48;
 const DELETED: usize = 64;
 const ADDED: usize = 80;
 
-/** Bytes behind the ID of a cell of what is pending in a group. */
+/** Payload size in bytes of a cell in a group's PEL. */
 export const PENDING: u32 = 20;
 
 export abstract class Stream {
-  /** Makes the STREAM_BYTES at `stream` a stream without entries. */
+  /** Initializes the STREAM_BYTES at `stream` as an empty stream. */
   static init(stream: usize): void {
     memory.fill(stream, 0, STREAM_BYTES);
     IdTree.init(stream, LEADING);
@@ -160,7 +165,7 @@ export abstract class Consumer {
   }
 }
 
-/** What a group says of an ID that is pending; `cell` is one of its tree. */
+/** Accessors for a cell in a group's PEL. */
 export abstract class Pending {
   @inline static deliveredAt(cell: usize): i64 {
     return load<i64>(cell, 16);

@@ -1,8 +1,9 @@
-// Places on the earth as numbers. The map is halved `step` times both ways, which makes cells; a cell's number has a bit of its
-// latitude and one of its longitude by turns, so that neighbours mostly have numbers close to each other. A member's score is
-// the number of its cell at the finest step, 26 times both ways, 52 bits.
+// Geohash encoding of coordinates. At precision `step`, the map is halved `step` times along each axis, which
+// gives a grid of cells. A cell's number interleaves the bits of its latitude and longitude indexes, so
+// nearby cells usually have similar numbers. A member's sorted-set score is its cell number at the finest
+// precision: 26 steps, 52 bits.
 //
-// The map ends at 85.05112878 degrees: it is that of the Mercator projection.
+// Latitudes are limited to ±85.05112878 degrees, the range of the Web Mercator projection.
 export const FINEST: u32 = 26;
 export const MOST_LONGITUDE: f64 = 180;
 export const MOST_LATITUDE: f64 = 85.05112878;
@@ -10,16 +11,19 @@ export const MOST_LATITUDE: f64 = 85.05112878;
 const LATITUDE_BITS: u64 = 0x5555555555555555;
 const LONGITUDE_BITS: u64 = 0xaaaaaaaaaaaaaaaa;
 
-/** The middle of the place decoded last. */
+/** The coordinates that `decodeScore` decoded last, in degrees. */
 export let longitude: f64 = 0;
 export let latitude: f64 = 0;
 
-/** @param x longitude @param y latitude */
+/** Returns true if longitude `x` and latitude `y` are within the supported range. */
 export function isOnMap(x: f64, y: f64): bool {
   return abs(x) <= MOST_LONGITUDE && abs(y) <= MOST_LATITUDE;
 }
 
-/** The cell of longitude x and latitude y, on a map that ends at `mostLatitude`. */
+/**
+ * Returns the cell that contains longitude `x` and latitude `y`, on a grid that spans latitudes up to
+ * ±`maxLatitude`.
+ */
 export function cellOf(x: f64, y: f64, step: u32, mostLatitude: f64): u64 {
   const parts = <f64>((<u64>1) << step);
   const up = (y + mostLatitude) / (mostLatitude + mostLatitude);
@@ -27,20 +31,23 @@ export function cellOf(x: f64, y: f64, step: u32, mostLatitude: f64): u64 {
   return spread(<u32>(up * parts)) | (spread(<u32>(right * parts)) << 1);
 }
 
-/** A score as the number of a cell; what is none becomes what C makes of it on x86. */
+/**
+ * Converts a score to a cell number. Out-of-range scores give the same result as a C cast to an unsigned
+ * 64-bit integer on x86.
+ */
 export function cellOfScore(score: f64): u64 {
   if (abs(score) < 9223372036854775808.0) return <u64>(<i64>score);
   return score > 0 && score < 18446744073709551616.0 ? <u64>score : score > 0 ? 0 : 1 << 63;
 }
 
-/** Finds the middle of the place a score stands for. */
+/** Sets `longitude` and `latitude` to the centre of the cell that a score encodes. */
 export function decodeScore(score: f64): void {
   Area.read(cellOfScore(score), FINEST);
   longitude = max(-MOST_LONGITUDE, min(MOST_LONGITUDE, (Area.west + Area.east) / 2));
   latitude = max(-MOST_LATITUDE, min(MOST_LATITUDE, (Area.south + Area.north) / 2));
 }
 
-/** Where the cell read last begins and ends. */
+/** Bounding box, in degrees, of the cell last passed to `read`. */
 export abstract class Area {
   static west: f64 = 0;
   static east: f64 = 0;
@@ -58,8 +65,9 @@ export abstract class Area {
 }
 
 /**
- * The cell so many to the east and to the north, -1 to 1 each; beyond an edge of the map the other one comes. A place right at
- * the eastern or northern edge is in a cell behind the last, and stays there as long as nothing moves that way.
+ * Returns the adjacent cell at offset (`east`, `north`), each from -1 to 1, wrapping around at the edges of
+ * the map. A point exactly on the eastern or northern edge has an index one past the last cell. That index is
+ * kept if the offset on its axis is 0.
  */
 export function neighbour(cell: u64, step: u32, east: i32, north: i32): u64 {
   const shift = 64 - step * 2;
@@ -71,12 +79,15 @@ export function neighbour(cell: u64, step: u32, east: i32, north: i32): u64 {
   );
 }
 
-/** One of the two numbers in a cell's, one higher or lower: the bits between are filled so that a carry passes them. */
+/**
+ * Adds 1 or -1 to one of the two interleaved indexes, selected by the mask `own`. The other index's bits are
+ * filled in so that a carry or borrow propagates across them.
+ */
 function move(cell: u64, own: u64, others: u64, by: i32): u64 {
   return (by > 0 ? (cell & own) + (others + 1) : ((cell & own) | others) - (others + 1)) & own;
 }
 
-/** Puts a 0 before each bit. */
+/** Spreads 32 bits over the even bit positions of a u64. */
 function spread(value: u32): u64 {
   let bits: u64 = value;
   bits = (bits | (bits << 16)) & 0x0000ffff0000ffff;
@@ -86,7 +97,7 @@ function spread(value: u32): u64 {
   return (bits | (bits << 1)) & LATITUDE_BITS;
 }
 
-/** Takes every second bit, the lowest first. */
+/** Extracts the even bits of a u64. Inverse of `spread`. */
 function gather(value: u64): u32 {
   let bits = value & LATITUDE_BITS;
   bits = (bits | (bits >> 1)) & 0x3333333333333333;

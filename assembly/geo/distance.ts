@@ -1,5 +1,5 @@
-// Distances on a sphere of the earth's mean radius, by the haversine formula. Its steps are those of redis-server, so that
-// the last digits are the same.
+// Great-circle distances by the haversine formula. The Earth's radius and the order of floating-point
+// operations match redis-server, so results agree to the last digit.
 export const EARTH_RADIUS_M: f64 = 6372797.560856;
 const RADIAN: f64 = Math.PI / 180;
 
@@ -11,7 +11,7 @@ export function degrees(angle: f64): f64 {
   return angle / RADIAN;
 }
 
-/** Metres between two places. */
+/** Returns the distance in metres between two points given in degrees. */
 export function distance(longitude1: f64, latitude1: f64, longitude2: f64, latitude2: f64): f64 {
   const v = Math.sin((radians(longitude2) - radians(longitude1)) / 2);
   if (v == 0) return meridianDistance(latitude1, latitude2);
@@ -22,7 +22,7 @@ export function distance(longitude1: f64, latitude1: f64, longitude2: f64, latit
   return 2.0 * EARTH_RADIUS_M * Math.asin(sqrt(a));
 }
 
-/** Metres between two places of the same longitude. */
+/** Returns the distance in metres between two points with the same longitude. */
 export function meridianDistance(latitude1: f64, latitude2: f64): f64 {
   return EARTH_RADIUS_M * abs(radians(latitude2) - radians(latitude1));
 }

@@ -1,4 +1,5 @@
-// GEOADD, GEODIST, GEOHASH and GEOPOS: members of a sorted set as places.
+// GEOADD, GEODIST, GEOHASH and GEOPOS. A geospatial index is a sorted set whose scores are geohashes
+// (cells.ts).
 import {
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
@@ -22,7 +23,11 @@ import { placeLatitude, placeLongitude, readPlace, readUnit, unit } from "./requ
 
 const SCORE_ROOM: u32 = 20;
 
-/** GEOADD key [NX | XX] [CH] longitude latitude member …: ZADD with the scores of the places, which is what replicas are told. */
+/**
+ * GEOADD key [NX | XX] [CH] longitude latitude member …
+ *
+ * Runs and is propagated as a ZADD with the encoded scores.
+ */
 export function geoadd(): i32 {
   let first: u32 = 2;
   let isNew = false;
@@ -43,7 +48,10 @@ export function geoadd(): i32 {
   return done;
 }
 
-/** Writes the argv table of a ZADD, its scores from `text` on; returns 0 or a REFUSED_ code. */
+/**
+ * Builds the argv table of the equivalent ZADD, and writes the scores as text starting at `text`. Returns 0
+ * or a REFUSED_ code.
+ */
 function writePairs(argv: usize, first: u32, text: usize): i32 {
   memory.copy(argv, load<u32>(STATE_ARGV), first * 8);
   let to = argv + first * 8;
@@ -59,7 +67,7 @@ function writePairs(argv: usize, first: u32, text: usize): i32 {
   return 0;
 }
 
-/** Runs ZADD with other arguments than the request's, and writes them down for replicas. */
+/** Runs ZADD with `argv` in place of the request's arguments, and records that ZADD for propagation. */
 function addPairs(argv: usize, count: u32): i32 {
   let length: u32 = RECORD_HEAD * (count + 1);
   for (let i: u32 = 1; i < count; i++) length += load<u32>(argv + i * 8, 4);
@@ -117,7 +125,7 @@ export function geopos(): i32 {
   return 0;
 }
 
-/** The alphabet of geohash.org, where five bits are a letter. */
+/** The standard geohash base32 alphabet: five bits per character. */
 const LETTERS = "0123456789bcdefghjkmnpqrstuvwxyz";
 const HASH_LETTERS: u32 = 11;
 const HASH: usize = memory.data(16);
@@ -134,7 +142,8 @@ export function geohash(): i32 {
       replyNull();
       continue;
     }
-    // Elsewhere the map goes up to the poles. Its 52 bits are ten letters; the eleventh is 0.
+    // Standard geohashes span latitudes up to ±90, so re-encode the point. The 52 bits fill ten characters;
+    // the eleventh is always "0".
     const cell = cellOf(longitude, latitude, FINEST, 90);
     for (let n: u32 = 0; n < HASH_LETTERS; n++) {
       const letter = n == HASH_LETTERS - 1 ? 0 : (<u32>(cell >> (47 - n * 5))) & 31;
@@ -145,7 +154,10 @@ export function geohash(): i32 {
   return 0;
 }
 
-/** Decodes the place of the member an argument names; false = it is not there. */
+/**
+ * Sets `longitude` and `latitude` to the position of the member named by argument `index`. Returns false if
+ * the member does not exist.
+ */
 function findPlace(zset: usize, index: u32): bool {
   Zset.open(zset);
   if (!findScore(Args.ptr(index), Args.length(index))) return false;

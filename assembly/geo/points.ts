@@ -1,18 +1,19 @@
-// Members that a search has found, until they are put in order and shown.
+// Temporary array of the matches of a geospatial search, and its sorting by distance. Each match is a 24-byte
+// point:
 //
-//   | distance f64, metres | score f64 | rank in the sorted set u32 | unused u32 |
+//   | distance f64 (metres) | score f64 | rank in the sorted set u32 | unused u32 |
 import { alloc, free, resize, sizeOf } from "../heap/heap";
 
 const POINT: u32 = 24;
 const FIRST_ROOM: u32 = 64 * POINT;
-/** Fewer are put in order by insertion. */
+/** Ranges with fewer points than this use insertion sort. */
 const FEW: u32 = 7;
 const MANY: u32 = 40;
 const SPARE: usize = memory.data(24);
 
 let points: usize = 0;
 let count: u32 = 0;
-/** 1 = the nearest comes first, -1 = the farthest. */
+/** Sort direction: 1 for nearest first, -1 for farthest first. */
 let direction: i32 = 1;
 
 export abstract class Points {
@@ -39,7 +40,10 @@ export abstract class Points {
   @inline static at(index: u32): usize {
     return points + index * POINT;
   }
-  /** Which of two comes first: below 0, 0 or above 0. */
+  /**
+   * Returns a negative number if point `a` sorts before point `b`, 0 if they tie, and a positive number
+   * otherwise.
+   */
   @inline static compare(a: u32, b: u32): i32 {
     const one = Points.distance(a);
     const other = Points.distance(b);
@@ -56,7 +60,7 @@ export abstract class Points {
   }
 }
 
-/** False = no memory. */
+/** Appends a point. Returns false if out of memory. */
 export function addPoint(distance: f64, score: f64, rank: u32): bool {
   const size = count * POINT;
   if (size + POINT > sizeOf(points)) {
@@ -71,7 +75,10 @@ export function addPoint(distance: f64, score: f64, rank: u32): bool {
   return true;
 }
 
-/** Puts the first `wanted` points in order, by distance; false = no memory. */
+/**
+ * Sorts by distance so that at least the first `wanted` points are in their final order. Returns false if out
+ * of memory.
+ */
 export function sortPoints(wanted: u32, isDescending: bool): bool {
   direction = isDescending ? -1 : 1;
   if (wanted == count) return mergeSort();
@@ -79,7 +86,7 @@ export function sortPoints(wanted: u32, isDescending: bool): bool {
   return true;
 }
 
-/** Points of the same distance keep their order. */
+/** Stable merge sort: points with equal distances keep their order. Returns false if out of memory. */
 function mergeSort(): bool {
   const other = alloc(max(count, 1) * POINT);
   if (other == 0) return false;
@@ -104,9 +111,9 @@ function mergeSort(): bool {
 }
 
 /**
- * Quicksort of `length` points from `from` on, which leaves out parts where none of the first `wanted` can be. Bentley and
- * McIlroy's, from "Engineering a sort function", step by step: points of the same distance must come to stand as redis-server
- * has them.
+ * Partial quicksort of `length` points starting at `from`. Skips partitions that lie beyond the first
+ * `wanted` points. Follows Bentley and McIlroy's "Engineering a sort function" step by step, so that points
+ * with equal distances end up in the same order as in redis-server.
  */
 function sortPart(from: u32, length: u32, wanted: u32): void {
   let start = from;
@@ -115,7 +122,7 @@ function sortPart(from: u32, length: u32, wanted: u32): void {
     if (size < FEW) return sortFew(start, size);
     Points.swap(start, pivotOf(start, size));
     const end = start + size;
-    // Those equal to the pivot gather at both ends: [start, a) and (d, end).
+    // Points equal to the pivot collect at both ends: [start, a) and (d, end).
     let a = start + 1;
     let b = a;
     let c = end - 1;
@@ -148,7 +155,7 @@ function sortFew(from: u32, length: u32): void {
     for (let at = i; at > from && Points.compare(at - 1, at) > 0; at--) Points.swap(at, at - 1);
 }
 
-/** Exchanges the first points from `from` on with the last before `end`. */
+/** Swaps the `length` points starting at `from` with the `length` points before `end`. */
 function swapRuns(from: u32, end: u32, length: u32): void {
   for (let i: u32 = 0; i < length; i++) Points.swap(from + i, end - length + i);
 }

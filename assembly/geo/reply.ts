@@ -1,4 +1,5 @@
-// Distances and coordinates as Redis prints them. Reserved before: GEO_ROOM for each.
+// Writes distances and coordinates to the reply in Redis's format. The caller must reserve GEO_ROOM bytes for
+// each value.
 import { STATE_PROTOCOL } from "../abi";
 import { multiply, productHigh } from "../base/wide";
 import { render } from "../base/integers";
@@ -9,13 +10,13 @@ const TEXT: usize = memory.data(32);
 const PLACES: u32 = 17;
 const POWER: u64 = 100000000000000000;
 
-/** With four decimals. */
+/** Replies with a distance as a bulk string with four decimals. */
 export function replyDistance(value: f64): void {
   const scaled = <u64>nearest(value * 10000);
   replyBulk(TEXT, writeFixed(scaled, 10000, 4));
 }
 
-/** A whole number of so many parts of one, as a decimal; returns its length. */
+/** Writes `value / scale` to TEXT with `decimals` digits after the point. Returns the length. */
 function writeFixed(value: u64, parts: u64, places: u32): u32 {
   let at = TEXT + render(value / parts, TEXT);
   store<u8>(at++, 0x2e);
@@ -27,11 +28,15 @@ function writeFixed(value: u64, parts: u64, places: u32): u32 {
   return <u32>(at + places - TEXT);
 }
 
-/** With up to 17 decimals; a bulk string, or in RESP3 a double. Up to 180 either way. */
+/**
+ * Replies with a coordinate between -180 and 180, with up to 17 decimals: a bulk string in RESP2, a double in
+ * RESP3.
+ */
 export function replyCoordinate(value: f64): void {
   const bits = reinterpret<u64>(value);
   const exponent = <i32>((bits >> 52) & 0x7ff);
-  // The number is a mantissa by a power of two: mantissa * 10^17 takes 110 bits, and is shifted to a whole number.
+  // The value is mantissa * 2^(exponent - 1075). Compute mantissa * 10^17 exactly (110 bits), then shift and
+  // round it to an integer.
   const low = multiply((bits & 0xfffffffffffff) | 0x10000000000000, POWER);
   const digits = roundShifted(productHigh, low, 1075 - exponent);
   const sign = u32(value < 0 && digits != 0);
@@ -52,11 +57,14 @@ export function replyCoordinate(value: f64): void {
   Reply.setEnd(at + length + 3);
 }
 
-/** (high, low) / 2^by, halves to the even number; `by` is at least 45, and what is left fits 64 bits. */
+/**
+ * Divides the 128-bit number (high, low) by 2^by, rounding half to even. `by` must be at least 45, and the
+ * result must fit in 64 bits.
+ */
 function roundShifted(high: u64, low: u64, by: i32): u64 {
   if (by > 127) return 0;
   let whole: u64 = 0;
-  let rest: u64 = 0; // what is cut off, its first bit the highest
+  let rest: u64 = 0; // the discarded bits, left-aligned
   let isMore = false;
   if (by < 64) {
     whole = (high << (64 - by)) | (low >> by);

@@ -1,4 +1,5 @@
-// Numbers, units and places among the arguments of a request. Each reader returns 0 or a REFUSED_ code.
+// Argument parsing for the geospatial commands: coordinates, units and search shapes. Each `read…` function
+// starts at argument `index` and returns 0 or a REFUSED_ code.
 import {
   REFUSED_GEO_BOX_NEGATIVE,
   REFUSED_GEO_HEIGHT,
@@ -16,9 +17,9 @@ import { findScore, foundScore } from "../zset/zset";
 import { decodeScore, isOnMap, latitude, longitude } from "./cells";
 import { Shape } from "./shape";
 
-/** Metres of the unit read last. */
+/** The unit that `readUnit` parsed last, in metres. */
 export let unit: f64 = 1;
-/** The place read last. */
+/** The coordinates that `readCoordinates` parsed last. */
 export let placeLongitude: f64 = 0;
 export let placeLatitude: f64 = 0;
 
@@ -26,7 +27,7 @@ function isNumber(index: u32): bool {
   return parseDouble(Args.ptr(index), Args.length(index));
 }
 
-/** Longitude and latitude, at an argument and the one behind it. */
+/** Parses a longitude followed by a latitude. */
 export function readPlace(index: u32): i32 {
   if (!isNumber(index)) return REFUSED_NOT_FLOAT;
   placeLongitude = parsedDouble;
@@ -44,7 +45,7 @@ export function readUnit(index: u32): i32 {
   return 0;
 }
 
-/** The centre of the search, as a place. */
+/** Parses a longitude and a latitude, and makes them the centre of the search. */
 export function readCentre(index: u32): i32 {
   const refused = readPlace(index);
   Shape.longitude = placeLongitude;
@@ -52,7 +53,7 @@ export function readCentre(index: u32): i32 {
   return refused;
 }
 
-/** The centre of the search, as a member of the open sorted set. */
+/** Makes a member of the open sorted set (`Zset.open`) the centre of the search. */
 export function readCentreMember(index: u32): i32 {
   if (!findScore(Args.ptr(index), Args.length(index))) return REFUSED_GEO_MEMBER;
   decodeScore(foundScore);
@@ -61,7 +62,7 @@ export function readCentreMember(index: u32): i32 {
   return 0;
 }
 
-/** A radius and its unit. */
+/** Parses a radius and its unit into `Shape`. */
 export function readCircle(index: u32): i32 {
   if (!isNumber(index)) return REFUSED_GEO_RADIUS;
   if (parsedDouble < 0) return REFUSED_GEO_RADIUS_NEGATIVE;
@@ -70,7 +71,7 @@ export function readCircle(index: u32): i32 {
   return readShapeUnit(index + 1);
 }
 
-/** Width, height and their unit. */
+/** Parses a width, a height and their unit into `Shape`. */
 export function readBox(index: u32): i32 {
   if (!isNumber(index)) return REFUSED_GEO_WIDTH;
   Shape.width = parsedDouble;

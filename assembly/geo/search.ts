@@ -1,7 +1,8 @@
-// GEOSEARCH and GEOSEARCHSTORE, and the older GEORADIUS and GEORADIUSBYMEMBER: members within a circle or a box.
+// GEOSEARCH, GEOSEARCHSTORE, GEORADIUS and GEORADIUSBYMEMBER: find the members within a circle or a box.
 //
-// The map is parted into cells about as large as the shape. The cell of its centre and the eight around it cover it, and the
-// members of a cell stand together in the sorted set, since the cell's number begins theirs.
+// The search picks a geohash precision whose cells are about as large as the shape, so the cell of the centre
+// and its eight neighbours cover the shape. A cell's number is a prefix of its members' scores, so each cell
+// is one contiguous score range of the sorted set.
 import {
   EVENT_GEORADIUSSTORE,
   EVENT_GEOSEARCHSTORE,
@@ -38,7 +39,7 @@ import { GEO_ROOM, replyCoordinate, replyDistance } from "./reply";
 import { readBox, readCentre, readCentreMember, readCircle } from "./request";
 import { NO_CELL, SEARCHED, Shape, coverShape, distanceWithin, searchedCell } from "./shape";
 
-/** What a command takes besides the options of all. */
+/** Command flags: uses the GEOSEARCH syntax; can store its result. */
 const IS_SEARCH: u32 = 1;
 const STORES: u32 = 2;
 
@@ -46,7 +47,7 @@ const UNSORTED: u32 = 0;
 const ASCENDING: u32 = 1;
 const DESCENDING: u32 = 2;
 
-// The options of the request at hand.
+// Options of the current request.
 let withDistance: bool = false;
 let withHash: bool = false;
 let withPlace: bool = false;
@@ -54,9 +55,9 @@ let hasCentre: bool = false;
 let hasShape: bool = false;
 let isAny: bool = false;
 let order: u32 = UNSORTED;
-/** How many are wanted; 0 = all. */
+/** The COUNT option; 0 means no limit. */
 let limit: i64 = 0;
-/** The argument that names where the result goes; 0 = it is the reply. */
+/** Argument index of the destination key, or 0 if the result is sent as the reply. */
 let target: u32 = 0;
 let isDistanceStored: bool = false;
 
@@ -89,9 +90,11 @@ export function georadiusbymemberRo(): i32 {
 }
 
 /**
- * @param source which argument names the sorted set
- * @param radius where radius and unit stand, behind the centre; 0 = they are among the options
- * @param options where these begin
+ * Implements all geospatial search commands.
+ * @param source argument index of the sorted set's key
+ * @param radius argument index of the radius, which follows the centre; 0 if the shape is given by options
+ * (GEOSEARCH)
+ * @param options argument index of the first option
  */
 function search(source: u32, radius: u32, options: u32, takes: u32): i32 {
   const zset = lookupRead(
@@ -116,9 +119,9 @@ function search(source: u32, radius: u32, options: u32, takes: u32): i32 {
   return done;
 }
 
-/** Centre and radius where GEORADIUS and its kin have them. */
+/** Parses the positional centre and radius of GEORADIUS and GEORADIUSBYMEMBER. */
 function readOldForm(zset: usize, radius: u32): i32 {
-  // Without a key nobody looks what stands there, where it is a member.
+  // GEORADIUSBYMEMBER on a missing key does not validate the member or the radius.
   if (radius == 3 && zset == 0) return 0;
   const refused = radius == 3 ? readCentreMember(2) : readCentre(2);
   return refused < 0 ? refused : readCircle(radius);
@@ -183,18 +186,22 @@ function checkOptions(takes: u32): i32 {
   if (!hasCentre) return REFUSED_GEO_CENTRE;
   if (!hasShape) return REFUSED_GEO_SHAPE;
   if (isAny && limit == 0) return REFUSED_GEO_ANY;
-  // The nearest are wanted, unless any will do.
+  // COUNT without ANY must return the nearest matches, so it implies ASC.
   if (limit != 0 && order == UNSORTED && !isAny) order = ASCENDING;
   return 0;
 }
 
-/** Finds what is in the shape, in order; returns how many are wanted of it, -1 = no memory. */
+/**
+ * Collects the members inside the shape and sorts them if requested. Returns how many to output, or -1 if out
+ * of memory.
+ */
 function findPoints(): i64 {
   coverShape();
   let last: u64 = NO_CELL;
   for (let i: u32 = 0; i < SEARCHED; i++) {
     const cell = searchedCell(i);
-    // Of cells that are half the map neighbours are the same. (The first one counts for none, as in redis-server.)
+    // At very coarse precision, different neighbours can be the same cell, so skip repeats. As in
+    // redis-server, the centre cell is not part of this check.
     if (cell == NO_CELL || cell == last) continue;
     if (hasEnough()) break;
     if (!searchCell(cell)) return -1;
@@ -210,7 +217,7 @@ function hasEnough(): bool {
   return isAny && Points.count() != 0 && <i64>Points.count() >= limit;
 }
 
-/** Adds members of a cell that are in the shape; false = no memory. */
+/** Adds the members of a cell that are inside the shape to `Points`. Returns false if out of memory. */
 function searchCell(cell: u64): bool {
   const shift = (FINEST - Shape.step) * 2;
   const end = <f64>((cell + 1) << shift);
@@ -229,7 +236,7 @@ function searchCell(cell: u64): bool {
   return true;
 }
 
-/** Shows or stores the first `count` points. */
+/** Replies with the first `count` points, or stores them in the destination key. */
 function finish(count: u32, takes: u32): i32 {
   if (target == 0) return replyPoints(count);
   Result.begin();
@@ -243,7 +250,7 @@ function finish(count: u32, takes: u32): i32 {
   }
   const event = (takes & IS_SEARCH) != 0 ? EVENT_GEOSEARCHSTORE : EVENT_GEORADIUSSTORE;
   const changes = storeResult(event, target);
-  return changes > 0 ? max(changes, <i32>count) : changes; // each member counts, unlike in other stores
+  return changes > 0 ? max(changes, <i32>count) : changes; // unlike other stores, counts one change per member
 }
 
 function replyPoints(count: u32): i32 {

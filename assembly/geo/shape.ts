@@ -1,10 +1,11 @@
-// What is searched: a circle or a box around a centre, and the cells that cover it.
+// The area of a geospatial search (a circle or a box around a centre), and the choice of geohash cells that
+// cover it.
 import { Area, FINEST, MOST_LATITUDE, cellOf, decodeScore, latitude, longitude, neighbour } from "./cells";
 import { EARTH_RADIUS_M, degrees, distance, meridianDistance, radians } from "./distance";
 
-/** Half of the map's width, metres. */
+/** Half the width of the Mercator map, in metres. */
 const MAP_M: f64 = 20037726.37;
-/** The cell of the centre, and those around it in the order they are searched: steps to the east and to the north. */
+/** (east, north) offsets of the centre cell and its eight neighbours, in search order. */
 
 const AROUND: usize = memory.data<i8>([0, 0, 0, 1, 0, -1, 1, 0, -1, 0, 1, 1, -1, 1, 1, -1, -1, -1]);
 
@@ -12,15 +13,15 @@ export abstract class Shape {
   static longitude: f64 = 0;
   static latitude: f64 = 0;
   static isBox: bool = false;
-  /** In the unit below. */
+  /** Dimensions of the shape, in multiples of `unit`. */
   static radius: f64 = 0;
   static width: f64 = 0;
   static height: f64 = 0;
-  /** Metres. */
+  /** The request's unit of length, in metres. */
   static unit: f64 = 1;
-  /** How finely the map is parted for the search. */
+  /** Geohash precision of the search, in bits per axis. */
   static step: u32 = 0;
-  /** The cell of the centre. */
+  /** The cell that contains the centre. */
   static cell: u64 = 0;
 
   static reset(): void {
@@ -35,7 +36,10 @@ let isNorthUseless: bool = false;
 let isWestUseless: bool = false;
 let isEastUseless: bool = false;
 
-/** How far the place of a score is from the centre, metres; -1 = it is not in the shape. */
+/**
+ * Returns the distance in metres from the centre to the point that a score encodes, or -1 if the point is
+ * outside the shape.
+ */
 export function distanceWithin(score: f64): f64 {
   decodeScore(score);
   if (!Shape.isBox) {
@@ -47,12 +51,15 @@ export function distanceWithin(score: f64): f64 {
   return distance(Shape.longitude, Shape.latitude, longitude, latitude);
 }
 
-/** Chooses cells as small as can be so that the centre's and those around it cover the shape. */
+/**
+ * Chooses a precision at which the centre cell and its neighbours cover the shape, and marks the neighbours
+ * that need not be searched.
+ */
 export function coverShape(): void {
   const halfHeight = Shape.unit * (Shape.isBox ? Shape.height / 2 : Shape.radius);
   const halfWidth = Shape.unit * (Shape.isBox ? Shape.width / 2 : Shape.radius);
   const up = degrees(halfHeight / EARTH_RADIUS_M);
-  // A degree of longitude is shortest where the shape comes closest to a pole.
+  // A degree of longitude is shortest at the shape's edge nearest to a pole, so use that latitude.
   const nearPole = Shape.latitude < 0 ? Shape.latitude - up : Shape.latitude + up;
   const right = degrees(halfWidth / EARTH_RADIUS_M / Math.cos(radians(nearPole)));
   const west = Shape.longitude - right;
@@ -78,7 +85,7 @@ function setCell(): void {
   Shape.cell = cellOf(Shape.longitude, Shape.latitude, Shape.step, MOST_LATITUDE);
 }
 
-/** Whether the cells around the centre's reach as far as the shape. */
+/** Returns true if the neighbours of the centre cell reach the given bounds on all four sides. */
 function isCovered(west: f64, east: f64, south: f64, north: f64): bool {
   const cell = Shape.cell;
   const step = Shape.step;
@@ -101,7 +108,10 @@ function stepFor(metres: f64): u32 {
   return <u32>max(1, min(step, <i32>FINEST));
 }
 
-/** The cell that is searched as number `index`, 0 to 8; NO_CELL = nothing of the shape is there. */
+/**
+ * Returns the cell at position `index` (0 to 8) of the search order, or NO_CELL if the shape does not reach
+ * into it.
+ */
 export function searchedCell(index: u32): u64 {
   const east = <i32>load<i8>(AROUND + (index << 1));
   const north = <i32>load<i8>(AROUND + (index << 1), 1);

@@ -1,11 +1,15 @@
-// What handlers in TypeScript do with fields of hashes; see keyspace/access.ts.
+// Engine exports that let command handlers written in TypeScript read and write single hash fields. The
+// calling conventions are those of keyspace/access.ts.
 import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { slotOf } from "../base/crc16";
 import { lookup, lookupWrite } from "../keyspace/expiry";
 import { putField } from "./create";
 import { findField, isHash, readValue, textLength, textPtr } from "./value";
 
-/** 1 = the result is the field's value, 0 = no such field, or a REFUSED_ code. Leaves no trace. */
+/**
+ * Reads a field without updating the key's access time or the hit statistics. Returns 1 with the value in
+ * STATE_RESULT_PTR and STATE_RESULT_LENGTH, 0 if the key or field does not exist, or a REFUSED_ code.
+ */
 export function fieldOf(key: usize, length: u32, field: usize, fieldLength: u32): i32 {
   const entry = lookup(slotOf(key, length), key, length);
   if (entry == 0) return 0;
@@ -18,7 +22,7 @@ export function fieldOf(key: usize, length: u32, field: usize, fieldLength: u32)
   return 1;
 }
 
-/** Sets a field of a hash, which is made if need be; 1 or a REFUSED_ code. */
+/** Sets a field, and creates the hash if needed. Returns 1 or a REFUSED_ code. */
 export function setField(
   key: usize,
   keyLength: u32,

@@ -1,4 +1,4 @@
-// A hash that has outgrown its listpack becomes a hashtable.
+// Converts a hash from the listpack encoding to a hashtable.
 import { ENCODING_RECORD } from "../abi";
 import { Entry } from "../table/entry";
 import { payloadSize, writePayload } from "./item";
@@ -10,10 +10,13 @@ import { findMember, initMembers, insertMember, releaseMembers } from "../table/
 import { TABLE_RECORD } from "../table/record";
 import { replaceValue } from "../keyspace/value";
 
-/** The record of the table while it is built. */
+/** Scratch space for the header (table record) of the hashtable under construction. */
 const BUILT: usize = memory.data(16);
 
-/** @returns the entry, just found, which has moved; 0 = no memory, nothing changed */
+/**
+ * Converts a hash to a hashtable. `entry` must be the result of the most recent key lookup.
+ * @returns the entry's new address, or 0 if out of memory (the hash is then unchanged)
+ */
 export function toHashtable(entry: usize): Place {
   if (tableFrom(Entry.value(entry)) == 0) return 0;
   const hash = replaceValue(entry, ENCODING_RECORD, TABLE_RECORD);
@@ -22,7 +25,10 @@ export function toHashtable(entry: usize): Place {
   return hash;
 }
 
-/** The record, to be copied, of a new table of the fields of a listpack that has none twice; 0 = no memory. */
+/**
+ * Builds a hashtable from a listpack without duplicate fields. Returns its header in scratch space, which the
+ * caller must copy, or 0 if out of memory.
+ */
 export function tableFrom(lp: usize): usize {
   initMembers(BUILT);
   if (fill(lp)) return BUILT;
@@ -35,7 +41,7 @@ function fill(lp: usize): bool {
     const valueAt = Listpack.next(at);
     const item = itemOf(at, valueAt);
     if (item == 0) return false;
-    // For the hash it leaves: no field stands twice in a listpack.
+    // The field cannot be present, but the lookup computes the hash code that `insertMember` uses.
     assert(findMember(BUILT, Item.key(item), Item.keyLength(item)) == 0);
     if (!insertMember(BUILT, item)) {
       free(item);
@@ -46,7 +52,7 @@ function fill(lp: usize): bool {
   return true;
 }
 
-/** The item of a pair of elements; 0 = no memory. */
+/** Allocates a hashtable item from a field element and a value element. Returns 0 if out of memory. */
 function itemOf(fieldAt: usize, valueAt: usize): usize {
   const length = textLength(valueAt);
   readText(fieldAt);

@@ -1,4 +1,4 @@
-// HINCRBY: integers in fields.
+// HINCRBY: increments the integer stored in a hash field.
 import {
   EVENT_HINCRBY,
   REFUSED_FIELD_NOT_INTEGER,

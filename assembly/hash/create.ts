@@ -1,4 +1,4 @@
-// Hashes whose key is not there yet: they begin in the encoding and with the room their first pairs need.
+// Creates hashes. The initial encoding and capacity are chosen to fit the first field-value pairs.
 import { ENCODING_RECORD, ENCODING_LISTPACK, TYPE_HASH } from "../abi";
 import { Entry } from "../table/entry";
 import { isSmallPair, setField } from "./value";
@@ -10,10 +10,11 @@ import { TABLE_RECORD } from "../table/record";
 import { createValue } from "../keyspace/value";
 
 /**
- * Adds a hash without fields under a key that was just looked up and is not there. A command does not end before it
- * has fields.
- * @param room bytes of a small one's listpack once it has them
- * @returns 0 = no memory
+ * Adds an empty hash. The most recent key lookup must have been a miss for this key. The caller must add a
+ * field or remove the key before the command ends.
+ * @param isSmall true for a listpack, false for a hashtable
+ * @param capacity the number of bytes to reserve for a listpack
+ * @returns the entry, or 0 if out of memory
  */
 export function createHash(slot: u32, key: usize, keyLength: u32, isSmall: bool, room: u32): usize {
   const encoding = isSmall ? ENCODING_LISTPACK : ENCODING_RECORD;
@@ -26,8 +27,8 @@ export function createHash(slot: u32, key: usize, keyLength: u32, isSmall: bool,
 }
 
 /**
- * Sets a field of the hash under a key that was just looked up, which is made when `entry` is 0.
- * @returns false = no memory, nothing changed
+ * Sets a field, and creates the hash first if `entry` is 0. The key must be the most recent key lookup.
+ * @returns false if out of memory; nothing is changed then
  */
 export function putField(
   slot: u32,
@@ -44,7 +45,8 @@ export function putField(
   const isSmall = isSmallPair(fieldLength, length, 1);
   const fresh = createHash(slot, key, keyLength, isSmall, room);
   if (fresh == 0) return false;
-  // Neither shape moves the new entry, which has not been looked up.
+  // The new entry has not been looked up, so it must not move. It does not: a listpack already has the
+  // capacity, and a hashtable's header has a fixed size.
   if (setField(fresh, field, fieldLength, value, length) != 0) return true;
   assert(find(slot, key, keyLength) != 0);
   removeFound(slot);

@@ -1,4 +1,4 @@
-// Commands that set fields of hashes and remove them.
+// HSET, HMSET, HSETNX and HDEL: the commands that set and delete hash fields.
 import {
   EVENT_DEL,
   EVENT_HDEL,
@@ -32,9 +32,15 @@ import { LINE_ROOM, Reply, replyInteger, replyOk } from "../wire/reply";
 import { find, removeFound } from "../keyspace/slottable";
 import { Members } from "../prefetch/members";
 
-/** What a new item may cost beside itself: a further line and its part of a growing table. */
+/**
+ * Upper bound on the hashtable overhead per new item, in bytes: an overflow bucket plus a share of the
+ * table's growth.
+ */
 const TABLE_SHARE: u32 = 256;
-/** Blocks beyond this are runs of pages of their own; a growing one comes through all size classes at most before. */
+/**
+ * Blocks larger than this many bytes are allocated as separate page runs. Below it, a growing block may pass
+ * through every size class, and each class may need a new page.
+ */
 const LARGE: u32 = 32768;
 const PAGE: u32 = 65536;
 
@@ -102,7 +108,7 @@ function pairCount(): i32 {
   return (<i32>Args.count() - 2) >> 1;
 }
 
-/** Sets all pairs of the request; how many fields are new, or a REFUSED_ code. */
+/** Sets all field-value pairs of the request. Returns the number of new fields, or a REFUSED_ code. */
 function setPairs(): i32 {
   if ((Args.count() & 1) != 0) return REFUSED_ARITY;
   if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
@@ -126,7 +132,7 @@ function setPairs(): i32 {
   return added;
 }
 
-/** Sets the field of arguments 2 and 3. */
+/** Sets the field in argument 2 to the value in argument 3. Returns false if out of memory. */
 function putPair(entry: usize): bool {
   return putField(
     Args.slot(),
@@ -140,7 +146,10 @@ function putPair(entry: usize): bool {
   );
 }
 
-/** A hash without fields, with room for all pairs of the request; just found. */
+/**
+ * Creates an empty hash sized for all pairs of the request, and looks it up so that it can be resized.
+ * Returns 0 if out of memory.
+ */
 function createForPairs(): usize {
   let room = LISTPACK_EMPTY;
   let isSmall = true;
@@ -152,11 +161,14 @@ function createForPairs(): usize {
   return find(Args.slot(), Args.ptr(1), Args.length(1));
 }
 
-/** Whether all pairs of the request can be set for certain, seen before the first is. */
+/**
+ * Returns true if there is certainly enough memory for all pairs of the request. Checked up front so that the
+ * command cannot fail halfway.
+ */
 function hasRoomForPairs(entry: usize): bool {
   let small: f64 = 0;
   let large: f64 = 0;
-  // A listpack grows with every pair, and in the end each of its elements may become part of an item.
+  // Worst case for a listpack: it grows with every pair and is then converted to a hashtable.
   let listpack: f64 = 0;
   if (entry == 0 || isListpack(entry)) {
     listpack = entry == 0 ? 0 : <f64>Entry.valueLength(entry);

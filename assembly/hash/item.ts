@@ -1,25 +1,29 @@
-// The item of a hash: a field with its value, as table/item.ts lays them out.
+// Items of a hashtable-encoded hash. An item (table/item.ts) is one heap block that contains a field and its
+// value:
 //
-//   | key length, 1 or 5 bytes | field | value length, 1 or 5 bytes | value |
+//   | field length, 1 or 5 bytes | field | value length, 1 or 5 bytes | value |
 import { Bytes } from "../base/bytes";
 import { free, roundUp, sizeOf } from "../heap/heap";
 import { Item, Length, createItem, itemSize } from "../table/item";
 import { findMember, insertMember, replaceMember } from "../table/members";
 
-/** Bytes a value takes in an item. */
+/** Returns the number of bytes that a value takes in an item, including its length prefix. */
 export function payloadSize(length: u32): u32 {
   return Length.size(length) + length;
 }
 
-/** Writes a value behind the field of an item that has room for it. */
+/** Writes the value after an item's field. The item must have enough space. */
 export function writePayload(item: usize, value: usize, length: u32): void {
   Bytes.copy(Length.write(Item.payload(item), length), value, length);
 }
 
-/** Whether the last `setItem` added a field. */
+/** True if the last `setItem` added a field instead of updating one. */
 export let itemIsNew: bool = false;
 
-/** Sets a field in a table of such items; false = no memory, nothing changed. */
+/**
+ * Sets a field in the hashtable whose header is `record`. Returns false if out of memory; nothing is changed
+ * then.
+ */
 export function setItem(record: usize, field: usize, fieldLength: u32, value: usize, length: u32): bool {
   const payload = payloadSize(length);
   const old = findMember(record, field, fieldLength);

@@ -1,4 +1,5 @@
-// HRANDFIELD: fields drawn by chance, either each at most once or each time from all of them.
+// HRANDFIELD: returns random fields of a hash. A positive count gives distinct fields; a negative count
+// allows repeats.
 import {
   REFUSED_COUNT_RANGE,
   REFUSED_NOT_INTEGER,
@@ -20,9 +21,9 @@ import { Walk } from "../table/memberwalk";
 import { LINE_ROOM, Reply, replyArray, replyBulk, replyNull } from "../wire/reply";
 import { Sample } from "../heap/sample";
 
-/** The least bytes a field takes in a reply. */
+/** Minimum number of bytes that a field takes in a reply. */
 const LEAST_REPLY: i64 = 6;
-/** No reply gets longer than memory. */
+/** Upper bound on the size of a reply: the 4 GiB of WebAssembly memory. */
 const REPLY_LIMIT: i64 = 1 << 32;
 
 let withValues: bool = false;
@@ -62,7 +63,10 @@ function replySeveral(): i32 {
   return done ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
-/** Pairs are arrays of two in RESP3, and follow each other in RESP2. */
+/**
+ * Writes the array header for `count` fields. With WITHVALUES, RESP3 nests each pair in an array, and RESP2
+ * uses one flat array.
+ */
 function replyHead(count: u32): bool {
   if (!Reply.reserve(LINE_ROOM)) return false;
   replyArray(withValues && load<u32>(STATE_PROTOCOL) == 2 ? count << 1 : count);
@@ -96,7 +100,7 @@ function replyRepeated(entry: usize, count: i64): bool {
   return true;
 }
 
-/** As many different fields, all of them when there are fewer. */
+/** Replies with `count` distinct fields, or with all fields if the hash has fewer. */
 function replyDistinct(entry: usize, count: i64): bool {
   const all = countFields(entry);
   const size = <u32>min(count, <i64>all);
@@ -106,7 +110,10 @@ function replyDistinct(entry: usize, count: i64): bool {
   return replyDrawn(entry, size);
 }
 
-/** Each field in turn is taken with the chance that makes all choices of `size` out of `all` alike. */
+/**
+ * Picks `size` of a listpack's `all` fields in one pass by selection sampling, which makes every subset
+ * equally likely.
+ */
 function replyChosen(entry: usize, all: u32, size: u32): bool {
   let at = Listpack.first(Entry.value(entry));
   for (let left = all, need = size; need > 0; left--) {
@@ -119,7 +126,7 @@ function replyChosen(entry: usize, all: u32, size: u32): bool {
   return true;
 }
 
-/** As `replyChosen` of a hashtable. */
+/** Like `sampleListpack`, for a hashtable. */
 function replyWalked(entry: usize, all: u32, size: u32): bool {
   const record = Entry.value(entry);
   let place = Walk.first(record);
@@ -133,7 +140,10 @@ function replyWalked(entry: usize, all: u32, size: u32): bool {
   return true;
 }
 
-/** Draws until `size` different ones were drawn, which are few of all. */
+/**
+ * Picks random items and skips repeats until `size` distinct ones are found. Efficient only if `size` is a
+ * small part of the hash.
+ */
 function replyDrawn(entry: usize, size: u32): bool {
   if (!Sample.begin(size)) return false;
   for (let need = size; need > 0;) {

@@ -1,4 +1,4 @@
-// Commands that read single fields of hashes.
+// HGET, HMGET, HEXISTS, HSTRLEN and HLEN: the commands that read individual hash fields or count them.
 import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../abi";
 import { Args } from "../wire/args";
 import { lookupRead } from "../keyspace/expiry";
@@ -58,7 +58,10 @@ export function hlen(): i32 {
   return 0;
 }
 
-/** Replies the value of the field that argument `index` names, null where there is none. False = no memory. */
+/**
+ * Replies with the value of the field named by argument `index`, or with null if it does not exist. Returns
+ * false if out of memory.
+ */
 function replyFieldOf(entry: usize, index: u32): bool {
   const place: usize = entry == 0 ? 0 : findField(entry, Args.ptr(index), Args.length(index));
   if (place == 0) {

@@ -1,4 +1,4 @@
-// HSCAN: see keyspace/memberscan.ts.
+// HSCAN. Option parsing and hashtable scanning are shared with SSCAN and ZSCAN in keyspace/memberscan.ts.
 import { TYPE_HASH } from "../abi";
 import { Entry } from "../table/entry";
 import { isListpack, readField, readValue, textLength, textPtr } from "./value";

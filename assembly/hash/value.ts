@@ -1,9 +1,11 @@
-// What a hash is kept as, whatever its size: finding, reading, setting and removing fields.
+// Finds, reads, sets and removes hash fields, in either encoding.
 //
-// A small hash is a listpack, in which fields and their values stand by turns, in the order the fields came. With too
-// many fields, or one that is too long, it becomes a hashtable (convert.ts) and stays one.
+// A small hash is a listpack of alternating fields and values, in insertion order. If it gets too many
+// fields, or a field or value that is too long, it is converted to a hashtable (convert.ts) and never
+// converted back.
 //
-// A *place* is where a field stands: the address of its element in the listpack, or of its item.
+// A `position` identifies a field: it is the address of the field's listpack element, or of its hashtable
+// item.
 import { ENCODING_LISTPACK, STATE_HASH_MAX_ENTRIES, STATE_HASH_MAX_VALUE, TYPE_HASH } from "../abi";
 import { Entry } from "../table/entry";
 import { toHashtable } from "./convert";
@@ -22,21 +24,20 @@ import {
 import { findMember, countMembers, removeMember } from "../table/members";
 import { resizeValue } from "../keyspace/value";
 
-/** No listpack gets longer than this. */
+/** Maximum size of a listpack in bytes. */
 export const LISTPACK_LIMIT: u32 = 1 << 30;
 
-/** What `readField` and `readValue` read: good until the next reading, or the next change. */
+/** The result of `readField` or `readValue`. Valid until the next read or write. */
 export let textPtr: usize = 0;
 export let textLength: u32 = 0;
 
-/** Whether the last `setField` added a field. */
+/** True if the last `setField` added a field instead of updating one. */
 export let fieldIsNew: bool = false;
 
 export function isHash(entry: usize): bool {
   return Entry.type(entry) == TYPE_HASH;
 }
 
-/** Whether a hash is kept as a listpack. */
 export function isListpack(entry: usize): bool {
   return Entry.encoding(entry) == ENCODING_LISTPACK;
 }
@@ -45,13 +46,16 @@ export function countFields(entry: usize): u32 {
   return isListpack(entry) ? listpackCount(Entry.value(entry)) >> 1 : countMembers(Entry.value(entry));
 }
 
-/** Whether a field and a value of these lengths may stand in a listpack that then holds `count` fields. */
+/**
+ * Returns true if a listpack may contain a field and value of these lengths and `count` fields in total
+ * (hash-max-listpack-value, hash-max-listpack-entries).
+ */
 export function isSmallPair(fieldLength: u32, length: u32, count: u32): bool {
   const limit = load<u32>(STATE_HASH_MAX_VALUE);
   return fieldLength <= limit && length <= limit && count <= load<u32>(STATE_HASH_MAX_ENTRIES);
 }
 
-/** The place of a field; 0 = the hash has none of that name. */
+/** Returns the position of a field, or 0 if it does not exist. */
 export function findField(entry: usize, field: usize, length: u32): usize {
   const value = Entry.value(entry);
   return isListpack(entry)
@@ -78,8 +82,8 @@ function readElementText(at: usize): void {
 }
 
 /**
- * Sets a field of a hash that was just found.
- * @returns the entry, which may have moved; 0 = no memory, no field changed
+ * Sets a field. `entry` must be the result of the most recent key lookup.
+ * @returns the entry, which may have moved, or 0 if out of memory (no field is changed then)
  */
 export function setField(entry: usize, field: usize, fieldLength: u32, value: usize, length: u32): Place {
   let hash = entry;
@@ -114,7 +118,7 @@ function appendPair(entry: usize, field: usize, fieldLength: u32, value: usize, 
   return hash;
 }
 
-/** Puts a value in the place of the one at `at`. */
+/** Replaces the listpack element at `at` with `value`. */
 function overwriteValue(entry: usize, at: usize, value: usize, length: u32): Place {
   const had = elementBytes(at);
   const size = elementSize(value, length);
@@ -131,14 +135,17 @@ function overwriteValue(entry: usize, at: usize, value: usize, length: u32): Pla
   return size > had ? hash : resizeValue(hash, total);
 }
 
-/** Removes the field that `findField` has just found. Afterwards `shrinkHash` is due, or the key's deletion. */
+/**
+ * Removes the field that `findField` has just found. Afterwards the caller must call `shrinkHash` or delete
+ * the key.
+ */
 export function removeField(entry: usize, place: usize): void {
   const value = Entry.value(entry);
   if (!isListpack(entry)) return free(removeMember(value));
   replaceBytes(value, place, elementBytes(place) + elementBytes(Listpack.next(place)), 0, -2);
 }
 
-/** Gives back what fields that were removed have left empty; the entry may move. */
+/** Releases the space left by removed fields. The entry may move. */
 export function shrinkHash(entry: usize): void {
   if (isListpack(entry)) assert(resizeValue(entry, Listpack.bytes(Entry.value(entry))) != 0);
 }

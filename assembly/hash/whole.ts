@@ -1,4 +1,4 @@
-// Commands that read whole hashes.
+// HGETALL, HKEYS and HVALS: the commands that read an entire hash.
 import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../abi";
 import { Args } from "../wire/args";
 import { Entry } from "../table/entry";
@@ -10,11 +10,11 @@ import { elementInteger, elementLength, elementPtr, readElement } from "../forma
 import { Walk } from "../table/memberwalk";
 import { LINE_ROOM, Reply, replyArray, replyBulk, replyBulkInteger, replyMap } from "../wire/reply";
 
-/** What of each pair is wanted. */
+/** Flags that select which parts of each field-value pair go into the reply. */
 const FIELDS: u32 = 1;
 const VALUES: u32 = 2;
 
-/** The most an integer's bulk string takes. */
+/** Upper bound on the size of an integer as a bulk string, in bytes. */
 const INTEGER_ROOM: u32 = 32;
 
 /** HGETALL key */

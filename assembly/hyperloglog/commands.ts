@@ -1,4 +1,5 @@
-// PFADD, PFCOUNT and PFMERGE.
+// PFADD, PFCOUNT and PFMERGE. A sparse HyperLogLog is modified in a scratch copy, the draft (sparse.ts), and
+// stored back on success.
 import {
   ENCODING_RAW,
   EVENT_MODIFIED,
@@ -35,7 +36,7 @@ export function pfadd(): i32 {
     const refused = checkHll(entry);
     if (refused < 0) return refused;
     Entry.setEncoding(entry, ENCODING_RAW);
-    // Without elements nobody looks at what it holds, which may be damaged.
+    // Without elements, skip the copy: the registers are not read, so corruption is not reported.
     if (!Hll.isSparse(Entry.value(entry)) || Args.count() == 2) hll = Entry.value(entry);
     else if (!Draft.copy(Entry.value(entry), Entry.valueLength(entry))) return REFUSED_HLL_DAMAGED;
   }
@@ -55,7 +56,10 @@ export function pfadd(): i32 {
   return changes;
 }
 
-/** Adds the element just hashed to the draft, which may become dense: 1 = it has changed, 0, or DAMAGED. */
+/**
+ * Adds the most recently hashed element to the draft, converting it to dense if needed. Returns 1 if a
+ * register changed, 0 if not, or CORRUPT.
+ */
 function raiseDraft(): i32 {
   Draft.rewind();
   const raised = raiseSparse(elementIndex, elementRank);
@@ -65,9 +69,9 @@ function raiseDraft(): i32 {
 }
 
 /**
- * Puts the draft under a key that was just looked up.
- * @param key which argument it is
- * @param entry 0 = there is none yet
+ * Stores the draft under a key, which must be the most recent key lookup. Returns false if out of memory.
+ * @param key argument index of the key
+ * @param entry the existing entry, or 0 if the key does not exist
  */
 export function storeDraft(slot: u32, key: u32, entry: usize): bool {
   const length = Draft.length();
@@ -78,7 +82,7 @@ export function storeDraft(slot: u32, key: u32, entry: usize): bool {
     place = extendString(slot, entry, length);
     if (place != 0) Entry.setValueLength(place, length);
   } else {
-    // A dense one never grows again: it gets no room to.
+    // A dense HyperLogLog has a fixed size, so allocate no spare capacity.
     place = Entry.valueLength(entry) == length ? entry : replaceValue(entry, ENCODING_RAW, length);
   }
   if (place == 0) return false;
@@ -96,7 +100,7 @@ export function pfcount(): i32 {
   return 0;
 }
 
-/** The estimate of a single key is kept in it. */
+/** Runs PFCOUNT for a single key, using and updating the estimate cached in the value's header. */
 function countOne(): i32 {
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry == 0) {
@@ -121,7 +125,8 @@ function countOne(): i32 {
     estimate = estimateRegisters();
   }
   replyInteger(estimate);
-  // A replica keeps what its master has, to the byte: the master's PFCOUNT comes to it as a change.
+  // A replica's value must stay byte-identical to its master's. Its cache is updated only when the master
+  // propagates a PFCOUNT.
   if (load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_HIDDEN) return 0;
   Hll.setEstimate(hll, estimate);
   Events.changed(EVENT_MODIFIED, Args.ptr(1), Args.length(1));
@@ -137,7 +142,7 @@ export function pfmerge(): i32 {
   const entry = lookupWrite(slot, Args.ptr(1), Args.length(1));
   if (entry == 0) Draft.empty();
   else if (!Draft.copy(Entry.value(entry), Entry.valueLength(entry))) return REFUSED_HLL_DAMAGED;
-  // The destination is one of those merged: it becomes what they are together.
+  // `mergeAll` included the destination, so REGISTERS already contains the final result.
   if (hasDense || !raiseAll()) Draft.takeRegisters();
   Hll.makeStale(DRAFT);
   if (!storeDraft(slot, 1, entry)) return REFUSED_OUT_OF_MEMORY;
@@ -146,10 +151,10 @@ export function pfmerge(): i32 {
   return 1;
 }
 
-/** Whether one of those merged is dense. */
+/** True if any input of the last `mergeAll` was dense. */
 let hasDense: bool = false;
 
-/** Merges all keys of the request into REGISTERS; returns 0 or a REFUSED_ code. */
+/** Merges all keys of the request into REGISTERS. Returns 0 or a REFUSED_ code. */
 function mergeAll(): i32 {
   memory.fill(REGISTERS, 0, REGISTER_COUNT);
   hasDense = false;
@@ -169,7 +174,7 @@ function mergeAll(): i32 {
   return 0;
 }
 
-/** Raises the draft, which is sparse, to REGISTERS; false = it must become dense. */
+/** Merges REGISTERS into the sparse draft. Returns false if the result needs the dense encoding. */
 function raiseAll(): bool {
   for (let index: u32 = 0; index < REGISTER_COUNT; index++) {
     const rank = <u32>load<u8>(REGISTERS + index);

@@ -1,4 +1,4 @@
-// PFDEBUG and PFSELFTEST: HyperLogLogs seen from inside.
+// PFDEBUG and PFSELFTEST: inspection and self-test of the HyperLogLog implementation.
 import {
   ENCODING_RAW,
   LEFT_TO_HANDLER,
@@ -22,12 +22,16 @@ import { elementIndex, elementRank, hashElement } from "./hash";
 import { REGISTERS, mergeDense, packDense, raiseDense } from "./registers";
 import { DRAFT, Draft, LONGEST, Run, TOO_DENSE, raiseSparse } from "./sparse";
 
-/** What a register's line takes, at most. */
+/** Maximum size of one register in the GETREG reply, in bytes. */
 const REGISTER_ROOM: u32 = 5;
-/** What a run's text takes for each of its bytes, at most. */
+/** Maximum size of the DECODE text per byte of sparse data. */
 const RUN_ROOM: u32 = 8;
 
-/** PFDEBUG subcommand key; a subcommand that is not known is left to the handler, which can say its name. */
+/**
+ * PFDEBUG subcommand key
+ *
+ * An unknown subcommand is passed on to the TypeScript handler, which includes its name in the error.
+ */
 export function pfdebug(): i32 {
   const slot = Args.slot();
   const entry = lookupWrite(slot, Args.ptr(2), Args.length(2));
@@ -48,7 +52,10 @@ export function pfdebug(): i32 {
   return changes;
 }
 
-/** 1 = it was sparse, and REGISTERS has what it holds; 0, or a REFUSED_ code. */
+/**
+ * Converts a key to the dense encoding. Returns 1 if it was sparse (REGISTERS then contains its registers), 0
+ * if it was already dense, or a REFUSED_ code.
+ */
 function makeDense(slot: u32, entry: usize): i32 {
   const hll = Entry.value(entry);
   if (!Hll.isSparse(hll)) return 0;
@@ -69,7 +76,10 @@ function replyRegisters(slot: u32, entry: usize): i32 {
   return changes;
 }
 
-/** Runs as text: `Z:16000 v:3,2 z:382`. It is written behind where the reply goes, whose head tells its length. */
+/**
+ * Replies with the sparse runs as text, such as `Z:16000 v:3,2 z:382`. The bulk header needs the length, so
+ * the text is first built in reserved space after the reply.
+ */
 function replyRuns(entry: usize): i32 {
   const hll = Entry.value(entry);
   const length = Entry.valueLength(entry);
@@ -108,7 +118,10 @@ export function pfselftest(): i32 {
   return 0;
 }
 
-/** Registers that are written one by one and all at once must come to the same bytes, and come back from them. */
+/**
+ * Checks that writing registers one at a time and packing them all at once give the same bytes, and that
+ * unpacking restores them.
+ */
 function testRegisters(): bool {
   Hll.init(DENSE);
   for (let i: u32 = 0; i < PACKINGS; i++) {
@@ -132,7 +145,7 @@ function isPackedAs(hll: usize): bool {
   return equal(DRAFT + HLL_HEAD, hll + HLL_HEAD, DENSE_BYTES - HLL_HEAD);
 }
 
-/** Estimates must be as good as the registers allow, and the same for both forms. */
+/** Checks that estimates are within the expected error, and equal for the sparse and dense encodings. */
 function testEstimates(): bool {
   memory.fill(REGISTERS, 0, REGISTER_COUNT);
   Draft.empty();
@@ -152,7 +165,7 @@ function testEstimates(): bool {
     next *= 10;
     const estimate = estimateRegisters();
     if (isSparse && estimateSparse(DRAFT, Draft.length()) != estimate) return false;
-    // Six times the standard error, 1.04 by the root of the number of registers, and one where there are few.
+    // Allow six times the standard error of 1.04 / sqrt(16384), and at least 1.
     const error = <f64>(<i64>(estimate - count));
     if (abs(error) > max(1, <f64>count * 0.04875)) return false;
   }

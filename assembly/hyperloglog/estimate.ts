@@ -1,20 +1,23 @@
-// How many elements a HyperLogLog has seen, from how many registers hold each rank: Otmar Ertl's improved estimator, "New
-// cardinality estimation algorithms for HyperLogLog sketches", arXiv:1702.01284. Sums are taken in Redis's order, so that
-// the last bit is the same.
+// Estimates the cardinality of a HyperLogLog from the histogram of its register values (ranks). Uses Otmar
+// Ertl's improved estimator from "New cardinality estimation algorithms for HyperLogLog sketches",
+// arXiv:1702.01284. Terms are summed in the same order as in Redis, so the results are bit-identical.
 import { HLL_HEAD, REGISTER_COUNT } from "./format";
 import { REGISTERS } from "./registers";
 import { Run } from "./sparse";
 
-/** Registers by rank. Four tables, since neighbours that hold the same would wait for each other; the first is the sum. */
+/**
+ * Histogram of ranks. It has four tables so that neighbouring registers with the same rank do not stall on
+ * one counter. The totals end up in the first table.
+ */
 const COUNTS: usize = memory.data(1024);
 const TABLE: u32 = 256;
-/** When no more than so many of 64 registers hold anything, as of sparse HyperLogLogs, they are looked at one by one. */
+/** If at most this many registers in a group of 64 are nonzero, only the nonzero ones are visited. */
 const FEW: u32 = 16;
-/** The highest rank an element can have is one more. */
+/** Number of hash bits that determine a rank. The highest possible rank is RANKS + 1. */
 const RANKS: u32 = 50;
 const ALPHA: f64 = 0.721347520444481703680; // prettier-ignore
 
-/** The estimate for what is in REGISTERS. */
+/** Returns the estimated cardinality of the registers in REGISTERS. */
 export function estimateRegisters(): u64 {
   memory.fill(COUNTS, 0, 4 * TABLE);
   let empty: u32 = 0;
@@ -34,7 +37,7 @@ export function estimateRegisters(): u64 {
   return estimate();
 }
 
-/** Which of 64 registers hold anything, the first as the lowest bit. */
+/** Returns a bitmask of the nonzero registers among the 64 at `at`. Bit 0 is the first register. */
 function heldAt(at: usize): u64 {
   const zero = i8x16.splat(0);
   const low =
@@ -52,7 +55,10 @@ function countEight(eight: u64): void {
   }
 }
 
-/** The estimate for a sparse HyperLogLog; `areRunsWhole` says whether it means anything. */
+/**
+ * Returns the estimated cardinality of a sparse HyperLogLog. The result is valid only if `areRunsValid` is
+ * true afterwards.
+ */
 export function estimateSparse(hll: usize, bytes: u32): u64 {
   memory.fill(COUNTS, 0, TABLE);
   const end = hll + bytes;
@@ -66,7 +72,7 @@ export function estimateSparse(hll: usize, bytes: u32): u64 {
   return estimate();
 }
 
-/** Whether the runs of the last sparse one were of as many registers as there are. */
+/** True if the runs that `estimateSparse` read last covered exactly REGISTER_COUNT registers. */
 export let areRunsWhole: bool = true;
 
 abstract class Counts {
@@ -87,14 +93,17 @@ function estimate(): u64 {
   return round((ALPHA * all * all) / sum);
 }
 
-/** Half away from zero. What is beyond 64 bits, of registers no element could make, is the lowest number, as in C. */
+/**
+ * Rounds half away from zero. A value too large for an i64, which only forged registers can produce, gives
+ * the minimum i64, as in C on x86.
+ */
 function round(value: f64): u64 {
   if (!(value < 9223372036854775808.0)) return 1 << 63;
   const whole = floor(value);
   return <u64>whole + u64(value - whole >= 0.5);
 }
 
-/** Makes up for registers that hold nothing. */
+/** Correction term for registers that are zero. `part` is their fraction of all registers. */
 function sigma(part: f64): f64 {
   if (part == 1) return Infinity;
   let power = part;
@@ -109,7 +118,7 @@ function sigma(part: f64): f64 {
   return sum;
 }
 
-/** Makes up for registers that can hold no more. */
+/** Correction term for saturated registers. `part` is the fraction of registers that are not saturated. */
 function tau(part: f64): f64 {
   if (part == 0 || part == 1) return 0;
   let root = part;

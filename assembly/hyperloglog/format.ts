@@ -1,12 +1,13 @@
-// How a HyperLogLog stands in a string, in Redis's bytes.
+// The format of a HyperLogLog, which is stored in a string and is byte-compatible with Redis.
 //
-//   | "HYLL" | encoding u8 | 3 unused bytes | estimate u64 | registers |
+//   | "HYLL" | encoding u8 | 3 unused bytes | cached estimate u64 | registers |
 //
-// There are 16384 registers. An element belongs to one of them by its hash, and what the register holds is the most zeros
-// that the rest of a hash began with, plus one: how many elements there are is estimated from all of them. The estimate is
-// kept until a register changes; its highest bit says that one has.
+// There are 16384 registers. An element's hash selects one register. The rest of the hash gives the element's
+// rank: the number of trailing zero bits plus one. Each register stores the highest rank that it has seen.
+// The top bit of the cached estimate marks the cache as stale.
 //
-// Dense: 6 bits a register, the lowest first (registers.ts). Sparse: runs of equal registers (sparse.ts).
+// The dense encoding uses 6 bits per register, least significant bit first (registers.ts). The sparse
+// encoding stores runs of equal registers (sparse.ts).
 import { ENCODING_INT, REFUSED_NOT_HLL, REFUSED_WRONG_TYPE } from "../abi";
 import { Entry, isString } from "../table/entry";
 
@@ -30,7 +31,7 @@ export abstract class Hll {
   @inline static setSparse(hll: usize, isSparse: bool): void {
     store<u8>(hll, isSparse ? SPARSE : DENSE, 4);
   }
-  /** The estimate that is kept; meaningless when it is stale. */
+  /** Returns the cached estimate, which is meaningless if it is stale. */
   @inline static estimate(hll: usize): u64 {
     return load<u64>(hll, 8);
   }
@@ -40,13 +41,16 @@ export abstract class Hll {
   @inline static isStale(hll: usize): bool {
     return (load<u8>(hll, 15) & STALE) != 0;
   }
-  /** A register has changed. */
+  /** Invalidates the cached estimate. Call it after changing a register. */
   @inline static makeStale(hll: usize): void {
     store<u8>(hll, load<u8>(hll, 15) | STALE, 15);
   }
 }
 
-/** Whether a key that is there holds what looks like a HyperLogLog: 0 or a REFUSED_ code. Its runs may be damaged all the same. */
+/**
+ * Validates the type and HyperLogLog header of an existing key. Returns 0 or a REFUSED_ code. Sparse runs are
+ * not validated.
+ */
 export function checkHll(entry: usize): i32 {
   if (!isString(entry)) return REFUSED_WRONG_TYPE;
   const hll = Entry.value(entry);

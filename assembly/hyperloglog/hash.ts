@@ -1,21 +1,21 @@
-// Which register an element belongs to, and what it makes of it: from MurmurHash64A with Redis's seed.
+// Maps an element to a HyperLogLog register index and a rank, using MurmurHash64A with Redis's seed.
 import { REGISTER_COUNT } from "./format";
 
 const FACTOR: u64 = 0xc6a4a7935bd1e995;
 const SEED: u64 = 0xadc83b19;
 const SHIFT: u64 = 47;
-/** Bits of a hash that say the register, and those that are left. */
+/** Number of hash bits that select the register, and number of remaining bits, which determine the rank. */
 const INDEX_BITS: u64 = 14;
 const REST_BITS: u64 = 50;
 
-/** The register of the element hashed last, and what it holds at least from now on. */
+/** Results of `hashElement`: the register index, and the rank (the minimum new value of that register). */
 export let elementIndex: u32 = 0;
 export let elementRank: u32 = 0;
 
 export function hashElement(ptr: usize, length: u32): void {
   const hash = murmur(ptr, length);
   elementIndex = (<u32>hash) & (REGISTER_COUNT - 1);
-  // A hash of zeros alone has as many as there are bits.
+  // The sentinel bit limits the count to REST_BITS if all remaining bits are zero.
   elementRank = <u32>ctz((hash >> INDEX_BITS) | (1 << REST_BITS)) + 1;
 }
 

@@ -1,17 +1,20 @@
-// Registers: one by one in a dense HyperLogLog, and all of them as bytes, in a place of their own where several are merged.
-// Between the two forms 16 registers, 12 bytes, change at once.
+// Access to the 6-bit registers of a dense HyperLogLog, and conversion to and from REGISTERS, a scratch array
+// used for merging and counting. The conversion uses SIMD on groups of 16 registers (12 packed bytes).
 import { HLL_HEAD, REGISTER_COUNT } from "./format";
 
-/** A byte for each register. */
+/** Scratch array with one byte per register. */
 export const REGISTERS: usize = memory.data(16384);
 const GROUPS: u32 = REGISTER_COUNT / 16;
 
-/** Sets a register of a dense HyperLogLog to a rank unless it holds as much; returns whether it did not. */
+/**
+ * Sets a register of a dense HyperLogLog to `rank` if that is higher than its value. Returns true if the
+ * register changed.
+ */
 export function raiseDense(hll: usize, index: u32, rank: u32): bool {
   const bit = index * 6;
   const at = hll + HLL_HEAD + (bit >> 3);
   const shift = bit & 7;
-  // Registers that begin in the last two bits of a byte or the last four go on in the next one.
+  // A register that starts in the top two or four bits of a byte continues in the next byte.
   const isSplit = shift > 2;
   const held = (<u32>load<u8>(at)) | (isSplit ? (<u32>load<u8>(at, 1)) << 8 : 0);
   if (((held >> shift) & 63) >= rank) return false;
@@ -21,7 +24,7 @@ export function raiseDense(hll: usize, index: u32, rank: u32): bool {
   return true;
 }
 
-/** Raises REGISTERS to what a dense HyperLogLog holds. */
+/** Merges a dense HyperLogLog into REGISTERS by taking the maximum of each register. */
 export function mergeDense(hll: usize): void {
   for (let group: u32 = 0; group < GROUPS; group++) {
     const to = REGISTERS + (group << 4);
@@ -29,7 +32,7 @@ export function mergeDense(hll: usize): void {
   }
 }
 
-/** Writes REGISTERS as those of a dense HyperLogLog. */
+/** Packs REGISTERS into the registers of a dense HyperLogLog. */
 export function packDense(hll: usize): void {
   for (let group: u32 = 0; group < GROUPS; group++) {
     const bytes = v128.load(REGISTERS + (group << 4));
@@ -50,7 +53,10 @@ export function packDense(hll: usize): void {
 }
 
 abstract class Group {
-  /** 16 registers of a dense HyperLogLog as bytes. They are read with the 4 bytes before them: behind the last is nothing. */
+  /**
+   * Unpacks a group of 16 registers into bytes. The 16-byte load starts 4 bytes before the group, so that it
+   * does not read past the end of the value.
+   */
   @inline static spread(hll: usize, group: u32): v128 {
     const read = v128.load(hll + HLL_HEAD - 4 + group * 12);
     const packed = i8x16.shuffle(read, read, 4, 5, 6, 0, 7, 8, 9, 0, 10, 11, 12, 0, 13, 14, 15, 0);

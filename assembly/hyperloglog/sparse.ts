@@ -1,17 +1,17 @@
-// Sparse HyperLogLogs: runs of registers that hold the same.
+// The sparse HyperLogLog encoding: run-length encoded registers.
 //
-//   00llllll             l + 1 registers that hold 0
-//   01llllll llllllll    the same for up to 16384 of them
-//   1vvvvvll             l + 1 registers that hold v + 1
+//   00llllll             l + 1 registers with value 0
+//   01llllll llllllll    the same, for up to 16384 registers
+//   1vvvvvll             l + 1 registers with value v + 1
 //
-// One that changes stands in a place of its own meanwhile, the draft, and goes back into its key when all is well: so a
-// request that is refused has changed nothing. When a register can no longer be told this way, or all of it would be longer
-// than hll-sparse-max-bytes, it becomes dense.
+// Changes are made in a scratch copy, the draft, which is stored under the key only on success. A rejected
+// request therefore changes nothing. The draft is converted to the dense encoding when a register exceeds 32,
+// or when the value would exceed hll-sparse-max-bytes.
 import { STATE_HLL_SPARSE_MAX_BYTES } from "../abi";
 import { DENSE_BYTES, HLL_HEAD, Hll, REGISTER_COUNT } from "./format";
 import { REGISTERS, packDense } from "./registers";
 
-/** As many bytes as runs that make sense can take: two for each register. */
+/** Maximum size of a valid sparse HyperLogLog: the header plus two bytes per register. */
 export const LONGEST: u32 = HLL_HEAD + REGISTER_COUNT * 2;
 export const DRAFT: usize = memory.data(32800);
 let length: u32 = 0;
@@ -19,10 +19,13 @@ let length: u32 = 0;
 const MOST_RANK: u32 = 32;
 const MOST_RANKED: u32 = 4;
 const MOST_SHORT: u32 = 64;
-/** So many runs are looked at for neighbours to be joined when one has changed. */
+/** Number of runs that `joinRuns` examines after a change. */
 const JOINED: u32 = 5;
 
-/** What `raiseSparse` says besides 1 = raised and 0 = it holds as much: it must become dense, the runs are damaged. */
+/**
+ * Results of `raiseSparse` other than 1 (changed) and 0 (unchanged): the dense encoding is needed; the runs
+ * are corrupt.
+ */
 export const TOO_DENSE: i32 = 2;
 export const DAMAGED: i32 = -1;
 
@@ -30,19 +33,22 @@ export abstract class Run {
   @inline static isLong(at: usize): bool {
     return (load<u8>(at) & 0xc0) == 0x40;
   }
-  /** The registers' rank, 0 = they hold nothing. */
+  /** Returns the value of the run's registers. */
   @inline static rank(at: usize): u32 {
     const byte = <u32>load<u8>(at);
     return byte < 0x80 ? 0 : ((byte >> 2) & 31) + 1;
   }
-  /** How many registers it is of. @param end of all runs: what a long one lacks there is 0 */
+  /**
+   * Returns the number of registers in the run.
+   * @param end the end of the data; if a two-byte run is cut off there, its second byte counts as 0
+   */
   @inline static count(at: usize, end: usize): u32 {
     const byte = <u32>load<u8>(at);
     if (byte >= 0x80) return (byte & 3) + 1;
     if (byte < 0x40) return byte + 1;
     return (((byte & 63) << 8) | (at + 1 < end ? <u32>load<u8>(at, 1) : 0)) + 1;
   }
-  /** Where the next one begins. */
+  /** Returns the address of the next run. */
   @inline static next(at: usize): usize {
     return at + 1 + usize(Run.isLong(at));
   }
@@ -51,7 +57,7 @@ export abstract class Run {
   }
 }
 
-/** Writes a run, as short as can be; returns where it ends. */
+/** Writes a run in its shortest encoding. Returns the address after it. */
 function writeRun(at: usize, rank: u32, count: u32): usize {
   if (count == 0) return at;
   if (rank != 0) Run.setRanked(at, rank, count);
@@ -64,7 +70,7 @@ function writeRun(at: usize, rank: u32, count: u32): usize {
   return at + 1;
 }
 
-// Where the search for a register begins: a run, the first register it is of, and the run before it.
+// Where `raiseSparse` resumes its search: a run, the index of its first register, and the preceding run.
 let seekAt: usize = 0;
 let seekIndex: u32 = 0;
 let seekBefore: usize = 0;
@@ -73,14 +79,14 @@ export abstract class Draft {
   static length(): u32 {
     return length;
   }
-  /** Begins with registers that all hold 0. */
+  /** Resets the draft to a sparse HyperLogLog whose registers are all 0. */
   static empty(): void {
     Hll.init(DRAFT);
     Hll.setSparse(DRAFT, true);
     length = <u32>(writeRun(DRAFT + HLL_HEAD, 0, REGISTER_COUNT) - DRAFT);
     Draft.rewind();
   }
-  /** Begins with a copy; false = it is longer than runs that make sense. */
+  /** Copies a HyperLogLog into the draft. Returns false if it is too long to be valid. */
   static copy(hll: usize, bytes: u32): bool {
     if (bytes > LONGEST) return false;
     memory.copy(DRAFT, hll, bytes);
@@ -88,19 +94,21 @@ export abstract class Draft {
     Draft.rewind();
     return true;
   }
-  /** The next register may be before those that were raised. */
+  /** Resets the search position, so that the next `raiseSparse` can address any register. */
   static rewind(): void {
     seekAt = DRAFT + HLL_HEAD;
     seekIndex = 0;
     seekBefore = 0;
   }
-  /** Becomes dense, with what is in REGISTERS. */
+  /** Converts the draft to the dense encoding, with the register values from REGISTERS. */
   static takeRegisters(): void {
     Hll.setSparse(DRAFT, false);
     packDense(DRAFT);
     length = DENSE_BYTES;
   }
-  /** Becomes dense; false = its runs are damaged. */
+  /**
+   * Converts the draft to the dense encoding. Overwrites REGISTERS. Returns false if the runs are corrupt.
+   */
   static makeDense(): bool {
     memory.fill(REGISTERS, 0, REGISTER_COUNT);
     if (!mergeSparse(DRAFT, length)) return false;
@@ -109,15 +117,18 @@ export abstract class Draft {
   }
 }
 
-/** Raises REGISTERS to what a sparse HyperLogLog holds; false = its runs are damaged. */
+/**
+ * Merges a sparse HyperLogLog into REGISTERS by taking the maximum of each register. Returns false if the
+ * runs are corrupt.
+ */
 export function mergeSparse(hll: usize, bytes: u32): bool {
   const end = hll + bytes;
   let index: u32 = 0;
   for (let at = hll + HLL_HEAD; at < end; at++) {
-    // Most of the time goes here: the byte is looked at once, and not by each of what `Run` has.
+    // Hot loop: load and decode the byte once instead of calling the `Run` accessors.
     const byte = <u32>load<u8>(at);
     if (byte < 0x80) {
-      // Whether a run is long is as good as chance: the processor would guess wrong too often.
+      // Branchless, because the CPU cannot predict whether a zero run takes one byte or two.
       const isLong = byte >> 6;
       const second = select<u32>(<u32>load<u8>(min(at + 1, end - 1)), 0, at + 1 < end);
       index += select<u32>(((byte & 63) << 8) | second, byte, isLong != 0) + 1;
@@ -132,7 +143,10 @@ export function mergeSparse(hll: usize, bytes: u32): bool {
   return index == REGISTER_COUNT;
 }
 
-/** Raises a register of the draft, which is sparse. After the first, registers must come in order, or `rewind` before them. */
+/**
+ * Sets a register of the sparse draft to `rank` if that is higher than its value. Successive calls must use
+ * ascending indexes, or call `Draft.rewind` in between.
+ */
 export function raiseSparse(index: u32, rank: u32): i32 {
   if (rank > MOST_RANK) return TOO_DENSE;
   const end = DRAFT + length;
@@ -140,8 +154,8 @@ export function raiseSparse(index: u32, rank: u32): i32 {
   let first = seekIndex;
   let before = seekBefore;
   let count: u32 = 0;
-  // The next search can begin one run before this one: further back nothing changes. When this one is the first that was
-  // looked at, that place is not known.
+  // The next search can resume at the run before the match, because earlier runs do not move. If the first
+  // run examined is the match, that position is unknown, so rewind.
   seekAt = 0;
   while (at < end) {
     count = Run.count(at, end);
@@ -163,7 +177,10 @@ export function raiseSparse(index: u32, rank: u32): i32 {
 
 const PARTS: usize = memory.data(8);
 
-/** Parts a run at a register in its middle, which gets a rank of its own; false = all would be too long. */
+/**
+ * Splits a run into `low` unchanged registers, one register with value `rank`, and `high` unchanged
+ * registers. Returns false if the result would exceed hll-sparse-max-bytes.
+ */
 function replaceRun(at: usize, end: usize, held: u32, low: u32, rank: u32, high: u32): bool {
   const next = Run.next(at);
   const parts = writeRun(writeRun(writeRun(PARTS, held, low), rank, 1), held, high);
@@ -176,7 +193,7 @@ function replaceRun(at: usize, end: usize, held: u32, low: u32, rank: u32, high:
   return true;
 }
 
-/** Joins neighbours that hold the same, among the next few runs. */
+/** Merges adjacent runs with the same nonzero value, among the first few runs starting at `from`. */
 function joinRuns(from: usize): void {
   let at = from;
   for (let left = JOINED; left > 0 && at < DRAFT + length; left--) {

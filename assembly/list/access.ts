@@ -1,5 +1,5 @@
-// What the commands on lists share: finding the list of a key, writing its elements into the reply, and what is told
-// when it changes.
+// Helpers shared by the list commands: key lookup, element replies and keyspace events. "Opening" a list
+// makes it the current list, on which the functions in value.ts operate.
 import {
   EVENT_DEL,
   EVENT_LPOP,
@@ -19,20 +19,23 @@ import { List, openList } from "./value";
 import { Reply, replyBulk, replyBulkInteger } from "../wire/reply";
 import { removeFound } from "../keyspace/slottable";
 
-/** What a reply of one element takes beyond the element's bytes in its listpack. */
+/** Upper bound on how many more bytes an element takes in a reply than in its listpack. */
 export const ELEMENT_REPLY_ROOM: u32 = 32;
 
-/** Opens the list of argument 1: 1 = done, 0 = there is no such key, REFUSED_WRONG_TYPE. */
+/**
+ * Looks up the key in argument 1 and opens its list. Returns 1 on success, 0 if the key does not exist, or
+ * REFUSED_WRONG_TYPE.
+ */
 export function openToRead(): i32 {
   return open(lookupRead(Args.slot(), Args.ptr(1), Args.length(1)));
 }
 
-/** As `openToRead`, for a command that is about to change the list. */
+/** Like `openToRead`, for a command that modifies the list. */
 export function openToWrite(): i32 {
   return open(lookupWrite(Args.slot(), Args.ptr(1), Args.length(1)));
 }
 
-/** As `openToRead`, of what a look-up has found. */
+/** Like `openToRead`, for an entry that the caller has already looked up (0 if the key does not exist). */
 export function open(entry: usize): i32 {
   if (entry == 0) return 0;
   if (Entry.type(entry) != TYPE_LIST) return REFUSED_WRONG_TYPE;
@@ -40,31 +43,39 @@ export function open(entry: usize): i32 {
   return 1;
 }
 
-/** Replies the element at `at`. Reserved before: its bytes in the listpack and ELEMENT_REPLY_ROOM. */
+/**
+ * Replies with the listpack element at `at`. The caller must have reserved the element's size plus
+ * ELEMENT_REPLY_ROOM.
+ */
 export function replyElement(at: usize): void {
   if (readElement(at)) replyBulkInteger(elementInteger);
   else replyBulk(elementPtr, elementLength);
 }
 
-/** Replies one element; false = no memory, nothing written. */
+/** Reserves space and replies with one element. Returns false, with nothing written, if out of memory. */
 export function replyOne(at: usize): bool {
   if (!Reply.reserve(<u32>(Listpack.next(at) - at) + ELEMENT_REPLY_ROOM)) return false;
   replyElement(at);
   return true;
 }
 
-/** Tells that elements were pushed. */
+/** Fires the `lpush` or `rpush` event. */
 export function tellPush(key: usize, keyLength: u32, atFront: bool): void {
   Events.changed(atFront ? EVENT_LPUSH : EVENT_RPUSH, key, keyLength);
 }
 
-/** Tells that elements were taken from an end of the list at hand, whose key was just found. */
+/**
+ * Fires the `lpop` or `rpop` event, and deletes the key if the current list is empty. The key must be the
+ * most recent key lookup.
+ */
 export function tellPop(slot: u32, key: usize, keyLength: u32, fromFront: bool): void {
   Events.changed(fromFront ? EVENT_LPOP : EVENT_RPOP, key, keyLength);
   removeIfEmpty(slot, key, keyLength);
 }
 
-/** Removes the key that was just found when the list at hand, which is its value, has lost its last element. */
+/**
+ * Deletes the key and fires `del` if the current list is empty. The key must be the most recent key lookup.
+ */
 export function removeIfEmpty(slot: u32, key: usize, keyLength: u32): void {
   if (List.count() != 0) return;
   removeFound(slot);

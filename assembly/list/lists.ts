@@ -1,4 +1,4 @@
-// LPUSH, RPUSH, LPUSHX, RPUSHX, LPOP, RPOP and LLEN: what happens at the ends of a list.
+// LPUSH, RPUSH, LPUSHX, RPUSHX, LPOP, RPOP and LLEN.
 import { REFUSED_ARITY, REFUSED_NOT_POSITIVE, REFUSED_OUT_OF_MEMORY } from "../abi";
 import { Args } from "../wire/args";
 import { lookupWrite } from "../keyspace/expiry";
@@ -19,7 +19,7 @@ import {
 import { LINE_ROOM, Reply, replyArray, replyInteger, replyNull, replyNullArray } from "../wire/reply";
 import { removeFound } from "../keyspace/slottable";
 
-/** Blocks from here on take pages of their own. */
+/** Size in bytes from which a block is allocated as a separate page run. */
 const LARGE: u32 = 32768;
 
 /** LPUSH key element [element ...] */
@@ -66,7 +66,7 @@ function push(atFront: bool, isForExisting: bool): i32 {
   return <i32>count;
 }
 
-/** Bytes the listpack of the elements in the request may take. */
+/** Returns an upper bound on the size of a listpack that contains the request's elements. */
 function bytesToPush(): u32 {
   let bytes: u64 = ELEMENT_OVERHEAD;
   for (let i: u32 = 2; i < Args.count(); i++)
@@ -74,10 +74,13 @@ function bytesToPush(): u32 {
   return <u32>min(bytes, <u64>0xffffffff);
 }
 
-/** Whether nodes for so many bytes of elements can be had for certain, seen before the first is pushed. */
+/**
+ * Returns true if there is certainly enough memory to push `bytes` bytes of elements. Checked up front so
+ * that the command cannot fail halfway.
+ */
 export function hasRoomToPush(bytes: u32): bool {
   if (bytes < LARGE) return hasRoom(<f64>bytes * 3 + 16384, 65536);
-  // Nodes of 64 KiB take a page more; the first becomes twice as long as needed while it grows.
+  // A 64 KiB node needs an extra page, and the first node can be twice its needed size while it grows.
   return hasRoom(<f64>bytes, <f64>bytes * 2 + 262144);
 }
 
@@ -121,7 +124,10 @@ function pop(fromFront: bool): i32 {
   return 1;
 }
 
-/** Replies `count` elements from one end of the list at hand and takes them out; false = no memory, nothing changed. */
+/**
+ * Removes `count` elements from one end of the current list and replies with them. Returns false if out of
+ * memory; nothing is changed then.
+ */
 export function popMany(count: u32, fromFront: bool): bool {
   const start = fromFront ? 0 : List.count() - count;
   const written = Reply.written();

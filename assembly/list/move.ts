@@ -1,4 +1,4 @@
-// LMOVE, RPOPLPUSH and LMPOP: elements taken from one of several lists.
+// LMOVE, RPOPLPUSH and LMPOP: the list commands that take more than one key.
 import {
   RECORDED,
   REFUSED_COUNT_NOT_POSITIVE,
@@ -45,7 +45,7 @@ function move(fromFront: bool, toFront: bool): i32 {
   const written = Reply.written();
   const at = endElement(fromFront);
   if (at == 0 || !replyOne(at)) return REFUSED_OUT_OF_MEMORY;
-  // The reply's copy is what is pushed: it stays where it is.
+  // Push the copy that is in the reply arena, because it does not move when the lists change.
   readText(at);
   const length = elementLength;
   const ptr = Reply.end() - 2 - length;
@@ -65,7 +65,10 @@ function isSameKey(): bool {
   return Args.length(1) == Args.length(2) && equal(Args.ptr(1), Args.ptr(2), Args.length(1));
 }
 
-/** Within one list, the element is taken out first, as Redis does it: another node may have room for it then. */
+/**
+ * Moves an element within one list. Pops before pushing, as Redis does, because the order affects which node
+ * has space for the element.
+ */
 function rotate(ptr: usize, length: u32, fromFront: bool, toFront: bool): i32 {
   if (!hasRoomToPush(length + LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
   popElement(fromFront);
@@ -73,7 +76,7 @@ function rotate(ptr: usize, length: u32, fromFront: bool, toFront: bool): i32 {
   return 0;
 }
 
-/** The destination gets the element before the source loses it: only the first can fail for want of memory. */
+/** Moves an element between two lists. Pushes before popping, because only the push can run out of memory. */
 function moveTo(from: u32, ptr: usize, length: u32, fromFront: bool, toFront: bool): i32 {
   const refused = pushMoved(slotOf(Args.ptr(2), Args.length(2)), ptr, length, toFront);
   if (refused < 0) return refused;
@@ -83,7 +86,10 @@ function moveTo(from: u32, ptr: usize, length: u32, fromFront: bool, toFront: bo
   return 0;
 }
 
-/** Pushes onto the list of argument 2: 0 or a REFUSED_ code. */
+/**
+ * Pushes an element onto the list at the key in argument 2, creating it if needed. Returns 0 or a REFUSED_
+ * code.
+ */
 function pushMoved(slot: u32, ptr: usize, length: u32, atFront: bool): i32 {
   const key = Args.ptr(2);
   const keyLength = Args.length(2);
@@ -112,7 +118,7 @@ export function lmpop(): i32 {
   return popFromFirst(keys, count, fromFront);
 }
 
-/** Takes up to `count` elements from the first list of the request's keys that there is. */
+/** Pops up to `count` elements from the first of the request's keys that exists. */
 function popFromFirst(keys: u32, count: i64, fromFront: bool): i32 {
   for (let i: u32 = 2; i < keys + 2; i++) {
     const slot = slotOf(Args.ptr(i), Args.length(i));
@@ -125,7 +131,10 @@ function popFromFirst(keys: u32, count: i64, fromFront: bool): i32 {
   return 0;
 }
 
-/** Replicas are told an LPOP or RPOP of the list it was. */
+/**
+ * Pops from the open list, whose key is argument `key`. The command is propagated as LPOP or RPOP on that
+ * key.
+ */
 function popFromKey(slot: u32, key: u32, count: u32, fromFront: bool): i32 {
   const ptr = Args.ptr(key);
   const length = Args.length(key);

@@ -1,4 +1,4 @@
-// LPOS: at which places of a list an element stands, in one walk from either end.
+// LPOS: finds the indexes of matching elements in a single pass from either end of a list.
 import {
   REFUSED_LPOS_COUNT,
   REFUSED_LPOS_MAXLEN,
@@ -17,9 +17,9 @@ import { Chunk, List } from "./value";
 import { LINE_ROOM, Reply, replyArray, replyInteger, replyNull } from "../wire/reply";
 
 let rank: i64 = 0;
-/** -1 = not given. */
+/** The COUNT option, or -1 if it was not given. */
 let matchCount: i64 = 0;
-/** 0 = all. */
+/** The MAXLEN option; 0 means no limit. */
 let mostCompared: i64 = 0;
 
 /** LPOS key element [RANK rank] [COUNT num-matches] [MAXLEN len] */
@@ -60,11 +60,11 @@ function readOptions(): i32 {
   return 0;
 }
 
-/** A search through the list at hand: where it stands, and how many elements it may still look at. */
+/** Iterator over the matches in the current list. Its state is in the module variables below. */
 abstract class Search {
   static begin(): void {
     isForward = rank > 0;
-    // The least number has no opposite; Redis then takes the first match.
+    // The minimum i64 cannot be negated. For that rank, Redis skips no matches.
     toSkip = isForward ? rank - 1 : rank == i64.MIN_VALUE ? 0 : -rank - 1;
     toCompare = mostCompared == 0 ? List.count() : <u32>min(mostCompared, <i64>List.count());
     place = isForward ? 0 : List.count();
@@ -72,7 +72,10 @@ abstract class Search {
     left = 0;
     seekText(Args.ptr(2), Args.length(2));
   }
-  /** The index of the next match that counts; -1 = none, REFUSED_OUT_OF_MEMORY. */
+  /**
+   * Returns the index of the next match after those that RANK skips, -1 if there is none, or
+   * REFUSED_OUT_OF_MEMORY.
+   */
   static next(): i64 {
     const ptr = Args.ptr(2);
     const length = Args.length(2);
@@ -90,7 +93,7 @@ abstract class Search {
     }
     return -1;
   }
-  /** Goes to the next chunk. */
+  /** Moves to the next chunk (listpack) of the list. Returns false if out of memory. */
   static enter(): bool {
     chunk = chunk == 0 ? Chunk.first(isForward) : Chunk.next(chunk, isForward);
     const lp = Chunk.read(chunk);
@@ -118,7 +121,7 @@ function replyPlace(): i32 {
 }
 
 function replyPlaces(): i32 {
-  // Redis tells all matches for a rank without an opposite.
+  // For a rank equal to the minimum i64, Redis ignores COUNT and returns all matches.
   const most = matchCount == 0 || rank == i64.MIN_VALUE ? <i64>u32.MAX_VALUE : matchCount;
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;

@@ -1,4 +1,4 @@
-// LRANGE and LINDEX: what reads a list by places.
+// LRANGE and LINDEX: the commands that read a list by index.
 import { REFUSED_NOT_INTEGER, REFUSED_OUT_OF_MEMORY } from "../abi";
 import { Args } from "../wire/args";
 import { parse, parsed } from "../base/integers";
@@ -7,9 +7,12 @@ import { Listpack, seekElement } from "../formats/listpack";
 import { Chunk, List, foundChunk, foundIndex, seekChunk } from "./value";
 import { LINE_ROOM, Reply, replyArray, replyNull } from "../wire/reply";
 
-/** A range of a list as its readers mean it: negative numbers count from the end. */
+/** An inclusive index range of a list, in which negative indexes count from the end. */
 export abstract class Range {
-  /** Cuts `start` and `stop` to a list of `count` elements; how many are in the range. Sets `rangeStart`. */
+  /**
+   * Clamps the range to a list of `count` elements. Returns the number of elements in the range, and sets
+   * `rangeStart`.
+   */
   static within(start: i64, stop: i64, count: u32): u32 {
     const from = start < 0 ? max(start + count, 0) : start;
     const to = min(stop < 0 ? stop + count : stop, <i64>count - 1);
@@ -39,7 +42,10 @@ export function lrange(): i32 {
   return REFUSED_OUT_OF_MEMORY;
 }
 
-/** Replies `count` elements from `start` on as an array; false = no memory, maybe after some are written. */
+/**
+ * Replies with an array of `count` elements, starting at index `start`. Returns false if out of memory,
+ * possibly after a partial reply.
+ */
 function replyRange(start: u32, count: u32): bool {
   if (!Reply.reserve(LINE_ROOM)) return false;
   replyArray(count);
@@ -60,7 +66,10 @@ function replyRange(start: u32, count: u32): bool {
   return true;
 }
 
-/** Replies `count` elements from `at` on; `end` = where they end, 0 = not known. */
+/**
+ * Replies with `count` consecutive elements of one listpack. `end` is the address after the last one, or 0 if
+ * unknown; if it is known, space is reserved only once.
+ */
 function replyRun(at: usize, count: u32, end: usize): bool {
   if (end != 0 && Reply.reserve(<u32>(end - at) + count * ELEMENT_REPLY_ROOM)) {
     let here = at;
@@ -78,7 +87,10 @@ function replyRun(at: usize, count: u32, end: usize): bool {
   return true;
 }
 
-/** Replies `count` elements from one end, the outermost first; false = no memory, maybe after some are written. */
+/**
+ * Replies with an array of `count` elements from one end, in pop order. Returns false if out of memory,
+ * possibly after a partial reply.
+ */
 export function replyFromEnd(count: u32, fromFront: bool): bool {
   if (fromFront) return replyRange(0, count);
   if (!Reply.reserve(LINE_ROOM)) return false;

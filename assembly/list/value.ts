@@ -1,10 +1,12 @@
-// The value of a list: one listpack inside its entry while it is short, else a quicklist.
+// Storage of a list. A short list is one listpack stored inline in the key's entry. A longer list is a
+// quicklist.
 //
-//   ENCODING_LISTPACK    | listpack |             up to INLINE_MOST bytes, and what one node may hold
-//   ENCODING_RECORD   | record of a quicklist |
+//   ENCODING_LISTPACK  | listpack |          at most MAX_INLINE_BYTES, and within the limits of one node
+//   ENCODING_RECORD    | quicklist header |
 //
-// Commands see a list as a row of chunks: the nodes, or the one listpack in the entry (the chunk INLINE). The list at
-// hand is the entry `openList` was given; it must be the entry just found whenever its value may change its length.
+// Commands see both encodings as a sequence of chunks: either the quicklist's nodes, or the single chunk
+// INLINE. All functions operate on the current list, which `openList` sets. Its entry must be the result of
+// the most recent key lookup whenever an operation can resize it.
 import { Place } from "../heap/heap";
 import { ENCODING_LISTPACK, ENCODING_RECORD, TYPE_LIST } from "../abi";
 import { Entry } from "../table/entry";
@@ -39,18 +41,17 @@ import {
 import { find } from "../keyspace/slottable";
 import { createValue, replaceValue, resizeValue } from "../keyspace/value";
 
-/** The chunk that is the entry's own listpack. (Nodes are addresses.) */
+/** The chunk value for the inline listpack. All other chunk values are node addresses. */
 const INLINE: usize = 1;
-/** Longest listpack kept in an entry: all of it moves when its front changes. */
+/** Maximum size of an inline listpack. It is small because a change at the front moves the whole listpack. */
 export const INLINE_MOST: u32 = 1024;
 
 let entry: usize = 0;
 
-/** What `seekChunk` found: a chunk, and the index of the sought element in it. */
+/** Results of `seekChunk`: the chunk, and the element's index within it. */
 export let foundChunk: usize = 0;
 export let foundIndex: u32 = 0;
 
-/** Whether a chunk is the listpack in the entry. */
 export function isInline(chunk: usize): bool {
   return chunk == INLINE;
 }
@@ -59,39 +60,48 @@ export abstract class List {
   @inline static isInline(): bool {
     return Entry.encoding(entry) == ENCODING_LISTPACK;
   }
-  /** The entry's listpack, or the record of its quicklist. */
+  /** Returns the address of the inline listpack or of the quicklist header. */
   @inline static value(): usize {
     return Entry.value(entry);
   }
-  /** Number of elements. */
+  /** Returns the number of elements. */
   @inline static count(): u32 {
     return List.isInline() ? listpackCount(List.value()) : Quicklist.count(List.value());
   }
 }
 
-/** Whether a listpack inside an entry takes one more element, of `length` bytes that take `size` in it. */
+/**
+ * Returns true if an inline listpack can take one more element of `length` bytes, whose encoded size is
+ * `size`.
+ */
 export function takesInline(lp: usize, size: u32, length: u32): bool {
   const bytes = Listpack.bytes(lp);
   return <u64>bytes + size <= INLINE_MOST && takesOne(bytes, listpackCount(lp), length);
 }
 
-/** Makes an entry the list at hand. */
+/** Makes the list in the given entry the current list. */
 export function openList(list: usize): void {
   entry = list;
 }
 
-/** Adds an empty list under a key that was just looked up and is not there, and opens it; false = no memory. */
+/**
+ * Adds an empty list and makes it the current list. The most recent key lookup must have been a miss for this
+ * key. Returns false if out of memory.
+ */
 export function createList(slot: u32, key: usize, keyLength: u32, room: u32): bool {
   const inlineRoom = min(max(room, LISTPACK_EMPTY), INLINE_MOST);
   const made = createValue(slot, key, keyLength, TYPE_LIST, ENCODING_LISTPACK, LISTPACK_EMPTY, inlineRoom);
   if (made == 0) return false;
-  // From here on the entry is one that was just found, which may move.
+  // Look the new entry up, because only the most recently found entry can be resized.
   entry = find(slot, key, keyLength);
   emptyListpack(List.value());
   return true;
 }
 
-/** Moves the listpack of the list at hand into a node of its own; false = no memory, nothing changed. */
+/**
+ * Converts the current list from an inline listpack to a quicklist. Returns false if out of memory; nothing
+ * is changed then.
+ */
 function becomeQuicklist(): bool {
   const lp = List.value();
   const count = listpackCount(lp);
@@ -108,7 +118,7 @@ function becomeQuicklist(): bool {
   return true;
 }
 
-/** Adds an element at either end; false = no memory, nothing changed. */
+/** Adds an element at the head or tail. Returns false if out of memory; the elements are then unchanged. */
 export function pushElement(ptr: usize, length: u32, atFront: bool): bool {
   if (List.isInline()) {
     const lp = List.value();
@@ -123,7 +133,10 @@ export function pushElement(ptr: usize, length: u32, atFront: bool): bool {
   return pushQuicklist(List.value(), ptr, length, atFront);
 }
 
-/** The first or the last element for reading, which can then be taken out; 0 = no memory. */
+/**
+ * Returns the first or last element, and decompresses its node so that `popElement` cannot fail. Returns 0 if
+ * out of memory.
+ */
 export function endElement(atFront: bool): usize {
   if (List.isInline()) return endOf(List.value(), atFront);
   const list = List.value();
@@ -135,7 +148,7 @@ function endOf(lp: usize, atFront: bool): usize {
   return atFront ? Listpack.first(lp) : Listpack.last(lp);
 }
 
-/** Takes out the first or the last element, which `endElement` has just read. */
+/** Removes the first or last element. Must follow `endElement` for the same end. */
 export function popElement(atFront: bool): void {
   if (!List.isInline()) return popQuicklist(List.value(), atFront);
   const lp = List.value();
@@ -145,7 +158,10 @@ export function popElement(atFront: bool): void {
   assert(spliceInline(<u32>(at - lp), bytes, 0, -1) != 0);
 }
 
-/** As `spliceNode`, on the listpack of the entry. */
+/**
+ * Like `spliceNode`, for the inline listpack: replaces `oldSize` bytes at `offset` with a gap of `size` bytes
+ * and adds `more` to the element count. Returns the gap's address, or 0 if out of memory.
+ */
 function spliceInline(offset: u32, had: u32, size: u32, more: i32): usize {
   const total = Listpack.bytes(List.value()) - had + size;
   if (size > had) {
@@ -162,12 +178,12 @@ function spliceInline(offset: u32, had: u32, size: u32, more: i32): usize {
 // --- Chunks -------------------------------------------------------------------------------------------------------
 
 export abstract class Chunk {
-  /** The first chunk of the list at hand, or the last. */
+  /** Returns the first chunk of the current list, or the last if `fromFront` is false. */
   @inline static first(fromFront: bool): usize {
     if (List.isInline()) return INLINE;
     return fromFront ? Quicklist.head(List.value()) : Quicklist.tail(List.value());
   }
-  /** The chunk behind another, or before it; 0 = none. */
+  /** Returns the next chunk, or the previous one if `fromFront` is false. Returns 0 at the end. */
   @inline static next(chunk: usize, fromFront: bool): usize {
     if (chunk == INLINE) return 0;
     return fromFront ? Node.next(chunk) : Node.prev(chunk);
@@ -175,17 +191,20 @@ export abstract class Chunk {
   @inline static count(chunk: usize): u32 {
     return chunk == INLINE ? listpackCount(List.value()) : Node.count(chunk);
   }
-  /** Its listpack for reading, good until the list changes or other chunks have been read; 0 = no memory. */
+  /**
+   * Returns a chunk's listpack for reading, or 0 if out of memory. It is valid until the list changes or
+   * other chunks are read.
+   */
   @inline static read(chunk: usize): usize {
     return chunk == INLINE ? List.value() : readNode(chunk);
   }
-  /** Its listpack, when it can be changed. */
+  /** Returns the listpack of a writable (uncompressed) chunk. */
   @inline static listpack(chunk: usize): usize {
     return chunk == INLINE ? List.value() : Node.listpack(chunk);
   }
 }
 
-/** Finds the chunk of the element `index`, which is below the count. */
+/** Finds the element at `index`, which must be in range. Sets `foundChunk` and `foundIndex`. */
 export function seekChunk(index: u32): void {
   foundChunk = INLINE;
   foundIndex = index;
@@ -195,15 +214,18 @@ export function seekChunk(index: u32): void {
   foundIndex = soughtIndex;
 }
 
-/** Makes ready to take elements out of a chunk, which stays the chunk it is; false = no memory, nothing changed. */
+/**
+ * Decompresses a chunk so that elements can be removed from it. The chunk value stays valid. Returns false if
+ * out of memory.
+ */
 export function unpackChunk(chunk: usize): bool {
   return chunk == INLINE || unpackNode(chunk);
 }
 
 /**
- * Makes ready to change a chunk so that its listpack gets `growth` bytes longer: what is packed is unpacked, and a list
- * that would be too long for its entry becomes a quicklist.
- * @returns the chunk, which may be another now; 0 = no memory, nothing changed
+ * Prepares a chunk to grow by `growth` bytes: decompresses a compressed node, or converts an inline list that
+ * would become too long to a quicklist.
+ * @returns the chunk to use from now on, or 0 if out of memory (nothing is changed then)
  */
 export function writableChunk(chunk: usize, growth: u32): Place {
   if (chunk != INLINE) return unpackNode(chunk) ? chunk : 0;
@@ -211,7 +233,7 @@ export function writableChunk(chunk: usize, growth: u32): Place {
   return becomeQuicklist() ? Quicklist.head(List.value()) : 0;
 }
 
-/** As `spliceNode`, for a chunk that was made writable. The count of the list is kept as well. */
+/** Like `spliceNode`, for a chunk returned by `writableChunk`. Also updates the list's element count. */
 export function spliceChunk(chunk: usize, offset: u32, had: u32, size: u32, more: i32): usize {
   if (chunk == INLINE) return spliceInline(offset, had, size, more);
   const at = spliceNode(chunk, offset, had, size, more);
@@ -219,18 +241,24 @@ export function spliceChunk(chunk: usize, offset: u32, had: u32, size: u32, more
   return at;
 }
 
-/** Takes one element out of a writable chunk; a node goes with its last. */
+/** Removes one element from a writable chunk. Removing the last element of a node frees the node. */
 export function removeFromChunk(chunk: usize, offset: u32, bytes: u32): void {
   if (chunk == INLINE) assert(spliceInline(offset, bytes, 0, -1) != 0);
   else removeElement(List.value(), chunk, offset, bytes);
 }
 
-/** Makes ready to take out `count` elements from `start` on; false = no memory, nothing changed. */
+/**
+ * Prepares the removal of `count` elements starting at `start`, so that `removeElements` cannot fail. Returns
+ * false if out of memory.
+ */
 export function prepareRemoval(start: u32, count: u32): bool {
   return count == 0 || List.isInline() || prepareRange(List.value(), start, count);
 }
 
-/** Takes out `count` elements from `start` on, all there, after `prepareRemoval`. */
+/**
+ * Removes `count` elements starting at `start`. The range must exist, and `prepareRemoval` must have
+ * succeeded for it.
+ */
 export function removeElements(start: u32, count: u32): void {
   if (count == 0) return;
   if (!List.isInline()) return removeRange(List.value(), start, count);

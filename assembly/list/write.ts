@@ -1,4 +1,4 @@
-// LSET, LINSERT, LREM and LTRIM: what changes a list inside.
+// LSET, LINSERT, LREM and LTRIM: the commands that modify the interior of a list.
 import {
   EVENT_LINSERT,
   EVENT_LREM,
@@ -39,8 +39,9 @@ import {
 import { LINE_ROOM, Reply, replyInteger, replyOk } from "../wire/reply";
 
 /**
- * What reading packed nodes may take, with one unpacked and packed again: some blocks of 64 KiB, or blocks of every size
- * there is, since each node is as long as it likes and a size takes a page the first time.
+ * Memory that LREM may need to read, decompress and recompress nodes. SCAN_ROOM covers a few 64 KiB blocks.
+ * SCAN_SIZES covers small blocks: nodes can have any size, and the first block of each size class needs a new
+ * page.
  */
 const SCAN_ROOM: f64 = 196608;
 const SCAN_SIZES: f64 = 262144;
@@ -75,7 +76,9 @@ function replaceElement(index: u32, ptr: usize, length: u32): bool {
   return true;
 }
 
-/** What `findElement` found: a chunk, where in its listpack, and the element's index in it. */
+/**
+ * Results of `findPivot`: the chunk, the element's byte offset in its listpack, and its index in the chunk.
+ */
 let pivotChunk: usize = 0;
 let pivotOffset: u32 = 0;
 let pivotIndex: u32 = 0;
@@ -99,7 +102,9 @@ export function linsert(): i32 {
   return 1;
 }
 
-/** Finds the first element that holds these bytes: 1 = done, 0 = none does, REFUSED_OUT_OF_MEMORY. */
+/**
+ * Finds the first element equal to the given bytes. Returns 1 if found, 0 if not, or REFUSED_OUT_OF_MEMORY.
+ */
 function findPivot(ptr: usize, length: u32): i32 {
   seekText(ptr, length);
   for (let chunk = Chunk.first(true); chunk != 0; chunk = Chunk.next(chunk, true)) {
@@ -156,7 +161,9 @@ export function lrem(): i32 {
   return <i32>removed;
 }
 
-/** Removes up to `most` elements that hold these bytes, beginning at one end; returns how many. */
+/**
+ * Removes up to `limit` elements equal to the given bytes, starting from one end. Returns the number removed.
+ */
 function removeEqual(ptr: usize, length: u32, most: u32, fromFront: bool): u32 {
   seekText(ptr, length);
   let removed: u32 = 0;
@@ -170,7 +177,10 @@ function removeEqual(ptr: usize, length: u32, most: u32, fromFront: bool): u32 {
   return removed;
 }
 
-/** As `removeEqual`, in one chunk. A node that was packed is packed again, so that memory cannot run out on the way. */
+/**
+ * Like `removeEqual`, within one chunk. A compressed node is recompressed afterwards, so that memory use
+ * stays bounded during the scan.
+ */
 function removeForward(chunk: usize, ptr: usize, length: u32, most: u32): u32 {
   const wasPacked = !isInline(chunk) && Node.isPacked(chunk);
   let lp = Chunk.read(chunk);
@@ -213,7 +223,10 @@ function removeBackward(chunk: usize, ptr: usize, length: u32, most: u32): u32 {
   return removed;
 }
 
-/** Takes an element out of a chunk; false = the chunk went with it. There is memory to unpack it. */
+/**
+ * Removes an element from a chunk. Returns false if that freed the chunk. The caller has checked that there
+ * is memory to decompress it.
+ */
 function removeAt(chunk: usize, offset: u32, bytes: u32): bool {
   assert(unpackChunk(chunk));
   const isLast = !isInline(chunk) && Node.count(chunk) == 1;

@@ -1,10 +1,12 @@
-// What several sets make together, member by member.
+// Set intersection, union and difference, over the input sets in `Sets`.
 //
-// A member found goes to one of three places: into the reply, into a set in the making, or it is only counted.
-//   intersection   the members of the smallest set that all others have
-//   union          all of them: made in a set, which drops what comes again
-//   difference     the members of the first that no other has; or, when the others are small beside the first times
-//                  their number, the first without the members of the others
+// Result members are written to the reply (INTO_REPLY), added to a new set (INTO_SET) or only counted
+// (INTO_NOTHING).
+//
+//   intersection   iterates over the smallest set and keeps the members that all other sets contain
+//   union          adds all members to a new set, which removes duplicates
+//   difference     either looks up each member of the first set in the others, or copies the first set and
+//                  removes the members of the others, whichever is estimated to be cheaper
 import { SetBuild } from "./build";
 import { Sets } from "./gather";
 import { replyMember } from "./member";
@@ -15,17 +17,17 @@ export const INTO_REPLY: u32 = 0;
 export const INTO_SET: u32 = 1;
 export const INTO_NOTHING: u32 = 2;
 
-/** Members found by the last operation that did not go into a set. */
+/** Number of members that the last `intersect` or `subtractEach` produced. */
 export let foundMembers: u32 = 0;
 
-/** Passes the member at hand on; false = no memory. */
+/** Sends the current member to the destination `to`. Returns false if out of memory. */
 function pass(to: u32): bool {
   foundMembers++;
   if (to == INTO_REPLY) return replyMember();
   return to == INTO_NOTHING || SetBuild.add();
 }
 
-/** Passes the members common to all sets on, `limit` at most; false = no memory. */
+/** Emits the members that all sets contain, up to `limit`. Returns false if out of memory. */
 export function intersect(to: u32, limit: u32): bool {
   foundMembers = 0;
   const least = Sets.smallest();
@@ -38,7 +40,7 @@ export function intersect(to: u32, limit: u32): bool {
   return true;
 }
 
-/** Whether all sets but `own` have the member at hand. */
+/** Returns true if every set other than `own` contains the current member. */
 function isInAll(own: usize): bool {
   for (let i: u32 = 0; i < Sets.count(); i++) {
     if (Sets.at(i) != own && !hasMember(Sets.at(i))) return false;
@@ -46,7 +48,7 @@ function isInAll(own: usize): bool {
   return true;
 }
 
-/** Makes a set of the members of all; false = no memory. */
+/** Adds the members of all sets to the set under construction. Returns false if out of memory. */
 export function unite(): bool {
   for (let i: u32 = 0; i < Sets.count(); i++) {
     if (!addAll(Sets.at(i))) return false;
@@ -62,12 +64,12 @@ function addAll(set: usize): bool {
   return true;
 }
 
-/** Whether the first set's members are to be looked for in the others, and not the other way round. */
+/** Returns true if `subtractEach` is estimated to be cheaper than `subtractAll`. */
 export function isFirstSmall(): bool {
   return (<u64>Sets.size(0) * Sets.present()) >> 1 <= Sets.total();
 }
 
-/** Passes on what the first set has and no other; false = no memory. */
+/** Emits the members of the first set that no other set contains. Returns false if out of memory. */
 export function subtractEach(to: u32): bool {
   foundMembers = 0;
   const first = Sets.at(0);
@@ -78,7 +80,7 @@ export function subtractEach(to: u32): bool {
   return true;
 }
 
-/** Whether a set but the first has the member at hand. */
+/** Returns true if any set other than the first contains the current member. */
 function isInOthers(): bool {
   for (let i: u32 = 1; i < Sets.count(); i++) {
     if (Sets.at(i) != 0 && hasMember(Sets.at(i))) return true;
@@ -86,7 +88,10 @@ function isInOthers(): bool {
   return false;
 }
 
-/** Makes a set of the first set's members and takes those of the others out of it; false = no memory. */
+/**
+ * Copies the first set into the set under construction, then removes the members of the others. Returns false
+ * if out of memory.
+ */
 export function subtractAll(): bool {
   if (Sets.at(0) == 0) return true;
   if (!addAll(Sets.at(0))) return false;
