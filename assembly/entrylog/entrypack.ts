@@ -42,7 +42,7 @@ export abstract class EntryPack {
 export function integerOf(at: usize): i64 {
   const head = <u32>load<u8>(at);
   if (head < 0x80) return head;
-  assert(readElement(at), "text where a stream has a number");
+  assert(readElement(at), "expected an integer element in a stream listpack");
   return elementInteger;
 }
 

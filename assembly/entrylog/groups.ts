@@ -85,7 +85,7 @@ export function acknowledge(group: usize, ms: u64, seq: u64): bool {
 
 function forget(tree: usize, ms: u64, seq: u64): void {
   if (findId(tree, ms, seq) != 0) removeCell(tree);
-  else assert(false, "what is pending is no consumer's");
+  else assert(false, "a pending ID is missing from the group's or the consumer's PEL");
 }
 
 /** Deletes the group that `findGroup` has just found, including its consumers and PEL. */

@@ -81,7 +81,7 @@ export function trimToLength(stream: usize, length: u64, wholeOnly: bool, limit:
   // Find the first listpack to keep. The listpack that contains the last surplus entry is kept, unless that
   // entry is also its last.
   const cell = seekWeight(index, <u32>min<u64>(isLimited ? limit + 1 : surplus, u32.MAX_VALUE));
-  assert(cell != 0, "a stream's listpacks have fewer entries than it");
+  assert(cell != 0, "the stream's length exceeds the number of entries in its listpacks");
   const endsThere = !isLimited && <u64>weightBefore + IdCell.weight(cell) == surplus;
   const gone = endsThere ? surplus : weightBefore;
   if (endsThere && nextCell(index) == 0) dropAll(index);

@@ -184,7 +184,7 @@ function removeEqual(ptr: usize, length: u32, most: u32, fromFront: bool): u32 {
 function removeForward(chunk: usize, ptr: usize, length: u32, most: u32): u32 {
   const wasPacked = !isInline(chunk) && Node.isPacked(chunk);
   let lp = Chunk.read(chunk);
-  assert(lp != 0, "room to read a node was asked for before");
+  assert(lp != 0, "out of memory reading a list node despite the earlier check");
   let offset = <u32>(Listpack.first(lp) - lp);
   let left = Chunk.count(chunk);
   let removed: u32 = 0;
@@ -206,7 +206,7 @@ function removeForward(chunk: usize, ptr: usize, length: u32, most: u32): u32 {
 function removeBackward(chunk: usize, ptr: usize, length: u32, most: u32): u32 {
   const wasPacked = !isInline(chunk) && Node.isPacked(chunk);
   let lp = Chunk.read(chunk);
-  assert(lp != 0, "room to read a node was asked for before");
+  assert(lp != 0, "out of memory reading a list node despite the earlier check");
   let offset = <u32>(Listpack.end(lp) - lp);
   let left = Chunk.count(chunk);
   let removed: u32 = 0;
