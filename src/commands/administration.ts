@@ -1,34 +1,38 @@
-// What the connection and server families ask of the node: its clients, its configuration, what it has counted.
+// Interfaces through which administrative commands (CLIENT, CONFIG, INFO, MEMORY, DEBUG, SHUTDOWN and others)
+// access the node's clients, configuration, statistics and persistence. Implemented in src/server.
 import type { HeapShape } from "../engine/shapes.ts";
 import type { Reply } from "../resp/reply.ts";
 import type { Client } from "./context.ts";
 
 export interface Clients {
   readonly count: number;
-  /** In the order they connected. */
+  /** Returns all clients in the order in which they connected. */
   all(): Iterable<Client>;
   get(id: number): Client | undefined;
 }
 
-/** Directives by name; see server/config/directives.ts. Names and values stand for bytes, see resp/byte-text.ts. */
+/**
+ * Read access to the config directives (see server/config/directives.ts). Names and values are latin1 strings
+ * with one character per byte (see resp/byte-text.ts).
+ */
 export interface Configuration {
   readonly mode: "sentinel" | "cluster" | "standalone";
   /** True if cluster mode is on only because that is the default. */
   readonly isClusterByDefault: boolean;
-  /** As CONFIG GET shows it. */
+  /** Returns the value of a directive, formatted as for CONFIG GET. */
   text(name: string): string;
-  /** Spelling and text of every directive the patterns name. */
+  /** Returns the name and value of every directive that matches one of the glob patterns. */
   get(patterns: readonly string[]): ReadonlyMap<string, string>;
-  /** Whether its value is a secret, kept out of logs. */
+  /** Returns true if the directive's value is a secret and must not be logged. */
   isSecret(name: string): boolean;
 }
 
-/** What CONFIG SET is given, in its order. */
+/** The directive-value pairs of a CONFIG SET request, in request order. */
 export type Pairs = readonly (readonly [name: string, text: string])[];
 
 export interface SettingRefused {
   readonly argument: string;
-  /** Undefined = there is no such directive. */
+  /** Why the value was rejected. Undefined if the directive is unknown. */
   readonly reason: string | undefined;
 }
 
@@ -47,145 +51,170 @@ export interface SlowEntries {
   reset(): void;
 }
 
-/** What can keep clients waiting, by Redis's names. */
+/** The events that the latency monitor records. The names are the same as in Redis. */
 export type LatencyEvent =
   "command" | "fast-command" | "expire-cycle" | "eviction-cycle" | "aof-write" | "aof-fsync-always";
 
 export interface LatencySeries {
   readonly event: LatencyEvent;
-  /** The longest of each second that had one, oldest first. */
+  /** The worst latency of each second in which the event occurred, oldest first. */
   readonly samples: readonly { readonly atSeconds: number; readonly ms: number }[];
-  /** Of all since it was forgotten last. */
+  /** The worst latency since the last reset. */
   readonly worstMs: number;
 }
 
 export interface LatencyEvents {
-  /** `latency-monitor-threshold`; 0 = nothing is watched. */
+  /** The value of `latency-monitor-threshold`. 0 disables the monitor. */
   readonly thresholdMs: number;
   readonly all: readonly LatencySeries[];
   of(name: string): LatencySeries | undefined;
-  /** Forgets one, or all. @returns how many there were */
+  /**
+   * Resets the named event, or all events if no name is given. Returns the number of events that were reset.
+   */
   reset(name?: string): number;
 }
 
-/** Scripts that are kept, and what they take. */
+/** Size of the Lua script cache. */
 export interface ScriptFacts {
   readonly count: number;
-  /** Of their texts. */
+  /** Total length of the scripts' source code. */
   readonly codeBytes: number;
-  /** Of the interpreter, all of them included. */
+  /** Memory used by the Lua interpreter, including the cached scripts. */
   readonly memoryBytes: number;
 }
 
-/** Bytes, each counted in one place only. */
+/**
+ * Memory statistics for INFO and MEMORY. Sizes are in bytes, and no allocation is counted twice in a total.
+ */
 export interface MemoryFacts {
-  /** All the server has allocated: keyspace, buffers, backlog. */
+  /** Total allocated by the server: keyspace, buffers and replication backlog. */
   readonly used: number;
   readonly peak: number;
-  /** What it had allocated before its first key. */
+  /** Memory allocated at startup, before any key was stored. */
   readonly startup: number;
-  /** Of `used`, what is not keys and values. */
+  /** The part of `used` that is not keys or values. */
   readonly overhead: number;
   readonly resident: number;
   readonly scripts: ScriptFacts;
-  /** The JavaScript heap: bytes alive after its last collection, and bytes of its blocks. */
+  /** The JavaScript heap: live bytes after the last garbage collection, and its total size. */
   readonly scriptHeap: { readonly liveBytes: number; readonly totalBytes: number };
-  /** Linear memory of the engine: in blocks, in pages that hold blocks, backed by the system, and addressable. */
+  /**
+   * The next four fields describe the engine's linear memory: allocated blocks, pages that contain blocks,
+   * pages backed by physical memory, and the whole address range.
+   */
   readonly engineUsed: number;
   readonly engineActive: number;
   readonly engineResident: number;
   readonly engineReserved: number;
   readonly machine: number;
   readonly backlog: number;
-  /** What waits to be written to the append-only file. */
+  /** Data waiting to be written to the AOF. */
   readonly aofBuffer: number;
   readonly replicaBuffers: number;
   readonly clientBuffers: number;
   readonly clusterLinks: number;
-  /** Deleted keys and values whose memory is still to be given back, and those for which that is done. */
+  /** The number of deleted objects waiting to be freed (lazy free), and the number freed so far. */
   readonly waitingObjects: number;
   readonly releasedObjects: number;
-  /** The share of the time spent on emptying sparse pages; 0 = none is. */
+  /** Percentage of CPU time spent on active defragmentation. 0 if it is not running. */
   readonly defragPercent: number;
 }
 
 export interface ShutdownRequest {
   readonly save: boolean | undefined;
-  /** Does not wait for replicas that lag. */
+  /** True to shut down without waiting for lagging replicas. */
   readonly now: boolean;
-  /** Goes on where an error would stop it. */
+  /** True to ignore errors that would otherwise abort the shutdown. */
   readonly force: boolean;
 }
 
-/** What DEBUG RELOAD is to do. */
+/** Options of DEBUG RELOAD. */
 export interface ReloadRequest {
-  /** Deletes all keys before: otherwise those of the file join them. */
+  /** True to delete all keys before loading. Otherwise the file's keys are added to the existing ones. */
   readonly empties: boolean;
-  /** Keys of the file may take the place of keys that are there. */
+  /** True if keys from the file may overwrite existing keys. */
   readonly merges: boolean;
 }
 
-/** The data on disk. */
+/** RDB persistence. */
 export interface Persistence {
-  /** Unix seconds of the last save that succeeded, or of the start. */
+  /** Unix time in seconds of the last successful save, or of startup if there was none. */
   readonly lastSaveSeconds: number;
-  /** Whether a background save is under way. */
+  /** True while a background save is running. */
   readonly isSaving: boolean;
   /**
-   * Writes everything before it returns; false = it could not.
-   * @param isAsked by SAVE, whose saves INFO counts; that is so unless told
+   * Saves the dataset synchronously. Returns false on failure.
+   * @param isAsked true if the save counts in INFO's statistics, as SAVE does. Default: true.
    */
   save(isAsked?: boolean): boolean;
-  /** Writes the data as it is now while requests go on; false = such a save is under way. */
+  /**
+   * Starts saving a point-in-time snapshot in the background. Returns false if a background save is already
+   * running.
+   */
   saveInBackground(): boolean;
-  /** As `saveInBackground`, in a moment: what runs now shall be over. */
+  /** Schedules a background save to start after the current request or transaction has finished. */
   scheduleSave(): void;
-  /** Loads the file while everything waits; false = it could not, the data are as they were and the log says why. */
+  /**
+   * Loads the RDB file synchronously. On failure, logs the cause, leaves the dataset unchanged and returns
+   * false.
+   */
   reload(request: ReloadRequest): boolean;
 }
 
-/** The append-only file. */
+/** AOF persistence. */
 export interface AppendOnly {
-  /** Whether a rewrite is under way. */
+  /** True while an AOF rewrite is running. */
   readonly isRewriting: boolean;
-  /** Writes the data as they are now to a new base while requests go on; false = that cannot be. */
+  /**
+   * Starts a background rewrite, which writes the current dataset to a new base file. Returns false if it
+   * cannot start.
+   */
   rewriteInBackground(): boolean;
-  /** As `rewriteInBackground`, in a moment: what runs now shall be over. */
+  /** Schedules a rewrite to start after the current request or transaction has finished. */
   scheduleRewrite(): void;
 }
 
-/** What DEBUG needs. */
+/** Server operations used by the DEBUG subcommands. */
 export interface Debugging {
-  /** The data are on their way into memory. */
+  /** True while the dataset is being loaded. */
   readonly isLoading: boolean;
-  /** Whether keys are looked for that have expired. */
+  /** True if the active expiry cycle is enabled. */
   expiresActively: boolean;
-  /** Nothing is done that the server does by itself now and then. */
+  /** True if the server's periodic background tasks are paused. */
   isCronPaused: boolean;
-  /** Holds everything for so long before each write to the append-only file. */
+  /** Makes the server sleep for `ms` before each write to the AOF. */
   delayAppends(ms: number): void;
-  /** How often the most that a client's replies took is measured anew; undefined = as usual. */
+  /** Sets how often each client's peak reply size (`rbp`) is reset. Undefined restores the default. */
   measureReplies(everyMs?: number): void;
-  /** A key is about to change that the request does not name. */
+  /**
+   * Must be called before writing a key that the request does not name, so that running snapshots can save
+   * its old state.
+   */
   beforeWrite(key: Uint8Array): void;
-  /** Elements that are pushed to a list get a node of their own from this size on, as `1kb`; `0` = none does for that. False = it is no size. */
+  /**
+   * Sets the size, such as `1kb`, from which a pushed list element gets its own quicklist node. `0` disables
+   * the threshold. Returns false if the text is not a valid size.
+   */
   separate(text: string): boolean;
-  /** From here on the data has a history nobody else knows. */
+  /** Generates a new replication ID, so that replicas need a full sync when they reconnect. */
   beginHistory(): void;
-  /** Sends replicas a request that was not run here. */
+  /** Propagates a command to the replicas without executing it here. */
   tellReplicas(parts: readonly Uint8Array[]): void;
-  /** Replaces the data by what the append-only file holds, and answers the client then. */
+  /** Replaces the dataset with the contents of the AOF, and replies to the client when that is done. */
   reloadAppendOnly(client: Client): void;
-  /** Takes so many bytes of the engine's memory for good; nothing is written there, so the system gives none. Throws OUT_OF_MEMORY. */
+  /**
+   * Allocates engine memory that is never freed. The memory is not written, so it uses address space only.
+   * Throws OUT_OF_MEMORY.
+   */
   reserve(bytes: number): void;
-  /** Holds the whole process. */
+  /** Blocks the whole process. */
   sleep(ms: number): void;
-  /** Lets the engine fail by a FAULT_ constant, as a defect of ours would. */
+  /** Makes the engine trap, to simulate an internal bug. `kind` is a FAULT_ constant. */
   fault(kind: number): never;
 }
 
 export interface Administration {
-  /** Of slotmesh. */
+  /** The slotmesh version. */
   readonly version: string;
   readonly isReplica: boolean;
   readonly clients: Clients;
@@ -194,44 +223,55 @@ export interface Administration {
   readonly latencyMonitor: LatencyEvents;
   readonly persistence: Persistence;
   readonly appendOnly: AppendOnly;
-  /** Unix microseconds, now. */
+  /** Returns the current Unix time in microseconds. */
   microseconds(): number;
-  /** The text of INFO for these sections, in lower case; none = the default ones. */
+  /**
+   * Returns the INFO text for the given lower-case section names. An empty set selects the default sections.
+   */
   info(sections: ReadonlySet<string>): string;
   memoryFacts(): MemoryFacts;
-  /** What the engine's heap holds, size by size. */
+  /** Returns the engine's heap statistics by size class. */
   heapShape(): HeapShape;
-  /** Gives memory that holds nothing back to the system; false = this system takes none. */
+  /**
+   * Returns unused memory to the operating system. The result is false if the platform does not support that.
+   */
   purgeMemory(): boolean;
-  /** How long a row's calls took, if it had any: counts of calls up to each limit at which they grow. */
+  /**
+   * Returns the latency histogram of the command with this row id, or undefined if the command was never
+   * called. `upTo` contains pairs of an upper bound in microseconds and a cumulative call count.
+   */
   latencyOf(
     id: number,
   ): { readonly calls: number; readonly upTo: readonly (readonly [number, number])[] } | undefined;
-  /** CONFIG RESETSTAT. */
+  /** Resets the statistics, for CONFIG RESETSTAT. */
   resetStatistics(): void;
   /**
-   * CONFIG SET: sets all pairs or none.
-   * @param answer writes the reply, now or, where the client has to wait, later; it may throw a ReplyError
+   * Applies all the pairs of a CONFIG SET, or none of them.
+   * @param answer writes the reply, either immediately or after the client has waited. It may throw a
+   * ReplyError.
    */
   configure(client: Client, pairs: Pairs, answer: (reply: Reply, refused?: SettingRefused) => void): void;
-  /** CONFIG REWRITE, of every directive if that is asked for; why it could not be done, if so. */
+  /**
+   * Rewrites the config file, with every directive including defaults if `isWhole` is true. Returns an error
+   * message on failure.
+   */
   rewriteConfig(isWhole?: boolean): string | undefined;
-  /** Holds clients' requests, all or just writes, until this moment unless `resumeClients` comes first. */
+  /** Pauses all requests, or only writes, until `untilMs` or until `resumeClients` is called. */
   pauseClients(what: "all" | "write", untilMs: number): void;
   resumeClients(): void;
-  /** Ends a client's blocking command; false = it was in none. */
+  /** Unblocks a blocked client. Returns false if the client was not blocked. */
   unblock(client: Client, how: "timeout" | "error"): boolean;
   /**
-   * Finds the address behind a host name. The client waits for it.
-   * @param answer told the address, undefined = there is none; it may throw a ReplyError
+   * Resolves a host name. The client waits until the lookup finishes.
+   * @param answer receives the IP address, or undefined if the lookup failed. It may throw a ReplyError.
    */
   lookUp(client: Client, name: string, answer: (reply: Reply, ip: string | undefined) => void): void;
   /**
-   * Saves what is to be saved and begins to end the process, once replicas have everything; why the server goes on, if so
-   * and if the client need not wait to be told.
+   * Starts a shutdown, which waits for the replicas to catch up and saves the dataset if required. Returns an
+   * error message if the shutdown fails immediately. A later failure is sent to the waiting client instead.
    */
   shutdown(client: Client, request: ShutdownRequest): string | undefined;
-  /** Whether there was a shutdown to abort. */
+  /** Aborts a pending shutdown. Returns false if there was none. */
   abortShutdown(): boolean;
   readonly debugging: Debugging;
   warn(text: string): void;

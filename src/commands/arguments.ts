@@ -1,18 +1,22 @@
-// Arguments as what they must be: numbers, each of which throws what Redis says of one that is not, and texts.
+// Helpers that parse request arguments as numbers or strings. Invalid numbers throw the same errors as in
+// Redis.
 import type { Args } from "../engine/args.ts";
 import { NEGATIVE_TIMEOUT, NOT_A_TIMEOUT, NOT_INTEGER, outOfRange, type ReplyError } from "../resp/errors.ts";
 
 const INT_MAX = 2 ** 31 - 1;
 const INT_MIN = -(2 ** 31);
 
-/** An argument that must be a 64-bit integer. */
+/** Parses an argument as a signed 64-bit integer. */
 export function integerAt(args: Args, index: number): bigint {
   const value = args.integer(index);
   if (value === undefined) throw NOT_INTEGER;
   return value;
 }
 
-/** An argument that must fit C's int. `error` replaces the ones Redis has for numbers. */
+/**
+ * Parses an argument as a signed 32-bit integer. If `error` is given, it is thrown instead of the standard
+ * errors.
+ */
 export function intAt(args: Args, index: number, error?: ReplyError): number {
   const value = args.integer(index);
   if (value === undefined) throw error ?? NOT_INTEGER;
@@ -20,7 +24,10 @@ export function intAt(args: Args, index: number, error?: ReplyError): number {
   return Number(value);
 }
 
-/** An argument that must be a time to wait, milliseconds; rounded beyond 2^53, which nobody waits for. */
+/**
+ * Parses an argument as a timeout in milliseconds. Values above 2^53 are rounded, which is harmless for a
+ * timeout.
+ */
 export function timeoutAt(args: Args, index: number): number {
   const value = args.integer(index);
   if (value === undefined) throw NOT_A_TIMEOUT;
@@ -28,7 +35,7 @@ export function timeoutAt(args: Args, index: number): number {
   return Number(value);
 }
 
-/** All arguments from `index` on as text, one character per byte. */
+/** Returns the arguments from `index` to the end as latin1 strings (one character per byte). */
 export function textsFrom(args: Args, index: number): string[] {
   return Array.from({ length: args.count - index }, (_, i) => args.latin1(index + i));
 }

@@ -1,6 +1,9 @@
-// Case as the protocol knows it: the 26 letters of ASCII and no others.
+// ASCII-only case conversion. The protocol is case-insensitive for the 26 ASCII letters only.
 
-/** Unlike toLowerCase, which also makes a k of the Kelvin sign. */
+/**
+ * Converts A-Z to lower case. `toLowerCase` would also convert other characters, such as the Kelvin sign to
+ * "k".
+ */
 export function lowerAscii(text: string): string {
   return text.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
 }

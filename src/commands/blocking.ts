@@ -1,5 +1,6 @@
-// Commands that wait for a key: what all of them share. A command takes what it wants at once where it can; where it
-// cannot, its client waits for the first of its keys that comes to hold a value of the type it wants.
+// Shared code for blocking commands such as BLPOP and BZPOPMIN. A blocking command replies immediately if one
+// of its keys has data. Otherwise the client blocks until one of the keys contains a value of the expected
+// type.
 import { TYPE_NONE } from "../../assembly/abi.ts";
 import type { Args } from "../engine/args.ts";
 import type { EngineCommand } from "../engine/exports.ts";
@@ -20,25 +21,37 @@ import type { Handler } from "./row.ts";
 
 const BEYOND = 2n ** 63n;
 
-/** What a client waits for. */
+/** The condition that a blocked client waits for, and how to serve the client. */
 export interface Want {
   readonly type: TypeCode;
-  /** Takes it from a key, which holds a value of that type, and replies. Throws a ReplyError. */
+  /**
+   * Serves the client from `key`, which contains a value of `type`, and writes the reply. May throw a
+   * ReplyError.
+   */
   take(ctx: Context, key: Uint8Array, reply: Reply): void;
-  /** Whether a key that holds a value of that type has it; undefined = each has. */
+  /**
+   * Returns true if `key`, which contains a value of `type`, has data for this client. If omitted, any such
+   * key does.
+   */
   has?(ctx: Context, key: Uint8Array): boolean;
-  /** What it is told when one of its keys holds no value of that type any more; undefined = it waits on. */
+  /**
+   * Error that unblocks the client when one of its keys no longer contains a value of `type`. If omitted, the
+   * client stays blocked.
+   */
   readonly lost?: ReplyError;
-  /** Another key it writes to. */
+  /** The destination key, for commands such as BLMOVE. */
   readonly target?: Uint8Array;
 }
 
 export interface Blocking {
-  /** Holds the client until a key has what it wants; when its time is over it is told that there was nothing. */
+  /** Blocks the client until one of the keys can serve it. On timeout the client receives a null reply. */
   wait(client: Client, keys: readonly Uint8Array[], want: Want, timeoutMs: number): void;
 }
 
-/** An argument in seconds, as milliseconds; 0 = for ever. One too great for 64 bits counts as negative, as Redis has it. */
+/**
+ * Parses a timeout in seconds and returns milliseconds; 0 means no timeout. As in Redis, a value that
+ * overflows 64 bits is rejected as negative.
+ */
 export function secondsAt(args: Args, index: number): number {
   const value = parseLongDouble(args.latin1(index));
   if (value === undefined || value.kind === "nan") throw NOT_A_TIME;
@@ -47,7 +60,7 @@ export function secondsAt(args: Args, index: number): number {
   return Number(ms);
 }
 
-/** Takes from the first of the keys that is there, or waits for one. */
+/** Serves the client from the first key that exists, or blocks the client if none does. */
 export function takeOrWait(
   ctx: Context,
   keys: readonly Uint8Array[],
@@ -65,7 +78,10 @@ export function takeOrWait(
   else ctx.server.blocking.wait(ctx.client, keys, want, timeoutMs);
 }
 
-/** `B…POP key [key ...] timeout`, for what takes one element of one key and replies with it. */
+/**
+ * Creates the handler for a `B…POP key [key ...] timeout` command, which pops one element and replies with
+ * the key and the element.
+ */
 export function popper(type: TypeCode, name: string, { command, parts, head }: Pop): Handler {
   const want: Want = {
     type,
@@ -82,15 +98,21 @@ export function popper(type: TypeCode, name: string, { command, parts, head }: P
   };
 }
 
-/** How one element is taken. */
+/** The non-blocking engine command that pops one element, and the shape of its reply. */
 export interface Pop {
   readonly command: EngineCommand;
-  /** Parts of an element in its reply, and bytes of the reply before them. */
+  /**
+   * `parts` is the number of reply values per element. `head` is the length in bytes of the array header that
+   * precedes them, if any.
+   */
   readonly parts: number;
   readonly head: number;
 }
 
-/** `B…MPOP timeout numkeys key [key ...] where [COUNT count]`, for the command of the same form without a timeout. */
+/**
+ * Creates the handler for a `B…MPOP timeout numkeys key [key ...] where [COUNT count]` command from its
+ * non-blocking variant.
+ */
 export function manyPopper(
   type: TypeCode,
   [name, command]: readonly [name: string, command: EngineCommand],
@@ -106,7 +128,10 @@ export function manyPopper(
   };
 }
 
-/** Reads what follows the timeout. @returns which argument says where to take from */
+/**
+ * Validates the arguments after the timeout. Returns the index of the `where` argument (LEFT, RIGHT, MIN or
+ * MAX).
+ */
 function placeAt(args: Args, places: readonly string[]): number {
   const keyCount = args.integer(2);
   if (keyCount === undefined || keyCount < 1n) throw NUMKEYS_NOT_POSITIVE;
@@ -120,7 +145,7 @@ function placeAt(args: Args, places: readonly string[]): number {
   return at;
 }
 
-/** Arguments as bytes of their own: they outlive the request. */
+/** Returns copies of the arguments in [from, to). The copies remain valid after the request. */
 export function wordsOf(args: Args, from: number, to: number): Uint8Array[] {
   return Array.from({ length: to - from }, (_, i) => args.bytes(from + i));
 }

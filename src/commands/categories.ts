@@ -1,9 +1,10 @@
-// ACL categories of a row: its group's, those its flags imply, and the few a row adds or drops itself.
+// Computes a command's ACL categories from its group, its flags and the explicit additions and removals in
+// its table entry.
 import type { AclCategory, Command, Group } from "./row.ts";
 import { aclCategories } from "./row.ts";
 import type { Row } from "./table.ts";
 
-/** Commands of the groups left out belong to no category by their group. */
+/** The category that each command group implies. Groups that are not listed imply none. */
 const ofGroup: Partial<Record<Group, AclCategory>> = {
   bitmap: "bitmap",
   connection: "connection",
@@ -21,11 +22,11 @@ const ofGroup: Partial<Record<Group, AclCategory>> = {
   transactions: "transaction",
 };
 
-/** In the order COMMAND INFO prints them, without `@`. */
+/** Returns the command's categories without the `@` prefix, in COMMAND INFO order. */
 export function categoriesOf({ command, group }: Row): readonly AclCategory[] {
   const implied = new Set<AclCategory>(flagCategories(command, group));
   const groupCategory = ofGroup[group];
-  // A container does nothing itself: only its subcommands are of the group's category.
+  // A container command such as CLIENT does not get its group's category. Only its subcommands do.
   if (groupCategory !== undefined && command.subcommands === undefined) implied.add(groupCategory);
   for (const category of command.categories ?? []) {
     if (category.startsWith("-")) implied.delete(category.slice(1) as AclCategory);
@@ -37,7 +38,7 @@ export function categoriesOf({ command, group }: Row): readonly AclCategory[] {
 function flagCategories({ flags }: Command, group: Group): AclCategory[] {
   const categories: AclCategory[] = [flags.includes("fast") ? "fast" : "slow"];
   if (flags.includes("write")) categories.push("write");
-  // What a script reads is decided by the commands it calls.
+  // Read-only script commands are not in @read: the commands that a script calls determine what it reads.
   if (flags.includes("readonly") && group !== "scripting") categories.push("read");
   if (flags.includes("admin")) categories.push("admin", "dangerous");
   if (flags.includes("pubsub")) categories.push("pubsub");

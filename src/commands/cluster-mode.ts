@@ -1,5 +1,5 @@
-// Errors for what only a standalone server can do. Cluster mode is on by default here and off by default in Redis, so an
-// operator who never asked for it is shown how to turn it off.
+// Errors for commands that only work on a standalone server. Cluster mode is on by default in slotmesh but
+// off in Redis, so these errors show an operator who did not choose cluster mode how to turn it off.
 import { ReplyError } from "../resp/errors.ts";
 import type { Server } from "./context.ts";
 

@@ -1,4 +1,6 @@
-// What a command handler may ask of the server around it. `server/` implements this; handlers know nothing else.
+// The interfaces through which command handlers access the keyspace, the client and the rest of the server.
+// They are implemented in src/server, which handlers never import. "The engine" is the WebAssembly module
+// that stores the keyspace.
 import type { LinkId } from "../cluster/bus/message.ts";
 import type { Answer, ClusterRequest } from "../cluster/requests/request.ts";
 import type { ClusterState } from "../cluster/state.ts";
@@ -24,131 +26,158 @@ import type { Tracked, Tracking } from "./tracking.ts";
 import type { Transactions } from "./transactions/transactions.ts";
 
 export interface Context {
-  /** Unix milliseconds; stands still while a request runs. */
+  /** Unix time in milliseconds. It does not advance while a request runs. */
   readonly nowMs: number;
   /** The keyspace of the selected database. */
   readonly keys: Keys;
-  /** Values as DUMP carries them, in the same database. */
+  /** RDB serialization of values (as in DUMP and RESTORE) for the selected database. */
   readonly rdb: Rdb;
-  /** Whoever sent the request. */
+  /** The client that sent the request. */
   readonly client: Client;
   readonly server: Server;
-  /** n changes were made; the request itself is what replicas are told, unless `propagate` says otherwise. */
+  /**
+   * Records `count` changes (default: 1). The request is propagated verbatim unless the handler calls
+   * `propagate`.
+   */
   changed(count?: number): void;
-  /** What replicas are told in place of the request; may be called more than once. Implies `changed(1)`. */
+  /**
+   * Propagates this command to the replicas and the AOF instead of the request. May be called more than once.
+   * Implies `changed(1)`.
+   */
   propagate(...parts: readonly (string | Slice | Uint8Array)[]): void;
-  /** Replicas are told the request, which has published something and changed nothing. */
+  /** Propagates the request to the replicas although it changed no data. Used by PUBLISH and SPUBLISH. */
   relay(): void;
   /**
-   * Runs an engine command with other words than the request's, at most as many. If it changes something its reply is
-   * appended, and replicas are told these words unless the engine has others for them. Throws what it refuses.
-   * @param keyAt which of the words is the first key
-   * @param head bytes left out at the beginning of its reply: those of an array that becomes part of a longer one
-   * @returns whether it changed anything
+   * Runs an engine command with `words` as its arguments. There must be no more words than the request has
+   * arguments. If the command changes data, its reply is appended and it is propagated (the engine may
+   * rewrite it first). Throws a ReplyError if the engine rejects the command.
+   * @param keyAt index of the first key in `words`
+   * @param head number of bytes to drop from the start of the reply, to merge its array into an enclosing one
+   * @returns true if the command changed data
    */
   run(command: EngineCommand, words: readonly Word[], keyAt?: number, head?: number): boolean;
-  /** As `run` of a command that changes nothing: its reply is appended. */
+  /** Like `run`, but for a read-only command. The reply is always appended. */
   read(command: EngineCommand, words: readonly Word[], keyAt?: number): void;
   /**
-   * What was done to a key, of the selected database unless said; `kind` is an EVENT_ constant. Keyspace notifications,
-   * WATCH and client tracking learn it from here. What engine commands do they tell themselves.
+   * Reports an event on a key, for keyspace notifications, WATCH and client tracking. `kind` is an EVENT_
+   * constant, and `database` defaults to the selected one. Engine commands report their own events.
    */
   notify(kind: number, key: Slice | Uint8Array, database?: number): void;
-  /** The slow log and MONITOR show `(redacted)` in place of this argument. */
+  /** Makes the slow log and MONITOR show `(redacted)` instead of this argument. */
   redact(index: number): void;
 }
 
-/** What CLIENT KILL and CLIENT LIST call a connection. */
+/** The client type, as used by the TYPE filter of CLIENT KILL and CLIENT LIST. */
 export type ClientKind = "normal" | "master" | "replica" | "pubsub";
 
-/** Where a client's requests and replies are. */
+/** Sizes of a client's input and output buffers, for CLIENT LIST. */
 export interface ClientBuffers {
-  /** What came and was not decoded when its last request began, and room of its own beside that. */
+  /**
+   * Undecoded input at the start of the client's last request (`qbuf`), and the free space in its input
+   * buffer (`qbuf-free`).
+   */
   readonly inputBytes: number;
   readonly inputFreeBytes: number;
-  /** Arguments of the request at hand, be it running, waiting or incomplete. */
+  /**
+   * Total size of the current request's arguments, whether it is running, waiting or incomplete (`argv-mem`).
+   */
   readonly argumentBytes: number;
-  /** The buffer replies are written to, which is one for all clients. */
+  /** Capacity of the reply buffer, which all clients share (`rbs`). */
   readonly replyRoomBytes: number;
-  /** The most this client's replies took of it at once in the last seconds, and what they take now. */
+  /** This client's recent peak usage of the reply buffer (`rbp`), and its current usage (`obl`). */
   readonly replyPeakBytes: number;
   readonly replyBytes: number;
-  /** Replies the socket has not taken. */
+  /** Replies queued because the socket has not accepted them yet (`oll` and `omem`). */
   readonly queuedBlocks: number;
   readonly queuedBytes: number;
 }
 
-/** A connection, as handlers see it. */
+/** A client connection, as seen by command handlers. */
 export interface Client {
   readonly id: number;
   name: string;
-  /** CLIENT SETINFO: the library that speaks, and its version; empty = unsaid. */
+  /** The client library's name and version from CLIENT SETINFO. Empty if not set. */
   libraryName: string;
   libraryVersion: string;
   database: number;
   protocol: 2 | 3;
   authenticated: boolean;
-  /** `ip:port` of either end. */
+  /** The remote and local addresses as `ip:port`. */
   readonly address: string;
   readonly localAddress: string;
-  /** Both ends are the path of a unix socket then, and port 0. */
+  /** True for a Unix socket connection. Both addresses are then the socket path with port 0. */
   readonly cameByUnixSocket: boolean;
   readonly kind: ClientKind;
   readonly createdAtMs: number;
   readonly lastActiveAtMs: number;
-  /** Row id of the last command, run or not, this request's included; -1 = none yet, or unknown. */
+  /**
+   * Command table id of the most recent command, including the current one and rejected ones. -1 if there was
+   * none or it was unknown.
+   */
   readonly lastCommand: number;
-  /** Its requests wait, for a pause to end or for data. */
+  /** True while the client is blocked or paused. */
   readonly isWaiting: boolean;
   readonly isFinishing: boolean;
   readonly buffers: ClientBuffers;
-  /** What is received from it is read as it comes. */
+  /** True if the server is reading from the socket, false while reading is paused. */
   readonly isRead: boolean;
-  /** Of the socket; -1 = the runtime does not tell. */
+  /** The socket's file descriptor, or -1 if the runtime does not expose it. */
   readonly descriptor: number;
-  /** All that this client takes, its transaction included. */
+  /** Total memory used by this client, including its queued transaction. */
   readonly memoryBytes: number;
-  /** CLIENT REPLY: `skip` mutes this very reply and then, as `skipping`, the next. */
+  /**
+   * The CLIENT REPLY mode. `skip` suppresses the current reply and then becomes `skipping`, which suppresses
+   * the next one.
+   */
   replyMode: "on" | "off" | "skip" | "skipping";
-  /** Requests that wait for EXEC; -1 = there was no MULTI. Bytes of memory they take. */
+  /** The number of commands queued for EXEC (-1 outside MULTI), and the memory that they use. */
   readonly queuedCount: number;
   readonly queuedBytes: number;
-  /** A key it WATCHes has changed. */
+  /** True if a watched key has changed. */
   readonly isDirty: boolean;
-  /** What runs was called by a script of its. */
+  /** True if the current command was called by a script. */
   readonly isInScript: boolean;
-  /** Nothing may hold it: its request is one of a transaction, or of our master's stream. */
+  /**
+   * True if the current request must not block, because it is part of a transaction or of the replication
+   * stream.
+   */
   readonly cannotWait: boolean;
-  /** CLIENT NO-EVICT. */
+  /** True after CLIENT NO-EVICT ON. */
   isSpared: boolean;
-  /** `maxmemory-clients` may close it. */
+  /** True if `maxmemory-clients` may evict this client. */
   readonly isEvictable: boolean;
-  /** CLIENT NO-TOUCH: keys it uses are none the younger. */
+  /** True after CLIENT NO-TOUCH ON: the client's commands do not update the LRU or LFU data of keys. */
   isTraceless: boolean;
-  /** CLIENT TRACKING; undefined = off. */
+  /** The CLIENT TRACKING state, or undefined if tracking is off. */
   tracking: Tracked | undefined;
-  /** What it is subscribed to; undefined = nothing. */
+  /** The Pub/Sub subscriptions, or undefined if there are none. */
   readonly subscriptions: Subscriptions | undefined;
-  /** MONITOR: it is shown every request. */
+  /** True after MONITOR. */
   isMonitor: boolean;
-  /** READONLY was said: a replica serves this client's reads. */
+  /** True after READONLY: a cluster replica may serve this client's reads. */
   readsReplica: boolean;
-  /** ASKING was said: an importing slot serves the next request. */
+  /** True after ASKING: the next request may access a slot that is being imported. */
   asking: boolean;
-  /** Told what it says by ECHO: a stream of changes may hold remarks (migration/remarks.ts). Undefined for all others. */
+  /**
+   * Receives the argument of each ECHO. Replication streams use ECHO to carry control records for slot
+   * migration. Undefined for ordinary clients.
+   */
   readonly onRemark?: ((text: string) => void) | undefined;
-  /** Closes the connection once the replies so far have gone out. */
+  /** Closes the connection after the pending replies have been sent. */
   finish(): void;
-  /** Closes the connection at once; `reason` goes to the log. */
+  /** Closes the connection immediately and logs `reason`. */
   close(reason: string): void;
 }
 
-/** The node around the handlers. Each family adds what it needs as an interface of its own. */
+/** The server's subsystems. Each command family declares the interface that it needs, and is listed here. */
 export interface Server {
   readonly clusterEnabled: boolean;
-  /** The keys of a request have to share a slot: the node is part of a cluster. */
+  /**
+   * True if all keys of a request must be in the same slot, which is the case once the node is part of a
+   * cluster.
+   */
   readonly bindsKeys: boolean;
-  /** Databases by number from 0 on; in cluster mode all but 0 stay empty. */
+  /** The number of databases. In cluster mode clients use only database 0. */
   readonly databaseCount: number;
   readonly replication: Replication;
   readonly tracking: Tracking;
@@ -161,13 +190,13 @@ export interface Server {
   readonly migration: Migration;
   readonly slotMigrations: SlotMigrations;
   readonly restores: Restores;
-  /** All commands, for COMMAND. */
+  /** The command table. */
   readonly table: CommandTable;
-  /** Clients, configuration, counters, and the node's end. */
+  /** Clients, configuration, statistics and shutdown. */
   readonly admin: Administration;
   /**
-   * No expired key is deleted now: a replica's master says when, and what has run before sees what it saw then, be it from an
-   * append-only file or from the source of slots on their way here.
+   * True if expired keys must not be deleted now. A replica waits for its master's DEL. Commands that are
+   * replayed from the AOF or from the source of a slot import must see the same keys as when they first ran.
    */
   readonly keepsExpired: boolean;
   /** Undefined when cluster mode is off. */
@@ -175,24 +204,30 @@ export interface Server {
   readonly slotStats: SlotStats;
 }
 
-/** The cluster as the node sees it, and the way to change it. */
+/** Access to the cluster state and to the operations that change it. */
 export interface ClusterFace {
   readonly state: Readonly<ClusterState>;
-  /** Decides a request, and carries out what follows from it before this returns. */
+  /** Passes a request to the cluster state machine, and executes the resulting effects before returning. */
   ask(request: ClusterRequest): Answer;
-  /** A key of this slot has arrived from another node. A replica learns of its master's imports in this way. */
+  /**
+   * Records that RESTORE has stored a key in this slot. This is how a replica learns which slots its master
+   * is importing.
+   */
   noteImport(slot: number): void;
-  /** Bytes waiting to be sent on a link of the bus. */
+  /** Returns the number of bytes queued for sending on a cluster bus link. */
   queuedBytes(link: LinkId): number;
-  /** Closes a link of the bus, for DEBUG CLUSTERLINK. */
+  /** Closes a cluster bus link, for DEBUG CLUSTERLINK. */
   closeLink(link: LinkId): void;
-  /** Messages of a type, by its number in Redis's format, are lost from now on; any other number = none are. */
+  /**
+   * Drops all cluster bus messages of this type (Redis's numeric message type) from now on. An unknown type,
+   * such as -1, turns the filter off.
+   */
   dropMessages(type: number): void;
-  /** Links closed because too much waited on them. */
+  /** The number of links that were closed because their send queue exceeded the limit. */
   readonly linksOverLimit: number;
 }
 
-/** What ROLE tells. */
+/** The data for the ROLE reply. */
 export type Role =
   | {
       readonly name: "master";
@@ -207,59 +242,75 @@ export type Role =
       readonly offset: number;
     };
 
-/** What a replica says of itself before it asks for the data. */
+/** A REPLCONF setting that a replica sends before it requests a sync. */
 export type ReplicaFact =
   | { readonly type: "port"; readonly port: number }
   | { readonly type: "address"; readonly address: string }
   | { readonly type: "capability"; readonly name: string }
-  /** It wants a copy and nothing after it. */
+  /** REPLCONF RDB-ONLY: the replica wants the RDB but no command stream after it. */
   | { readonly type: "copyOnly"; readonly on: boolean }
-  /** It wants a copy without keys. */
+  /** REPLCONF RDB-FILTER-ONLY: the replica wants an RDB without keys. */
   | { readonly type: "withoutKeys"; readonly on: boolean };
 
-/** What FAILOVER asks for. */
+/** The arguments of FAILOVER. */
 export interface FailoverRequest {
-  /** Undefined = whoever has everything first. */
+  /** The replica to promote. If undefined, the first replica that catches up is promoted. */
   readonly target: { readonly host: string; readonly port: number } | undefined;
-  /** It takes over when the time is up, whatever it lacks. */
+  /** True to promote the target when the timeout expires, even if it has not caught up. */
   readonly isForced: boolean;
-  /** 0 = for ever. */
+  /** 0 means no timeout. */
   readonly timeoutMs: number;
 }
 
-/** The node as a master of replicas and as a replica itself. */
+/** Replication, on both the master side and the replica side. */
 export interface Replication {
   readonly role: Role;
-  /** False = it was following that master already. */
+  /** Starts replicating from the given master. Returns false if this server already replicates from it. */
   follow(host: string, port: number): boolean;
   followNobody(): void;
-  /** FAILOVER runs: nobody else may say whom this server follows. */
+  /** True while FAILOVER is in progress. REPLICAOF is rejected during that time. */
   readonly isFailingOver: boolean;
-  /** Has a replica take this server's place as soon as it has everything. Throws a ReplyError when that cannot be. */
+  /**
+   * Starts a coordinated failover, which promotes a replica once it has caught up. Throws a ReplyError if it
+   * cannot start.
+   */
   failOver(request: FailoverRequest): void;
-  /** Throws a ReplyError when there is none. */
+  /** Aborts the failover. Throws a ReplyError if none is in progress. */
   abortFailover(): void;
-  /** Our master wants to change places with us. Throws a ReplyError when it is not our master. @param replId its history's */
+  /**
+   * Handles PSYNC FAILOVER by promoting this replica at its master's request. Throws a ReplyError if this
+   * server is not a replica or `replId` is not its replication ID.
+   */
   takeOver(replId: string): void;
-  /** Whether the client is a replica of ours. */
+  /** Returns true if the client is one of this server's replicas. */
   isReplica(client: Client): boolean;
-  /** Why the client cannot be served as a replica now; undefined = it can. */
+  /** Returns the error message if the client cannot start a sync now, otherwise undefined. */
   refusal(client: Client): string | undefined;
   learn(client: Client, fact: ReplicaFact): void;
-  /** Makes the client a replica. @param request undefined for SYNC, which has no words before its copy */
+  /**
+   * Turns the client into a replica and starts its sync. `request` is undefined for SYNC, which gets no
+   * status line before the RDB.
+   */
   attach(client: Client, request: PsyncRequest | undefined, reply: Reply): void;
-  /** @param syncedOffset what it has on disk; undefined = it keeps no append-only file, or does not say */
+  /**
+   * Handles REPLCONF ACK. `syncedOffset` is the offset that the replica has fsynced, or undefined if it has
+   * no AOF or did not report one.
+   */
   acknowledged(client: Client, offset: number, syncedOffset: number | undefined): void;
-  /** Our master wants to know our offset; from anybody else it means nothing. */
+  /**
+   * Handles REPLCONF GETACK by sending the replication offset to the master. Ignored if the client is not the
+   * master.
+   */
   acknowledge(client: Client): void;
   /**
-   * Tells how many replicas have all that was written so far, once they are `count` or the time is over.
-   * @param timeoutMs 0 = for ever
+   * Implements WAIT. Replies with the number of replicas that have acknowledged the client's writes, once
+   * that number reaches `count` or the timeout expires.
+   * @param timeoutMs 0 means no timeout
    */
   wait(client: Client, count: number, timeoutMs: number, reply: Reply): void;
   /**
-   * The same of append-only files on disk: this server's, if `local`, and those of replicas. Throws a ReplyError when
-   * this server's is wanted and it keeps none.
+   * Implements WAITAOF. Like `wait`, but waits until the writes are fsynced to the replicas' AOFs and, if
+   * `local` is true, to this server's AOF. Throws a ReplyError if `local` is true and the AOF is disabled.
    */
   waitForFiles(client: Client, local: boolean, count: number, timeoutMs: number, reply: Reply): void;
 }

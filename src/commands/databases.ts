@@ -1,7 +1,10 @@
-/** What is done to whole databases, as handlers see it. */
+/** Operations on whole databases, used by FLUSHDB, FLUSHALL and SWAPDB. */
 export interface Databases {
-  /** Deletes the keys of a database, or of all. @returns how many changes that is, one at least */
+  /**
+   * Deletes all keys of one database, or of all databases if none is given. Returns the number of changes,
+   * which is at least 1.
+   */
   flush(database?: number): number;
-  /** Two databases change places. */
+  /** Swaps the contents of two databases. */
   swap(a: number, b: number): void;
 }

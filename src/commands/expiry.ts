@@ -1,4 +1,4 @@
-// Reading the moments of expiry that requests give: seconds or milliseconds, from now or since 1970.
+// Parses expiry time arguments, which are in seconds or milliseconds and either relative or Unix times.
 import type { Args } from "../engine/args.ts";
 import { invalidExpireTime } from "../resp/errors.ts";
 import { integerAt } from "./arguments.ts";
@@ -6,11 +6,11 @@ import type { Context } from "./context.ts";
 
 export interface TimeUnit {
   readonly isSeconds: boolean;
-  /** Counted from now instead of since 1970. */
+  /** True if the time is relative to now, false if it is a Unix time. */
   readonly isRelative: boolean;
 }
 
-/** By the words that SET and GETEX know them by. */
+/** The four time units, named after the options of SET and GETEX. */
 export const EX: TimeUnit = { isSeconds: true, isRelative: true };
 export const PX: TimeUnit = { isSeconds: false, isRelative: true };
 export const EXAT: TimeUnit = { isSeconds: true, isRelative: false };
@@ -18,15 +18,18 @@ export const PXAT: TimeUnit = { isSeconds: false, isRelative: false };
 
 const MAX = 2n ** 63n - 1n;
 const MIN = -(2n ** 63n);
-/** Times up to here, seconds too, are reckoned in doubles without loss: the year 36812. */
+/**
+ * Arguments up to this magnitude need no BigInt: the result is exact in a double even if the unit is seconds
+ * (up to the year 36812).
+ */
 const NEAR = 2 ** 40;
-/** The latest moment a key can expire at: the greatest double below 2^63. */
+/** The latest possible expiry time: the largest double below 2^63. */
 export const LATEST = 2 ** 63 - 1024;
 
 /**
- * The moment an argument names, in Unix milliseconds; it may lie in the past.
- * Moments are kept as doubles: beyond 2^53 (the year 287396) they are rounded to the nearest one.
- * @param command the command's full name, for the error
+ * Parses an expiry argument and returns the Unix time in milliseconds, which may be in the past. Times are
+ * stored as doubles, so values above 2^53 (the year 287396) are rounded.
+ * @param command the command's full name, for the error message
  */
 export function momentOf(args: Args, index: number, unit: TimeUnit, nowMs: number, command: string): number {
   const near = args.number(index);
@@ -40,19 +43,19 @@ export function momentOf(args: Args, index: number, unit: TimeUnit, nowMs: numbe
   return Math.min(Number(wide), LATEST);
 }
 
-/** As `momentOf` where zero and less are refused, wherever they are counted from. */
+/** Like `expiryAt`, but rejects zero and negative arguments, whether relative or absolute. */
 export function futureOf(args: Args, index: number, unit: TimeUnit, nowMs: number, command: string): number {
   const given = args.number(index) ?? integerAt(args, index);
   if (given <= 0) throw invalidExpireTime(command);
   return momentOf(args, index, unit, nowMs, command);
 }
 
-/** Whether a key with this expiry is to go at once. */
+/** Returns true if a key with this expiry time must be deleted immediately. */
 export function hasPassed(ctx: Context, atMs: number): boolean {
   return atMs <= ctx.nowMs && !ctx.server.keepsExpired;
 }
 
-/** A moment as replicas are told it: in full, never in exponents. */
+/** Formats an expiry time for propagation, with all digits and never in exponent notation. */
 export function momentText(atMs: number): string {
   return Number.isSafeInteger(atMs) ? String(atMs) : BigInt(atMs).toString();
 }

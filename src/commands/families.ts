@@ -1,4 +1,5 @@
-// All families of the command table. No other file lists them.
+// Builds the command table from all command families (groups of related commands). This is the only list of
+// families.
 import { bitmaps } from "./bitmap/rows.ts";
 import { clusterFamily } from "./cluster/rows.ts";
 import { commandFamily } from "./command/rows.ts";
@@ -52,5 +53,5 @@ export const families: readonly Family[] = [
   blockingSortedSets,
 ];
 
-/** The table of a server; made once, it never changes. */
+/** The server's command table. It is built once and is immutable. */
 export const commandTable = new CommandTable(families);

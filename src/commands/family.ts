@@ -1,4 +1,5 @@
-// A family is a group of rows; the helpers say where a row's keys stand.
+// Helpers for declaring commands: `family` groups related command table entries (rows), and the other
+// functions build key specs, which describe where a command's keys are among its arguments.
 import type { Command, Group, KeyFlag, KeySpec } from "./row.ts";
 
 export interface Family {
@@ -10,22 +11,28 @@ export function family(group: Group, rows: readonly Command[]): Family {
   return { group, rows };
 }
 
-/** One key at this argument (the command's name is argument 0). */
+/** Returns a spec for one key at argument `index`. The command name is argument 0. */
 export function keyAt(index: number, ...flags: readonly KeyFlag[]): KeySpec {
   return keysFrom(index, 0, 1, ...flags);
 }
 
-/** Keys from `index`; `last` counts from there, or from the end of the request when negative (-1 = its last argument). */
+/**
+ * Returns a spec for a range of keys that starts at `index`. `last` is relative to `index`, or to the end of
+ * the request if negative (-1 is the last argument).
+ */
 export function keysFrom(index: number, last: number, step: number, ...flags: readonly KeyFlag[]): KeySpec {
   return { flags, begin: { index }, find: { range: [last, step, 0] } };
 }
 
-/** As many keys as the number at `index` says, right behind it: `numkeys key [key ...]`. */
+/** Returns a spec for `numkeys key [key ...]`, where `numkeys` is at `index`. */
 export function keysCounted(index: number, ...flags: readonly KeyFlag[]): KeySpec {
   return { flags, begin: { index }, find: { keynum: [0, 1, 1] } };
 }
 
-/** Keys behind a keyword; `limit` 2 = only the first half of the arguments left (`STREAMS key [key ...] id [id ...]`). */
+/**
+ * Returns a spec for keys that follow a keyword. With a `limit` of 2, only the first half of the remaining
+ * arguments are keys, as in `STREAMS key [key ...] id [id ...]`.
+ */
 export function keysAfter(
   keyword: string,
   startFrom: number,
@@ -35,12 +42,15 @@ export function keysAfter(
   return { flags, begin: { keyword, startFrom }, find: { range: [last, step, limit] } };
 }
 
-/** Keys no rule describes; the row's `findKeys` finds them. */
+/**
+ * Returns a spec for keys whose positions a spec cannot describe. The command's `findKeys` function locates
+ * them.
+ */
 export function keysUnknown(...flags: readonly KeyFlag[]): KeySpec {
   return { flags, begin: "unknown", find: "unknown" };
 }
 
-/** The same keys with a remark, printed by COMMAND INFO. */
+/** Returns the spec with a note added, which COMMAND INFO shows. */
 export function noted(spec: KeySpec, notes: string): KeySpec {
   return { ...spec, notes };
 }

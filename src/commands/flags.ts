@@ -1,6 +1,6 @@
-// The flags a row may carry, as names for COMMAND INFO and as bits for the checks each request passes.
+// Command flags, as names for COMMAND INFO and as bits for the checks that run on every request.
 
-/** In the order COMMAND INFO prints them. */
+/** The flags that COMMAND INFO shows, in reply order. */
 export const printedFlags = [
   "write",
   "readonly",
@@ -22,12 +22,12 @@ export const printedFlags = [
   "allow_busy",
 ] as const;
 
-/** Known to the server alone: COMMAND INFO of Redis 7.0 does not print them. */
+/** Internal flags, which Redis 7.0 also omits from COMMAND INFO. */
 const silentFlags = ["may_replicate", "protected"] as const;
 
 export type Flag = (typeof printedFlags)[number] | (typeof silentFlags)[number];
 
-/** One bit per flag; a row's bits are `table.flags[id]`. */
+/** The bit for each flag. A command's bits are in `table.flags[id]`. */
 export const flagBit = {
   write: 1 << 0,
   readonly: 1 << 1,

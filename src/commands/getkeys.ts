@@ -1,23 +1,23 @@
-// Which arguments of a request are keys, and what is done with them: for routing and for COMMAND GETKEYS. Most rows
-// need only first, last and step; the rest go through their key specs, or through their own finder where those
-// cannot tell.
+// Finds the key arguments of a request and their access flags, for cluster routing and COMMAND GETKEYS. Most
+// commands need only their first key, last key and step. The others use their key specs, or a custom finder
+// function where the specs are not sufficient.
 import type { Command, KeyFlag, KeySpec } from "./row.ts";
 import type { CommandTable } from "./table.ts";
 
-/** The arguments of a request, name first, as key finding reads them. */
+/** Read access to a request's arguments. Index 0 is the command name. */
 export interface Words {
   readonly count: number;
-  /** Whether the argument is this upper-case word, in any case. */
+  /** Returns true if the argument equals the upper-case `word`, ignoring case. */
   is(index: number, word: string): boolean;
-  /** The argument as a 64-bit decimal integer, if it is one. */
+  /** Parses the argument as a 64-bit decimal integer. Returns undefined if it is not one. */
   integer(index: number): bigint | undefined;
-  /** The same if a number of JavaScript's holds it exactly. */
+  /** Like `integer`, but only for values that a JavaScript number represents exactly. */
   number(index: number): number | undefined;
-  /** The argument as text, one character per byte. */
+  /** Returns the argument as a string with one character per byte. */
   latin1(index: number): string;
 }
 
-/** A request inside another's arguments: COMMAND GETKEYS get k. */
+/** A view of a command nested in another command's arguments, such as `get k` in `COMMAND GETKEYS get k`. */
 export class WordsFrom implements Words {
   constructor(
     private readonly words: Words,
@@ -45,10 +45,10 @@ export class WordsFrom implements Words {
   }
 }
 
-/** Adds the keys of a request to `found`; @returns false when the request's form is wrong. */
+/** Adds the keys of a request to `found`. Returns false if the request is malformed. */
 export type KeyFinder = (words: Words, found: KeyPlaces) => boolean;
 
-/** Indexes of arguments that are keys; made once and filled again for each request. */
+/** The argument indexes and flags of a request's keys. An instance is reused across requests. */
 export class KeyPlaces {
   count = 0;
   #places = new Uint32Array(64);
@@ -58,17 +58,17 @@ export class KeyPlaces {
     this.count = 0;
   }
 
-  /** The argument the nth key stands at. */
+  /** Returns the argument index of the nth key. */
   place(n: number): number {
     return this.#places[n]!;
   }
 
-  /** The argument that the first key of the request stands at; its finder may have added it last. */
+  /** The lowest argument index of any key. A finder may add that key last. */
   get earliest(): number {
     return Math.min(this.#places[0]!, this.#places[this.count - 1]!);
   }
 
-  /** What is done with the nth key. */
+  /** Returns the access flags of the nth key. */
   flags(n: number): readonly KeyFlag[] {
     return this.#flags[n] ?? [];
   }
@@ -85,12 +85,14 @@ export class KeyPlaces {
 }
 
 /**
- * Fills `found` with the keys by which a request is routed; it belongs to row `id` and has the right number of arguments.
- * Sharded channels, flagged `not_key`, are among them: they too are routed by slot.
+ * Fills `found` with the keys by which a request is routed. The request must be for command `id` and must
+ * have passed the arity check. Shard channels (flagged `not_key`) are included, because they are routed by
+ * slot too.
  *
- * redis-server finds keys in two ways. It routes a request before it reads the options, and then the finder has the first
- * word; COMMAND GETKEYS asks the key specs first. Of a malformed request the two may tell different keys.
- * @returns false when the keys cannot be told because the request is malformed; `found` is then empty
+ * Like Redis, routing prefers the command's finder, whereas COMMAND GETKEYS prefers the key specs. Routing
+ * happens before the options are validated, and the two methods can return different keys for a malformed
+ * request.
+ * @returns false if the request is malformed, in which case `found` is empty
  */
 export function findKeys(table: CommandTable, id: number, words: Words, found: KeyPlaces): boolean {
   found.clear();
@@ -103,7 +105,7 @@ export function findKeys(table: CommandTable, id: number, words: Words, found: K
   return false;
 }
 
-/** As `findKeys`, by the key specs wherever they tell any: as COMMAND GETKEYS does it. */
+/** Like `findKeys`, but tries the key specs first, as COMMAND GETKEYS does. */
 export function findKeysBySpecs(table: CommandTable, id: number, words: Words, found: KeyPlaces): boolean {
   found.clear();
   const { keys = [] } = table.rows[id]!.command;
@@ -115,7 +117,7 @@ export function findKeysBySpecs(table: CommandTable, id: number, words: Words, f
   return false;
 }
 
-/** Keys from first, last and step alone: nothing is allocated. */
+/** Adds the keys given by the first key, last key and step, without allocating. */
 function addPlain(
   table: CommandTable,
   id: number,
@@ -139,13 +141,16 @@ function followSpecs(specs: readonly KeySpec[], words: Words, found: KeyPlaces):
   for (const spec of specs) {
     const first = beginOf(spec, words);
     if (first === undefined) return false;
-    if (first === 0) continue; // its keyword is not there
+    if (first === 0) continue; // the spec's keyword is absent
     if (!addFound(spec, first, words, found) || spec.flags.includes("incomplete")) return false;
   }
   return true;
 }
 
-/** Where a spec's search begins; 0 = its keyword is missing, undefined = no rule tells. */
+/**
+ * Returns the argument index at which a spec's keys begin: 0 if its keyword is absent, undefined if the
+ * spec's position is "unknown".
+ */
 function beginOf({ begin }: KeySpec, words: Words): number | undefined {
   if (begin === "unknown") return undefined;
   if ("index" in begin) return begin.index;
@@ -183,8 +188,9 @@ function addFound({ find, flags }: KeySpec, begin: number, words: Words, found: 
 }
 
 /**
- * What finds the keys of a row before its key specs do: its own finder, or the number in front of its keys, as C's atoi
- * reads it. A key at a fixed place comes after those (ZUNIONSTORE destination numkeys key ...).
+ * Returns the finder that routing uses instead of a command's key specs, if any. This is either the command's
+ * custom finder, or one that parses `numkeys` like C's `atoi`. The latter adds a key at a fixed position
+ * last, such as the destination in `ZUNIONSTORE destination numkeys key ...`.
  */
 export function finderOf({ keys = [], findKeys: finder }: Command): KeyFinder | undefined {
   if (finder !== undefined) return finder;
@@ -208,10 +214,10 @@ export function finderOf({ keys = [], findKeys: finder }: Command): KeyFinder | 
   };
 }
 
-/** Flags of keys that are found by a number alone. */
+/** Keys found through `numkeys` carry no access flags. */
 const UNTOLD: readonly KeyFlag[] = [];
 
-/** C's atoi on a 64-bit machine: leading space, a sign, digits, cut to 64 bits. */
+/** Parses like C's `atoi` on a 64-bit machine: optional whitespace, sign and digits, clamped to 64 bits. */
 function leadingInteger(text: string): bigint {
   const digits = /^[\t-\r ]*([+-]?\d+)/.exec(text)?.[1];
   if (digits === undefined) return 0n;
@@ -220,12 +226,15 @@ function leadingInteger(text: string): bigint {
   return value < least ? least : value > most ? most : value;
 }
 
-/** What is left of a 64-bit number where redis-server keeps it as an int. */
+/** Truncates a 64-bit integer to 32 bits, as Redis does when it stores the value in an int. */
 function asInt(value: bigint): number {
   return Number(BigInt.asIntN(32, value));
 }
 
-/** For a row with one key, overwritten, but read too when the option's word stands behind it (SET key value GET). */
+/**
+ * Returns a finder for a command that overwrites its only key, and also reads it if the option `word` is
+ * present (`SET key value GET`).
+ */
 export function readWhen(word: string, from: number): KeyFinder {
   return (words, found) => {
     for (let at = from; at < words.count; at++) {
@@ -239,7 +248,10 @@ export function readWhen(word: string, from: number): KeyFinder {
   };
 }
 
-/** `STREAMS key [key ...] id [id ...]` behind options, whose values may be the same word. */
+/**
+ * Finds the keys in `STREAMS key [key ...] id [id ...]`. It parses the preceding options, because an option's
+ * value could also be "STREAMS".
+ */
 export const behindStreams: KeyFinder = (words, found) => {
   let at = 1;
   while (!words.is(at, "STREAMS")) {

@@ -1,5 +1,5 @@
-// Redis's glob patterns over bytes: `*`, `?`, `[a-z]`, `[^a]`, `\` before a literal. Unlike shell globs nothing is
-// special about dots and slashes, and an unfinished class is not an error.
+// Redis-style glob matching on bytes: `*`, `?`, `[a-z]`, `[^a]` and `\` as the escape character. Unlike in
+// shell globs, dots and slashes are not special, and an unterminated character class is not an error.
 
 const STAR = 42;
 const QUESTION = 63;
@@ -9,13 +9,16 @@ const CARET = 94;
 const DASH = 45;
 const BACKSLASH = 92;
 
-/** What one element of a pattern says of one byte: whether it fits, and where the next element begins. */
+/**
+ * The result of matching one pattern element against one byte: whether it matched, and the index of the next
+ * element.
+ */
 interface Step {
   fits: boolean;
   next: number;
 }
 
-/** Ranges compare bytes as C's signed characters: 0x80 to 0xff lie below the rest. */
+/** Converts a byte to a signed char. Ranges compare signed values as in C, so 0x80 to 0xff sort first. */
 function signed(byte: number): number {
   return (byte << 24) >> 24;
 }
@@ -25,7 +28,7 @@ function lower(byte: number): number {
 }
 
 export class Glob {
-  /** Every key fits; callers may skip the test. */
+  /** True if the pattern is `*`. Callers may then skip matching. */
   readonly matchesAll: boolean;
   readonly #pattern: Uint8Array;
   readonly #ignoreCase: boolean;
@@ -37,7 +40,10 @@ export class Glob {
     this.matchesAll = pattern.length === 1 && pattern[0] === STAR;
   }
 
-  /** Whether bytes[from, from + length) fits the whole pattern. An empty text fits only an empty pattern. */
+  /**
+   * Returns true if bytes[from, from + length) matches the whole pattern. Empty input matches only the empty
+   * pattern.
+   */
   matches(bytes: Uint8Array, from = 0, length = bytes.length - from): boolean {
     const pattern = this.#pattern;
     if (length === 0) return pattern.length === 0;
@@ -45,7 +51,7 @@ export class Glob {
     const step = this.#step;
     let at = from;
     let p = 0;
-    // Only the last star seen can need another try: it can give any byte an earlier one could.
+    // Backtrack only to the most recent star: it can consume any bytes that an earlier star could.
     let star = -1;
     let starAt = 0;
     while (at < end) {
@@ -70,7 +76,7 @@ export class Glob {
     return p === pattern.length;
   }
 
-  /** Holds the element at `p`, not a star, against one byte; leaves the outcome in #step. */
+  /** Matches the element at `p`, which is not a star, against one byte. Stores the result in `#step`. */
   #element(p: number, byte: number): void {
     const pattern = this.#pattern;
     const step = this.#step;
@@ -86,7 +92,10 @@ export class Glob {
     step.next = literal + 1;
   }
 
-  /** A class from behind its bracket; without a closing bracket it reaches to the pattern's end. */
+  /**
+   * Matches a character class. `p` is the index after `[`. Without a closing bracket, the class extends to
+   * the end of the pattern.
+   */
   #class(p: number, byte: number): void {
     const pattern = this.#pattern;
     const negated = pattern[p] === CARET;
@@ -94,7 +103,7 @@ export class Glob {
     let found = false;
     while (at < pattern.length && pattern[at] !== CLOSE) {
       if (pattern[at] === BACKSLASH && at + 1 < pattern.length) {
-        found ||= pattern[at + 1] === byte; // exact even when case is ignored, as in Redis
+        found ||= pattern[at + 1] === byte; // an escaped byte is always case-sensitive, as in Redis
         at += 2;
       } else if (at + 2 < pattern.length && pattern[at + 1] === DASH) {
         found ||= this.#within(pattern[at] ?? 0, pattern[at + 2] ?? 0, byte);
@@ -112,7 +121,7 @@ export class Glob {
     return a === b || (this.#ignoreCase && lower(a) === lower(b));
   }
 
-  /** Ends may come in any order; they are put right before case is folded. */
+  /** Returns true if the byte is in the range. Reversed bounds are swapped before case folding. */
   #within(first: number, last: number, byte: number): boolean {
     const fold = (value: number): number => signed(this.#ignoreCase ? lower(value) : value);
     const ordered = signed(first) <= signed(last);

@@ -1,9 +1,10 @@
-// The replies of `<CONTAINER> HELP`: a headline, then each form of the command with an indented remark.
+// Writes the reply to the HELP subcommand of a container command such as CLIENT: a heading, then the usage of
+// each subcommand with an indented description.
 import type { Reply } from "../resp/reply.ts";
 
 export type HelpLine = readonly [form: string, remark: string];
 
-/** HELP itself is added as the last form. */
+/** Writes the help text, and appends an entry for HELP itself. */
 export function writeHelp(container: string, lines: readonly HelpLine[], reply: Reply): void {
   const own: HelpLine = ["HELP", "Print these lines."];
   reply.array(1 + (lines.length + 1) * 2);

@@ -1,11 +1,14 @@
-// Bits of strings, all of them commands of the engine.
+// Command table entries for the bitmap commands. All of them run in the engine (the WebAssembly module).
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt, keysFrom, noted } from "../family.ts";
 import type { KeyFinder } from "../getkeys.ts";
 
 const UNIT_OPTION = [["7.0.0", "Added the `BYTE|BIT` option."]] as const;
 
-/** BITFIELD writes unless all of its operations are well formed and none of them is SET or INCRBY. */
+/**
+ * Finds the key of BITFIELD. The key is flagged read-only if all operations are well-formed GET or OVERFLOW
+ * operations.
+ */
 const fieldKey: KeyFinder = (words, found) => {
   let at = 2;
   while (at < words.count) {

@@ -1,5 +1,6 @@
-// Commands that change the cluster, or tell something about a connection to it. cluster/requests/request.ts reads the request from
-// the arguments, and the cluster machine decides. Commands that only read are in info.ts.
+// Handlers for the CLUSTER subcommands that change cluster state, and for ASKING, READONLY and READWRITE. The
+// subcommands are parsed by cluster/requests/request.ts and executed by the cluster state machine. Read-only
+// subcommands are in info.ts.
 import { isRefusal, parseRequest } from "../../cluster/requests/request.ts";
 import type { Args } from "../../engine/args.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -8,15 +9,18 @@ import { textsFrom } from "../arguments.ts";
 import { clusterOf } from "./info.ts";
 import type { ClusterFace, Context } from "../context.ts";
 
-/** With a letter: what has none was meant for an address. */
+/** Matches a host name. It must contain a letter: anything else is treated as an IP address. */
 const HOST_NAME = /^(?=.*[a-z])[a-z0-9._-]{1,255}$/i;
 
-/** A subcommand that changes something. */
+/** Handles any CLUSTER subcommand that changes cluster state. */
 export function act(ctx: Context, args: Args, reply: Reply): void {
   carryOut(clusterOf(ctx), args.latin1(1), textsFrom(args, 2), reply);
 }
 
-/** Redis takes addresses alone. What is no name either is refused as there. */
+/**
+ * CLUSTER MEET. Unlike Redis 7.0, it also accepts a host name. An argument that is neither an IP address nor
+ * a resolvable name gets Redis's error.
+ */
 export function meet(ctx: Context, args: Args, reply: Reply): void {
   const cluster = clusterOf(ctx);
   const [host = "", ...ports] = textsFrom(args, 2);

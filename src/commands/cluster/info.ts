@@ -1,4 +1,5 @@
-// The subcommands of CLUSTER that only tell: what cluster/requests/replies.ts says as data, put on the wire.
+// Handlers for the read-only CLUSTER subcommands. Most of them encode data from cluster/requests/replies.ts
+// as RESP.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { describeNodes } from "../../cluster/nodes-conf.ts";
 import {
@@ -18,7 +19,7 @@ import { integerAt } from "../arguments.ts";
 import type { ClusterFace, Context } from "../context.ts";
 import { writeHelp, type HelpLine } from "../help.ts";
 
-/** The cluster of this node; throws CLUSTER_DISABLED where there is none. */
+/** Returns the node's cluster interface. Throws CLUSTER_DISABLED if cluster mode is off. */
 export function clusterOf(ctx: Context): ClusterFace {
   const { cluster } = ctx.server;
   if (cluster === undefined) throw CLUSTER_DISABLED;
@@ -92,7 +93,10 @@ export function slots(ctx: Context, _args: Args, reply: Reply): void {
   }
 }
 
-/** A node alone has never been told its address; the one this client reached it at serves this client. */
+/**
+ * Returns the local address of the client's connection. A node without peers has not learned its own IP
+ * address, so it reports this one.
+ */
 function reachedHost({ client }: Context): string {
   if (client.cameByUnixSocket) return "";
   const { localAddress } = client;
@@ -149,7 +153,7 @@ function writeShardNode(node: ShardNode, reply: Reply): void {
     reply.integer(port);
   }
   field("ip", node.ip, reply);
-  field("endpoint", node.endpoint ?? "", reply); // unlike SLOTS, which tells an unknown one by null
+  field("endpoint", node.endpoint ?? "", reply); // an unknown endpoint is "" here but null in CLUSTER SLOTS
   if (hasHostname) field("hostname", node.hostname, reply);
   field("role", node.role, reply);
   reply.bulk("replication-offset");
@@ -169,7 +173,7 @@ export function links(ctx: Context, _args: Args, reply: Reply): void {
     reply.bulk("create-time");
     reply.integer(createdAtMs);
     field("events", queued > 0 ? "rw" : "r", reply);
-    // A queue holds exactly the bytes that wait.
+    // The send queue has no spare capacity, so the allocated and used sizes are equal.
     reply.bulk("send-buffer-allocated");
     reply.integer(queued);
     reply.bulk("send-buffer-used");

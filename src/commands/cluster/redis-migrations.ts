@@ -1,4 +1,4 @@
-// Slots that move as a whole, in Redis 8.4's words: CLUSTER MIGRATION IMPORT, STATUS and CANCEL.
+// Redis 8.4's commands for atomic slot migration: CLUSTER MIGRATION IMPORT, STATUS and CANCEL.
 import { parseImport } from "../../cluster/requests/whole-slots.ts";
 import type { Args } from "../../engine/args.ts";
 import { ReplyError, UNKNOWN_ARGUMENT, waitsInExec, wrongArgumentCount } from "../../resp/errors.ts";
@@ -38,7 +38,7 @@ function status(ctx: Context, args: Args, reply: Reply): void {
   for (const job of chosen) writeJob(job, reply);
 }
 
-/** Reads `ID id` or `ALL`. @returns undefined = all */
+/** Parses `ID id` or `ALL`. Returns the id, or undefined for ALL. */
 function chosenId(args: Args): string | undefined {
   const isOne = args.is(3, "ID");
   if (args.count > 5) throw WRONG_COUNT;

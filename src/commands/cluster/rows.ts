@@ -1,4 +1,4 @@
-// CLUSTER, and the three commands a cluster client says about its connection.
+// Command table entries for CLUSTER and its subcommands, and for ASKING, READONLY and READWRITE.
 import { family } from "../family.ts";
 import type { Command } from "../row.ts";
 import { act, meet, asking, readOnly, readWrite } from "./cluster.ts";
@@ -181,7 +181,7 @@ const acting: readonly Command[] = [
   },
 ];
 
-/** Slots that move as a whole: three subcommands of Valkey's, one of Redis's. */
+/** Atomic slot migration. MIGRATION is Redis 8.4's subcommand, and the other names are Valkey 9's. */
 const migrating: readonly Command[] = [
   {
     name: "cancelslotmigrations",

@@ -1,5 +1,6 @@
-// Slots that move as a whole: what handlers ask of the server around them, and what it tells of each move. Two dialects speak of
-// it: Valkey 9's in valkey-migrations.ts, where the source is asked, and Redis 8.4's in redis-migrations.ts, where the target is.
+// Interface and shared helpers for the atomic slot migration commands, which move whole slots between nodes
+// in one operation. There are two command sets: Valkey 9's (valkey-migrations.ts) is sent to the source node,
+// and Redis 8.4's (redis-migrations.ts) is sent to the target node.
 import type { NodeId, SlotBitmap } from "../../cluster/bus/message.ts";
 import { addRanges, emptyBitmap, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import type { Args } from "../../engine/args.ts";
@@ -9,41 +10,50 @@ import { textsFrom } from "../arguments.ts";
 import type { Client, Context } from "../context.ts";
 import { clusterOf } from "./info.ts";
 
-/** The node as source and target of slots that move as a whole. */
+/** The node's atomic slot migrations, both exports (as source) and imports (as target). */
 export interface SlotMigrations {
   /**
-   * At the source: each move goes to one target. The client waits until every target has agreed, and is answered OK; or one has
-   * not, then it is told why, and none has begun. What this node can see to be wrong was refused before.
+   * Starts one export per entry of `moves`, each to one target. The client waits, and receives OK once every
+   * target has accepted. If any target rejects, the client receives the error and no export starts. The
+   * caller has already validated the request against local state.
    */
   migrate(client: Client, moves: readonly SlotMove[]): void;
-  /** At the target: the slots all belong to one other node. The client waits, and is answered the job's id. */
+  /**
+   * Starts an import of slots that all belong to one other node. The client waits, and receives the job ID.
+   */
   import(client: Client, ranges: readonly SlotRange[]): void;
-  /** Cancels the jobs that go on and that this node is the source of. @returns how many there were */
+  /** Cancels all active exports and returns their number. */
   cancelExports(): number;
-  /** Cancels the job with this id, or all; one that has ended is none. @returns how many there were */
+  /**
+   * Cancels the active job with this ID, or all active jobs if `id` is undefined. Returns the number of
+   * cancelled jobs.
+   */
   cancel(id: string | undefined): number;
-  /** What the nodes at both ends of a move say to each other. Throws a ReplyError where it is nothing of that. */
+  /**
+   * Handles CLUSTER SYNCSLOTS, the internal protocol between source and target. Throws a ReplyError for an
+   * invalid message.
+   */
   sync(client: Client, words: readonly string[], reply: Reply): void;
-  /** Those that go on, and the last of those that have ended; newest last. */
+  /** All active jobs and the most recently finished ones, oldest first. */
   readonly jobs: readonly SlotMigrationJob[];
 }
 
 export type SlotMigrationPhase =
   | "connecting"
-  /** A snapshot of the slots is on its way. */
+  /** A snapshot of the slots is being transferred. */
   | "copying"
-  /** What has changed since is on its way. */
+  /** The writes made since the snapshot are being streamed. */
   | "following"
-  /** Requests for the slots are held until the target has them. */
+  /** Requests for the slots are postponed until the target owns them. */
   | "handingOver"
   | "done"
   | "failed"
-  /** By an operator. */
+  /** Cancelled by an operator. */
   | "cancelled";
 
-/** One move, as this node takes part in it. */
+/** One atomic slot migration, as seen by this node. */
 export interface SlotMigrationJob {
-  /** 40 hex digits, the same at both ends. */
+  /** 40 hex digits. Source and target use the same ID. */
   readonly id: string;
   readonly operation: "export" | "import";
   readonly ranges: readonly SlotRange[];
@@ -51,23 +61,26 @@ export interface SlotMigrationJob {
   readonly target: NodeId;
   readonly createdAtMs: number;
   readonly startedAtMs: number;
-  /** Of its phase. */
+  /** Time of the last phase change. */
   readonly updatedAtMs: number;
-  /** When the other end was last heard of. */
+  /** Time of the last message from the other node. */
   readonly ackedAtMs: number;
   readonly endedAtMs: number | undefined;
   readonly phase: SlotMigrationPhase;
-  /** Why it failed; empty otherwise. */
+  /** The error message if the job failed, otherwise empty. */
   readonly message: string;
   readonly keysSent: number;
-  /** Changes the source has yet to send, bytes; 0 at the target. */
+  /** Bytes of writes that the source has not sent yet. Always 0 on the target. */
   readonly backlogBytes: number;
   readonly retries: number;
-  /** How long the source held requests for the slots; 0 at the target. */
+  /** How long the source postponed requests for the slots. Always 0 on the target. */
   readonly pauseMs: number;
 }
 
-/** What a dialect calls the phases of a job: of its own states, which are more, those that say most about ours. */
+/**
+ * Maps each phase to a Redis or Valkey state name. Both have more states than slotmesh, so the closest one is
+ * used.
+ */
 export type PhaseNames = Readonly<
   Record<SlotMigrationJob["operation"], Readonly<Record<SlotMigrationPhase, string>>>
 >;
@@ -77,7 +90,7 @@ export function syncSlots(ctx: Context, args: Args, reply: Reply): void {
   ctx.server.slotMigrations.sync(ctx.client, textsFrom(args, 2), reply);
 }
 
-/** The slots this node is sending, or receiving. */
+/** Returns the slots of all active exports or imports. */
 export function slotsMoving({ jobs }: SlotMigrations, operation: SlotMigrationJob["operation"]): SlotBitmap {
   const moving = emptyBitmap();
   for (const job of jobs) {
@@ -86,12 +99,12 @@ export function slotsMoving({ jobs }: SlotMigrations, operation: SlotMigrationJo
   return moving;
 }
 
-/** `0-10 12-12`, as both dialects write slots. */
+/** Formats slot ranges as Redis and Valkey do, for example `0-10 12-12`. */
 export function slotsText(ranges: readonly SlotRange[]): string {
   return ranges.map(({ start, end }) => `${start}-${end}`).join(" ");
 }
 
-/** A map of texts and numbers, in the order of the object. */
+/** Writes an object of strings and numbers as a map reply, in property order. */
 export function writeFields(fields: Readonly<Record<string, string | number>>, reply: Reply): void {
   const entries = Object.entries(fields);
   reply.map(entries.length);

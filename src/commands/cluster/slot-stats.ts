@@ -1,4 +1,4 @@
-// CLUSTER SLOT-STATS: what the slots of this shard hold, and what requests for them cost.
+// CLUSTER SLOT-STATS: key counts and memory, CPU and network usage for each slot of this shard.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { shardSlots } from "../../cluster/requests/replies.ts";
 import type { Args } from "../../engine/args.ts";
@@ -15,7 +15,7 @@ import type { Reply } from "../../resp/reply.ts";
 import type { Client, Context } from "../context.ts";
 import { clusterOf } from "./info.ts";
 
-/** In the order they are told. */
+/** The metrics, in reply order. */
 export const SLOT_METRICS = [
   "key-count",
   "memory-bytes",
@@ -25,21 +25,22 @@ export const SLOT_METRICS = [
 ] as const;
 export type SlotMetric = (typeof SLOT_METRICS)[number];
 
-/** What a node counts by slot. */
+/** The node's per-slot statistics. */
 export interface SlotStats {
-  /** Whether it is told now; the number of keys always is. */
+  /** Returns true if the metric is enabled. `key-count` is always enabled. */
   has(metric: SlotMetric): boolean;
   figure(metric: Exclude<SlotMetric, "memory-bytes">, slot: number): number;
   /**
-   * Adds up the memory of each slot and has `answer` write the reply: at once, or later where there are many keys.
-   * @param answer is given the bytes by slot
+   * Measures the memory usage of each slot, then calls `answer` to write the reply. If there are many keys,
+   * `answer` is called asynchronously.
+   * @param answer receives the number of bytes per slot
    */
   weigh(client: Client, slots: readonly number[], answer: (reply: Reply, bytes: SlotBytes) => void): void;
 }
 
 export type SlotBytes = ReadonlyMap<number, number>;
 
-/** Memory is not told. */
+/** Sentinel value: the reply omits `memory-bytes`. */
 const NO_BYTES: SlotBytes = new Map();
 
 interface Order {
@@ -109,7 +110,7 @@ function slotAt(args: Args, index: number): number {
   return Number(slot);
 }
 
-/** `metric [LIMIT n] [ASC | DESC]`, the options in any order. */
+/** Parses `metric [LIMIT n] [ASC | DESC]`. The options may appear in any order. */
 function orderOf(args: Args, stats: SlotStats): Order {
   const metric = SLOT_METRICS.find((name) => args.is(3, name.toUpperCase()));
   if (metric === undefined || !stats.has(metric)) throw UNKNOWN_SLOT_METRIC;
@@ -136,7 +137,10 @@ function limitAt(args: Args, index: number): number {
   return Number(limit);
 }
 
-/** Slots with the same figure stand in their own order, whichever way the figures go. */
+/**
+ * Sorts the slots by metric value and applies the limit. Ties are ordered by ascending slot number, also with
+ * DESC.
+ */
 function inOrder(
   slots: readonly number[],
   { limit, isDescending }: Order,

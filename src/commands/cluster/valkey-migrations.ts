@@ -1,4 +1,5 @@
-// Slots that move as a whole, in Valkey 9's words: MIGRATESLOTS, GETSLOTMIGRATIONS and CANCELSLOTMIGRATIONS of CLUSTER.
+// Valkey 9's commands for atomic slot migration: CLUSTER MIGRATESLOTS, GETSLOTMIGRATIONS and
+// CANCELSLOTMIGRATIONS.
 import { parseMigrateSlots } from "../../cluster/requests/whole-slots.ts";
 import type { Args } from "../../engine/args.ts";
 import { NO_MIGRATIONS_ONGOING, ReplyError, waitsInExec } from "../../resp/errors.ts";
@@ -67,9 +68,9 @@ function writeJob(job: SlotMigrationJob, reply: Reply): void {
     last_ack_time: seconds(job.ackedAtMs),
     state: STATES[job.operation][job.phase],
     message: job.message,
-    cow_size: 0, // nothing is forked
+    cow_size: 0, // slotmesh does not fork, so there is no copy-on-write memory
     remaining_repl_size: job.backlogBytes,
-    keys_sent: job.keysSent, // ours alone: what `slotmesh rebalance` shows as it goes
+    keys_sent: job.keysSent, // slotmesh extension: `slotmesh rebalance` uses it to show progress
   };
   writeFields(fields, reply);
 }

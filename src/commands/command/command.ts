@@ -1,4 +1,4 @@
-// COMMAND and its subcommands: what the command table says about its rows.
+// Handlers for COMMAND and its subcommands, which describe the entries of the command table.
 import {
   COMMAND_WITHOUT_KEYS,
   INVALID_ARGUMENTS,
@@ -18,7 +18,7 @@ import { writeHelp } from "../help.ts";
 import { aclCategories } from "../row.ts";
 import { UNKNOWN, type CommandTable, type Row } from "../table.ts";
 
-/** What these handlers read of their arguments. */
+/** The part of the argument interface that these handlers use. */
 interface Arguments extends Words {
   text(index: number): string;
   bytes(index: number): Uint8Array;
@@ -67,7 +67,7 @@ export function list(ctx: Context, args: Arguments, reply: Reply): void {
 }
 
 function filterOf(args: Arguments): (row: Row) => boolean {
-  if (args.is(3, "MODULE")) return () => false; // no command comes from a module: there are none
+  if (args.is(3, "MODULE")) return () => false; // slotmesh does not support modules
   if (args.is(3, "ACLCAT")) {
     const name = lowerAscii(args.text(4));
     const wanted = aclCategories.find((category) => category === name);
@@ -97,7 +97,10 @@ export function getKeysAndFlags(ctx: Context, args: Arguments, reply: Reply): vo
   }
 }
 
-/** The keys of the request that begins at argument 2; throws what GETKEYS answers when there is none to find. */
+/**
+ * Finds the keys of the command that starts at argument 2. Throws the error reply of COMMAND GETKEYS if that
+ * is not possible.
+ */
 function keysOf(table: CommandTable, args: Arguments): KeyPlaces {
   const inner = new WordsFrom(args, 2);
   const id = rowOf(table, args);

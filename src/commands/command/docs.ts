@@ -1,4 +1,4 @@
-// COMMAND INFO and COMMAND DOCS of one row, written as replies.
+// Encodes a command table entry as a COMMAND INFO or COMMAND DOCS reply.
 import type { Reply } from "../../resp/reply.ts";
 import { categoriesOf } from "../categories.ts";
 import { printedFlags } from "../flags.ts";
@@ -7,7 +7,7 @@ import { keyFlags, type KeyFlag, type KeySpec } from "../row.ts";
 import { parseSyntax, type Argument } from "../syntax.ts";
 import type { Row } from "../table.ts";
 
-/** The ten fields of COMMAND INFO. */
+/** Writes the ten-element COMMAND INFO entry of a command. */
 export function writeInfo(row: Row, reply: Reply): void {
   const { command, fullName, subcommands } = row;
   const keys = command.keys ?? [];
@@ -29,7 +29,7 @@ export function writeInfo(row: Row, reply: Reply): void {
   reply.set(keys.length);
   for (const spec of keys) writeKeySpec(spec, reply);
   if (subcommands.length === 0) return reply.set(0);
-  reply.array(subcommands.length); // Redis calls only an empty list of subcommands a set
+  reply.array(subcommands.length); // Redis uses the set type only when there are no subcommands
   for (const sub of subcommands) writeInfo(sub, reply);
 }
 
@@ -39,7 +39,7 @@ function printedFlagsOf({ command }: Row): readonly string[] {
   return flags;
 }
 
-/** A set of simple strings: how flags of all kinds are printed. */
+/** Writes a set of simple strings, the reply format for all kinds of flags. */
 function writeStatuses(texts: readonly string[], reply: Reply): void {
   reply.set(texts.length);
   for (const text of texts) reply.simple(text);
@@ -84,7 +84,7 @@ function writeSearch(type: string, spec: Readonly<Record<string, string | number
   }
 }
 
-/** The map of COMMAND DOCS, its subcommands' within. */
+/** Writes the COMMAND DOCS map of a command, including its subcommands. */
 function writeDocs(row: Row, reply: Reply): void {
   const { command, group, subcommands } = row;
   const { complexity, history, deprecated, system, syntax } = command;
@@ -118,7 +118,7 @@ function writeDocs(row: Row, reply: Reply): void {
   }
 }
 
-/** A map from full name to docs. */
+/** Writes a map from each command's full name to its documentation. */
 export function writeDocsByName(rows: readonly Row[], reply: Reply): void {
   reply.map(rows.length);
   for (const row of rows) {

@@ -1,4 +1,4 @@
-// The rows of COMMAND.
+// Command table entries for COMMAND and its subcommands.
 import { family } from "../family.ts";
 import type { Command } from "../row.ts";
 import { all, count, docs, getKeys, getKeysAndFlags, help, info, list } from "./command.ts";

@@ -1,4 +1,4 @@
-// Which connections CLIENT LIST and CLIENT KILL mean: those of a node, or of a proxy.
+// Client filters of CLIENT LIST and CLIENT KILL. Both the server and the proxy use this code.
 import type { Args } from "../../engine/args.ts";
 import {
   BAD_CLIENT_ID,
@@ -15,14 +15,14 @@ export interface Choosable {
   readonly kind: ClientKind;
   readonly address: string;
   readonly localAddress: string;
-  /** Ends the connection once what was asked has been answered. */
+  /** Closes the connection after the pending replies have been sent. */
   finish(): void;
-  /** @param reason for the log */
+  /** Closes the connection immediately and logs `reason`. */
   close(reason: string): void;
 }
 
 export interface ChoosableClients<Client extends Choosable> {
-  /** In the order they connected. */
+  /** Returns all clients in the order in which they connected. */
   all(): Iterable<Client>;
   get(id: number): Client | undefined;
 }
@@ -42,7 +42,7 @@ function kindAt(args: Args, index: number): ClientKind {
   return kind;
 }
 
-/** Those CLIENT LIST is to show. Throws a ReplyError. */
+/** Returns the clients that match the arguments of CLIENT LIST. Throws a ReplyError for invalid arguments. */
 export function listedClients<Client extends Choosable>(
   args: Args,
   clients: ChoosableClients<Client>,
@@ -63,7 +63,7 @@ export function listedClients<Client extends Choosable>(
   return chosen;
 }
 
-/** Which clients CLIENT KILL means. */
+/** The filters of a CLIENT KILL request. */
 interface KillFilter {
   id?: bigint;
   kind?: ClientKind;
@@ -72,7 +72,10 @@ interface KillFilter {
   skipMe: boolean;
 }
 
-/** CLIENT KILL of either form, said by `me`. Throws a ReplyError. */
+/**
+ * Executes CLIENT KILL in its old (`ip:port`) or new (filter) form. `me` is the calling client. May throw a
+ * ReplyError.
+ */
 export function killClients<Client extends Choosable>(
   args: Args,
   clients: ChoosableClients<Client>,

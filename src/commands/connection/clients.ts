@@ -1,4 +1,4 @@
-// CLIENT: what is known of connections, and what can be done to them.
+// Handlers for the CLIENT subcommands that inspect and manage connections. Client tracking is in tracking.ts.
 import type { Args } from "../../engine/args.ts";
 import {
   BAD_CLIENT_NAME,
@@ -14,22 +14,25 @@ import type { Client, Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
 import { killClients, listedClients } from "./chosen-clients.ts";
 
-/** Whether CLIENT LIST stays a line of fields parted by spaces. */
+/**
+ * Returns true if the text is printable ASCII without spaces, so that it cannot break the space-separated
+ * CLIENT LIST format.
+ */
 const fitsList = (text: Uint8Array): boolean => text.every((byte) => byte >= 33 && byte <= 126);
 
-/** Gives a client its name; an empty one takes it away. */
+/** Validates and sets a client's name. An empty name clears it. */
 export function nameClient(client: { name: string }, name: Uint8Array): void {
   if (!fitsList(name)) throw BAD_CLIENT_NAME;
   client.name = String.fromCharCode(...name);
 }
 
-/** What a client library says of itself as it connects, since Redis 7.2. */
+/** The name and version that a client library reports with CLIENT SETINFO (Redis 7.2). */
 export interface WithLibrary {
   libraryName: string;
   libraryVersion: string;
 }
 
-/** CLIENT SETINFO. */
+/** Validates and stores the attribute of a CLIENT SETINFO request. */
 export function noteLibrary(client: WithLibrary, args: Args): void {
   const field = args.is(2, "LIB-NAME") ? "libraryName" : args.is(2, "LIB-VER") ? "libraryVersion" : undefined;
   if (field === undefined) throw new ReplyError(`ERR Unrecognized option '${args.latin1(2)}'`);
@@ -40,7 +43,10 @@ export function noteLibrary(client: WithLibrary, args: Args): void {
   client[field] = String.fromCharCode(...value);
 }
 
-/** The fields of CLIENT LIST that Redis 7.0 does not have, where there is anything to tell. */
+/**
+ * Returns the `lib-name` and `lib-ver` fields of CLIENT LIST. Redis 7.0 lacks them, so they are omitted
+ * unless one is set.
+ */
 export function libraryFields({ libraryName, libraryVersion }: WithLibrary): readonly [string, string][] {
   const isKnown = libraryName !== "" || libraryVersion !== "";
   return isKnown
@@ -74,7 +80,7 @@ export function info(ctx: Context, _args: Args, reply: Reply): void {
   reply.verbatim("txt", describe(ctx, ctx.client));
 }
 
-/** One line of CLIENT LIST, ended by a newline. */
+/** Formats one line of CLIENT LIST, including the newline. */
 function describe(ctx: Context, client: Client): string {
   const row = client.lastCommand < 0 ? undefined : ctx.server.table.rows[client.lastCommand];
   const { buffers } = client;

@@ -1,4 +1,4 @@
-// Commands about connections: AUTH, HELLO, SELECT, CLIENT and their like.
+// Command table entries for the connection commands: AUTH, CLIENT, ECHO, HELLO, PING, QUIT, RESET and SELECT.
 import { family } from "../family.ts";
 import type { Command } from "../row.ts";
 import * as client from "./clients.ts";

@@ -1,4 +1,4 @@
-// AUTH, HELLO, SELECT, RESET, PING, ECHO and QUIT.
+// Handlers for the connection commands AUTH, HELLO, SELECT, RESET, PING, ECHO and QUIT.
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import {
@@ -23,7 +23,7 @@ import type { Context } from "../context.ts";
 export function ping({ client }: Context, args: Args, reply: Reply): void {
   if (args.count > 2) throw wrongArgumentCount("ping");
   if (client.subscriptions !== undefined && client.protocol === 2) {
-    // In the shape of a message, which is all such a client reads.
+    // A subscribed RESP2 client expects only Pub/Sub messages, so the reply has the same shape.
     reply.array(2);
     reply.bulk("pong");
     return reply.bulk(args.count === 2 ? args.at(1) : "");
@@ -50,7 +50,9 @@ export function auth(ctx: Context, args: Args, reply: Reply): void {
   reply.ok();
 }
 
-/** There is one user, `default`; without a password configured any will do. */
+/**
+ * Checks the credentials. `default` is the only user. If `requirepass` is not set, any password is accepted.
+ */
 function authenticate(ctx: Context, user: string, password: Uint8Array): void {
   const wanted = ctx.server.admin.config.text("requirepass");
   const isRight = wanted === "" || isSame(bytesOf(wanted), password);
@@ -58,7 +60,7 @@ function authenticate(ctx: Context, user: string, password: Uint8Array): void {
   ctx.client.authenticated = true;
 }
 
-/** In a time that tells nothing of where two passwords differ. */
+/** Compares two passwords in constant time, so that timing does not reveal where they differ. */
 export function isSame(wanted: Uint8Array, given: Uint8Array): boolean {
   let difference = wanted.length ^ given.length;
   for (let i = 0; i < given.length; i++) difference |= given[i]! ^ wanted[i % wanted.length]!;
@@ -111,14 +113,14 @@ function writeHello({ client, server }: Context, reply: Reply): void {
   reply.array(0);
 }
 
-/** The connection becomes as new: whatever it had switched on is off. */
+/** RESET: restores the connection's initial state. */
 export function reset(ctx: Context, _args: Args, reply: Reply): void {
   const { client } = ctx;
   client.name = "";
   client.database = 0;
   client.readsReplica = false;
   client.asking = false;
-  if (client.replyMode !== "skipping") client.replyMode = "on"; // what was muted already stays so
+  if (client.replyMode !== "skipping") client.replyMode = "on"; // after CLIENT REPLY SKIP, this reply stays suppressed
   client.isSpared = false;
   client.isTraceless = false;
   client.isMonitor = false;

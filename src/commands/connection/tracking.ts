@@ -1,4 +1,5 @@
-// CLIENT TRACKING and what belongs to it: a client that caches what it reads is told which of it has changed.
+// Handlers for CLIENT TRACKING, TRACKINGINFO, CACHING and GETREDIR. Tracking supports client-side caching:
+// the server sends an invalidation message when a key that the client has read changes.
 import type { Args } from "../../engine/args.ts";
 import {
   BCAST_SWITCH,
@@ -19,7 +20,7 @@ import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import type { Tracked, TrackingRequest } from "../tracking.ts";
 
-/** The words after ON or OFF. */
+/** The options that follow ON or OFF. */
 interface Options {
   redirect: number;
   bcast: boolean;
@@ -60,7 +61,7 @@ function readOptions(ctx: Context, args: Args): Options {
   return options;
 }
 
-/** It must exist now, though it may go later. */
+/** Parses the REDIRECT client ID. The target client must exist now, although it may disconnect later. */
 function readTarget(ctx: Context, args: Args, index: number, before: number): number {
   if (before !== 0) throw ONE_REDIRECTION;
   const id = Number(integerAt(args, index));
@@ -68,7 +69,7 @@ function readTarget(ctx: Context, args: Args, index: number, before: number): nu
   return id;
 }
 
-/** Whether the options go together, and with what is on already. */
+/** Checks that the options are compatible with each other and with the client's current tracking mode. */
 function allowed(options: Options, before: Tracked | undefined): TrackingRequest {
   const { redirect, bcast, optin, optout, noLoop, prefixes } = options;
   if (!bcast && prefixes.length > 0) throw PREFIX_NEEDS_BCAST;
@@ -81,7 +82,7 @@ function allowed(options: Options, before: Tracked | undefined): TrackingRequest
   return { redirect, scope, noLoop, prefixes };
 }
 
-/** Two prefixes one of which begins with the other would tell of the same keys twice. */
+/** Rejects a prefix that starts with another prefix, because matching keys would be invalidated twice. */
 function checkOverlaps(prefixes: readonly string[], existing: readonly string[]): void {
   for (const [i, prefix] of prefixes.entries()) {
     const old = existing.find((other) => overlap(prefix, other));
@@ -93,7 +94,7 @@ function checkOverlaps(prefixes: readonly string[], existing: readonly string[])
 
 const overlap = (a: string, b: string): boolean => a.startsWith(b) || b.startsWith(a);
 
-/** A text of C ends at its first zero byte. */
+/** Truncates the prefix at the first NUL byte, as Redis's error messages do. */
 const shown = (prefix: string): string => prefix.split("\0", 1)[0]!;
 
 function overlapping(prefix: string, what: string, other: string): ReplyError {

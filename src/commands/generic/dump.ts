@@ -1,5 +1,5 @@
-// DUMP and RESTORE: a value as bytes that any Redis understands, out of one server and into another. RESTORE-ASKING is
-// what MIGRATE sends: RESTORE that an importing slot accepts.
+// DUMP and RESTORE, which serialize and deserialize a value in Redis's RDB payload format. RESTORE-ASKING is
+// the variant that MIGRATE sends: it is also accepted for a slot that is being imported.
 import { EVENT_DEL, EVENT_RESTORE } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
@@ -22,12 +22,17 @@ import type { Command } from "../row.ts";
 
 const MAX_FREQUENCY = 255n;
 
-/** All of a payload at once. */
+/** A step size large enough to decode a whole payload at once. */
 const WHOLE = 2 ** 30;
 
-/** RESTOREs that are read in steps before they run, because they would hold everybody. */
+/**
+ * Large RESTORE payloads are decoded incrementally before the command runs, so that they do not stall other
+ * clients.
+ */
 export interface Restores {
-  /** What was read for the request at hand; undefined = nothing, it runs as it comes. */
+  /**
+   * Returns the payload already decoded for the current request, or undefined if the handler must decode it.
+   */
   take(): SteppedRestore | undefined;
 }
 
@@ -74,9 +79,9 @@ function restore(ctx: Context, args: Args, reply: Reply): void {
 }
 
 /**
- * When what the RESTORE at hand is to store expires, before its payload is read in steps; 0 = never, undefined = it is
- * refused already. A time to live counts from here, when the request has come in: how long the payload takes to be read
- * must not make the key live longer.
+ * Returns the expiry time of the key that a RESTORE request will create (0 for none), or undefined if the
+ * request is going to be rejected. Called before the payload is decoded incrementally: a TTL counts from the
+ * arrival of the request, so that decoding time does not extend the key's life.
  */
 export function expiryBeforehand(args: Args, keys: Keys, nowMs: number): number | undefined {
   try {
@@ -115,7 +120,10 @@ function readOptions(args: Args): Options {
   return { replace, isAbsolute, idleSeconds, frequency };
 }
 
-/** Unix milliseconds, 0 = never. A time to live that ends beyond 64 bits wraps into the past, as it does in Redis. */
+/**
+ * Returns the expiry time in Unix milliseconds, or 0 for none. As in Redis, a TTL that overflows 64 bits
+ * wraps into the past.
+ */
 function expiryOf(args: Args, isAbsolute: boolean, nowMs: number): number {
   const ttl = integerAt(args, 2);
   if (ttl < 0n) throw INVALID_TTL;

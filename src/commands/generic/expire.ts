@@ -1,4 +1,5 @@
-// EXPIRE and its three sisters. All become PEXPIREAT for replicas, or DEL when the moment has already passed.
+// EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT. All four are propagated as PEXPIREAT, or as DEL if the time is
+// already in the past.
 import { EVENT_DEL, EVENT_EXPIRE } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { EXPIRE_GT_LT, EXPIRE_NX_OTHERS, unsupportedOption } from "../../resp/errors.ts";
@@ -7,13 +8,13 @@ import type { Context } from "../context.ts";
 import { EX, EXAT, hasPassed, momentOf, momentText, PX, PXAT, type TimeUnit } from "../expiry.ts";
 
 interface Conditions {
-  /** Only if the key has no expiry. */
+  /** Set the expiry only if the key has none. */
   readonly nx: boolean;
-  /** Only if it has one. */
+  /** Set the expiry only if the key already has one. */
   readonly xx: boolean;
-  /** Only if the new one is later; no expiry counts as the latest. */
+  /** Set the expiry only if it is later than the current one. No expiry counts as infinitely late. */
   readonly gt: boolean;
-  /** Only if the new one is earlier. */
+  /** Set the expiry only if it is earlier than the current one. */
   readonly lt: boolean;
 }
 
@@ -34,7 +35,7 @@ function readConditions(args: Args): Conditions {
   return { nx, xx, gt, lt };
 }
 
-/** @param oldMs 0 = no expiry so far */
+/** Returns true if the conditions allow the new expiry time. `oldMs` is 0 if the key has no expiry. */
 function allows({ nx, xx, gt, lt }: Conditions, oldMs: number, newMs: number): boolean {
   const had = oldMs !== 0;
   if (nx && had) return false;
@@ -58,7 +59,7 @@ function expireBy(ctx: Context, args: Args, reply: Reply, unit: TimeUnit, comman
   ctx.keys.setExpire(key, atMs);
   reply.integer(1);
   ctx.notify(EVENT_EXPIRE, key);
-  if (unit === PXAT) return ctx.changed(); // as it stands
+  if (unit === PXAT) return ctx.changed(); // already PEXPIREAT, so propagate it verbatim
   const conditionWords = Array.from({ length: args.count - 3 }, (_, i) => args.at(i + 3));
   ctx.propagate("PEXPIREAT", key, momentText(atMs), ...conditionWords);
 }

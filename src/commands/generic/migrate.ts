@@ -1,5 +1,5 @@
-// MIGRATE: keys go to another server and, unless they are copied, are gone here. The request's client waits for the
-// target; server/migration/ does the rest.
+// MIGRATE, which transfers keys to another server and deletes them here unless COPY is given. This file
+// parses the request. The transfer is in server/migration/, and the client waits until it finishes.
 import type { Args } from "../../engine/args.ts";
 import type { MovingKeys } from "../../engine/moving-keys.ts";
 import { KEY_BESIDE_KEYS, SYNTAX, waitsInExec } from "../../resp/errors.ts";
@@ -9,7 +9,7 @@ import type { Client, Context } from "../context.ts";
 import type { KeyFinder, Words } from "../getkeys.ts";
 import type { KeyFlag } from "../row.ts";
 
-/** Where its arguments stand, and where its options begin. */
+/** Argument indexes. */
 const HOST = 1;
 
 const PORT = 2;
@@ -22,31 +22,34 @@ const TIMEOUT = 5;
 
 const OPTIONS = 6;
 
-/** Milliseconds, where none or less than one was asked for. */
+/** Used if the timeout argument is zero or negative. */
 const DEFAULT_TIMEOUT_MS = 1000;
 
-/** What MIGRATE was asked to do. Bytes are the request's own: it is still going on when the next one is read. */
+/**
+ * A parsed MIGRATE request. It owns copies of its byte arrays, because the transfer outlives the request
+ * buffer.
+ */
 export interface MigrateRequest {
   readonly host: string;
-  /** As C's atoi reads it. */
+  /** Parsed like C's `atoi`. */
   readonly port: number;
-  /** Keys that are here: whoever takes the request closes them. */
+  /** The requested keys that exist on this node. The receiver of this request must close the handle. */
   readonly keys: MovingKeys;
-  /** Number of the target's database, not looked at here. */
+  /** The database number on the target. It is not validated here. */
   readonly database: bigint;
-  /** How long the target may do nothing, milliseconds. */
+  /** Maximum time without progress from the target. */
   readonly timeoutMs: number;
   readonly copy: boolean;
   readonly replace: boolean;
-  /** What AUTH is sent with: a password, or a user and a password. */
+  /** The arguments for AUTH: a password, or a user name and a password. */
   readonly auth: readonly Uint8Array[] | undefined;
 }
 
-/** The node as a source of keys that move. */
+/** The source side of key-by-key migration. */
 export interface Migration {
-  /** Holds the client until the target has answered, and writes to the keys as long. */
+  /** Starts the transfer. The client, and any writes to the keys, wait until the target has replied. */
   begin(client: Client, request: MigrateRequest): void;
-  /** Connections to targets that are kept for the next request. */
+  /** The number of cached connections to targets. */
   readonly cachedLinkCount: number;
 }
 
@@ -95,7 +98,7 @@ function readOptions(ctx: Context, args: Args): Options {
     } else if (args.is(at, "REPLACE")) {
       replace = true;
     } else if (args.is(at, "AUTH") && more >= 1) {
-      // A user named by an AUTH2 before it stays.
+      // Keep the user name from an earlier AUTH2 option.
       auth = [...(auth?.length === 2 ? [auth[0]!] : []), secret(++at)];
     } else if (args.is(at, "AUTH2") && more >= 2) {
       auth = [secret(++at), secret(++at)];
@@ -109,14 +112,17 @@ function readOptions(ctx: Context, args: Args): Options {
   return { copy, replace, auth, keysFrom: KEY, keysTo: KEY + 1 };
 }
 
-/** C's atoi; what it would make of a number that no int holds is no port either. */
+/**
+ * Parses a leading integer like C's `atoi`, but without overflow. A number too large for an int is not a
+ * valid port anyway.
+ */
 function leadingInteger(text: string): number {
   return Number(/^[\t-\r ]*([+-]?\d+)/.exec(text)?.[1] ?? 0);
 }
 
 const MOVED: readonly KeyFlag[] = ["RW", "access", "delete"];
 
-/** How many arguments of an option are no options. */
+/** Returns the number of values that follow the option at `at`. */
 function argumentsOf(words: Words, at: number): number {
   if (words.is(at, "AUTH")) return 1;
   return words.is(at, "AUTH2") ? 2 : 0;

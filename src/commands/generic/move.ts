@@ -1,4 +1,4 @@
-// Values that change their key or their database: RENAME, COPY, MOVE, SWAPDB.
+// RENAME, RENAMENX, COPY, MOVE and SWAPDB: commands that move or copy values between keys or databases.
 import {
   EVENT_COPY_TO,
   EVENT_MOVE_FROM,
@@ -48,7 +48,7 @@ export function renamenx(ctx: Context, args: Args, reply: Reply): void {
   const from = args.at(1);
   const to = args.at(2);
   if (!ctx.keys.has(from)) throw NO_SUCH_KEY;
-  if (ctx.keys.has(to)) return reply.integer(0); // the same key included
+  if (ctx.keys.has(to)) return reply.integer(0); // also when source and destination are the same key
   ctx.keys.rename(from, to);
   tellRename(ctx, args);
   ctx.changed();
@@ -77,7 +77,8 @@ export function copy(ctx: Context, args: Args, reply: Reply): void {
   const { clusterEnabled } = ctx.server;
   if (clusterEnabled && named !== undefined && named !== 0)
     throw clusterModeError(ctx.server, COPY_IN_CLUSTER);
-  // Keys that arrive with their slots are in another database, until these are here, and so are copies of them.
+  // In cluster mode, `DB 0` means the current database. During an atomic slot import that is the staging
+  // database, where the copy must stay until the slot is transferred.
   const target = clusterEnabled || named === undefined ? here : named;
   if (target === here && isSame(args, 1, 2)) throw SAME_OBJECT;
   const from = args.at(1);
@@ -108,7 +109,7 @@ export function swapdb(ctx: Context, args: Args, reply: Reply): void {
   const a = intAt(args, 1, INVALID_FIRST_DATABASE);
   const b = intAt(args, 2, INVALID_SECOND_DATABASE);
   if (!isDatabase(ctx, a) || !isDatabase(ctx, b)) throw DATABASE_OUT_OF_RANGE;
-  // Even with itself it counts as a change, and replicas are told.
+  // Swapping a database with itself still counts as a change and is propagated.
   if (a !== b) ctx.server.databases.swap(a, b);
   ctx.changed();
   reply.ok();

@@ -1,4 +1,5 @@
-// OBJECT: how a value is kept. Looking at a key this way does not count as using it.
+// The OBJECT subcommands, which show a value's encoding and access statistics. They do not update the key's
+// LRU or LFU data.
 import type { Args } from "../../engine/args.ts";
 import { HOW_TRACELESS } from "../../engine/keys.ts";
 import { FREQUENCY_NOT_TRACKED, IDLE_TIME_NOT_TRACKED } from "../../resp/errors.ts";
@@ -6,7 +7,7 @@ import type { Reply, Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 import { type HelpLine, writeHelp } from "../help.ts";
 
-/** Redis keeps each integer below 10000 once, for all its keys, and counts its owners as this many. */
+/** Redis shares one object for each integer from 0 to 9999, and reports SHARED_REFERENCES as its refcount. */
 const SHARED_DIGITS = 4;
 const MINUS = 45;
 const SHARED_REFERENCES = 2 ** 31 - 1;
@@ -39,15 +40,18 @@ export function objectReferences(ctx: Context, args: Args, reply: Reply): void {
   reply.integer(referencesOf(ctx, key, encoding));
 }
 
-/** Values have one owner here; those that Redis would share are told as it tells them. */
+/** Returns the refcount that Redis would report. slotmesh itself never shares values between keys. */
 export function referencesOf(ctx: Context, key: Slice, encoding: string): number {
   return encoding === "int" && isShared(ctx, key) ? SHARED_REFERENCES : 1;
 }
 
-/** Redis shares none where `maxmemory` goes by how each key was used. */
+/**
+ * Returns true for the LRU and LFU policies. With `maxmemory` set, Redis does not share integers under these
+ * policies.
+ */
 const goesByUse = (policy: string): boolean => policy.endsWith("-lru") || policy.endsWith("-lfu");
 
-/** Whether an integer lies in [0, 10000): it has at most four digits and no sign. */
+/** Returns true if Redis would share this integer value, which requires at most four digits and no sign. */
 function isShared(ctx: Context, key: Slice): boolean {
   const { config } = ctx.server.admin;
   if (config.text("maxmemory") !== "0" && goesByUse(config.text("maxmemory-policy"))) return false;

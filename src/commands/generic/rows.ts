@@ -1,4 +1,5 @@
-// Keys whatever they hold. What needs nothing but the keyspace runs in the engine.
+// Command table entries for the generic key commands, which work on values of any type. Commands that need
+// only the keyspace run in the engine (the WebAssembly module).
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt, keysAfter, keysFrom } from "../family.ts";
 import { dump, restoreRow } from "./dump.ts";
@@ -337,7 +338,7 @@ export const generic = family("generic", [
   },
 ]);
 
-/** COMMAND DOCS files it under the server. */
+/** SWAPDB is a separate family because COMMAND DOCS lists it in the `server` group. */
 export const databases = family("server", [
   {
     name: "swapdb",

@@ -1,4 +1,4 @@
-// Looking for keys whose names one does not know: KEYS, SCAN, RANDOMKEY.
+// KEYS, SCAN and RANDOMKEY: commands that enumerate the keyspace.
 import { TYPE_NONE } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { TYPE_NAMES, type TypeCode } from "../../engine/keys.ts";
@@ -8,7 +8,7 @@ import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { Glob } from "../glob.ts";
 
-/** Addresses and lengths of keys found, as numbers: thousands of them cost no objects. */
+/** Collects matching keys as address-length pairs, to avoid allocating an object per key. */
 class Found {
   #pairs: number[] = [];
 
@@ -16,7 +16,10 @@ class Found {
     this.#pairs.push(key.ptr, key.length);
   }
 
-  /** One array of bulk strings. Keys stay where they are meanwhile: nothing here changes the keyspace. */
+  /**
+   * Writes the keys as an array of bulk strings. The addresses are still valid because the keyspace has not
+   * changed since `add`.
+   */
   write(reply: Reply): void {
     const pairs = this.#pairs;
     reply.array(pairs.length / 2);
@@ -34,10 +37,10 @@ export function keys(ctx: Context, args: Args, reply: Reply): void {
 }
 
 const MAX_CURSOR = 2n ** 64n - 1n;
-/** What C's strtoul reads whole, up to a zero byte; a minus wraps around. */
+/** Matches what C's `strtoul` parses completely, up to a NUL byte. A negative number wraps around. */
 const CURSOR = /^(?:([+-])?(\d+))?(?:\0|$)/;
 
-/** Throws a ReplyError. */
+/** Parses a SCAN cursor. Throws a ReplyError if it is invalid. */
 export function cursorAt(args: Args, index: number): bigint {
   const match = CURSOR.exec(args.latin1(index));
   if (match === null) throw INVALID_CURSOR;
@@ -49,11 +52,11 @@ export function cursorAt(args: Args, index: number): bigint {
 interface ScanOptions {
   readonly glob: Glob | undefined;
   readonly count: number;
-  /** Name of a type in lower case, known or not. */
+  /** The TYPE filter in lower case. It is not checked against the known types. */
   readonly type: string | undefined;
 }
 
-/** Those of SCAN, from its third word on. Throws a ReplyError. */
+/** Parses the options that follow the SCAN cursor. Throws a ReplyError if they are invalid. */
 export function readOptions(args: Args): ScanOptions {
   let glob: Glob | undefined;
   let count = 10;
@@ -72,8 +75,8 @@ export function readOptions(args: Args): ScanOptions {
 }
 
 /**
- * COUNT bounds the work of one call, not its outcome: what does not fit the filters is looked at all the same. Expired keys that
- * fit are deleted.
+ * SCAN. COUNT limits the work per call, not the number of results: keys that the filters reject count too.
+ * Expired keys that match the pattern are deleted.
  */
 export function scan(ctx: Context, args: Args, reply: Reply): void {
   const cursor = cursorAt(args, 1);
@@ -91,7 +94,7 @@ export function scan(ctx: Context, args: Args, reply: Reply): void {
     found.add(key);
   };
   const next = ctx.keys.scan(cursor, count, visit, true);
-  // Redis looks a key up to learn its type, and counts that.
+  // Redis looks up each key for the TYPE filter, which counts as a keyspace hit.
   ctx.keys.noteHits(looks);
   reply.array(2);
   reply.bulk(next.toString());

@@ -1,4 +1,5 @@
-// Places on a map: sorted sets whose scores say where their members are. All of it runs in the engine.
+// Command table entries for the geospatial commands. A geospatial index is a sorted set whose scores are
+// geohashes. All these commands run in the engine (the WebAssembly module).
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt, keysAfter } from "../family.ts";
 import type { KeyFinder } from "../getkeys.ts";
@@ -20,14 +21,20 @@ const SEARCH_COMPLEXITY =
 const RADIUS_COMPLEXITY =
   "O(N+log(M)) where N is the number of elements inside the bounding box of the circular area delimited by center and radius and M is the number of items inside the index.";
 
-/** Keys that the older commands may store into, from an argument on. */
+/**
+ * Returns the key specs of GEORADIUS and GEORADIUSBYMEMBER. The search for STORE and STOREDIST starts at
+ * argument `from`.
+ */
 const storedKeys = (from: number): readonly KeySpec[] => [
   keyAt(1, "RO", "access"),
   keysAfter("STORE", from, [0, 1, 0], "OW", "update"),
   keysAfter("STOREDIST", from, [0, 1, 0], "OW", "update"),
 ];
 
-/** The last STORE or STOREDIST counts, behind as many arguments as a member, a radius and a unit are. */
+/**
+ * Finds the source key and the key of the last STORE or STOREDIST option. Options start at argument 5 at the
+ * earliest.
+ */
 const keyAndStored: KeyFinder = (words, found) => {
   let stored = 0;
   for (let at = 5; at + 1 < words.count; at++)

@@ -1,4 +1,4 @@
-// HINCRBYFLOAT: sums in 80-bit floating point, printed as Redis prints them.
+// HINCRBYFLOAT. It adds in 80-bit floating point and formats the result as Redis does.
 import { EVENT_HINCRBYFLOAT } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { FIELD_NOT_FLOAT, INCREMENT_NOT_FINITE, NOT_FINITE, NOT_FLOAT } from "../../resp/errors.ts";
@@ -22,6 +22,6 @@ export function hincrbyfloat(ctx: Context, args: Args, reply: Reply): void {
   ctx.keys.setField(key, field, text);
   reply.bulk(text);
   ctx.notify(EVENT_HINCRBYFLOAT, key);
-  // The sum itself: a replica with other floating point must not differ.
+  // Propagate the result, so that a replica with different floating-point arithmetic stores the same value.
   ctx.propagate("HSET", key, field, text);
 }

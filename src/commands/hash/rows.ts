@@ -1,4 +1,5 @@
-// Hashes. All commands run in the engine but HINCRBYFLOAT, whose sums need 80-bit floating point.
+// Command table entries for the hash commands. All of them run in the engine (the WebAssembly module) except
+// HINCRBYFLOAT, which needs 80-bit floating point.
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt } from "../family.ts";
 import { hincrbyfloat } from "./float.ts";
