@@ -6,7 +6,7 @@ export type HelpLine = readonly [form: string, remark: string];
 
 /** Writes the help text, and appends an entry for HELP itself. */
 export function writeHelp(container: string, lines: readonly HelpLine[], reply: Reply): void {
-  const own: HelpLine = ["HELP", "Print these lines."];
+  const own: HelpLine = ["HELP", "Show this help."];
   reply.array(1 + (lines.length + 1) * 2);
   reply.simple(`${container} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`);
   for (const [form, remark] of [...lines, own]) {

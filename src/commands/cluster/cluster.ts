@@ -32,7 +32,7 @@ export function meet(ctx: Context, args: Args, reply: Reply): void {
 
 function carryOut(cluster: ClusterFace, subcommand: string, words: readonly string[], reply: Reply): void {
   const request = parseRequest(subcommand, words);
-  if (request === undefined) throw new Error(`no request is made by CLUSTER ${subcommand}`);
+  if (request === undefined) throw new Error(`CLUSTER ${subcommand} has no request parser`);
   const answer = isRefusal(request) ? request : cluster.ask(request);
   if ("error" in answer) throw new ReplyError(answer.error);
   reply.simple(answer.status);

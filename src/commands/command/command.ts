@@ -132,21 +132,18 @@ export function help(_ctx: Context, _args: Arguments, reply: Reply): void {
   writeHelp(
     "COMMAND",
     [
-      ["(no subcommand)", "Tell all there is to know about each command, except its documentation."],
+      ["(no subcommand)", "Show the COMMAND INFO details of every command."],
       ["COUNT", "Count the commands of this server."],
-      [
-        "DOCS [<command-name> ...]",
-        "Tell what the named commands do and how they are written; of all when none is named.",
-      ],
-      ["GETKEYS <full-command>", "Find the keys in a whole request."],
-      ["GETKEYSANDFLAGS <full-command>", "Find the keys in a whole request, with what is done to each."],
+      ["DOCS [<command-name> ...]", "Show the documentation of the named commands. Default: all commands."],
+      ["GETKEYS <full-command>", "List the keys of a complete command."],
+      ["GETKEYSANDFLAGS <full-command>", "List the keys of a complete command with their access flags."],
       [
         "INFO [<command-name> ...]",
-        "Tell arity, flags, keys and categories of the named commands; of all when none is named.",
+        "Show the arity, flags, key positions and ACL categories of the named commands. Default: all commands.",
       ],
       [
         "LIST [FILTERBY (MODULE|ACLCAT|PATTERN) <value>]",
-        "List the names of all commands, or of those that pass the filter.",
+        "List the names of all commands, or of those that match the filter.",
       ],
     ],
     reply,

@@ -200,30 +200,33 @@ export function unblock(ctx: Context, args: Args, reply: Reply): void {
 
 export function help(_ctx: Context, _args: Args, reply: Reply): void {
   const lines = [
-    ["CACHING (YES|NO)", "Whether keys of the next command are tracked."],
-    ["GETNAME", "Tell this connection's name."],
-    ["GETREDIR", "Tell who gets this connection's invalidations: 0 itself, -1 nobody."],
-    ["ID", "Tell this connection's number."],
-    ["INFO", "Describe this connection."],
+    ["CACHING (YES|NO)", "Choose whether the next command's keys are tracked (OPTIN or OPTOUT mode)."],
+    ["GETNAME", "Show this connection's name."],
+    [
+      "GETREDIR",
+      "Show the ID of the client that receives this connection's invalidations: 0 for itself, -1 if tracking is off.",
+    ],
+    ["ID", "Show this connection's ID."],
+    ["INFO", "Show this connection's CLIENT LIST line."],
     ["KILL <ip:port>", "Close the connection from this address."],
     [
       "KILL <option> <value> [<option> <value> [...]]",
-      "Close connections: ADDR, LADDR, ID, TYPE (NORMAL|MASTER|REPLICA|PUBSUB), USER, SKIPME (YES|NO).",
+      "Close the connections that match all filters: ADDR, LADDR, ID, TYPE (NORMAL|MASTER|REPLICA|PUBSUB), USER, SKIPME (YES|NO).",
     ],
-    ["LIST [TYPE <type> | ID <id> [...]]", "Describe connections, one a line."],
-    ["NO-EVICT (ON|OFF)", "Spare this connection when memory for clients runs out."],
-    ["NO-TOUCH (ON|OFF)", "Use keys without making them look used: what is evicted first stays the same."],
-    ["PAUSE <timeout> [WRITE|ALL]", "Hold requests, all or just writes, for so many milliseconds."],
-    ["REPLY (ON|OFF|SKIP)", "Whether this connection gets replies."],
-    ["SETINFO <option> <value>", "Tell what library speaks: LIB-NAME, LIB-VER."],
-    ["SETNAME <name>", "Name this connection."],
+    ["LIST [TYPE <type> | ID <id> [...]]", "List connections, one per line."],
+    ["NO-EVICT (ON|OFF)", "Exempt this connection from client eviction (maxmemory-clients)."],
+    ["NO-TOUCH (ON|OFF)", "Stop this connection's commands from updating the LRU and LFU data of keys."],
+    ["PAUSE <timeout> [WRITE|ALL]", "Pause all requests, or only writes, for <timeout> milliseconds."],
+    ["REPLY (ON|OFF|SKIP)", "Turn this connection's replies on or off, or skip the next one."],
+    ["SETINFO <option> <value>", "Set the client library's name (LIB-NAME) or version (LIB-VER)."],
+    ["SETNAME <name>", "Set this connection's name."],
     [
       "TRACKING (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> [...]] [OPTIN] [OPTOUT] [NOLOOP]",
-      "Whether this connection is told of changes to what it read, or to all keys with a prefix.",
+      "Turn on or off invalidation messages for keys that this connection reads, or for keys with a prefix.",
     ],
-    ["TRACKINGINFO", "Describe this connection's tracking."],
-    ["UNBLOCK <id> [TIMEOUT|ERROR]", "End the command a connection is blocked in."],
-    ["UNPAUSE", "End a pause."],
+    ["TRACKINGINFO", "Show this connection's tracking settings."],
+    ["UNBLOCK <id> [TIMEOUT|ERROR]", "Unblock a client that is waiting in a blocking command."],
+    ["UNPAUSE", "Resume the clients paused by CLIENT PAUSE."],
   ] as const;
   writeHelp("CLIENT", lines, reply);
 }

@@ -12,7 +12,7 @@ export const clientRow: Command = {
   flags: [],
   since: "2.4.0",
   complexity: "Depends on subcommand.",
-  summary: "Groups the commands about connections.",
+  summary: "Groups the subcommands that inspect and manage connections.",
   subcommands: [
     {
       name: "caching",
@@ -21,7 +21,7 @@ export const clientRow: Command = {
       since: "6.0.0",
       complexity: "O(1)",
       syntax: "mode(YES | NO)",
-      summary: "Whether keys of the next command are tracked.",
+      summary: "Chooses whether the next command's keys are tracked for client-side caching.",
       run: tracking.caching,
     },
     {
@@ -30,7 +30,7 @@ export const clientRow: Command = {
       flags: ["noscript", "loading", "stale"],
       since: "2.6.9",
       complexity: "O(1)",
-      summary: "Tells the connection's name.",
+      summary: "Returns this connection's name.",
       run: client.getName,
     },
     {
@@ -39,7 +39,7 @@ export const clientRow: Command = {
       flags: ["noscript", "loading", "stale"],
       since: "6.0.0",
       complexity: "O(1)",
-      summary: "Tells which connection gets this one's invalidations.",
+      summary: "Returns the ID of the client that receives this connection's invalidation messages.",
       run: tracking.getRedirection,
     },
     {
@@ -48,7 +48,7 @@ export const clientRow: Command = {
       flags: ["loading", "stale"],
       since: "5.0.0",
       complexity: "O(1)",
-      summary: "Describes the subcommands.",
+      summary: "Lists the subcommands of CLIENT.",
       run: client.help,
     },
     {
@@ -57,7 +57,7 @@ export const clientRow: Command = {
       flags: ["noscript", "loading", "stale"],
       since: "5.0.0",
       complexity: "O(1)",
-      summary: "Tells the connection's number.",
+      summary: "Returns this connection's ID.",
       run: client.id,
     },
     {
@@ -67,7 +67,7 @@ export const clientRow: Command = {
       since: "6.2.0",
       complexity: "O(1)",
       tips: ["nondeterministic_output"],
-      summary: "Describes the connection.",
+      summary: "Returns this connection's CLIENT LIST line.",
       run: client.info,
     },
     {
@@ -88,7 +88,7 @@ export const clientRow: Command = {
         ],
         ["6.2.0", "`LADDR` option."],
       ],
-      summary: "Closes connections.",
+      summary: "Closes the connections that match a filter.",
       run: client.kill,
     },
     {
@@ -108,7 +108,7 @@ export const clientRow: Command = {
         ["7.0.0", "Added `resp`, `multi-mem`, `rbs` and `rbp` fields."],
         ["7.0.3", "Added `ssub` field."],
       ],
-      summary: "Describes connections, one a line.",
+      summary: "Lists connections with their state, one per line.",
       run: client.list,
     },
     {
@@ -118,7 +118,7 @@ export const clientRow: Command = {
       since: "7.0.0",
       complexity: "O(1)",
       syntax: "enabled(ON | OFF)",
-      summary: "Spares the connection when memory for clients runs out.",
+      summary: "Exempts this connection from client eviction.",
       run: client.noEvict,
     },
     {
@@ -128,7 +128,7 @@ export const clientRow: Command = {
       since: "7.2.0",
       complexity: "O(1)",
       syntax: "enabled(ON | OFF)",
-      summary: "Leaves no trace in the time of last use, or the count of uses, of keys.",
+      summary: "Stops this connection's commands from updating the LRU and LFU data of keys.",
       run: client.noTouch,
     },
     {
@@ -139,7 +139,7 @@ export const clientRow: Command = {
       complexity: "O(1)",
       syntax: "timeout:integer [mode(WRITE | ALL) ^6.2.0]",
       history: [["6.2.0", "`CLIENT PAUSE WRITE` mode added along with the `mode` option."]],
-      summary: "Holds clients' requests for a while.",
+      summary: "Pauses all client requests, or only writes, for a given time.",
       run: client.pause,
     },
     {
@@ -149,7 +149,7 @@ export const clientRow: Command = {
       since: "3.2.0",
       complexity: "O(1)",
       syntax: "on_off_skip(ON | OFF | SKIP)",
-      summary: "Whether the connection gets replies.",
+      summary: "Turns this connection's replies on or off, or skips the next one.",
       run: client.replyMode,
     },
     {
@@ -160,7 +160,7 @@ export const clientRow: Command = {
       complexity: "O(1)",
       syntax: 'attr("lib-name" libname | "lib-ver" libver)',
       tips: ["request_policy:all_nodes", "response_policy:all_succeeded"],
-      summary: "Says which client library speaks.",
+      summary: "Records the name or version of the client library.",
       run: client.setInfo,
     },
     {
@@ -170,7 +170,7 @@ export const clientRow: Command = {
       since: "2.6.9",
       complexity: "O(1)",
       syntax: "connection-name",
-      summary: "Names the connection.",
+      summary: "Sets this connection's name.",
       run: client.setName,
     },
     {
@@ -181,7 +181,7 @@ export const clientRow: Command = {
       complexity: "O(1). Some options may introduce additional complexity.",
       syntax:
         "status(ON | OFF) [REDIRECT client-id:integer] [PREFIX... prefix] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
-      summary: "Switches the tracking of keys a client caches.",
+      summary: "Turns key tracking for client-side caching on or off.",
       run: tracking.tracking,
     },
     {
@@ -190,7 +190,7 @@ export const clientRow: Command = {
       flags: ["noscript", "loading", "stale"],
       since: "6.2.0",
       complexity: "O(1)",
-      summary: "Describes the connection's tracking.",
+      summary: "Returns this connection's tracking settings.",
       run: tracking.trackingInfo,
     },
     {
@@ -200,7 +200,7 @@ export const clientRow: Command = {
       since: "5.0.0",
       complexity: "O(log N) where N is the number of client connections",
       syntax: "client-id:integer [timeout_error(TIMEOUT | ERROR)]",
-      summary: "Ends the command another client is blocked in.",
+      summary: "Unblocks a client that is waiting in a blocking command.",
       run: client.unblock,
     },
     {
@@ -209,7 +209,7 @@ export const clientRow: Command = {
       flags: ["admin", "noscript", "loading", "stale"],
       since: "6.2.0",
       complexity: "O(N) Where N is the number of paused clients",
-      summary: "Ends a pause.",
+      summary: "Resumes the clients paused by CLIENT PAUSE.",
       run: client.unpause,
     },
   ],
@@ -225,7 +225,7 @@ export const connectionFamily = family("connection", [
     complexity: "O(N) where N is the number of passwords defined for the user",
     syntax: "[username ^6.0.0] password",
     history: [["6.0.0", "Added ACL style (username and password)."]],
-    summary: "Proves who the client is.",
+    summary: "Authenticates this connection with a password.",
     run: auth,
   },
   clientRow,
@@ -236,7 +236,7 @@ export const connectionFamily = family("connection", [
     since: "1.0.0",
     complexity: "O(1)",
     syntax: "message",
-    summary: "Replies with what it was given.",
+    summary: "Replies with its argument.",
     inStream: true,
     run: echo,
   },
@@ -254,7 +254,7 @@ export const connectionFamily = family("connection", [
         "`protover` made optional; when called without arguments the command reports the current connection's context.",
       ],
     ],
-    summary: "Agrees on the version of the protocol and tells who the server is.",
+    summary: "Selects the RESP version and returns server details.",
     run: hello,
   },
   {
@@ -266,7 +266,7 @@ export const connectionFamily = family("connection", [
     complexity: "O(1)",
     syntax: "[message]",
     tips: ["request_policy:all_shards", "response_policy:all_succeeded"],
-    summary: "Tells that the server is alive; replies with the message, if any.",
+    summary: "Replies with PONG, or with the message if one is given.",
     tellsDiskFaults: true,
     whileSubscribed: true,
     inStream: true,
@@ -279,7 +279,7 @@ export const connectionFamily = family("connection", [
     flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Closes the connection after its replies.",
+    summary: "Closes the connection after sending the pending replies.",
     duringMulti: "ends",
     whileSubscribed: true,
     run: quit,
@@ -290,7 +290,7 @@ export const connectionFamily = family("connection", [
     flags: ["noscript", "loading", "stale", "fast", "no_auth", "allow_busy"],
     since: "6.2.0",
     complexity: "O(1)",
-    summary: "Makes the connection as new.",
+    summary: "Restores this connection to its initial state.",
     duringMulti: "ends",
     whileSubscribed: true,
     run: reset,
@@ -302,7 +302,7 @@ export const connectionFamily = family("connection", [
     since: "1.0.0",
     complexity: "O(1)",
     syntax: "index:integer",
-    summary: "Chooses the database of this connection.",
+    summary: "Switches this connection to another database.",
     inStream: true,
     run: select,
   },

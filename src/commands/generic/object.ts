@@ -64,8 +64,8 @@ export function objectHelp(_ctx: Context, _args: Args, reply: Reply): void {
 }
 
 const helpLines: readonly HelpLine[] = [
-  ["ENCODING <key>", "The form in which the key's value is kept."],
-  ["FREQ <key>", "How often the key is used, on a logarithmic scale (LFU policies only)."],
-  ["IDLETIME <key>", "Seconds since the key was last used (not with LFU policies)."],
-  ["REFCOUNT <key>", "How many owners the key's value has."],
+  ["ENCODING <key>", "Show the internal encoding of the key's value."],
+  ["FREQ <key>", "Show the key's logarithmic access frequency counter (LFU policies only)."],
+  ["IDLETIME <key>", "Show the seconds since the key was last accessed (not with LFU policies)."],
+  ["REFCOUNT <key>", "Show the reference count of the key's value."],
 ];
