@@ -1,18 +1,21 @@
-// What older clients know of keys: first key, last key and step, and whether that is not the whole truth
-// (`movablekeys`). Both derive from the key specs.
+// Derives the legacy key fields of COMMAND INFO from a command's key specs: first key, last key, step and the
+// `movablekeys` flag. Older clients rely on these fields.
 import type { KeySpec } from "./row.ts";
 
 export interface KeyRange {
-  /** Argument of the first key; 0 = none known. */
+  /** Argument index of the first key, or 0 if no key has a fixed position. */
   readonly first: number;
-  /** Argument of the last key; negative counts from the end. */
+  /** Argument index of the last key. A negative index counts from the end. */
   readonly last: number;
   readonly step: number;
 }
 
 const NONE: KeyRange = { first: 0, last: 0, step: 0 };
 
-/** The one range that covers the specs with fixed places: runs of neighbours are joined, all else is left out. */
+/**
+ * Returns one range for the specs with fixed positions. Adjacent ranges are merged, and all other specs are
+ * ignored.
+ */
 export function rangeOf(specs: readonly KeySpec[]): KeyRange {
   const ranges = specs.flatMap(({ begin, find }) => {
     if (begin === "unknown" || !("index" in begin) || find === "unknown" || !("range" in find)) return [];
@@ -27,13 +30,13 @@ export function rangeOf(specs: readonly KeySpec[]): KeyRange {
   for (const range of ranges) {
     if (range.step !== 1 || (last !== 0 && last !== range.first - 1)) continue;
     first = Math.min(first, range.first);
-    // Unsigned, so that one counted from the end outweighs any place.
+    // Compare as unsigned, so that a negative index (counted from the end) is greater than any fixed index.
     if (range.last >>> 0 > last >>> 0) last = range.last;
   }
   return first === Infinity ? NONE : { first, last, step: 1 };
 }
 
-/** Whether some key stands where only the whole request tells. */
+/** Returns true if the position of any key depends on the request's arguments (`movablekeys`). */
 export function isMovable(specs: readonly KeySpec[]): boolean {
   return specs.some(
     ({ begin, find }) =>

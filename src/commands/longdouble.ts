@@ -1,6 +1,7 @@
-// The 80-bit extended floating point of x86, in which Redis computes INCRBYFLOAT: a sign, a 64-bit significand with
-// an explicit leading one, a 15-bit exponent. JavaScript's 53 bits would print other digits, so numbers are kept as
-// BigInt significands and every operation is exact until its one rounding, to nearest, ties to even.
+// Emulates the x86 80-bit `long double`, which Redis uses for INCRBYFLOAT: a sign, a 64-bit significand with
+// an explicit leading one, and a 15-bit exponent. JavaScript's 53-bit doubles would print different digits.
+// Significands are therefore BigInts, and each operation is computed exactly and then rounded once (to
+// nearest, ties to even).
 
 /** A finite value: (negative ? -1 : 1) * significand * 2^exponent, significand < 2^64. */
 export interface Finite {
@@ -14,12 +15,12 @@ export type LongDouble =
   Finite | { readonly kind: "infinite"; readonly negative: boolean } | { readonly kind: "nan" };
 
 const PRECISION = 64;
-/** Exponent of the least significant bit of the smallest (subnormal) and of the greatest numbers. */
+/** Exponent of the least significant bit in the smallest (subnormal) number and in the largest number. */
 const LEAST_EXPONENT = -16445;
 const GREATEST_EXPONENT = 16320;
-/** One more than the longest text Redis will parse: it copies the number into a buffer of this size. */
+/** Size of Redis's parse buffer. Input of this length or longer is rejected. */
 const TEXT_LIMIT = 5120;
-/** Digits after the point that are printed, before trailing zeros go. */
+/** The number of decimal places to print, before trailing zeros are removed. */
 const DECIMALS = 17;
 
 export const ZERO: LongDouble = {
@@ -42,7 +43,10 @@ function bitLength(value: bigint): number {
   return digits.length * 4 - Math.clz32(Number.parseInt(digits[0] ?? "0", 16)) + 28;
 }
 
-/** Shifts right by `bits`, to nearest, ties to even; `sticky` says that something not zero lies below `value`. */
+/**
+ * Shifts right by `bits`, rounding to nearest with ties to even. `sticky` is true if non-zero bits below
+ * `value` were already discarded.
+ */
 function shiftRounding(value: bigint, bits: number, sticky: boolean): bigint {
   if (bits <= 0) return value << BigInt(-bits);
   const wide = BigInt(bits);
@@ -54,22 +58,22 @@ function shiftRounding(value: bigint, bits: number, sticky: boolean): bigint {
 }
 
 /**
- * The nearest long double to value * 2^exponent (a little above it when `sticky`).
- * A sticky value must carry at least two bits more than the result can hold.
+ * Returns the long double nearest to value * 2^exponent. If `sticky` is true, the exact value is slightly
+ * larger, and `value` must have at least two more bits than the result.
  */
 function nearest(negative: boolean, value: bigint, exponent: number, sticky = false): LongDouble {
   if (value === 0n) return { kind: "finite", negative, significand: 0n, exponent: LEAST_EXPONENT };
   let target = Math.max(exponent + bitLength(value) - PRECISION, LEAST_EXPONENT);
   let significand = shiftRounding(value, target - exponent, sticky);
   if (bitLength(significand) > PRECISION) {
-    significand >>= 1n; // rounding carried into a new bit: 2^64 becomes 2^63, nothing is lost
+    significand >>= 1n; // rounding carried into a new bit; halving 2^64 is exact
     target++;
   }
   if (target > GREATEST_EXPONENT) return { kind: "infinite", negative };
   return { kind: "finite", negative, significand, exponent: target };
 }
 
-/** The nearest long double to numerator / denominator. */
+/** Returns the long double nearest to numerator / denominator. */
 function quotient(negative: boolean, numerator: bigint, denominator: bigint): LongDouble {
   const spare = PRECISION + 2 - (bitLength(numerator) - bitLength(denominator));
   const shift = Math.max(spare, 0);
@@ -82,7 +86,10 @@ const DECIMAL = /^([+-]?)(?:(\d+)(?:\.(\d*))?|\.(\d+))(?:e([+-]?\d+))?$/i;
 const HEXADECIMAL = /^([+-]?)0x(?:([0-9a-f]+)(?:\.([0-9a-f]*))?|\.([0-9a-f]+))(?:p([+-]?\d+))?$/i;
 const INFINITE = /^([+-]?)inf(?:inity)?$/i;
 
-/** An exponent as written, cut to a range in which sums stay exact; anything that far out is zero or infinite. */
+/**
+ * Parses an exponent and clamps it so that arithmetic on it stays exact. Beyond the clamp, any result is zero
+ * or infinite anyway.
+ */
 function exponentOf(text: string | undefined): number {
   return Math.max(-1e7, Math.min(1e7, Number(text ?? "0")));
 }
@@ -100,9 +107,10 @@ function fromDecimal(negative: boolean, whole: string, fraction: string, power: 
 }
 
 /**
- * Reads a number as C's strtold does, with Redis's conditions on top.
+ * Parses a number like C's `strtold`, with Redis's additional checks.
  * @param text one character per byte
- * @returns undefined when it is no number: empty, too long, space around it, NaN, out of range at either end
+ * @returns undefined if the text is not a number, is too long, has surrounding whitespace, is NaN, overflows
+ * or underflows
  */
 export function parseLongDouble(text: string): LongDouble | undefined {
   if (text.length >= TEXT_LIMIT) return undefined;
@@ -123,7 +131,7 @@ export function parseLongDouble(text: string): LongDouble | undefined {
   return underflown ? undefined : value;
 }
 
-/** value * times rounded as a product of long doubles is, and then up to an integer. */
+/** Multiplies a value by `times` with long double rounding, then rounds up to an integer. */
 export function ceilOfProduct({ negative, significand, exponent }: Finite, times: bigint): bigint {
   const product = nearest(negative, significand * times, exponent);
   if (product.kind !== "finite") return negative ? -(2n ** 64n) : 2n ** 64n;
@@ -136,7 +144,7 @@ export function ceilOfProduct({ negative, significand, exponent }: Finite, times
 
 const signed = (negative: boolean, value: bigint): bigint => (negative ? -value : value);
 
-/** a + b, rounded once. */
+/** Returns a + b, rounded once. */
 export function addLongDoubles(a: LongDouble, b: LongDouble): LongDouble {
   if (a.kind === "nan" || b.kind === "nan") return { kind: "nan" };
   if (a.kind === "infinite") return b.kind === "infinite" && b.negative !== a.negative ? { kind: "nan" } : a;
@@ -150,7 +158,7 @@ export function addLongDoubles(a: LongDouble, b: LongDouble): LongDouble {
   return nearest(sum < 0n, sum < 0n ? -sum : sum, exponent);
 }
 
-/** The number with at most 17 decimals, no trailing zeros, no exponent: C's `%.17Lf`, trimmed. */
+/** Formats the number like C's `%.17Lf` (17 decimal places, no exponent), then removes trailing zeros. */
 export function printLongDouble(value: Finite): string {
   const scaled = shiftRounding(value.significand * powerOfTen(DECIMALS), -value.exponent, false);
   const digits = scaled.toString().padStart(DECIMALS + 1, "0");
@@ -160,7 +168,7 @@ export function printLongDouble(value: Finite): string {
   return value.negative && text !== "0" ? `-${text}` : text;
 }
 
-/** Bytes as the text `parseLongDouble` reads. */
+/** Converts bytes to a string with one character per byte, for `parseLongDouble`. */
 export function latin1(bytes: Uint8Array): string {
   let text = "";
   for (const byte of bytes) text += String.fromCharCode(byte);

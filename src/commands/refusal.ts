@@ -1,5 +1,6 @@
-// What a request is told when no row runs it: the command is not known, its subcommand is not, or the number of
-// arguments is wrong. The texts quote what the client sent, shortened, as Redis does.
+// Builds the error replies for rejected requests: unknown command, unknown subcommand, wrong number of
+// arguments, and error codes from the engine. As in Redis, the messages quote a truncated copy of the
+// client's arguments.
 import {
   REFUSED_ARITY,
   REFUSED_FORM,
@@ -22,16 +23,16 @@ import {
 } from "../resp/errors.ts";
 import { UNKNOWN, type CommandTable } from "./table.ts";
 
-/** Bytes of an argument or of all arguments quoted at most. */
+/** Maximum number of bytes quoted from one argument, and from all arguments together. */
 const QUOTED_LIMIT = 128;
 
-/** The arguments of a request as bytes; one character per byte (latin-1) keeps them as sent. */
+/** A request's arguments as raw bytes. They are quoted as latin1, which preserves every byte. */
 export interface QuotedArgs {
   readonly count: number;
   bytes(index: number): Uint8Array;
 }
 
-/** Why `table.resolve` found no row for the request. */
+/** Returns the error for a request whose command or subcommand `table.resolve` did not find. */
 export function notFound(table: CommandTable, args: QuotedArgs): ReplyError {
   const name = args.bytes(0);
   const container = table.lookup(name, 0, name.length);
@@ -49,12 +50,12 @@ export function notFound(table: CommandTable, args: QuotedArgs): ReplyError {
   );
 }
 
-/** Why a request of the wrong length is refused. */
+/** Returns the error for a wrong number of arguments. */
 export function wrongArity(table: CommandTable, id: number): ReplyError {
   return wrongArgumentCount(table.rows[id]!.fullName);
 }
 
-/** Why the engine refused the request at hand: the error behind a REFUSED_ code, in its words for this command. */
+/** Converts an engine error code (a REFUSED_ constant) to the error reply for the current request. */
 export function engineRefusal(
   table: CommandTable,
   id: number,
@@ -73,7 +74,7 @@ export function engineRefusal(
   return beyondMap(sixDecimals(args.bytes(at)), sixDecimals(args.bytes(at + 1)));
 }
 
-/** A number as C's %f prints it. */
+/** Formats a numeric argument like C's `%f`. */
 function sixDecimals(bytes: Uint8Array): string {
   const text = quoted(bytes, bytes.length);
   if (/inf/i.test(text)) return text.startsWith("-") ? "-inf" : "inf";
@@ -82,7 +83,7 @@ function sixDecimals(bytes: Uint8Array): string {
   return Math.abs(value) >= 1e21 && Number.isFinite(value) ? `${BigInt(value)}.000000` : value.toFixed(6);
 }
 
-/** A number as C reads it, hexadecimal ones with a fraction and a power of two included. */
+/** Parses a number like C's `strtod`, including hexadecimal floating-point notation. */
 function doubleOf(text: string): number {
   const hex = /^([+-]?)0x([0-9a-f]*)\.?([0-9a-f]*)(?:p([+-]?\d+))?$/i.exec(text);
   if (hex === null) return Number(text);
@@ -91,7 +92,7 @@ function doubleOf(text: string): number {
   return sign === "-" ? -value : value;
 }
 
-/** Up to `limit` bytes, ended by a zero byte as any text of C is. */
+/** Returns up to `limit` bytes as a latin1 string, stopping at the first NUL byte like a C string. */
 function quoted(bytes: Uint8Array, limit: number): string {
   const zero = bytes.indexOf(0);
   const end = Math.min(limit, zero < 0 ? bytes.length : zero);

@@ -1,4 +1,5 @@
-// What a row of the command table is. Everything else about a command derives from its row.
+// Types for a row, which is one entry of the command table. COMMAND, key extraction, ACL categories and
+// routing are all derived from a command's row.
 import type { Args } from "../engine/args.ts";
 import type { EngineCommand } from "../engine/exports.ts";
 import type { Reply } from "../resp/reply.ts";
@@ -6,7 +7,7 @@ import type { Context } from "./context.ts";
 import type { Flag } from "./flags.ts";
 import type { KeyFinder } from "./getkeys.ts";
 
-/** The group of COMMAND DOCS; a family of rows shares one. */
+/** The `group` field of COMMAND DOCS. All rows of a command family have the same group. */
 export type Group =
   | "bitmap"
   | "cluster"
@@ -52,7 +53,7 @@ export const aclCategories = [
 ] as const;
 export type AclCategory = (typeof aclCategories)[number];
 
-/** What is done with a key, in the order COMMAND INFO prints it. */
+/** Key spec flags, which describe how a command accesses a key, in COMMAND INFO order. */
 export const keyFlags = [
   "RO",
   "RW",
@@ -68,80 +69,108 @@ export const keyFlags = [
 ] as const;
 export type KeyFlag = (typeof keyFlags)[number];
 
-/** Where keys stand among the arguments, in the terms of Redis's key specifications. */
+/** A Redis key specification, which describes where a command's keys are among its arguments. */
 export interface KeySpec {
   readonly flags: readonly KeyFlag[];
   readonly begin:
     | { readonly index: number }
-    /** After a keyword, looked for from `startFrom`; a negative one counts from the end and looks backwards. */
+    /**
+     * The keys follow a keyword. The search starts at `startFrom`; if that is negative, it counts from the
+     * end and runs backwards.
+     */
     | { readonly keyword: string; readonly startFrom: number }
     | "unknown";
   readonly find:
-    /** `last` counts from the first key, or from the end when negative; `limit` 2 = half of what is left. */
+    /**
+     * `last` is relative to the first key, or to the end if negative. With a `limit` of 2, only half of the
+     * remaining arguments are keys.
+     */
     | { readonly range: readonly [last: number, step: number, limit: number] }
-    /** All three count from where the search began. */
+    /** The keys are counted by a `numkeys` argument. Both indexes are relative to `begin`. */
     | { readonly keynum: readonly [keynumIndex: number, firstKey: number, step: number] }
     | "unknown";
   readonly notes?: string;
 }
 
-/** Reads its arguments from `args`, appends one reply to `reply`; throws a ReplyError before its first change. */
+/**
+ * A command implemented in TypeScript. It reads `args` and appends one reply. If it throws a ReplyError, it
+ * must do so before its first write.
+ */
 export type Handler = (ctx: Context, args: Args, reply: Reply) => void;
 
 export interface Command {
-  /** Lower case; inside a container the subcommand's own name. */
+  /** The lower-case name. For a subcommand, this excludes the name of its container command. */
   readonly name: string;
-  /** Number of arguments with the name (and the container's); negative = at least that many. */
+  /** The number of arguments, including the command and subcommand names. -N means at least N. */
   readonly arity: number;
   readonly flags: readonly Flag[];
   readonly keys?: readonly KeySpec[];
-  /** Finds the keys a request is routed by, and those that the key specs cannot tell. */
+  /**
+   * Custom key finder. Routing uses it instead of the key specs, and COMMAND GETKEYS uses it where the specs
+   * are not sufficient.
+   */
   readonly findKeys?: KeyFinder;
   readonly since: string;
   readonly complexity?: string;
   readonly summary: string;
   /** The arguments in the notation of syntax.ts: `key value [condition(NX | XX)] [GET ^6.2.0]`. */
   readonly syntax?: string;
-  /** ACL categories beyond (`name`) or short of (`-name`) those the group and the flags imply. */
+  /** ACL categories to add to (`name`) or remove from (`-name`) those that the group and flags imply. */
   readonly categories?: readonly (AclCategory | `-${AclCategory}`)[];
   readonly tips?: readonly string[];
   readonly history?: readonly (readonly [since: string, change: string])[];
   readonly deprecated?: { readonly since: string; readonly replacedBy: string };
-  /** Refused as writes are while the data cannot be saved: whoever watches the server shall notice. */
+  /**
+   * The command is rejected like a write while persistence is failing, so that health checks notice the
+   * problem.
+   */
   readonly tellsDiskFaults?: true;
-  /** Does not use up the ASKING before it, even where it is refused. */
+  /** The command does not clear the client's ASKING flag, even if it is rejected. */
   readonly keepsAsking?: true;
   /**
-   * Its reply stands before it changes anything, when it reads what it changes: what is pushed to its own connection
-   * about the change follows the reply. Otherwise it goes before.
+   * The command writes its reply before it modifies the key that it reads. Push messages to the same
+   * connection about the change then follow the reply. Without this flag they precede it.
    */
   readonly answersFirst?: true;
-  /** It deletes expired keys it happens to meet. They have nothing to do with each other: replicas are told each by itself. */
+  /**
+   * The command deletes any expired keys that it encounters. These deletions are unrelated, so they are
+   * propagated separately and not as one transaction.
+   */
   readonly meetsExpired?: true;
   /**
-   * What it does after MULTI in place of waiting for EXEC: it is refused by itself, ends the transaction, or runs it.
+   * What the command does inside MULTI instead of being queued: its handler rejects it, it ends the
+   * transaction, or it executes the transaction.
    */
   readonly duringMulti?: "refused" | "ends" | "executes";
-  /** A client of RESP2 that is subscribed to anything may still send it. */
+  /** The command is allowed for a RESP2 client in subscribed mode. */
   readonly whileSubscribed?: true;
-  /** Changes nothing, and a master's stream may hold it all the same. */
+  /** The command is allowed in the replication stream although it is not a write. */
   readonly inStream?: true;
-  /** It may take long, and may be prepared in steps before it runs. */
+  /** The command can be slow, so the server may prepare it incrementally before it runs. */
   readonly inSteps?: true;
-  /** It runs other commands, which may write its keys and others: those of a script that its first argument holds or names. */
+  /**
+   * The command runs a script, which may write both declared and undeclared keys. The value specifies the
+   * first argument: source code, a SHA-1 digest or a function name.
+   */
   readonly runs?: "script" | "digest" | "function";
-  /** Not meant for users; COMMAND DOCS says `syscmd`. */
+  /** The command is internal. COMMAND DOCS flags it as `syscmd`. */
   readonly system?: true;
-  /** An engine export runs without TypeScript in between; a handler has the server's state. Containers have none. */
+  /**
+   * The implementation: either an export of the engine (the WebAssembly module), which runs without any
+   * TypeScript, or a handler, which can access server state. Pure container commands have none.
+   */
   readonly run?: EngineCommand | Handler;
-  /** What runs the requests that the engine command in `run` leaves, because they wait; it has nothing left to refuse. */
+  /**
+   * Handler for requests that the engine command in `run` has validated but cannot serve without blocking.
+   */
   readonly waits?: Handler;
   /**
-   * What runs in place of the handler, to the same effect, when a request has exactly `count` arguments; without a count,
-   * of any request, some of which it then leaves to the handler, be it only to refuse them.
+   * An engine fast path with the same effect as the handler. With `count`, it runs for requests with exactly
+   * that many arguments. Without `count`, it runs for every request and may fall back to the handler, for
+   * example to report an error.
    */
   readonly shortcut?: { readonly count?: number; readonly run: EngineCommand };
   readonly subcommands?: readonly Command[];
-  /** A sentinel knows it too. */
+  /** The command is also available in sentinel mode. */
   readonly sentinel?: true;
 }

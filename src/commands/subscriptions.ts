@@ -1,27 +1,35 @@
-// Publish and subscribe, as handlers see it. Names of channels and patterns are text of one character per byte.
+// The Pub/Sub interface that command handlers use. Channel names and patterns are latin1 strings (one
+// character per byte).
 import type { Client } from "./context.ts";
 
-/** `shard`: a channel that belongs to a hash slot, and so to the nodes that hold it. */
+/**
+ * `shard` is a shard channel, which belongs to a hash slot and is served only by the nodes of that slot's
+ * shard.
+ */
 export type SubscriptionKind = "channel" | "pattern" | "shard";
 
-/** What one connection is subscribed to. */
+/** The subscriptions of one connection. */
 export type Subscriptions = Readonly<Record<SubscriptionKind, ReadonlySet<string>>>;
 
 export interface PubSub {
-  /** Subscribes a client, unless it is already. @returns the confirmation, as RESP */
+  /** Subscribes a client unless it is already subscribed. Returns the confirmation message as RESP. */
   subscribe(client: Client, kind: SubscriptionKind, name: string): Uint8Array;
-  /** Ends a subscription, if there is one. @returns the confirmation; it names nothing when `name` is undefined */
+  /**
+   * Removes a subscription if it exists. Returns the confirmation message, whose channel is null if `name` is
+   * undefined.
+   */
   unsubscribe(client: Client, kind: SubscriptionKind, name: string | undefined): Uint8Array;
-  /** Sends a client what CLIENT REPLY does not mute. */
+  /** Sends a push message to a client, regardless of its CLIENT REPLY mode. */
   push(client: Client, bytes: Uint8Array): void;
-  /** Ends all subscriptions of a client, which is told nothing. */
+  /** Removes all subscriptions of a client without sending confirmations. */
   left(client: Client): void;
   /**
-   * Sends a message to whoever is subscribed here.
-   * @returns how many messages that were: a client gets one for its channel and one for each pattern that fits
+   * Delivers a message to the subscribers on this node.
+   * @returns the number of deliveries. A client counts once for the channel and once for each matching
+   * pattern.
    */
   publish(kind: "channel" | "shard", channel: Uint8Array, payload: Uint8Array): number;
-  /** Names that have subscribers. */
+  /** Returns the channels or patterns that have subscribers. */
   names(kind: SubscriptionKind): Iterable<string>;
   subscriberCount(kind: SubscriptionKind, name: string): number;
   readonly patternCount: number;

@@ -1,21 +1,23 @@
-// The arguments of a command, written as one line, and their tree as COMMAND DOCS prints it. The notation is
-// close to the one of the commands' manual pages:
+// Parses the one-line `syntax` string of a command into the argument tree that COMMAND DOCS returns. The
+// notation is similar to that of the Redis command reference:
 //
-//   key                       an argument by its name. Its type is that of `typeOfName`, else a string
-//   increment:double          its type said: string integer double key pattern unix-time
-//   key@1                     a key of the key spec with that number. Unsaid, keys count up from spec 0 and stay at
-//                             the row's last one
-//   KEEPTTL  change=CH        a word to be written as it is (its name: the word in lower case, or as given).
-//                             Words are upper case, or quoted: equal="="
-//   EX seconds                an argument behind a word. A word with a name of its own (limit=LIMIT) stands alone
-//   limit(offset count)       several in a row, under a name
-//   condition(NX | XX)        one of several
-//   LIMIT limit(offset count) either of them behind a word
-//   [key]  key...             may be left out; may be repeated: [key...] both
-//   GET... pattern            repeated together with its word: GET a GET b
-//   seconds ^2.6.12           is there since that version; !2.8.12 is deprecated since that one
+//   key                       a named argument. Its type comes from `typeOfName` and defaults to string
+//   increment:double          an explicit type: string, integer, double, key, pattern or unix-time
+//   key@1                     a key that belongs to key spec 1. By default, keys use specs 0, 1, … in order,
+//                             and any further keys use the last spec
+//   KEEPTTL  change=CH        a literal token. Its name is the token in lower case, or the part before `=`.
+//                             Tokens are upper case or quoted: equal="="
+//   EX seconds                an argument preceded by a token. A named token (limit=LIMIT) takes no argument
+//   limit(offset count)       a named block of arguments
+//   condition(NX | XX)        a choice of one alternative
+//   LIMIT limit(offset count) a block or choice preceded by a token
+//   [key]  key...             optional; repeatable. [key...] is both
+//   GET... pattern            repeatable together with its token: GET a GET b
+//   seconds ^2.6.12           added in that version. !2.8.12 means deprecated since that version
 //
-// SET: key value [condition(NX | XX) ^2.6.12] [GET ^6.2.0] [expiration(EX seconds ^2.6.12 | ... | KEEPTTL ^6.0.0)]
+// Example (SET):
+//   key value [condition(NX | XX) ^2.6.12] [GET ^6.2.0] [expiration(EX seconds ^2.6.12 | ... | KEEPTTL
+//   ^6.0.0)]
 
 const argumentTypes = [
   "string",
@@ -30,7 +32,7 @@ const argumentTypes = [
 ] as const;
 export type ArgumentType = (typeof argumentTypes)[number];
 
-/** An argument as COMMAND DOCS prints it, fields in its order. */
+/** An argument in the COMMAND DOCS reply. The fields are in reply order. */
 export interface Argument {
   readonly name: string;
   readonly type: ArgumentType;
@@ -44,7 +46,7 @@ export interface Argument {
   readonly parts: readonly Argument[];
 }
 
-/** What an argument of this name is when its type is not said. */
+/** Default argument types by argument name. */
 export const typeOfName: Readonly<Record<string, ArgumentType>> = {
   key: "key",
   pattern: "pattern",
@@ -61,8 +63,9 @@ export const typeOfName: Readonly<Record<string, ArgumentType>> = {
 };
 
 /**
- * @param keySpecs how many key specs the row has
- * @throws Error naming the syntax when it is not in the notation: a mistake in a row
+ * Parses a syntax string.
+ * @param keySpecs the number of key specs that the command has
+ * @throws Error if the string is invalid, which is a bug in the command table
  */
 export function parseSyntax(syntax: string, keySpecs: number): readonly Argument[] {
   const parser = new Parser(syntax, keySpecs);
@@ -71,7 +74,10 @@ export function parseSyntax(syntax: string, keySpecs: number): readonly Argument
   return parts;
 }
 
-/** `name="TOKEN"` and `"TOKEN"...`, `]...`, brackets and bars, or anything else between blanks and brackets. */
+/**
+ * Splits a syntax string into lexemes: quoted tokens (`name="TOKEN"`, `"TOKEN"...`), `]...`, brackets, bars,
+ * and any other text between spaces and brackets.
+ */
 const pieces = /(?:[^\s[\]()|"]+=)?"[^"]*"(?:\.\.\.)?|[\])]\.\.\.|[[\]()|]|[^\s[\]()|"]+/g;
 const word = /^(?:([^="]+)=)?(?:"([^"]*)"|([A-Z][A-Z0-9_-]*))(\.\.\.)?$/;
 const operand = /^(.*?)(?::(string|integer|double|key|pattern|unix-time))?(?:@(\d+))?(\.\.\.)?$/;
@@ -94,7 +100,7 @@ class Parser {
     this.#pieces = syntax.match(pieces) ?? [];
   }
 
-  /** Arguments up to a closing bracket, a bar or the end. */
+  /** Parses arguments up to a closing bracket, a bar or the end of the input. */
   sequence(): Argument[] {
     const parts: Argument[] = [];
     for (let piece = this.#peek(); piece !== undefined && !/^[\])|]/.test(piece); piece = this.#peek()) {
@@ -126,7 +132,7 @@ class Parser {
     return argumentOf({ name: name ?? token.toLowerCase(), type: "pure-token", token, multiple: repeats });
   }
 
-  /** A name with what follows it: a type, or a bracket with its parts. */
+  /** Parses a name, followed by either an optional type or a parenthesized group. */
   #named(before: { token?: string }): Argument {
     const piece = this.#take() ?? this.#fail();
     const [, name, saidType, saidSpec, repeats] = operand.exec(piece) ?? this.#fail();
@@ -155,7 +161,7 @@ class Parser {
     return argumentOf({ ...head, type, multiple: close === ")...", parts: alternatives.flat() });
   }
 
-  /** Adds the versions that follow an argument. */
+  /** Applies the version markers (`^` and `!`) that follow an argument. */
   #marked(argument: Argument): Argument {
     let marked = argument;
     for (let piece = this.#peek(); piece?.startsWith("^") || piece?.startsWith("!"); piece = this.#peek()) {

@@ -1,11 +1,13 @@
-// The command table: families flattened into rows with dense ids, and what each request asks of its row laid out in
-// arrays of numbers. A row is found from the name's bytes where the decoder left them: no string is made.
+// The command table. It flattens the command families into rows (one per command or subcommand) with
+// consecutive ids, and stores the fields that every request needs in typed arrays. Lookup works directly on
+// the name's bytes in the request buffer, without creating a string.
 //
-// One open-addressing array serves commands and subcommands: a subcommand's hash includes its container's id. The hash
-// folds letters by setting bit 5, which also joins a few other characters; equality is then decided byte by byte.
+// Commands and subcommands share one open-addressing hash table. A subcommand's hash includes the id of its
+// container (parent) command. The hash ignores case by setting bit 5, which also conflates a few non-letters,
+// so a match is confirmed byte by byte.
 //
-// `rename-command` makes a second table of the same rows, found by other names. What a row is called in replies and
-// statistics stays its own name, as in Redis.
+// `rename-command` creates a second table with the same rows under different names. As in Redis, replies and
+// statistics still use the original names.
 import { bytesOf } from "../resp/byte-text.ts";
 import { lowerAscii } from "./ascii.ts";
 import { bitsOf } from "./flags.ts";
@@ -14,61 +16,69 @@ import { finderOf, type KeyFinder } from "./getkeys.ts";
 import { isMovable, rangeOf } from "./keyspec.ts";
 import type { Command, Group } from "./row.ts";
 
-/** `lookup`'s answer when there is no such row. */
+/** Returned by `lookup` if no row matches. */
 export const UNKNOWN = -1;
 
 export interface Row {
-  /** Dense: index into every array of the table. */
+  /** Index into every per-row array of the table. */
   readonly id: number;
   readonly command: Command;
   readonly group: Group;
-  /** As COMMAND INFO prints it: `get`, `client|kill`. */
+  /** The name that COMMAND INFO shows, such as `get` or `client|kill`. */
   readonly fullName: string;
   readonly container: Row | undefined;
   readonly subcommands: readonly Row[];
 }
 
 export class CommandTable {
-  /** By id: every command and subcommand. */
+  /** All commands and subcommands, indexed by id. */
   readonly rows: readonly Row[];
-  /** Commands only, without those nobody may call. */
+  /** The top-level commands, excluding those disabled by `rename-command`. */
   readonly commands: readonly Row[];
-  /** Bits of flags.ts. */
+  /** Flag bits (see flags.ts). */
   readonly flags: Uint32Array;
   readonly arity: Int16Array;
-  /** COMMAND INFO's fields; `lastKey` may count from the end. */
+  /** The first key, last key and step of COMMAND INFO. A negative `lastKey` counts from the end. */
   readonly firstKey: Int16Array;
   readonly lastKey: Int16Array;
   readonly keyStep: Int16Array;
-  /** 1 = the three numbers above tell all keys: routing needs no key specs. */
+  /**
+   * 1 if `firstKey`, `lastKey` and `keyStep` locate all keys, so that routing does not need the key specs.
+   */
   readonly hasPlainKeys: Uint8Array;
-  /** 1 = its requests may name keys. */
+  /** 1 if the command can have key arguments. */
   readonly hasKeys: Uint8Array;
-  /** The argument that is its one key; 0 = it may have several, or none. */
+  /** The argument index of the command's only key. 0 if it has no key or can have several. */
   readonly onlyKey: Uint8Array;
-  /** What finds the keys that a request is routed by; undefined = the numbers above, or else the key specs. */
+  /** The key finder for routing. If undefined, routing uses the key range above or the key specs. */
   readonly finders: readonly (KeyFinder | undefined)[];
-  /** 1 = the next argument names one of its subcommands. */
+  /** 1 if the command has subcommands. */
   readonly isContainer: Uint8Array;
 
-  /** By id what it is called by, a subcommand without its container; undefined = nobody may call it. */
+  /**
+   * The name that clients use for each row (for a subcommand, without the container). Undefined if the
+   * command is disabled.
+   */
   readonly #calls: readonly (string | undefined)[];
   readonly #byName = new Map<string, Row>();
-  /** Names behind one another in lower case, and where each row's begins. */
+  /** All lower-case names concatenated, and the offset of each row's name. */
   readonly #names: Uint8Array;
   readonly #nameStart: Uint32Array;
-  /** Per byte of #names what folds case: 32 for a letter, 0 for what must be equal as it is. */
+  /** Case-folding mask for each byte of `#names`: 32 for a letter, 0 for a byte that must match exactly. */
   readonly #folds: Uint8Array;
   readonly #parent: Int16Array;
-  /** Row id + 1; 0 = free. Its size is a power of two, at least four times the rows. */
+  /**
+   * The hash table. Each entry is a row id + 1, or 0 if empty. Its size is a power of two, at least four
+   * times the number of rows.
+   */
   readonly #index: Uint16Array;
-  /** The command resolved last. */
+  /** The id of the most recently resolved command. */
   #last: number;
 
   /**
-   * @param callOf the name clients call each command by, in lower case; one that is not there cannot be called.
-   * Undefined = all are called by their own names
-   * @param original the table of the same rows by their own names
+   * @param callOf maps each command's original name to the lower-case name that clients use. Commands that
+   * are missing from the map are disabled. Default: the original names.
+   * @param original the table with the original names
    */
   constructor(
     private readonly families: readonly Family[],
@@ -108,20 +118,20 @@ export class CommandTable {
     for (const row of rows) if (this.isCallable(row)) this.#enter(row);
   }
 
-  /** The same rows, found by other names; see the constructor. */
+  /** Returns a table with the same rows under different names. See the constructor for `callOf`. */
   calledBy(callOf: ReadonlyMap<string, string>): CommandTable {
     return new CommandTable(this.families, callOf, this);
   }
 
-  /** Whether there is a name to call it by. */
+  /** Returns true unless `rename-command` has disabled the command. */
   isCallable({ id, container }: Row): boolean {
     return this.#calls[container?.id ?? id] !== undefined;
   }
 
   /**
-   * The row of a command, or of a container's subcommand, whose name lies at `ptr`.
-   * @param container id of the container; UNKNOWN = a command is meant
-   * @returns its id, or UNKNOWN
+   * Looks up the command or subcommand whose name is at `ptr`.
+   * @param container the id of the container command, or UNKNOWN to look up a top-level command
+   * @returns the row id, or UNKNOWN
    */
   lookup(bytes: Uint8Array, ptr: number, length: number, container = UNKNOWN): number {
     const mask = this.#index.length - 1;
@@ -133,14 +143,14 @@ export class CommandTable {
   }
 
   /**
-   * The row a request runs: its command's, or its subcommand's.
-   * @param argv the argv table as 32-bit words: address and length per argument, from `at` on
-   * @returns its id; UNKNOWN when the command or the subcommand is not known (see `refusal.ts`)
+   * Looks up the row for a request: its subcommand if it has one, otherwise its command.
+   * @param argv the argv table, which has an address and a length per argument starting at index `at`
+   * @returns the row id, or UNKNOWN if the command or subcommand is unknown (`refusal.ts` builds the error)
    */
   resolve(bytes: Uint8Array, argv: Uint32Array, at: number, count: number): number {
     const ptr = argv[at]!;
     const length = argv[at + 1]!;
-    // In a pipeline the command is nearly always that of the request before.
+    // In a pipeline, the command is usually the same as in the previous request.
     if (!this.#isNamed(this.#last, bytes, ptr, length)) {
       const found = this.lookup(bytes, ptr, length);
       if (found === UNKNOWN) return UNKNOWN;
@@ -151,19 +161,24 @@ export class CommandTable {
     return this.lookup(bytes, argv[at + 2]!, argv[at + 3]!, id);
   }
 
-  /** As `resolve`; what no client calls by this name may be a command's own: a master tells its replicas such. */
+  /**
+   * Like `resolve`, but falls back to the original command names, which a master uses in its replication
+   * stream.
+   */
   resolveAny(bytes: Uint8Array, argv: Uint32Array, at: number, count: number): number {
     const id = this.resolve(bytes, argv, at, count);
     return id === UNKNOWN && this.original !== undefined ? this.original.resolve(bytes, argv, at, count) : id;
   }
 
-  /** Whether a request of `count` arguments, name included, is long enough for the row, and not too long. */
+  /** Returns true if `count` arguments, including the command name, satisfy the command's arity. */
   acceptsCount(id: number, count: number): boolean {
     const arity = this.arity[id]!;
     return arity >= 0 ? count === arity : count >= -arity;
   }
 
-  /** By the name it is called by, in any case; `client|kill` for a subcommand. */
+  /**
+   * Returns the row for the name that clients use, ignoring case. A subcommand is written as `client|kill`.
+   */
   named(fullName: string): Row | undefined {
     return this.#byName.get(lowerAscii(fullName));
   }
@@ -204,12 +219,15 @@ function addRow(rows: Row[], command: Command, group: Group, container: Row | un
 
 function hasPlainKeys({ keys = [] }: Command): boolean {
   if (isMovable(keys)) return false;
-  // Several specs are plain when the joined range has no gap and no step: then it covers each of them.
+  // Several specs are plain if they merge into one contiguous range that covers all of them.
   const { first, last } = rangeOf(keys);
   return keys.length < 2 || last < 0 || last - first + 1 === keys.length;
 }
 
-/** From the length and four bytes, folded: as good as all bytes for names of commands, and of one cost for all. */
+/**
+ * Hashes the length and four case-folded bytes of a name. That separates command names as well as a full
+ * hash, in constant time.
+ */
 function hashOf(bytes: Uint8Array, ptr: number, length: number, container: number): number {
   if (length === 0) return 0;
   const last = ptr + length - 1;

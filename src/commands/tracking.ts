@@ -1,28 +1,33 @@
-// Tracking of keys for clients that cache them (CLIENT TRACKING), as handlers see it.
+// The interface through which command handlers control key tracking for client-side caching (CLIENT
+// TRACKING).
 import type { Client } from "./context.ts";
 
-/** What a tracking connection asked for. */
+/** The options of CLIENT TRACKING ON. */
 export interface TrackingRequest {
-  /** Id of the connection that is told of changed keys; 0 = the one that reads them. */
+  /** ID of the client that receives the invalidation messages. 0 means the tracking client itself. */
   readonly redirect: number;
-  /** `read`: keys it reads; with `optin` only after CLIENT CACHING YES, with `optout` not after CLIENT CACHING NO. */
+  /**
+   * Which keys are tracked. `read`: all keys that the client reads. `optin`: only keys read right after
+   * CLIENT CACHING YES. `optout`: all except keys read right after CLIENT CACHING NO. `broadcast`: all keys
+   * that match `prefixes`.
+   */
   readonly scope: "read" | "optin" | "optout" | "broadcast";
-  /** It is not told of what it changes itself. */
+  /** True if the client's own writes do not send it invalidation messages. */
   readonly noLoop: boolean;
-  /** Of a broadcast: how its keys begin, one character per byte. */
+  /** Key prefixes for broadcast mode, as latin1 strings. */
   readonly prefixes: readonly string[];
 }
 
-/** A connection that has tracking on. */
+/** The state of a connection that has tracking enabled. */
 export interface Tracked extends TrackingRequest {
-  /** CLIENT CACHING was said: it is about the next command. */
+  /** True after CLIENT CACHING. It applies to the next command only. */
   hasCaching: boolean;
-  /** Something was to be told to a connection that is gone. */
+  /** True if an invalidation could not be delivered because the redirect client has disconnected. */
   isBroken: boolean;
 }
 
 export interface Tracking {
-  /** Switches tracking on, or changes it; prefixes are added to those there are. */
+  /** Enables tracking or updates its options. New prefixes are added to the existing ones. */
   start(client: Client, request: TrackingRequest): void;
   stop(client: Client): void;
 }

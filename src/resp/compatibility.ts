@@ -1,2 +1,5 @@
-/** The level of Redis this server is compatible with: what HELLO, INFO and RDB files name as its version. */
+/**
+ * The Redis version that slotmesh is compatible with. HELLO, INFO and RDB files report it as the server
+ * version.
+ */
 export const REDIS_VERSION = "7.0.15";

@@ -1,16 +1,19 @@
-// Copying bytes, where there are many short runs of them.
+// Helpers for copying and concatenating bytes, optimized for many short copies.
 
-/** Shorter runs are copied one by one: a view, which copying many at once takes, costs more. */
+/**
+ * Ranges up to this length are copied in a loop, which is cheaper than creating the subarray that a bulk copy
+ * needs.
+ */
 const SHORT_BYTES = 100;
 
 /**
- * Returns a plain Uint8Array over the same memory. `Buffer.slice()` returns a view where `Uint8Array.slice()` returns a
- * copy, so a Buffer passes through here before it is handed on as a Uint8Array.
+ * Returns a plain Uint8Array over the same memory. Convert a Buffer with this function before using it as a
+ * Uint8Array, because `Buffer.slice()` returns a view whereas `Uint8Array.slice()` returns a copy.
  */
 export const plainBytes = (bytes: Uint8Array): Uint8Array =>
   bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** Copies the bytes in [from, to) to `at`. @returns the address behind the copy */
+/** Copies source[from, to) to `at` in `target`. Returns the offset after the copy. */
 export function copyBytes(
   source: Uint8Array,
   from: number,
@@ -24,8 +27,8 @@ export function copyBytes(
 }
 
 /**
- * Copies `length` bytes between places where words begin, and up to three behind them.
- * @param from address in bytes, as `at` is
+ * Copies `length` bytes in 32-bit words, so up to three extra bytes may be copied. `from` and `at` are byte
+ * offsets and must be multiples of 4.
  */
 export function copyWords(
   source: Uint32Array,

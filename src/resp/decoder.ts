@@ -1,37 +1,45 @@
-// Finds the arguments of requests where they lie: multibulk and inline, whole or split at any byte. Nothing is
-// copied (inline arguments with escapes shrink in place) and nothing is allocated per request.
+// Incremental parser for RESP requests, both multibulk and inline. It records the address and length of each
+// argument in an argv table, without copying or allocating per request. Inline arguments are unescaped in
+// place.
 //
-// A decoder belongs to one connection and survives an incomplete request: it remembers how far it came, as offsets
-// from the request's first byte, so that the bytes may be moved before more arrive. Nothing is looked at or copied
-// anew for each chunk: a request costs what it is long, however many chunks it comes in. The rules, limits and error
-// texts are those of Redis 7.0; like there, the bytes in place of a CRLF after a bulk's data are not looked at.
+// Each connection has its own decoder, and a request may be split at any byte. For an incomplete request, the
+// decoder stores its progress relative to the request's first byte, so the caller may move the bytes before
+// more arrive. Earlier chunks are not parsed again, so the cost is linear in the request size.
+//
+// The grammar, limits and error messages are those of Redis 7.0. As in Redis, the two bytes after a bulk
+// string's data are skipped without checking that they are CRLF.
 
 import { integerAt, NOT_INTEGER } from "./integer.ts";
 
-/** Where requests lie and where their arguments are noted; implemented over WASM memory. */
+/**
+ * The memory that contains the request bytes and the argv table. Implemented on top of WebAssembly memory.
+ */
 export interface RequestMemory {
-  /** All bytes. */
+  /** The whole memory as bytes. */
   readonly bytes: Uint8Array;
   /** The same memory as 32-bit words. */
   readonly u32: Uint32Array;
-  /** Index into `u32` of the argv table: per argument its address and its length. */
+  /** Index in `u32` of the argv table, which has an address and a length for each argument. */
   readonly argv: number;
-  /** Makes the argv table hold `count` arguments; may move it and renew the views. Returns false when it cannot. */
+  /**
+   * Grows the argv table to fit `count` arguments. This may move the table and replace the views. Returns
+   * false if out of memory.
+   */
   reserveArgv(count: number): boolean;
 }
 
-/** What `next` found. */
+/** Results of `next`. */
 export const INCOMPLETE = 0;
 export const REQUEST = 1;
 export const MALFORMED = 2;
 export type Decoded = typeof INCOMPLETE | typeof REQUEST | typeof MALFORMED;
 
-/** Longest line (an inline request, a length) in bytes. */
+/** Maximum length in bytes of an inline request or a length header. */
 const LINE_LIMIT = 65536;
-/** Arguments the argv table is made longer for at a time. */
+/** The argv table grows by this many arguments at a time. */
 const ARGV_STEP = 1024;
 const INT_MAX = 2147483647;
-/** How much a client may ask for before it has authenticated. */
+/** Limits for unauthenticated clients: the number of arguments, and the bytes per argument. */
 const ANONYMOUS_ARGS = 10;
 const ANONYMOUS_BULK = 16384;
 
@@ -45,67 +53,77 @@ const QUOTE = 34;
 const APOSTROPHE = 39;
 const BACKSLASH = 92;
 
-/** A line that is no longer is looked at anew; the short forms of requests are tried first, and none is so long. */
+/**
+ * An incomplete line up to this length is rescanned from its start. This keeps `#lineSeen` at 0 for any line
+ * that the fast paths can parse, as they do not reset it.
+ */
 const SHORT_LINE = 32;
 export class Decoder {
-  /** Arguments of the request at hand, complete once `next` returns REQUEST. */
+  /** The number of arguments of the current request. Final once `next` returns REQUEST. */
   argc = 0;
-  /** Address of the first byte of the request at hand. */
+  /** Address of the first byte of the current request. */
   start = 0;
-  /** Address of the first byte not decoded yet. */
+  /** Address of the next byte to decode. */
   at = 0;
-  /** Why the input is malformed, as sent after `ERR `. */
+  /** The protocol error after `next` returns MALFORMED, without the `ERR ` prefix. */
   error = "";
-  /** True when the request at hand came as a multibulk, so that its bytes are RESP already. */
+  /** True if the current request is a multibulk, so its bytes are already valid RESP. */
   multibulk = false;
-  /** False until the client has authenticated, if it must: small requests only. */
+  /** False while the client still has to authenticate. Only small requests are accepted then. */
   trusted = true;
-  /** proto-max-bulk-len, bytes. */
+  /** The value of `proto-max-bulk-len`, in bytes. */
   bulkLimit = 536870912;
 
-  /** Bulks of the multibulk at hand still to come; 0 = between requests. */
+  /** The number of bulk strings still expected in the current multibulk. 0 between requests. */
   #remaining = 0;
-  /** Length of the bulk whose data is awaited; -1 = its `$` line is. */
+  /** Length of the bulk string whose data is expected next, or -1 if its `$` header is expected. */
   #bulkLength = -1;
   /**
-   * The first arguments of an incomplete request, found in earlier chunks: address and length pairs, addresses from the
-   * request's start. The argv table, which others use meanwhile, holds those found since, and all once it is complete.
+   * Arguments of an incomplete request that were found in earlier chunks, as pairs of offset (from the
+   * request's start) and length. They are saved here because other connections use the argv table in the
+   * meantime. They are merged back into the table when the request is complete.
    */
   #saved: Uint32Array | undefined;
-  /** Arguments that `#saved` holds; it has room for more. */
+  /** The number of arguments in `#saved`, which may have spare capacity. */
   #savedCount = 0;
-  /** Bytes of the line at hand that hold no end of it. */
+  /** The number of bytes of the current line already scanned without finding its end. */
   #lineSeen = 0;
 
-  /** Bytes that must lie at `keepFrom` and after before decoding can go on; a lower bound, for buffer growth. */
+  /**
+   * The minimum number of bytes, counted from `keepFrom`, that decoding needs to continue. Used to size the
+   * input buffer.
+   */
   get wanted(): number {
     return this.at - this.keepFrom + (this.#bulkLength < 0 ? 1 : this.#bulkLength + 2);
   }
 
-  /** Address of the first byte that must be kept: the start of an incomplete request, else the next one's. */
+  /**
+   * Address of the first byte that the caller must keep: the start of the incomplete request, or else of the
+   * next request.
+   */
   get keepFrom(): number {
     return this.#remaining > 0 ? this.start : this.at;
   }
 
-  /** Bytes of an incomplete request that were decoded. */
+  /** The number of bytes decoded so far of an incomplete request. */
   get decodedBytes(): number {
     return this.at - this.keepFrom;
   }
 
-  /** Bytes of the arguments of a suspended request that have come whole. */
+  /** Total size of the complete arguments of a suspended request. */
   get argumentBytes(): number {
     let total = 0;
     for (let i = 0; i < this.#savedCount; i++) total += this.#saved![i * 2 + 1]!;
     return total;
   }
 
-  /** Goes on after the bytes from `keepFrom` on have been moved to `from`. */
+  /** Resumes decoding after the caller has moved the bytes that started at `keepFrom` to address `from`. */
   resume(from: number): void {
     this.at = from + (this.at - this.keepFrom);
     this.start = from;
   }
 
-  /** Drops the request at hand: what is decoded next begins a new one. */
+  /** Discards the current request. Decoding continues with a new request. */
   forget(): void {
     this.#remaining = 0;
     this.#saved = undefined;
@@ -114,7 +132,10 @@ export class Decoder {
     this.argc = 0;
   }
 
-  /** Remembers the incomplete request at hand; its bytes from `start` on are the caller's to keep. */
+  /**
+   * Saves the arguments found so far of an incomplete request. The caller must keep the request's bytes from
+   * `start` on.
+   */
   suspend(memory: RequestMemory): void {
     const known = this.#savedCount;
     if (this.#remaining === 0 || this.argc === known) return;
@@ -132,7 +153,7 @@ export class Decoder {
     this.#savedCount = this.argc;
   }
 
-  /** Puts what was found in earlier chunks before what the argv table holds. Returns false when there is no memory. */
+  /** Inserts the saved arguments at the front of the argv table. Returns false if out of memory. */
   #gather(memory: RequestMemory): boolean {
     const saved = this.#saved!;
     if (!memory.reserveArgv(this.argc)) return false;
@@ -164,18 +185,19 @@ export class Decoder {
         const found = this.multibulk ? this.#head(memory, end) : this.#inline(memory, end);
         if (found !== REQUEST) return found;
         if (!this.multibulk) {
-          if (this.argc === 0) continue; // an empty line asks for nothing
+          if (this.argc === 0) continue; // ignore an empty line
           return REQUEST;
         }
-        if (this.#remaining === 0) continue; // so does *0
+        if (this.#remaining === 0) continue; // ignore an empty multibulk (*0)
       }
       return this.#bulks(memory, end);
     }
   }
 
   /**
-   * A whole request of fewer than ten arguments, each shorter than a hundred bytes, as nearly all are. Returns false, and
-   * nothing has changed, when this is none: bytes behind `end` may have been looked at, but nothing rests on them.
+   * Fast path for the common case: a complete request with fewer than 10 arguments, each shorter than 100
+   * bytes. For any other input it returns false and leaves the decoder unchanged. It may read past `end`, but
+   * then always returns false.
    */
   #short(memory: RequestMemory, end: number): boolean {
     let at = this.at;
@@ -208,7 +230,7 @@ export class Decoder {
     return true;
   }
 
-  /** The `*count` line. REQUEST here means: line consumed, `#remaining` set. */
+  /** Parses the `*count` header. Here REQUEST means that the header was consumed and `#remaining` is set. */
   #head(memory: RequestMemory, end: number): Decoded {
     const { bytes } = memory;
     const eol = lineEnd(bytes, this.at + this.#lineSeen, end);
@@ -232,7 +254,7 @@ export class Decoder {
       }
       const length = this.#bulkLength;
       if (end - this.at < length + 2) return INCOMPLETE;
-      // The table grows with the arguments that came, not with the count a client claims.
+      // Grow the table as arguments arrive, not by the count that the client declared.
       const index = this.argc - this.#savedCount;
       if (index % ARGV_STEP === 0) {
         if (!memory.reserveArgv(index + ARGV_STEP)) return this.#malformed("too many arguments for memory");
@@ -251,10 +273,10 @@ export class Decoder {
     return REQUEST;
   }
 
-  /** The `$length` line. */
+  /** Parses the `$length` header. */
   #bulkHead(bytes: Uint8Array, end: number): Decoded {
     const at = this.at;
-    // One or two digits, nearly always: no search for the end of the line.
+    // Fast path: most lengths have one or two digits, so there is no need to search for the end of the line.
     if (at + 5 < end && bytes[at] === DOLLAR) {
       const first = bytes[at + 1]! - ZERO;
       if (first >= 0 && first <= 9) {
@@ -287,7 +309,10 @@ export class Decoder {
     return REQUEST;
   }
 
-  /** A line of words, quoted as in a shell: `"..."` with \n \r \t \b \a \xhh escapes, `'...'` with \' only. */
+  /**
+   * Parses an inline request: a line of words with shell-like quoting. `"..."` supports the escapes \n \r \t
+   * \b \a and \xhh; `'...'` supports only \'.
+   */
   #inline(memory: RequestMemory, end: number): Decoded {
     let eol = this.at + this.#lineSeen;
     const { bytes } = memory;
@@ -300,7 +325,7 @@ export class Decoder {
     for (;;) {
       while (at < eol && isSpace(bytes[at]!)) at++;
       if (at === eol) break;
-      // Argument addresses are offsets below 2^32, so -1 is free to mean unbalanced quotes.
+      // Addresses are never negative, so -1 can signal unbalanced quotes.
       const after = this.#word(memory, at, eol);
       if (after < 0) return this.#malformed("unbalanced quotes in request");
       at = after;
@@ -309,7 +334,10 @@ export class Decoder {
     return REQUEST;
   }
 
-  /** Notes the word at `at` as an argument, unescaped in place. Returns where it ended, -1 when a quote stays open. */
+  /**
+   * Unescapes the word at `at` in place and adds it to the argv table. Returns the address after the word, or
+   * -1 for unbalanced quotes.
+   */
   #word(memory: RequestMemory, at: number, eol: number): number {
     if (!memory.reserveArgv(this.argc + 1)) return -1;
     const { bytes, u32, argv } = memory;
@@ -350,7 +378,7 @@ export class Decoder {
     return at;
   }
 
-  /** @param seenTo where the search for the end of the line at hand is to go on */
+  /** Handles a line whose end has not arrived yet. `seenTo` is the address at which to resume the search. */
   #awaitLine(seenTo: number, end: number, tooLong: string): Decoded {
     if (end - this.at > LINE_LIMIT) return this.#malformed(tooLong);
     if (seenTo - this.at > SHORT_LINE) this.#lineSeen = seenTo - this.at;
@@ -364,8 +392,9 @@ export class Decoder {
 }
 
 /**
- * Address of the CR that ends the line, once the byte after it is there too, sought from `from` on. A NUL hides the rest,
- * as in C. Without one: -1 - where the search ended. (Not its complement, which knows no addresses from 2 GiB on.)
+ * Returns the address of the first CR at or after `from`, provided that the byte after it has arrived. A NUL
+ * byte stops the search, as in C. If there is no such CR, returns -1 minus the address at which the search
+ * stopped. (Bitwise NOT would fail for addresses of 2 GiB and above.)
  */
 function lineEnd(bytes: Uint8Array, from: number, end: number): number {
   let at = from;
@@ -381,7 +410,10 @@ function isSpace(byte: number): boolean {
   return byte === 32 || (byte >= 9 && byte <= 13);
 }
 
-/** What ends a word without quotes; a vertical tab or a form feed only separates, and belongs to the word it follows. */
+/**
+ * Returns true if the byte ends an unquoted word. Vertical tab and form feed are skipped between words, but
+ * do not end a word.
+ */
 function endsWord(byte: number): boolean {
   return byte === 32 || byte === 9 || byte === LF || byte === CR;
 }

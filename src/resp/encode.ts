@@ -1,4 +1,5 @@
-// A request as bytes: what a client sends to a server, a master to its replicas, a log to whoever reads it later.
+// Encodes commands as RESP multibulk requests, for sending to a server, for the replication stream and for
+// the AOF.
 
 const CR = 13;
 const LF = 10;
@@ -7,10 +8,13 @@ const BULK = 36;
 const ZERO = 48;
 const encoder = new TextEncoder();
 
-/** A part of a request: text is written as UTF-8. */
+/** One argument of a request. Strings are encoded as UTF-8. */
 export type Part = string | number | Uint8Array;
 
-/** A request with its longest part in blocks of their own, which were there before it was one. */
+/**
+ * A request with one large argument that stays in its existing `blocks`, to avoid copying it. `head` and
+ * `tail` are the RESP bytes around it.
+ */
 export interface LongRequest {
   readonly head: Uint8Array;
   readonly blocks: readonly Uint8Array[];
@@ -18,8 +22,8 @@ export interface LongRequest {
 }
 
 /**
- * A RESP multibulk request.
- * @returns fresh bytes: `*2\r\n$4\r\nECHO\r\n$2\r\nhi\r\n`
+ * Encodes a RESP multibulk request.
+ * @returns a new array, such as `*2\r\n$4\r\nECHO\r\n$2\r\nhi\r\n`
  */
 export function encodeRequest(parts: readonly Part[]): Uint8Array {
   const bodies = parts.map(bodyOf);
@@ -28,7 +32,10 @@ export function encodeRequest(parts: readonly Part[]): Uint8Array {
   return bytes;
 }
 
-/** What stands before and behind one part of a request, which is `length` bytes long and somewhere else. */
+/**
+ * Encodes the bytes before and after one argument of `length` bytes, which the caller supplies separately.
+ * See `LongRequest`.
+ */
 export function encodeAround(
   before: readonly Part[],
   length: number,
@@ -70,7 +77,10 @@ export function headLength(value: number): number {
   return length;
 }
 
-/** Writes a type, a number from 0 on and the line's end, `headLength(value)` bytes. @returns the address behind them */
+/**
+ * Writes a RESP header of `headerLength(value)` bytes: the type byte, a non-negative number and CRLF. Returns
+ * the offset after it.
+ */
 export function head(bytes: Uint8Array, start: number, type: number, value: number): number {
   let at = start + headLength(value) - 2;
   bytes[start] = type;

@@ -1,6 +1,10 @@
-// The error texts of the protocol, each written once. A handler throws one; dispatch alone catches it.
+// The error replies of the protocol, each defined once. Most of the texts match Redis byte for byte. Command
+// handlers throw these errors, and the request dispatcher catches them and sends the reply.
 
-/** An error reply: its text as sent, code first, without the leading `-`. */
+/**
+ * An error reply. The message is the text on the wire, starting with the error code and without the leading
+ * `-`.
+ */
 export class ReplyError extends Error {
   constructor(text: string) {
     super(text);
@@ -25,12 +29,12 @@ export const NO_AUTH = fixed("NOAUTH Authentication required.");
 export const PAYLOAD_REJECTED = fixed("ERR DUMP payload version or checksum are wrong");
 export const CLUSTER_DISABLED = fixed("ERR This instance has cluster support disabled");
 
-// Numbers of keys, and limits.
+// The `numkeys` and LIMIT arguments.
 export const NUMKEYS_TOO_MANY = fixed("ERR Number of keys can't be greater than number of args");
 export const NUMKEYS_NEGATIVE = fixed("ERR Number of keys can't be negative");
 export const NEGATIVE_LIMIT = fixed("ERR LIMIT can't be negative");
 
-// Strings and keys whatever they hold.
+// Strings and generic key commands.
 export const NOT_FINITE = fixed("ERR increment would produce NaN or Infinity");
 export const LCS_NOT_STRINGS = fixed("ERR The specified keys must contain string values");
 export const LCS_AMBIGUOUS = fixed("ERR If you want both the length and indexes, please just use IDX.");
@@ -57,7 +61,7 @@ export const FREQUENCY_NOT_TRACKED = fixed(
   `ERR An LFU maxmemory policy is not selected, access frequency not tracked. ${POLICY_NOTE}`,
 );
 
-// Bits of strings.
+// Bitmaps.
 export const BIT_OFFSET = fixed("ERR bit offset is not an integer or out of range");
 export const BIT_VALUE = fixed("ERR bit is not an integer or out of range");
 export const BIT_SOUGHT = fixed("ERR The bit argument must be 1 or 0.");
@@ -80,12 +84,12 @@ export const FIELD_NOT_INTEGER = fixed("ERR hash value is not an integer");
 export const FIELD_NOT_FLOAT = fixed("ERR hash value is not a float");
 export const INCREMENT_NOT_FINITE = fixed("ERR value is NaN or Infinity");
 
-// Sorting.
+// SORT.
 export const SORT_BY_IN_CLUSTER = fixed("ERR BY option of SORT denied in Cluster mode.");
 export const SORT_GET_IN_CLUSTER = fixed("ERR GET option of SORT denied in Cluster mode.");
 export const SORT_NOT_DOUBLE = fixed("ERR One or more scores can't be converted into double");
 
-// Counts of random elements.
+// The count argument of commands that return random elements.
 export const COUNT_RANGE = fixed(
   "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807",
 );
@@ -175,7 +179,7 @@ export const SETID_ADDED = fixed(
 );
 export const NEGATIVE_ADDED = fixed("ERR entries_added must be positive");
 
-// Consumer groups of streams.
+// Stream consumer groups.
 export const GROUP_NEEDS_KEY = fixed(
   "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.",
 );
@@ -197,7 +201,7 @@ export const AUTOCLAIM_ROOM = fixed(
   "ERR Insufficient memory, failed allocating transient memory, COUNT too high.",
 );
 
-// Lists, and what sets and sorted sets share with them.
+// Lists. Sets and sorted sets also use some of these errors.
 export const INDEX_OUT_OF_RANGE = fixed("ERR index out of range");
 export const NOT_POSITIVE = fixed("ERR value is out of range, must be positive");
 export const NUMKEYS_NOT_POSITIVE = fixed("ERR numkeys should be greater than 0");
@@ -223,7 +227,7 @@ export const WITHSCORES_BY_LEX = fixed(
   "ERR syntax error, WITHSCORES not supported in combination with BYLEX",
 );
 
-// Places on a map.
+// Geospatial indexes.
 export const GEO_UNIT = fixed("ERR unsupported unit provided. please use M, KM, FT, MI");
 export const GEO_RADIUS = fixed("ERR need numeric radius");
 export const GEO_RADIUS_NEGATIVE = fixed("ERR radius cannot be negative");
@@ -236,16 +240,16 @@ export const GEO_ANY = fixed("ERR the ANY argument requires COUNT argument");
 const GEO_SHOWN = "is not compatible with WITHDIST, WITHHASH and WITHCOORD options";
 export const GEO_SEARCH_STORE = fixed(`ERR GEOSEARCHSTORE ${GEO_SHOWN}`);
 export const GEO_RADIUS_STORE = fixed(`ERR STORE option in GEORADIUS ${GEO_SHOWN}`);
-/** @param command its name as sent, one character per byte */
+/** @param command the command name as sent, one character per byte */
 export const noCentre = (command: string): ReplyError =>
   fixed(`ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for ${command}`);
-/** @param command as for `noCentre` */
+/** @param command the command name as sent, one character per byte */
 export const noShape = (command: string): ReplyError =>
   fixed(`ERR exactly one of BYRADIUS and BYBOX can be specified for ${command}`);
 export const beyondMap = (longitude: string, latitude: string): ReplyError =>
   fixed(`ERR invalid longitude,latitude pair ${longitude},${latitude}`);
 
-// Commands that wait.
+// Blocking commands.
 export const NOT_A_TIMEOUT = fixed("ERR timeout is not an integer or out of range");
 export const NEGATIVE_TIMEOUT = fixed("ERR timeout is negative");
 export const NOT_A_TIME = fixed("ERR timeout is not a float or out of range");
@@ -254,7 +258,7 @@ export const ROLE_CHANGED = fixed(
   "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)",
 );
 
-// Values as DUMP carries them.
+// DUMP and RESTORE.
 export const BUSY_KEY = fixed("BUSYKEY Target key name already exists.");
 export const INVALID_TTL = fixed("ERR Invalid TTL value, must be >= 0");
 export const INVALID_IDLE = fixed("ERR Invalid IDLETIME value, must be >= 0");
@@ -264,7 +268,7 @@ export const PAYLOAD_OTHER_TYPE = fixed(
   "ERR slotmesh holds no modules' values; the payload is of such a type",
 );
 
-// Keys on their way to another server.
+// MIGRATE.
 export const KEY_BESIDE_KEYS = fixed(
   "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string",
 );
@@ -366,7 +370,7 @@ export const WAIT_ON_REPLICA = fixed(
 );
 export const NOT_ADDRESS = fixed("ERR REPLCONF ip-address provided by replica instance is no address");
 
-// What the node does not do now, or not for this client.
+// Requests that are rejected because of the state of the node or the kind of client.
 export const READ_ONLY_REPLICA = fixed("READONLY You can't write against a read only replica.");
 export const NO_REPLICAS = fixed("NOREPLICAS Not enough good replicas to write.");
 export const MASTER_DOWN = fixed(
@@ -381,10 +385,13 @@ export const aofMisconf = (reason: string): ReplyError =>
   new ReplyError(`MISCONF Errors writing to the AOF file: ${reason}`);
 export const NOT_IN_STREAM = fixed("ERR Only changes are taken from a master's stream");
 export const LOADING = fixed("LOADING Redis is loading the dataset in memory");
-/** What a snapshot fails with when FLUSHALL or FLUSHDB deletes more than it can write beforehand without a pause. */
+/**
+ * Aborts a running snapshot when the dataset is flushed or replaced, and the snapshot cannot save the
+ * remaining keys first without stalling the server.
+ */
 export const OVERTAKEN = fixed("ERR the data set was flushed before all of it was written");
 
-// The node as a whole.
+// Server administration and DEBUG.
 export const NO_SHUTDOWN = fixed("ERR No shutdown in progress.");
 export const DATABASE_BEYOND = fixed("ERR Out of range database");
 export const NO_BYTES = fixed("ERR Not an sds encoded string.");
@@ -421,7 +428,7 @@ export const DAMAGED_FUNCTIONS = fixed("ERR Failed loading library payload");
 export const FUNCTION_PRE_GA = fixed("ERR Pre-GA function format not supported");
 export const NOT_A_FUNCTION = fixed("ERR given type is not a function");
 
-// The cluster.
+// Cluster commands.
 export const BAD_SLOT = fixed("ERR Invalid slot");
 export const BAD_SLOT_OR_COUNT = fixed("ERR Invalid slot or number of keys");
 export const NO_MIGRATIONS_ONGOING = fixed("ERR No migrations ongoing");
@@ -433,43 +440,48 @@ export const UNKNOWN_SLOT_METRIC = fixed("ERR Unrecognized sort metric for ORDER
 export const SLOT_LIMIT = fixed("ERR Limit has to lie in between 1 and 16384 (maximum number of slots).");
 export const SEVERAL_FILTERS = fixed("ERR Multiple filters of the same type are disallowed.");
 
-// What names something of the request.
-/** @param command full name in upper case, as `CLUSTER MIGRATESLOTS` */
+// Errors that quote part of the request.
+/** @param command the full command name in upper case, such as `CLUSTER MIGRATESLOTS` */
 export const waitsInExec = (command: string): ReplyError =>
   fixed(
     `ERR ${command} waits for another server, and nothing can wait inside a transaction: send it outside of MULTI`,
   );
-/** Why EXEC itself could not run: it ends the transaction all the same. */
+/** Returns the error for an EXEC that was itself rejected, which also discards the transaction. */
 export const abortedBy = ({ message }: ReplyError): ReplyError =>
   fixed(`EXECABORT Transaction discarded because of: ${message.replace(/^ERR /, "")}`);
-/** @param command full name, as `get` or `client|kill` */
+/** @param command the full command name, such as `get` or `client|kill` */
 export const wrongArgumentCount = (command: string): ReplyError =>
   fixed(`ERR wrong number of arguments for '${command}' command`);
-/** @param command full name */
+/** @param command the full command name */
 export const noInputKeys = (command: string): ReplyError =>
   fixed(`ERR at least 1 input key is needed for '${command}' command`);
 /**
- * What a container says of a subcommand whose arguments it cannot tell.
- * @param subcommand as sent, one character per byte
+ * Returns the error for an unknown subcommand, or for a subcommand with the wrong number of arguments.
+ * @param subcommand the subcommand as sent, one character per byte
  */
 export const wrongForm = (container: string, subcommand: string): ReplyError =>
   fixed(`ERR unknown subcommand or wrong number of arguments for '${subcommand}'. Try ${container} HELP.`);
-/** @param command full name, as `setex` */
+/** @param command the full command name, such as `setex` */
 export const invalidExpireTime = (command: string): ReplyError =>
   fixed(`ERR invalid expire time in '${command}' command`);
-/** @param option as sent, one character per byte; quoted up to a zero byte, line ends behind it left out */
+/**
+ * @param option the option as sent, one character per byte. It is quoted up to the first NUL byte, without
+ * trailing line breaks.
+ */
 export const unsupportedOption = (option: string): ReplyError =>
   fixed(`ERR Unsupported option ${option.replace(/\0[^]*$/, "").replace(/[\r\n]+$/, "")}`);
-/** @param subcommand as sent, one character per byte; quoted up to a zero byte */
+/**
+ * @param subcommand the subcommand as sent, one character per byte. It is quoted up to the first NUL byte.
+ */
 export const unknownPfdebug = (subcommand: string): ReplyError =>
   fixed(`ERR Unknown PFDEBUG subcommand '${subcommand.replace(/\0[^]*$/, "")}'`);
 export const outOfRange = (min: number, max: number): ReplyError =>
   fixed(`ERR value is out of range, value must between ${min} and ${max}`);
 
-/** What a text of C shows of bytes, one character each. */
+/** Truncates a latin1 string at the first NUL byte, like a C string. */
 const upToZero = (text: string): string => text.replace(/\0[^]*$/, "");
 
-// Names as sent, one character per byte.
+// Consumer group errors. The parameters are request arguments as sent, one character per byte.
 export const noGroup = (key: string, group: string): ReplyError =>
   fixed(`NOGROUP No such key '${upToZero(key)}' or consumer group '${upToZero(group)}'`);
 export const noGroupOfKey = (group: string, key: string): ReplyError =>

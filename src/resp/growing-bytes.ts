@@ -1,4 +1,4 @@
-// Bytes that are written one behind the other into memory that grows with them and is used again.
+// A reusable append-only byte buffer that grows on demand.
 import type { Arena } from "./reply.ts";
 
 export class GrowingBytes implements Arena {

@@ -1,5 +1,5 @@
-// The text format of INFO and CLUSTER INFO: `field:value` lines under `# Section` headings. Names and values are text
-// that stands for bytes (see byte-text.ts).
+// Formats and parses the text format of INFO and CLUSTER INFO: `field:value` lines under `# Section`
+// headings. Names and values are latin1 strings with one character per byte (see byte-text.ts).
 
 /** The value of a field such as `slave0:ip=10.0.0.1,port=6379`. */
 export type Attributes = Readonly<Record<string, string | number>>;
@@ -9,7 +9,7 @@ export type Section = readonly [name: string, fields: readonly Field[]];
 /** Replaces the characters that would end a field's name or line, as Redis does. */
 export const safeFieldName = (name: string): string => name.replace(/[#:\r\n]/g, "_");
 
-/** Keeps a value on its line. */
+/** Replaces line breaks, so that a value stays on one line. */
 export const safeFieldValue = (value: string | number): string =>
   typeof value === "number" ? String(value) : value.replace(/[\r\n]/g, " ");
 
@@ -20,7 +20,10 @@ function renderValue(value: Field[1]): string {
     .join(",");
 }
 
-/** No name or value can add a line, a field or an attribute, whatever characters it has. */
+/**
+ * Formats fields as lines. Names and values are sanitized, so that they cannot inject a line, a field or an
+ * attribute.
+ */
 export const renderFields = (fields: readonly Field[]): string =>
   fields.map(([name, value]) => `${safeFieldName(name)}:${renderValue(value)}\r\n`).join("");
 

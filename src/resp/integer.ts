@@ -1,15 +1,15 @@
-// Integers as requests spell counts and lengths: canonical decimals of at most 64 bits.
+// Parses the counts and lengths in RESP requests, which are canonical decimal integers of at most 64 bits.
 
 const MINUS = 45;
 const ZERO = 48;
 const NINE = 57;
 
-/** `integerAt` found no canonical decimal integer. */
+/** Returned by `integerAt` if the bytes are not a canonical decimal integer. */
 export const NOT_INTEGER = Number.MIN_SAFE_INTEGER;
 
 /**
- * The canonical decimal integer in [from, to): no plus sign, no leading zero, within 64 bits. Beyond 2^53 its value is
- * only roughly right, which does for comparing it with a limit.
+ * Parses bytes[from, to) as a canonical decimal integer: no plus sign, no leading zero, and within 64 bits.
+ * Above 2^53 the result is approximate, which is sufficient for comparing it with a limit.
  */
 export function integerAt(bytes: Uint8Array, from: number, to: number): number {
   const negative = bytes[from] === MINUS;
@@ -22,14 +22,14 @@ export function integerAt(bytes: Uint8Array, from: number, to: number): number {
     if (byte < ZERO || byte > NINE) return NOT_INTEGER;
     value = value * 10 + (byte - ZERO);
   }
-  // Nineteen digits may say more than 64 bits hold, and doubles are too coarse to tell.
+  // A 19-digit number may overflow 64 bits, and a double is not precise enough to detect that.
   if (to - first === 19 && value > 9.2e18 && exceeds64Bits(bytes, first, negative)) return NOT_INTEGER;
   return negative ? -value : value;
 }
 
 const LIMIT_DIGITS = "9223372036854775807";
 
-/** Whether nineteen digits exceed 2^63 - 1, or 2^63 when negative. */
+/** Returns true if a 19-digit number exceeds 2^63 - 1, or 2^63 if it is negative. */
 function exceeds64Bits(bytes: Uint8Array, first: number, negative: boolean): boolean {
   for (let i = 0; i < 19; i++) {
     const limit = LIMIT_DIGITS.charCodeAt(i) + (negative && i === 18 ? 1 : 0);

@@ -1,9 +1,13 @@
-// Escaping for logs and terminals: text from a client or a peer must not start a line or send a terminal command.
+// Escapes untrusted text for logs and terminals, so that a client or peer cannot inject log lines or terminal
+// control sequences.
 
-/** Control characters, line and paragraph separators, and the controls that reorder the text around them. */
+/** Control characters, line and paragraph separators, and bidirectional text controls. */
 const UNPRINTABLE = /[\p{Cc}\u2028\u2029\p{Bidi_Control}]/gu;
 
-/** JSON.stringify escapes everything below U+0020 itself, and `\u007f` is valid JSON, so escaping keeps JSON valid. */
+/**
+ * Escapes one character. This is safe on JSON.stringify output: that has no characters below U+0020 in its
+ * strings, and the `\u007f` form used for the others is valid JSON.
+ */
 function escape(char: string): string {
   const code = char.charCodeAt(0);
   return code < 0x20

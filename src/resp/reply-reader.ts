@@ -1,12 +1,14 @@
-// Reads RESP2 replies, for the places where this program is itself a client of a server. Made for a few short
-// replies, not for speed: an unfinished reply is read again from its start when more bytes have come, though not before
-// all of a bulk is there. One that is far longer than any asked for is refused.
+// Parses RESP2 replies, for code in which slotmesh acts as a client. It is designed for a few short replies,
+// not for speed: an incomplete reply is parsed again from its start when more bytes arrive, though not until
+// a pending bulk string is complete. Replies longer than REPLY_LIMIT are rejected.
 import { ReplyError } from "./errors.ts";
 
-/** A reply: an error is a value too, so that one inside an array can be told apart. */
+/**
+ * A parsed reply. Errors are returned as values, not thrown, because they can also appear inside an array.
+ */
 export type ReplyValue = string | number | null | ReplyError | readonly ReplyValue[];
 
-/** Longest reply, bytes. */
+/** Maximum size of a reply in bytes. */
 const REPLY_LIMIT = 67_108_864;
 
 const CR = 13;
@@ -14,18 +16,18 @@ const LF = 10;
 const decoder = new TextDecoder();
 const decodeUtf8 = (bytes: Uint8Array): string => decoder.decode(bytes);
 
-/** Thrown, and caught in `next`, when the bytes end inside a reply. */
+/** Thrown when the input ends in the middle of a reply. `next` catches it. */
 const UNFINISHED = Symbol("unfinished");
 
 export class ReplyReader {
-  /** What came and was not read lies in [#at, #end). */
+  /** The input buffer. The unread bytes are in [#at, #end). */
   #bytes = new Uint8Array(0);
   #at = 0;
   #end = 0;
-  /** The reply that begins at `#at` cannot be whole before `#end` is here. */
+  /** The reply that starts at `#at` cannot be complete until `#end` reaches this offset. */
   #neededEnd = 0;
 
-  /** @param decode turns the bytes of a string into text. Default: UTF-8. */
+  /** @param decode converts the bytes of a string reply to text. Default: UTF-8. */
   constructor(private readonly decode: (bytes: Uint8Array) => string = decodeUtf8) {}
 
   feed(chunk: Uint8Array): void {
@@ -43,8 +45,8 @@ export class ReplyReader {
   }
 
   /**
-   * Takes a chunk and gives each reply that is whole now.
-   * @returns why what came is no RESP2, if it is none: nothing can be read any more
+   * Appends a chunk and calls `take` for each complete reply.
+   * @returns an error if the input is not valid RESP2, after which the reader is unusable
    */
   read(chunk: Uint8Array, take: (value: ReplyValue) => void): Error | undefined {
     this.feed(chunk);
@@ -60,7 +62,10 @@ export class ReplyReader {
     }
   }
 
-  /** The next whole reply; undefined = more bytes are needed. Throws an Error when what came is no RESP2. */
+  /**
+   * Returns the next complete reply, or undefined if more bytes are needed. Throws an Error if the input is
+   * not valid RESP2.
+   */
   next(): ReplyValue | undefined {
     if (this.#end < this.#neededEnd) return undefined;
     const start = this.#at;
@@ -119,7 +124,7 @@ function count(line: string): number {
   return Number(line.slice(1));
 }
 
-/** A reply that is there whole. Throws an Error when it is no RESP2. */
+/** Parses one complete reply. Throws an Error if it is not valid RESP2. */
 export function readReply(reply: Uint8Array): ReplyValue {
   const reader = new ReplyReader();
   reader.feed(reply);

@@ -1,5 +1,5 @@
-// Finds where replies end, of RESP2 and RESP3, however they are cut into chunks: for whoever passes them on. Only the heads
-// of values are looked at, and nothing is copied or made.
+// Finds the boundaries between RESP2 or RESP3 replies in a chunked byte stream, for code that forwards
+// replies without decoding them. It parses only the headers of values, and does not copy or allocate.
 
 const CR = 13;
 const LF = 10;
@@ -7,31 +7,35 @@ const MINUS = 45;
 const ZERO = 48;
 const NINE = 57;
 
-/** By its first byte, how many values of its own a value of length 1 has; 0 = it is one line. */
+/**
+ * For each aggregate type byte, the number of nested values per unit of length: 1 for arrays, sets and
+ * pushes, 2 for maps and attributes. 0 for all other types.
+ */
 const VALUES = new Uint8Array(256);
 for (const type of "*~>") VALUES[type.charCodeAt(0)] = 1;
 for (const type of "%|") VALUES[type.charCodeAt(0)] = 2;
-/** What follows the line is as many bytes as it says. */
+/** 1 for the type bytes whose header is followed by `length` bytes of data. */
 const BULKS = new Uint8Array(256);
 for (const type of "$=!") BULKS[type.charCodeAt(0)] = 1;
 const LINES = new Uint8Array(256);
 for (const type of "+-:,#_(") LINES[type.charCodeAt(0)] = 1;
-/** It stands before the value it says something about, and is none itself. */
+/** An attribute precedes the value that it describes, and does not count as a value itself. */
 const ATTRIBUTE = "|".charCodeAt(0);
 
 export class ReplyScanner {
-  /** Values still to come before the reply at hand is whole; 0 = between two replies. */
+  /** The number of values still expected in the current reply. 0 between replies. */
   #left = 0;
-  /** Bytes of a bulk still to come, its line end included. */
+  /** The number of bytes still to skip in the current bulk string, including its CRLF. */
   #skip = 0;
-  /** First byte of the line at hand; 0 = none has begun. */
+  /** The type byte of the current line, or 0 between lines. */
   #type = 0;
   #length = 0;
   #isNull = false;
 
   /**
-   * Goes on with the reply at hand, or with the next one.
-   * @returns the address behind it; -1 = it goes on after the last of `bytes`. Throws an Error when this is no reply.
+   * Continues scanning the current reply, or starts the next one. Throws an Error if the input is not valid
+   * RESP.
+   * @returns the offset after the reply, or -1 if the reply continues in the next chunk
    */
   next(bytes: Uint8Array, from: number): number {
     const end = bytes.length;
@@ -61,7 +65,10 @@ export class ReplyScanner {
     this.#isNull = false;
   }
 
-  /** @returns the address behind the line; -1 = it goes on */
+  /**
+   * Parses the length in a header line. Returns the offset after the line, or -1 if the line continues in the
+   * next chunk.
+   */
   #readLength(bytes: Uint8Array, from: number): number {
     for (let at = from; at < bytes.length; at++) {
       const byte = bytes[at]!;
@@ -73,7 +80,7 @@ export class ReplyScanner {
     return -1;
   }
 
-  /** The line at hand has ended. @returns whether the reply has, too */
+  /** Handles the end of the current line. Returns true if the line completes the reply. */
   #endLine(): boolean {
     const type = this.#type;
     const length = this.#isNull ? 0 : this.#length;

@@ -1,18 +1,21 @@
-// Writes RESP2 and RESP3 replies into an arena of bytes. The one place that knows how a reply looks on the wire.
+// Encodes RESP2 and RESP3 replies into an arena (a growable output buffer). Command handlers write all their
+// replies through the `Reply` class.
 import { bytesOf, fromUnicode } from "./byte-text.ts";
 import type { ReplyError } from "./errors.ts";
 
-/** Where replies are appended: a growing run of bytes with one write position. */
+/** A growable byte buffer to which replies are appended. */
 export interface Arena {
-  /** All bytes; `end` indexes into it. Read anew after `reserve`, which may replace it. */
+  /**
+   * The buffer, which `end` indexes. Read this property again after `reserve`, which may replace the buffer.
+   */
   readonly bytes: Uint8Array;
-  /** Where the next byte goes. */
+  /** The write position. */
   end: number;
-  /** Makes room for `length` more bytes; throws OUT_OF_MEMORY when it cannot. */
+  /** Ensures space for `length` more bytes. Throws OUT_OF_MEMORY if that is not possible. */
   reserve(length: number): void;
 }
 
-/** A run of bytes in the arena's own memory, or any bytes of JavaScript's. */
+/** A range of bytes, given by address and length, in the memory that contains the arena. */
 export interface Slice {
   readonly ptr: number;
   readonly length: number;
@@ -22,7 +25,7 @@ const CR = 13;
 const LF = 10;
 const ZERO = 48;
 
-/** Up to so many bytes are copied one by one: a view of them would cost more. */
+/** Values up to this length are copied in a loop, which is cheaper than creating a subarray. */
 const FEW_BYTES = 64;
 
 const encoder = new TextEncoder();
@@ -35,17 +38,20 @@ export const errorLine = (text: string): string =>
   `-${text.replace(/[\r\n]/g, " ").replace(/[\u0100-\uffff]+/g, fromUnicode)}\r\n`;
 
 export class Reply {
-  /** 2 or 3, the version the client at hand speaks. */
+  /** The RESP version of the current client. */
   protocol: 2 | 3 = 2;
 
   constructor(private readonly arena: Arena) {}
 
-  /** `+text`; the text must hold no CR or LF. */
+  /** Writes a simple string. The text must not contain CR or LF. */
   simple(text: string): void {
     this.#text(`+${text}\r\n`);
   }
 
-  /** `-text`, one byte per character (what a text quotes of a request may be any bytes); no CR or LF gets through. */
+  /**
+   * Writes an error, one byte per character, because the text may quote arbitrary request bytes. CR and LF
+   * become spaces.
+   */
   error(error: ReplyError | string): void {
     this.#text(errorLine(typeof error === "string" ? error : error.message));
   }
@@ -54,30 +60,33 @@ export class Reply {
     this.simple("OK");
   }
 
-  /** `:n`; n may be a bigint for the full 64-bit range. */
+  /** Writes an integer. Pass a bigint for the full 64-bit range. */
   integer(value: number | bigint): void {
     this.#number(58, value);
   }
 
-  /** A boolean in RESP3, 1 or 0 in RESP2. */
+  /** Writes a boolean in RESP3, or 1 or 0 in RESP2. */
   boolean(value: boolean): void {
     if (this.protocol === 3) this.#text(value ? "#t\r\n" : "#f\r\n");
     else this.integer(value ? 1 : 0);
   }
 
-  /** A double in RESP3, a bulk string in RESP2; `text` is the number as Redis prints it. */
+  /** Writes a double in RESP3, or a bulk string in RESP2. `text` is the number formatted as Redis does. */
   double(text: string): void {
     if (this.protocol === 3) this.#text(`,${text}\r\n`);
     else this.bulk(text);
   }
 
-  /** An integer of any size: its own type in RESP3, a bulk string in RESP2. One byte per character, as scripts may say anything. */
+  /**
+   * Writes a big number in RESP3, or a bulk string in RESP2. It writes one byte per character, because a
+   * script may supply arbitrary bytes.
+   */
   bigNumber(digits: string): void {
     if (this.protocol === 3) this.#text(`(${digits}\r\n`);
     else this.bulk(bytesOf(digits));
   }
 
-  /** A bulk string from text (UTF-8), JavaScript bytes or a slice of the arena's memory. */
+  /** Writes a bulk string from a string (as UTF-8), a byte array or a slice of the arena's memory. */
   bulk(value: string | Uint8Array | Slice): void {
     if (typeof value === "string") return this.bulk(encoder.encode(value));
     this.#number(36, value.length);
@@ -85,7 +94,7 @@ export class Reply {
     this.#crlf();
   }
 
-  /** A bulk string of `length` bytes that lie at `from` in a memory that is not the arena's. */
+  /** Writes bytes[from, from + length) as a bulk string. `bytes` is not the arena's memory. */
   bulkFrom(bytes: Uint8Array, from: number, length: number): void {
     if (length > FEW_BYTES) return this.bulk(bytes.subarray(from, from + length));
     this.#number(36, length);
@@ -98,7 +107,9 @@ export class Reply {
     this.#crlf();
   }
 
-  /** Text whose format a RESP3 client is told in three letters: `txt` or `mkd`. A plain bulk string in RESP2. */
+  /**
+   * Writes a verbatim string in RESP3, or a bulk string in RESP2. `format` has three letters: `txt` or `mkd`.
+   */
   verbatim(format: string, value: string | Uint8Array): void {
     if (this.protocol === 2) return this.bulk(value);
     const bytes = typeof value === "string" ? encoder.encode(value) : value;
@@ -108,43 +119,45 @@ export class Reply {
     this.#crlf();
   }
 
-  /** No value: `_` in RESP3, the null bulk string in RESP2. */
+  /** Writes a null: `_` in RESP3, the null bulk string in RESP2. */
   null(): void {
     this.#text(this.protocol === 3 ? "_\r\n" : "$-1\r\n");
   }
 
-  /** No array: `_` in RESP3, the null array in RESP2. */
+  /** Writes a null array: `_` in RESP3, `*-1` in RESP2. */
   nullArray(): void {
     this.#text(this.protocol === 3 ? "_\r\n" : "*-1\r\n");
   }
 
-  /** Head of an array of `length` replies that follow. */
+  /** Writes the header of an array with `length` elements. */
   array(length: number): void {
     this.#number(42, length);
   }
 
-  /** Head of a map of `length` pairs that follow; a flat array in RESP2. */
+  /** Writes the header of a map with `length` pairs (a flat array in RESP2). */
   map(length: number): void {
     if (this.protocol === 3) this.#number(37, length);
     else this.#number(42, length * 2);
   }
 
-  /** Head of a set of `length` replies that follow; an array in RESP2. */
+  /** Writes the header of a set with `length` elements (an array in RESP2). */
   set(length: number): void {
     this.#number(this.protocol === 3 ? 126 : 42, length);
   }
 
-  /** Head of an out-of-band push of `length` replies; an array in RESP2. */
+  /** Writes the header of an out-of-band push message with `length` elements (an array in RESP2). */
   push(length: number): void {
     this.#number(this.protocol === 3 ? 62 : 42, length);
   }
 
-  /** Head of `length` pairs that tell more of the reply behind them; RESP3 only. */
+  /**
+   * Writes the header of `length` attribute pairs, which describe the reply that follows them. RESP3 only.
+   */
   attributes(length: number): void {
     this.#number(124, length);
   }
 
-  /** Bytes that are already RESP. */
+  /** Appends bytes that are already encoded as RESP. */
   raw(bytes: Uint8Array): void {
     this.#raw(bytes);
   }

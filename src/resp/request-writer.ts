@@ -1,16 +1,16 @@
-// Many requests written one behind the other, for a peer that gets them all at once. They gather in blocks that are
-// filled and never moved, so what is written costs one copy; long parts may be given as they are. The first block is kept
-// and used again: whoever writes thousands of short requests a second leaves no garbage of that size behind.
+// Encodes a batch of RESP requests to be sent to a peer together. Output accumulates in blocks that are never
+// moved, so each byte is copied once, and large data can be appended by reference. The first block is reused
+// after `reset`, so frequent small batches do not allocate new blocks.
 const CR = 13;
 const LF = 10;
 const ARRAY = 42;
 const BULK = 36;
 
-/** Bytes of a block, unless one part alone is longer. */
+/** Size of a block. A longer argument gets a larger block. */
 const BLOCK_BYTES = 65_536;
-/** Shorter parts are copied byte by byte: a view is an object. */
+/** Arguments up to this length are copied in a loop, to avoid allocating a subarray. */
 const SHORT_BYTES = 64;
-/** The longest head: a type, digits, CRLF. */
+/** Maximum length of a RESP header: type byte, digits and CRLF. */
 const HEAD_BYTES = 20;
 
 export class RequestWriter {
@@ -19,12 +19,12 @@ export class RequestWriter {
   #block = this.#first;
   #length = 0;
 
-  /** A request of so many parts begins. */
+  /** Starts a request with `count` arguments. */
   begin(count: number): void {
     this.#head(ARRAY, count);
   }
 
-  /** A part in ASCII. */
+  /** Writes an ASCII argument. */
   text(part: string): void {
     this.#head(BULK, part.length);
     this.#reserve(part.length + 2);
@@ -32,7 +32,7 @@ export class RequestWriter {
     this.#end();
   }
 
-  /** A part, [from, to) of bytes, which is copied. */
+  /** Writes a copy of part[from, to) as an argument. */
   bytes(part: Uint8Array, from = 0, to = part.length): void {
     const length = to - from;
     this.#head(BULK, length);
@@ -43,26 +43,26 @@ export class RequestWriter {
     this.#end();
   }
 
-  /** Bytes of requests that are written elsewhere, which are copied. */
+  /** Appends a copy of bytes that are already encoded as RESP. */
   raw(bytes: Uint8Array): void {
     this.#reserve(bytes.length);
     this.#block.set(bytes, this.#length);
     this.#length += bytes.length;
   }
 
-  /** As `raw`; they are not copied. */
+  /** Like `raw`, but appends the arrays by reference instead of copying them. */
   pieces(pieces: readonly Uint8Array[]): void {
     this.#close();
     this.#blocks.push(...pieces);
   }
 
-  /** All that was written, in order; good until `reset`. */
+  /** Returns everything written so far, in order. The arrays are valid until `reset`. */
   take(): Uint8Array[] {
     this.#close();
     return this.#blocks.splice(0);
   }
 
-  /** Begins anew; what was taken is not needed any more. */
+  /** Starts a new batch. This invalidates the arrays that `take` returned. */
   reset(): void {
     this.#blocks.length = 0;
     this.#block = this.#first;
@@ -88,7 +88,7 @@ export class RequestWriter {
     this.#block = new Uint8Array(Math.max(BLOCK_BYTES, byteCount));
   }
 
-  /** What the block holds is whole; what follows it goes into the room behind it. */
+  /** Moves the written part of the current block to `#blocks`. Further writes use the rest of the block. */
   #close(): void {
     if (this.#length === 0) return;
     this.#blocks.push(this.#block.subarray(0, this.#length));

@@ -1,25 +1,28 @@
-// Words of a line and back: the quoting of redis.conf and of the manifest of an append-only file. All of it is text that
-// stands for bytes, see byte-text.ts.
+// Splits a line into words and quotes words, using the quoting rules of redis.conf and the AOF manifest. All
+// strings are latin1 with one character per byte (see byte-text.ts).
 
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
 const LETTERS: Readonly<Record<string, string>> = {
   "\n": "\\n", "\r": "\\r", "\t": "\\t", "\b": "\\b", "\x07": "\\a", '"': '\\"', "\\": "\\\\",
 }; // prettier-ignore
 
-/** What C calls a space stands between words; of these a word without quotes ends only at the first four. */
+/**
+ * Any character in SPACES (C's `isspace`) is skipped between words, but only those in ENDS terminate an
+ * unquoted word.
+ */
 const SPACES = " \t\n\r\v\f";
 const ENDS = " \t\n\r";
 
-/** Text as one word of a configuration line: in quotes, with what is no printable ASCII escaped. */
+/** Returns the text as one double-quoted word, escaping everything that is not printable ASCII. */
 export function quote(text: string): string {
   return `"${text.replace(/[^ !#-[\]-~]/g, escaped)}"`;
 }
 
-/** The same without quotes where none are needed. */
+/** Like `quote`, but returns the text unchanged if it needs no quotes. */
 export const quoteIfNeeded = (text: string): string =>
   /^[!$-&(-[\]-~][!#-&(-[\]-~]*$/.test(text) ? text : quote(text);
 
-/** The same text on one line, whatever it holds. */
+/** Escapes control characters, so that the text fits on one line. */
 export const onOneLine = (text: string): string => text.replace(/\p{Cc}/gu, escaped);
 
 function escaped(char: string): string {
@@ -27,8 +30,9 @@ function escaped(char: string): string {
 }
 
 /**
- * The words of a line, quotes removed: "..." knows \n \r \t \b \a \xHH and \ before anything else, '...' only \'.
- * @returns undefined when quotes do not balance or a closing quote touches the next word.
+ * Splits a line into words and removes the quotes. `"..."` supports \n \r \t \b \a and \xHH, and a backslash
+ * escapes any other character. `'...'` supports only \'.
+ * @returns undefined if the quotes are unbalanced or a closing quote is not followed by whitespace
  */
 export function splitWords(line: string): string[] | undefined {
   const words: string[] = [];
@@ -55,7 +59,7 @@ export function splitWords(line: string): string[] | undefined {
   }
 }
 
-/** The quoted run that opens at `start`; `end` is just after its closing quote. */
+/** Parses the quoted string that opens at `start`. `end` is the index after its closing quote. */
 function readQuoted(line: string, start: number): { text: string; end: number } | undefined {
   const mark = line[start];
   let text = "";

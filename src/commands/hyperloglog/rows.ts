@@ -1,11 +1,14 @@
-// HyperLogLogs: how many different elements there were, within a percent, in 12 KB at most.
+// Command table entries for the HyperLogLog commands. A HyperLogLog estimates the number of distinct elements
+// to within about 1%, in at most 12 KB.
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
 import { unknownPfdebug } from "../../resp/errors.ts";
 import type { Context } from "../context.ts";
 import { family, keyAt, keysFrom, noted } from "../family.ts";
 
-/** All that PFDEBUG knows is done by the engine. */
+/**
+ * Rejects an unknown PFDEBUG subcommand. The engine handles all valid ones through the entry's `shortcut`.
+ */
 function pfdebug(_ctx: Context, args: Args): never {
   throw unknownPfdebug(args.latin1(1));
 }

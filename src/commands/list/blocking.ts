@@ -1,5 +1,5 @@
-// Lists that are waited for: BLPOP, BRPOP, BLMPOP, BLMOVE, BRPOPLPUSH. What is taken is taken by the commands that do not
-// wait, and so replicas are told.
+// Handlers for the blocking list moves BLMOVE and BRPOPLPUSH. They execute, and are propagated as, the
+// non-blocking LMOVE and RPOPLPUSH. The blocking pops are built from ../blocking.ts.
 import { TYPE_LIST, TYPE_NONE } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
@@ -14,7 +14,7 @@ export function blmove(ctx: Context, args: Args, reply: Reply): void {
   for (const at of [3, 4]) if (!args.is(at, "LEFT") && !args.is(at, "RIGHT")) throw SYNTAX;
   const timeoutMs = secondsAt(args, 5);
   const [source, target, ...ends] = wordsOf(args, 1, 5) as [Uint8Array, Uint8Array, ...Uint8Array[]];
-  // What a client has waited for is told to replicas in small letters, as by redis-server.
+  // If the client has to block, Redis propagates the directions in lower case. Do the same.
   const waits = ctx.keys.type(source) === TYPE_NONE;
   const words = waits ? [3, 4].map((at) => (args.is(at, "LEFT") ? "left" : "right")) : ends;
   move(ctx, source, target, ["LMOVE", source, target, ...words], timeoutMs, reply);

@@ -1,4 +1,5 @@
-// Lists. All commands run in the engine but those that wait for an element.
+// Command table entries for the list commands. All except the blocking commands run in the engine (the
+// WebAssembly module).
 import { TYPE_LIST } from "../../../assembly/abi.ts";
 import { engine } from "../../engine/exports.ts";
 import { manyPopper, popper } from "../blocking.ts";

@@ -1,4 +1,5 @@
-// Publishing and subscribing. Confirmations are pushes that take the place of a reply: CLIENT REPLY does not mute them.
+// Handlers for the Pub/Sub commands. Subscribe and unsubscribe confirmations are push messages sent instead
+// of a reply, so CLIENT REPLY does not suppress them.
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { SSUBSCRIBE_IN_EXEC, wrongForm } from "../../resp/errors.ts";
@@ -9,7 +10,10 @@ import { writeHelp } from "../help.ts";
 import type { Handler } from "../row.ts";
 import type { SubscriptionKind } from "../subscriptions.ts";
 
-/** Part of the reply, so that it has its place in that of EXEC, unless replies are muted. */
+/**
+ * Sends a confirmation. It is normally written as the reply, so that it appears in order inside an EXEC
+ * reply. If replies are suppressed, it is pushed instead.
+ */
 function confirm({ client, server }: Context, reply: Reply, confirmation: Uint8Array): void {
   if (client.replyMode === "on") reply.raw(confirmation);
   else server.pubsub.push(client, confirmation);
@@ -40,7 +44,7 @@ const subscribeToShards = subscribeTo("shard");
 export const subscribe = subscribeTo("channel");
 export const psubscribe = subscribeTo("pattern");
 
-/** Unlike its older kin it is no part of a transaction. */
+/** SSUBSCRIBE. Unlike SUBSCRIBE and PSUBSCRIBE, it is not allowed in a transaction. */
 export const ssubscribe: Handler = (ctx, args, reply) => {
   if (ctx.client.cannotWait) throw SSUBSCRIBE_IN_EXEC;
   subscribeToShards(ctx, args, reply);
@@ -49,7 +53,10 @@ export const unsubscribe = unsubscribeFrom("channel");
 export const punsubscribe = unsubscribeFrom("pattern");
 export const sunsubscribe = unsubscribeFrom("shard");
 
-/** In a cluster the other nodes hear of it over the bus, replicas among them; elsewhere replicas get the request. */
+/**
+ * Creates the handler for PUBLISH or SPUBLISH. In cluster mode the message reaches other nodes, including
+ * replicas, over the cluster bus. Otherwise the request is propagated to the replicas.
+ */
 const publishTo =
   (kind: "channel" | "shard"): Handler =>
   (ctx, args, reply) => {
@@ -79,7 +86,7 @@ const namesOf =
 const subscriberCounts =
   (kind: "channel" | "shard"): Handler =>
   ({ server: { pubsub } }, args, reply) => {
-    reply.array((args.count - 2) * 2); // pairs, yet no map in RESP3 either
+    reply.array((args.count - 2) * 2); // a flat array of pairs, even in RESP3
     for (let i = 2; i < args.count; i++) {
       reply.bulk(args.at(i));
       reply.integer(pubsub.subscriberCount(kind, args.latin1(i)));

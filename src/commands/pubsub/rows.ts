@@ -1,9 +1,9 @@
-// Messages to whoever is subscribed to a channel, to a pattern channels fit, or to a sharded channel.
+// Command table entries for the Pub/Sub commands, covering channels, patterns and shard channels.
 import { family, keyAt, keysFrom } from "../family.ts";
 import type { Command } from "../row.ts";
 import * as pubsub from "./messages.ts";
 
-/** SUBSCRIBE and its kin. */
+/** Fields shared by all subscribe and unsubscribe commands. */
 const subscribing = {
   flags: ["pubsub", "noscript", "loading", "stale"],
   whileSubscribed: true,

@@ -1,5 +1,5 @@
-// The commands by which masters and replicas find each other, WAIT and WAITAOF. What they mean is the node's business; here
-// their words are read.
+// Handlers for the replication commands: REPLCONF, PSYNC, SYNC, REPLICAOF, FAILOVER, ROLE, WAIT and WAITAOF.
+// They parse the arguments and delegate to the server's `Replication` interface.
 import { hasAddressCharacters } from "../../cluster/door.ts";
 import type { Args } from "../../engine/args.ts";
 import {
@@ -23,7 +23,7 @@ import { integerAt, timeoutAt } from "../arguments.ts";
 import { clusterModeError } from "../cluster-mode.ts";
 import type { Context, FailoverRequest, ReplicaFact } from "../context.ts";
 
-/** What Redis keeps a host's name in, its end included. */
+/** Size of Redis's host name buffer, including the terminating NUL. */
 const ADDRESS_LIMIT = 256;
 
 const LARGEST_PORT = 65535;
@@ -36,7 +36,7 @@ export function replconf(ctx: Context, args: Args, reply: Reply): void {
       const offset = args.number(i + 1);
       const syncedOffset = i + 3 < args.count && args.is(i + 2, "FACK") ? args.number(i + 3) : undefined;
       if (offset !== undefined) replication.acknowledged(ctx.client, offset, syncedOffset);
-      return; // never answered
+      return; // REPLCONF ACK has no reply
     }
     if (args.is(i, "GETACK")) return replication.acknowledge(ctx.client);
     replication.learn(ctx.client, factAt(args, i));
@@ -54,7 +54,7 @@ function factAt(args: Args, index: number): ReplicaFact {
   if (args.is(index, "IP-ADDRESS")) {
     const length = args.length(value);
     const address = args.latin1(value);
-    // INFO shows it within a line of fields parted by commas.
+    // INFO prints the address in a comma-separated line, so restrict its characters.
     if (!hasAddressCharacters(address)) throw NOT_ADDRESS;
     if (length < ADDRESS_LIMIT) return { type: "address", address };
     throw new ReplyError(`ERR REPLCONF ip-address provided by replica instance is too long: ${length} bytes`);
@@ -77,7 +77,7 @@ function factAt(args: Args, index: number): ReplicaFact {
   throw new ReplyError(`ERR Unrecognized REPLCONF option: ${args.latin1(index)}`);
 }
 
-/** An argument that must be an integer a double holds exactly. */
+/** Parses an argument as an integer that a double represents exactly. */
 function numberAt(args: Args, index: number): number {
   const value = args.number(index);
   if (value === undefined) throw NOT_INTEGER;
@@ -177,7 +177,7 @@ export function role(ctx: Context, _args: Args, reply: Reply): void {
 export function wait(ctx: Context, args: Args, reply: Reply): void {
   const { replication } = ctx.server;
   if (replication.role.name === "slave") throw WAIT_ON_REPLICA;
-  const count = args.integer(1); // any of 64 bits; more than there are replicas waits for the time's end
+  const count = args.integer(1); // any 64-bit value; if there are fewer replicas, WAIT times out
   if (count === undefined) throw NOT_INTEGER;
   replication.wait(ctx.client, Number(count), timeoutAt(args, 2), reply);
 }

@@ -1,4 +1,4 @@
-// How masters and replicas find each other, WAIT and WAITAOF.
+// Command table entries for the replication commands, and for WAIT and WAITAOF.
 import { family } from "../family.ts";
 import { failover, psync, replconf, replicaof, role, sync, wait, waitaof } from "./replication.ts";
 

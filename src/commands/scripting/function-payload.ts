@@ -1,5 +1,5 @@
-// Libraries as FUNCTION DUMP gives and FUNCTION RESTORE takes them: as they stand in an RDB file, one behind the other, then the
-// version and the checksum that end any payload.
+// Encodes and decodes the payload of FUNCTION DUMP and FUNCTION RESTORE: a sequence of libraries in RDB
+// format, followed by the usual DUMP footer (RDB version and checksum).
 import {
   RDB_EOF,
   RDB_FUNCTION2,
@@ -15,7 +15,7 @@ import { joinBytes } from "../../resp/copies.ts";
 import { DAMAGED_FUNCTIONS, FUNCTION_PRE_GA, NOT_A_FUNCTION, PAYLOAD_REJECTED } from "../../resp/errors.ts";
 
 const HEAD = new TextEncoder().encode(`REDIS${String(RDB_VERSION).padStart(4, "0")}`);
-/** No checksum follows: the payload's own has been compared. */
+/** The RDB end marker with a zero checksum. The payload's own checksum has already been verified. */
 const END = Uint8Array.of(RDB_EOF, 0, 0, 0, 0, 0, 0, 0, 0);
 
 export function writeLibraries(rdb: Rdb, codes: readonly Uint8Array[]): Uint8Array {
@@ -32,8 +32,8 @@ export function writeLibraries(rdb: Rdb, codes: readonly Uint8Array[]): Uint8Arr
 }
 
 /**
- * The text of each library. Throws a ReplyError when the payload holds anything else, or is damaged, though not before those
- * that stand before the damage are given: what is wrong with them is told first.
+ * Yields the source code of each library. Throws a ReplyError if the payload is corrupt or contains anything
+ * but libraries. Libraries before the corruption are yielded first, so that their errors take precedence.
  */
 export function* readLibraries(rdb: Rdb, payload: Uint8Array): Iterable<Uint8Array> {
   const length = payload.length - RDB_PAYLOAD_FOOTER;

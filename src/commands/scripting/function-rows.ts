@@ -1,4 +1,4 @@
-// Libraries of functions, and calling them.
+// Command table entries for FCALL, FCALL_RO and the FUNCTION subcommands.
 import { family, keysCounted, noted } from "../family.ts";
 import type { Command } from "../row.ts";
 import {

@@ -1,5 +1,5 @@
-// FUNCTION and FCALL. Loading libraries and running functions is the server's; here their requests are read, and what
-// libraries there are is told.
+// Handlers for FCALL and the FUNCTION subcommands. They parse the arguments and write the replies. The server
+// loads and runs the functions through the `Functions` interface.
 import type { Args } from "../../engine/args.ts";
 import {
   BAD_KEY_COUNT,
@@ -25,39 +25,42 @@ import { readLibraries, writeLibraries } from "./function-payload.ts";
 
 const ENGINE = "LUA";
 
-/** What becomes of the libraries that are there when others are restored. */
+/** How FUNCTION RESTORE treats the existing libraries. */
 export type RestorePolicy = "flush" | "append" | "replace";
 const POLICIES = ["flush", "append", "replace"] as const satisfies readonly RestorePolicy[];
 
-/** A function that runs for long. */
+/** A long-running function, as reported by FUNCTION STATS. */
 export interface RunningFunction {
   readonly name: string;
-  /** The request that called it. */
+  /** The arguments of the request that called the function. */
   readonly words: readonly Uint8Array[];
   readonly durationMs: number;
 }
 
-/** Functions, as handlers see them. */
+/** The server's function libraries. */
 export interface Functions {
   readonly catalogue: Catalogue;
   /**
-   * @param isLimited it may not take long
-   * @returns the library's name. Throws a ReplyError when it cannot be added.
+   * Loads a library and returns its name. Throws a ReplyError on failure.
+   * @param isLimited true to enforce the time limit for loading
    */
   load(code: Uint8Array, replaces: boolean, isLimited: boolean): string;
-  /** Adds all of them or, with a ReplyError, none. @param isLimited as for `load` */
+  /** Loads all the libraries, or throws a ReplyError and loads none. `isLimited` is as for `load`. */
   restore(codes: Iterable<Uint8Array>, policy: RestorePolicy, isLimited: boolean): void;
-  /** False = there is no such library. */
+  /** Deletes a library. Returns false if it does not exist. */
   delete(name: string): boolean;
   clear(): void;
   /**
-   * Runs a function for the request at hand and writes its reply.
-   * @param keyCount how many keys begin at argument 3; the rest are its other arguments
+   * Runs a function for the current request and writes its reply.
+   * @param keyCount the number of keys, which start at argument 3 and are followed by the other arguments
    */
   run(ctx: Context, called: LibraryFunction, isReadOnly: boolean, keyCount: number): void;
-  /** Undefined = none runs. Throws a ReplyError while a script of EVAL does. */
+  /**
+   * The running function, or undefined if there is none. Reading this throws a ReplyError while an EVAL
+   * script is running.
+   */
   readonly running: RunningFunction | undefined;
-  /** Ends the function that runs. Throws a ReplyError when there is none, or when it must not end. */
+  /** Stops the running function. Throws a ReplyError if none is running or it cannot be killed. */
   kill(): void;
 }
 
@@ -82,7 +85,7 @@ export function load(ctx: Context, args: Args, reply: Reply): void {
   for (let i = 2; i < last; i++)
     if (!args.is(i, "REPLACE")) throw new ReplyError(`ERR Unknown option given: ${args.latin1(i)}`);
   if (last < 2) throw NO_FUNCTION_CODE;
-  // What our master or a file says has been loaded before.
+  // No time limit for commands from the master or the AOF: they have already succeeded once.
   const name = ctx.server.functions.load(args.bytes(last), last > 2, ctx.client.kind !== "master");
   ctx.changed();
   reply.bulk(name);
@@ -102,7 +105,7 @@ export function flush(ctx: Context, args: Args, reply: Reply): void {
   reply.ok();
 }
 
-/** All libraries in one payload. */
+/** FUNCTION DUMP: replies with all libraries in one payload. */
 export function dump(ctx: Context, _args: Args, reply: Reply): void {
   const codes = Array.from(ctx.server.functions.catalogue.libraries, ({ code }) => code);
   reply.bulk(writeLibraries(ctx.rdb, codes));

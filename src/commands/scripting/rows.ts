@@ -1,4 +1,4 @@
-// Scripts in Lua.
+// Command table entries for Lua scripting: EVAL, its variants and the SCRIPT subcommands.
 import { family, keysCounted, noted } from "../family.ts";
 import type { Command } from "../row.ts";
 import {
@@ -18,10 +18,13 @@ const RUNS = ["noscript", "stale", "skip_monitor", "no_mandatory_keys", "may_rep
 const COMPLEXITY = "Depends on the script that is executed.";
 const anyUse = keysCounted(2, "RW", "access", "update");
 const reads = keysCounted(2, "RO", "access");
-/** What COMMAND INFO remarks about keys, before the flags it means. */
+/** The start of the key spec note in COMMAND INFO. The assumed flags are appended to it. */
 export const ASSUMED = "We cannot tell how the keys will be used so we assume the worst,";
 
-/** What scripts call is routed and held as requests of their own are; before that the keys they name are looked at. */
+/**
+ * Fields shared by the EVAL variants. The declared keys are checked before the script starts. Each command
+ * that the script calls is then routed and checked like a separate request.
+ */
 const common = { arity: -3, complexity: COMPLEXITY } as const satisfies Partial<Command>;
 
 export const scriptFamily = family("scripting", [

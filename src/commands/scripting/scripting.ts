@@ -1,4 +1,5 @@
-// EVAL and what belongs to it. Compiling and running scripts is the server's; here their requests are read.
+// Handlers for EVAL, its variants and the SCRIPT subcommands. They parse the arguments. The server compiles
+// and runs the scripts through the `Scripting` interface.
 import type { Args } from "../../engine/args.ts";
 import {
   NO_SCRIPT,
@@ -16,28 +17,28 @@ import { writeHelp } from "../help.ts";
 
 const DIGEST_LENGTH = 40;
 
-/** What EVAL and its variants differ in. */
+/** The properties that distinguish EVAL, EVALSHA, EVAL_RO and EVALSHA_RO. */
 export interface ScriptForm {
-  /** The script is named by the SHA-1 of its text. */
+  /** True if the script is identified by its SHA-1 digest. */
   readonly byDigest: boolean;
-  /** It may write nothing. */
+  /** True if the script must not write. */
   readonly isReadOnly: boolean;
 }
 
-/** Scripts, as handlers see them. */
+/** The server's Lua interpreter and script cache. */
 export interface Scripting {
-  /** DEBUG SET-DISABLE-DENY-SCRIPTS: commands that are not for scripts run in them too. */
+  /** True if scripts may also call commands flagged `noscript` (DEBUG SET-DISABLE-DENY-SCRIPTS). */
   allowsAll: boolean;
   /**
-   * Runs the script of the request at hand and writes its reply.
-   * @param keyCount how many KEYS begin at argument 3; the rest is ARGV
+   * Runs the script of the current request and writes its reply.
+   * @param keyCount the number of KEYS, which start at argument 3 and are followed by ARGV
    */
   run(ctx: Context, form: ScriptForm, keyCount: number): void;
-  /** @returns its digest. Throws a ReplyError when it cannot be compiled. */
+  /** Compiles and caches a script, and returns its digest. Throws a ReplyError if it does not compile. */
   load(code: Uint8Array): string;
   has(digest: Uint8Array): boolean;
   flush(): void;
-  /** Ends the script that runs. Throws a ReplyError when there is none, or when it must not end. */
+  /** Stops the running script. Throws a ReplyError if none is running or it cannot be killed. */
   kill(): void;
 }
 

@@ -1,4 +1,4 @@
-// CONFIG: the directives, as clients see and set them.
+// Handlers for the CONFIG subcommands, which read and change config directives at runtime.
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError, SYNTAX } from "../../resp/errors.ts";

@@ -1,15 +1,18 @@
-// What DEBUG shows and changes of the memory that clients take.
+// The DEBUG subcommands for client memory usage: CLIENT-EVICTION and REPLYBUFFER.
 import type { Args } from "../../engine/args.ts";
 import { EVICTION_OFF, wrongForm } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
 
-/** Clients are told apart by powers of two: below 2^15 bytes, from there on, and so on up to 2^32 and beyond. */
+/**
+ * Clients are bucketed by memory usage in powers of two. The first bucket is below 2^15 bytes, and the last
+ * is 2^32 and above.
+ */
 const FIRST_POWER = 15;
 const BUCKETS = 19;
 
-/** CLIENT-EVICTION: whom `maxmemory-clients` may close, by what they take. */
+/** DEBUG CLIENT-EVICTION: shows the clients that `maxmemory-clients` may evict, bucketed by memory usage. */
 export function clientEviction(ctx: Context, _args: Args, reply: Reply): void {
   const { clients, config } = ctx.server.admin;
   if (config.text("maxmemory-clients") === "0") throw EVICTION_OFF;
@@ -29,7 +32,10 @@ export function clientEviction(ctx: Context, _args: Args, reply: Reply): void {
   reply.verbatim("txt", lines.join(""));
 }
 
-/** REPLYBUFFER PEAK-RESET-TIME: how often `rbp` of CLIENT LIST is measured anew. All clients share the buffer itself. */
+/**
+ * DEBUG REPLYBUFFER PEAK-RESET-TIME: sets how often the `rbp` field of CLIENT LIST is reset. The reply buffer
+ * itself is shared by all clients.
+ */
 export function replyBuffer(ctx: Context, args: Args, reply: Reply): void {
   if (!args.is(2, "PEAK-RESET-TIME")) throw wrongForm("DEBUG", args.latin1(1));
   const { debugging } = ctx.server.admin;

@@ -1,4 +1,4 @@
-// DEBUG PROTOCOL: a reply of each type there is, so that a client library can try what it makes of them.
+// DEBUG PROTOCOL: sample replies of every RESP type, for testing client libraries.
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 

@@ -1,4 +1,5 @@
-// What DEBUG shows of how keys and their values are kept.
+// The DEBUG subcommands that show how keys and values are stored: OBJECT, SDSLEN, LISTPACK, QUICKLIST,
+// HTSTATS and HTSTATS-KEY.
 import type { Args } from "../../engine/args.ts";
 import { HOW_TRACELESS } from "../../engine/keys.ts";
 import type { TableShape } from "../../engine/shapes.ts";
@@ -17,7 +18,7 @@ import { intAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { referencesOf } from "../generic/object.ts";
 
-/** Of a key that has expired as well, while it is stored. */
+/** DEBUG OBJECT. It also describes an expired key that has not been deleted yet. */
 export function object(ctx: Context, args: Args, reply: Reply): void {
   ctx.keys.asStored(() => describe(ctx, args, reply));
 }
@@ -28,7 +29,7 @@ function describe(ctx: Context, args: Args, reply: Reply): void {
   const clock = ctx.keys.accessClock(key, HOW_TRACELESS);
   const idle = ctx.keys.idleSeconds(key, HOW_TRACELESS);
   if (encoding === undefined || clock === undefined || idle === undefined) throw NO_SUCH_KEY;
-  // The payload of DUMP without its type, version and checksum.
+  // The length of the DUMP payload without its type, version and checksum (11 bytes).
   const length = (ctx.rdb.dump(key, HOW_TRACELESS)?.length ?? 11) - 11;
   reply.simple(
     `Value at:0x${key.ptr.toString(16).padStart(12, "0")} refcount:${referencesOf(ctx, key, encoding)} encoding:${encoding} ` +
@@ -36,7 +37,7 @@ function describe(ctx: Context, args: Args, reply: Reply): void {
   );
 }
 
-/** A key and its value share a block of memory: what is neither counts as the value's. */
+/** DEBUG SDSLEN. A key and its value share one allocation, so its overhead is attributed to the value. */
 export function sdslen(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
   const total = ctx.keys.memoryUsage(key, 0);
@@ -49,7 +50,10 @@ export function sdslen(ctx: Context, args: Args, reply: Reply): void {
   );
 }
 
-/** What redis-server adds of a list: its nodes, and the directives that shape them. */
+/**
+ * Returns the `ql_` fields that DEBUG OBJECT adds for a list: quicklist node statistics and the related
+ * directives.
+ */
 function describeNodes(ctx: Context, key: Slice): string {
   const nodes = ctx.keys.listNodes(key);
   if (nodes.length === 0) return "";
@@ -62,14 +66,14 @@ function describeNodes(ctx: Context, key: Slice): string {
   );
 }
 
-/** As C's `%.2f`: what lies in the middle, as 2.625 does, goes to the even digit, where `toFixed` goes up. */
+/** Formats like C's `%.2f`, which rounds an exact tie such as 2.625 to even. `toFixed` would round it up. */
 function hundredths(value: number): string {
   const isMiddle = Math.abs((value * 8) % 2) === 1;
   const below = Math.floor(value * 100);
   return (isMiddle && below % 2 === 0 ? below / 100 : value).toFixed(2);
 }
 
-/** redis-server prints this to its own output; here whoever asks gets it. */
+/** DEBUG LISTPACK. Redis prints the details to its standard output; slotmesh sends them to the client. */
 export function listpack(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
   const encoding = ctx.keys.encoding(key, HOW_TRACELESS);

@@ -1,4 +1,5 @@
-// DEBUG, as far as it helps to test a server: sleeping, looking at keys, switching active expiry, failing.
+// The DEBUG command, limited to the subcommands that are useful for testing a server: sleeping, inspecting
+// keys, toggling background tasks, reloading data and simulating crashes.
 import { EVENT_MODIFIED, FAULT_ACCESS, FAULT_UNREACHABLE } from "../../../assembly/abi.ts";
 import { listLinks } from "../../cluster/requests/replies.ts";
 import type { Args } from "../../engine/args.ts";
@@ -27,7 +28,10 @@ const encoder = new TextEncoder();
 
 type Run = (ctx: Context, args: Args, reply: Reply) => void;
 
-/** Subcommands by name, and how many arguments each takes at least and at most, itself and DEBUG included. */
+/**
+ * The subcommands by name, with their minimum and maximum argument counts (including DEBUG and the
+ * subcommand).
+ */
 const SUBCOMMANDS: Readonly<Record<string, readonly [least: number, most: number, run: Run]>> = {
   "aof-flush-sleep": [3, 3, delayAppending],
   assert: [2, 2, (ctx) => ctx.server.admin.debugging.fault(FAULT_UNREACHABLE)],
@@ -73,7 +77,10 @@ export function debug(ctx: Context, args: Args, reply: Reply): void {
   found[2](ctx, args, reply);
 }
 
-/** What saves or replaces all data is refused while only some are in memory: the rest would be lost. */
+/**
+ * Wraps a subcommand that saves or replaces the dataset, so that it is rejected during loading. Keys that are
+ * not loaded yet would be lost.
+ */
 function onceLoaded(run: Run): Run {
   return (ctx, args, reply) => {
     if (ctx.server.admin.debugging.isLoading) throw LOADING;
@@ -91,7 +98,7 @@ function changeReplicationId(ctx: Context, _args: Args, reply: Reply): void {
   reply.ok();
 }
 
-/** CLUSTERLINK KILL: the network breaks between this node and another. */
+/** DEBUG CLUSTERLINK KILL: closes the cluster bus links to another node, to simulate a network failure. */
 function killLinks(ctx: Context, args: Args, reply: Reply): void {
   const { cluster } = ctx.server;
   if (!args.is(2, "KILL")) throw wrongForm("DEBUG", args.latin1(1));
@@ -107,7 +114,7 @@ function killLinks(ctx: Context, args: Args, reply: Reply): void {
   reply.ok();
 }
 
-/** DROP-CLUSTER-PACKET-FILTER: as if the network lost all messages of a type. */
+/** DEBUG DROP-CLUSTER-PACKET-FILTER: simulates the loss of all cluster bus messages of one type. */
 function dropMessages(ctx: Context, args: Args, reply: Reply): void {
   const type = Number(integerAt(args, 2));
   ctx.server.cluster?.dropMessages(type);
@@ -127,7 +134,10 @@ function rewriteWholeConfig(ctx: Context, _args: Args, reply: Reply): void {
 
 const MATCHES = 100_000;
 
-/** STRINGMATCH-TEST: any patterns on any texts; the answer is that there is one. */
+/**
+ * DEBUG STRINGMATCH-TEST: matches random glob patterns against random strings. The test passes if every match
+ * terminates.
+ */
 function matchAnything(ctx: Context, _args: Args, reply: Reply): void {
   let state = ctx.nowMs;
   const next = (below: number): number => {
@@ -143,14 +153,20 @@ function matchAnything(ctx: Context, _args: Args, reply: Reply): void {
   reply.simple("All patterns came to an end: test passed");
 }
 
-/** What the words would do is done on replicas alone: they differ from here on. */
+/**
+ * DEBUG REPLICATE: propagates a command without executing it here. The replicas may then diverge from the
+ * master.
+ */
 function replicate(ctx: Context, args: Args, reply: Reply): void {
   const words = Array.from({ length: args.count - 2 }, (_, i) => args.bytes(i + 2));
   ctx.server.admin.debugging.tellReplicas(words);
   reply.ok();
 }
 
-/** Strings to try things with. Neither replicas nor the append-only file hear of them, and slots do not matter. */
+/**
+ * DEBUG POPULATE: creates test strings. They are not propagated to replicas or the AOF, and slot ownership is
+ * ignored.
+ */
 function populate(ctx: Context, args: Args, reply: Reply): void {
   const count = positiveAt(args, 2);
   const prefix = args.count > 3 ? args.bytes(3) : encoder.encode("key");
@@ -202,7 +218,7 @@ function digestValues(ctx: Context, args: Args, reply: Reply): void {
   for (let i = 2; i < args.count; i++) reply.simple(hex(ctx.rdb.digestOf(args.at(i))));
 }
 
-/** Scripts may call what is not for them, so that tests can. */
+/** DEBUG SET-DISABLE-DENY-SCRIPTS: lets scripts call commands flagged `noscript`, for tests. */
 function allowInScripts({ server }: Context, args: Args, reply: Reply): void {
   server.scripting.allowsAll = args.equals(2, "1");
   reply.ok();

@@ -1,5 +1,5 @@
-// LATENCY: how long commands take, from the histograms all calls are counted in, and what has kept clients waiting for longer than
-// `latency-monitor-threshold`.
+// Handlers for the LATENCY subcommands. HISTOGRAM reports the per-command latency histograms. The others
+// report latency monitor events, which are delays that reached `latency-monitor-threshold`.
 import type { Args } from "../../engine/args.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -10,7 +10,7 @@ import type { Row } from "../table.ts";
 import { sparkline } from "./sparkline.ts";
 
 const GRAPH_COLUMNS = 80;
-/** Of time, the longest first, and their seconds. */
+/** Time units for graph labels, largest first, with their length in seconds. */
 const UNITS = [
   ["d", 86_400],
   ["h", 3600],

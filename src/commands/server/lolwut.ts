@@ -1,13 +1,14 @@
-// LOLWUT's picture: a mesh of slots, each knot drawn after the CRC16-like walk of its own number, so that every call
-// weaves another cloth and the same moment weaves the same one.
+// Draws the ASCII art for LOLWUT: a mesh of characters chosen by a CRC16 shift register. The same seed always
+// produces the same image.
 
 const MOST = 1000;
 const WEAVES = ["/\\", "+x", "<>", "|-", "o."] as const;
 
 /**
- * @param seed any number, the time for instance
- * @param version which thread to weave with; versions beyond the last begin anew
- * @param columns at least one is drawn and at most a thousand, and so are rows
+ * Returns the image as lines of text.
+ * @param seed any number, such as the current time
+ * @param version selects the pair of characters to draw with, and wraps around
+ * @param columns the width; both `columns` and `rows` are clamped to between 1 and 1000
  */
 export function drawMesh(seed: number, version: number, columns = 48, rows = 12): string {
   const weave = WEAVES[Math.abs(version) % WEAVES.length] ?? WEAVES[0];

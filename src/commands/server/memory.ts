@@ -1,4 +1,4 @@
-// MEMORY: the memory that keys and the server use.
+// Handlers for the MEMORY subcommands, which report the memory usage of keys and of the server.
 import type { Args } from "../../engine/args.ts";
 import { NOT_PURGED, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -7,9 +7,9 @@ import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
 
-/** Blocks given back by one call into the engine. */
+/** The number of blocks that MEMORY PURGE frees per engine call. */
 const PURGE_BLOCKS = 100_000;
-/** Elements of a big value that MEMORY USAGE looks at, if not told otherwise. */
+/** Default number of elements that MEMORY USAGE samples in a large value. */
 const USUAL_SAMPLES = 5;
 
 export function usage(ctx: Context, args: Args, reply: Reply): void {
@@ -33,7 +33,8 @@ export function stats(ctx: Context, _args: Args, reply: Reply): void {
   reply.map(first.length + databases.length + last.length);
   for (const figure of first) writeFigure(reply, figure);
   for (const { index } of databases) {
-    // Tables and expiries lie in the same memory as keys and values: what they cost is in overhead.total.
+    // Hash tables and expiry times are stored together with the keys and values, so their overhead is not
+    // reported per database.
     reply.bulk(`db.${index}`);
     reply.map(3);
     for (const name of [
@@ -47,7 +48,7 @@ export function stats(ctx: Context, _args: Args, reply: Reply): void {
   for (const figure of last) writeFigure(reply, figure);
 }
 
-/** A count, or a share of something. */
+/** One field of MEMORY STATS: an integer, or a ratio or percentage if it has a `kind`. */
 type Figure = readonly [name: string, value: number, kind?: "share"];
 
 function writeFigure(reply: Reply, [name, value, kind]: Figure): void {
@@ -102,13 +103,13 @@ function totalsOf(facts: MemoryFacts, keys: number): readonly Figure[] {
 }
 
 const MEGABYTE = 2 ** 20;
-/** Beyond this a client, or a replica, has more waiting for it than it should; bytes each on average. */
+/** Average buffer sizes in bytes, per client and per replica, above which MEMORY DOCTOR reports a problem. */
 const MANY_PER_CLIENT = 200 * 1024;
 const MANY_PER_REPLICA = 10 * MEGABYTE;
 
 const megabytes = (bytes: number): string => `${(bytes / MEGABYTE).toFixed(1)} MB`;
 
-/** What is amiss, and what to do about it. */
+/** MEMORY DOCTOR: reports memory problems and suggests remedies. */
 export function doctor(ctx: Context, _args: Args, reply: Reply): void {
   const findings = [...ofEngine(ctx.server.admin.memoryFacts()), ...ofClients(ctx)];
   const text = findings.map((finding) => `* ${finding}\n`).join("");
@@ -162,7 +163,10 @@ export function mallocStats(ctx: Context, _args: Args, reply: Reply): void {
 
 const column = (value: number | string, width: number): string => String(value).padStart(width);
 
-/** What was deleted is given back wholly, and then what lies idle to the system. */
+/**
+ * MEMORY PURGE: frees all deleted objects that are still pending, then returns unused pages to the operating
+ * system.
+ */
 export function purge(ctx: Context, _args: Args, reply: Reply): void {
   while (ctx.keys.release(PURGE_BLOCKS)) continue;
   if (!ctx.server.admin.purgeMemory()) throw NOT_PURGED;

@@ -1,4 +1,4 @@
-// MONITOR: from now on this client is shown every request the server gets.
+// The MONITOR command, which makes the server stream every request that it processes to this client.
 import type { Args } from "../../engine/args.ts";
 import { MONITOR_IN_EXEC } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";

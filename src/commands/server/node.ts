@@ -1,4 +1,4 @@
-// Commands about the whole node: FLUSHALL, FLUSHDB, TIME, INFO, SHUTDOWN and their like.
+// Handlers for server-wide commands: FLUSHALL, FLUSHDB, TIME, INFO, SHUTDOWN, LOLWUT and SLOWLOG.
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { NO_SHUTDOWN, ReplyError, SLOWLOG_COUNT, SYNTAX, wrongForm } from "../../resp/errors.ts";
@@ -9,7 +9,10 @@ import type { Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
 import { drawMesh } from "./lolwut.ts";
 
-/** ASYNC and SYNC say when memory is free again; here the keys go in one step and memory comes back by and by. */
+/**
+ * Validates the ASYNC or SYNC option. The option has no effect: keys are always removed at once, and their
+ * memory is freed incrementally.
+ */
 function checkFlushMode(args: Args): void {
   const isMode = args.is(1, "ASYNC") || args.is(1, "SYNC");
   if (args.count > 2 || (args.count === 2 && !isMode)) throw SYNTAX;
@@ -62,7 +65,10 @@ export function shutdown(ctx: Context, args: Args, reply: Reply): void {
   if (reason !== undefined) throw new ReplyError(`ERR ${reason}`);
 }
 
-/** How many numbers the pictures of a version take: columns first, rows last. */
+/**
+ * The number of numeric arguments that each LOLWUT version accepts. The first is the width and the last is
+ * the height.
+ */
 const LOLWUT_SIZES = new Map([
   [5, 3],
   [6, 2],

@@ -1,4 +1,4 @@
-// SAVE, BGSAVE, LASTSAVE and BGREWRITEAOF.
+// Handlers for the persistence commands SAVE, BGSAVE, LASTSAVE and BGREWRITEAOF.
 import type { Args } from "../../engine/args.ts";
 import {
   REWRITE_FAILED,
@@ -18,8 +18,8 @@ export function save(ctx: Context, _args: Args, reply: Reply): void {
 }
 
 /**
- * SCHEDULE waits for work that excludes a save; there is none here, so it begins at once. Only what EXEC runs is such:
- * the data of half a transaction are not to be saved.
+ * BGSAVE [SCHEDULE]. SCHEDULE has no effect, because no other background job prevents a save. Inside EXEC the
+ * save is always deferred, so that the snapshot cannot contain half a transaction.
  */
 export function bgsave(ctx: Context, args: Args, reply: Reply): void {
   if (args.count > 1 && !(args.count === 2 && args.is(1, "SCHEDULE"))) throw SYNTAX;
@@ -33,7 +33,10 @@ export function bgsave(ctx: Context, args: Args, reply: Reply): void {
   reply.simple("Background saving started");
 }
 
-/** Only what EXEC runs waits: a base with half a transaction would never have been the data. */
+/**
+ * BGREWRITEAOF. Inside EXEC the rewrite is deferred, so that the new base file cannot contain half a
+ * transaction.
+ */
 export function bgrewriteaof(ctx: Context, _args: Args, reply: Reply): void {
   const { appendOnly } = ctx.server.admin;
   if (appendOnly.isRewriting) throw REWRITE_IN_PROGRESS;

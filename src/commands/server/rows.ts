@@ -1,4 +1,5 @@
-// Commands about the whole node: its data, configuration, statistics, shutdown.
+// Command table entries for the server administration commands: persistence, configuration, statistics,
+// debugging and shutdown.
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt } from "../family.ts";
 import * as config from "./config.ts";

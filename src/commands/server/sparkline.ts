@@ -1,7 +1,8 @@
-// A row of numbers drawn with characters, as LATENCY GRAPH shows them: a column each, its label written downwards below.
+// Draws the ASCII bar chart for LATENCY GRAPH. Each value is one column, with its label written vertically
+// below it.
 //
-//   _o#     of the lowest row that a column reaches
-//   |       below it
+//   _o#     top of a bar: low, middle or high within its row
+//   |       rest of the bar
 
 export interface Column {
   readonly value: number;
@@ -11,7 +12,10 @@ export interface Column {
 const ROWS = 4;
 const TIPS = "_o#";
 
-/** Lines of `width` columns at most, each ended by a newline; more columns go on below. */
+/**
+ * Returns the chart as newline-terminated lines of at most `width` columns. Further columns wrap into another
+ * chart below.
+ */
 export function sparkline(columns: readonly Column[], width: number): string {
   const values = columns.map(({ value }) => value);
   const least = Math.min(...values);

@@ -1,4 +1,4 @@
-// Sets. All commands run in the engine.
+// Command table entries for the set commands. All of them run in the engine (the WebAssembly module).
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt, keysCounted, keysFrom } from "../family.ts";
 

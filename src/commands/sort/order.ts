@@ -1,7 +1,7 @@
-// The order SORT puts elements in: by the numbers they or their weights spell, equal ones by their bytes; or, with ALPHA,
-// by bytes. Elements are told by their index.
+// Computes the element order for SORT, as an array of element indexes. By default, elements (or their BY
+// weights) are compared as numbers, and ties are broken bytewise. With ALPHA they are compared bytewise.
 //
-// What is replied in the order of bytes is compared as C's texts, which end with a zero byte; what is stored, as a whole.
+// With ALPHA but without STORE, the comparison stops at the first NUL byte, like a C string comparison.
 import { Buffer } from "node:buffer";
 import type { Elements } from "../../engine/elements.ts";
 import { SORT_NOT_DOUBLE } from "../../resp/errors.ts";
@@ -17,7 +17,10 @@ export function inGivenOrder(elements: Elements, isBackwards: boolean): Uint32Ar
   return isBackwards ? order.toReversed() : order;
 }
 
-/** All elements, sorted; throws SORT_NOT_DOUBLE when one has a weight that is no number. */
+/**
+ * Returns the indexes of all elements in sorted order. Throws SORT_NOT_DOUBLE if a numeric sort finds a
+ * non-numeric weight.
+ */
 export function inOrder(ctx: Context, order: SortOrder, elements: Elements): Uint32Array {
   const compare = order.isAlpha ? byText(ctx, order, elements) : byNumber(ctx, order, elements);
   return inGivenOrder(elements, false).toSorted(order.isDescending ? (a, b) => -compare(a, b) : compare);
@@ -26,11 +29,11 @@ export function inOrder(ctx: Context, order: SortOrder, elements: Elements): Uin
 function byNumber(ctx: Context, { by }: SortOrder, elements: Elements): Comparison {
   const weights = new Float64Array(elements.count);
   let isNumber = true;
-  // All weights are looked at, also when one was no number: looking counts as a use of its key.
+  // Look up every weight even after an invalid one, because each lookup counts as an access to its key.
   for (let i = 0; i < elements.count; i++) {
     const element = elements.at(i);
     const found = by === undefined ? element : lookUp(ctx, by, element);
-    if (found === undefined) continue; // no weight counts as 0
+    if (found === undefined) continue; // a missing weight counts as 0
     const weight = parseWeight(latin1(ctx.keys.bytesOf(found)));
     if (weight === undefined) isNumber = false;
     else weights[i] = weight;
@@ -65,7 +68,10 @@ function untilZero(bytes: Uint8Array): Uint8Array {
 const DECIMAL = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
 const LEAST_NORMAL = 2 ** -1022;
 
-/** A number as C's strtod reads it, all of it up to a zero byte; undefined = it is none, or out of range. */
+/**
+ * Parses a weight like C's `strtod`, up to the first NUL byte. Returns undefined if it is not a number or is
+ * out of range.
+ */
 export function parseWeight(bytes: string): number | undefined {
   const text = bytes.replace(/\0[^]*$/, "");
   if (text === "") return 0;
@@ -77,7 +83,7 @@ export function parseWeight(bytes: string): number | undefined {
   return Number.isFinite(value) && Math.abs(value) >= LEAST_NORMAL ? value : undefined;
 }
 
-/** Infinity, and hexadecimal numbers. */
+/** Parses infinity and hexadecimal numbers. */
 function parseOther(text: string): number | undefined {
   const read = parseLongDouble(text);
   if (read === undefined || read.kind === "nan") return undefined;

@@ -1,7 +1,8 @@
-// Patterns of SORT's BY and GET: where an element's weight, or what is shown in its place, is to be found.
+// Parses and resolves the BY and GET patterns of SORT. A pattern maps each element to a weight or to an
+// output value:
 //
-//   prefix*suffix          the string under that key, the star being the element
-//   prefix*suffix->field   a field of the hash under that key
+//   prefix*suffix          the string at that key, with the element substituted for the star
+//   prefix*suffix->field   a field of the hash at that key
 //   #                      the element itself (GET)
 import { TYPE_HASH, TYPE_STRING } from "../../../assembly/abi.ts";
 import { HOW_READ, HOW_TRACELESS } from "../../engine/keys.ts";
@@ -11,7 +12,7 @@ import type { Context } from "../context.ts";
 
 export type SortPattern =
   | "element"
-  /** Without a star it names nothing. */
+  /** A pattern without a star, which never resolves to a value. */
   | "nothing"
   | { readonly prefix: Uint8Array; readonly suffix: Uint8Array; readonly field: Uint8Array | undefined };
 
@@ -24,7 +25,7 @@ export function readPattern(bytes: Uint8Array): SortPattern {
   const prefix = bytes.subarray(0, star);
   const rest = bytes.subarray(star + 1);
   const arrow = arrowIn(rest);
-  // An arrow with nothing behind it belongs to the key.
+  // A trailing `->` with no field name is part of the key.
   if (arrow < 0 || arrow + 2 === rest.length) return { prefix, suffix: rest, field: undefined };
   return { prefix, suffix: rest.subarray(0, arrow), field: rest.subarray(arrow + 2) };
 }
@@ -34,7 +35,10 @@ function arrowIn(bytes: Uint8Array): number {
   return -1;
 }
 
-/** What a pattern names for an element; undefined = there is nothing, or nothing of the right type. */
+/**
+ * Resolves a pattern for one element. Returns undefined if the key or field is missing or the key has the
+ * wrong type.
+ */
 export function lookUp(ctx: Context, pattern: SortPattern, element: Slice): Slice | undefined {
   if (pattern === "element") return element;
   if (pattern === "nothing") return undefined;

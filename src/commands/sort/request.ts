@@ -1,8 +1,9 @@
-// What a SORT asks for, and which of its arguments are keys.
+// Parses the arguments of SORT and finds its keys.
 //
 //   SORT key [BY pattern] [LIMIT offset count] [GET pattern …] [ASC | DESC] [ALPHA] [STORE destination]
 //
-// In a cluster patterns are refused: the keys they name may be anywhere.
+// In a cluster, GET and any BY pattern with a star are rejected, because the keys that they refer to may be
+// on other nodes.
 import type { Args } from "../../engine/args.ts";
 import { SORT_BY_IN_CLUSTER, SORT_GET_IN_CLUSTER, SYNTAX } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
@@ -10,28 +11,31 @@ import { integerAt } from "../arguments.ts";
 import type { KeyFinder, KeyPlaces, Words } from "../getkeys.ts";
 import { readPattern, type SortPattern } from "./pattern.ts";
 
-/** How elements are put in order. */
+/** The options that determine the sort order. */
 export interface SortOrder {
-  /** Elements stay in the order they have. */
+  /** True to keep the elements in their stored order. */
   readonly isUnsorted: boolean;
   readonly isDescending: boolean;
-  /** By bytes; else by the number they spell. */
+  /** True to compare bytewise, false to compare numerically. */
   readonly isAlpha: boolean;
-  /** What is compared in place of the elements themselves. */
+  /** The BY pattern, which selects the weights to compare instead of the elements. */
   readonly by: SortPattern | undefined;
-  /** The outcome is to be the same everywhere. */
+  /**
+   * True if the result must be identical on every node, as with STORE. ALPHA then compares whole values,
+   * including NUL bytes.
+   */
   readonly isStored: boolean;
 }
 
 export interface SortRequest extends SortOrder {
   readonly offset: number;
-  /** Below 0 = all. */
+  /** Negative means no limit. */
   readonly limit: number;
   readonly gets: readonly SortPattern[];
   readonly store: Slice | undefined;
 }
 
-/** The same way round, by the bytes of the elements. */
+/** Returns an order with the same direction that compares the elements bytewise. */
 export function byBytes(order: SortOrder): SortOrder {
   return {
     isUnsorted: false,
@@ -61,7 +65,7 @@ export function readSort(args: Args, canStore: boolean, bindsKeys: boolean): Sor
     else if (args.is(i, "BY") && left >= 1) {
       const pattern = args.bytes(++i);
       by = readPattern(pattern);
-      // A pattern without a star is the same for all, and says: as they are.
+      // A pattern without a star gives every element the same weight, which means "do not sort".
       if (!pattern.includes(STAR)) isUnsorted = true;
       else if (bindsKeys) throw SORT_BY_IN_CLUSTER;
     } else if (args.is(i, "GET") && left >= 1) {
@@ -83,7 +87,10 @@ export const sortedKeyAndStore: KeyFinder = (words, found) => {
   return true;
 };
 
-/** The last STORE counts; what other options take is no option, but what STORE takes may be one. */
+/**
+ * Adds the key of the last STORE option. The values of LIMIT, GET and BY are skipped, but STORE's value may
+ * itself be read as an option.
+ */
 function addStore(words: Words, found: KeyPlaces): void {
   let store = 0;
   for (let i = 2; i < words.count; i++) {

@@ -1,4 +1,4 @@
-// SORT and SORT_RO.
+// Command table entries for SORT and SORT_RO.
 import { family, keyAt, keysUnknown, noted } from "../family.ts";
 import type { Command } from "../row.ts";
 import { sortedKey, sortedKeyAndStore } from "./request.ts";

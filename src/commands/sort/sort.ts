@@ -1,5 +1,5 @@
-// SORT and SORT_RO. What a request asks for is read in request.ts, the order is made in order.ts,
-// keys that patterns name are looked up in pattern.ts.
+// Handler for SORT and SORT_RO. request.ts parses the arguments, order.ts sorts the elements, and pattern.ts
+// resolves the BY and GET patterns.
 import { EVENT_DEL, EVENT_SORTSTORE, TYPE_SET } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Elements } from "../../engine/elements.ts";
@@ -13,13 +13,14 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
   const request = readSort(args, canStore, ctx.server.bindsKeys);
   const key = args.at(1);
   const { type, count } = ctx.keys.collection(key);
-  // What is stored must not hang on the order a set happens to have: replicas have another one. Nor what a script finds.
+  // A set's iteration order differs between master and replica. Results that are stored or returned to a
+  // script must be deterministic, so they are always sorted.
   const isKept = request.store !== undefined || ctx.client.isInScript;
   const how = request.isUnsorted && type === TYPE_SET && isKept ? byBytes(request) : request;
   const from = Math.min(Math.max(request.offset, 0), count);
   const wanted = request.limit < 0 ? count - from : Math.min(request.limit, count - from);
   const isBackwards = how.isUnsorted && type !== TYPE_SET && how.isDescending;
-  // Without an order to make, only what is wanted is looked at.
+  // If no sorting is needed, read only the elements within LIMIT.
   const first = how.isUnsorted ? (isBackwards ? count - from - wanted : from) : 0;
   ctx.keys.withElements(key, first, how.isUnsorted ? wanted : count, (elements) => {
     const order = how.isUnsorted
@@ -30,7 +31,9 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
   });
 }
 
-/** What the reply holds: each element, or what the GET patterns say of it; undefined = nothing there. */
+/**
+ * Yields the output values: each element, or the results of its GET patterns (undefined for a missing value).
+ */
 function* shown(
   ctx: Context,
   { gets }: SortRequest,

@@ -1,5 +1,5 @@
-// Streams that are waited for. The engine serves what can be served at once and has refused what is wrong: here are requests
-// that wait.
+// Handlers that block a client in XREAD or XREADGROUP. They run only after the engine has validated the
+// request and found no entries to return.
 import { TYPE_STREAM } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
@@ -9,21 +9,21 @@ import type { Reply } from "../../resp/reply.ts";
 import { type Want, wordsOf } from "../blocking.ts";
 import type { Context } from "../context.ts";
 
-/** Entries a client gets at most that has waited and named no number. */
+/** Maximum number of entries returned to an unblocked client that gave no COUNT. */
 const MOST = "1000";
 
 interface Reading {
   readonly timeoutMs: number;
   readonly count: string;
-  /** The first key, and how many there are; so many IDs follow. */
+  /** The argument index of the first key, and the number of keys. The same number of IDs follows the keys. */
   readonly keysAt: number;
   readonly keys: number;
-  /** The argument that names the group, the consumer behind it. */
+  /** The argument index of the group name. The consumer name follows it. */
   readonly groupAt: number;
   readonly acknowledges: boolean;
 }
 
-/** Where everything stands in a request whose form is right. */
+/** Parses a request that the engine has already validated. */
 function readingOf(args: Args): Reading {
   let timeoutMs = 0;
   let count = MOST;
@@ -48,7 +48,10 @@ const countOf = (count: bigint): string => (count > 0n ? String(count) : MOST);
 export function xread(ctx: Context, args: Args, reply: Reply): void {
   if (ctx.client.cannotWait) return reply.nullArray();
   const { timeoutMs, count, keysAt, keys } = readingOf(args);
-  /** By key, one character per byte: the ID behind which entries are wanted. A key that is named twice counts once. */
+  /**
+   * Maps each key (as a latin1 string) to the ID after which to read. For a duplicate key, the first ID is
+   * used.
+   */
   const ids = new Map<string, Uint8Array>();
   const names: Uint8Array[] = [];
   for (let i = keysAt; i < keysAt + keys; i++) {

@@ -1,4 +1,5 @@
-// Streams. All commands run in the engine but those that wait for an entry.
+// Command table entries for the stream commands. They run in the engine (the WebAssembly module), except for
+// the blocking part of XREAD and XREADGROUP.
 import { engine } from "../../engine/exports.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { family, keyAt, keysAfter, noted } from "../family.ts";

@@ -1,4 +1,4 @@
-// Strings with an expiry from their birth (SETEX, PSETEX), and reading with a change of expiry (GETEX).
+// String commands that also set or change an expiry: SETEX, PSETEX and GETEX.
 import { EVENT_DEL, EVENT_EXPIRE, EVENT_PERSIST, EVENT_SET } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { SYNTAX } from "../../resp/errors.ts";
@@ -59,7 +59,7 @@ export function getex(ctx: Context, args: Args, reply: Reply): void {
     return ctx.propagate("PERSIST", key);
   }
   const expireAtMs = futureOf(args, timeIndex, unit, ctx.nowMs, "getex");
-  reply.bulk(value); // before the key can go
+  reply.bulk(value); // reply first, because the key may be deleted below
   if (!unit.isRelative && hasPassed(ctx, expireAtMs)) {
     ctx.keys.delete(key);
     ctx.notify(EVENT_DEL, key);

@@ -1,4 +1,4 @@
-// INCRBYFLOAT: sums in 80-bit floating point, printed as Redis prints them.
+// INCRBYFLOAT. It adds in 80-bit floating point and formats the result as Redis does.
 import { EVENT_INCRBYFLOAT } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { HOW_TRACELESS } from "../../engine/keys.ts";
@@ -21,6 +21,7 @@ export function incrbyfloat(ctx: Context, args: Args, reply: Reply): void {
   ctx.keys.setString(key, text, { keepTtl: true, plain: true });
   ctx.notify(EVENT_INCRBYFLOAT, key);
   reply.bulk(text);
-  // The sum itself: a replica with other floating point must not differ, nor its expiry be lost.
+  // Propagate the result, so that a replica with different floating-point arithmetic stores the same value.
+  // KEEPTTL preserves the expiry.
   ctx.propagate("SET", key, text, "KEEPTTL");
 }

@@ -1,4 +1,5 @@
-// LCS: the subsequence itself, its length, or where it lies in both strings.
+// Handler for LCS. It replies with the longest common subsequence, its length or its positions in both
+// strings. The algorithm is in lcs.ts.
 import { STRING_LIMIT, TYPE_NONE, TYPE_STRING } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { HOW_READ, HOW_TRACELESS } from "../../engine/keys.ts";
@@ -32,14 +33,17 @@ function readOptions(args: Args): LcsOptions {
   return { indexes, length, leastMatch, withMatchLength };
 }
 
-/** A copy of a string: the next look-up may move it. Absent reads as empty. */
+/**
+ * Returns a copy of a key's string, because the next lookup may move the original. A missing key counts as an
+ * empty string.
+ */
 function stringAt(ctx: Context, args: Args, index: number): Uint8Array {
   const value = ctx.keys.string(args.at(index), HOW_TRACELESS);
   return value === undefined ? new Uint8Array(0) : ctx.keys.bytesOf(value);
 }
 
 export function lcs(ctx: Context, args: Args, reply: Reply): void {
-  // Both count as read, whatever comes of it.
+  // Both keys count as accessed, even if the command fails.
   const types = [ctx.keys.type(args.at(1), HOW_READ), ctx.keys.type(args.at(2), HOW_READ)];
   if (types.some((type) => type !== TYPE_NONE && type !== TYPE_STRING)) throw LCS_NOT_STRINGS;
   const options = readOptions(args);

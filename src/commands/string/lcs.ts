@@ -1,8 +1,8 @@
-// The longest common subsequence of two byte strings, by the classic table of lengths over all prefixes.
-// Only one row of the table is kept; to walk back through it, one bit per cell remembers which way the greater
-// neighbour lies, 32 times less than the table itself.
+// Computes the longest common subsequence of two byte strings with the classic dynamic programming table.
+// Only one row of the table is kept. For backtracking, one bit per cell records which neighbour is greater,
+// which needs 1/32 of the memory of the full table.
 
-/** A run that both strings share, both ends included. */
+/** A contiguous range that is common to both strings. Start and end are inclusive. */
 export interface Match {
   readonly aStart: number;
   readonly aEnd: number;
@@ -12,29 +12,32 @@ export interface Match {
 
 export interface Subsequence {
   readonly bytes: Uint8Array;
-  /** From the end of the strings to their beginning. */
+  /** The matching ranges, ordered from the end of the strings to the start. */
   readonly matches: readonly Match[];
 }
 
-/** Bytes of a cell of the table, were it kept. */
+/** Size of one cell in the full table. */
 const CELL_BYTES = 4;
 
-/** What the table of two strings would take, in bytes: their work grows with it, whatever is kept of it. */
+/**
+ * Returns the size that the full table would have. It is not allocated, but its size is a measure of the work
+ * required.
+ */
 export function tableBytes(a: Uint8Array, b: Uint8Array): number {
   return (a.length + 1) * (b.length + 1) * CELL_BYTES;
 }
 
 /**
  * Fills the table row by row.
- * @param up set bits: from cell (i, j), where the bytes differ, the greater neighbour is (i - 1, j)
+ * @param up receives one bit per cell (i, j), set if the bytes differ and the greater neighbour is (i - 1, j)
  * @returns the length of the longest common subsequence
  */
 function fill(a: Uint8Array, b: Uint8Array, up: Uint8Array | undefined): number {
   const width = b.length;
-  const row = new Uint32Array(width + 1); // row[j] = length for the first i bytes of a and the first j of b
+  const row = new Uint32Array(width + 1); // row[j] = LCS length of the first i bytes of a and the first j bytes of b
   for (let i = 0; i < a.length; i++) {
     const byte = a[i];
-    let diagonal = 0; // the row before, at j - 1
+    let diagonal = 0; // the previous row's value at j - 1
     let left = 0;
     for (let j = 1; j <= width; j++) {
       const above = row[j] ?? 0;
@@ -56,7 +59,7 @@ function fill(a: Uint8Array, b: Uint8Array, up: Uint8Array | undefined): number 
 }
 
 export function commonLength(a: Uint8Array, b: Uint8Array): number {
-  // The row runs over the shorter string: less memory, same length.
+  // Use the shorter string for the row, which needs less memory and gives the same length.
   return a.length < b.length ? fill(b, a, undefined) : fill(a, b, undefined);
 }
 

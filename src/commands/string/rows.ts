@@ -1,4 +1,5 @@
-// Strings. What needs nothing but the keyspace runs in the engine.
+// Command table entries for the string commands. Commands that need only the keyspace run in the engine (the
+// WebAssembly module).
 import { engine } from "../../engine/exports.ts";
 import { family, keyAt, keysFrom, noted } from "../family.ts";
 import { readWhen } from "../getkeys.ts";

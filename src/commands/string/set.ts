@@ -1,4 +1,5 @@
-// SET with its options, and the commands it replaced. Without options SET runs in the engine: see its row.
+// Handlers for SET with options, GETSET and GETDEL. SET without options runs in the engine (see `shortcut` in
+// rows.ts).
 import { EVENT_DEL, EVENT_EXPIRE, EVENT_SET } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -11,11 +12,11 @@ interface SetOptions {
   readonly get: boolean;
   readonly keepTtl: boolean;
   readonly unit: TimeUnit | undefined;
-  /** Which argument holds the time; meaningless without a unit. */
+  /** The argument index of the expiry time. Only valid if `unit` is set. */
   readonly timeIndex: number;
 }
 
-/** The unit an option's word stands for. */
+/** Returns the time unit if the argument is EX, PX, EXAT or PXAT. */
 export function unitAt(args: Args, index: number): TimeUnit | undefined {
   if (args.is(index, "EX")) return EX;
   if (args.is(index, "PX")) return PX;
@@ -24,7 +25,10 @@ export function unitAt(args: Args, index: number): TimeUnit | undefined {
   return undefined;
 }
 
-/** Options may be repeated; those that contradict each other are refused. The last time given counts. */
+/**
+ * Parses the options of SET. Conflicting options are rejected. An option may be repeated, and the last expiry
+ * time wins.
+ */
 function readOptions(args: Args): SetOptions {
   let condition: SetOptions["condition"];
   let get = false;
@@ -69,7 +73,7 @@ export function set(ctx: Context, args: Args, reply: Reply): void {
   else ctx.changed();
 }
 
-/** Nobody reads what a replica would answer. */
+/** Propagates the request without its GET option, because a replica's reply is discarded. */
 function propagateWithoutGet(ctx: Context, args: Args): void {
   const parts = [args.at(0), args.at(1), args.at(2)];
   for (let i = 3; i < args.count; i++) if (!args.is(i, "GET")) parts.push(args.at(i));
@@ -91,8 +95,8 @@ export function getdel(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(1);
   const value = ctx.keys.string(key);
   if (value === undefined) reply.null();
-  else reply.bulk(value); // copies: the slice dies with the key
-  if (!ctx.keys.delete(key)) return; // one whose time has come may be hidden, and goes all the same
+  else reply.bulk(value); // copy the value now: deleting the key frees it
+  if (!ctx.keys.delete(key)) return; // an expired key can read as missing but must still be deleted
   ctx.notify(EVENT_DEL, key);
   ctx.propagate("DEL", key);
 }

@@ -1,4 +1,4 @@
-// MULTI and what follows it.
+// Command table entries for the transaction commands: MULTI, EXEC, DISCARD, WATCH and UNWATCH.
 import { family, keysFrom } from "../family.ts";
 import { discard, execAlone, multi, unwatch, watch } from "./transactions.ts";
 

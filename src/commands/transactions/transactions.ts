@@ -1,19 +1,19 @@
-// MULTI and what follows it. What is queued and what runs at once is the dispatcher's to see
-// to; EXEC of a transaction too, since it runs requests.
+// Handlers for MULTI, DISCARD, WATCH and UNWATCH. The server's request dispatcher queues commands and
+// executes EXEC, so the EXEC handler here only rejects an EXEC without MULTI.
 import type { Args } from "../../engine/args.ts";
 import { DISCARD_ALONE, EXEC_ALONE, NESTED_MULTI, WATCH_INSIDE } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Client, Context } from "../context.ts";
 
-/** What a client says after MULTI, and the keys it WATCHes, as handlers see them. */
+/** Transaction state of clients: queued commands and watched keys. */
 export interface Transactions {
-  /** What the client sends from here on waits for EXEC. */
+  /** Starts a transaction. The client's following commands are queued until EXEC. */
   begin(client: Client): void;
-  /** Forgets what waits, and the keys watched. */
+  /** Drops the queued commands and unwatches all keys. */
   discard(client: Client): void;
-  /** EXEC will fail if the key at this argument changes before. */
+  /** Watches the key at argument `index`. EXEC fails if the key changes first. */
   watch(client: Client, args: Args, index: number): void;
-  /** Forgets the keys watched, and that one of them has changed. */
+  /** Unwatches all keys and clears the client's dirty flag. */
   unwatch(client: Client): void;
 }
 

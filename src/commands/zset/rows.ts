@@ -1,4 +1,5 @@
-// Sorted sets. All commands run in the engine but those that wait for a member.
+// Command table entries for the sorted set commands. All except the blocking commands run in the engine (the
+// WebAssembly module).
 import { TYPE_ZSET } from "../../../assembly/abi.ts";
 import { engine } from "../../engine/exports.ts";
 import { manyPopper, popper } from "../blocking.ts";
@@ -403,7 +404,10 @@ export const sortedSets = family("sorted-set", [
   },
 ]);
 
-/** ZPOPMIN's reply is `*2` and the end of its line, the member and its score. */
+/**
+ * ZPOPMIN and ZPOPMAX reply with a 4-byte array header (`*2\r\n`) followed by two values: the member and its
+ * score.
+ */
 const bzpopmin = popper(TYPE_ZSET, "ZPOPMIN", { command: engine.zpopmin, parts: 2, head: 4 });
 
 const bzpopmax = popper(TYPE_ZSET, "ZPOPMAX", { command: engine.zpopmax, parts: 2, head: 4 });
