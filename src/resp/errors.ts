@@ -77,7 +77,7 @@ export const NOT_HLL = fixed("WRONGTYPE Key is not a valid HyperLogLog string va
 export const HLL_DAMAGED = fixed("INVALIDOBJ Corrupted HLL object detected");
 export const HLL_MISSING = fixed("ERR The specified key does not exist");
 export const HLL_NOT_SPARSE = fixed("ERR HLL encoding is not sparse");
-export const HLL_FAULT = fixed("ERR TESTFAILED registers or estimates are not what they should be");
+export const HLL_FAULT = fixed("ERR TESTFAILED the HyperLogLog self-test found wrong registers or estimates");
 
 // Hashes.
 export const FIELD_NOT_INTEGER = fixed("ERR hash value is not an integer");
@@ -131,7 +131,9 @@ export const UNKILLABLE_OF_MASTER = fixed(
 export const SCRIPT_FLUSH_MODE = fixed("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
 export const SCRIPT_DEBUG_PIPELINED = fixed("ERR SCRIPT DEBUG must be called outside a pipeline");
 export const SCRIPT_DEBUG_MODE = fixed("ERR Use SCRIPT DEBUG YES/SYNC/NO");
-export const NO_SCRIPT_DEBUGGER = fixed("ERR there is no debugger for scripts on this server");
+export const NO_SCRIPT_DEBUGGER = fixed(
+  "ERR slotmesh has no script debugger; only SCRIPT DEBUG NO is supported",
+);
 
 // Streams.
 export const INVALID_STREAM_ID = fixed("ERR Invalid stream ID specified as stream command argument");
@@ -265,7 +267,7 @@ export const INVALID_IDLE = fixed("ERR Invalid IDLETIME value, must be >= 0");
 export const INVALID_FREQUENCY = fixed("ERR Invalid FREQ value, must be >= 0 and <= 255");
 export const PAYLOAD_DAMAGED = fixed("ERR Bad data format");
 export const PAYLOAD_OTHER_TYPE = fixed(
-  "ERR slotmesh holds no modules' values; the payload is of such a type",
+  "ERR the payload contains a module type, and slotmesh does not support modules",
 );
 
 // MIGRATE.
@@ -368,7 +370,9 @@ export const WAIT_ON_REPLICA = fixed(
   "ERR WAIT cannot be used with replica instances. Please also note that since Redis 4.0 if a replica is configured " +
     "to be writable (which is not the default) writes to replicas are just local and are not propagated.",
 );
-export const NOT_ADDRESS = fixed("ERR REPLCONF ip-address provided by replica instance is no address");
+export const NOT_ADDRESS = fixed(
+  "ERR REPLCONF ip-address provided by replica instance is not a valid address",
+);
 
 // Requests that are rejected because of the state of the node or the kind of client.
 export const READ_ONLY_REPLICA = fixed("READONLY You can't write against a read only replica.");
@@ -383,13 +387,13 @@ export const MISCONF = fixed(
 );
 export const aofMisconf = (reason: string): ReplyError =>
   new ReplyError(`MISCONF Errors writing to the AOF file: ${reason}`);
-export const NOT_IN_STREAM = fixed("ERR Only changes are taken from a master's stream");
+export const NOT_IN_STREAM = fixed("ERR Only write commands are accepted in a replication stream");
 export const LOADING = fixed("LOADING Redis is loading the dataset in memory");
 /**
  * Aborts a running snapshot when the dataset is flushed or replaced, and the snapshot cannot save the
  * remaining keys first without stalling the server.
  */
-export const OVERTAKEN = fixed("ERR the data set was flushed before all of it was written");
+export const OVERTAKEN = fixed("ERR the dataset was flushed before the snapshot was complete");
 
 // Server administration and DEBUG.
 export const NO_SHUTDOWN = fixed("ERR No shutdown in progress.");
@@ -403,7 +407,7 @@ export const NO_QUICKLIST = fixed("ERR Not a quicklist encoded object.");
 export const EVICTION_OFF = fixed("ERR maxmemory-clients is disabled.");
 export const SLOWLOG_COUNT = fixed("ERR count should be greater than or equal to -1");
 export const NOT_PURGED = fixed(
-  "ERR this system takes no memory back from the engine; it is used again instead",
+  "ERR this platform cannot return engine memory to the operating system; free memory is reused instead",
 );
 export const SAVE_IN_PROGRESS = fixed("ERR Background save already in progress");
 export const SAVE_FAILED = fixed("ERR");
@@ -444,7 +448,7 @@ export const SEVERAL_FILTERS = fixed("ERR Multiple filters of the same type are 
 /** @param command the full command name in upper case, such as `CLUSTER MIGRATESLOTS` */
 export const waitsInExec = (command: string): ReplyError =>
   fixed(
-    `ERR ${command} waits for another server, and nothing can wait inside a transaction: send it outside of MULTI`,
+    `ERR ${command} waits for another server, so it cannot run inside a transaction: send it outside of MULTI`,
   );
 /** Returns the error for an EXEC that was itself rejected, which also discards the transaction. */
 export const abortedBy = ({ message }: ReplyError): ReplyError =>

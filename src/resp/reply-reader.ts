@@ -75,7 +75,7 @@ export class ReplyReader {
       this.#at = start;
       if (reason !== UNFINISHED) throw reason;
       if (Math.max(this.#end, this.#neededEnd) - start <= REPLY_LIMIT) return undefined;
-      throw new Error("a reply that is too long", { cause: reason });
+      throw new Error("reply is too long", { cause: reason });
     }
   }
 
@@ -94,14 +94,14 @@ export class ReplyReader {
       case "*":
         return text === "-1" ? null : Array.from({ length: count(line) }, () => this.#value());
       default:
-        throw new Error(`a reply that is not RESP2: ${JSON.stringify(line.slice(0, 40))}`);
+        throw new Error(`reply is not valid RESP2: ${JSON.stringify(line.slice(0, 40))}`);
     }
   }
 
   #line(): string {
     const end = this.#bytes.indexOf(CR, this.#at);
     if (end < 0 || end + 1 >= this.#end) throw UNFINISHED;
-    if (this.#bytes[end + 1] !== LF) throw new Error("a line of a reply that does not end in CRLF");
+    if (this.#bytes[end + 1] !== LF) throw new Error("reply line does not end in CRLF");
     const line = this.decode(this.#bytes.subarray(this.#at, end));
     this.#at = end + 2;
     return line;
@@ -120,7 +120,8 @@ export class ReplyReader {
 }
 
 function count(line: string): number {
-  if (!/^.\d{1,9}$/.test(line)) throw new Error(`a reply of no length: ${JSON.stringify(line.slice(0, 40))}`);
+  if (!/^.\d{1,9}$/.test(line))
+    throw new Error(`reply has an invalid length: ${JSON.stringify(line.slice(0, 40))}`);
   return Number(line.slice(1));
 }
 

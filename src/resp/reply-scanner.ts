@@ -58,7 +58,7 @@ export class ReplyScanner {
 
   #begin(type: number): void {
     if (LINES[type] === 0 && BULKS[type] === 0 && VALUES[type] === 0)
-      throw new Error(`a reply that begins with byte ${type}`);
+      throw new Error(`reply starts with invalid type byte ${type}`);
     if (this.#left === 0) this.#left = 1;
     this.#type = type;
     this.#length = 0;
@@ -75,7 +75,7 @@ export class ReplyScanner {
       if (byte >= ZERO && byte <= NINE) this.#length = this.#length * 10 + byte - ZERO;
       else if (byte === LF) return at + 1;
       else if (byte === MINUS) this.#isNull = true;
-      else if (byte !== CR) throw new Error("a reply with a length that is no number");
+      else if (byte !== CR) throw new Error("reply has a non-numeric length");
     }
     return -1;
   }

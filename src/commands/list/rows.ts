@@ -16,7 +16,7 @@ export const lists = family("list", [
     complexity:
       "O(N) where N is the number of elements to traverse to get to the element at index. This makes asking for the first or the last element of the list O(1).",
     syntax: "key index:integer",
-    summary: "Reads one element of a list by its place.",
+    summary: "Returns the list element at an index.",
     run: engine.lindex,
   },
   {
@@ -28,7 +28,7 @@ export const lists = family("list", [
     complexity:
       "O(N) where N is the number of elements to traverse before seeing the value pivot. This means that inserting somewhere on the left end on the list (head) can be considered O(1) and inserting somewhere on the right end (tail) is O(N).",
     syntax: "key where(BEFORE | AFTER) pivot element",
-    summary: "Puts an element before or after the first one that equals another.",
+    summary: "Inserts an element before or after the first occurrence of a pivot element.",
     run: engine.linsert,
   },
   {
@@ -39,7 +39,7 @@ export const lists = family("list", [
     since: "1.0.0",
     complexity: "O(1)",
     syntax: "key",
-    summary: "Tells how many elements a list has.",
+    summary: "Counts the elements of a list.",
     run: engine.llen,
   },
   {
@@ -50,7 +50,7 @@ export const lists = family("list", [
     since: "6.2.0",
     complexity: "O(1)",
     syntax: "source:key destination:key wherefrom(LEFT | RIGHT) whereto(LEFT | RIGHT)",
-    summary: "Takes an element from one end of a list and adds it to an end of another, or of the same.",
+    summary: "Pops an element from one list and pushes it onto another list or the same list.",
     run: engine.lmove,
   },
   {
@@ -61,7 +61,7 @@ export const lists = family("list", [
     since: "7.0.0",
     complexity: "O(N+M) where N is the number of provided keys and M is the number of elements returned.",
     syntax: "numkeys key... where(LEFT | RIGHT) [COUNT count]",
-    summary: "Takes elements from one end of the first of several lists that is there.",
+    summary: "Pops elements from the first non-empty list of several.",
     answersFirst: true,
     run: engine.lmpop,
   },
@@ -74,7 +74,7 @@ export const lists = family("list", [
     complexity: "O(N) where N is the number of elements returned",
     syntax: "key [count ^6.2.0]",
     history: [["6.2.0", "Added the `count` argument."]],
-    summary: "Takes elements from the front of a list.",
+    summary: "Pops elements from the head of a list.",
     answersFirst: true,
     run: engine.lpop,
   },
@@ -87,7 +87,7 @@ export const lists = family("list", [
     complexity:
       "O(N) where N is the number of elements in the list, for the average case. When searching for elements near the head or the tail of the list, or when the MAXLEN option is provided, the command may run in constant time.",
     syntax: "key element [RANK rank:integer] [COUNT num-matches:integer] [MAXLEN len:integer]",
-    summary: "Tells at which places of a list an element stands.",
+    summary: "Returns the indexes at which an element occurs in a list.",
     run: engine.lpos,
   },
   {
@@ -100,7 +100,7 @@ export const lists = family("list", [
       "O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.",
     syntax: "key element...",
     history: [["2.4.0", "Accepts multiple `element` arguments."]],
-    summary: "Adds elements to the front of a list, one after the other; makes the key when there is none.",
+    summary: "Pushes elements onto the head of a list, creating the list if needed.",
     answersFirst: true,
     run: engine.lpush,
   },
@@ -114,7 +114,7 @@ export const lists = family("list", [
       "O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.",
     syntax: "key element...",
     history: [["4.0.0", "Accepts multiple `element` arguments."]],
-    summary: "Adds elements to the front of a list that is there.",
+    summary: "Pushes elements onto the head of an existing list.",
     answersFirst: true,
     run: engine.lpushx,
   },
@@ -127,7 +127,7 @@ export const lists = family("list", [
     complexity:
       "O(S+N) where S is the distance of start offset from HEAD for small lists, from nearest end (HEAD or TAIL) for large lists; and N is the number of elements in the specified range.",
     syntax: "key start:integer stop:integer",
-    summary: "Reads the elements of a list between two places, both included.",
+    summary: "Returns the list elements between two indexes, inclusive.",
     run: engine.lrange,
   },
   {
@@ -138,7 +138,7 @@ export const lists = family("list", [
     since: "1.0.0",
     complexity: "O(N+M) where N is the length of the list and M is the number of elements removed.",
     syntax: "key count element",
-    summary: "Removes elements that equal a given one.",
+    summary: "Removes occurrences of an element from a list.",
     run: engine.lrem,
   },
   {
@@ -150,7 +150,7 @@ export const lists = family("list", [
     complexity:
       "O(N) where N is the length of the list. Setting either the first or the last element of the list is O(1).",
     syntax: "key index:integer element",
-    summary: "Replaces an element of a list.",
+    summary: "Replaces the list element at an index.",
     answersFirst: true,
     run: engine.lset,
   },
@@ -162,7 +162,7 @@ export const lists = family("list", [
     since: "1.0.0",
     complexity: "O(N) where N is the number of elements to be removed by the operation.",
     syntax: "key start:integer stop:integer",
-    summary: "Removes all elements of a list but those between two places.",
+    summary: "Trims a list to the elements between two indexes.",
     run: engine.ltrim,
   },
   {
@@ -174,7 +174,7 @@ export const lists = family("list", [
     complexity: "O(N) where N is the number of elements returned",
     syntax: "key [count ^6.2.0]",
     history: [["6.2.0", "Added the `count` argument."]],
-    summary: "Takes elements from the end of a list.",
+    summary: "Pops elements from the tail of a list.",
     answersFirst: true,
     run: engine.rpop,
   },
@@ -187,7 +187,7 @@ export const lists = family("list", [
     complexity: "O(1)",
     syntax: "source:key destination:key",
     deprecated: { since: "6.2.0", replacedBy: "`LMOVE` with the `RIGHT` and `LEFT` arguments" },
-    summary: "Takes the last element of a list and adds it to the front of another.",
+    summary: "Pops the tail element of a list and pushes it onto the head of another list.",
     run: engine.rpoplpush,
   },
   {
@@ -200,7 +200,7 @@ export const lists = family("list", [
       "O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.",
     syntax: "key element...",
     history: [["2.4.0", "Accepts multiple `element` arguments."]],
-    summary: "Adds elements to the end of a list; makes the key when there is none.",
+    summary: "Pushes elements onto the tail of a list, creating the list if needed.",
     answersFirst: true,
     run: engine.rpush,
   },
@@ -214,7 +214,7 @@ export const lists = family("list", [
       "O(1) for each element added, so O(N) to add N elements when the command is called with multiple arguments.",
     syntax: "key element...",
     history: [["4.0.0", "Accepts multiple `element` arguments."]],
-    summary: "Adds elements to the end of a list that is there.",
+    summary: "Pushes elements onto the tail of an existing list.",
     answersFirst: true,
     run: engine.rpushx,
   },
@@ -235,7 +235,7 @@ export const blockingLists = family("list", [
     since: "6.2.0",
     complexity: "O(1)",
     syntax: "source:key destination:key wherefrom(LEFT | RIGHT) whereto(LEFT | RIGHT) timeout:double",
-    summary: "Moves an element from one end of a list to an end of another, once there is one.",
+    summary: "Moves an element from one list to another, blocking while the source is empty.",
     run: blmove,
   },
   {
@@ -246,7 +246,7 @@ export const blockingLists = family("list", [
     since: "7.0.0",
     complexity: "O(N+M) where N is the number of provided keys and M is the number of elements returned.",
     syntax: "timeout:double numkeys key... where(LEFT | RIGHT) [COUNT count]",
-    summary: "Takes elements from one end of the first of several lists that is there, once one is.",
+    summary: "Pops elements from the first non-empty list of several, blocking while all are empty.",
     run: manyPopper(TYPE_LIST, ["LMPOP", engine.lmpop], ["LEFT", "RIGHT"]),
   },
   {
@@ -258,7 +258,7 @@ export const blockingLists = family("list", [
     complexity: "O(N) where N is the number of provided keys.",
     syntax: "key... timeout:double",
     history: [FRACTION],
-    summary: "Takes an element from the front of the first of several lists that is there, once one is.",
+    summary: "Pops the head element of the first non-empty list, blocking while all are empty.",
     run: blpop,
   },
   {
@@ -270,7 +270,7 @@ export const blockingLists = family("list", [
     complexity: "O(N) where N is the number of provided keys.",
     syntax: "key... timeout:double",
     history: [FRACTION],
-    summary: "Takes an element from the back of the first of several lists that is there, once one is.",
+    summary: "Pops the tail element of the first non-empty list, blocking while all are empty.",
     run: brpop,
   },
   {
@@ -283,7 +283,7 @@ export const blockingLists = family("list", [
     syntax: "source:key destination:key timeout:double",
     history: [FRACTION],
     deprecated: { since: "6.2.0", replacedBy: "`BLMOVE` with the `RIGHT` and `LEFT` arguments" },
-    summary: "Moves an element from the back of a list to the front of another, once there is one.",
+    summary: "Moves the tail element of a list to the head of another, blocking while the source is empty.",
     run: brpoplpush,
   },
 ]);

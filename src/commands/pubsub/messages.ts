@@ -104,11 +104,11 @@ export function numpat({ server: { pubsub } }: Context, _args: Args, reply: Repl
 
 export function help(_ctx: Context, _args: Args, reply: Reply): void {
   const lines = [
-    ["CHANNELS [<pattern>]", "Channels that have subscribers."],
-    ["NUMPAT", "How many patterns have subscribers."],
-    ["NUMSUB [<channel> [...]]", "How many subscribers channels have, those by pattern not counted."],
-    ["SHARDCHANNELS [<pattern>]", "Sharded channels that have subscribers."],
-    ["SHARDNUMSUB [<shardchannel> [...]]", "How many subscribers sharded channels have."],
+    ["CHANNELS [<pattern>]", "List the channels that have subscribers."],
+    ["NUMPAT", "Count the patterns that have subscribers."],
+    ["NUMSUB [<channel> [...]]", "Count the subscribers of each channel, excluding pattern subscribers."],
+    ["SHARDCHANNELS [<pattern>]", "List the shard channels that have subscribers."],
+    ["SHARDNUMSUB [<shardchannel> [...]]", "Count the subscribers of each shard channel."],
   ] as const;
   writeHelp("PUBSUB", lines, reply);
 }

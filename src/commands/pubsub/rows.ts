@@ -22,7 +22,7 @@ const pubsubRow: Command = {
   flags: [],
   since: "2.8.0",
   complexity: "Depends on subcommand.",
-  summary: "What is subscribed to.",
+  summary: "Groups the subcommands that inspect Pub/Sub subscriptions.",
   subcommands: [
     {
       ...asking,
@@ -32,7 +32,7 @@ const pubsubRow: Command = {
       complexity:
         "O(N) where N is the number of active channels, and assuming constant time pattern matching (relatively short channels and patterns)",
       syntax: "[pattern]",
-      summary: "Names channels that have subscribers.",
+      summary: "Lists the channels that have subscribers.",
       run: pubsub.channels,
     },
     {
@@ -42,7 +42,7 @@ const pubsubRow: Command = {
       since: "6.2.0",
       complexity: "O(1)",
       categories: ["-pubsub"],
-      summary: "Describes the forms of PUBSUB.",
+      summary: "Lists the subcommands of PUBSUB.",
       run: pubsub.help,
     },
     {
@@ -51,7 +51,7 @@ const pubsubRow: Command = {
       arity: 2,
       since: "2.8.0",
       complexity: "O(1)",
-      summary: "Counts patterns that have subscribers.",
+      summary: "Counts the patterns that have subscribers.",
       run: pubsub.numpat,
     },
     {
@@ -72,7 +72,7 @@ const pubsubRow: Command = {
       complexity:
         "O(N) where N is the number of active shard channels, and assuming constant time pattern matching (relatively short shard channels).",
       syntax: "[pattern]",
-      summary: "Names sharded channels that have subscribers.",
+      summary: "Lists the shard channels that have subscribers.",
       run: pubsub.shardChannels,
     },
     {
@@ -82,7 +82,7 @@ const pubsubRow: Command = {
       since: "7.0.0",
       complexity: "O(N) for the SHARDNUMSUB subcommand, where N is the number of requested shard channels",
       syntax: "[shardchannel...]",
-      summary: "Counts the subscribers of sharded channels.",
+      summary: "Counts the subscribers of shard channels.",
       run: pubsub.shardNumsub,
     },
   ],
@@ -97,7 +97,7 @@ export const pubsubFamily = family("pubsub", [
     since: "2.0.0",
     complexity: "O(N) where N is the number of patterns the client is already subscribed to.",
     syntax: "pattern(pattern)...",
-    summary: "Subscribes to all channels that fit patterns.",
+    summary: "Subscribes to all channels that match glob patterns.",
     run: pubsub.psubscribe,
   },
   {
@@ -121,7 +121,7 @@ export const pubsubFamily = family("pubsub", [
     complexity:
       "O(N+M) where N is the number of patterns the client is already subscribed and M is the number of total patterns subscribed in the system (by any client).",
     syntax: "[pattern...]",
-    summary: "Ends subscriptions to patterns, all of them when none is named.",
+    summary: "Unsubscribes from the given patterns, or from all patterns.",
     run: pubsub.punsubscribe,
   },
   {
@@ -131,7 +131,7 @@ export const pubsubFamily = family("pubsub", [
     since: "7.0.0",
     complexity: "O(N) where N is the number of clients subscribed to the receiving shard channel.",
     syntax: "shardchannel message",
-    summary: "Sends a message to the subscribers of a sharded channel.",
+    summary: "Sends a message to the subscribers of a shard channel.",
     run: pubsub.spublish,
   },
   {
@@ -142,7 +142,7 @@ export const pubsubFamily = family("pubsub", [
     since: "7.0.0",
     complexity: "O(N) where N is the number of shard channels to subscribe to.",
     syntax: "shardchannel...",
-    summary: "Subscribes to sharded channels.",
+    summary: "Subscribes to shard channels.",
     run: pubsub.ssubscribe,
   },
   {
@@ -164,7 +164,7 @@ export const pubsubFamily = family("pubsub", [
     since: "7.0.0",
     complexity: "O(N) where N is the number of clients already subscribed to a shard channel.",
     syntax: "[shardchannel...]",
-    summary: "Ends subscriptions to sharded channels, all of them when none is named.",
+    summary: "Unsubscribes from the given shard channels, or from all shard channels.",
     run: pubsub.sunsubscribe,
   },
   {
@@ -175,7 +175,7 @@ export const pubsubFamily = family("pubsub", [
     since: "2.0.0",
     complexity: "O(N) where N is the number of clients already subscribed to a channel.",
     syntax: "[channel...]",
-    summary: "Ends subscriptions to channels, all of them when none is named.",
+    summary: "Unsubscribes from the given channels, or from all channels.",
     run: pubsub.unsubscribe,
   },
 ]);

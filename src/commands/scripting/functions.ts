@@ -197,16 +197,16 @@ export function kill({ server }: Context, _args: Args, reply: Reply): void {
 export function help(_ctx: Context, _args: Args, reply: Reply): void {
   const lines = [
     ["DELETE <library-name>", "Delete a library with its functions."],
-    ["DUMP", "Give all libraries as bytes that RESTORE takes."],
+    ["DUMP", "Serialize all libraries in the format that FUNCTION RESTORE accepts."],
     ["FLUSH [ASYNC|SYNC]", "Delete all libraries."],
-    ["KILL", "End the function that is running, unless it has written something."],
+    ["KILL", "Stop the running function, unless it has written data."],
     ["LIST [LIBRARYNAME <pattern>] [WITHCODE]", "List libraries and their functions."],
-    ["LOAD [REPLACE] <code>", "Add a library, or put it in place of the one of its name."],
+    ["LOAD [REPLACE] <code>", "Load a library. REPLACE overwrites a library with the same name."],
     [
       "RESTORE <payload> [FLUSH|APPEND|REPLACE]",
-      "Add the libraries that DUMP gave. Those that are there go first, stay, or make room for others of their name.",
+      "Load the libraries from a DUMP payload. FLUSH deletes all libraries first, APPEND (default) fails on a name conflict, REPLACE overwrites.",
     ],
-    ["STATS", "Tell which function is running, and how many there are."],
+    ["STATS", "Show the running function and the number of libraries and functions."],
   ] as const;
   writeHelp("FUNCTION", lines, reply);
 }

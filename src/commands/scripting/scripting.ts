@@ -89,11 +89,11 @@ export function debug({ client }: Context, args: Args, reply: Reply): void {
 
 export function help(_ctx: Context, _args: Args, reply: Reply): void {
   const lines = [
-    ["DEBUG NO", "Run scripts without a debugger, as is always done: there is none."],
-    ["EXISTS <sha1> [<sha1> ...]", "Tell for each digest whether its script is known."],
-    ["FLUSH [ASYNC|SYNC]", "Forget all scripts."],
-    ["KILL", "End the script that is running, unless it has written something."],
-    ["LOAD <script>", "Compile a script and keep it, without running it."],
+    ["DEBUG NO", "Turn script debugging off. This is the only mode: slotmesh has no script debugger."],
+    ["EXISTS <sha1> [<sha1> ...]", "Check whether each digest is in the script cache."],
+    ["FLUSH [ASYNC|SYNC]", "Empty the script cache."],
+    ["KILL", "Stop the running script, unless it has written data."],
+    ["LOAD <script>", "Compile and cache a script without running it."],
   ] as const;
   writeHelp("SCRIPT", lines, reply);
 }

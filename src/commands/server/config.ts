@@ -52,10 +52,13 @@ export function resetStat(ctx: Context, _args: Args, reply: Reply): void {
 
 export function help(_ctx: Context, _args: Args, reply: Reply): void {
   const lines = [
-    ["GET <pattern> [<pattern> ...]", "Show the directives the patterns name and their values."],
-    ["SET <directive> <value> [<directive> <value> ...]", "Set all of these directives, or none."],
-    ["RESETSTAT", "Begin anew to count what INFO tells."],
-    ["REWRITE", "Write the present values to the configuration file."],
+    ["GET <pattern> [<pattern> ...]", "Show the directives that match the patterns, with their values."],
+    [
+      "SET <directive> <value> [<directive> <value> ...]",
+      "Set the directives atomically: if one value is rejected, none is changed.",
+    ],
+    ["RESETSTAT", "Reset the statistics that INFO reports."],
+    ["REWRITE", "Write the current settings to the configuration file."],
   ] as const;
   writeHelp("CONFIG", lines, reply);
 }

@@ -118,6 +118,6 @@ function describeTable({ tables, elements, buckets, longest, byLines }: TableSha
   );
   return (
     `hashtables: ${tables}\n number of elements: ${elements}\n number of buckets: ${buckets}\n` +
-    `${lines.join("")} elements of the fullest bucket: ${longest}\n`
+    `${lines.join("")} elements in the fullest bucket: ${longest}\n`
   );
 }

@@ -150,7 +150,7 @@ function matchAnything(ctx: Context, _args: Args, reply: Reply): void {
     );
     new Glob(pattern!).matches(text!);
   }
-  reply.simple("All patterns came to an end: test passed");
+  reply.simple("Every pattern match terminated: test passed");
 }
 
 /**
@@ -256,53 +256,59 @@ function pauseCron(ctx: Context, args: Args, reply: Reply): void {
 
 function help(reply: Reply): void {
   const lines = [
-    ["AOF-FLUSH-SLEEP <microseconds>", "Hold the server so long before each write to the append-only file."],
+    ["AOF-FLUSH-SLEEP <microseconds>", "Sleep for this long before each write to the append-only file."],
     ["ASSERT", "Crash the server, as PANIC does."],
-    ["CHANGE-REPL-ID", "Begin a new history: replicas that come back get a full copy."],
-    ["CLIENT-EVICTION", "Show how much clients take that maxmemory-clients may close."],
-    ["CLUSTERLINK KILL <to|from|all> <node>", "Close connections of the bus with a node; new ones are made."],
-    ["CONFIG-REWRITE-FORCE-ALL", "Rewrite the configuration file with every directive, defaults too."],
-    ["DIGEST", "Show 20 bytes, in hex, that tell what all keys hold."],
-    ["DIGEST-VALUE <key> [<key> ...]", "Show 20 bytes, in hex, that tell what each key holds."],
+    ["CHANGE-REPL-ID", "Change the replication ID, so that reconnecting replicas need a full sync."],
+    ["CLIENT-EVICTION", "Show the memory usage of the clients that maxmemory-clients may evict."],
+    [
+      "CLUSTERLINK KILL <to|from|all> <node>",
+      "Close the cluster bus links to or from a node. They reconnect automatically.",
+    ],
+    ["CONFIG-REWRITE-FORCE-ALL", "Rewrite the configuration file with every directive, including defaults."],
+    ["DIGEST", "Show a 20-byte hex digest of the whole dataset."],
+    ["DIGEST-VALUE <key> [<key> ...]", "Show a 20-byte hex digest of each key's value."],
     [
       "DROP-CLUSTER-PACKET-FILTER <type>",
-      "Lose messages of the cluster bus that are of this type, by its number; -1 = none.",
+      "Drop the cluster bus messages with this numeric type. Use -1 to stop dropping.",
     ],
     ["ERROR <text>", "Reply with this error."],
-    ["HTSTATS <database>", "Show what the hashtables of a database look like, one a slot."],
-    ["HTSTATS-KEY <key>", "The same of the hashtable that a key's value is."],
-    ["LISTPACK <key>", "Show the elements of a small hash or sorted set, and where each begins."],
-    ["LOADAOF", "Replace the data by what the append-only file holds."],
+    ["HTSTATS <database>", "Show statistics for a database's hash tables (one table per slot)."],
+    ["HTSTATS-KEY <key>", "Show statistics for the hash table that stores a key's value."],
+    ["LISTPACK <key>", "Show the elements of a listpack-encoded hash or sorted set, with their offsets."],
+    ["LOADAOF", "Replace the dataset with the contents of the append-only file."],
     ["LOG <text>", "Write a line to the log."],
-    ["OBJECT <key>", "Show how a key's value is kept."],
-    ["PANIC", "Crash the server: its engine comes to a place that cannot be reached."],
-    ["PAUSE-CRON <0|1>", "Whether the server leaves what it does by itself now and then."],
+    ["OBJECT <key>", "Show the encoding and other internal details of a key's value."],
+    ["PANIC", "Crash the server with an unreachable-code trap in the engine."],
+    ["PAUSE-CRON <0|1>", "Pause (1) or resume (0) the periodic background tasks."],
     [
       "POPULATE <count> [<prefix>] [<size>]",
-      "Make strings <prefix>:0, <prefix>:1 and so on, for this server alone; what is there stays.",
+      "Create string keys <prefix>:0, <prefix>:1 and so on. Existing keys are kept, and nothing is replicated.",
     ],
-    [`PROTOCOL <${SAMPLE_NAMES}>`, "Show a reply of this type."],
-    ["QUICKLIST <key>", "Show the nodes of a list."],
+    [`PROTOCOL <${SAMPLE_NAMES}>`, "Send a sample reply of this type."],
+    ["QUICKLIST <key>", "Show the quicklist nodes of a list."],
     [
       "QUICKLIST-PACKED-THRESHOLD <size>",
-      "From this size on elements that are pushed to a list get a node of their own; 0 = as usual.",
+      "Give pushed list elements of at least this size their own quicklist node. 0 restores the default.",
     ],
     [
       "RELOAD [NOSAVE] [NOFLUSH] [MERGE]",
-      "Save the data, delete them and load them again; or leave some of that out.",
+      "Save the dataset, flush it and load it again. NOSAVE and NOFLUSH skip a step; MERGE overwrites existing keys.",
     ],
-    ["REPLICATE <command> [<arg> ...]", "Have replicas run a command that is not run here."],
+    ["REPLICATE <command> [<arg> ...]", "Propagate a command to the replicas without executing it here."],
     [
       "REPLYBUFFER PEAK-RESET-TIME <NEVER|RESET|milliseconds>",
-      "How often the most that a client's replies took is measured anew.",
+      "Set how often each client's peak reply size (rbp) is reset.",
     ],
-    ["RESERVE <bytes>", "Take memory that is never used, which costs addresses alone."],
-    ["SDSLEN <key>", "Show the lengths of a string and its key, and the memory they take."],
-    ["SEGFAULT", "Crash the server: its engine reads memory that is not there."],
-    ["SET-ACTIVE-EXPIRE <0|1>", "Whether expired keys are looked for."],
-    ["SET-SKIP-CHECKSUM-VALIDATION <0|1>", "Whether RESTORE and files take data whose checksum is wrong."],
-    ["SLEEP <seconds>", "Hold the whole server; fractions are allowed."],
-    ["STRINGMATCH-TEST", "Try random glob patterns on random texts."],
+    ["RESERVE <bytes>", "Allocate memory without touching it, which consumes address space only."],
+    ["SDSLEN <key>", "Show the lengths and memory usage of a key and its string value."],
+    ["SEGFAULT", "Crash the server with an out-of-bounds memory access in the engine."],
+    ["SET-ACTIVE-EXPIRE <0|1>", "Enable (1) or disable (0) the background deletion of expired keys."],
+    [
+      "SET-SKIP-CHECKSUM-VALIDATION <0|1>",
+      "Skip (1) or perform (0) checksum validation of RDB files and RESTORE payloads.",
+    ],
+    ["SLEEP <seconds>", "Block the whole server for this long. Fractions are allowed."],
+    ["STRINGMATCH-TEST", "Match random glob patterns against random strings."],
   ] as const;
   writeHelp("DEBUG", lines, reply);
 }

@@ -19,22 +19,21 @@ const UNITS = [
 
 const NOTHING = {
   watched:
-    "Nothing is watched: CONFIG SET latency-monitor-threshold <milliseconds> says from when on a delay is noted.\n",
-  seen: "Nothing has kept clients waiting for as long as latency-monitor-threshold.\n",
+    "The latency monitor is disabled. Enable it with CONFIG SET latency-monitor-threshold <milliseconds>.\n",
+  seen: "No latency spike has reached latency-monitor-threshold.\n",
 } as const;
 
 const ADVICE: Readonly<Record<LatencyEvent, string>> = {
-  command:
-    "SLOWLOG GET shows which commands took long: they work on much data at once, or on one large value.",
+  command: "Use SLOWLOG GET to find the slow commands. They usually process many keys or one large value.",
   "fast-command":
-    "Such commands do little: the machine was busy with something else. Give it fewer processes, or more cores.",
+    "These commands are normally fast, so the machine was probably overloaded. Run fewer processes on it, or add CPU cores.",
   "expire-cycle":
-    "Many keys expire at about the same time: spread their times, or lower active-expire-effort.",
+    "Many keys expire at about the same time. Spread their expiry times, or lower active-expire-effort.",
   "eviction-cycle":
-    "Writes wait for room to be made: raise maxmemory, or lower maxmemory-eviction-tenacity and let memory exceed it.",
-  "aof-write": "The disk is slow to take what is written: let others use it less, or choose a faster one.",
+    "Writes are waiting for eviction. Raise maxmemory, or lower maxmemory-eviction-tenacity, which lets memory usage exceed the limit.",
+  "aof-write": "Writes to the append-only file are slow. Reduce other I/O on the disk, or use a faster disk.",
   "aof-fsync-always":
-    "Each reply to a write waits for the disk: a faster one helps, or appendfsync everysec.",
+    "With appendfsync always, every write waits for an fsync. Use a faster disk, or appendfsync everysec if losing the most recent writes in a crash is acceptable.",
 };
 
 export function histogram(ctx: Context, args: Args, reply: Reply): void {
@@ -128,11 +127,11 @@ function report(all: readonly LatencySeries[], nowSeconds: number): string {
     const deviation = average(samples.map(({ ms }) => Math.abs(ms - mean)));
     const everySeconds = Math.max(1, nowSeconds - samples[0]!.atSeconds) / samples.length;
     return (
-      `${i + 1}. ${event}: ${samples.length} latency spikes, one in ${everySeconds.toFixed(2)} s; ${Math.floor(mean)} ms on ` +
+      `${i + 1}. ${event}: ${samples.length} latency spikes, one every ${everySeconds.toFixed(2)} s; ${Math.floor(mean)} ms on ` +
       `average, mean deviation ${Math.floor(deviation)} ms, ${worstMs} ms at worst.\n   ${ADVICE[event]}`
     );
   });
-  return `Clients had to wait:\n\n${lines.join("\n")}\n`;
+  return `Latency spikes were recorded:\n\n${lines.join("\n")}\n`;
 }
 
 const average = (values: readonly number[]): number =>
@@ -140,12 +139,12 @@ const average = (values: readonly number[]): number =>
 
 export function help(_ctx: Context, _args: Args, reply: Reply): void {
   const lines = [
-    ["DOCTOR", "Say what is amiss with latency, if events are watched."],
-    ["GRAPH <event>", "Draw an event's samples."],
-    ["HISTOGRAM [COMMAND ...]", "Tell how many calls took up to how many microseconds."],
+    ["DOCTOR", "Analyze the recorded latency spikes and suggest remedies."],
+    ["GRAPH <event>", "Draw a text graph of an event's samples."],
+    ["HISTOGRAM [COMMAND ...]", "Show cumulative latency histograms of commands, in microseconds."],
     ["HISTORY <event>", "List an event's samples."],
     ["LATEST", "List the newest sample of every event."],
-    ["RESET [<event> ...]", "Forget samples of events."],
+    ["RESET [<event> ...]", "Delete the samples of the given events. Default: all events."],
   ] as const;
   writeHelp("LATENCY", lines, reply);
 }

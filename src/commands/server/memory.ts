@@ -119,14 +119,15 @@ export function doctor(ctx: Context, _args: Args, reply: Reply): void {
 function* ofEngine(facts: MemoryFacts): Iterable<string> {
   const { engineUsed, engineResident, engineReserved, machine, peak, resident, used } = facts;
   if (engineResident > 64 * MEGABYTE && engineResident > engineUsed * 1.5) {
-    yield `${megabytes(engineResident - engineUsed)} of the engine's memory hold nothing: keys were deleted. New ones use it ` +
-      "again, MEMORY PURGE gives it back, and with activedefrag it is given back by and by.";
+    yield `${megabytes(engineResident - engineUsed)} of the engine's memory is unused because keys were deleted. New keys will reuse ` +
+      "it. MEMORY PURGE returns it to the operating system, and activedefrag does so incrementally.";
   }
   if (used > 5 * MEGABYTE && peak > used * 1.5) {
-    yield `At its peak the server used ${megabytes(peak)}, now ${megabytes(used)}: it may need as much again.`;
+    yield `At its peak the server used ${megabytes(peak)}, now ${megabytes(used)}. Plan for usage to reach the peak again.`;
   }
-  if (resident > machine * 0.9) yield `The process holds ${megabytes(resident)}, nearly all the machine has.`;
-  if (engineReserved > 3.5 * 2 ** 30) yield "The keyspace nears 4 GiB, the most one node can hold.";
+  if (resident > machine * 0.9)
+    yield `The process uses ${megabytes(resident)}, more than 90% of the machine's memory.`;
+  if (engineReserved > 3.5 * 2 ** 30) yield "The keyspace is approaching the limit of 4 GiB per node.";
 }
 
 function* ofClients({ server: { admin } }: Context): Iterable<string> {
@@ -135,12 +136,12 @@ function* ofClients({ server: { admin } }: Context): Iterable<string> {
   const perClient = clientBuffers / Math.max(1, admin.clients.count - replicas);
   const perReplica = replicaBuffers / Math.max(1, replicas);
   if (perClient > MANY_PER_CLIENT) {
-    yield `Clients take ${megabytes(clientBuffers)}, for long requests, or for replies they do not read. CLIENT LIST tells which ` +
-      "(qbuf, omem); client-output-buffer-limit and maxmemory-clients set bounds.";
+    yield `Clients take ${megabytes(clientBuffers)}, because of large requests or unread replies. Check qbuf and omem in CLIENT LIST. ` +
+      "Use client-output-buffer-limit and maxmemory-clients to limit this memory.";
   }
   if (replicas > 0 && perReplica > MANY_PER_REPLICA) {
-    yield `${megabytes(replicaBuffers)} wait for replicas: one of them, or the way to it, is slow. INFO replication tells how far ` +
-      "each has come.";
+    yield `${megabytes(replicaBuffers)} of data is buffered for replicas, so a replica or its network link is slow. INFO replication shows the ` +
+      "offset of each replica.";
   }
 }
 
@@ -149,7 +150,7 @@ export function mallocStats(ctx: Context, _args: Args, reply: Reply): void {
   const { large, free, classes } = ctx.server.admin.heapShape();
   const lines = [
     `engine: ${engineUsed} bytes in use of ${engineReserved} bytes of linear memory, in pages of 64 KiB`,
-    `blocks with pages to themselves: ${large.blocks} in ${large.pages} pages`,
+    `large blocks with dedicated pages: ${large.blocks} in ${large.pages} pages`,
     `free pages: ${free.pages} in ${free.runs} runs`,
     "",
     "block size     pages      blocks  in use",
@@ -175,11 +176,14 @@ export function purge(ctx: Context, _args: Args, reply: Reply): void {
 
 export function help(_ctx: Context, _args: Args, reply: Reply): void {
   const lines = [
-    ["DOCTOR", "Say what is amiss with memory, if anything."],
-    ["MALLOC-STATS", "Show what the engine's allocator holds, size by size."],
-    ["PURGE", "Give memory that holds nothing back to the system."],
-    ["STATS", "Show where memory goes."],
-    ["USAGE <key> [SAMPLES <count>]", "Tell the bytes a key takes, all of its value counted."],
+    ["DOCTOR", "Report memory problems and suggest remedies."],
+    ["MALLOC-STATS", "Show the engine allocator's statistics by size class."],
+    ["PURGE", "Return unused memory to the operating system."],
+    ["STATS", "Show a breakdown of the server's memory usage."],
+    [
+      "USAGE <key> [SAMPLES <count>]",
+      "Estimate the bytes used by a key and its value. SAMPLES defaults to 5.",
+    ],
   ] as const;
   writeHelp("MEMORY", lines, reply);
 }

@@ -116,9 +116,9 @@ export function slowlogReset(ctx: Context, _args: Args, reply: Reply): void {
 
 export function slowlogHelp(_ctx: Context, _args: Args, reply: Reply): void {
   const lines = [
-    ["GET [<count>]", "Show the newest entries: 10, or so many; -1 means all."],
-    ["LEN", "Tell how many entries there are."],
-    ["RESET", "Forget them."],
+    ["GET [<count>]", "Show the <count> newest entries. Default: 10. Use -1 for all."],
+    ["LEN", "Count the entries in the slow log."],
+    ["RESET", "Delete all entries from the slow log."],
   ] as const;
   writeHelp("SLOWLOG", lines, reply);
 }

@@ -28,7 +28,7 @@ export const serverFamily = family("server", [
     flags: ["admin", "noscript", "no_async_loading"],
     since: "1.0.0",
     complexity: "O(1)",
-    summary: "Writes the append-only file anew, as short as it can be, while requests go on.",
+    summary: "Compacts the append-only file in the background.",
     run: bgrewriteaof,
   },
   {
@@ -39,7 +39,7 @@ export const serverFamily = family("server", [
     complexity: "O(1)",
     syntax: "[SCHEDULE ^3.2.2]",
     history: [["3.2.2", "Added the `SCHEDULE` option."]],
-    summary: "Writes the data to disk while requests go on.",
+    summary: "Saves an RDB snapshot in the background.",
     run: bgsave,
   },
   {
@@ -48,7 +48,7 @@ export const serverFamily = family("server", [
     flags: [],
     since: "2.0.0",
     complexity: "Depends on subcommand.",
-    summary: "Groups the commands about directives.",
+    summary: "Groups the subcommands that read and change the configuration.",
     subcommands: [
       {
         name: "get",
@@ -58,7 +58,7 @@ export const serverFamily = family("server", [
         complexity: "O(N) when N is the number of configuration parameters provided",
         syntax: "parameter(parameter)...",
         history: [["7.0.0", "Added the ability to pass multiple pattern parameters in one call"]],
-        summary: "Shows directives and their values.",
+        summary: "Returns the config directives that match patterns, with their values.",
         run: config.get,
       },
       {
@@ -67,7 +67,7 @@ export const serverFamily = family("server", [
         flags: ["loading", "stale"],
         since: "5.0.0",
         complexity: "O(1)",
-        summary: "Describes the subcommands.",
+        summary: "Lists the subcommands of CONFIG.",
         run: config.help,
       },
       {
@@ -76,7 +76,7 @@ export const serverFamily = family("server", [
         flags: ["admin", "noscript", "loading", "stale"],
         since: "2.0.0",
         complexity: "O(1)",
-        summary: "Begins anew to count what INFO tells.",
+        summary: "Resets the statistics that INFO reports.",
         run: config.resetStat,
       },
       {
@@ -85,7 +85,7 @@ export const serverFamily = family("server", [
         flags: ["admin", "noscript", "loading", "stale"],
         since: "2.8.0",
         complexity: "O(1)",
-        summary: "Writes the present values to the configuration file.",
+        summary: "Writes the current settings to the configuration file.",
         run: config.rewrite,
       },
       {
@@ -97,7 +97,7 @@ export const serverFamily = family("server", [
         syntax: "parameter_value(parameter value)...",
         tips: ["request_policy:all_nodes", "response_policy:all_succeeded"],
         history: [["7.0.0", "Added the ability to set multiple parameters in one call."]],
-        summary: "Sets directives, all or none.",
+        summary: "Sets one or more config directives atomically.",
         run: config.set,
       },
     ],
@@ -110,7 +110,7 @@ export const serverFamily = family("server", [
     complexity: "O(1)",
     tips: ["request_policy:all_shards", "response_policy:agg_sum"],
     categories: ["keyspace"],
-    summary: "Counts the keys of the database.",
+    summary: "Counts the keys in the selected database.",
     run: engine.dbsize,
   },
   {
@@ -120,7 +120,7 @@ export const serverFamily = family("server", [
     since: "1.0.0",
     complexity: "Depends on subcommand.",
     system: true,
-    summary: "Serves the testing of servers.",
+    summary: "Provides subcommands for testing and debugging the server.",
     run: debug,
   },
   {
@@ -136,7 +136,7 @@ export const serverFamily = family("server", [
       ["6.2.0", "Added the `SYNC` flushing mode modifier."],
     ],
     categories: ["keyspace", "dangerous"],
-    summary: "Drops all keys of all databases.",
+    summary: "Deletes all keys in all databases.",
     run: flushall,
   },
   {
@@ -152,7 +152,7 @@ export const serverFamily = family("server", [
       ["6.2.0", "Added the `SYNC` flushing mode modifier."],
     ],
     categories: ["keyspace", "dangerous"],
-    summary: "Drops all keys of the database.",
+    summary: "Deletes all keys in the selected database.",
     run: flushdb,
   },
   {
@@ -166,7 +166,7 @@ export const serverFamily = family("server", [
     tips: ["nondeterministic_output", "request_policy:all_shards", "response_policy:special"],
     history: [["7.0.0", "Added support for taking multiple section arguments."]],
     categories: ["dangerous"],
-    summary: "Tells what the server knows of itself.",
+    summary: "Returns the server's status and statistics by section.",
     run: info,
   },
   {
@@ -177,7 +177,7 @@ export const serverFamily = family("server", [
     complexity: "O(1)",
     tips: ["nondeterministic_output"],
     categories: ["admin", "dangerous"],
-    summary: "Tells when the data was last written to disk.",
+    summary: "Returns the Unix time of the last successful RDB save.",
     run: lastsave,
   },
   {
@@ -186,7 +186,7 @@ export const serverFamily = family("server", [
     flags: [],
     since: "2.8.13",
     complexity: "Depends on subcommand.",
-    summary: "Groups the commands about latency.",
+    summary: "Groups the subcommands that report latency.",
     subcommands: [
       {
         name: "doctor",
@@ -195,7 +195,7 @@ export const serverFamily = family("server", [
         since: "2.8.13",
         complexity: "O(1)",
         tips: ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special"],
-        summary: "Says what is amiss with latency.",
+        summary: "Analyzes the recorded latency spikes and suggests remedies.",
         run: latency.doctor,
       },
       {
@@ -206,7 +206,7 @@ export const serverFamily = family("server", [
         complexity: "O(1)",
         syntax: "event",
         tips: ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special"],
-        summary: "Draws an event's samples.",
+        summary: "Draws a text graph of a latency event's samples.",
         run: latency.graph,
       },
       {
@@ -215,7 +215,7 @@ export const serverFamily = family("server", [
         flags: ["loading", "stale"],
         since: "2.8.13",
         complexity: "O(1)",
-        summary: "Describes the subcommands.",
+        summary: "Lists the subcommands of LATENCY.",
         run: latency.help,
       },
       {
@@ -226,7 +226,7 @@ export const serverFamily = family("server", [
         complexity: "O(N) where N is the number of commands with latency information being retrieved.",
         syntax: "[command...]",
         tips: ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special"],
-        summary: "Tells how many calls took up to how long.",
+        summary: "Returns cumulative latency histograms of commands.",
         run: latency.histogram,
       },
       {
@@ -237,7 +237,7 @@ export const serverFamily = family("server", [
         complexity: "O(1)",
         syntax: "event",
         tips: ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special"],
-        summary: "Lists an event's samples.",
+        summary: "Lists the samples of a latency event.",
         run: latency.history,
       },
       {
@@ -247,7 +247,7 @@ export const serverFamily = family("server", [
         since: "2.8.13",
         complexity: "O(1)",
         tips: ["nondeterministic_output", "request_policy:all_nodes", "response_policy:special"],
-        summary: "Lists the newest sample of every event.",
+        summary: "Lists the newest sample of every latency event.",
         run: latency.latest,
       },
       {
@@ -258,7 +258,7 @@ export const serverFamily = family("server", [
         complexity: "O(1)",
         syntax: "[event...]",
         tips: ["request_policy:all_nodes", "response_policy:all_succeeded"],
-        summary: "Forgets samples of events.",
+        summary: "Deletes the samples of latency events.",
         run: latency.reset,
       },
     ],
@@ -269,7 +269,7 @@ export const serverFamily = family("server", [
     flags: ["readonly", "fast"],
     since: "5.0.0",
     syntax: "[VERSION version:integer]",
-    summary: "Draws a picture.",
+    summary: "Returns ASCII art and the slotmesh version.",
     run: lolwut,
   },
   {
@@ -278,7 +278,7 @@ export const serverFamily = family("server", [
     flags: [],
     since: "4.0.0",
     complexity: "Depends on subcommand.",
-    summary: "Groups the commands about memory.",
+    summary: "Groups the subcommands that report and release memory.",
     subcommands: [
       {
         name: "doctor",
@@ -287,7 +287,7 @@ export const serverFamily = family("server", [
         since: "4.0.0",
         complexity: "O(1)",
         tips: ["nondeterministic_output", "request_policy:all_shards", "response_policy:special"],
-        summary: "Says what is amiss with memory, if anything.",
+        summary: "Reports memory problems and suggests remedies.",
         run: memory.doctor,
       },
       {
@@ -296,7 +296,7 @@ export const serverFamily = family("server", [
         flags: ["loading", "stale"],
         since: "4.0.0",
         complexity: "O(1)",
-        summary: "Describes the subcommands.",
+        summary: "Lists the subcommands of MEMORY.",
         run: memory.help,
       },
       {
@@ -306,7 +306,7 @@ export const serverFamily = family("server", [
         since: "4.0.0",
         complexity: "Depends on how much memory is allocated, could be slow",
         tips: ["nondeterministic_output", "request_policy:all_shards", "response_policy:special"],
-        summary: "Shows what the allocator holds.",
+        summary: "Returns the allocator's statistics by size class.",
         run: memory.mallocStats,
       },
       {
@@ -316,7 +316,7 @@ export const serverFamily = family("server", [
         since: "4.0.0",
         complexity: "Depends on how much memory is allocated, could be slow",
         tips: ["request_policy:all_shards", "response_policy:all_succeeded"],
-        summary: "Gives unused memory back to the system.",
+        summary: "Returns unused memory to the operating system.",
         run: memory.purge,
       },
       {
@@ -326,7 +326,7 @@ export const serverFamily = family("server", [
         since: "4.0.0",
         complexity: "O(1)",
         tips: ["nondeterministic_output", "request_policy:all_shards", "response_policy:special"],
-        summary: "Shows where memory goes.",
+        summary: "Returns a breakdown of the server's memory usage.",
         run: memory.stats,
       },
       {
@@ -337,7 +337,7 @@ export const serverFamily = family("server", [
         since: "4.0.0",
         complexity: "O(N) where N is the number of samples.",
         syntax: "key [SAMPLES count]",
-        summary: "Tells the bytes a key takes.",
+        summary: "Estimates the bytes used by a key and its value.",
         run: memory.usage,
       },
     ],
@@ -347,7 +347,7 @@ export const serverFamily = family("server", [
     arity: 1,
     flags: ["admin", "noscript", "loading", "stale"],
     since: "1.0.0",
-    summary: "Shows every request the server gets.",
+    summary: "Streams every request that the server processes to this connection.",
     run: monitor,
   },
   {
@@ -356,7 +356,7 @@ export const serverFamily = family("server", [
     flags: ["admin", "noscript", "no_async_loading", "no_multi"],
     since: "1.0.0",
     complexity: "O(N) where N is the total number of keys in all databases",
-    summary: "Writes the data to disk while everything else waits.",
+    summary: "Saves an RDB snapshot, blocking the server until it is written.",
     run: save,
   },
   {
@@ -369,7 +369,7 @@ export const serverFamily = family("server", [
       "O(N) when saving, where N is the total number of keys in all databases when saving data, otherwise O(1)",
     syntax: "[nosave_save(NOSAVE | SAVE)] [NOW ^7.0.0] [FORCE ^7.0.0] [ABORT ^7.0.0]",
     history: [["7.0.0", "Added the `NOW`, `FORCE` and `ABORT` modifiers."]],
-    summary: "Ends the server.",
+    summary: "Shuts the server down, saving the dataset if configured or requested.",
     run: shutdown,
   },
   {
@@ -378,7 +378,7 @@ export const serverFamily = family("server", [
     flags: [],
     since: "2.2.12",
     complexity: "Depends on subcommand.",
-    summary: "Groups the commands about slow requests.",
+    summary: "Groups the subcommands that read and reset the slow log.",
     subcommands: [
       {
         name: "get",
@@ -389,7 +389,7 @@ export const serverFamily = family("server", [
         syntax: "[count]",
         tips: ["request_policy:all_nodes", "nondeterministic_output"],
         history: [["4.0.0", "Added client IP address, port and name to the reply."]],
-        summary: "Shows the newest slow requests.",
+        summary: "Returns the newest slow log entries.",
         run: slowlogGet,
       },
       {
@@ -398,7 +398,7 @@ export const serverFamily = family("server", [
         flags: ["loading", "stale"],
         since: "6.2.0",
         complexity: "O(1)",
-        summary: "Describes the subcommands.",
+        summary: "Lists the subcommands of SLOWLOG.",
         run: slowlogHelp,
       },
       {
@@ -408,7 +408,7 @@ export const serverFamily = family("server", [
         since: "2.2.12",
         complexity: "O(1)",
         tips: ["request_policy:all_nodes", "response_policy:agg_sum", "nondeterministic_output"],
-        summary: "Counts the slow requests that are kept.",
+        summary: "Counts the entries in the slow log.",
         run: slowlogLen,
       },
       {
@@ -418,7 +418,7 @@ export const serverFamily = family("server", [
         since: "2.2.12",
         complexity: "O(N) where N is the number of entries in the slowlog",
         tips: ["request_policy:all_nodes", "response_policy:all_succeeded"],
-        summary: "Forgets the slow requests.",
+        summary: "Deletes all entries from the slow log.",
         run: slowlogReset,
       },
     ],
@@ -430,7 +430,7 @@ export const serverFamily = family("server", [
     since: "2.6.0",
     complexity: "O(1)",
     tips: ["nondeterministic_output"],
-    summary: "Tells the server's time.",
+    summary: "Returns the server's Unix time as seconds and microseconds.",
     run: time,
   },
 ]);

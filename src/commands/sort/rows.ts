@@ -32,8 +32,7 @@ export const sorting = family("generic", [
     keys: [keyAt(1, "RO", "access"), PATTERNS, STORED],
     findKeys: sortedKeyAndStore,
     since: "1.0.0",
-    summary:
-      "Puts the elements of a list, set or sorted set in order; replies them, or stores them as a list.",
+    summary: "Returns the elements of a list, set or sorted set in sorted order, or stores them as a list.",
     syntax: `${SYNTAX} [STORE destination:key]`,
     run: (ctx, args, reply) => sort(ctx, args, reply, true),
   },
@@ -44,7 +43,7 @@ export const sorting = family("generic", [
     keys: [keyAt(1, "RO", "access"), PATTERNS],
     findKeys: sortedKey,
     since: "7.0.0",
-    summary: "Replies the elements of a list, set or sorted set in order.",
+    summary: "Returns the elements of a list, set or sorted set in sorted order.",
     syntax: SYNTAX,
     run: (ctx, args, reply) => sort(ctx, args, reply, false),
   },

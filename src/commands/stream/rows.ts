@@ -13,20 +13,20 @@ const RANGES = ["6.2.0", "Added exclusive ranges."] as const;
 const MINID = ["6.2.0", "Added the `MINID` trimming strategy and the `LIMIT` option."] as const;
 
 const infoLines: readonly HelpLine[] = [
-  ["CONSUMERS <key> <group>", "The consumers of a group and how much is pending for each."],
-  ["GROUPS <key>", "The consumer groups of a stream and how far each has read."],
-  ["STREAM <key> [FULL [COUNT <count>]]", "How long a stream is, its last ID, its first and its last entry."],
+  ["CONSUMERS <key> <group>", "List the consumers of a group with their numbers of pending entries."],
+  ["GROUPS <key>", "List the consumer groups of a stream with their read positions."],
+  ["STREAM <key> [FULL [COUNT <count>]]", "Show a stream's length, last ID, and first and last entries."],
 ];
 
 const groupLines: readonly HelpLine[] = [
   [
     "CREATE <key> <group> <id|$> [MKSTREAM] [ENTRIESREAD <count>]",
-    "Make a group that reads on behind an ID.",
+    "Create a consumer group that reads the entries after an ID.",
   ],
   ["CREATECONSUMER <key> <group> <consumer>", "Add a consumer to a group."],
-  ["DELCONSUMER <key> <group> <consumer>", "Remove a consumer and what is pending for it."],
-  ["DESTROY <key> <group>", "Remove a group."],
-  ["SETID <key> <group> <id|$> [ENTRIESREAD <count>]", "Have a group read on behind another ID."],
+  ["DELCONSUMER <key> <group> <consumer>", "Remove a consumer and its pending entries."],
+  ["DESTROY <key> <group>", "Delete a consumer group."],
+  ["SETID <key> <group> <id|$> [ENTRIESREAD <count>]", "Set a group's last delivered ID."],
 ];
 
 const groupHelp = (_ctx: Context, _args: Args, reply: Reply): void => writeHelp("XGROUP", groupLines, reply);
@@ -42,7 +42,7 @@ export const streams = family("stream", [
     since: "5.0.0",
     complexity: "O(1) for each message ID processed.",
     syntax: "key group id...",
-    summary: "Says that a consumer group is done with entries it was given.",
+    summary: "Acknowledges entries, removing them from a consumer group's pending list.",
     run: engine.xack,
   },
   {
@@ -62,7 +62,7 @@ export const streams = family("stream", [
       ["6.2.0", "Added the `NOMKSTREAM` option, `MINID` trimming strategy and the `LIMIT` option."],
       ["7.0.0", "Added support for the `<ms>-*` explicit ID form."],
     ],
-    summary: "Adds an entry to the end of a stream; makes the key when there is none.",
+    summary: "Appends an entry to a stream, creating the stream if needed.",
     answersFirst: true,
     run: engine.xadd,
   },
@@ -81,7 +81,7 @@ export const streams = family("stream", [
         "Added an element to the reply array, containing deleted entries the command cleared from the PEL",
       ],
     ],
-    summary: "Gives a consumer what has been pending for others for long, some entries at a time.",
+    summary: "Scans for idle pending entries and transfers them to a consumer.",
     run: engine.xautoclaim,
   },
   {
@@ -94,7 +94,7 @@ export const streams = family("stream", [
     syntax:
       "key group consumer min-idle-time id... [IDLE ms:integer] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]",
     tips: ["nondeterministic_output"],
-    summary: "Gives a consumer entries that are pending for others.",
+    summary: "Transfers the given pending entries to a consumer.",
     run: engine.xclaim,
   },
   {
@@ -105,7 +105,7 @@ export const streams = family("stream", [
     since: "5.0.0",
     complexity: "O(1) for each single item to delete in the stream, regardless of the stream size.",
     syntax: "key id...",
-    summary: "Takes entries out of a stream.",
+    summary: "Deletes entries from a stream.",
     run: engine.xdel,
   },
   {
@@ -114,7 +114,7 @@ export const streams = family("stream", [
     flags: [],
     since: "5.0.0",
     complexity: "Depends on subcommand.",
-    summary: "Makes and changes consumer groups.",
+    summary: "Groups the subcommands that manage consumer groups.",
     subcommands: [
       {
         name: "create",
@@ -125,7 +125,7 @@ export const streams = family("stream", [
         complexity: "O(1)",
         syntax: 'key groupname id(id | new_id="$") [MKSTREAM] [ENTRIESREAD entries_read:integer]',
         history: [["7.0.0", "Added the `entries_read` named argument."]],
-        summary: "Makes a consumer group that reads a stream from an ID on.",
+        summary: "Creates a consumer group that reads the entries after an ID.",
         answersFirst: true,
         run: engine.xgroupcreate,
       },
@@ -148,7 +148,7 @@ export const streams = family("stream", [
         since: "5.0.0",
         complexity: "O(1)",
         syntax: "key groupname consumername",
-        summary: "Removes a consumer from a group, with all that is pending for it.",
+        summary: "Removes a consumer and its pending entries from a group.",
         run: engine.xgroupdelconsumer,
       },
       {
@@ -159,7 +159,7 @@ export const streams = family("stream", [
         since: "5.0.0",
         complexity: "O(N) where N is the number of entries in the group's pending entries list (PEL).",
         syntax: "key groupname",
-        summary: "Removes a consumer group.",
+        summary: "Deletes a consumer group.",
         answersFirst: true,
         run: engine.xgroupdestroy,
       },
@@ -169,7 +169,7 @@ export const streams = family("stream", [
         flags: ["loading", "stale"],
         since: "5.0.0",
         complexity: "O(1)",
-        summary: "Lists the subcommands.",
+        summary: "Lists the subcommands of XGROUP.",
         run: groupHelp,
       },
       {
@@ -181,7 +181,7 @@ export const streams = family("stream", [
         complexity: "O(1)",
         syntax: 'key groupname id(id | new_id="$") [ENTRIESREAD entries_read:integer]',
         history: [["7.0.0", "Added the optional `entries_read` argument."]],
-        summary: "Sets the ID that a group reads on behind.",
+        summary: "Sets a consumer group's last delivered ID.",
         answersFirst: true,
         run: engine.xgroupsetid,
       },
@@ -193,7 +193,7 @@ export const streams = family("stream", [
     flags: [],
     since: "5.0.0",
     complexity: "Depends on subcommand.",
-    summary: "Tells what streams are made of.",
+    summary: "Groups the subcommands that inspect streams.",
     subcommands: [
       {
         name: "consumers",
@@ -225,7 +225,7 @@ export const streams = family("stream", [
         flags: ["loading", "stale"],
         since: "5.0.0",
         complexity: "O(1)",
-        summary: "Lists the subcommands.",
+        summary: "Lists the subcommands of XINFO.",
         run: infoHelp,
       },
       {
@@ -243,7 +243,7 @@ export const streams = family("stream", [
             "Added the `max-deleted-entry-id`, `entries-added`, `recorded-first-entry-id`, `entries-read` and `lag` fields",
           ],
         ],
-        summary: "Tells what a stream is made of.",
+        summary: "Returns a stream's length, IDs and other metadata.",
         run: engine.xinfostream,
       },
     ],
@@ -256,7 +256,7 @@ export const streams = family("stream", [
     since: "5.0.0",
     complexity: "O(1)",
     syntax: "key",
-    summary: "Tells how many entries a stream has.",
+    summary: "Counts the entries in a stream.",
     run: engine.xlen,
   },
   {
@@ -270,7 +270,7 @@ export const streams = family("stream", [
     syntax: "key group [filters([IDLE min-idle-time:integer ^6.2.0] start end count [consumer])]",
     tips: ["nondeterministic_output"],
     history: [["6.2.0", "Added the `IDLE` option and exclusive range intervals."]],
-    summary: "Tells what a consumer group was given and is not done with.",
+    summary: "Returns the entries that were delivered to a consumer group but not acknowledged.",
     run: engine.xpending,
   },
   {
@@ -283,7 +283,7 @@ export const streams = family("stream", [
       "O(N) with N being the number of elements being returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).",
     syntax: "key start end [COUNT count]",
     history: [RANGES],
-    summary: "Reads the entries of a stream between two IDs, the oldest first.",
+    summary: "Returns the stream entries between two IDs, oldest first.",
     run: engine.xrange,
   },
   {
@@ -296,7 +296,8 @@ export const streams = family("stream", [
     complexity:
       "For each stream mentioned: O(N) with N being the number of elements being returned, it means that XREAD-ing with a fixed COUNT is O(1). Note that when the BLOCK option is used, XADD will pay O(M) time in order to serve the M clients blocked on the stream getting new data.",
     syntax: "[COUNT count] [BLOCK milliseconds] STREAMS streams(key... id...)",
-    summary: "Reads the entries of several streams that come behind an ID, once there are any.",
+    summary:
+      "Returns the entries after given IDs from one or more streams, optionally blocking until there are any.",
     run: engine.xread,
     waits: xread,
   },
@@ -311,7 +312,8 @@ export const streams = family("stream", [
       "For each stream mentioned: O(M) with M being the number of elements returned. If M is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1). On the other side when XREADGROUP blocks, XADD will pay the O(N) time in order to serve the N clients blocked on the stream getting new data.",
     syntax:
       "GROUP group_consumer(group consumer) [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS streams(key... id...)",
-    summary: "Gives a consumer entries that nobody else of its group was given, once there are any.",
+    summary:
+      "Reads new or pending entries as a member of a consumer group, optionally blocking until there are any.",
     run: engine.xreadgroup,
     waits: xreadgroup,
   },
@@ -325,7 +327,7 @@ export const streams = family("stream", [
       "O(N) with N being the number of elements returned. If N is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1).",
     syntax: "key end start [COUNT count]",
     history: [RANGES],
-    summary: "Reads the entries of a stream between two IDs, the newest first.",
+    summary: "Returns the stream entries between two IDs, newest first.",
     run: engine.xrevrange,
   },
   {
@@ -338,7 +340,7 @@ export const streams = family("stream", [
     syntax:
       "key last-id [ENTRIESADDED entries_added:integer ^7.0.0] [MAXDELETEDID max_deleted_entry_id ^7.0.0]",
     history: [["7.0.0", "Added the `entries_added` and `max_deleted_entry_id` arguments."]],
-    summary: "Sets the ID that new entries of a stream come behind.",
+    summary: "Sets a stream's last generated ID.",
     answersFirst: true,
     run: engine.xsetid,
   },
@@ -354,7 +356,7 @@ export const streams = family("stream", [
       'key trim(strategy(MAXLEN | MINID ^6.2.0) [operator(equal="=" | approximately="~")] threshold [LIMIT count ^6.2.0])',
     tips: ["nondeterministic_output"],
     history: [MINID],
-    summary: "Takes the oldest entries out of a stream, down to a length or an ID.",
+    summary: "Deletes the oldest entries of a stream, down to a maximum length or a minimum ID.",
     run: engine.xtrim,
   },
 ]);

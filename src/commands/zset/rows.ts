@@ -20,7 +20,7 @@ export const sortedSets = family("sorted-set", [
       ["3.0.2", "Added the `XX`, `NX`, `CH` and `INCR` options."],
       ["6.2.0", "Added the `GT` and `LT` options."],
     ],
-    summary: "Sets the scores of members, new or there already; on conditions if asked.",
+    summary: "Adds members to a sorted set or updates their scores, optionally with conditions.",
     answersFirst: true,
     run: engine.zadd,
   },
@@ -32,7 +32,7 @@ export const sortedSets = family("sorted-set", [
     since: "1.2.0",
     complexity: "O(1)",
     syntax: "key",
-    summary: "Tells how many members a sorted set has.",
+    summary: "Counts the members of a sorted set.",
     run: engine.zcard,
   },
   {
@@ -43,7 +43,7 @@ export const sortedSets = family("sorted-set", [
     since: "2.0.0",
     complexity: "O(log(N)) with N being the number of elements in the sorted set.",
     syntax: "key min:double max:double",
-    summary: "Counts the members whose scores lie in a range.",
+    summary: "Counts the members in a score range.",
     run: engine.zcount,
   },
   {
@@ -55,7 +55,7 @@ export const sortedSets = family("sorted-set", [
     complexity:
       "O(L + (N-K)log(N)) worst case where L is the total number of elements in all the sets, N is the size of the first set, and K is the size of the result set.",
     syntax: "numkeys key... [WITHSCORES]",
-    summary: "Reads the members of the first sorted set that are in none of the others.",
+    summary: "Returns the members of the first sorted set that are in none of the others.",
     run: engine.zdiff,
   },
   {
@@ -78,7 +78,7 @@ export const sortedSets = family("sorted-set", [
     since: "1.2.0",
     complexity: "O(log(N)) where N is the number of elements in the sorted set.",
     syntax: "key increment:integer member",
-    summary: "Adds to the score of a member; an absent one counts as 0.",
+    summary: "Adds a number to a member's score, treating a missing member as 0.",
     answersFirst: true,
     run: engine.zincrby,
   },
@@ -91,7 +91,7 @@ export const sortedSets = family("sorted-set", [
     complexity:
       "O(N*K)+O(M*log(M)) worst case with N being the smallest input sorted set, K being the number of input sorted sets and M being the number of elements in the resulting sorted set.",
     syntax: "numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX)] [WITHSCORES]",
-    summary: "Reads the members that all sorted sets have, with their scores put together.",
+    summary: "Returns the intersection of sorted sets, with aggregated scores.",
     run: engine.zinter,
   },
   {
@@ -103,7 +103,7 @@ export const sortedSets = family("sorted-set", [
     complexity:
       "O(N*K) worst case with N being the smallest input sorted set, K being the number of input sorted sets.",
     syntax: "numkeys key... [LIMIT limit:integer]",
-    summary: "Counts the members that all sorted sets have.",
+    summary: "Counts the members in the intersection of sorted sets.",
     run: engine.zintercard,
   },
   {
@@ -116,7 +116,7 @@ export const sortedSets = family("sorted-set", [
       "O(N*K)+O(M*log(M)) worst case with N being the smallest input sorted set, K being the number of input sorted sets and M being the number of elements in the resulting sorted set.",
     syntax:
       "destination:key numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX)]",
-    summary: "Stores the members that all sorted sets have, with their scores put together.",
+    summary: "Stores the intersection of sorted sets, with aggregated scores.",
     run: engine.zinterstore,
   },
   {
@@ -127,7 +127,7 @@ export const sortedSets = family("sorted-set", [
     since: "2.8.9",
     complexity: "O(log(N)) with N being the number of elements in the sorted set.",
     syntax: "key min max",
-    summary: "Counts the members that lie in a range of members, all scores being the same.",
+    summary: "Counts the members in a lexicographic range.",
     run: engine.zlexcount,
   },
   {
@@ -139,7 +139,7 @@ export const sortedSets = family("sorted-set", [
     complexity:
       "O(K) + O(M*log(N)) where K is the number of provided keys, N being the number of elements in the sorted set, and M being the number of elements popped.",
     syntax: "numkeys key... where(MIN | MAX) [COUNT count]",
-    summary: "Takes the lowest or the highest members out of the first sorted set that is there.",
+    summary: "Pops the lowest- or highest-scoring members of the first non-empty sorted set.",
     run: engine.zmpop,
   },
   {
@@ -150,7 +150,7 @@ export const sortedSets = family("sorted-set", [
     since: "6.2.0",
     complexity: "O(N) where N is the number of members being requested.",
     syntax: "key member...",
-    summary: "Reads the scores of several members.",
+    summary: "Returns the scores of several members.",
     run: engine.zmscore,
   },
   {
@@ -162,7 +162,7 @@ export const sortedSets = family("sorted-set", [
     complexity:
       "O(log(N)*M) with N being the number of elements in the sorted set, and M being the number of elements popped.",
     syntax: "key [count]",
-    summary: "Takes out the members with the highest scores.",
+    summary: "Removes and returns the members with the highest scores.",
     run: engine.zpopmax,
   },
   {
@@ -174,7 +174,7 @@ export const sortedSets = family("sorted-set", [
     complexity:
       "O(log(N)*M) with N being the number of elements in the sorted set, and M being the number of elements popped.",
     syntax: "key [count]",
-    summary: "Takes out the members with the lowest scores.",
+    summary: "Removes and returns the members with the lowest scores.",
     run: engine.zpopmin,
   },
   {
@@ -186,7 +186,7 @@ export const sortedSets = family("sorted-set", [
     complexity: "O(N) where N is the number of elements returned",
     syntax: "key [options(count [WITHSCORES])]",
     tips: ["nondeterministic_output"],
-    summary: "Reads members drawn by chance.",
+    summary: "Returns random members of a sorted set.",
     run: engine.zrandmember,
   },
   {
@@ -200,7 +200,7 @@ export const sortedSets = family("sorted-set", [
     syntax:
       "key start stop [sortby(BYSCORE | BYLEX) ^6.2.0] [REV ^6.2.0] [LIMIT offset_count(offset count) ^6.2.0] [WITHSCORES]",
     history: [["6.2.0", "Added the `REV`, `BYSCORE`, `BYLEX` and `LIMIT` options."]],
-    summary: "Reads a range of members, given by rank, score or member, in either direction.",
+    summary: "Returns the members in a rank, score or lexicographic range, in either direction.",
     run: engine.zrange,
   },
   {
@@ -213,7 +213,7 @@ export const sortedSets = family("sorted-set", [
       "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).",
     syntax: "key min max [LIMIT offset_count(offset count)]",
     deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` with the `BYLEX` argument" },
-    summary: "Reads the members in a range of members, all scores being the same.",
+    summary: "Returns the members in a lexicographic range.",
     run: engine.zrangebylex,
   },
   {
@@ -227,7 +227,7 @@ export const sortedSets = family("sorted-set", [
     syntax: "key min:double max:double [WITHSCORES ^2.0.0] [LIMIT offset_count(offset count)]",
     history: [["2.0.0", "Added the `WITHSCORES` modifier."]],
     deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` with the `BYSCORE` argument" },
-    summary: "Reads the members whose scores lie in a range.",
+    summary: "Returns the members in a score range.",
     run: engine.zrangebyscore,
   },
   {
@@ -239,7 +239,7 @@ export const sortedSets = family("sorted-set", [
     complexity:
       "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements stored into the destination key.",
     syntax: "dst:key src:key min max [sortby(BYSCORE | BYLEX)] [REV] [LIMIT offset_count(offset count)]",
-    summary: "Stores a range of members under another key.",
+    summary: "Stores a range of a sorted set under another key.",
     run: engine.zrangestore,
   },
   {
@@ -250,7 +250,7 @@ export const sortedSets = family("sorted-set", [
     since: "2.0.0",
     complexity: "O(log(N))",
     syntax: "key member",
-    summary: "Tells how many members come before a member.",
+    summary: "Returns a member's rank, counted from the lowest score.",
     run: engine.zrank,
   },
   {
@@ -263,7 +263,7 @@ export const sortedSets = family("sorted-set", [
       "O(M*log(N)) with N being the number of elements in the sorted set and M the number of elements to be removed.",
     syntax: "key member...",
     history: [["2.4.0", "Accepts multiple elements."]],
-    summary: "Takes members out of a sorted set; the key goes with its last one.",
+    summary: "Removes members from a sorted set, and deletes the key if the set becomes empty.",
     run: engine.zrem,
   },
   {
@@ -275,7 +275,7 @@ export const sortedSets = family("sorted-set", [
     complexity:
       "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements removed by the operation.",
     syntax: "key min max",
-    summary: "Takes out the members in a range of members, all scores being the same.",
+    summary: "Removes the members in a lexicographic range.",
     run: engine.zremrangebylex,
   },
   {
@@ -287,7 +287,7 @@ export const sortedSets = family("sorted-set", [
     complexity:
       "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements removed by the operation.",
     syntax: "key start:integer stop:integer",
-    summary: "Takes out the members in a range of ranks.",
+    summary: "Removes the members in a rank range.",
     run: engine.zremrangebyrank,
   },
   {
@@ -299,7 +299,7 @@ export const sortedSets = family("sorted-set", [
     complexity:
       "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements removed by the operation.",
     syntax: "key min:double max:double",
-    summary: "Takes out the members whose scores lie in a range.",
+    summary: "Removes the members in a score range.",
     run: engine.zremrangebyscore,
   },
   {
@@ -312,7 +312,7 @@ export const sortedSets = family("sorted-set", [
       "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements returned.",
     syntax: "key start:integer stop:integer [WITHSCORES]",
     deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` with the `REV` argument" },
-    summary: "Reads a range of members by rank, the highest first.",
+    summary: "Returns the members in a rank range, highest score first.",
     run: engine.zrevrange,
   },
   {
@@ -325,7 +325,7 @@ export const sortedSets = family("sorted-set", [
       "O(log(N)+M) with N being the number of elements in the sorted set and M the number of elements being returned. If M is constant (e.g. always asking for the first 10 elements with LIMIT), you can consider it O(log(N)).",
     syntax: "key max min [LIMIT offset_count(offset count)]",
     deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` with the `REV` and `BYLEX` arguments" },
-    summary: "Reads the members in a range of members, the last first.",
+    summary: "Returns the members in a lexicographic range, in descending order.",
     run: engine.zrevrangebylex,
   },
   {
@@ -339,7 +339,7 @@ export const sortedSets = family("sorted-set", [
     syntax: "key max:double min:double [WITHSCORES] [LIMIT offset_count(offset count)]",
     history: [["2.1.6", "`min` and `max` can be exclusive."]],
     deprecated: { since: "6.2.0", replacedBy: "`ZRANGE` with the `REV` and `BYSCORE` arguments" },
-    summary: "Reads the members whose scores lie in a range, the highest first.",
+    summary: "Returns the members in a score range, highest score first.",
     run: engine.zrevrangebyscore,
   },
   {
@@ -350,7 +350,7 @@ export const sortedSets = family("sorted-set", [
     since: "2.0.0",
     complexity: "O(log(N))",
     syntax: "key member",
-    summary: "Tells how many members come behind a member.",
+    summary: "Returns a member's rank, counted from the highest score.",
     run: engine.zrevrank,
   },
   {
@@ -363,7 +363,7 @@ export const sortedSets = family("sorted-set", [
       "O(1) for every call. O(N) for a complete iteration, including enough command calls for the cursor to return back to 0. N is the number of elements inside the collection..",
     syntax: "key cursor [MATCH pattern] [COUNT count]",
     tips: ["nondeterministic_output"],
-    summary: "Walks over the members of a sorted set in small steps.",
+    summary: "Iterates over the members and scores of a sorted set with a cursor.",
     run: engine.zscan,
   },
   {
@@ -374,7 +374,7 @@ export const sortedSets = family("sorted-set", [
     since: "1.2.0",
     complexity: "O(1)",
     syntax: "key member",
-    summary: "Reads the score of a member.",
+    summary: "Returns a member's score.",
     run: engine.zscore,
   },
   {
@@ -386,7 +386,7 @@ export const sortedSets = family("sorted-set", [
     complexity:
       "O(N)+O(M*log(M)) with N being the sum of the sizes of the input sorted sets, and M being the number of elements in the resulting sorted set.",
     syntax: "numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX)] [WITHSCORES]",
-    summary: "Reads the members any of the sorted sets has, with their scores put together.",
+    summary: "Returns the union of sorted sets, with aggregated scores.",
     run: engine.zunion,
   },
   {
@@ -399,7 +399,7 @@ export const sortedSets = family("sorted-set", [
       "O(N)+O(M log(M)) with N being the sum of the sizes of the input sorted sets, and M being the number of elements in the resulting sorted set.",
     syntax:
       "destination:key numkeys key... [WEIGHTS weight:integer...] [AGGREGATE aggregate(SUM | MIN | MAX)]",
-    summary: "Stores the members any of the sorted sets has, with their scores put together.",
+    summary: "Stores the union of sorted sets, with aggregated scores.",
     run: engine.zunionstore,
   },
 ]);
@@ -425,7 +425,7 @@ export const blockingSortedSets = family("sorted-set", [
       "O(K) + O(M*log(N)) where K is the number of provided keys, N being the number of elements in the sorted set, and M being the number of elements popped.",
     syntax: "timeout:double numkeys key... where(MIN | MAX) [COUNT count]",
     summary:
-      "Takes the lowest or highest members of the first of several sorted sets that is there, once one is.",
+      "Pops the lowest- or highest-scoring members of the first non-empty sorted set, blocking while all are empty.",
     run: manyPopper(TYPE_ZSET, ["ZMPOP", engine.zmpop], ["MIN", "MAX"]),
   },
   {
@@ -437,7 +437,8 @@ export const blockingSortedSets = family("sorted-set", [
     complexity: "O(log(N)) with N being the number of elements in the sorted set.",
     syntax: "key... timeout:double",
     history: [FRACTION],
-    summary: "Takes the highest member of the first of several sorted sets that is there, once one is.",
+    summary:
+      "Pops the highest-scoring member of the first non-empty sorted set, blocking while all are empty.",
     run: bzpopmax,
   },
   {
@@ -449,7 +450,8 @@ export const blockingSortedSets = family("sorted-set", [
     complexity: "O(log(N)) with N being the number of elements in the sorted set.",
     syntax: "key... timeout:double",
     history: [FRACTION],
-    summary: "Takes the lowest member of the first of several sorted sets that is there, once one is.",
+    summary:
+      "Pops the lowest-scoring member of the first non-empty sorted set, blocking while all are empty.",
     run: bzpopmin,
   },
 ]);
