@@ -1,5 +1,6 @@
-// Slots, epochs and roles as others claim them. The rule that settles everything: of two claims to a slot, the one
-// with the greater configEpoch holds; and no two masters keep the same configEpoch.
+// Applies the slots, epochs and roles that other nodes claim in heartbeats and UPDATE messages. Two rules
+// resolve conflicts: the claim with the greater configEpoch wins a slot, and no two masters keep the same
+// configEpoch.
 import {
   FLAG_NOADDR,
   FLAG_NOFAILOVER,
@@ -34,7 +35,7 @@ import {
 import type { ClusterState, Link } from "./state.ts";
 import type { Turn } from "./turn.ts";
 
-/** Any packet of a known node: the epoch it knows, and its offset. */
+/** Applies the currentEpoch and replication offset from any packet of a known node. */
 export function hearHeader(turn: Turn, sender: ClusterNode, header: Header): void {
   const { state } = turn;
   if (header.currentEpoch > state.currentEpoch) {
@@ -45,14 +46,15 @@ export function hearHeader(turn: Turn, sender: ClusterNode, header: Header): voi
   sender.replicationOffsetAtMs = turn.nowMs;
 }
 
-/** What a heartbeat says of its sender: flags, role, slots. */
+/** Applies the flags, role and slots that a heartbeat reports for its sender. */
 export function hearClaims(turn: Turn, sender: ClusterNode, header: Header): void {
   const { state } = turn;
   dropFlags(sender, FLAG_NOFAILOVER);
   addFlags(sender, header.flags & FLAG_NOFAILOVER);
   if (state.isLoading) return;
-  // Its epoch is learned with what it claims under it: else slots it had before would win against their new owner. A replica
-  // speaks with its master's epoch; only a master's is its own.
+  // Update the configEpoch only together with the slots. Otherwise the sender's former slots would win
+  // against their new owner. A replica's header carries its master's configEpoch, so only a master's is
+  // recorded.
   if (header.master === null && header.configEpoch > sender.configEpoch) {
     sender.configEpoch = header.configEpoch;
     turn.saveSoon();
@@ -72,7 +74,10 @@ export function hearClaims(turn: Turn, sender: ClusterNode, header: Header): voi
   settleCollision(turn, sender, header.configEpoch);
 }
 
-/** Whether a node has just these slots. Its next heartbeat says so with the same bitmap, mostly, so that one is kept. */
+/**
+ * Returns true if the node owns exactly the claimed slots. If so, adopts the bitmap: the next heartbeat
+ * usually carries the same object, which makes the comparison free.
+ */
 function hasSlots(node: ClusterNode, claimed: SlotBitmap): boolean {
   if (node.slots === claimed) return true;
   if (!bitmapsEqual(node.slots, claimed)) return false;
@@ -96,9 +101,9 @@ function hearRole(turn: Turn, sender: ClusterNode, header: Header): void {
 }
 
 /**
- * Takes over a master's claim to slots where it beats what we know.
- * @param claimed all slots it says it owns
- * @param isHeir it was a replica of ours so far, or of our master
+ * Applies a master's claim to each slot for which it beats the known owner.
+ * @param claimed all slots that the claimant reports as its own
+ * @param isPromotedReplica true if the claimant was a replica in this node's shard until now
  */
 export function takeClaim(
   turn: Turn,
@@ -134,15 +139,15 @@ export function takeClaim(
     if (isImported || holdsStray(turn, slot, owner)) openImport(turn, slot, claimant.id);
     changed = true;
   });
-  // What it has and does not claim. A packet overtaken by a newer one says nothing of the present.
+  // Mark the slots that the claimant owns but no longer claims. Ignore packets with an outdated configEpoch.
   if (configEpoch >= claimant.configEpoch)
     forEachSlotBeyond(claimant.slots, claimed, (slot) => {
       if (!slots.isDisowned(slot)) turn.saveSoon();
       slots.disown(slot);
     });
   if (changed) {
-    // Others' slots can be learned again after a crash; that ours are lost must not be forgotten. Of those that were being handed
-    // over it is on disk that they may be.
+    // Other shards' slots can be learned again after a crash, but the loss of this shard's slots must be
+    // saved first. Slots lost in an atomic migration are already saved as `leaving`.
     if (lost.length > handedOver.length) turn.saveBriefly();
     else turn.saveSoon();
     turn.noteTopology();
@@ -163,24 +168,28 @@ export function takeClaim(
 /** Slots that one claim took from this node, or from its master. */
 interface Loss {
   readonly claimant: ClusterNode;
-  /** The claimant was a replica in this shard. */
+  /** True if the claimant was a replica in this shard. */
   readonly isHeir: boolean;
-  /** The claimant claims no other slots. */
+  /** True if the claimant claims no other slots. */
   readonly isWholeClaim: boolean;
-  /** The shard's master has no slots left. */
+  /** True if the shard's master has no slots left. */
   readonly isLast: boolean;
   readonly lost: readonly number[];
-  /** The lost slots that were migrated atomically, and the others that contain keys here. */
+  /** The lost slots that were migrated atomically, and the other lost slots that contain keys here. */
   readonly handedOver: readonly number[];
   readonly withKeys: readonly number[];
 }
 
-/** Decides what becomes of the keys in lost slots, and which master this node replicates after the last slot. */
+/**
+ * Decides what happens to the keys in lost slots, and which master this node replicates once the last slot is
+ * lost.
+ */
 function settleLoss(turn: Turn, loss: Loss): void {
   const { state } = turn;
   const { myself } = state;
   const { claimant, isHeir, isWholeClaim, isLast, lost, handedOver, withKeys } = loss;
-  // What an heir takes it has newer copies of. One that was given more meanwhile, unheard of, stays a master.
+  // A promoted replica has newer data for the slots it takes. Do not demote this master yet: it may have been
+  // assigned other slots that the replica never learned about.
   const isReplaced = isHeir || (isLast && isWholeClaim);
   if (isHeir && isMaster(myself)) noteReplaced(turn);
   const wasAway = isMaster(myself) ? !state.current : !state.replication.masterLinkUp;
@@ -204,14 +213,15 @@ function settleLoss(turn: Turn, loss: Loss): void {
   markDeparted(turn, lost);
   if (isMaster(myself) && handedOver.length > 0) {
     turn.do({ type: "disownSlotKeys", slots: handedOver });
-    turn.do({ type: "deleteSlotKeys", slots: handedOver }); // the claimant has all of them
+    turn.do({ type: "deleteSlotKeys", slots: handedOver }); // the claimant has all of their keys
   }
 }
 
 /**
- * A slot being imported is settled by SETSLOT NODE alone, and only its source may be replaced meanwhile: by a replica that
- * took it over, which claims all the source had, or by any claimant once the source let go of it. redis-server 7.0
- * takes no claim at all, and so finds the slot without a living owner, and the cluster down, until it is fixed.
+ * Returns true if a claim may change the owner of a slot that this node is importing. Only SETSLOT NODE ends
+ * an import, but the source may be replaced: by its promoted replica, which claims all of the source's slots,
+ * or by any claimant once the source has stopped claiming the slot. redis-server 7.0 ignores all such claims,
+ * so it reports the cluster as down until an operator fixes the slot.
  */
 function replacesSource({ state }: Turn, slot: number, claimed: SlotBitmap): boolean {
   const owner = state.slots.owner(slot);
@@ -219,22 +229,26 @@ function replacesSource({ state }: Turn, slot: number, claimed: SlotBitmap): boo
   return owner.id === state.slots.importing.get(slot) && isSubset(owner.slots, claimed);
 }
 
-/** Keys are here of a slot that was nobody's: they stay in sight, as they do at a restart. */
+/**
+ * Returns true if this master has keys in a slot that had no owner. The caller sets the slot to importing, as
+ * at a restart, so that the keys can be found.
+ */
 function holdsStray({ state, keyspace }: Turn, slot: number, owner: ClusterNode | undefined): boolean {
   if (owner !== undefined || state.slots.unverified.has(slot)) return false;
   return isMaster(state.myself) && !state.solo && keyspace.countKeysInSlot(slot) > 0;
 }
 
-/** Whether keys are here that a replica, which holds its master's alone, would lose. */
+/** Returns true if an importing slot contains keys. This node would lose them by becoming a replica. */
 export function holdsImported({ state, keyspace }: Turn): boolean {
   for (const slot of state.slots.importing.keys()) if (keyspace.countKeysInSlot(slot) > 0) return true;
   return false;
 }
 
 /**
- * Slots that went to another and hold keys here. A node that is up to date may have the only copy: a move was closed
- * before its last key had left, or two moves met. Its keys stay, in slots that are open as importing, where redis-server
- * deletes them. One that was away is the one whose keys are out of date: they are deleted, after a moment.
+ * Handles the keys in slots lost to another node. An up-to-date node may have the only copy, because a
+ * migration was closed before its last key moved or two migrations overlapped. It keeps the keys and sets the
+ * slots to importing (redis-server deletes them). A node that was offline or cut off has outdated keys, and
+ * deletes them after a short delay.
  */
 function settleLost(
   turn: Turn,
@@ -243,7 +257,8 @@ function settleLost(
   kept: ReadonlySet<number>,
 ): void {
   for (const slot of kept) openImport(turn, slot, claimant.id);
-  // A replica that is promoted keeps the keys only after a heartbeat without the slot (see stale-keys.ts).
+  // Notify the replicas now. A promoted replica keeps the keys only if it has received a heartbeat without
+  // the slot (see stale-keys.ts).
   if (kept.size > 0) broadcastPong(turn, turn.state.replicasOf(turn.state.myself));
   if (withKeys.length > 0) turn.do({ type: "disownSlotKeys", slots: withKeys });
   noteLost(
@@ -252,7 +267,10 @@ function settleLost(
   );
 }
 
-/** A sender that claims a slot with an epoch that lost is told of one owner that won. */
+/**
+ * If the sender claims a slot with an outdated configEpoch, sends it an UPDATE about the owner of the first
+ * such slot.
+ */
 function correct(turn: Turn, sender: ClusterNode, header: Header): void {
   const { state } = turn;
   if (sender.link === undefined || !sender.linkUp) return;
@@ -272,7 +290,7 @@ function sendUpdate(turn: Turn, link: number, owner: ClusterNode): void {
   turn.send(link, { type: "update", node: id, configEpoch, slots: turn.state.slots.claimedBy(owner) });
 }
 
-/** Somebody tells us of an owner we are not up to date with. */
+/** Handles an UPDATE message, which carries a node's newer configEpoch and slots. */
 export function hearUpdate(turn: Turn, body: Extract<BusMessage["body"], { type: "update" }>): void {
   const { state } = turn;
   if (state.isLoading) return;
@@ -288,14 +306,15 @@ export function hearUpdate(turn: Turn, body: Extract<BusMessage["body"], { type:
 }
 
 /**
- * Two masters with one configEpoch: the one with the smaller id moves to a fresh epoch. No vote is needed, for
- * neither claims what the other has; and both orders of the same meeting come to the same end.
+ * Resolves a configEpoch collision between two masters: the master with the smaller id takes a new epoch. No
+ * vote is needed, because neither claims the other's slots. The result is the same whichever master detects
+ * the collision first.
  */
 function settleCollision(turn: Turn, sender: ClusterNode, senderEpoch: number): void {
   const { state } = turn;
   const { myself } = state;
   if (!isMaster(myself) || senderEpoch !== myself.configEpoch || sender.id <= myself.id) return;
-  // Settled at a later heartbeat, then.
+  // In these cases a later heartbeat resolves the collision.
   if (mayBeReplaced(state)) return;
   if (state.saveFault !== undefined || !hasNextEpoch(state.currentEpoch)) return;
   turn.promise();
@@ -308,14 +327,21 @@ function settleCollision(turn: Turn, sender: ClusterNode, senderEpoch: number): 
   );
 }
 
-/** True for a master that was away and has not heard from the cluster yet. A new epoch would outrank a replica that was promoted meanwhile. */
+/**
+ * Returns true for a master that was offline or cut off and is not up to date yet. A new epoch would outrank
+ * a replica that was promoted meanwhile.
+ */
 export function mayBeReplaced(state: Readonly<ClusterState>): boolean {
   return (
     !state.current && state.myself.slotCount > 0 && state.peers().some((node) => state.isOfOurShard(node))
   );
 }
 
-/** A PING that says another address than we have for the node: it moved. A link that leads both ways is still good. */
+/**
+ * Updates a node's address if its packet shows a different one, and reconnects unless the packet arrived on
+ * the link used to send to it.
+ * @returns true if the address changed
+ */
 export function updateAddress(turn: Turn, sender: ClusterNode, link: Link, header: Header): boolean {
   const address = senderAddress(link, header);
   if (sender.ip === address.ip && sender.port === address.port && sender.busPort === address.busPort)

@@ -1,12 +1,13 @@
-// The time the machine lives by. It follows the clock it is given, but never runs backwards, and a long gap between
-// two steps (a set clock, a stopped process) does not count: what was not awaited cannot have been late.
+// The monotonic clock of the cluster state machine. It follows the wall clock but never runs backwards, and
+// it skips long gaps between two steps (a clock adjustment or a stalled process). A peer must not time out
+// during a period in which this node was not reading its replies.
 
 /**
- * Steps come at least every 100 ms. A gap of more than half the node timeout is not lived through, within these limits:
- * others would be taken for silent who have answered long ago.
+ * Steps occur at least every 100 ms. A gap longer than half the node timeout, clamped to these bounds, is
+ * skipped.
  */
 const [SHORT_GAP_MS, LONG_GAP_MS] = [200, 2000];
-/** What such a gap counts for. */
+/** How far the clock advances for a skipped gap. */
 const GAP_COUNTS_MS = 100;
 
 export class SteadyClock {
@@ -18,7 +19,7 @@ export class SteadyClock {
     this.#lastMs = nowMs;
   }
 
-  /** The machine's time for a moment of the outer clock; moves this clock forward. */
+  /** Advances the clock to the given wall-clock time and returns the steady time. */
   advance(outerMs: number, nodeTimeoutMs: number): number {
     const gapMs = outerMs + this.#shiftMs - this.#lastMs;
     const isTooLong = gapMs > Math.min(LONG_GAP_MS, Math.max(SHORT_GAP_MS, nodeTimeoutMs / 2));
@@ -29,17 +30,17 @@ export class SteadyClock {
     return this.#lastMs;
   }
 
-  /** How long the last step was not awaited for, when that was too long to be lived through; otherwise 0. */
+  /** Length of the gap that the last `advance` skipped; 0 = none. */
   get sleptMs(): number {
     return this.#sleptMs;
   }
 
-  /** A moment of the outer clock in the machine's time. */
+  /** Converts wall-clock time to steady time. */
   inner(outerMs: number): number {
     return outerMs + this.#shiftMs;
   }
 
-  /** A moment of the machine's time in the outer clock's. */
+  /** Converts steady time to wall-clock time. */
   outer(innerMs: number): number {
     return innerMs - this.#shiftMs;
   }

@@ -1,24 +1,25 @@
-// Checks packets of the bus before any rule sees them. Whatever comes past here may be kept, and so must be something nodes.conf can hold
-// and a reader of it understands: a packet that says anything else is refused, and its link closed.
+// Validates cluster bus packets before the state machine handles them. Values from a packet may be saved to
+// nodes.conf, so they must be safe to write there and to parse again. An invalid packet is rejected and its
+// link is closed.
 import type { BusMessage } from "./bus/message.ts";
 import type { ClusterState } from "./state.ts";
 
 /**
- * An epoch rises by one with a failover or a collision. One that is so far beyond ours was not come by that way: taking
- * it over would use up the numbers there are.
+ * Maximum distance by which a received epoch may exceed currentEpoch. A failover or collision adds only 1, so
+ * a larger jump is invalid, and accepting it could exhaust the range of epochs.
  */
 export const EPOCH_LEAP = 2 ** 32;
-/** The last one a number holds exactly; no node moves beyond it. */
+/** The largest epoch that a JavaScript number represents exactly. No node goes beyond it. */
 const LAST_EPOCH = Number.MAX_SAFE_INTEGER;
 
-/** Whether a node can still move to an epoch beyond this one. */
+/** Returns true if the epoch can still be incremented. */
 export const hasNextEpoch = (epoch: number): boolean => epoch < LAST_EPOCH;
 
-/** The greatest epoch that is believed when another node names it. */
+/** Returns the greatest epoch that is accepted from another node. */
 export const highestBelieved = ({ currentEpoch }: Readonly<ClusterState>): number =>
   Math.min(currentEpoch + EPOCH_LEAP, LAST_EPOCH);
 
-/** Why a packet is not believed, if it is not. */
+/** Returns the reason to reject a packet, or undefined if it is valid. */
 export function packetFlaw(state: Readonly<ClusterState>, { header, body }: BusMessage): string | undefined {
   const highest = highestBelieved(state);
   const epochs = [header.currentEpoch, header.configEpoch, body.type === "update" ? body.configEpoch : 0];
@@ -31,14 +32,17 @@ export function packetFlaw(state: Readonly<ClusterState>, { header, body }: BusM
   return undefined;
 }
 
-/** Characters of IPv4 and IPv6 addresses and of host names. Whatever else there is means something in nodes.conf. */
+/**
+ * Characters allowed in IPv4 addresses, IPv6 addresses and hostnames. Other characters may be syntax in
+ * nodes.conf.
+ */
 const ADDRESS = /^[0-9A-Za-z.:%_-]*$/;
-/** The bus has room for so many characters of an address. */
+/** Maximum length of an address in a bus packet. */
 export const ADDRESS_LENGTH = 45;
 const HOSTNAME = /^[0-9A-Za-z._-]{0,255}$/;
 
 export const hasAddressCharacters = (text: string): boolean => ADDRESS.test(text);
 
-/** Whether nodes.conf, and the bus, can hold this text where an address or a host name stands. */
+/** Returns true if the text is safe to use as an address in nodes.conf and in bus packets. */
 export const isAddress = (text: string): boolean => text.length <= ADDRESS_LENGTH && ADDRESS.test(text);
 const isHostname = (text: string): boolean => HOSTNAME.test(text);

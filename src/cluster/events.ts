@@ -1,58 +1,68 @@
-// What the machine is told, and what it wants done.
+// The inputs (events) and outputs (effects) of the cluster state machine. machine.ts describes when to send
+// and execute them.
 import type { Mark } from "./bus/interest.ts";
 import type { BusMessage, LinkId, NodeId } from "./bus/message.ts";
 import type { ClusterOptions } from "./options.ts";
 import type { ReplicationFacts } from "./state.ts";
 
 export type ClusterEvent =
-  /** Every 100 ms. */
+  /** Sent every 100 ms. */
   | {
       readonly type: "tick";
-      /** How it stands now, as in `replication`. */ readonly facts?: ReplicationFacts;
+      /** Current replication status. */ readonly facts?: ReplicationFacts;
     }
-  /** The link a `connect` effect asked for is up. */
+  /** The link requested by a `connect` effect is up. */
   | { readonly type: "linked"; readonly link: LinkId; readonly localIp: string; readonly remoteIp: string }
-  /** A peer connected to our bus port; the shell draws the id, below zero, never twice. */
+  /** A peer connected to the bus port. The server assigns a negative link id that is never reused. */
   | { readonly type: "accepted"; readonly link: LinkId; readonly localIp: string; readonly remoteIp: string }
   /**
-   * A link is gone, or could not be made; not sent for links the machine disconnected itself.
-   * `isRefused`: the other machine said that nobody listens there.
+   * A link closed or failed to connect. Not sent for links that the state machine disconnected itself.
+   * `isRefused` is true if the peer's host refused the connection.
    */
   | { readonly type: "unlinked"; readonly link: LinkId; readonly isRefused?: boolean }
-  /** Bytes came in that complete no message yet: long publications must not look like silence. */
+  /**
+   * Bytes arrived but completed no message. This keeps a large Pub/Sub message from being mistaken for
+   * silence.
+   */
   | { readonly type: "heard"; readonly link: LinkId }
   | { readonly type: "received"; readonly link: LinkId; readonly message: BusMessage }
-  /** What came in on this link is no message, or not signed as it should be; answered by a `disconnect`. */
+  /**
+   * The link received a malformed message or an invalid signature. The state machine responds with
+   * `disconnect`.
+   */
   | { readonly type: "malformed"; readonly link: LinkId; readonly reason: string }
   | { readonly type: "configured"; readonly options: ClusterOptions }
   /**
-   * nodes.conf could not be saved. `ofStep`: it was the `persist` with `sync` of the last step, of whose effects none
-   * was carried out; what this event leads to takes their place.
+   * nodes.conf could not be saved. `ofStep` is true if the save was the last step's synchronous `persist`.
+   * None of that step's effects were executed, and the effects of this event replace them.
    */
   | { readonly type: "saveFailed"; readonly reason: string; readonly ofStep: boolean }
-  /** nodes.conf was saved, after it could not be. */
+  /** nodes.conf was saved after an earlier failure. */
   | { readonly type: "saved" }
-  /** A client has subscribed to something that nobody here was subscribed to. */
+  /** A channel or pattern got its first local subscriber. */
   | { readonly type: "subscribed"; readonly mark: Mark }
-  /** How replication stands; sent when it changes, at most every 100 ms for the offset alone. */
+  /** The replication status changed. Changes to the offset alone are sent at most every 100 ms. */
   | { readonly type: "replication"; readonly facts: ReplicationFacts }
   /** The replication stream has imported keys into these slots; `facts` include those keys. */
   | { readonly type: "imported"; readonly slots: readonly number[]; readonly facts: ReplicationFacts }
-  /** The data set takes a while to load. Until `loaded` the node answers its peers and begins nothing that needs data. */
+  /**
+   * The data set is loading. Until `loaded`, the node replies to peers but starts nothing that needs the
+   * data.
+   */
   | { readonly type: "loading" }
-  /** The data set was loaded from disk: slots that hold keys are settled against the slot table. */
+  /** The data set was loaded from disk. Slots that contain keys are then checked against the slot table. */
   | { readonly type: "loaded" };
 
 export type LogLevel = "debug" | "verbose" | "notice" | "warning";
 
 export type ClusterEffect =
   /**
-   * Write nodes.conf. With `sync` it must be saved before any later effect is carried out (see `saveFailed`): on disk, or
-   * with `brief` where it outlives this process, for the disk to have it within a second or so. Without `sync` the shell
-   * may put several off until its next tick.
+   * Write nodes.conf. With `sync`, the file must be on disk before any later effect runs (see `saveFailed`).
+   * With `brief` as well, it only has to survive a process crash, and must reach the disk within about a
+   * second. Without `sync`, the server may defer the write to its next tick.
    */
   | { readonly type: "persist"; readonly sync: boolean; readonly brief?: true }
-  /** Messages to a link that is gone meanwhile are dropped. */
+  /** Send a message. It is dropped if the link has closed. */
   | { readonly type: "send"; readonly link: LinkId; readonly message: BusMessage }
   | {
       readonly type: "connect";
@@ -61,39 +71,48 @@ export type ClusterEffect =
       readonly ip: string;
       readonly port: number;
     }
-  /** `isReplaced`: what was sent on it is to arrive; what comes on it is not needed. */
+  /** Close a link. With `isReplaced`, deliver the data already sent first. Incoming data may be discarded. */
   | { readonly type: "disconnect"; readonly link: LinkId; readonly isReplaced?: true }
-  /** Follow this master, dropping whatever was followed before. */
+  /** Replicate from this master instead of the previous one. */
   | {
       readonly type: "replicateFrom";
       readonly node: NodeId;
       readonly ip: string;
       readonly port: number;
-      /** Our data is an earlier state of this master's; otherwise nobody may take it for a copy until there is one. */
+      /**
+       * True if the local data is an earlier state of this master's data. If false, it must not count as a
+       * copy until a full sync completes.
+       */
       readonly sharesHistory: boolean;
     }
-  /** Stop following; the data stays. */
+  /** Stop replicating and keep the data. */
   | { readonly type: "promote" }
   | { readonly type: "emptyKeyspace" }
   | { readonly type: "deleteSlotKeys"; readonly slots: readonly number[] }
-  /** The keys stay, and are another node's to serve: what clients have cached of them is not kept up to date here. */
+  /**
+   * Another node now serves these slots. Their keys stay for now, but client-side caches of them are no
+   * longer kept up to date here.
+   */
   | { readonly type: "disownSlotKeys"; readonly slots: readonly number[] }
-  /** Hold writes of clients, and the replication PINGs, until this moment or a `resumeWrites`. */
+  /** Pause client writes and replication PINGs until `untilMs` or a `resumeWrites`. */
   | { readonly type: "pauseWrites"; readonly untilMs: number }
   | { readonly type: "resumeWrites" }
-  /** Replica: acknowledge nothing to the master, or again; tell `replication` at once. */
+  /**
+   * Replica: stop or resume sending acknowledgements to the master, then send a `replication` event
+   * immediately.
+   */
   | { readonly type: "withholdAcks"; readonly on: boolean }
-  /** A publication from another node, for our own subscribers. */
+  /** Deliver a Pub/Sub message from another node to local subscribers. */
   | {
       readonly type: "deliver";
       readonly shard: boolean;
       readonly channel: Uint8Array;
       readonly payload: Uint8Array;
     }
-  /** `knownSubscription` has moved: clients whose subscriptions these are may be told that they have them. */
+  /** `knownSubscription` advanced. Subscriptions up to that number can be confirmed to their clients. */
   | { readonly type: "subscriptionsKnown" }
   | { readonly type: "log"; readonly level: LogLevel; readonly text: string }
-  /** A move of whole slots that waited for an epoch can have it. */
+  /** An epoch that an atomic slot migration was waiting for has been granted. */
   | { readonly type: "epochReserved" }
-  /** `serveHere` or an answer of `route` changed: blocked clients are to be looked at again. */
+  /** `serveHere` or the result of `route` changed. Blocked clients must be checked again. */
   | { readonly type: "routesChanged" };

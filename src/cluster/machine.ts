@@ -1,27 +1,35 @@
-// The cluster machine: events in, effects out. It holds all rules of gossip, failure detection and failover, and no
-// socket, clock or disk.
+// The cluster state machine: events go in, effects come out. It implements gossip, failure detection and
+// failover, and uses no socket, clock or disk.
 //
-// How a shell drives it
-// - Make it from what nodes.conf says (`parseNodesConf`; no nodes = a new node) and call `start` once; then `step` a
-//   `tick` every 100 ms, and every other event as it happens. `nowMs` is unix milliseconds.
-// - Carry the effects out in their order, all of them, before the next event goes in. A `persist` with `sync` is on
-//   disk (temporary file, fsync, rename; the text is `formatNodesConf(machine.state)`) before a later effect starts. It
-//   is always the first effect of its step. With `brief` it is enough that it outlives the process. Should it fail, drop
-//   the effects of the step and step `saveFailed` at once; a request whose step it was is answered by `unsaved`. A
-//   `persist` without `sync` may be put off to the next tick; should it fail then, step `saveFailed` too. After a failure
-//   try again by and by, and step `saved` when it succeeds.
-// - Links: `connect` names the id of a link to be made to ip:port (the bus port). When it is up, tell `linked`; when it
-//   fails or ends, `unlinked`, once. Connections accepted on the bus port get ids of the shell's, below zero, never
-//   used twice: tell `accepted` before anything received on them, and `unlinked` when they end. After `disconnect` the
-//   id is dead: close the socket, forget what it still held, and tell nothing of it any more.
-// - Bytes: one LinkCodec a link; each message it gives is a `received`, in order; a `malformed` it reports goes in as that
-//   event after them. When a chunk completed no message, tell `heard`. It also turns what `send` holds into bytes.
-// - Requests of operators go through `ask`, which answers at once; its effects are carried out before the client sees
-//   the answer. What CLUSTER only reads is in requests/replies.ts and nodes-conf.ts; routing reads `serveHere`, then `route`.
-// - Replication: `replicateFrom` and `promote` say whom to follow. Tell `replication` whenever the link to the master
-//   comes up or goes down, before each tick for the offset, and at once when writes are held after `pauseWrites` (with
-//   the final offset and `writesPaused`) and, on a replica with a manual failover under way, when the offset moves.
-// - Tell `loaded` once the data set is in memory; `loading` before `start` when the node is up earlier than that.
+// Contract for the server that drives it:
+// - Startup: create it from nodes.conf (`parseNodesConf`; no nodes = a new node) and call `start` once. Then
+//   call `step` with a `tick` every 100 ms, and with every other event as it happens. `nowMs` is Unix time in
+//   milliseconds.
+// - Loading: send `loaded` once the data set is in memory. If the node starts before that, send `loading`
+//   before `start`.
+// - Effects: execute all effects of a step, in order, before the next event.
+// - Saving: `persist` writes `formatNodesConf(machine.state)` and is always the first effect of its step.
+//   With `sync`, the file must be on disk (temporary file, fsync, rename) before the next effect runs. With
+//   `brief` as well, it only has to survive a process crash. Without `sync`, the save may be deferred to the
+//   next tick.
+// - Failed saves: send `saveFailed` immediately. If the `persist` had `sync`, discard the step's other
+//   effects, and reply to its request with `saveFailedError`. Retry periodically, and send `saved` on
+//   success.
+// - Outbound links: `connect` gives a link id and the peer's bus address. Send `linked` when the link is up,
+//   and `unlinked` once when it fails or closes.
+// - Inbound links: give each accepted connection a negative id that is never reused. Send `accepted` before
+//   any of its data, and `unlinked` when it closes.
+// - After `disconnect`, close the socket, discard its buffered data and send no more events for that id.
+// - Messages: use one LinkCodec per link to encode `send` effects and to decode input. Send each decoded
+//   message as `received`, in order, and then any decoding error as `malformed`. Send `partialData` if a
+//   chunk completed no message.
+// - Requests: commands that change the cluster go through `ask`, which returns the reply immediately. Execute
+//   its effects before the client sees the reply. Read-only CLUSTER subcommands are in requests/replies.ts
+//   and nodes-conf.ts. Routing reads `serveHere`, then calls `route`.
+// - Replication: `replicateFrom` and `promote` set this node's role. Send `replication` when the link to the
+//   master goes up or down, and before each tick to update the offset. Also send it as soon as writes are
+//   paused after `pauseWrites` (with the final offset and `writesPaused`), and whenever a replica's offset
+//   changes during a manual failover.
 import { answerRequest } from "./requests/answers.ts";
 import { SteadyClock } from "./clock.ts";
 import { packetFlaw } from "./door.ts";
@@ -60,11 +68,11 @@ import { tick } from "./tick.ts";
 import { Turn, UNASKED_PER_TICK } from "./turn.ts";
 
 export interface ClusterMachine {
-  /** What replies and routing read. */
+  /** The current state, read by CLUSTER replies and by routing. */
   readonly state: Readonly<ClusterState>;
-  /** For each slot: 1 = any request for it is run here, 0 = ask `route`. Always this same array. */
+  /** One entry per slot: 1 = serve any request locally, 0 = call `route`. The array is updated in place. */
   readonly serveHere: Uint8Array;
-  /** Before all else: links to the nodes remembered. */
+  /** Connects to the nodes from nodes.conf. Call it before the first tick. */
   start(nowMs: number): readonly ClusterEffect[];
   step(event: ClusterEvent, nowMs: number): readonly ClusterEffect[];
   ask(
@@ -74,9 +82,10 @@ export interface ClusterMachine {
 }
 
 /**
- * @param saved what nodes.conf said; no nodes = a new node, which draws its id
- * @param random the machine's only source of chance
- * @param nowMs unix milliseconds
+ * Creates the state machine.
+ * @param saved the contents of nodes.conf; without nodes, a new node with a random id is created
+ * @param random the state machine's only source of randomness
+ * @param nowMs Unix time in milliseconds
  */
 export function createMachine(
   saved: NodesConf,
@@ -89,15 +98,19 @@ export function createMachine(
 }
 
 /**
- * An announcement is repeated once, between 100 and 200 ms later. It goes out on our links; a PONG on its way on a
- * peer's own link was written before and may be read after it, which would undo it, or may be what makes us known to
- * the peer in the first place. The order of two connections is anybody's guess; where both share one, once is enough.
+ * An announcement is repeated once, 100 to 200 ms later, to peers that use two connections. Order across
+ * connections is not guaranteed: an older PONG on the peer's connection may be read after the announcement
+ * and undo it. That PONG may also be the packet that first makes this node known to the peer. Peers that
+ * share one link need no repeat.
  */
 const ECHO_TICKS = 2;
 
 const MOST_COMPLAINTS = 100;
 
-/** Nodes that start together and never met have connected within so many ticks. */
+/**
+ * Number of ticks within which nodes that start together, and have never been connected, are expected to
+ * connect.
+ */
 const START_TICKS = 3;
 
 class Machine implements ClusterMachine {
@@ -108,13 +121,18 @@ class Machine implements ClusterMachine {
   readonly #health: Health;
   #ticks = 0;
   #healthPending = false;
-  /** The last step, when its effects hang on a `persist`: what it did, should that fail. */
+  /**
+   * The effects and rollback of the last step, if it requested a synchronous save. Used if that save fails.
+   */
   #unsaved: { readonly effects: readonly ClusterEffect[]; readonly venture: Turn["venture"] } | undefined;
-  /** The tick at which what was announced last is said once more, or what is held back for the first time; 0 = it was. */
+  /**
+   * The tick at which the last announcement is repeated, or a delayed announcement is first sent; 0 = none is
+   * due.
+   */
   #echoAtTick = 0;
-  /** What was said of links that were refused. */
+  /** Warnings already logged about rejected links. */
   readonly #complaints = new Set<string>();
-  /** Nothing is announced before that tick: see `becomeReplicaOf`. */
+  /** True if nothing may be announced before `#repeatAtTick` (see `becomeReplicaOf`). */
   #isHeldBack = false;
 
   constructor(
@@ -196,7 +214,7 @@ class Machine implements ClusterMachine {
         return loseLink(turn, event.link, event.isRefused);
       case "heard": {
         const link = state.links.get(event.link);
-        if (link?.node === undefined) return; // a stranger has to say something
+        if (link?.node === undefined) return; // only a complete message keeps an unknown peer's link alive
         link.heardAtMs = link.node.dataReceivedAtMs = turn.nowMs;
         return;
       }
@@ -240,7 +258,7 @@ class Machine implements ClusterMachine {
   #hearReplication(facts: ReplicationFacts): void {
     const turn = this.#turn;
     const { state } = this;
-    // A replica without data is in no CLUSTER SLOTS: others should hear at once that it has some.
+    // CLUSTER SLOTS omits replicas with offset 0, so announce immediately when that changes.
     const hasData = facts.offset > 0;
     if (isReplica(state.myself) && hasData !== state.replication.offset > 0) turn.notes.announce = true;
     if (facts.masterLinkUp && !state.replication.masterLinkUp) noteResync(turn);
@@ -252,7 +270,9 @@ class Machine implements ClusterMachine {
     if (facts.writesPaused) pingSuccessor(turn);
   }
 
-  /** After a long load it is as if the node had come back only now: the others are heard first. */
+  /**
+   * Handles `loaded`. A long load is treated like a restart: a master waits for its peers before it serves.
+   */
   #hearLoaded(): void {
     const turn = this.#turn;
     const { state } = this;
@@ -272,13 +292,16 @@ class Machine implements ClusterMachine {
   }
 
   #receive(link: LinkId, message: BusMessage): void {
-    if (!this.state.links.has(link)) return; // it was closed before this came in
+    if (!this.state.links.has(link)) return; // the link was closed before this message was processed
     const flaw = packetFlaw(this.state, message);
     if (flaw === undefined) hearPacket(this.#turn, link, message);
     else this.#refuseLink(link, flaw);
   }
 
-  /** What was learned holds. A promise is taken back with all that came of it. */
+  /**
+   * Rolls back the step's changes after its checkpoint and drops their effects. Earlier changes and effects
+   * are kept.
+   */
   #hearSaveFailed(reason: string, ofStep: boolean): void {
     const turn = this.#turn;
     const { state } = this;
@@ -304,7 +327,7 @@ class Machine implements ClusterMachine {
     this.#turn.do({ type: "disconnect", link: id });
   }
 
-  /** Whoever is refused tries again, ten times a second: what is the same each time is said once. */
+  /** Logs each distinct warning once, because a rejected peer reconnects ten times per second. */
   #complain(text: string): void {
     if (this.#complaints.has(text)) return;
     if (this.#complaints.size === MOST_COMPLAINTS) this.#complaints.clear();
@@ -312,7 +335,7 @@ class Machine implements ClusterMachine {
     this.#turn.log("warning", text);
   }
 
-  // --- The end of a step: notes become effects -----------------------------------------------------------------
+  // --- End of a step: pending work becomes effects ---------------------------------------------------------
 
   #run(outerMs: number, work: () => void): readonly ClusterEffect[] {
     const turn = this.#turn;
@@ -322,8 +345,8 @@ class Machine implements ClusterMachine {
     if (this.#clock.sleptMs > this.state.options.nodeTimeoutMs) this.#health.wake(turn);
     if (this.#clock.sleptMs > 0) {
       forgetStandings(turn);
-      this.state.reservations.clear(); // they are older than they look
-      this.state.delayedFails.clear(); // so are these: the node may have been back for long
+      this.state.reservations.clear(); // the clock skipped the stall, so they may have expired
+      this.state.delayedFails.clear(); // the failed nodes may have recovered during the stall
       ageElection(turn, this.#clock.sleptMs);
       ageManual(turn, this.#clock.sleptMs);
     }
@@ -350,7 +373,10 @@ class Machine implements ClusterMachine {
     this.#healthPending = this.#health.update(this.#turn);
   }
 
-  /** A broadcast tells the news too, so there is one PONG a peer and step at most. */
+  /**
+   * Sends pending announcements and news. An announcement includes the news, so this sends at most one PONG
+   * per peer.
+   */
   #speak(): void {
     const turn = this.#turn;
     const { notes } = turn;
@@ -398,7 +424,7 @@ class Machine implements ClusterMachine {
 const withTwoLinks = (state: ClusterState): ClusterNode[] =>
   state.peers().filter(({ link, inbound }) => link !== inbound);
 
-// --- Recalling nodes.conf -------------------------------------------------------------------------------------
+// --- Restoring state from nodes.conf -----------------------------------------------------------------------
 
 function recall(
   saved: NodesConf,
@@ -416,7 +442,8 @@ function recall(
   }
   if (self !== undefined) {
     const { slots, myself } = state;
-    // A redis-server's file may still have slots open that another node owns by now.
+    // A file written by redis-server may list a slot as migrating or importing although its owner has changed
+    // since.
     for (const [slot, other] of self.migrating)
       if ((slots.owner(slot) ?? myself) === myself) slots.migrating.set(slot, other);
     for (const [slot, other] of self.importing)

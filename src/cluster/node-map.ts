@@ -1,5 +1,5 @@
-// The nodes of a cluster by id, and lists of them. Ticks and heartbeats go through them all, again and again, so a list
-// is made once and kept until somebody comes, goes or becomes known.
+// Map of cluster nodes by id, with cached lists. Ticks and heartbeats iterate over all nodes often, so each
+// list is built once and kept until a node is added, removed or renamed.
 import { FLAG_HANDSHAKE, FLAG_MYSELF, type NodeId } from "./bus/message.ts";
 import type { ClusterNode } from "./node.ts";
 
@@ -7,12 +7,12 @@ export class NodeMap extends Map<NodeId, ClusterNode> {
   #all: readonly ClusterNode[] | undefined;
   #peers: readonly ClusterNode[] | undefined;
 
-  /** All nodes, as they are now: whoever goes through the list may add and remove some. */
+  /** Snapshot of all nodes. The caller may add and remove nodes while iterating over it. */
   get all(): readonly ClusterNode[] {
     return (this.#all ??= [...this.values()]);
   }
 
-  /** Those with an identity of their own, this one left out; a list of the same kind. */
+  /** Snapshot of all nodes except this node and nodes in handshake. */
   get peers(): readonly ClusterNode[] {
     return (this.#peers ??= this.all.filter(({ flags }) => (flags & (FLAG_MYSELF | FLAG_HANDSHAKE)) === 0));
   }

@@ -1,4 +1,4 @@
-// One node of the cluster as this one sees it, itself included.
+// The record that is kept for each known cluster node, including the local node, and helpers for its flags.
 import {
   FLAG_FAIL,
   FLAG_HANDSHAKE,
@@ -15,19 +15,22 @@ import {
 import { intern } from "./interning.ts";
 import { emptyBitmap } from "./bus/slot-bitmap.ts";
 
-/** The replica of a failed master that a voter stays with for a while. */
+/**
+ * The replica of a failed master that this node voted for. For two node timeouts, this node denies votes to
+ * its siblings.
+ */
 export interface Favourite {
   readonly id: NodeId;
-  /** When it had our vote for the first time. */
+  /** When this node first voted for a replica of that master. */
   readonly sinceMs: number;
-  /** The first of its siblings that were refused for its sake, and go before it. */
+  /** The best-ranked sibling that was denied a vote and outranks this candidate. */
   readonly rival?: NodeId;
 }
 
 export interface ClusterNode {
-  /** Random while in handshake. */
+  /** Node id; a random placeholder during the handshake. */
   id: NodeId;
-  /** Small number that stands for the node in the slot table; never 0. */
+  /** Small integer that identifies the node in the slot table; never 0. */
   readonly ordinal: number;
   flags: number;
   ip: string;
@@ -35,65 +38,74 @@ export interface ClusterNode {
   otherPort: number;
   busPort: number;
   hostname: string;
-  /** Whom a replica says it follows; that node may be unknown to us yet. */
+  /** Replica: the id of its master, which may not be a known node yet. */
   masterId: NodeId | null;
   configEpoch: number;
-  /** Slots it owns, kept by SlotTable alone. */
+  /** The slots that the node owns. Only slot-table.ts modifies them. */
   slots: SlotBitmap;
-  /** Others hold the same bitmap, so it stays as it is: the node gets another with its next change. */
+  /** True if `slots` is referenced elsewhere and must be copied before the next change. */
   areSlotsShared: boolean;
   slotCount: number;
-  /** Another number for each set of slots it had: what is worked out from the set holds as long as this does. */
+  /** Changes whenever `slots` changes. Used to invalidate values derived from the slots. */
   slotsVersion: number;
   readonly createdAtMs: number;
-  /** When we came to know it; 0 = before this process began. */
+  /** When the node became known; 0 = it was loaded from nodes.conf. */
   knownSinceMs: number;
-  /** When the PING that waits for its PONG was sent; 0 = none waits. A lost link does not reset it. */
+  /** When the outstanding PING was sent; 0 = none is outstanding. Losing the link does not reset it. */
   pingSentAtMs: number;
   pongReceivedAtMs: number;
-  /** True from the end of our handshake until the node shows that it knows us too (see gossip/handshake.ts). */
+  /**
+   * True from the end of the handshake until the peer shows that it knows the local node too (see
+   * gossip/handshake.ts).
+   */
   isJoinPending: boolean;
   /** When the handshake completed, or when MEET was last repeated. */
   metAtMs: number;
-  /** Last bytes of any kind from it. */
+  /** When any data was last received from the node. */
   dataReceivedAtMs: number;
   /** When FAIL was set. */
   failedAtMs: number;
-  /** When a replica of this master last asked for our vote, after it had failed. */
+  /** When a replica of this master last requested a vote while the master was marked FAIL. */
   heirAskedAtMs: number;
-  /** When we last voted for a replica of this master. */
+  /** When the local node last voted for a replica of this master. */
   votedAtMs: number;
-  /** When a replica of this master was last refused because our own replica had our vote. */
+  /**
+   * When a replica of this master was last denied a vote because the local node had voted for its own
+   * replica.
+   */
   heirWaitsAtMs: number;
-  /** Whom for. */
+  /** The replica of this master that the local node voted for. */
   votedFor: Favourite | undefined;
-  /** Nodes that may be taking slots of this one, for we have voted for that (see requests/reservations.ts). */
+  /** Transfers of this node's slots that the local node has voted for (see requests/reservations.ts). */
   takers: readonly Taker[];
-  /** The epoch it last said it has every acknowledged write in. */
+  /** The last epoch in which the node declared that it has every acknowledged write. */
   vouchedEpoch: number;
   replicationOffset: number;
   replicationOffsetAtMs: number;
-  /** Masters that report it as failing, and when they last did. */
+  /** Failure reports: the masters that report the node as failing, with the time of their last report. */
   reports: Map<NodeId, number> | undefined;
-  /** Our link to it, being made or up. */
+  /** The link used to send to the node, connecting or connected. */
   link: LinkId | undefined;
   linkUp: boolean;
   linkCreatedAtMs: number;
   /** During a handshake: the oldest link, which stays open while `link` retries. */
   earlierLink: LinkId | undefined;
-  /** Its link to us, once it spoke on it. */
+  /** The link that the node uses to send to the local node, once a packet has arrived on it. */
   inbound: LinkId | undefined;
-  /** Its next heartbeat tells it whom we have forgotten, for it may know them still. */
+  /** True if the next heartbeat to the node must list the forgotten nodes, because it may still know them. */
   isToForget: boolean;
-  /** What gossip said of it last. */
+  /** The last gossip entry built for the node. */
   gossiped: GossipEntry | undefined;
-  /** Nodes this one is to be told about as soon as its link is up (see gossip/heartbeats.ts). */
+  /**
+   * Ids of nodes to include in the next gossip to this node, as soon as its link is up (see
+   * gossip/heartbeats.ts).
+   */
   untold: Set<NodeId> | undefined;
 }
 
 export interface Taker {
   readonly id: NodeId;
-  /** Which it takes them with. */
+  /** The epoch that the target has reserved for the transfer. */
   readonly epoch: number;
   readonly votedAtMs: number;
 }
@@ -108,10 +120,13 @@ export interface NodeAddress {
 const NO_SLOTS = emptyBitmap();
 const NOBODY: readonly Taker[] = [];
 
-/** A thousand nodes that know each other hold a million of these: what few of them need is made when it is needed. */
+/**
+ * Creates a node record. A 1000-node cluster has a million records in total, so rarely used collections are
+ * allocated lazily.
+ */
 export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: number): ClusterNode {
   return {
-    // What each tick reads of every node comes first, and so lies side by side in memory.
+    // The fields that every tick reads come first, so that they are adjacent in memory.
     flags,
     link: undefined,
     linkUp: false,

@@ -1,15 +1,24 @@
-// The text of CLUSTER NODES, which is also the format of nodes.conf: one line a node, then a line of variables.
+// Formats and parses nodes.conf, which has the format of CLUSTER NODES: one line per node, then one line of
+// variables.
 //
-//   id ip:port@busPort[,hostname[,shard-id=…]] flags master|- pingSentMs pongReceivedMs epoch connected|disconnected
-//   [0-5460 7000 …] [93->-id] [77-<-id]          (open slots on our own line alone)
+//   id ip:port@busPort[,hostname[,shard-id=…]] flags master|- pingSentMs pongReceivedMs epoch
+//   connected|disconnected
+//   [0-5460 7000 …] [93->-id] [77-<-id]          (migrating and importing slots, on this node's line only)
 //   vars currentEpoch 6 lastVoteEpoch 0 [leaving id=0-99,205;id=…]
 //
-// `disowned` is there while the owner of a slot, as far as this node knows, does not claim it: one that forgot that would speak for
-// the owner. `given` are slots that left this node's shard (see stale-keys.ts). `leaving` is there while another node may be taking slots of ours whole (see requests/handover.ts); redis-server reads over it.
-// `rivals` are the candidates for whose elections this node acknowledges no writes (see failover/heirs/withholding.ts).
-// `successor-<id> 1` names the replica that has taken some of the master's slots (see failover/successor.ts). The id is part of the name because
-// earlier releases skip an unknown variable only if its value is a number.
-// Newer Redis writes more after the host name; that is read over.
+// slotmesh adds optional variables, which redis-server ignores:
+// - `leaving`: slots that another node may be taking in an atomic migration (see
+//   requests/ownership-transfer.ts).
+// - `disowned`: slots whose known owner no longer claims them. Without this list, a restarted node would
+//   defend the former owner's claim.
+// - `given`: slots that have left this node's shard (see stale-keys.ts).
+// - `rivals`: the candidates for which this node is fenced and acknowledges no writes (see
+//   failover/write-acks/fencing.ts).
+// - `successor-<id> 1`: the replica that has taken some of the master's slots (see failover/successor.ts).
+//   The id is part of the name because earlier releases skip an unknown variable only if its value is a
+//   number.
+//
+// The fields that newer Redis versions write after the hostname are ignored.
 import { rivalsOf } from "./failover/heirs/withholding.ts";
 import {
   FLAG_FAIL,
@@ -30,7 +39,7 @@ import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { ClusterState } from "./state.ts";
 import { promotedMember } from "./failover/successor.ts";
 
-/** In the order they are printed. `slave` is the protocol's word. */
+/** Flag names in output order. The protocol uses `slave` for a replica. */
 const FLAG_NAMES = [
   [FLAG_MYSELF, "myself"],
   [FLAG_MASTER, "master"],
@@ -46,7 +55,7 @@ const SUCCESSOR = "successor-";
 
 // --- Writing --------------------------------------------------------------------------------------------------
 
-/** One line of CLUSTER NODES, without its end. */
+/** Returns one line of CLUSTER NODES, without the newline. */
 export function describeNode(state: ClusterState, node: ClusterNode): string {
   const isMyself = node === state.myself;
   const hostname = isMyself ? state.options.hostname : node.hostname;
@@ -72,10 +81,10 @@ function flagsText(flags: number): string {
   return text;
 }
 
-/** The slots of each node as text, until they change: nodes.conf is written after every slot that moves. */
+/** Cache of each node's slots as text, because nodes.conf is written after every slot move. */
 const slotsTexts = new WeakMap<ClusterNode, { readonly version: number; readonly text: string }>();
 
-/** A blank and a run of slots, for each run. */
+/** Returns the node's slot ranges, each preceded by a space. */
 function slotsText(node: ClusterNode): string {
   const { slotsVersion: version } = node;
   const known = slotsTexts.get(node);
@@ -98,7 +107,7 @@ function openSlots(state: ClusterState): string {
   return text;
 }
 
-/** CLUSTER NODES, whole. */
+/** Returns the CLUSTER NODES reply. */
 export function describeNodes(state: ClusterState): string {
   let text = "";
   for (const node of state.nodes.values()) text += `${describeNode(state, node)}\n`;
@@ -110,7 +119,7 @@ function rivalsText(state: ClusterState): string {
   return rivals.length === 0 ? "" : ` rivals ${rivals.join(",")}`;
 }
 
-/** What nodes.conf is to hold. */
+/** Returns the contents of nodes.conf. */
 export function formatNodesConf(state: ClusterState): string {
   let text = "";
   for (const node of state.nodes.values()) if (!isInHandshake(node)) text += `${describeNode(state, node)}\n`;
@@ -137,7 +146,7 @@ function leavingText({ slots: { leaving } }: ClusterState): string {
   return moves.length === 0 ? "" : ` leaving ${moves.join(";")}`;
 }
 
-/** `0-99,205` */
+/** Formats slots as comma-separated ranges, such as `0-99,205`. */
 function rangesText(slots: SlotBitmap): string {
   return slotRanges(slots).map(rangeText).join(",");
 }
@@ -160,21 +169,21 @@ export interface SavedNode {
   readonly importing: ReadonlyMap<number, NodeId>;
 }
 
-/** What a node remembers over a restart. */
+/** The cluster state that survives a restart. */
 export interface NodesConf {
   readonly nodes: readonly SavedNode[];
   readonly currentEpoch: number;
   readonly lastVoteEpoch: number;
-  /** Our own slots that another node may be taking whole, and which. */
+  /** This node's slots that may be in an ownership transfer, each with its target. */
   readonly leaving: ReadonlyMap<number, NodeId>;
   readonly disowned?: readonly SlotRange[];
   readonly given?: readonly SlotRange[];
-  /** Siblings that this replica had promised to acknowledge nothing to its master (see heirs/withholding.ts). */
+  /** The candidates for which this replica was fenced (see failover/write-acks/fencing.ts). */
   readonly rivals?: readonly NodeId[];
   readonly successor?: NodeId;
 }
 
-/** nodes.conf cannot be understood: the node must not start, or it would forget votes and slots. */
+/** nodes.conf is corrupt. The node must not start, because it would forget its votes and slots. */
 export class NodesConfError extends Error {
   constructor(
     readonly line: number,
@@ -185,7 +194,10 @@ export class NodesConfError extends Error {
   }
 }
 
-/** Reads nodes.conf. An empty text gives no nodes. Throws NodesConfError. */
+/**
+ * Parses nodes.conf. An empty text has no nodes.
+ * @throws NodesConfError if the text is corrupt
+ */
 export function parseNodesConf(text: string): NodesConf {
   const nodes: SavedNode[] = [];
   let currentEpoch: number | undefined;
@@ -255,7 +267,10 @@ function readLeaving(line: number, text: string): ReadonlyMap<number, NodeId> {
   return leaving;
 }
 
-/** The variables and their line's end are last: a file without them was cut off, and votes or slots with it. */
+/**
+ * Returns the error for a file that does not end with a complete `vars` line. Such a file was truncated, and
+ * may have lost votes or slots.
+ */
 function cutOff(text: string): NodesConfError {
   const last = text.trimEnd().split("\n").length;
   return new NodesConfError(last, "the file ends before the end of `vars currentEpoch … lastVoteEpoch …`");
@@ -311,7 +326,7 @@ function readNumber(line: number, text: string | undefined, what: string): numbe
   return value;
 }
 
-/** `ip:port[@busPort][,hostname[,name=value …]]`; the ip may be empty or hold colons. */
+/** Parses `ip:port[@busPort][,hostname[,name=value …]]`. The ip may be empty or contain colons. */
 function readPlace(
   line: number,
   text: string | undefined,

@@ -1,22 +1,22 @@
-// What a node's configuration says to the cluster machine, and what the machine may ask of the keyspace.
+// Configuration of the cluster state machine, and the interface through which it queries the keyspace.
 
 import type { Interest } from "./bus/interest.ts";
 
-/** Distance between a node's port and that of its bus, unless it is configured otherwise. */
+/** Default offset from the client port to the cluster bus port. */
 export const BUS_OFFSET = 10_000;
 
-/** Which of a node's addresses clients are sent to. */
+/** The kind of address given to clients in redirections (cluster-preferred-endpoint-type). */
 export type PreferredEndpoint = "ip" | "hostname" | "unknown-endpoint";
 
-/** Mirrors the cluster directives; all of it can be changed at run time by a `configured` event. */
+/** The cluster configuration directives. A `configured` event can change all of them at run time. */
 export interface ClusterOptions {
   readonly port: number;
-  /** TLS port beside `port`; 0 = none. */
+  /** The TLS port, or the plain port if `port` is the TLS port; 0 = none. */
   readonly otherPort: number;
   readonly busPort: number;
-  /** Empty = learn our address from the first peer that reaches us. */
+  /** cluster-announce-ip; empty = learn the address from the first peer that connects. */
   readonly announceIp: string;
-  /** 0 = the real one. */
+  /** The announced ports; 0 = announce the actual port. */
   readonly announcePort: number;
   readonly announceOtherPort: number;
   readonly announceBusPort: number;
@@ -32,13 +32,16 @@ export interface ClusterOptions {
   readonly replicationPingPeriodSec: number;
   readonly allowReadsWhenDown: boolean;
   readonly allowPubsubShardWhenDown: boolean;
-  /** cluster-fast-fail: a node whose port refuses connections need not be silent for the node timeout. */
+  /**
+   * cluster-fast-fail: true if a node that refuses connections is marked PFAIL without waiting for the node
+   * timeout.
+   */
   readonly fastFail: boolean;
-  /** cluster-write-acks: so many replicas have a write before it is acknowledged. */
+  /** cluster-write-acks: number of replicas that must have a write before it is acknowledged. */
   readonly writeAcks: number;
   /** cluster-replica-no-failover. */
   readonly noFailover: boolean;
-  /** A node that met nobody and owns no slot serves every key. */
+  /** True if a node without peers and without slots serves every key (see solo.ts). */
   readonly solo: boolean;
 }
 
@@ -68,21 +71,30 @@ export const DEFAULT_OPTIONS: ClusterOptions = {
 
 const ELECTION_MIN_MS = 2000;
 
-/** How long an election may take. */
+/** Returns the election timeout. */
 export const electionMs = ({ nodeTimeoutMs }: ClusterOptions): number =>
   Math.max(2 * nodeTimeoutMs, ELECTION_MIN_MS);
 
-/** What the machine must know of the data, and of who listens; answers are those of this very moment. */
+/** Live, read-only view of the keys, the replication offset and the Pub/Sub subscriptions. */
 export interface KeyspaceView {
   countKeysInSlot(slot: number): number;
   isEmpty(): boolean;
-  /** Whether a write may reach the disk before the journal of nodes.conf does: the append-only file is enabled. */
+  /**
+   * Returns true if the AOF is enabled, so that a write may reach the disk before the nodes.conf journal
+   * does.
+   */
   isDurable?(): boolean;
-  /** A master's replication offset. Replicas compare it with its claims, so the value of the last tick is too old. */
+  /**
+   * Returns a master's current replication offset. Replicas compare it with the master's slot claims, so the
+   * value from the last tick is too old.
+   */
   replicationOffset?(): number;
-  /** What clients are subscribed to: the same object as long as it is the same. Undefined = any publication is wanted. */
+  /**
+   * Returns the local subscriptions, as the same object until they change. Undefined = every Pub/Sub message
+   * is wanted.
+   */
   interest?(): Interest | undefined;
 }
 
-/** Chance, as an argument: the next number in [0, 1). */
+/** Returns the next random number in [0, 1). */
 export type Random = () => number;

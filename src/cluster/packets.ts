@@ -1,4 +1,5 @@
-// What each packet of the bus does. One function a message; the decisions are in the files these call.
+// Dispatches incoming cluster bus packets by type, like Redis's clusterProcessPacket. The protocol decisions
+// are in the modules that it calls.
 import { byteText } from "../resp/byte-text.ts";
 import { hearAuthAck, hearAuthRequest, hearElectionDenied } from "./failover/election.ts";
 import { hearFail, trustAgain } from "./failure.ts";
@@ -48,13 +49,16 @@ export function hearPacket(turn: Turn, linkId: LinkId, message: BusMessage): voi
   dispatch(turn, link, sender, header, body);
 }
 
-/** Somebody had us meet our own address. */
+/** Handles a packet that this node sent to itself, after a CLUSTER MEET with its own address. */
 function hearOurselves(turn: Turn, link: Link, body: Body): void {
   if (body.type === "ping" || body.type === "meet") sendHeartbeat(turn, link, "pong", undefined);
   else if (link.node !== undefined && isInHandshake(link.node)) turn.removeNode(link.node);
 }
 
-/** Whom a packet is from, if that node is known. An outbound link's node answers for it until its id says otherwise. */
+/**
+ * Returns the sender of a packet if it is a known node. On an outbound link, a sender other than the link's
+ * node counts as unknown.
+ */
 function senderOf(turn: Turn, link: Link, header: Header): ClusterNode | undefined {
   const node = turn.state.nodes.get(header.sender);
   if (node === undefined || isInHandshake(node)) return undefined;
@@ -109,7 +113,7 @@ function hearFromKnown(turn: Turn, sender: ClusterNode, header: Header, body: Ot
   }
 }
 
-/** What only nodes of ours say. */
+/** Dispatches the messages that only slotmesh nodes send (see failover/write-acks/messages.ts). */
 function hearModule(turn: Turn, sender: ClusterNode, header: Header, message: ModuleMessage): void {
   if (!isOurs(message)) return;
   const text = byteText(message.payload);
@@ -136,7 +140,7 @@ function hearModule(turn: Turn, sender: ClusterNode, header: Header, message: Mo
     case KINDS.deny:
       hearElectionDenied(turn, sender, Number(text));
       return hearReservationDenied(turn, sender, Number(text));
-    default: // of a newer version
+    default: // ignore kinds added by a newer version
   }
 }
 
@@ -151,7 +155,7 @@ function hearHeartbeat(
   const sender = link.inbound ? known : identify(turn, link, known, header, body.type);
   if (sender === undefined) return;
   if (body.type === "ping") updateAddress(turn, sender, link, header);
-  // Where both speak on one link, and no PING of ours waits, its own tells as much as the answer to one would.
+  // On a shared link with no PING outstanding, the peer's own PING proves liveness as well as a PONG does.
   const isAnswer = body.type === "pong" || (link.isShareable && sender.pingSentAtMs === 0);
   if (sender.link === link.id && isAnswer) {
     sender.pongReceivedAtMs = turn.nowMs;
@@ -165,8 +169,8 @@ function hearHeartbeat(
 }
 
 /**
- * A PING or MEET is answered whoever sent it; a MEET from a stranger begins an acquaintance. While too many are begun it
- * is not answered either: its sender will say it again, if it means it.
+ * Replies to a PING or MEET from any sender. A MEET from an unknown peer also starts a handshake. If too many
+ * handshakes are in progress, the MEET gets no reply and the sender retries it.
  */
 function answer(
   turn: Turn,
@@ -178,11 +182,12 @@ function answer(
   learnOwnIp(turn, link, type);
   if (sender === undefined && !admitPeer(turn, link, header, type)) return;
   sendHeartbeat(turn, link, "pong", sender);
-  // Strangers are answered too. Who says MEET learns from a PING alone that it is known, and says it at each new link until then.
+  // A PONG does not prove that the sender is known, because unknown peers get one too. Send a PING, or the
+  // sender repeats MEET on every new link.
   if (type === "meet" && sender !== undefined) ping(turn, sender);
 }
 
-/** Peers tell us where we are, unless the configuration does: the address their packet was sent to. */
+/** Learns this node's IP address from the local address of the link, unless cluster-announce-ip is set. */
 function learnOwnIp(turn: Turn, link: Link, type: "ping" | "meet"): void {
   const { myself, options } = turn.state;
   if (options.announceIp !== "" || link.localIp === "" || myself.ip === link.localIp) return;
@@ -194,9 +199,9 @@ function learnOwnIp(turn: Turn, link: Link, type: "ping" | "meet"): void {
 }
 
 /**
- * Who answered on a link of ours.
- * 1. A handshake ends: the node gets its id, or turns out to be one we know already.
- * 2. Another id than the node's own: somebody else lives at that address now.
+ * Identifies the sender of a heartbeat on an outbound link.
+ * 1. During a handshake, the node gets its real id, or is removed if that id is already known.
+ * 2. Otherwise, an unexpected id means that another node now has this address.
  */
 function identify(
   turn: Turn,

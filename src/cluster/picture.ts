@@ -1,10 +1,15 @@
-// A picture of the state, taken before a step makes a promise to others. When the promise cannot be saved, the picture
-// is put back: what is not on disk has not happened.
+// Checkpoints of the cluster state, for rollback. A step takes a checkpoint before a change that other nodes
+// will rely on, such as a vote. If nodes.conf cannot be saved, the checkpoint is restored as if the change
+// had never happened.
 import type { ClusterNode } from "./node.ts";
 import { shareSlots } from "./slot-table.ts";
 import type { ClusterState } from "./state.ts";
 
-/** Remembers the state as it is. @returns puts it back; for the end of the same step, while its effects still wait */
+/**
+ * Takes a checkpoint of the state.
+ * @returns a function that restores it; call it only right after the same step, before the step's effects are
+ * executed
+ */
 export function takePicture(state: ClusterState): () => void {
   const { currentEpoch, lastVoteEpoch, ok, current, size, solo, unsettledSinceMs, election, manual } = state;
   const { epochSetAside, replacedTicks, askedSiblingsAtMs, withholding, recovery, peersDueAtMs } = state;
@@ -50,8 +55,8 @@ export function takePicture(state: ClusterState): () => void {
 }
 
 /**
- * Remembers what a change of one slot's owner or open state can touch, as far as no epoch and no role changes with it:
- * slots change by the thousand, and a picture of everything costs more than the change.
+ * Takes a checkpoint that covers a change to one slot's owner or migration state, but no change of epoch or
+ * role. Thousands of slots may change in a row, and a full checkpoint costs more than each change.
  */
 export function takeSlotPicture(state: ClusterState, slot: number): () => void {
   const { slots, ok, size } = state;
@@ -89,7 +94,10 @@ function rememberMap<K, V>(map: Map<K, V>): () => void {
   };
 }
 
-/** What others reported of it stays as it is by then: that was heard, whatever is saved. */
+/**
+ * Takes a checkpoint of one node. The failure reports are not copied, because they remain valid whether or
+ * not the save succeeds.
+ */
 function rememberNode(node: ClusterNode): () => ClusterNode {
   shareSlots(node);
   const copy = { ...node, untold: node.untold && new Set(node.untold) };

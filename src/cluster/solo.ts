@@ -1,23 +1,27 @@
-// A node alone: one that never met another and owns no slot serves every key. The first step into a cluster ends
-// this, and the slots that hold keys are settled then, so that nothing is lost:
-// 1. while it knows nobody, it claims them;
-// 2. once it knows others, it waits until their claims had time to arrive, then claims what is free and leaves open as
-//    importing what another node owns;
-// 3. should another claim to one of them win within a minute, the keys stay and the slot is left open as well: two
-//    nodes may have come in with keys of the same slot.
+// Solo mode: a node that has never met another node and owns no slot serves every key. Solo mode ends when
+// the node joins a cluster. The node then settles the slots that contain keys, so that no key is lost:
+//
+// 1. If the node knows no other node, it claims the slots.
+// 2. Otherwise it first waits for the other nodes' claims. It then claims the unassigned slots, and sets the
+//    slots that another node owns to importing.
+// 3. If another node's claim takes one of the slots within a minute, the keys are kept and the slot is set to
+//    importing. Two nodes may have joined with keys in the same slot.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { isMaster } from "./node.ts";
 import { openImport } from "./stale-keys.ts";
 import type { ClusterState } from "./state.ts";
 import type { Turn } from "./turn.ts";
 
-/** Time others have to make their claims known, counted from the last node learned. */
+/** Time to wait for other nodes' slot claims, counted from when the most recent node was added. */
 const SETTLE_MS = 2000;
 
-/** How long a claim made for the sake of keys does not cost them when it loses. */
+/**
+ * After claiming a slot because it contains keys, this node keeps those keys for this long even if its claim
+ * loses.
+ */
 const KEEP_MS = 60_000;
 
-/** Would this node serve alone, going by what it remembers? */
+/** Returns true if the state qualifies for solo mode: no peers, no assigned slots and no epochs. */
 export function isAlone(state: ClusterState): boolean {
   return (
     state.options.solo &&
@@ -29,7 +33,9 @@ export function isAlone(state: ClusterState): boolean {
   );
 }
 
-/** The node joins a cluster, or is made one by hand. Call after the change that does it. */
+/**
+ * Ends solo mode. Call it after the change that makes this node part of a cluster, such as MEET or ADDSLOTS.
+ */
 export function endSolo(turn: Turn): void {
   const { state } = turn;
   if (!state.solo) return;
@@ -39,7 +45,10 @@ export function endSolo(turn: Turn): void {
   state.unsettledSinceMs = turn.nowMs;
 }
 
-/** At the end of a step: settles slots with keys when it is time to. */
+/**
+ * Called at the end of every step. Settles the slots that contain keys once the wait for other nodes' claims
+ * is over.
+ */
 export function settleWhenDue(turn: Turn): void {
   const { state, nowMs } = turn;
   if (state.unsettledSinceMs === undefined || state.isLoading) return;
@@ -54,8 +63,8 @@ export function settleWhenDue(turn: Turn): void {
 }
 
 /**
- * Slots that hold keys but are not ours: claimed when free, otherwise open as importing from their owner. Stale keys from an older file
- * are left to stale-keys.ts.
+ * Handles slots that contain keys but that this node does not own: claims unassigned slots and sets the
+ * others to importing from their owner. Stale keys from an older file are handled by stale-keys.ts.
  */
 export function settleSlotsWithKeys(turn: Turn): void {
   const { state, keyspace } = turn;
@@ -85,7 +94,10 @@ export function settleSlotsWithKeys(turn: Turn): void {
   turn.notes.announce = true;
 }
 
-/** Is this slot, which another claim takes from us, one whose keys nobody else can have? */
+/**
+ * Returns true if this node recently claimed the slot because it contained keys. Those keys may be the only
+ * copy, so they are kept when another node takes the slot.
+ */
 export function keepsKeys(turn: Turn, slot: number): boolean {
   const untilMs = turn.state.claimedForKeys.get(slot);
   return untilMs !== undefined && turn.nowMs < untilMs;

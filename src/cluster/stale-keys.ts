@@ -1,13 +1,17 @@
-// Keys of slots that this node's shard no longer owns. They are stale: the new owner has changed or deleted them since, and they would
-// reappear if the slot returned. A lagging replica still has them in memory, and any member of the shard may have them in an older file.
+// Deletes stale keys: keys in slots that this node's shard no longer owns. The new owner may have changed or
+// deleted them since, and they would reappear if the slot returned. A lagging replica still has them in
+// memory, and any member of the shard may have them in an older file.
 //
-// Other keys in a foreign slot may be the only copy: an import in progress, a migration that was closed too early, the data of a solo
-// node. So a key is deleted only if its slot is in `slots.given`: this node saw the slot leave its shard, and has seen no key return.
+// Other keys in a foreign slot may be the only copy: an import in progress, a migration that was closed too
+// early, the data of a solo node. So a key is deleted only if its slot is marked in `slots.departed`: this
+// node saw the slot leave its shard, and has seen no key imported since.
 //
-// - A master knows its imports, and clears the mark when it opens one.
-// - A replica does not. It clears the mark when it applies an imported key, or when it has caught up with a master that no longer claims
-//   the slot and keys remain. Until it has caught up, the slot is in `slots.unverified`, and a promotion deletes its keys.
-// - A restarted master deletes the keys once another master claims the slot, because nodes.conf may be older than the data.
+// - A master knows its imports, and clears the mark when it starts one.
+// - A replica does not know them. It clears the mark when it applies an imported key, or when keys remain
+//   after it has caught up with a master that no longer claims the slot. Until it has caught up, the slot is
+//   in `slots.unverified`, and a promotion deletes its keys.
+// - A restarted master deletes the keys only once another master claims the slot, because nodes.conf may be
+//   older than the data.
 import type { Header, NodeId, SlotBitmap } from "./bus/message.ts";
 import { hasSlot } from "./bus/slot-bitmap.ts";
 import { hasNeverSynced } from "./failover/manual-failover.ts";
@@ -31,24 +35,28 @@ export function markDeparted({ state }: Turn, departed: Iterable<number>): void 
   }
 }
 
-/** Distrusts the keys in departed slots: they come from a file, or from another master's stream. */
+/**
+ * Marks the departed slots that contain keys as unverified. Called when the keys come from a file or from
+ * another master's stream.
+ */
 export function suspectDepartedKeys({ state: { slots }, keyspace }: Turn): void {
   for (const slot of slots.given)
     if (!slots.importing.has(slot) && keyspace.countKeysInSlot(slot) > 0)
       slots.unverified.set(slot, UNKNOWN_OFFSET);
 }
 
-/** Master: opens a slot as importing. Its keys are kept from now on. */
+/** Master: sets a slot to importing. Its keys are kept from now on. */
 export function openImport(turn: Turn, slot: number, source: NodeId): void {
   const { slots } = turn.state;
   slots.importing.set(slot, source);
   if (!slots.unmarkGiven(slot)) return;
-  // After a power failure, the mark must not outlive keys that were appended since.
+  // With the AOF enabled, fsync first: if the departed mark survived a power failure, newly imported keys
+  // would be deleted as stale.
   if (turn.keyspace.isDurable?.() === true) turn.saveNow();
   else turn.saveBriefly();
 }
 
-/** Replica: the stream has imported keys into these slots. */
+/** Replica: records that the replication stream has imported keys into these slots. */
 export function noteReplicatedImports(turn: Turn, imported: readonly number[]): void {
   const { myself, replication, slots } = turn.state;
   for (const slot of imported) {
@@ -58,13 +66,17 @@ export function noteReplicatedImports(turn: Turn, imported: readonly number[]): 
   slots.lastImportOffset = replication.offset;
 }
 
-/** Replica: the link to the master came up. A full sync may have included the keys of an import. */
+/**
+ * Replica: called when the link to the master comes up. A full sync may have included the keys of an import.
+ */
 export function noteResync(turn: Turn): void {
   const { given, unverified } = turn.state.slots;
   for (const slot of given) if (!unverified.has(slot)) watchRemainingKeys(turn, slot);
 }
 
-/** A heartbeat of a master, whose claims are already applied. */
+/**
+ * Checks unverified slots against a master's heartbeat. The heartbeat's slot claims must already be applied.
+ */
 export function checkClaims(turn: Turn, sender: ClusterNode, header: Header): void {
   const { myself } = turn.state;
   if (isMaster(myself)) deleteClaimed(turn, sender, header.slots);
@@ -88,7 +100,10 @@ function compareWithMaster({ state: { slots } }: Turn, { offset, slots: claimed 
     if (hasSlot(claimed, slot)) slots.replicatedImports.delete(slot);
 }
 
-/** Replica, at every tick: verifies the slots for which it has caught up, and requests the heartbeat that it lacks for others. */
+/**
+ * Replica, called at every tick. Verifies the slots for which this node has caught up, and pings the master
+ * if the remaining slots need a new heartbeat.
+ */
 export function verifyDepartures(turn: Turn): void {
   const { state } = turn;
   const { replication, slots } = state;
@@ -112,7 +127,10 @@ function verifyCaughtUp(turn: Turn): void {
   }
 }
 
-/** A replica was promoted and has its former master's slots. A slot without a known owner waits for a claim. */
+/**
+ * Deletes stale keys after this replica was promoted and took its former master's slots. A slot without a
+ * known owner keeps its keys until a master claims it.
+ */
 export function settleAfterPromotion(turn: Turn): void {
   const { keyspace, state } = turn;
   const { slots } = state;

@@ -1,5 +1,6 @@
-// Everything a node knows of its cluster, and the few ways it changes. Decisions are made elsewhere; here the parts
-// are kept consistent with each other.
+// This node's view of the cluster: nodes, slots, links, epochs and failover state. The methods here only keep
+// these parts consistent with each other. The protocol decisions are made in the other modules of this
+// folder.
 import {
   FLAG_HANDSHAKE,
   FLAG_MASTER,
@@ -32,50 +33,59 @@ import type { Told, Wanted } from "./bus/publications.ts";
 import { SlotTable } from "./slot-table.ts";
 import type { ShardChange } from "./failover/successor.ts";
 
-/** How long a node stays forgotten: gossip about it is ignored meanwhile. */
+/** How long a forgotten node stays on the blacklist. Gossip about a blacklisted node is ignored. */
 export const BLACKLIST_MS = 60_000;
 
-/** No more nodes are known at a time, however many a peer speaks of: the largest clusters have a quarter of that. */
+/**
+ * Limit on known nodes, so that a peer's gossip cannot grow the table without bound. The largest clusters
+ * have about 1000 nodes.
+ */
 const MOST_NODES = 4096;
 
-/** A connection of the bus, outbound or inbound. */
+/** A cluster bus connection, outbound or inbound. */
 export interface Link {
   readonly id: LinkId;
   readonly inbound: boolean;
-  /** Whom it leads to; an inbound one belongs to nobody until a known node spoke on it. */
+  /** The node at the other end. Undefined for an inbound link until a known node sends a packet on it. */
   node: ClusterNode | undefined;
   readonly createdAtMs: number;
-  /** When a message last came in on it; of a node we know, any bytes. */
+  /** When the last message arrived. Once `node` is set, any received bytes count. */
   heardAtMs: number;
-  /** Packets received on it. */
+  /** Number of packets received. */
   receivedCount?: number;
   readonly remoteIp: string;
-  /** Our own address on it. */
+  /** This node's IP address on the link. */
   readonly localIp: string;
-  /** A newcomer at its other end was told of many nodes. */
+  /**
+   * True once the new node at the other end has been sent the large initial gossip section (see
+   * gossip/heartbeats.ts).
+   */
   isWelcomed?: true;
-  /** Who spoke on an inbound one before we knew that node. */
+  /** Inbound link: the id of a sender that was unknown when its packet arrived. */
   stranger?: NodeId;
-  /** Both ends are nodes of ours: each may speak on it as if it had made it. */
+  /** True if both ends are slotmesh nodes, so that either end can use the link as its outbound link. */
   isShareable?: true;
-  /** What the other end wants of our publications, and what it knows of what we want (see publications.ts). */
+  /**
+   * The peer's Pub/Sub subscriptions, and the subscriptions that this node has advertised to the peer (see
+   * bus/pubsub.ts).
+   */
   wanted?: Wanted;
   told?: Told;
 }
 
-/** What this node replicates and who replicates it, as the replication side last said. */
+/** Replication status of this node, as last reported by the server. */
 export interface ReplicationFacts {
-  /** Bytes of the stream produced or processed. */
+  /** Replication offset: bytes of the stream produced (master) or applied (replica). */
   readonly offset: number;
-  /** A replica's link to its master is up. */
+  /** Replica: true if the link to the master is up. */
   readonly masterLinkUp: boolean;
-  /** When that link was last alive; 0 = never. */
+  /** When the link to the master was last alive; 0 = never. */
   readonly masterLastSeenAtMs: number;
-  /** Writes are held as `pauseWrites` asked, so `offset` is final. */
+  /** True if writes are paused after a `pauseWrites` effect, so `offset` is final. */
   readonly writesPaused: boolean;
-  /** A replica: a full copy is on its way into memory, in place of what it had. */
+  /** Replica: true while a full sync is being loaded, replacing the previous data. */
   readonly isLoadingCopy?: true;
-  /** A replica: its master acknowledges writes once replicas have them. */
+  /** Replica: set if the master uses cluster-write-acks. */
   readonly acked?: AckedWrites;
 }
 
@@ -86,71 +96,85 @@ export const NOTHING_REPLICATED: ReplicationFacts = {
   writesPaused: false,
 };
 
-/** What a replica's stream says of the writes that were acknowledged (replication/holders.ts). */
+/**
+ * The cluster-write-acks state that a replica has read from its master's replication stream (see
+ * replication/holders.ts).
+ */
 export interface AckedWrites {
-  /** The history that offsets count in. */
+  /** Replication id that the offsets refer to. */
   readonly replId: string;
-  /** The configEpoch of the master that said it. */
+  /** The configEpoch of the master that wrote this state to the stream. */
   readonly epoch: number;
-  /** How many of the holders have each. */
+  /** Number of in-sync replicas that must have a write before it is acknowledged. */
   readonly copies: number;
   readonly holders: readonly NodeId[];
-  /** This replica is one, and has all it may have been counted for. */
+  /** True if this replica is in sync: it still has every write that its master may have counted it for. */
   readonly isHolder: boolean;
-  /** It acknowledges nothing any more, as `withholdAcks` asked. */
+  /** True if this replica has stopped sending acknowledgements, after a `fenceAcks` effect. */
   readonly isWithheld: boolean;
 }
 
-/** A replica acknowledges nothing, since siblings may be taking their master's place. */
+/**
+ * While fenced, a replica sends no acknowledgements to its master, because a candidate may be replacing that
+ * master.
+ */
 export interface Withholding {
-  /** Who asked, and the question that was not answered yet. Never changed in place: a step may be undone (picture.ts). */
+  /**
+   * The candidates, each with the token of its unanswered status request, if any. Never modified in place,
+   * because a step may be rolled back (see checkpoint.ts).
+   */
   readonly candidates: ReadonlyMap<NodeId, string | undefined>;
-  /** When they are asked next how their elections ended, and whether they have been. */
+  /**
+   * When to ask the candidates next how their elections ended. `isOverdue` is true once they have been asked.
+   */
   readonly inquireAtMs: number;
   readonly isOverdue: boolean;
 }
 
-/** A replica's try to take its failed master's place. */
+/** State of this replica's attempt to replace its master. */
 export type Election =
-  /** With the reason, if there is one, why the last look found none to be begun. */
+  /** No election. `reason`, if set, is why this replica cannot start one. */
   | { readonly phase: "idle"; readonly reason?: string }
-  /** Waiting for better-placed replicas to go first. */
+  /** Waiting so that better-ranked replicas go first. */
   | {
       readonly phase: "delayed";
       readonly sinceMs: number;
-      /** Other failed masters, whose replicas go first. */
+      /** Number of other failed masters whose replicas go first. */
       readonly mastersAhead: number;
     }
   | {
       readonly phase: "voting";
       readonly epoch: number;
       readonly votes: Set<NodeId>;
-      /** Their votes in this epoch went to others. */
+      /** Voters that have already voted for another node in this epoch. */
       readonly denials: Set<NodeId>;
       readonly endAtMs: number;
       readonly askedAtMs: number;
-      /** When votes are asked for in a fresh epoch; Infinity = this one can still be won. */
+      /** When to retry in a new epoch; Infinity while this epoch can still be won. */
       readonly againAtMs: number;
     }
-  /** The last try failed; the next may begin after a pause. */
+  /** The last attempt failed. The next attempt may start at `untilMs`. */
   | { readonly phase: "resting"; readonly untilMs: number };
 
-/** A failover asked for by CLUSTER FAILOVER, as each side sees it. */
+/** State of a CLUSTER FAILOVER, on the master or on the replica. */
 export type ManualFailover =
   | { readonly phase: "idle" }
-  /** Master: writes are held, this replica takes over. */
+  /** Master: writes are paused so that `replica` can take over. */
   | { readonly phase: "yielding"; readonly replica: NodeId; readonly endAtMs: number }
-  /** Replica: waits for the offset at which the master stands still. */
+  /** Replica: waiting for the paused master's final offset. */
   | { readonly phase: "waiting"; readonly endAtMs: number; readonly askedAtMs: number }
-  /** Replica: waits until its own data reaches that offset. */
+  /** Replica: waiting until it has applied the stream up to the master's final offset. */
   | { readonly phase: "catchingUp"; readonly offset: number; readonly endAtMs: number }
-  /** Replica: may ask for votes. */
+  /** Replica: may request votes. */
   | {
       readonly phase: "ready";
       readonly endAtMs: number;
-      /** All that there is of the master's data is here. */
+      /** True if this replica has all of the master's data that still exists. */
       readonly hasAll: boolean;
-      /** Those that were not started anew, as a master that was has found them (failover/heirs/recovery.ts). */
+      /**
+       * The replicas that are still in sync, as reported by a restarted master (see
+       * failover/write-acks/recovery.ts).
+       */
       readonly holders?: readonly NodeId[] | undefined;
     };
 
@@ -161,71 +185,110 @@ export class ClusterState {
   readonly slots = new SlotTable();
   readonly links = new Map<LinkId, Link>();
   readonly blacklist = new Map<NodeId, number>();
-  /** Unknown peers whose PING restarts a handshake: the ids of MEET senders, and the `addressKey`s of our own expired MEETs. */
+  /**
+   * Unknown peers whose PING restarts a handshake: the ids of MEET senders, and the `addressKey`s of this
+   * node's expired MEETs.
+   */
   readonly expectedPeers = new Set<string>();
-  /** Nodes whose failure we have seen the quorum for, and when we are to broadcast it (see gossip/fail-broadcast.ts). */
+  /**
+   * Nodes that this node has marked FAIL, with the time at which its delayed broadcast is due (see
+   * gossip/fail-broadcast.ts).
+   */
   readonly delayedFails = new Map<NodeId, number>();
-  /** Who has answered us last, oldest first (see gossip/heartbeats.ts). */
+  /** The nodes that replied most recently, oldest first (see gossip/heartbeats.ts). */
   readonly lastAnswered: NodeId[] = [];
   /**
-   * Ticks have nothing to do for other nodes before this moment (see tick.ts). Whoever adds a node, takes its link, gives it news or
-   * changes the timeout sets it to 0.
+   * Ticks skip the per-peer checks until this time (see tick.ts). Code that adds a node, removes a link,
+   * queues news or changes the node timeout must reset it to 0.
    */
   peersDueAtMs = 0;
-  /** Masters with slots that have no working replica, and since when we see that (see replica-migration.ts). */
+  /**
+   * Masters that own slots and have no working replica, with the time this was first seen (see
+   * failover/replica-migration.ts).
+   */
   orphanedAtMs = new Map<NodeId, number>();
   readonly sent: MessageCounts = new Map();
   readonly received: MessageCounts = new Map();
   malformed = 0;
-  /** Why nodes.conf could not be saved the last time; undefined = it could. No promise is made meanwhile. */
+  /**
+   * The error from the last attempt to save nodes.conf; undefined if it succeeded. While set, this node does
+   * not vote or take a new epoch.
+   */
   saveFault: string | undefined;
   currentEpoch = 0;
   lastVoteEpoch = 0;
   /** cluster_state: false = fail. */
   ok = false;
-  /** This node reaches a majority of the masters and has for a while: what it holds is not out of date. */
+  /**
+   * True if this node has been reaching a majority of the masters for the rejoin delay, so its view and its
+   * data are up to date.
+   */
   current = false;
-  /** Masters that own at least one slot. */
+  /** Number of masters that own at least one slot. */
   size = 0;
-  /** A node alone that serves every key (see solo.ts). */
+  /** True in solo mode, in which a node without peers serves every key (see solo.ts). */
   solo = false;
   /**
-   * The data set is on its way into memory. The node answers its peers, votes, and takes no notice of roles and slots, which
-   * it could not act on: they are told again.
+   * True while the data set is loading. The node replies to peers and votes, but ignores role and slot
+   * changes because it cannot act on them. Later heartbeats repeat them.
    */
   isLoading = false;
-  /** When this process last went on after it had stood still for longer than the others wait. */
+  /** When this process last resumed after a stall longer than the node timeout, or finished a long load. */
   wokeAtMs = -Infinity;
-  /** Slots that hold keys wait to be settled, since this moment (see solo.ts). */
+  /** When solo mode ended; undefined once the slots that contain keys are settled (see solo.ts). */
   unsettledSinceMs: number | undefined;
-  /** Slots we claimed because they held keys when we came into the cluster, and until when that is respected. */
+  /**
+   * Slots that this node claimed because they contained keys, with the time until which those keys survive a
+   * lost claim (see solo.ts).
+   */
   readonly claimedForKeys = new Map<number, number>();
-  /** Masters that follow one of their own replicas now, and whom: it has replaced them. */
+  /** Maps a former master to the replica that replaced it, and that it now replicates. */
   readonly heirs = new Map<NodeId, NodeId>();
-  /** Slots others took from us that held keys, and for how many ticks more those are kept (see lost-slots.ts). */
+  /**
+   * Slots lost to another node that still contain keys, with the number of ticks until the keys are deleted
+   * (see lost-slots.ts).
+   */
   readonly lostSlots = new Map<number, number>();
-  /** We were replaced, and for so many ticks more what others claim of ours is taken for newer than what we have. */
+  /**
+   * Ticks left in the period after this master was replaced by a replica. In this period, its keys in lost
+   * slots are treated as outdated.
+   */
   replacedTicks = 0;
-  /** Set while the shard's master is being replaced, as far as this node knows (see failover/successor.ts). */
+  /** Set while this node knows that its shard's master is being replaced (see failover/successor.ts). */
   shardChange: ShardChange | undefined;
-  /** Epochs for slots that this node takes whole, or takes back. */
+  /**
+   * Epochs reserved for an atomic slot migration, to take slots or to take them back (see
+   * requests/reservations.ts).
+   */
   readonly reservations = new Map<number, Reservation>();
-  /** The least epoch set aside for a node that takes slots of ours whole (see requests/handover.ts). */
+  /**
+   * The lowest epoch that a migration target has reserved to take slots from this node (see
+   * requests/ownership-transfer.ts).
+   */
   epochSetAside = Infinity;
-  /** Subscriptions of clients here, as they are numbered: the last, and the last that all who publish know of. */
+  /**
+   * Sequence numbers of local Pub/Sub subscriptions: the latest, and the latest that all publishing peers
+   * know about.
+   */
   lastSubscription = 0;
   knownSubscription = 0;
-  /** Ticks until the last answer about subscriptions ends; 0 = no link has one (see bus/publications.ts). */
+  /** Ticks until the last advertisement of subscriptions expires; 0 = no link has one (see bus/pubsub.ts). */
   answerTicksLeft = 0;
   election: Election = { phase: "idle" };
   manual: ManualFailover = { phase: "idle" };
-  /** What siblings have of our master's stream, and when they were asked last; 0 = they were not (see heirs/standing.ts). */
+  /**
+   * The replication status reported by each sibling replica, and when siblings were last asked; 0 = not asked
+   * (see failover/write-acks/eligibility.ts).
+   */
   readonly standings: Holdings = new Map();
   askedSiblingsAtMs = 0;
-  /** Answers to what was asked before that count no more. */
+  /** Replies to status requests sent before this time are ignored. */
   standingsSinceMs = 0;
   withholding: Withholding | undefined;
-  /** A master that was started anew hears its replicas before it serves (see heirs/recovery.ts). */
+  /**
+   * Set while a restarted master collects its replicas' statuses before it serves (see
+   * failover/write-acks/recovery.ts).
+   */
   recovery: Holdings | undefined;
   replication = NOTHING_REPLICATED;
   myself: ClusterNode;
@@ -247,7 +310,10 @@ export class ClusterState {
     return node;
   }
 
-  /** Forgets a node: its slots, its reports, its links' owner. The caller closes the links. */
+  /**
+   * Removes a node with its slots, its failure reports and any open migration to or from it. The caller
+   * closes its links.
+   */
   removeNode(node: ClusterNode): void {
     this.slots.dismiss(node);
     this.nodes.delete(node.id);
@@ -269,36 +335,46 @@ export class ClusterState {
   }
 
   /**
-   * Whether we leave it to another node to claim this slot of ours. It may be taking it with the epoch that was set aside,
-   * which ours has reached meanwhile: its claim would lose to ours.
+   * Returns true if this node must omit one of its own slots from its claims. A migration target may be
+   * taking the slot with a reserved epoch. Once this node's configEpoch has reached that epoch, the target's
+   * claim would lose against this node's.
    */
   isUnclaimed(slot: number): boolean {
     return this.slots.leaving.has(slot) && this.myself.configEpoch >= this.epochSetAside;
   }
 
-  /** The master of a replica, as far as it is known. */
+  /** Returns the master of a replica, if it is known. */
   masterOf(node: ClusterNode): ClusterNode | undefined {
     return node.masterId === null ? undefined : this.nodes.get(node.masterId);
   }
 
-  /** The master whose slots a node speaks for: itself, or the one it follows. */
+  /** Returns the master of the node's shard: the node itself, or the master that it replicates. */
   mastersSeat(node: ClusterNode): ClusterNode | undefined {
     return isMaster(node) ? node : this.masterOf(node);
   }
 
-  /** Whether a replica has the same master as we have, or us: what it holds is what we hold. */
+  /**
+   * Returns true if the node is a replica in this node's shard: it replicates this node or this node's
+   * master.
+   */
   isOfOurShard({ masterId }: ClusterNode): boolean {
     return masterId !== null && masterId === (this.myself.masterId ?? this.myself.id);
   }
 
-  /** Whether a replica may still take our place, or, once we have replaced a master, that one's. */
+  /**
+   * Returns true if the node may be a replica of this shard: it replicates this node, an unknown master, or a
+   * master without slots (which this node may have replaced).
+   */
   mayInherit(node: ClusterNode): boolean {
     if (!isReplica(node)) return false;
     const master = this.masterOf(node);
     return master === undefined || master === this.myself || master.slotCount === 0;
   }
 
-  /** In an order that all nodes share: clients compare what several tell them. */
+  /**
+   * Returns the replicas sorted by id. The order is the same on every node, because clients compare the
+   * replies of several nodes.
+   */
   replicasOf(master: ClusterNode): ClusterNode[] {
     const replicas: ClusterNode[] = [];
     for (const node of this.nodes.values()) {
@@ -307,10 +383,13 @@ export class ClusterState {
     return replicas.toSorted((a, b) => (a.id < b.id ? -1 : 1));
   }
 
-  /** Makes a node a master. @returns false when it was one */
+  /**
+   * Makes a node a master.
+   * @returns false if it was already a master
+   */
   turnIntoMaster(node: ClusterNode): boolean {
     if (isMaster(node)) return false;
-    node.votedAtMs = 0; // that was about slots it had before
+    node.votedAtMs = 0; // the vote concerned slots that it owned earlier
     node.votedFor = undefined;
     if (node !== this.myself && node.masterId !== null) addFlags(node, FLAG_MIGRATE_TO);
     node.masterId = null;
@@ -319,7 +398,7 @@ export class ClusterState {
     return true;
   }
 
-  /** Makes a node the replica of another, dropping slots it held. */
+  /** Makes a node the replica of `masterId`, and unassigns its slots. */
   turnIntoReplica(node: ClusterNode, masterId: NodeId): void {
     if (isMaster(node)) this.slots.clear(node);
     dropFlags(node, FLAG_MASTER | FLAG_MIGRATE_TO);
@@ -327,7 +406,8 @@ export class ClusterState {
     node.masterId = intern(masterId);
     const master = this.nodes.get(masterId);
     if (master !== undefined) addFlags(master, FLAG_MIGRATE_TO);
-    // Slots we hand over to it go to whoever took its place, and so do clients of the keys that are there already.
+    // Point migrations that target the node at its new master, so that ASK sends clients to the keys that
+    // have already moved.
     const { migrating } = this.slots;
     for (const [slot, id] of migrating) {
       if (id !== node.id || master === undefined) continue;
@@ -336,13 +416,15 @@ export class ClusterState {
     }
   }
 
-  /** All peers are to hear of it: any of them would bring the node back. */
+  /**
+   * Blacklists a node and flags all peers to be notified, because any peer's gossip could add the node again.
+   */
   forget(id: NodeId, nowMs: number, forMs = BLACKLIST_MS): void {
     this.blacklist.set(id, nowMs + forMs);
     for (const node of this.peers()) node.isToForget = true;
   }
 
-  /** Who is forgotten at this moment, and for how long. */
+  /** Returns the blacklisted nodes with their remaining time. */
   forgotten(nowMs: number): readonly Forgotten[] {
     const forgotten: Forgotten[] = [];
     for (const [id, untilMs] of this.blacklist)
@@ -358,7 +440,7 @@ export class ClusterState {
     return false;
   }
 
-  /** Nodes with an identity of their own, this one left out. */
+  /** Returns all nodes except this node and nodes in handshake. */
   peers(): readonly ClusterNode[] {
     return this.nodes.peers;
   }
@@ -373,7 +455,7 @@ export class ClusterState {
     return count;
   }
 
-  /** Whether another node may be known. */
+  /** True if the limit on known nodes has not been reached. */
   get hasRoom(): boolean {
     return this.nodes.size < MOST_NODES;
   }
@@ -385,14 +467,14 @@ export class ClusterState {
     return false;
   }
 
-  /** Our link to a node is gone. */
+  /** Records that the outbound link to a node is gone. */
   unlink(node: ClusterNode): void {
     node.link = undefined;
     node.linkUp = false;
     this.peersDueAtMs = 0;
   }
 
-  /** Somebody else answers where this node was. */
+  /** Marks a node NOADDR, because a different node replies at its address. */
   loseAddress(node: ClusterNode): void {
     addFlags(node, FLAG_NOADDR);
     node.ip = "";
@@ -411,7 +493,7 @@ export class ClusterState {
     return randomId(this.random);
   }
 
-  /** Takes the configuration over into what others see of us. */
+  /** Applies new options, including the address and flags that this node announces. */
   configure(options: ClusterOptions): void {
     const { myself } = this;
     if (options.announceIp !== "") myself.ip = options.announceIp;
@@ -427,7 +509,10 @@ export class ClusterState {
   }
 }
 
-/** The address peers have reached us at; empty = the next PING will tell. */
+/**
+ * Returns the local IP address that peers have connected to. If there is none, returns "" and the next PING
+ * supplies it.
+ */
 function reachedAt(links: Iterable<Link>): string {
   for (const link of links) if (link.inbound && link.localIp !== "") return link.localIp;
   return "";
@@ -439,6 +524,9 @@ export function randomId(random: Random): NodeId {
   return id;
 }
 
-/** A redis-server: it has a connection of its own to us, on which it has offered no more than Redis's protocol. */
+/**
+ * Returns true if the node is a redis-server: it has its own connection to this node and has not offered
+ * compact frames on it.
+ */
 export const isForeign = ({ links }: ClusterState, { link, inbound }: ClusterNode): boolean =>
   inbound !== undefined && inbound !== link && links.get(inbound)?.isShareable !== true;

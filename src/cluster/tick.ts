@@ -1,4 +1,5 @@
-// What happens ten times a second whether or not anything was heard: links made anew, PINGs, suspicion.
+// The cluster's periodic work, like Redis's clusterCron. Runs ten times per second: reconnects links, sends
+// PINGs and detects timeouts.
 import { owesOffset } from "./failover/election.ts";
 import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
@@ -17,9 +18,9 @@ import { type ClusterState, isForeign } from "./state.ts";
 import type { Turn } from "./turn.ts";
 
 const SILENCE_MIN_MS = 10_000;
-/** What looks at all nodes at once, and is in no hurry, is done at every tenth tick. */
+/** Work that scans all nodes and is not urgent runs once per second. */
 const TICKS_PER_SECOND = 10;
-/** Then a random PING goes out, to the longest unheard of this many nodes. */
+/** Once per second, this many nodes are sampled and the one with the oldest PONG is pinged. */
 const PING_CANDIDATES = 5;
 
 export function tick(turn: Turn, tickNumber: number): void {
@@ -40,7 +41,10 @@ export function tick(turn: Turn, tickNumber: number): void {
   deleteLostKeys(turn);
 }
 
-/** Goes through all nodes. In a large cluster that is most of what a tick costs, so it is left out until one of them is due. */
+/**
+ * Checks every node. In a large cluster this is most of the cost of a tick, so most ticks skip it unless a
+ * node is due.
+ */
 function tendPeers(turn: Turn, isSecondOver: boolean): void {
   const { state } = turn;
   tendLinks(turn);
@@ -54,10 +58,11 @@ function tendPeers(turn: Turn, isSecondOver: boolean): void {
 }
 
 /**
- * The first moment at which a tick may have something to do for another node; 0 = at once. One that is linked, knows us and has no news
- * to hear needs nothing for half the timeout: from the PING that waits for it, or else from its last PONG. A sibling's offset is
- * asked for no sooner either: when the PING to our master has waited for as long.
- * @param nowMs a PING that is sent later waits from no earlier than this
+ * Returns the earliest time at which a tick may have work for a peer; 0 = now. A peer that is connected, has
+ * completed its join and has no pending news needs nothing for half the node timeout. That time counts from
+ * its outstanding PING, or else from its last PONG. A sibling's offset is not needed sooner either: it is
+ * requested after the PING to the master has been outstanding for half the timeout.
+ * @param nowMs the current time, which is a lower bound for the send time of any future PING
  */
 export function firstDueAtMs(state: Readonly<ClusterState>, nowMs: number): number {
   let oldestMs = nowMs;
@@ -70,7 +75,7 @@ export function firstDueAtMs(state: Readonly<ClusterState>, nowMs: number): numb
   return oldestMs + state.options.nodeTimeoutMs / 2;
 }
 
-/** Ends handshakes that came to nothing, and makes missing links. */
+/** Retries or expires handshakes, and opens missing links. */
 function tendLinks(turn: Turn): void {
   const { state } = turn;
   for (const node of state.nodes.all) {
@@ -79,7 +84,10 @@ function tendLinks(turn: Turn): void {
   }
 }
 
-/** Connections nobody we know has spoken on, and nobody at all for long: no node leaves a link of its own idle. */
+/**
+ * Closes idle inbound links on which no known node has sent a packet. A real node never leaves its link idle
+ * for so long.
+ */
 function closeSilent(turn: Turn): void {
   const { state, nowMs } = turn;
   const longestMs = Math.max(SILENCE_MIN_MS, 2 * state.options.nodeTimeoutMs);
@@ -104,10 +112,12 @@ function pingRandom(turn: Turn): void {
 }
 
 /**
- * 1. A PING that waits for half the timeout, with nothing heard on its link since: perhaps only that is broken, so a new one
- *    is made, and the PING keeps waiting.
- * 2. A node whose last PONG is older than half the timeout is pinged, so each is within every timeout.
- * 3. One that stays silent comes under suspicion.
+ * Checks one peer:
+ * 1. If its last PONG is older than half the node timeout, pings it. Every node is therefore pinged within
+ *    each timeout.
+ * 2. If a PING has been outstanding for half the timeout and the link is silent, reconnects, because only the
+ *    link may be broken. The PING stays outstanding.
+ * 3. If the peer stays silent, marks it PFAIL.
  */
 function tendNode(turn: Turn, node: ClusterNode): void {
   const { nowMs } = turn;
@@ -128,8 +138,9 @@ function tendNode(turn: Turn, node: ClusterNode): void {
 }
 
 /**
- * Another node has got its address. It is suspected like any that is silent, but not among redis-servers: there its replica may have
- * copied from that other node, and must not take its place.
+ * Checks a peer whose address now belongs to another node. The peer is marked PFAIL like any silent node,
+ * unless the cluster includes a redis-server. In that case its replica may have synced from the other node,
+ * and must not be promoted.
  */
 function tendAddressless(turn: Turn, node: ClusterNode): void {
   const { state, nowMs } = turn;

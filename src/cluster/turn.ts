@@ -1,5 +1,7 @@
-// What every rule of the machine works with: the state, the moment, and the list of what is to be done about it.
-// Rules note what changed; when the step ends, the machine turns the notes into effects, once each.
+// The context that the cluster state machine passes to its handlers during a step, which is the processing of
+// one event or request. It contains the state, the current time and the list of effects. Handlers flag
+// follow-up work in `pending`, and the state machine turns each flag into effects once, at the end of the
+// step.
 import type { SteadyClock } from "./clock.ts";
 import type { ClusterEffect, LogLevel } from "./events.ts";
 import type { Body, BusMessage, Header, LinkId } from "./bus/message.ts";
@@ -12,38 +14,41 @@ import { takePicture, takeSlotPicture } from "./picture.ts";
 import { shareSlots } from "./slot-table.ts";
 import type { ClusterState } from "./state.ts";
 
-/** What changed during a step and has to be seen to at its end. */
+/** Work that handlers have requested for the end of the step. */
 interface Notes {
   save: "no" | "lazy" | "brief" | "sync";
-  /** cluster_state has to be worked out anew. */
+  /** True if cluster_state must be recomputed. */
   health: boolean;
-  /** Slots, roles or cluster_state moved: the routing table is stale. */
+  /** True if the routing table is stale because slots, roles or cluster_state changed. */
   routes: boolean;
-  /** Others should hear of us now: our slots, role, epoch or suspicions changed. */
+  /** True if peers must be notified now, because this node's slots, role, epoch or PFAIL flags changed. */
   announce: boolean;
-  /** The same, but somebody else has to be heard first. */
+  /** Like `announce`, but delayed so that another node's announcement arrives first. */
   announceLater: boolean;
-  /** There are nodes others have not been told of. */
+  /** True if some peers have not been notified of newly met nodes. */
   news: boolean;
 }
 
-/** What a step did since it made a promise, and how that is taken back. */
+/** Undoes the changes that a step made after its checkpoint. Used when nodes.conf cannot be saved. */
 interface Venture {
-  /** How many of the step's effects came before. */
+  /** Number of effects that the step emitted before the checkpoint. */
   readonly effectsBefore: number;
-  /** What it may touch, and so can be taken back: everything, or one slot. */
+  /** What the checkpoint covers: the whole state, or one slot. */
   readonly scope: "everything" | "slot";
   undo(): void;
 }
 
-/** Joins and changes are told at once, but no faster than this: 1000 nodes must not drown in their own news. */
+/**
+ * Joins and changes are announced immediately. This rate limit keeps the announcements from flooding a large
+ * cluster.
+ */
 export const UNASKED_PER_TICK = 256;
 
 export type HeaderMarks = Partial<Pick<Header, "forceAck">>;
 
 export class Turn {
   nowMs = 0;
-  /** Effects of the step at hand. */
+  /** Effects of the current step. */
   effects: ClusterEffect[] = [];
   readonly notes: Notes = {
     save: "no",
@@ -53,15 +58,18 @@ export class Turn {
     announceLater: false,
     news: false,
   };
-  /** How many unasked PONGs may still go out before the next tick. */
+  /** Number of unsolicited PONGs that may still be sent before the next tick. */
   allowance = UNASKED_PER_TICK;
-  /** The last `replicateFrom`, so that it is asked for again only when it differs. */
+  /** Target of the last `replicateFrom` effect. The effect is emitted again only if the target changes. */
   followed: string | undefined;
-  /** Nodes under suspicion that others can be told of; undefined = there may be others by now. */
+  /** Cached list of the PFAIL nodes to include in gossip; undefined = must be recomputed. */
   suspects: readonly ClusterNode[] | undefined;
-  /** Set once the step at hand made a promise. */
+  /** Set once the current step has taken a checkpoint. */
   venture: Venture | undefined;
-  /** We ran for a few ticks only: nodes that we remember may be starting too (see links.ts), and we have no news of them. */
+  /**
+   * True during the first few ticks. Known nodes may be starting too (see links.ts), and this node has no
+   * fresh gossip about them.
+   */
   isStarting = false;
   #lastLink: LinkId = 0;
 
@@ -79,40 +87,47 @@ export class Turn {
     this.effects.push({ type: "log", level, text });
   }
 
-  /** nodes.conf is stale. */
+  /** Schedules a save of nodes.conf without waiting for it. */
   saveSoon(): void {
     if (this.notes.save === "no") this.notes.save = "lazy";
   }
 
   /**
-   * nodes.conf is to be saved before anything of this step is done, as far as it takes to outlive this process. For what
-   * is no promise to others: whatever a crash of the machine leaves of it, they come to agree.
+   * Saves nodes.conf before this step's effects run, without waiting for fsync. The change survives a process
+   * crash but not a power failure. Use it for changes that the cluster can agree on again if they are lost.
    */
   saveBriefly(): void {
     if (this.notes.save !== "sync") this.notes.save = "brief";
   }
 
-  /** nodes.conf is to be on disk before anything of this step is done. What was learned holds even if that fails. */
+  /**
+   * Saves and fsyncs nodes.conf before this step's effects run. If the save fails, changes made before a
+   * checkpoint stay in memory.
+   */
   saveNow(): void {
     this.notes.save = "sync";
   }
 
   /**
-   * What follows is a promise to others: a vote, an epoch of our own making, a role. It is made only if it is saved;
-   * otherwise all the step does from here on is taken back. Call it before the first change.
+   * Starts a change that other nodes will rely on: a vote, a new epoch or a new role. If nodes.conf cannot be
+   * saved, everything that the step does after this call is rolled back. Call it before the first
+   * modification.
    */
   promise(): void {
     this.beginVenture();
     this.saveNow();
   }
 
-  /** Whatever is saved of what follows is saved or taken back as a whole. */
+  /** Takes a checkpoint. If this step's save fails, all later changes are rolled back together. */
   beginVenture(): void {
     if (this.venture?.scope === "everything") return;
     this.#remember("everything", takePicture(this.state));
   }
 
-  /** The same for a step that changes one slot; before it changes anything else, it calls `beginVenture`. */
+  /**
+   * Like `checkpoint`, for a step that changes one slot. The step must call `checkpoint` before it changes
+   * anything else.
+   */
   beginSlotVenture(slot: number): void {
     this.#remember("slot", takeSlotPicture(this.state, slot));
   }
@@ -131,7 +146,7 @@ export class Turn {
     this.venture = { effectsBefore: venture?.effectsBefore ?? this.effects.length, scope, undo };
   }
 
-  /** A node's slots, role or flags changed. */
+  /** Records that a node's slots, role or flags changed. */
   noteTopology(): void {
     this.suspects = undefined;
     this.notes.health = true;
@@ -149,7 +164,7 @@ export class Turn {
     this.effects.push({ type: "send", link, message });
   }
 
-  /** To everybody we have a working link to. */
+  /** Sends a message to every peer whose link is up. */
   broadcast(body: Body, marks: HeaderMarks = {}): void {
     const message: BusMessage = { header: this.header(marks), body };
     for (const node of this.state.peers()) {
@@ -188,7 +203,10 @@ export class Turn {
     return bitmap;
   }
 
-  /** Asks for a connection to a node that has an address and no link, unless it has made one that we can share. */
+  /**
+   * Opens a link to a node that has an address and no link. Reuses the node's inbound link if it can be
+   * shared.
+   */
   openLink(node: ClusterNode): void {
     const { state, nowMs } = this;
     if (node === state.myself || node.link !== undefined || hasNoAddress(node) || node.busPort === 0) return;
@@ -201,14 +219,15 @@ export class Turn {
     node.link = id;
     node.linkUp = false;
     node.linkCreatedAtMs = nowMs;
-    // A node that cannot even be connected to must come under suspicion: its first PING counts from here.
+    // Count the connection attempt as a PING, so that an unreachable node is eventually marked PFAIL.
     if (node.pingSentAtMs === 0) node.pingSentAtMs = nowMs;
     this.do({ type: "connect", link: id, node: node.id, ip: node.ip, port: node.busPort });
   }
 
   /**
-   * Closes our link to a node; the PING that waits on it keeps waiting.
-   * @param isReplaced there is another: nothing that was said on this one is to be lost
+   * Closes the outbound link to a node. An outstanding PING stays outstanding.
+   * @param isReplaced true if another link replaces this one; data already sent is then delivered before the
+   * close
    */
   dropLink(node: ClusterNode, isReplaced = false): void {
     const { link } = node;
