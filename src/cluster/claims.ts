@@ -285,7 +285,7 @@ function correct(turn: Turn, sender: ClusterNode, header: Header): void {
 }
 
 function sendUpdate(turn: Turn, link: number, owner: ClusterNode): void {
-  turn.log("verbose", `Sending UPDATE about ${owner.id}: its slots are claimed with an older epoch`);
+  turn.log("verbose", `A node has old slots configuration, sending an UPDATE message about ${owner.id}`);
   const { id, configEpoch } = owner;
   turn.send(link, { type: "update", node: id, configEpoch, slots: turn.state.slots.claimedBy(owner) });
 }
@@ -323,7 +323,7 @@ function settleCollision(turn: Turn, sender: ClusterNode, senderEpoch: number): 
   turn.notes.announce = true;
   turn.log(
     "verbose",
-    `configEpoch collision with node ${sender.id}. Updating my configEpoch to ${state.currentEpoch}`,
+    `WARNING: configEpoch collision with node ${sender.id}. configEpoch set to ${state.currentEpoch}`,
   );
 }
 

@@ -24,11 +24,11 @@ export function packetFlaw(state: Readonly<ClusterState>, { header, body }: BusM
   const highest = highestBelieved(state);
   const epochs = [header.currentEpoch, header.configEpoch, body.type === "update" ? body.configEpoch : 0];
   const absurd = epochs.find((epoch) => epoch > highest);
-  if (absurd !== undefined) return `epoch ${absurd} is far beyond ${state.currentEpoch}`;
-  if (header.port === 0 || header.busPort === 0) return "its sender has no port";
-  if (!isAddress(header.ip)) return "its sender's address is none";
-  if ("extensions" in body && !isHostname(body.extensions.hostname ?? ""))
-    return "its sender's host name is none";
+  if (absurd !== undefined)
+    return `epoch ${absurd} is too far ahead of the current epoch ${state.currentEpoch}`;
+  if (header.port === 0 || header.busPort === 0) return "the sender's port or bus port is 0";
+  if (!isAddress(header.ip)) return "invalid sender address";
+  if ("extensions" in body && !isHostname(body.extensions.hostname ?? "")) return "invalid sender hostname";
   return undefined;
 }
 

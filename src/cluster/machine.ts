@@ -172,7 +172,7 @@ class Machine implements ClusterMachine {
       if (this.state.recovery !== undefined)
         this.#turn.log(
           "notice",
-          "Replicas may have what this process has lost: it serves once each has answered.",
+          "Replicas may have acknowledged writes that were lost in this restart. Waiting for every replica to reply before serving.",
         );
       if (this.state.withholding !== undefined) this.#turn.do({ type: "withholdAcks", on: true });
     });
@@ -310,7 +310,8 @@ class Machine implements ClusterMachine {
     turn.effects.push(...(last?.effects.slice(0, last.venture?.effectsBefore) ?? []));
     turn.saveSoon();
     if (state.saveFault === undefined) {
-      const meanwhile = "until it can be, this node gives no vote and takes no change of the cluster";
+      const meanwhile =
+        "until it can be saved, this node does not vote and rejects changes to the cluster configuration";
       turn.log("warning", `Cannot save the cluster configuration file: ${reason}; ${meanwhile}.`);
     }
     state.saveFault = reason;
@@ -322,7 +323,7 @@ class Machine implements ClusterMachine {
     this.state.malformed++;
     const { node, remoteIp } = link;
     const peer = node === undefined ? remoteIp : `${node.ip}:${node.port}`;
-    this.#complain(`Closing a link of the cluster bus with ${peer}: ${reason}`);
+    this.#complain(`Closing cluster bus link with ${peer}: ${reason}`);
     loseLink(this.#turn, id);
     this.#turn.do({ type: "disconnect", link: id });
   }

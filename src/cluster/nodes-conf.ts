@@ -273,7 +273,10 @@ function readLeaving(line: number, text: string): ReadonlyMap<number, NodeId> {
  */
 function cutOff(text: string): NodesConfError {
   const last = text.trimEnd().split("\n").length;
-  return new NodesConfError(last, "the file ends before the end of `vars currentEpoch … lastVoteEpoch …`");
+  return new NodesConfError(
+    last,
+    "the file is truncated: the final `vars currentEpoch … lastVoteEpoch …` line is missing or incomplete",
+  );
 }
 
 function checkWhole(nodes: readonly SavedNode[], text: string): void {
@@ -316,13 +319,13 @@ function parseNode(line: number, fields: readonly string[]): SavedNode {
 
 function readId(line: number, text: string | undefined): NodeId {
   if (text === undefined || !/^[0-9a-f]{40}$/.test(text))
-    throw new NodesConfError(line, `"${text}" is no node id`);
+    throw new NodesConfError(line, `"${text}" is not a valid node id`);
   return text;
 }
 
 function readNumber(line: number, text: string | undefined, what: string): number {
   const value = /^\d+$/.test(text ?? "") ? Number(text) : Number.NaN;
-  if (!Number.isSafeInteger(value)) throw new NodesConfError(line, `${what} "${text}" is no number`);
+  if (!Number.isSafeInteger(value)) throw new NodesConfError(line, `${what} "${text}" is not a valid number`);
   return value;
 }
 
@@ -333,11 +336,11 @@ function readPlace(
 ): Pick<SavedNode, "ip" | "port" | "busPort" | "hostname"> {
   const [address = "", hostname = ""] = (text ?? "").split(",");
   const found = /^(.*):(\d+)(?:@(\d+))?$/.exec(address);
-  if (found === null) throw new NodesConfError(line, `"${text}" is no address`);
+  if (found === null) throw new NodesConfError(line, `"${text}" is not a valid address`);
   const port = readNumber(line, found[2], "port");
   const busPort =
     found[3] === undefined ? (port === 0 ? 0 : port + BUS_OFFSET) : readNumber(line, found[3], "bus port");
-  if (port > 65_535 || busPort > 65_535) throw new NodesConfError(line, `"${text}" is no address`);
+  if (port > 65_535 || busPort > 65_535) throw new NodesConfError(line, `"${text}" is not a valid address`);
   return { ip: found[1] ?? "", port, busPort, hostname: hostname.includes("=") ? "" : hostname };
 }
 
@@ -354,7 +357,8 @@ function readFlags(line: number, text: string | undefined): number {
 
 function readSlot(line: number, text: string | undefined): number {
   const slot = readNumber(line, text, "slot");
-  if (slot >= SLOT_COUNT) throw new NodesConfError(line, `slot ${slot} is beyond ${SLOT_COUNT - 1}`);
+  if (slot >= SLOT_COUNT)
+    throw new NodesConfError(line, `slot ${slot} is out of range (maximum ${SLOT_COUNT - 1})`);
   return slot;
 }
 
@@ -362,6 +366,6 @@ function readRange(line: number, text: string): SlotRange {
   const [first, last = first, ...rest] = text.split("-");
   const range = { start: readSlot(line, first), end: readSlot(line, last) };
   if (rest.length > 0 || range.end < range.start)
-    throw new NodesConfError(line, `"${text}" is no range of slots`);
+    throw new NodesConfError(line, `"${text}" is not a valid slot range`);
   return range;
 }

@@ -84,7 +84,7 @@ export function settleSlotsWithKeys(turn: Turn): void {
       openImport(turn, slot, owner.id);
       turn.log(
         "warning",
-        `I have keys for slot ${slot}, which ${owner.id} owns. Leaving it open as importing.`,
+        `I have keys for slot ${slot}, but the slot is assigned to another node (${owner.id}). Setting it to importing state.`,
       );
     }
   }
