@@ -50,7 +50,7 @@ export const ABOUT: Readonly<Record<Name, string>> = {
   dir: "working directory for data files and other relative paths",
   "always-show-logo": "slotmesh prints no logo",
   "set-proc-title": "set the process title that ps shows",
-  "proc-title-template": "how",
+  "proc-title-template": "template of the process title",
   "crash-log-enabled": "log a full report after a crash; no = log one line",
   "crash-memcheck-enabled": "slotmesh runs no memory test after a crash",
   "enable-protected-configs": "allow CONFIG SET to change dir and dbfilename: no, yes or local",

@@ -141,7 +141,7 @@ const byPlace = (a = "~", b = "~"): number => a.localeCompare(b, "en", { numeric
 
 function describe({ subject, set, passedOver, idleCount, faults }: Findings): string {
   const inOrder = faults.toSorted((a, b) => byPlace(a.line?.place, b.line?.place));
-  const count = faults.length === 1 ? "1 fault" : `${faults.length} errors`;
+  const count = faults.length === 1 ? "1 error" : `${faults.length} errors`;
   const verdict =
     faults.length === 0
       ? `The ${subject} configuration is valid.`
@@ -149,7 +149,7 @@ function describe({ subject, set, passedOver, idleCount, faults }: Findings): st
   return [
     ...table("Set:", [...set.values()]),
     ...table("Ignored:", [...passedOver.values()]),
-    ...(faults.length === 0 ? [] : ["Wrong:", ...inOrder.map(describeFault), ""]),
+    ...(faults.length === 0 ? [] : ["Errors:", ...inOrder.map(describeFault), ""]),
     ...(idleCount === 0 ? [] : [`Directives set to their default value (not listed): ${idleCount}`]),
     verdict,
     "",

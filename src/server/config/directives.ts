@@ -1,8 +1,8 @@
 // The one table of configuration directives: name, kind, default, when it may change and whether it does anything. What it
 // does is in about.ts, and both are in docs/configuration.md.
 // Start-up, CONFIG GET/SET/REWRITE and the typed accessors all derive from it. Defaults are Redis 7.0.15's but for:
-// `bind` (loopback, as Redis's own redis.conf has it), `cluster-enabled` (this is a cluster database), `activedefrag` (on)
-// and `active-defrag-ignore-bytes` (less): memory that holds nothing is given back without anybody asking.
+// `bind` (loopback, as in Redis's sample redis.conf; Redis's built-in default is all interfaces), `cluster-enabled` (this
+// is a cluster database), `activedefrag` (on) and `active-defrag-ignore-bytes` (lower, so that unused memory is freed).
 import { MOST_SECRETS } from "../../cluster/bus/signed/connection.ts";
 import { ADDRESS_LENGTH, hasAddressCharacters } from "../../cluster/door.ts";
 import { MEMORY_CEILING } from "../../engine/memory.ts";
@@ -392,7 +392,7 @@ export const GROUPS = {
   General: general,
   "Keys and memory": keyspace,
   "Monitoring, scripting and ACL": observation,
-  Replicas: replication,
+  Replication: replication,
   Cluster: cluster,
   Persistence: persistence,
   TLS: tls,

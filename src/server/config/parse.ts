@@ -106,7 +106,7 @@ function include(config: Config, line: Line, files: Files, reader: Reader, withi
   const refusal = (reason: string): FatalConfigError => FatalConfigError.at(line, reason);
   for (const path of filesNamed(inside(config, toUnicode(word)), files)) {
     if (within.includes(path) || within.length >= DEEPEST_INCLUDE)
-      throw refusal("include cycle, or more than ${DEEPEST_INCLUDE} levels of includes");
+      throw refusal(`include cycle, or more than ${DEEPEST_INCLUDE} levels of includes`);
     const inner = readFileLines(readFile(files, path, refusal), path, reader.refuse, true);
     applyLines(config, inner, files, reader, [...within, path]);
   }

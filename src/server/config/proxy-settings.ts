@@ -201,7 +201,7 @@ class PoolReader {
       ["sentinel_user", "sentinel_auth"],
     ] as const)
       if (this.#nodes.has(name) && !this.#nodes.has(needed))
-        this.#refuse(name, `'${name}' needs '${needed}'`);
+        this.#refuse(name, `'${name}' requires '${needed}'`);
     return {
       name: this.#name,
       listen: this.#listen(),
@@ -281,7 +281,7 @@ class PoolReader {
 
   #workers(): number {
     const count = this.#number("workers", 1);
-    if (count > 1 && runtimeName !== "Bun") this.#refuse("workers", "several 'workers' need Bun");
+    if (count > 1 && runtimeName !== "Bun") this.#refuse("workers", "multiple 'workers' require Bun");
     if (count > 1 && this.#listen().path !== undefined)
       this.#refuse("workers", "multiple 'workers' require a TCP port: they cannot share a Unix socket");
     return count;
@@ -313,7 +313,7 @@ class PoolReader {
     const node = this.#nodes.get("listen");
     if (node === undefined) return this.#refuse("listen", `the pool ${this.#name} has no 'listen' address`);
     const isShared = this.#flag("reuseport");
-    if (isShared && runtimeName !== "Bun") this.#refuse("reuseport", "'reuseport' needs Bun");
+    if (isShared && runtimeName !== "Bun") this.#refuse("reuseport", "'reuseport' requires Bun");
     const more = {
       backlog: Math.max(1, this.#number("backlog")), // of 0 the system makes 1, and some runtimes make 511
       isShared: isShared || Number(this.#values.workers) > 1,

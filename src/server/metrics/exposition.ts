@@ -1,5 +1,6 @@
 // Samples in the text format of Prometheus.
 import type { Registry } from "prom-client";
+import { helpText } from "./names.ts";
 
 export type Labels = Readonly<Record<string, string>>;
 
@@ -20,7 +21,7 @@ export async function expose(
   for (const { name, value, labels, isCounter } of samples) {
     const options = {
       name: `redis_${name}`,
-      help: `${name} metric`,
+      help: helpText(name),
       labelNames: Object.keys(labels),
       registers: [registry],
     };

@@ -132,6 +132,37 @@ export const METRIC_NAMES: ReadonlyMap<string, MetricName> = new Map([
   ...named(COUNTERS, true),
 ]);
 
+/** HELP texts of the metrics that are not a single field of INFO. */
+const HELP_TEXTS: Readonly<Record<string, string>> = {
+  up: "Always 1: the node answered the scrape.",
+  instance_info: "Always 1; the labels describe the node's role, version and process.",
+  master_link_up: "1 if this replica's link to its master is up, otherwise 0.",
+  master_last_io_seconds_ago:
+    "Seconds since this replica received data from its master; -1 if the link is down.",
+  master_sync_in_progress: "1 while this replica receives a full sync, otherwise 0.",
+  slave_repl_offset: "Replication offset of this replica.",
+  connected_slave_offset_bytes: "Replication offset that each replica last acknowledged.",
+  connected_slave_lag_seconds: "Seconds since each replica's last acknowledgement.",
+  commands_total: "Number of calls, per command.",
+  commands_duration_seconds_total: "Total execution time in seconds, per command.",
+  commands_rejected_calls_total: "Number of calls rejected before execution, per command.",
+  commands_failed_calls_total: "Number of calls that ran and returned an error, per command.",
+  errors_total: "Number of error replies, per error code.",
+  latency_percentiles_usec: "Latency percentiles in microseconds, per command.",
+  db_keys: "Number of keys, per database.",
+  db_keys_expiring: "Number of keys with a TTL, per database.",
+  db_avg_ttl_seconds: "Estimated average TTL in seconds, per database.",
+};
+
+const FIELD_OF_METRIC: ReadonlyMap<string, string> = new Map(
+  Array.from(METRIC_NAMES, ([field, { name }]) => [name, field]),
+);
+
+/** Returns the HELP text of a metric. @param name without the prefix `redis_` */
+export function helpText(name: string): string {
+  return HELP_TEXTS[name] ?? `The ${FIELD_OF_METRIC.get(name) ?? name} field of INFO or CLUSTER INFO.`;
+}
+
 function named(lines: string, isCounter: boolean): (readonly [string, MetricName])[] {
   return lines
     .trim()

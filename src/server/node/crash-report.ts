@@ -94,7 +94,7 @@ function requestLines({ memory, table, clients }: CrashedNode): readonly string[
   const name = row === undefined ? "unknown command" : row.fullName;
   const sizes = Array.from({ length: Math.min(count, MOST_SIZES) }, (_, i) => args.length(i));
   const more = count > MOST_SIZES ? ` and ${count - MOST_SIZES} more` : "";
-  const within = client.isExecuting ? ", within EXEC" : "";
+  const within = client.isExecuting ? ", inside EXEC" : "";
   const who = client.isMaster ? "the master" : `client ${client.id}`;
   const head = `Request: ${name}${within}, from ${who}, RESP${client.protocol}, database ${memory.database}`;
   return [

@@ -329,7 +329,7 @@ export class NodePersistence implements Persistence {
       if (this.#loadAtOnce(look) === undefined) throw new StartError(`${this.path} does not exist`);
     } catch (error) {
       if (!(error instanceof StartError)) throw error;
-      host.log.warn(error.message);
+      host.log.warn(`DEBUG RELOAD failed, the data in memory is unchanged: ${error.message}`);
       return false;
     }
     if (empties) host.databases.discard(true);

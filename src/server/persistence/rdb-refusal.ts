@@ -10,7 +10,15 @@ export function isRefusal(error: unknown): error is RdbError | ReplyError | Disk
   return error instanceof RdbError || error instanceof ReplyError || error instanceof DiskError;
 }
 
-/** @param what a file, and the place in it where that is known */
-export function cannotLoad(what: string, reason: string): StartError {
-  return new StartError(onOneLine(`cannot load ${what}: ${reason}; it is left as it is`));
+/**
+ * Returns the error for a data file that cannot be loaded.
+ * @param location the file's path, and the position in the file if it is known
+ * @param headline the phrase that Redis logs for this kind of failure
+ */
+export function cannotLoad(
+  location: string,
+  reason: string,
+  headline = "Fatal error loading the DB from",
+): StartError {
+  return new StartError(onOneLine(`${headline} ${location}: ${reason}. The file was not modified`));
 }

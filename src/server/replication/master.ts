@@ -169,8 +169,15 @@ export class ReplicationMaster {
           this.acks.look();
         });
       }
-      if (request.replId !== "?") stats.totals.partialSyncsRefused++;
-      host.log.notice(`Full copy for replica ${link.ip}:${link.port}: ${answer.reason}`);
+      const address = `${link.ip}:${link.port}`;
+      if (request.replId === "?") {
+        host.log.notice(`Full resync requested by replica ${address}`);
+      } else {
+        stats.totals.partialSyncsRefused++;
+        host.log.notice(
+          `Partial resynchronization not accepted: ${answer.reason}. Starting a full sync with replica ${address}`,
+        );
+      }
     }
     stats.totals.fullSyncs++;
     this.#keepBacklog();
@@ -363,7 +370,7 @@ export class ReplicationMaster {
       backlog.window = 0;
       this.history.renew(randomHex(20));
       host.log.notice(
-        "Replication backlog freed after ${keptForMs / 1000} seconds without connected replicas.",
+        `Replication backlog freed after ${keptForMs / 1000} seconds without connected replicas.`,
       );
     }
   }

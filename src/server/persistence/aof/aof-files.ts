@@ -132,7 +132,9 @@ export class AofFiles {
       for (const part of this.#manifest.increments) restoreEnd(this.pathOf(part));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      throw cannotLoad(`the append-only file: ${error.path}`, error.message);
+      const isManifest = error.path === this.#manifestPath;
+      const headline = isManifest ? "FATAL AOF MANIFEST FILE ERROR in" : "Can't open the append-only file";
+      throw cannotLoad(error.path, error.message, headline);
     }
   }
 
@@ -208,7 +210,7 @@ export class AofFiles {
       this.save(withoutHistory(this.#manifest));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      log.warn(`Cannot write the AOF manifest: ${error.reason}`); // it names files that are not there: no harm
+      log.warn(`Error trying to write the AOF manifest file: ${error.reason}`); // it names files that are not there: no harm
     }
   }
 

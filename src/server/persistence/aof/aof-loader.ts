@@ -18,7 +18,12 @@ import {
   SteppedLoad,
 } from "../stepped-load.ts";
 import type { AofFiles } from "./aof-files.ts";
-import { AofReplay, type AofReplayHost } from "./aof-replay.ts";
+import { AofCommandError, AofReplay, type AofReplayHost } from "./aof-replay.ts";
+
+// Redis's phrases for these failures, which operators and monitoring rules search for.
+const BAD_FORMAT = "Bad file format reading the append only file";
+const UNEXPECTED_END = "Unexpected end of file reading the append only file";
+const UNRECOVERABLE = "Unrecoverable error reading the append only file";
 
 export interface AofLoaderHost extends AofReplayHost {
   readonly config: Config;
@@ -119,9 +124,13 @@ class FileReader implements DataReader {
 
   #cutShort(wholeTo: number): void {
     const { config, log } = this.host;
-    if (!this.isLast) throw new AofError("the file ends too early, and is not the last one", wholeTo);
-    if (!config.flag("aof-load-truncated"))
-      throw new AofError("the file ends too early, and aof-load-truncated is off", wholeTo);
+    const location = `${this.path}, at byte ${wholeTo}`;
+    if (!this.isLast) throw cannotLoad(location, "the truncated file is not the last file", UNEXPECTED_END);
+    if (!config.flag("aof-load-truncated")) {
+      const reason =
+        "the last command is incomplete. To discard it, back up the file and set aof-load-truncated yes";
+      throw cannotLoad(location, reason, UNEXPECTED_END);
+    }
     log.warn(`!!! Warning: short read while loading the AOF file ${this.path}!!!`);
     log.warn(`!!! Truncating the AOF ${this.path} at offset ${wholeTo} !!!`);
     truncate(this.path, wholeTo);
@@ -142,6 +151,9 @@ const refusalOfDisk = (error: unknown): unknown =>
 
 function refusalOf(path: string, error: unknown): unknown {
   // No repair is suggested: `redis-check-aof --fix` deletes everything after the offset, also in a format that it merely does not know.
-  if (error instanceof AofError) return cannotLoad(`${path}, at byte ${error.offset}`, error.message);
-  return isRefusal(error) ? cannotLoad(path, error.message) : error;
+  if (error instanceof AofError) {
+    const headline = error instanceof AofCommandError ? UNRECOVERABLE : BAD_FORMAT;
+    return cannotLoad(`${path}, at byte ${error.offset}`, error.message, headline);
+  }
+  return isRefusal(error) ? cannotLoad(path, error.message, UNRECOVERABLE) : error;
 }

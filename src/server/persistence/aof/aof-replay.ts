@@ -38,6 +38,9 @@ export interface AofReplayOptions {
   cutShort(wholeTo: number): void;
 }
 
+/** A well-formed AOF that contains a command that this node cannot run. */
+export class AofCommandError extends AofError {}
+
 export class AofReplay implements DataReader {
   #head = new Uint8Array(0);
   #fedBytes = 0;
@@ -128,7 +131,7 @@ export class AofReplay implements DataReader {
     memory.withExpired(EXPIRED_ALIVE, () => dispatcher.receive(client, requests));
     mutations.isMuted = false;
     if (this.#fault !== undefined)
-      throw new AofError(`the file contains ${this.#fault.what}`, endsAt - this.#fault.beforeEnd);
+      throw new AofCommandError(`the file contains ${this.#fault.what}`, endsAt - this.#fault.beforeEnd);
     if (client.isFinishing) throw new AofError("a command cannot be parsed", endsAt);
   }
 
