@@ -16,8 +16,8 @@
 //   seconds ^2.6.12           added in that version. !2.8.12 means deprecated since that version
 //
 // Example (SET):
-//   key value [condition(NX | XX) ^2.6.12] [GET ^6.2.0] [expiration(EX seconds ^2.6.12 | ... | KEEPTTL
-//   ^6.0.0)]
+//   key value [condition(NX | XX) ^2.6.12] [GET ^6.2.0]
+//   [expiration(EX seconds ^2.6.12 | ... | KEEPTTL ^6.0.0)]
 
 const argumentTypes = [
   "string",
