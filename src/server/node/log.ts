@@ -46,13 +46,18 @@ export class Log {
   /** @param text Unicode text: pass bytes from a client or a peer through `toUnicode` first */
   write(level: LogLevel, text: string): void {
     if (LEVELS.indexOf(level) < LEVELS.indexOf(this.level)) return;
-    const line = `${this.#lineOf(level, printableLine(text))}\n`;
+    const line = this.formatLine(level, text);
     if (this.file === undefined) return print(line);
     try {
       append(this.file, line);
     } catch {
       print(line); // a full disk must not silence the reason for what follows
     }
+  }
+
+  /** Returns the line that `write` would output, with its line feed. */
+  formatLine(level: LogLevel, text: string): string {
+    return `${this.#lineOf(level, printableLine(text))}\n`;
   }
 
   #lineOf(level: LogLevel, message: string): string {

@@ -84,6 +84,7 @@ import type { Sentinel } from "../sentinel/sentinel.ts";
 import { DeclaredFlags } from "../scripting/declared-flags.ts";
 import { NodeFunctions } from "../scripting/functions.ts";
 import { NodeScripting } from "../scripting/scripting.ts";
+import { logStartupError } from "./startup-errors.ts";
 import { Stats } from "./stats.ts";
 import { OwnExpiries } from "../writes/own-expiries.ts";
 import { SteppedRestores } from "../writes/stepped-restores.ts";
@@ -325,8 +326,12 @@ export class Node implements ClientHost, Server {
         if (isLoaded) this.domain.within(() => this.#loaded());
       }
     } catch (error) {
-      if (error instanceof StartError) this.stop();
-      else this.domain.fail(error);
+      if (error instanceof StartError) {
+        logStartupError(this.config, error);
+        this.stop();
+      } else {
+        this.domain.fail(error);
+      }
       throw error;
     }
   }
@@ -363,22 +368,16 @@ export class Node implements ClientHost, Server {
   #load(budgetUs?: number): boolean {
     const { persistence, replication } = this;
     const isMaster = this.cluster?.isMaster ?? this.config.value("replicaof") === undefined;
-    try {
-      if (!persistence.isLoading) {
-        persistence.beginLoading(isMaster, (history) => replication.resume(history, isMaster));
-      }
-      if (!persistence.goOnLoading(budgetUs)) return false;
-      if (this.config.flag("appendonly")) {
-        this.aof.begin();
-        this.admin.resetStatistics(); // nobody has asked for what was done again
-      }
-      if (isMaster) this.#settleHandovers();
-      return true;
-    } catch (error) {
-      // Whoever starts the node prints this; a log that is elsewhere shall hold it too.
-      if (error instanceof StartError && this.config.text("logfile") !== "") this.log.warn(error.message);
-      throw error;
+    if (!persistence.isLoading) {
+      persistence.beginLoading(isMaster, (history) => replication.resume(history, isMaster));
     }
+    if (!persistence.goOnLoading(budgetUs)) return false;
+    if (this.config.flag("appendonly")) {
+      this.aof.begin();
+      this.admin.resetStatistics(); // nobody has asked for what was done again
+    }
+    if (isMaster) this.#settleHandovers();
+    return true;
   }
 
   /** Slots were changing hands when the node ended: the keys it should not have are gone before the cluster looks at them. */
