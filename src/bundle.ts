@@ -1,6 +1,7 @@
-// What is published and what runs without the sources, made from them: `bun run build` writes the npm package's dist/ (the
-// library as ES module and as CommonJS with its declarations, and the command line), `bun run build:exe [file]` one executable,
-// build/slotmesh unless said, that needs no runtime. The engine's WebAssembly is inside each.
+// Builds the release artifacts. The WebAssembly modules are embedded in each of them.
+// - `bun run build` writes dist/ for the npm package: the library as an ES module and as CommonJS, its type
+//   declarations, and the CLI.
+// - `bun run build:exe [file]` writes a standalone executable that needs no runtime. Default: build/slotmesh.
 import {
   chmodSync,
   copyFileSync,
@@ -22,7 +23,10 @@ const DIST = `${ROOT}dist`;
 const LIBRARY = `${ROOT}src/embed/index.ts`;
 const MAIN = `${ROOT}src/main.ts`;
 
-/** Puts the release engine and the Lua interpreter in place of the module that reads them from a checkout. */
+/**
+ * Replaces the module that reads the WebAssembly files from a checkout with one that embeds the release
+ * engine and the Lua interpreter.
+ */
 const withEngine: Bun.BunPlugin = {
   name: "engine",
   setup(build) {
@@ -99,7 +103,10 @@ interface Output {
   readonly entry: string;
   readonly file: string;
   readonly format: "esm" | "cjs";
-  /** Its first line. The sources cannot have it: they would be bundled for the runtime it names. */
+  /**
+   * The output's first line. The sources cannot contain a shebang, because Bun would then bundle for the
+   * runtime that it names.
+   */
   readonly banner?: string;
 }
 
@@ -128,20 +135,23 @@ async function buildPackage(): Promise<void> {
     inputs.push(...inputsOf(build));
   }
   writeFileSync(`${fresh}/${NOTICES_FILE}`, thirdPartyNotices(inputs, "package"));
-  // The types are text that stands alone: see src/embed/api.ts.
+  // api.ts is self-contained, so it serves as the declaration file unchanged.
   for (const types of ["index.d.ts", "index.d.cts"])
     copyFileSync(`${ROOT}src/embed/api.ts`, `${fresh}/${types}`);
   chmodSync(`${fresh}/main.js`, 0o755);
   putInPlace(fresh);
 }
 
-/** File by file: there may be nodes that run what an earlier build left, and others that start. */
+/**
+ * Moves a new build into dist/ file by file, so that dist/ stays usable for processes that are running or
+ * starting from it.
+ */
 function putInPlace(fresh: string): void {
   mkdirSync(DIST, { recursive: true });
   const files = readdirSync(fresh);
   for (const file of files) renameSync(`${fresh}/${file}`, `${DIST}/${file}`);
   rmSync(fresh, { recursive: true });
-  // The rest would be published as well.
+  // Remove stale files, which would otherwise be published.
   for (const file of readdirSync(DIST))
     if (!files.includes(file)) rmSync(`${DIST}/${file}`, { recursive: true });
 }
@@ -149,9 +159,9 @@ function putInPlace(fresh: string): void {
 async function buildExecutable(outfile = `${ROOT}build/slotmesh`): Promise<void> {
   const build = await Bun.build({
     entrypoints: [MAIN],
-    // What lies in the folder it is started in is no business of its.
+    // The executable must not load bunfig.toml or .env from its working directory.
     compile: { outfile, autoloadBunfig: false, autoloadDotenv: false },
-    // Function names and line breaks stay, for the stack traces of crash reports.
+    // Keep function names and line breaks, for the stack traces in crash reports.
     minify: { syntax: true },
     bytecode: true,
     format: "cjs",

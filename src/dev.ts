@@ -1,19 +1,20 @@
-// A node that is started anew with every change of the sources, for whoever develops it: `bun run dev --port 8001`. Where
-// the engine's sources changed, its WebAssembly is compiled first; where they do not compile, the node at hand goes on.
+// The development server, `bun run dev --port 8001`: runs a node and restarts it whenever a source file
+// changes. The WebAssembly engine is recompiled first if its sources changed. If compilation fails, the
+// current node keeps running.
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { watch } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
-/** An editor saves in several steps, and git many files at once. */
+/** Debounce delay. An editor saves in several steps, and git changes many files at once. */
 const QUIET_MS = 200;
-/** How long a node may take to save its data and end. */
+/** Time allowed for the node to save its data and exit. */
 const GRACE_MS = 15_000;
 
 let node: ChildProcess = start();
 let timer: ReturnType<typeof setTimeout> | undefined;
-/** Restarts follow one another: a change during one is for the next. */
+/** Serializes restarts: a change during a restart queues another one. */
 let restarted: Promise<void> = Promise.resolve();
 
 function start(): ChildProcess {
@@ -22,7 +23,10 @@ function start(): ChildProcess {
   });
 }
 
-/** Ends the node at hand, gently at first: one that cannot save its data goes on otherwise. */
+/**
+ * Stops the node with SIGTERM, then with SIGKILL after `GRACE_MS`, because a node that cannot save its data
+ * keeps running.
+ */
 async function end(): Promise<void> {
   if (node.exitCode !== null || node.signalCode !== null) return;
   const ended = once(node, "exit");

@@ -1,6 +1,7 @@
-// The command line: `slotmesh server [redis.conf] [--directive value ...]`, `slotmesh sentinel`, and the other commands of
-// launch/command-line/commands.ts. Called as `redis-server` or `redis-sentinel`, by a link of that name, slotmesh takes the
-// command line of those. What runs is loaded when it is known: a process that only starts a daemon needs little of it.
+// The entry point of the `slotmesh` command. Runs `server` and `sentinel` itself, and passes the other
+// subcommands to launch/run-command.ts. When invoked through a link named `redis-server` or `redis-sentinel`,
+// slotmesh accepts that program's arguments. Modules are imported on demand, so a process that only spawns a
+// daemon loads little code.
 import { EngineMissing } from "./engine/binary.ts";
 import { reportStart, takeHandedOver } from "./io/children.ts";
 import { DiskError, placeAndReasonOf, readStandardInput } from "./io/disk.ts";
@@ -15,14 +16,14 @@ import { AROUND, configure, describeFatal, type Mode } from "./server/config/sta
 import { StartError } from "./server/config/start-error.ts";
 import { VERSION } from "./server/node/version.ts";
 
-/** How a program of Redis's is called, with or without its directory. */
+/** Matches the program name `redis-server` or `redis-sentinel`, with or without a directory. */
 const PROGRAM_OF_REDIS = /(?:^|\/)redis-(server|sentinel)$/;
 
-/** In a daemon, the configuration it was started with. */
+/** In a daemon, the configuration text that the parent process passed to it. Otherwise undefined. */
 const handed = takeHandedOver();
 const isDaemon = handed !== undefined;
 
-/** @param args as text that stands for bytes: a password may be no UTF-8 */
+/** @param args byte strings (one character per byte), because a password may not be valid UTF-8 */
 async function main(args: readonly string[]): Promise<void> {
   if (lacksPackages()) exit(await setUpAndRerun(args.map(toUnicode)));
   const [command = "", ...rest] = args;
@@ -34,10 +35,10 @@ async function main(args: readonly string[]): Promise<void> {
 }
 
 /**
- * Starts a server or a sentinel, and ends the process where that cannot be.
- * @param command the first word of the command line
- * @param args the words after it
- * @param program the command, where it is a program of Redis's
+ * Starts a server or a sentinel. If that fails, reports the error and exits with status 1.
+ * @param command the first command-line argument
+ * @param args the remaining arguments
+ * @param program the program name, if invoked as redis-server or redis-sentinel
  */
 async function serve(command: string, args: readonly string[], mode: Mode, program?: string): Promise<void> {
   // redis-server accepts these flags only as its first argument.
@@ -45,14 +46,17 @@ async function serve(command: string, args: readonly string[], mode: Mode, progr
   if (hasFlag(searched, "--version", "-v")) return print(`slotmesh ${VERSION} (${runtime})\n`);
   if (hasFlag(searched, "--help", "-h"))
     return print((await import("./launch/command-line/help.ts")).helpOf(mode));
-  ignoreSignals("SIGHUP", "SIGALRM"); // as redis-server does: a terminal that closes takes no data with it
+  ignoreSignals("SIGHUP", "SIGALRM"); // like redis-server: closing the terminal must not lose data
   const refusal = await start(command, args, mode, program).catch(refusalOf);
   if (isDaemon) reportStart(refusal);
   else if (refusal !== undefined) printError(`${refusal}\n`);
   if (refusal !== undefined) exit(1);
 }
 
-/** Runs the node in this process, or has a daemon run it and ends. @returns what a daemon says on why it does not serve */
+/**
+ * Runs the node in this process, or spawns a daemon and exits. Returns an error message if the daemon fails
+ * to start.
+ */
 async function start(
   command: string,
   args: readonly string[],
@@ -72,7 +76,7 @@ async function start(
   return undefined;
 }
 
-/** Why there is no start, for the operator. Throws what is a fault of our own. */
+/** Returns the message for an expected startup error. Rethrows any other error, which indicates a bug. */
 function refusalOf(error: unknown): string {
   if (error instanceof FatalConfigError) return describeFatal(error, VERSION);
   if (error instanceof DiskError || error instanceof StartError || error instanceof EngineMissing)

@@ -20,7 +20,10 @@ const INTERPRETER_PARTS = {
 
 const section = (title: string, text: string): string => `${RULE}\n${title}\n${RULE}\n\n${text.trim()}\n`;
 
-/** The root folder of the innermost package that contains `file`. Undefined for slotmesh's own sources. */
+/**
+ * Returns the root folder of the innermost package that contains `file`, or undefined for slotmesh's own
+ * sources.
+ */
 function packageFolderOf(file: string): string | undefined {
   // The checkout itself is inside a node_modules folder when Bun installs it from a git URL.
   const folder = /^.*[\\/]node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(resolve(file))?.[0];
@@ -44,7 +47,7 @@ function interpreterSections(): string[] {
   );
 }
 
-/** Bun's own list of the libraries that it links, from the documentation in bun-types. */
+/** Returns Bun's own list of the libraries that it links, from the documentation in bun-types. */
 function bunSection(): string {
   const page = readFileSync(`${ROOT}node_modules/bun-types/docs/project/license.mdx`, "utf8");
   return section(`Bun ${Bun.version} (the runtime inside the executable)`, page.replace(/^---[^]*?---/, ""));

@@ -1,6 +1,6 @@
-// What must be there before anything runs: the packages of the lock file and the engine's WebAssembly.
-// Both are left alone when they are up to date; that is decided by a hash of the sources, because the
-// modification times of a fresh checkout say nothing.
+// Prepares a source checkout: installs the packages in the lock file and compiles the WebAssembly modules.
+// Each step is skipped if its output is up to date. That is decided by content hashes, because modification
+// times are meaningless in a fresh checkout.
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -9,12 +9,15 @@ import { commandOf, executable } from "./io/process.ts";
 import { runtimeName } from "./io/runtime.ts";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
-/** What is compiled: how asconfig.json calls each, where it begins, and what it becomes in build/. */
+/** The modules to compile: the target in asconfig.json, the entry file, and the output name in build/. */
 const release = { target: "release", entry: "assembly/index.ts", name: "engine" };
 const allocator = { target: "lua", entry: "assembly/lua/allocator.ts", name: "lua.allocator" };
 const debug = { target: "debug", entry: "assembly/debug/index.ts", name: "engine.debug" };
 
-/** Deno does not know Bun's lock file; the engine comes out the same, as package.json names its compiler exactly. */
+/**
+ * Arguments that install the packages. Deno cannot read Bun's lock file, but builds the same engine, because
+ * package.json pins the compiler's version.
+ */
 const INSTALL =
   runtimeName === "Deno"
     ? ["install", "--no-lock", "--quiet"]
@@ -38,7 +41,10 @@ function sourceHash(): string {
   return hash.digest("hex");
 }
 
-/** Compiles a build unless it is there and made of these sources; of the release, the types of its exports as well. */
+/**
+ * Compiles a module unless it was already built from these sources. The release build also generates the type
+ * declarations of its exports.
+ */
 function build({ target, entry, name }: typeof release, hash: string): void {
   const wasm = `${root}build/${name}.wasm`;
   const stamp = `${root}build/${name}.hash`;
@@ -55,7 +61,7 @@ function build({ target, entry, name }: typeof release, hash: string): void {
     `${fresh}.wasm`,
     ...types,
   ]);
-  // Whole or not at all: another process may be reading it.
+  // Replace the files atomically, because another process may be reading them.
   if (types.length > 0) {
     renameSync(`${root}${fresh}.d.ts`, `${root}build/${name}.d.ts`);
     rmSync(`${root}${fresh}.js`);
@@ -64,9 +70,10 @@ function build({ target, entry, name }: typeof release, hash: string): void {
   writeFileSync(stamp, hash);
 }
 
-/** The debug engine is made where it is asked for, and kept up to date from then on. */
+/** The debug engine is first built on request, and kept up to date from then on. */
 const wantsDebug = process.argv.includes("--debug") || existsSync(`${root}build/${debug.name}.wasm`);
-// A package installed from a registry carries its WASM and no compiler; only a checkout has the lock file.
+// A package installed from a registry contains compiled WebAssembly and no compiler. Only a checkout has the
+// lock file.
 if (existsSync(`${root}bun.lock`)) {
   const lock = createHash("sha256")
     .update(readFileSync(`${root}bun.lock`))

@@ -1,4 +1,5 @@
-// What `slotmesh cluster` prints when all is ready: a table for people, or one line of JSON for scripts.
+// Formats what `slotmesh cluster` prints when all nodes are ready: a table, or one line of JSON with
+// `--json`.
 import { inColour } from "../io/terminal.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { Ready } from "./formation.ts";
@@ -6,10 +7,10 @@ import type { Ready } from "./formation.ts";
 export interface Announcement {
   readonly ready: Ready;
   readonly plan: ClusterPlan;
-  /** Where the nodes have their files. */
+  /** The directory that contains the nodes' files. */
   readonly dir: string;
   readonly tookMs: number;
-  /** The process of the node on a port; undefined = it runs elsewhere. */
+  /** Returns the PID of the node on a port, or undefined if this command did not start that node. */
   readonly pidOf: (port: number) => number | undefined;
 }
 

@@ -1,4 +1,5 @@
-// A cluster: masters that share out the slots, and replicas.
+// The `Formation` (see formation.ts) for cluster mode: masters that divide the slots among themselves, and
+// their replicas.
 import { BUS_OFFSET } from "../cluster/options.ts";
 import { rangeText } from "../cluster/bus/slot-bitmap.ts";
 import { nowMs } from "../io/clock.ts";
@@ -10,7 +11,7 @@ import { makeNodeConfiguration, makeNodeDirectories } from "./node-directories.t
 import { isAway, type NodeLine, type NodeView } from "./node-view.ts";
 import { untilTakenOver } from "./takeover.ts";
 
-/** How long a failover may take beyond the time in which the others miss the node. */
+/** Time allowed for a failover, in addition to the time that failure detection takes. */
 const FAILOVER_MS = 5000;
 
 export class ClusterFormation implements Formation {
@@ -56,7 +57,7 @@ export class ClusterFormation implements Formation {
   }
 
   async untilWhole(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
-    await untilWhole(links, timeoutMs + 2 * this.plan.nodeTimeoutMs); // so long a master that nobody replaced counts as failed
+    await untilWhole(links, timeoutMs + 2 * this.plan.nodeTimeoutMs); // the FAIL flag of a master that was not replaced lasts this long
   }
 
   async untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined> {

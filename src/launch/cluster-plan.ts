@@ -1,4 +1,5 @@
-// What `slotmesh cluster` was asked for: its own flags, and directives every node is started with.
+// Parses and validates the command line of `slotmesh cluster`: the command's own flags, and the directives
+// that every node is started with.
 import { BUS_OFFSET } from "../cluster/options.ts";
 import type { EngineBuild } from "../engine/binary.ts";
 import { DiskError } from "../io/disk.ts";
@@ -15,37 +16,43 @@ import { quoteIfNeeded } from "../resp/words.ts";
 import { configure } from "../server/config/start.ts";
 import { StartError } from "../server/config/start-error.ts";
 
-/** How far behind the first server's port the first sentinel's is, unless said: 6379 and 26379. */
+/** Default distance between the first server's port and the first sentinel's port, as with 6379 and 26379. */
 const SENTINEL_OFFSET = 20_000;
 
 export interface ClusterPlan {
-  /** None = the nodes are a cluster; otherwise they are masters and replicas, cluster mode off, and these watch them. */
+  /**
+   * Empty in cluster mode. Otherwise the ports of the sentinels, and the nodes run with cluster mode
+   * disabled.
+   */
   readonly sentinelPorts: readonly number[];
   readonly masters: number;
-  /** Per master. */
+  /** Number of replicas per master. */
   readonly replicas: number;
-  /** Of all nodes, ascending, the masters' first. */
+  /** Ports of all masters and replicas, ascending, masters first. */
   readonly ports: readonly number[];
-  /** Where the nodes keep their files; undefined = nowhere for longer than this run. */
+  /** Directory for the nodes' files. Undefined means a temporary directory. */
   readonly dir: string | undefined;
   /** Absolute path of the configuration file all nodes share, if there is one. */
   readonly file: string | undefined;
-  /** Flags of `server` for every node, without port and dir: each a word with its values, in ASCII. */
+  /**
+   * Flags passed to every node's `slotmesh server`, except the port and directory. Each entry is one flag
+   * with its values, in ASCII.
+   */
   readonly directives: readonly string[];
   readonly engine: EngineBuild;
-  /** Whoever starts it is a program. */
+  /** True if `--json` was given. */
   readonly isJson: boolean;
-  /** Where a node is reached. */
+  /** The host at which the nodes are reached. */
   readonly host: string;
   readonly password: Uint8Array | undefined;
-  /** After so long without a word from a node the others look for a successor. */
+  /** The nodes' `cluster-node-timeout`. */
   readonly nodeTimeoutMs: number;
 }
 
 type Own = keyof typeof COMMANDS.cluster.flags;
 const OWN = Object.keys(COMMANDS.cluster.flags) as Own[];
 
-/** Directives that would give all nodes the same of what each needs for itself. */
+/** Directives that need a different value on each node, and therefore cannot be shared. */
 const PER_NODE = [
   "cluster-port",
   "cluster-announce-port",
@@ -54,18 +61,21 @@ const PER_NODE = [
   "unixsocket",
 ] as const;
 
-/** Directives by which a process goes on alone, or speaks for itself: the nodes end with the cluster. */
+/**
+ * Directives that detach a node or make it report to a service manager. They are rejected, because the
+ * supervisor manages the nodes.
+ */
 const ALONE = ["daemonize", "supervised"] as const;
-/** What we say to the nodes, and they to each other, by these names. */
+/** Commands that the supervisor and the nodes send. `rename-command` must not rename them. */
 const NEEDED = ["auth", "cluster", "info", "ping", "psync", "replconf"] as const;
-/** What sentinels say as well. */
+/** Additional commands that sentinels send. */
 const NEEDED_BY_SENTINELS = ["client", "config", "exec", "multi", "publish", "slaveof", "subscribe"] as const;
 
 const SEE = "see slotmesh cluster --help";
 
 /**
- * @param args the words after `cluster` on the command line, as text that stands for bytes
- * @returns what to start; throws StartError with a message for the operator.
+ * Returns the cluster to start. Throws a StartError if the command line or the configuration is invalid.
+ * @param args the arguments after `cluster`, as byte strings (one character per byte)
  */
 export function planCluster(args: readonly string[]): ClusterPlan {
   const { own, rest } = separate(args);
@@ -85,11 +95,12 @@ export function planCluster(args: readonly string[]): ClusterPlan {
   const { config, directives, engine } = readDirectives(rest, firstPort, isCluster);
   const password = config.text("requirepass");
   directives.push(`--cluster-enabled ${isCluster ? "yes" : "no"}`);
-  // Clients may be there before the nodes know each other: what one took alone would be in the way of the others' slots.
+  // Clients may connect before the cluster is formed. A node in solo mode would accept keys of slots that
+  // other nodes will own.
   if (isCluster && config.isDefault("cluster-solo")) directives.push("--cluster-solo no");
-  // What is removed at the end need not be written before it.
+  // A temporary directory is removed on exit, so snapshots would be useless.
   if (own.get("dir") === undefined && config.isDefault("save")) directives.push('--save ""');
-  // A replica has to tell its master the password that masters ask of everybody.
+  // Replicas need the password to authenticate to their masters.
   if (password !== "" && config.text("masterauth") === "")
     directives.push(`--masterauth ${quoteIfNeeded(password)}`);
   return {
@@ -125,7 +136,10 @@ function portsOfSentinels(
   return Array.from({ length: sentinels }, (_, i) => first + i);
 }
 
-/** The flags of `cluster` itself, as `--name value` in one word or two, or `--name=value`, and everything else in its order. */
+/**
+ * Separates the command's own flags from the remaining arguments, which keep their order. A flag can be
+ * written as `--name value` (one argument or two) or `--name=value`.
+ */
 function separate(args: readonly string[]): { own: ReadonlyMap<Own, string>; rest: readonly string[] } {
   const own = new Map<Own, string>();
   const rest: string[] = [];
@@ -165,8 +179,9 @@ function count(own: ReadonlyMap<Own, string>, flag: Own, initial: number, least:
 }
 
 /**
- * Reads the nodes' directives as each node will, so that a mistake is told once and nothing is started.
- * @returns what a node will hold, and the directives of the command line
+ * Parses the nodes' directives the way each node will, so that an error is reported once, before any node
+ * starts.
+ * @returns the resulting configuration, and the directives that were given on the command line
  */
 function readDirectives(
   args: readonly string[],
@@ -208,13 +223,13 @@ function refuseRenamed(config: Config, needed: readonly string[]): void {
 const toDirectory = (text: string | undefined): string | undefined =>
   text === undefined ? undefined : toUnicode(text);
 
-/** The password a node asks for. */
+/** Returns a node's `requirepass`, or undefined if it has none. */
 export function passwordOf(config: Config): Uint8Array | undefined {
   const text = config.text("requirepass");
   return text === "" ? undefined : bytesOf(text);
 }
 
-/** The address a node is reached at, by us and by its peers. */
+/** Returns the host at which clients and peers reach a node. */
 export function reachableHost(config: Config): string {
   const announced = config.text("cluster-announce-ip");
   if (announced !== "") return announced;

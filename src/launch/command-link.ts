@@ -1,5 +1,5 @@
-// A client of one node's command port, for what drives a cluster from outside its nodes: requests go out at once,
-// replies come back in order.
+// A minimal pipelining RESP client for one node, used by the code that starts or administers a cluster.
+// Requests are sent immediately, and replies are matched to them in order.
 import { after, nowMs, pause } from "../io/clock.ts";
 import { connect, type Connection } from "../io/sockets.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
@@ -7,7 +7,7 @@ import { ReplyError } from "../resp/errors.ts";
 import { printableLine } from "../resp/printable.ts";
 import { ReplyReader, type ReplyValue } from "../resp/reply-reader.ts";
 
-/** Between two times a node that loads its data is asked. */
+/** Retry interval while a node is loading its data. */
 const POLL_MS = 5;
 
 interface Waiting {
@@ -36,7 +36,7 @@ export class CommandLink {
     };
   }
 
-  /** Connects, and authenticates if there is a password. Rejects when the node refuses. */
+  /** Connects, and authenticates if there is a password. Rejects if either step fails or times out. */
   static async open(target: LinkTarget, timeoutMs: number): Promise<CommandLink> {
     const link = new CommandLink(await connect(target.host, target.port, timeoutMs), target);
     const { username, password } = target;
@@ -53,7 +53,10 @@ export class CommandLink {
     }
   }
 
-  /** Sends a request. Rejects with a ReplyError when the node refuses it, with an Error when the link breaks. */
+  /**
+   * Sends a request and returns the reply. Rejects with a ReplyError on an error reply, or with an Error if
+   * the connection closes.
+   */
   ask(...request: readonly Part[]): Promise<ReplyValue> {
     return new Promise((resolve, reject) => {
       if (this.connection.isClosed) {
@@ -65,7 +68,7 @@ export class CommandLink {
     });
   }
 
-  /** As `ask`, for replies that are text. */
+  /** Like `request`, but rejects unless the reply is a string. */
   async text(...request: readonly Part[]): Promise<string> {
     const value = await this.ask(...request);
     if (typeof value !== "string") throw new Error(`${request.join(" ")}: a reply that is no text`);
@@ -83,7 +86,7 @@ export class CommandLink {
   #received(chunk: Uint8Array): void {
     const wrong = this.#reader.read(chunk, (value) => {
       const waiting = this.#waiting.shift();
-      // The message ends up in terminal output, where it must not start a line of its own.
+      // The message is printed to a terminal, so it must not contain line breaks or control characters.
       if (value instanceof ReplyError) waiting?.reject(new ReplyError(printableLine(value.message)));
       else waiting?.resolve(value);
     });
@@ -97,7 +100,7 @@ export class CommandLink {
   }
 }
 
-/** Asks a node again until it has loaded its data. */
+/** Retries a request while the node replies with LOADING, until the deadline. */
 export async function onceLoaded<T>(deadlineMs: number, ask: () => Promise<T>): Promise<T> {
   for (;;) {
     try {

@@ -1,5 +1,6 @@
-// `daemonize yes`: the process that was called starts another, which runs the node, and ends when that serves or has said why
-// it does not. The node's own modules are loaded there alone.
+// Implements `daemonize yes`. The original process spawns a background process that runs the node, and exits
+// when that process is serving or has reported an error. Only the background process loads the server's
+// modules.
 import { canStartDaemons, startDaemon } from "../io/children.ts";
 import { absolute } from "../io/disk.ts";
 import { ownCommand } from "../io/process.ts";
@@ -12,10 +13,11 @@ import { quoteIfNeeded } from "../resp/words.ts";
 import { describeEnding } from "./endings.ts";
 
 /**
- * Resolves when the daemon serves, or with the reason why it does not, for the operator. Throws StartError.
- * @param command the first word of its command line: `server`
- * @param args the others, with which this process was called
- * @param input what this process has read from standard input
+ * Starts the daemon. Resolves with undefined when it is serving, or with an error message. Throws a
+ * StartError if the runtime or the configuration source does not allow a daemon.
+ * @param command the first command-line argument, such as `server`
+ * @param args the remaining arguments of this process
+ * @param input the configuration that this process read from standard input
  */
 export async function runDaemon(
   config: Config,

@@ -1,4 +1,4 @@
-// The end of a process in words: "node 8001 was ended by SIGKILL".
+// Describes how a child process terminated, for messages such as "node 8001 was killed by SIGKILL".
 import type { Ending } from "../io/children.ts";
 
 export function describeEnding(ending: Ending): string {

@@ -1,48 +1,59 @@
-// What processes that are run together are to one another: a cluster, or masters that sentinels watch. The supervisor knows
-// how to run them; a formation knows what they are started with, when they are ready, and who may come back.
+// The interface between the supervisor of `slotmesh cluster` and the topology that it runs, called a
+// formation: either a cluster, or masters and replicas with sentinels. The supervisor manages the processes.
+// The formation decides their arguments, when they are ready, and when a stopped one may restart.
 import type { CommandLink, LinkTarget } from "./command-link.ts";
 
 export interface Member {
   readonly port: number;
-  /** Where it keeps its files and its log. */
+  /** Directory for the node's files and log. */
   readonly dir: string;
-  /** Words after the program's name. */
+  /** Command-line arguments, after the program name. */
   readonly args: readonly string[];
-  /** What it asks of its clients. */
+  /** The password that clients need. */
   readonly password: Uint8Array | undefined;
 }
 
 export interface ReadyNode {
   readonly port: number;
-  /** `-` = it has been taken out. */
+  /** `-` if the node has been removed from the cluster. */
   readonly role: "master" | "replica" | "sentinel" | "-";
   readonly serves: string;
-  /** The same for programs: names and values of JSON. */
+  /** Additional fields for the `--json` output. */
   readonly facts: Readonly<Record<string, unknown>>;
 }
 
 export interface Ready {
-  /** What was made: the line above the table. */
+  /** The line printed above the table. */
   readonly headline: string;
   readonly rows: readonly ReadyNode[];
-  /** What is true of the whole now. */
+  /** The overall state, printed below the table. */
   readonly summary: string;
-  /** Options of redis-cli for a first look. */
+  /** Arguments of the suggested redis-cli command. */
   readonly next: string;
 }
 
 export interface Formation {
-  /** Ports that must be free, and what each is for. */
+  /** The ports that must be free, each with a description for error messages. */
   readonly ports: readonly { readonly port: number; readonly what: string }[];
-  /** Makes the directories and the files that are not there yet. Throws StartError and DiskError. */
+  /**
+   * Creates any missing directories and files, and returns the processes to start. Throws a StartError or a
+   * DiskError.
+   */
   prepare(dir: string): readonly Member[];
-  /** @param links to all members, in their order. Rejects with an Error that says what is missing */
+  /**
+   * Waits until the nodes are ready after startup. On timeout, rejects with an Error that describes the unmet
+   * condition.
+   * @param links one connection per member, in the order of `prepare`
+   */
   untilReady(links: readonly CommandLink[], timeoutMs: number): Promise<Ready>;
-  /** Waits until all is well again after faults. @param links to all members, in their order. Rejects as `untilReady` does */
+  /**
+   * Waits until the nodes are healthy again after injected faults. Takes the same arguments and rejects like
+   * `untilReady`.
+   */
   untilWhole(links: readonly CommandLink[], timeoutMs: number): Promise<void>;
   /**
-   * Waits until a member that has ended may be started again.
-   * @returns why it must not be
+   * Waits until a member that has exited can safely be restarted.
+   * @returns undefined, or the reason why it must not be restarted
    */
   untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined>;
 }

@@ -1,4 +1,5 @@
-// Masters do not tell each other their functions: one that joins a cluster is given them.
+// Copies function libraries (FUNCTION LOAD) to a master that joins a cluster. Masters do not propagate
+// functions to each other.
 import type { Part } from "../resp/encode.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 
@@ -21,8 +22,8 @@ async function librariesOf(node: Asked): Promise<readonly Library[]> {
 
 /**
  * Loads the libraries of one node into another.
- * @param leaveOut told why a library cannot be copied
- * @param existing what happens to a library that the target already has under the same name
+ * @param onSkipped called with a message for each library that cannot be copied
+ * @param existing what to do with a library that the target already has under the same name
  */
 export async function copyFunctions(
   from: Asked,
@@ -33,7 +34,7 @@ export async function copyFunctions(
   const kept = new Set(existing === "keep" ? (await librariesOf(to)).map(({ name }) => name) : []);
   for (const { name, code } of await librariesOf(from)) {
     if (kept.has(name)) continue;
-    // Replies are read as text, and bytes that are none would be lost.
+    // Replies are decoded as UTF-8, so invalid bytes have been replaced and the code would be corrupted.
     if (code.includes("\ufffd"))
       leaveOut(`Library ${name} is no UTF-8 and was left out: FUNCTION DUMP and RESTORE copy it.`);
     else await to.ask("FUNCTION", "LOAD", "REPLACE", code);

@@ -1,9 +1,14 @@
-// Makes one cluster of nodes that run already, through their command ports: the way redis-cli does it, in the order
-// that lets nodes agree soonest. Used by the cluster under a supervisor and by the one inside a caller's process.
+// Forms a cluster from running nodes by sending them commands, like `redis-cli --cluster create`. Used by
+// `slotmesh cluster` and by embedded clusters.
 //
-// Epochs come first, all different, so that no two nodes have to settle a collision; then slots; then one node meets
-// all others, from which gossip makes everybody known to everybody; then replicas choose their masters. Each step
-// looks at what there is, so that a cluster found whole is left alone and one found half made is finished.
+// The steps are ordered so that the nodes converge quickly:
+// 1. Give each node a distinct configEpoch, which avoids epoch collisions.
+// 2. Assign the slots.
+// 3. Have one node MEET all others; gossip then introduces them to each other.
+// 4. Attach the replicas to their masters.
+//
+// Each step checks the current state first, so an existing cluster is left unchanged and a partly formed one
+// is completed.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { nowMs, pause } from "../io/clock.ts";
 import { ReplyError } from "../resp/errors.ts";
@@ -22,30 +27,37 @@ import {
 
 export interface JoinOptions {
   readonly masters: number;
-  /** Per master. */
+  /** Number of replicas per master. */
   readonly replicas: number;
-  /** When to give up, counted from now. Closing the links breaks the join off sooner. */
+  /** Timeout for the whole join. Closing the links aborts it earlier. */
   readonly timeoutMs: number;
 }
 
 export interface JoinedCluster {
-  /** One view; all nodes share it. */
+  /** The topology that all nodes agree on. */
   readonly view: NodeView;
-  /** Nodes of the view that are not behind the links: they joined later. They may be away. */
+  /**
+   * Nodes in the view that the caller has no link to, because they were added to the cluster later. They may
+   * be unreachable.
+   */
   readonly elsewhere: readonly NodeLine[];
-  /** False when the nodes were a cluster already. */
+  /** False if the nodes already formed a cluster. */
   readonly created: boolean;
 }
 
-/** Between two looks at the nodes: short at first, longer as it takes longer, for looking costs the nodes time. */
+/** Initial polling interval. It grows up to `MAX_POLL_MS`, because polling slows the nodes down. */
 const POLL_MS = 5;
 const LONGEST_POLL_MS = 50;
-/** How long nodes that run elsewhere are waited for once all others are ready: whoever starts them may do so later. */
+/**
+ * How long to wait for externally managed nodes once all other nodes are ready. They may not be started until
+ * later.
+ */
 const AWAY_MS = 2000;
 
 /**
- * @param links to all nodes, those meant as masters first
- * Rejects with an Error that says what was still missing when the time was up.
+ * Forms the cluster if necessary, and waits until it is ready. On timeout, rejects with an Error that
+ * describes the unmet condition.
+ * @param links one connection per node, the intended masters first
  */
 export async function join(links: readonly CommandLink[], options: JoinOptions): Promise<JoinedCluster> {
   const deadlineMs = nowMs() + options.timeoutMs;
@@ -59,14 +71,14 @@ export async function join(links: readonly CommandLink[], options: JoinOptions):
   return { ...(await agreement(joined, idsOf(members), deadlineMs)), created };
 }
 
-/** Waits until nodes that are a cluster agree again. Rejects as `join` does. */
+/** Waits until the nodes of an existing cluster agree again. Rejects like `join`. */
 export async function untilWhole(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
   const deadlineMs = nowMs() + timeoutMs;
   const { members, joined } = await membersAmong(links, deadlineMs);
   await agreement(joined, idsOf(members), deadlineMs);
 }
 
-/** What the nodes see, and which of them have not been taken out of the cluster, with the links to those. */
+/** Returns the views of all nodes, plus the views and links of the nodes that are still cluster members. */
 async function membersAmong(links: readonly CommandLink[], deadlineMs: number) {
   const views = await Promise.all(links.map((link) => onceLoaded(deadlineMs, () => viewOf(link))));
   const members = views.filter((view) => isMember(view, views));
@@ -77,8 +89,8 @@ const idsOf = (views: readonly NodeView[]): ReadonlySet<string> =>
   new Set(views.map(({ myself }) => myself.id));
 
 /**
- * A node that was taken out of its cluster still knows the others, which have forgotten it. Only one that was taken out before may
- * still know it.
+ * Returns true if the node is a member of the cluster. A drained node still lists the other nodes, but they
+ * have forgotten it. Only a node that was drained earlier may still list it.
  */
 function isMember({ myself, nodes }: NodeView, views: readonly NodeView[]): boolean {
   if (views.length === 1) return true;
@@ -90,7 +102,10 @@ function isMember({ myself, nodes }: NodeView, views: readonly NodeView[]): bool
   return !isForgotten && others.some(knowsUs);
 }
 
-/** Whether these nodes were made one cluster before: they know each other, and with those that joined later they share out all slots. */
+/**
+ * Returns true if the nodes already form a cluster: they know each other and, together with nodes added
+ * later, cover all slots.
+ */
 function isWhole(views: readonly NodeView[]): boolean {
   const ids = idsOf(views);
   const known = views.every(({ nodes }) => nodes.filter(({ id }) => ids.has(id)).length === ids.size);
@@ -98,7 +113,8 @@ function isWhole(views: readonly NodeView[]): boolean {
   const own = views.map(({ myself }) => myself);
   const slots = [...own, ...elsewhere].reduce((sum, node) => sum + countSlots(node.slots), 0);
   const isIdle = own.some((node) => node.masterId === undefined && node.slots.length === 0);
-  // After a failover two nodes may claim the same slots from memory; they settle that between them.
+  // After a failover, two restarted nodes may both claim the same slots, hence `>=`. The nodes resolve that
+  // themselves.
   return known && slots >= SLOT_COUNT && !isIdle;
 }
 
@@ -120,7 +136,7 @@ async function form(
       if (free.length > 0) await link.ask("CLUSTER", "ADDSLOTSRANGE", ...free);
     }),
   );
-  await meetOthers(links, views, 0, deadlineMs); // gossip does the rest
+  await meetOthers(links, views, 0, deadlineMs); // gossip introduces the other nodes to each other
   await Promise.all(
     links.slice(masters).map(async (link, i) => {
       const master = views[i % masters]!.myself;
@@ -139,7 +155,7 @@ function ownedSlots(views: readonly NodeView[]): Uint8Array {
   return taken;
 }
 
-/** Runs of slots nobody owns, as `start end start end ...`. */
+/** Returns the unassigned slot ranges between `start` and `end`, as a flat list `start end start end ...`. */
 function freeRuns(taken: Uint8Array, start: number, end: number): number[] {
   const runs: number[] = [];
   for (let slot = start; slot <= end; slot++) {
@@ -152,8 +168,8 @@ function freeRuns(taken: Uint8Array, start: number, end: number): number[] {
 }
 
 /**
- * Nodes that come back on other ports than their peers remember are met again, each by each: gossip changes the
- * address of a known node only once it is suspected to have failed.
+ * If any node restarted on a different port than its peers remember, makes every node MEET every other node.
+ * Gossip alone updates the address of a known node only after that node is suspected to have failed.
  */
 async function reintroduce(
   links: readonly CommandLink[],
@@ -165,7 +181,7 @@ async function reintroduce(
   if (moved) await Promise.all(links.map((_, i) => meetOthers(links, views, i, deadlineMs)));
 }
 
-/** The node at this index meets all others. */
+/** Sends CLUSTER MEET for every other node to the node at index `from`. */
 async function meetOthers(
   links: readonly CommandLink[],
   views: readonly NodeView[],
@@ -180,7 +196,7 @@ async function meetOthers(
   await Promise.all(meetings);
 }
 
-/** Asks until the replica has heard of its master. */
+/** Sends CLUSTER REPLICATE, and retries until the replica has learned of its master through gossip. */
 async function replicate(link: CommandLink, master: string, deadlineMs: number): Promise<void> {
   for (;;) {
     try {
@@ -197,9 +213,9 @@ async function replicate(link: CommandLink, master: string, deadlineMs: number):
 type Agreement = Pick<JoinedCluster, "view" | "elsewhere">;
 
 /**
- * Waits until all nodes tell the same whole story and every replica is in step with its master. Rejects with an Error that says
- * what was still missing when the time was up.
- * @param ids of the nodes behind the links
+ * Waits until all nodes report the same complete topology and every replica is in sync with its master. On
+ * timeout, rejects with an Error that describes the unmet condition.
+ * @param ids the node IDs that correspond to `links`
  */
 async function agreement(
   links: readonly CommandLink[],
@@ -219,8 +235,9 @@ async function agreement(
 }
 
 /**
- * Asks one node, then two, then four, up to the first that is not ready: answers cost the nodes time to become it.
- * @returns what all agree on, or what is missing
+ * Checks the nodes in batches of one, two, four and so on, and stops at the first node that is not ready.
+ * Fewer requests leave the nodes more time to converge.
+ * @returns the agreed topology, or a description of the unmet condition
  */
 async function agreed(links: readonly CommandLink[], ids: ReadonlySet<string>): Promise<Agreement | string> {
   let first: NodeView | undefined;
@@ -242,11 +259,11 @@ interface Look {
   readonly view: NodeView;
   readonly info: string;
   readonly replication: string;
-  /** CLUSTER SLOTS, as text. */
+  /** The reply to CLUSTER SLOTS, as JSON text. */
   readonly slots: string;
 }
 
-/** A replica that is loading its master's copy says nothing else; undefined then. */
+/** Queries a node. Returns undefined if it replies with LOADING, as a replica does during a full sync. */
 async function lookUnlessLoading(link: CommandLink): Promise<Look | undefined> {
   try {
     return await look(link);
@@ -272,8 +289,9 @@ async function viewOf(link: CommandLink): Promise<NodeView> {
 }
 
 /**
- * What a node is not ready for, if anything. What depends on a node that runs elsewhere and is away is not held against it.
- * @param first what the first node told, which all are to agree with
+ * Returns the reason why a node is not ready, or undefined. Ignores conditions that depend on an unreachable,
+ * externally managed node.
+ * @param first the first node's view, which every node must agree with
  */
 function flawOf(
   { view, info, replication, slots }: Look,

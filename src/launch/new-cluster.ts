@@ -1,5 +1,6 @@
-// What the nodes of a new cluster remember of each other before they run for the first time: the nodes.conf each would have if
-// they had met, shared out the slots and been stopped. They start as nodes do that come back, and need not get to know each other.
+// Generates the nodes.conf files of a new cluster before its first start. Each file looks as if the nodes had
+// already met, assigned the slots and shut down. The nodes then start like a restarted cluster and need no
+// handshakes.
 import { FLAG_MASTER, FLAG_MYSELF, FLAG_REPLICA } from "../cluster/bus/message.ts";
 import { addFlags, dropFlags, setAddress, type NodeAddress } from "../cluster/node.ts";
 import { formatNodesConf } from "../cluster/nodes-conf.ts";
@@ -8,8 +9,9 @@ import { ClusterState, randomId } from "../cluster/state.ts";
 import { splitSlots } from "./node-view.ts";
 
 /**
- * @param addresses of all nodes, the masters' first; replicas are dealt to the masters in turn
- * @returns the text of nodes.conf for each
+ * Returns the text of nodes.conf for each node.
+ * @param addresses the addresses of all nodes, masters first; replicas are assigned to the masters
+ * round-robin
  */
 export function newNodesConfs(
   addresses: readonly NodeAddress[],
@@ -24,7 +26,7 @@ export function newNodesConfs(
     return node;
   });
   for (const [i, node] of nodes.entries()) {
-    node.configEpoch = i + 1; // all different: no two have to settle that
+    node.configEpoch = i + 1; // distinct values avoid epoch collisions
     node.flags = i < masters ? FLAG_MASTER : FLAG_REPLICA;
     if (i >= masters) node.masterId = nodes[i % masters]!.id;
     const range = ranges[i];

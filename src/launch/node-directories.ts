@@ -1,12 +1,12 @@
-// Where the nodes of a cluster that is run from one place keep their files: `node-1`, `node-2` ... in one directory.
+// Creates the per-node directories (`node-1`, `node-2`, ...) and configuration files of a local cluster.
 import { absolute, exists, listDirectory, makeDirectory, readByteText, replaceFile } from "../io/disk.ts";
 import { bytesOf, fromUnicode } from "../resp/byte-text.ts";
 import { quote } from "../resp/words.ts";
 import { StartError } from "../server/config/start-error.ts";
 
 /**
- * The directories of `count` nodes, made if they are not there.
- * Throws StartError when the directory keeps a cluster of another size, DiskError when it cannot be used.
+ * Returns the directories of `count` nodes, creating them if necessary. Throws a StartError if `dir` contains
+ * a cluster of a different size, or a DiskError if it is unusable.
  */
 export function makeNodeDirectories(dir: string, count: number): readonly string[] {
   const found = listDirectory(dir).filter((name) => /^node-\d+$/.test(name)).length;
@@ -19,10 +19,9 @@ export function makeNodeDirectories(dir: string, count: number): readonly string
 }
 
 /**
- * The configuration file of a node, in its directory: it includes the one all nodes share and keeps what CONFIG REWRITE
- * adds, from one start to the next.
- * @param shared absolute path
- * @returns its path. Throws DiskError.
+ * Creates or updates the redis.conf in a node's directory, and returns its path. The file includes the shared
+ * configuration file and preserves what CONFIG REWRITE has added. Throws a DiskError.
+ * @param shared absolute path of the configuration file that all nodes share
  */
 export function makeNodeConfiguration(dir: string, shared: string | undefined): string {
   const path = `${dir}/redis.conf`;

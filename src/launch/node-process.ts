@@ -1,5 +1,5 @@
-// A node that has a process to itself: its signals and exit codes, its process id in a file, its name in `ps`, and the word
-// to the service manager that it serves.
+// Runs a node as a standalone process. Handles signals, exit codes, the PID file, the process title, and
+// readiness notifications to systemd or upstart.
 import { chooseEngine, chosenEngine, type EngineBuild } from "../engine/binary.ts";
 import { onAbandoned, onRelayedSignal, onTold, toldAtStart } from "../io/children.ts";
 import { after, nowMs } from "../io/clock.ts";
@@ -33,18 +33,23 @@ import { VERSION } from "../server/node/version.ts";
 import { provideEngine } from "./engine-build.ts";
 import type { NetworkNews } from "./chaos/node-network.ts";
 
-/** As redis-sentinel ends after SENTINEL SIMULATE-FAILURE. */
+/** The exit code of redis-sentinel after SENTINEL SIMULATE-FAILURE. */
 const SIMULATED_EXIT_CODE = 99;
 
-/** After the start: the first line a process prints takes 10 ms, and whoever knocks already is answered first. */
+/**
+ * Delay before the startup banner is logged. A process's first output takes 10 ms, so clients that are
+ * already waiting are served first.
+ */
 const GREETING_MS = 5;
 
-/** What a daemon leaves its process id in, in `dir`, where the configuration names no file. */
+/** The PID file of a daemon, in `dir`, if `pidfile` is not set. */
 const DAEMON_PID_FILE = "slotmesh.pid";
 
 /**
- * Runs the node for as long as this process lives. Resolves when all data is loaded; rejects when the node cannot serve it.
- * @param startedDaemon told when clients are answered; undefined = this is no daemon
+ * Runs the node until the process exits. Resolves when the data is loaded, and rejects if the node cannot
+ * start.
+ * @param startedDaemon called when the node begins to reply to clients; undefined if this process is not a
+ * daemon
  */
 export async function runNode(
   config: Config,
@@ -60,7 +65,7 @@ export async function runNode(
     exit(exitCodeAfter(cause));
   };
   node.ended = () => {
-    // Not before the data is saved: once told, systemd kills who takes too long.
+    // Notify only after the data is saved: systemd kills a service that takes too long after STOPPING=1.
     if (manager === "systemd") tellSystemd("STOPPING=1");
     node.stop();
     removePidFile();
@@ -105,7 +110,10 @@ function exitCodeAfter(cause: unknown): number {
   return cause instanceof SimulatedFailure ? SIMULATED_EXIT_CODE : CRASH_EXIT_CODE;
 }
 
-/** Also while the node loads its data. */
+/**
+ * Installs the signal handlers and the handlers for the `slotmesh cluster` supervisor. They also work while
+ * the node loads its data.
+ */
 function endWithSignals(node: Node, removePidFile: () => void): void {
   let toldAtMs = 0;
   const told = (signal: "SIGTERM" | "SIGINT"): void => {
@@ -120,7 +128,8 @@ function endWithSignals(node: Node, removePidFile: () => void): void {
     node.log.write("warning", `Received ${signal}, shutting down.`);
     node.shutdown.ask(signalRequest(node, signal), () => {});
   };
-  // In the node's domain, as a client's SHUTDOWN is: the file of a save that is broken off goes with it.
+  // Run in the node's fault domain, like a client's SHUTDOWN, so that the temporary file of an aborted save
+  // is removed with the domain.
   for (const signal of ["SIGTERM", "SIGINT"] as const)
     onSignal(signal, () => node.domain.run(told, signal, undefined));
   onRelayedSignal((signal) => {
@@ -141,7 +150,10 @@ function tellMoot({ config, log }: Node): void {
   for (const remark of config.mootRemarks()) log.warn(remark);
 }
 
-/** Before a start that may take long. Throws StartError where systemd would wait in vain for its end. */
+/**
+ * Reports the loading status to systemd before a possibly long startup. Throws a StartError if the runtime
+ * cannot notify systemd, which would then wait for readiness in vain.
+ */
 function greetSystemd(): void {
   if (canTellSystemd) return void tellSystemd("STATUS=Loading the data");
   throw new StartError(
@@ -160,7 +172,10 @@ function tellServes({ config, log }: Node, manager: ServiceManager | undefined):
   if (trouble !== undefined) log.warn(`Nobody is told that this node serves: ${trouble}`);
 }
 
-/** Leaves the process id in `pidfile`, if one is wanted; what is returned takes it away again, unless it is another's by then. */
+/**
+ * Writes the PID to `pidfile`, if that is set. Returns a function that removes the file, unless another
+ * process has overwritten it.
+ */
 function writePidFile(node: Node): () => void {
   const name = node.config.path("pidfile");
   if (name === "") return () => {};
@@ -176,7 +191,7 @@ function writePidFile(node: Node): () => void {
     try {
       if (readText(path) === text) remove(path);
     } catch {
-      // gone already, or out of reach: no reason not to end
+      // A missing or inaccessible file must not prevent the exit.
     }
   };
 }

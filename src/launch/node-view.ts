@@ -1,4 +1,5 @@
-// What one node says of its cluster, read from the text of CLUSTER NODES, and when several nodes say the same.
+// Parses the output of CLUSTER NODES into a view (one node's knowledge of the cluster topology), and checks
+// and compares views.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { rangeText, type SlotRange } from "../cluster/bus/slot-bitmap.ts";
 import { printableLine } from "../resp/printable.ts";
@@ -10,26 +11,26 @@ export interface NodeLine {
   readonly ip: string;
   readonly port: number;
   readonly busPort: number;
-  /** Announced. */
+  /** The announced hostname, if any. */
   readonly hostname: string | undefined;
   readonly flags: ReadonlySet<string>;
-  /** Of a replica. */
+  /** The ID of a replica's master. Undefined for a master. */
   readonly masterId: string | undefined;
   readonly configEpoch: number;
   readonly connected: boolean;
-  /** All it owns. */
+  /** The slots that the node owns. */
   readonly slots: readonly SlotRange[];
-  /** Those that are open, as MIGRATING or IMPORTING. A node tells its own alone. */
+  /** Slots in the MIGRATING or IMPORTING state. CLUSTER NODES shows them only on the `myself` line. */
   readonly openSlots: readonly number[];
 }
 
 export interface NodeView {
   readonly myself: NodeLine;
-  /** All of them, the node that speaks among them. */
+  /** All known nodes, including `myself`. */
   readonly nodes: readonly NodeLine[];
 }
 
-/** Throws an OperatorError naming the line that cannot be read. */
+/** Parses the reply to CLUSTER NODES. Throws an OperatorError that quotes a malformed line. */
 export function parseView(text: string): NodeView {
   const nodes = text.split("\n").filter(Boolean).map(parseLine);
   const myself = nodes.find((node) => node.flags.has("myself"));
@@ -68,7 +69,7 @@ export function countSlots(ranges: readonly SlotRange[]): number {
 }
 
 /**
- * Slots cut into equal runs, in the way redis-cli cuts them: 3 masters get 0-5460, 5461-10922 and 10923-16383.
+ * Divides the slots into equal ranges, like redis-cli: 3 masters get 0-5460, 5461-10922 and 10923-16383.
  * @param masters 1 to 16384
  */
 export function splitSlots(masters: number): SlotRange[] {
@@ -82,30 +83,30 @@ export function splitSlots(masters: number): SlotRange[] {
   });
 }
 
-/** What a node that was never part of a cluster looks like. */
+/** Returns true if the node has never been part of a cluster. */
 export function isBlank({ myself, nodes }: NodeView): boolean {
   return nodes.length === 1 && myself.slots.length === 0 && myself.configEpoch === 0;
 }
 
-/** Flags of nodes that do not count as settled. */
+/** Flags that mark a node as not healthy. */
 const UNSETTLED = ["fail", "fail?", "handshake", "noaddr"];
 
 const unsettledFlagOf = (node: NodeLine): string | undefined =>
   UNSETTLED.find((name) => node.flags.has(name));
 
-/** Whether the node that speaks cannot reach this one. */
+/** Returns true if the reporting node has no link to this node, or flags it as not healthy. */
 export const isAway = (node: NodeLine): boolean => !node.connected || unsettledFlagOf(node) !== undefined;
 
 /**
- * What keeps a node's own view from being that of a whole cluster; undefined = nothing.
- * @param ids of nodes that must be there and well; it may know others, which have joined later
+ * Returns the reason why a view does not show a healthy cluster, or undefined if it does.
+ * @param ids the nodes that must be present and healthy; the view may contain others that were added later
  */
 export function flawIn({ myself, nodes }: NodeView, ids: ReadonlySet<string>): string | undefined {
   const who = `${myself.ip}:${myself.port}`;
   const known = nodes.filter(({ id }) => ids.has(id));
   if (known.length !== ids.size) return `${who} knows ${known.length} of ${ids.size} nodes`;
   for (const node of nodes) {
-    // One that is only just being met may turn out to be any of them.
+    // A node in handshake has a temporary ID, so it could be any of the required nodes.
     if (!ids.has(node.id) && !node.flags.has("handshake")) continue;
     const flag = unsettledFlagOf(node);
     if (flag !== undefined) return `${who} sees ${node.ip}:${node.port} as ${flag}`;
@@ -115,7 +116,7 @@ export function flawIn({ myself, nodes }: NodeView, ids: ReadonlySet<string>): s
   return slots === SLOT_COUNT ? undefined : `${who} sees ${slots} of ${SLOT_COUNT} slots served`;
 }
 
-/** The part of a view all nodes must share: who is there, in which role, with which slots. */
+/** Serializes the part of a view that all nodes must agree on: the node IDs, their roles and their slots. */
 export function signatureOf({ nodes }: NodeView): string {
   const line = ({ id, masterId, slots }: NodeLine): string =>
     [id, masterId ?? "master", ...slots.map(rangeText)].join(" ");

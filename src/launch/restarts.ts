@@ -1,14 +1,14 @@
-// How often a process that crashes is started again: what crashes at once each time would do nothing else.
+// Limits how often a crashed process is restarted, to prevent an endless crash loop.
 export class Restarts {
   #startedAtMs: number[] = [];
 
-  /** @param most so many within `withinMs` */
+  /** @param maxRestarts the number of restarts allowed within `withinMs` */
   constructor(
     private readonly most: number,
     private readonly withinMs: number,
   ) {}
 
-  /** Whether it may be started once more, which is counted then. */
+  /** Records a restart and returns true, or returns false if the limit has been reached. */
   take(nowMs: number): boolean {
     this.#startedAtMs = this.#startedAtMs.filter((atMs) => nowMs - atMs < this.withinMs);
     if (this.#startedAtMs.length >= this.most) return false;

@@ -1,5 +1,5 @@
-// Every command but those that run a node: main.ts knows these by itself, so that their start waits for nothing else. What runs is
-// loaded when it is known.
+// Dispatches every subcommand except `server` and `sentinel`, which main.ts handles directly to keep their
+// startup fast. Each subcommand's code is imported on demand.
 import { exists } from "../io/disk.ts";
 import { exit, exitAtEnd, print, printError } from "../io/process.ts";
 import { runtime } from "../io/runtime.ts";
@@ -37,7 +37,10 @@ const RUN: Readonly<Record<Exclude<CommandName, "server" | "sentinel">, Run>> = 
   completion: complete,
 };
 
-/** @param args all words of the command line, as text that stands for bytes: a password may be no UTF-8 */
+/**
+ * @param args all command-line arguments, as byte strings (one character per byte), because a password may
+ * not be valid UTF-8
+ */
 export async function runCommand(args: readonly string[]): Promise<void> {
   const [first = "help", ...others] = args;
   if (["--version", "-v", "version"].includes(first)) return print(`slotmesh ${VERSION} (${runtime})\n`);
@@ -74,7 +77,7 @@ function refuse(command: string): never {
   return exit(MISUSED);
 }
 
-/** The command that most likely takes this flag or file. */
+/** Returns the subcommand that most likely accepts this flag or file. */
 function ownerOf(argument: string): CommandName {
   if (/\.ya?ml$/.test(argument)) return "proxy";
   if (argument.includes("sentinel.conf")) return "sentinel";

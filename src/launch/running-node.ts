@@ -1,4 +1,4 @@
-// A node of `slotmesh cluster` as its supervisor holds it.
+// The supervisor's record of one node process of `slotmesh cluster`.
 import type { Child } from "../io/children.ts";
 import type { Restarts } from "./restarts.ts";
 
@@ -9,15 +9,21 @@ export interface RunningNode {
   readonly command: readonly string[];
   readonly restarts: Restarts;
   child: Child;
-  /** `paused` and `down` = somebody has it stand still, or has ended it, on purpose. */
+  /**
+   * `paused` and `down` mean that `slotmesh chaos` paused or stopped the node. `crashed` means that a restart
+   * is pending. `ended` means that the node exited and is not restarted automatically.
+   */
   state: "running" | "paused" | "crashed" | "starting" | "ended" | "down";
-  /** Until when one that crashed is tried again if it does not come up. */
+  /** After a crash, failed restarts are retried until this time. */
   retryUntilMs: number;
 }
 
 export const portOf = ({ port }: RunningNode): number => port;
 
-/** @param text ports with commas between them, or `all`. Throws an Error that names those there are */
+/**
+ * Returns the nodes that an argument names. Throws an Error that lists the valid ports if a port is unknown.
+ * @param text comma-separated ports, or `all`
+ */
 export function nodesNamed(text: string, nodes: readonly RunningNode[]): readonly RunningNode[] {
   if (text === "all") return nodes;
   return text.split(",").map((word) => {

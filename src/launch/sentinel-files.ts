@@ -1,23 +1,26 @@
-// Configuration files of sentinels that are run from one place, and of the servers they watch.
+// Writes and reads the configuration files of locally started sentinels and of the servers that they monitor.
 import { readByteText, replaceFile } from "../io/disk.ts";
 import { bytesOf, byteText } from "../resp/byte-text.ts";
 import { quoteIfNeeded } from "../resp/words.ts";
 
 export interface MonitoredMaster {
-  /** What sentinels call it. */
+  /** The name under which sentinels monitor the master. */
   readonly name: string;
   readonly host: string;
   readonly port: number;
   readonly password: Uint8Array | undefined;
 }
 
-/** `mymaster`, as everywhere; further ones are counted. */
+/** Returns the conventional name `mymaster` for the first master, then `mymaster2`, `mymaster3` and so on. */
 export const masterName = (index: number): string => (index === 0 ? "mymaster" : `mymaster${index + 1}`);
 
-/** All is on one machine, where silence soon means death. */
+/** A short timeout is enough, because all nodes run on one machine. */
 const FAILOVER_TIMEOUT_MS = 10_000;
 
-/** A sentinel's configuration file. @param sentinels how many there are: more than half of them are the quorum */
+/**
+ * Returns the text of a sentinel's configuration file.
+ * @param sentinels the number of sentinels; the quorum is a majority of them
+ */
 export function sentinelFile(
   masters: readonly MonitoredMaster[],
   sentinels: number,
@@ -34,7 +37,11 @@ export function sentinelFile(
 
 export const majorityOf = (sentinels: number): number => Math.floor(sentinels / 2) + 1;
 
-/** Where the newest of several configuration files of sentinels have each master, by its name. */
+/**
+ * Returns each master's port by name, taken from the sentinel configuration with the highest config-epoch for
+ * that master.
+ * @param files the contents of the sentinels' configuration files
+ */
 export function savedMasters(files: readonly string[]): ReadonlyMap<string, number> {
   const found = new Map<string, { readonly port: number; readonly epoch: number }>();
   for (const text of files) {
@@ -46,7 +53,10 @@ export function savedMasters(files: readonly string[]): ReadonlyMap<string, numb
   return new Map(Array.from(found, ([name, { port }]) => [name, port]));
 }
 
-/** Has a server's configuration file say whom it follows. @param master `host port`; undefined = nobody */
+/**
+ * Sets or removes the `replicaof` directive in a server's configuration file.
+ * @param master `host port`, or undefined to make the server a master
+ */
 export function setMaster(path: string, master: string | undefined): void {
   const lines = readByteText(path)
     .split("\n")

@@ -1,4 +1,5 @@
-// Masters with their replicas, cluster mode off, and the sentinels that watch all of them.
+// The `Formation` (see formation.ts) for `slotmesh cluster --sentinels`: masters and replicas with cluster
+// mode disabled, and sentinels that monitor all of them.
 import { exists, makeDirectory, readByteText, replaceFile } from "../io/disk.ts";
 import { nowMs, pause } from "../io/clock.ts";
 import { bytesOf } from "../resp/byte-text.ts";
@@ -10,15 +11,15 @@ import { makeNodeConfiguration, makeNodeDirectories } from "./node-directories.t
 import { majorityOf, masterName, savedMasters, sentinelFile, setMaster } from "./sentinel-files.ts";
 import { type Placement, placementOf, untilWatched } from "./watching.ts";
 
-/** A master that is silent for so long is replaced. */
+/** The sentinels' `down-after-milliseconds`. */
 const DOWN_AFTER_MS = 1000;
-/** How long sentinels may take to replace a master, tries that fail included. */
+/** Timeout for the sentinels to complete a failover, including failed attempts. */
 const REPLACED_MS = 30_000;
 const LOOK_EVERY_MS = 100;
 const ANSWER_TIMEOUT_MS = 2000;
 
 export class SentinelFormation implements Formation {
-  /** Of the servers, by port. */
+  /** The path of each server's configuration file, by port. */
   readonly #configurations = new Map<number, string>();
 
   constructor(private readonly plan: ClusterPlan) {}
@@ -31,7 +32,10 @@ export class SentinelFormation implements Formation {
     return [...this.plan.ports, ...this.plan.sentinelPorts].map((port) => ({ port, what: `port ${port}` }));
   }
 
-  /** What sentinels have found out is in their files, and later starts go on from there: whom a server follows as well. */
+  /**
+   * Creates the files of all servers and sentinels. The sentinels' files record earlier failovers, so each
+   * server's `replicaof` is derived from them.
+   */
   prepare(dir: string): readonly Member[] {
     const { ports, directives, file, host, masters, password } = this.plan;
     const dirs = makeNodeDirectories(dir, ports.length);
@@ -94,16 +98,16 @@ export class SentinelFormation implements Formation {
   }
 
   /**
-   * A master comes back with what its disk has, which may be old or nothing at all, and its replicas would copy that. So it waits
-   * until another one is master, and follows that.
+   * Waits until another server is master, then configures the stopped server as its replica. A master that
+   * restarted as master would load old or no data from disk, and its replicas would resync from that.
    */
   async untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined> {
     const configuration = this.#configurations.get(port);
-    if (configuration === undefined || this.plan.replicas === 0) return undefined; // a sentinel, or nobody to replace it
+    if (configuration === undefined || this.plan.replicas === 0) return undefined; // a sentinel, or no replica to promote
     const untilMs = nowMs() + REPLACED_MS;
     while (nowMs() < untilMs) {
       const sentinels = others().filter((target) => this.plan.sentinelPorts.includes(target.port));
-      if (sentinels.length === 0) return undefined; // all ends
+      if (sentinels.length === 0) return undefined; // the supervisor is stopping, or no sentinel is running
       const found = (await Promise.all(sentinels.map((target) => this.#placementWith(target, port)))).filter(
         (placement) => placement !== undefined,
       );
@@ -117,7 +121,10 @@ export class SentinelFormation implements Formation {
     return "its replica has its data and has not taken its place: tell a sentinel SENTINEL FAILOVER";
   }
 
-  /** What a sentinel says of the master or replica on a port; undefined = nothing now. */
+  /**
+   * Asks a sentinel for the master and replicas of the group that contains `port`. Returns undefined if the
+   * sentinel does not respond or does not know the port.
+   */
   async #placementWith(target: LinkTarget, port: number): Promise<Placement | undefined> {
     let link: CommandLink | undefined;
     try {

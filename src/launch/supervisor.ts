@@ -1,6 +1,9 @@
-// `slotmesh cluster`: one process per node, brought together and watched over from here. A node that ends is
-// said to have ended and is not started again: what the others make of it is what a cluster is for. Only one that a
-// defect of ours has ended is, within bounds: nobody wanted that end. Faults on purpose come by the control socket.
+// The supervisor process of `slotmesh cluster`. It starts one process per node, forms the cluster, and
+// monitors the processes.
+//
+// A node that exits or is killed is reported but not restarted, so that the user can watch the cluster handle
+// the failure. Only a node that crashes because of an internal error is restarted, a limited number of times.
+// `slotmesh chaos` injects faults through the control socket.
 import { startChild, type Ending } from "../io/children.ts";
 import { after, nowMs, pause } from "../io/clock.ts";
 import {
@@ -40,24 +43,32 @@ import type { RunningNode } from "./running-node.ts";
 import { SentinelFormation } from "./sentinel-formation.ts";
 import { StartError } from "../server/config/start-error.ts";
 
-/** How long nodes may take to answer, and then to agree. */
+/** Base timeout for the nodes to respond, and again for them to agree about the topology. */
 const READY_TIMEOUT_MS = 30_000;
-/** Bytes of data a node on a busy machine loads in a millisecond at least: so much longer it may take to answer. */
+/**
+ * The slowest expected loading speed on a busy machine, in bytes per millisecond. Extends the timeout for
+ * large snapshots.
+ */
 const LOADED_PER_MS = 5000;
-/** How long a node may take to end; after that it is killed, or spoken of when it has data to save. */
+/**
+ * Time allowed for a node to exit. After that the node is killed or, if its files are kept, a warning is
+ * printed.
+ */
 const STOP_TIMEOUT_MS = 15_000;
 const POLL_MS = 10;
-/** Lines of a node's log shown when it fails to start. */
+/** Number of log lines to show for a node that fails to start. */
 const SHOWN_LINES = 8;
 
-/** A node that crashes is started again so many times in so long. */
+/** A crashed node is restarted at most this many times within `RESTARTS_WITHIN_MS`. */
 const MOST_RESTARTS = 3;
 const RESTARTS_WITHIN_MS = 10_000;
-/** How long, and how often, a node that does not come up again is tried: its port may be somebody else's for a moment. */
+/**
+ * How long and how often to retry a failed restart. Another socket may be using the node's port for a moment.
+ */
 const RETRY_MS = 60_000;
 const RETRY_EVERY_MS = 1000;
 
-/** Runs a cluster until it is told to stop; ends the process. */
+/** Runs a cluster until a signal stops it or all nodes have exited, then exits the process. */
 export async function runCluster(args: readonly string[]): Promise<never> {
   try {
     const plan = planCluster(args);
@@ -81,7 +92,7 @@ class Supervisor implements Supervised {
   #wasToldToStop = false;
   #toldAtMs = 0;
   #end: () => void = () => {};
-  /** Settles when there is nothing left to watch over. */
+  /** Resolves when a stop is requested or the last node has exited. */
   readonly #ended = new Promise<void>((resolve) => {
     this.#end = resolve;
   });
@@ -98,7 +109,7 @@ class Supervisor implements Supervised {
 
   async run(): Promise<void> {
     for (const signal of ["SIGINT", "SIGTERM"] as const) onSignal(signal, () => this.#tellToStop());
-    // The cluster goes with its terminal, unless `nohup` was said.
+    // Stop when the terminal closes, unless started with `nohup`.
     if (!isIgnored("SIGHUP")) onSignal("SIGHUP", () => this.#tellToStop());
     ignoreSignals("SIGALRM");
     const startedAtMs = nowMs();
@@ -120,7 +131,7 @@ class Supervisor implements Supervised {
     if (!this.#wasToldToStop) throw new StartError("no node is left");
   }
 
-  /** Whatever is in the way of that, the cluster serves. */
+  /** Opens the control socket. A failure is only reported, because the cluster works without it. */
   async #takeFaults(): Promise<Listener | undefined> {
     try {
       return await listenForControl(this.plan.ports[0]!, (words) => this.#faults.carryOut(words));
@@ -140,13 +151,13 @@ class Supervisor implements Supervised {
     this.#end();
   }
 
-  /** Told to stop again: nodes that still save, or cannot, are ended as they are. */
+  /** Handles a second stop signal: kills all nodes, even those that are still saving. */
   #insist(): void {
     if (nowMs() - this.#toldAtMs < SAME_SIGNAL_MS) return;
     for (const { child } of this.nodes) child.signal("SIGKILL");
   }
 
-  /** Rejects with a StartError when a port that will be needed is taken, before anything is started. */
+  /** Rejects with a StartError if a required port is in use. Runs before any node is started. */
   async #checkPorts(): Promise<void> {
     const { host } = this.plan;
     for (const { port, what } of this.#formation.ports) {
@@ -203,7 +214,9 @@ class Supervisor implements Supervised {
     printError(`its log: ${node.logPath}\n`);
   }
 
-  /** What a node's end means for the others; that of the last one ends the run. */
+  /**
+   * Returns a sentence about the remaining nodes after one has exited. If none remains, also ends the run.
+   */
   #whatIsLeft(): string {
     if (this.nodes.some(({ state }) => state !== "ended")) return "The others go on without it.";
     this.#end();
@@ -224,7 +237,10 @@ class Supervisor implements Supervised {
     await this.start(node);
   }
 
-  /** Waits until a replica, if there is one, has taken the place of a node that has ended. @returns why the node must not come back */
+  /**
+   * Waits until a replica, if there is one, has replaced a node that has exited. Returns a reason if the node
+   * must not be restarted.
+   */
   untilReplaced(port: number): Promise<string | undefined> {
     const { host } = this.plan;
     const others = (): LinkTarget[] =>
@@ -236,7 +252,10 @@ class Supervisor implements Supervised {
     return this.#formation.untilReplaced(port, others);
   }
 
-  /** Starts a node that has ended, and says so once it answers. Resolves then, or when it has ended again. */
+  /**
+   * Restarts a node that has exited, and prints a message once it responds. Resolves then, or when the node
+   * exits again.
+   */
   async start(node: RunningNode): Promise<void> {
     if (this.#isStopping) return;
     const { port, logPath } = node;
@@ -258,7 +277,7 @@ class Supervisor implements Supervised {
       node.state = "running";
       printError(`node ${port} was started again, as process ${child.pid}\n`);
     };
-    await Promise.race([answered().catch(() => {}), child.ended]); // its end is seen to there
+    await Promise.race([answered().catch(() => {}), child.ended]); // `#watch` handles an exit
   }
 
   async untilWhole(): Promise<void> {
@@ -270,7 +289,10 @@ class Supervisor implements Supervised {
     }
   }
 
-  /** All together; undefined when told to stop before. Throws a StartError when a node ends first. */
+  /**
+   * Waits until all nodes are ready. Returns undefined if a stop is requested first. Throws a StartError if a
+   * node exits first.
+   */
   async #untilReady(): Promise<Ready | undefined> {
     const failure = Promise.race(this.nodes.map(async (node) => ({ node, ending: await node.child.ended })));
     const ready = this.#connect().then((links) => this.#formation.untilReady(links, this.#readyTimeoutMs()));
@@ -286,19 +308,19 @@ class Supervisor implements Supervised {
       if (error instanceof StartError || !(error instanceof Error)) throw error;
       throw new StartError(error.message);
     } finally {
-      ready.catch(() => {}); // told already, or given up
+      ready.catch(() => {}); // already reported, or no longer needed
       for (const link of this.#links) link.close();
     }
   }
 
-  /** Nodes load what they kept before they answer. */
+  /** Returns the readiness timeout, extended by the time that the nodes may need to load their RDB files. */
   #readyTimeoutMs(): number {
     const dirs = this.nodes.map(({ logPath }) => directoryOf(logPath));
     const bytes = dirs.reduce((sum, dir) => sum + bytesInDirectory(dir, ".rdb"), 0);
     return READY_TIMEOUT_MS + bytes / LOADED_PER_MS;
   }
 
-  /** Links to all nodes, in the order of their ports. */
+  /** Connects to all nodes, and returns the links in the order of `nodes`. */
   async #connect(): Promise<readonly CommandLink[]> {
     const attempts = this.nodes.map(async (node) => {
       const link = await this.connectTo(node);
@@ -308,7 +330,7 @@ class Supervisor implements Supervised {
     return await Promise.all(attempts);
   }
 
-  /** Tries until the node listens. */
+  /** Connects to a node, retrying until the node listens or the readiness timeout expires. */
   async connectTo({ port, password }: RunningNode): Promise<CommandLink> {
     const { host } = this.plan;
     const timeoutMs = this.#readyTimeoutMs();
@@ -333,7 +355,7 @@ class Supervisor implements Supervised {
 
   async #stopNodes(): Promise<void> {
     this.#isStopping = true;
-    this.#faults.letGo(); // or masters would wait for replicas that cannot hear them
+    this.#faults.letGo(); // otherwise masters would wait for unreachable replicas
     const ending = this.nodes.map(async (node) => {
       node.child.signal("SIGTERM");
       const timer = after(STOP_TIMEOUT_MS, () => {

@@ -1,5 +1,6 @@
-// When a master that crashed may come back. It comes back with what its disk has, which may be old or nothing at all; a
-// replica, which has all of it, would copy that if it found its master at the old place. So the replica goes first.
+// Delays the restart of a crashed cluster master until its replica has been promoted. The master would
+// restart with old or no data from disk. If it were still master, its replica would resync from it and lose
+// the newer data.
 import { nowMs, pause } from "../io/clock.ts";
 import { CommandLink, type LinkTarget } from "./command-link.ts";
 import { type NodeView, parseView } from "./node-view.ts";
@@ -7,15 +8,16 @@ import { type NodeView, parseView } from "./node-view.ts";
 const LOOK_EVERY_MS = 100;
 const ANSWER_TIMEOUT_MS = 2000;
 
-/** How long a replica that was told to may take over, and the others may take to hear of it, milliseconds. */
+/** Time allowed for a forced takeover to complete and for the other nodes to learn of it. */
 const TOLD_MS = 10_000;
 
 /**
- * Waits until no replica is to take the slots of the node on `port` any more. Where none has in time, as too few masters
- * live to vote, the one that has most is told to do so without votes.
- * @param others nodes to ask, as long as there are any
- * @param untilMs unix milliseconds
- * @returns false = a replica has the node's data and does not take its place: the node must not come back
+ * Waits until no failover is pending for the node on `port`. If none happens in time, for example because too
+ * few masters are alive to vote, sends CLUSTER FAILOVER TAKEOVER to the replica with the highest replication
+ * offset.
+ * @param others returns the running nodes to query; an empty list ends the wait
+ * @param untilMs deadline for the automatic failover, as Unix time in milliseconds
+ * @returns false if a replica has the node's data but was not promoted; the node must not restart then
  */
 export async function untilTakenOver(
   port: number,
@@ -49,7 +51,7 @@ async function tellToTakeOver(port: number, others: readonly LinkTarget[]): Prom
   if (chosen !== undefined) await asked(chosen, (link) => link.ask("CLUSTER", "FAILOVER", "TAKEOVER"));
 }
 
-/** How much a replica of the node on `port` has of its stream; undefined = this is none. */
+/** Returns a node's replication offset if it is a replica of the node on `port`, otherwise undefined. */
 async function offsetOf(link: CommandLink, port: number): Promise<number | undefined> {
   const { myself, nodes } = await viewOf(link);
   const master = nodes.find(({ id }) => id === myself.masterId);
@@ -59,20 +61,20 @@ async function offsetOf(link: CommandLink, port: number): Promise<number | undef
 
 const viewOf = async (link: CommandLink): Promise<NodeView> => parseView(await link.text("CLUSTER", "NODES"));
 
-/** What a node answers; undefined = nothing now. */
+/** Runs a query on a new connection to a node. Returns undefined on any error. */
 async function asked<T>(target: LinkTarget, ask: (link: CommandLink) => Promise<T>): Promise<T | undefined> {
   let link: CommandLink | undefined;
   try {
     link = await CommandLink.open(target, ANSWER_TIMEOUT_MS);
     return await ask(link);
   } catch {
-    return undefined; // it may be ending, too
+    return undefined; // this node may be stopping too
   } finally {
     link?.close();
   }
 }
 
-/** Whether the node still has slots that a replica could take. */
+/** Returns true if the node on `port` still owns slots and has a replica that is not marked as failed. */
 export function awaitsTakeover({ nodes }: NodeView, port: number): boolean {
   const node = nodes.find((each) => each.port === port);
   if (node === undefined || node.slots.length === 0) return false;

@@ -1,21 +1,22 @@
-// What sentinels say of the masters they watch: whether all is ready, and who is where.
+// Queries sentinels about the masters that they monitor: whether discovery is complete, and which servers are
+// masters and replicas.
 import { nowMs, pause } from "../io/clock.ts";
 import type { CommandLink } from "./command-link.ts";
 
 const POLL_MS = 20;
 
-/** Ports of a master and its replicas. */
+/** The ports of a master and its replicas. */
 export interface Placement {
   readonly master: number;
   readonly replicas: readonly number[];
 }
 
-/** By the name of the master. */
+/** Replication groups by master name. */
 export type Placements = ReadonlyMap<string, Placement>;
 
 /**
- * Waits until each sentinel sees every master up, with all its replicas, and knows all other sentinels.
- * Rejects with an Error that says what is missing.
+ * Waits until each sentinel sees every master as up, with all its replicas, and knows all other sentinels. On
+ * timeout, rejects with an Error that describes the unmet condition.
  */
 export async function untilWatched(
   links: readonly CommandLink[],

@@ -1,6 +1,9 @@
-// Where the supervisor of a cluster can be told something: a unix socket in a directory that only its user can enter, named after the
-// cluster's first port, which no other cluster has at the same time. It speaks RESP, as the nodes do.
-// Windows has named pipes instead, which are in no directory: there an empty file takes the socket's place in the listing.
+// The control socket through which `slotmesh chaos` sends requests, in RESP, to the supervisor process of
+// `slotmesh cluster`. It is a Unix socket in a directory that only the current user can access. The socket is
+// named after the cluster's first port, which is unique among running clusters.
+//
+// Windows uses a named pipe instead. A pipe does not appear in the directory, so an empty marker file is
+// created there for discovery.
 import { absolute, listDirectory, problemOf, remove, replaceFile, userDirectory } from "../../io/disk.ts";
 import { digest } from "../../io/hash.ts";
 import { reasonOf } from "../../io/reason.ts";
@@ -20,7 +23,10 @@ const pathOf = (port: number): string => absolute(`${port}${ENDING}`, userDirect
 
 const IS_WINDOWS = process.platform === "win32";
 
-/** The path of the unix socket, or the name of the pipe. By default only the user who created a pipe can write to it. */
+/**
+ * Returns the path of the Unix socket, or the name of the pipe. By default only the user who created a pipe
+ * can write to it.
+ */
 const addressOf = (port: number): string =>
   IS_WINDOWS ? `\\\\.\\pipe\\slotmesh-${digest("sha1", pathOf(port))}` : pathOf(port);
 
@@ -33,15 +39,15 @@ async function openListener(port: number): Promise<Listener> {
     ...pipe,
     stop() {
       pipe.stop();
-      problemOf(() => remove(path)); // a file that stays is ignored, because its pipe is gone
+      problemOf(() => remove(path)); // a leftover file is harmless, because its pipe is gone
     },
   };
 }
 
 /**
- * @param port the cluster's first
- * @param carryOut does what the words ask for and tells of it in a line. Rejects with an Error that says why it cannot
- * Rejects with StartError or DiskError when there can be no such socket.
+ * Serves the control socket. Rejects with a StartError or a DiskError if the socket cannot be created.
+ * @param port the cluster's first port
+ * @param execute runs a request and returns a one-line result; a rejection becomes an error reply
  */
 export async function listenForControl(
   port: number,
@@ -52,12 +58,12 @@ export async function listenForControl(
     const words = Array.isArray(request) ? request.map(String) : [String(request)];
     const line = await carryOut(words).then(
       (text) => `+${text}`,
-      (error: unknown) => `-ERR ${reasonOf(error).replace(/^ERR /, "")}`, // a node may have refused it
+      (error: unknown) => `-ERR ${reasonOf(error).replace(/^ERR /, "")}`, // the error may be a node's own reply
     );
     connection.send(encoder.encode(`${line.replaceAll(/\s+/g, " ")}\r\n`));
   };
   listener.serve((connection) => {
-    const reader = new ReplyReader(); // a request is an array of bulks, as a reply can be
+    const reader = new ReplyReader(); // a request is an array of bulk strings, which the reply parser can read
     return {
       received: (chunk) => {
         const wrong = reader.read(chunk, (request) => void serve(connection, request));
@@ -69,7 +75,7 @@ export async function listenForControl(
   return listener;
 }
 
-/** First ports of the clusters of this user that run on this machine. */
+/** Returns the first port of each cluster that the current user is running on this machine. */
 export async function controlledPorts(): Promise<readonly number[]> {
   const names = listDirectory(userDirectory()).filter((name) => name.endsWith(ENDING));
   const ports = names.map((name) => Number(name.slice(0, -ENDING.length)));
@@ -77,7 +83,10 @@ export async function controlledPorts(): Promise<readonly number[]> {
   return ports.filter((_, i) => areServed[i]);
 }
 
-/** Asks a supervisor. Rejects with an Error that says why it did not do it. */
+/**
+ * Sends a request to a cluster's supervisor and returns the reply. Rejects with an Error on an error reply or
+ * a closed connection.
+ */
 export async function askSupervisor(port: number, words: readonly string[]): Promise<string> {
   const connection = await connectAt(addressOf(port), CONNECT_TIMEOUT_MS);
   const reader = new ReplyReader();

@@ -1,4 +1,5 @@
-// Faults on purpose among the nodes of `slotmesh cluster`, as `slotmesh chaos` asks for them. One is carried out after the other.
+// Injects the faults that `slotmesh chaos` requests into the nodes of `slotmesh cluster`. Runs in the
+// supervisor process and executes one request at a time.
 import { nowMs, pause, Sequence } from "../../io/clock.ts";
 import { remove } from "../../io/disk.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -10,36 +11,41 @@ import { suggestion } from "../../server/config/nearest.ts";
 import { NetworkFaults } from "./network-faults.ts";
 import { describeData, type NodeData } from "./persistence.ts";
 
-/** What whoever draws faults has to know of the cluster. */
+/** The reply to the `shape` request: what `slotmesh chaos --for` needs to generate random faults. */
 export interface Shape {
   readonly ports: readonly number[];
   readonly nodeTimeoutMs: number;
 }
 
-/** What has the nodes' processes. */
+/** The operations of the supervisor, which owns the node processes. */
 export interface Supervised {
   readonly nodeTimeoutMs: number;
   readonly nodes: readonly RunningNode[];
-  /** Tries until the node listens. */
+  /** Connects to a node, retrying until the node listens or a timeout expires. */
   connectTo(node: RunningNode): Promise<CommandLink>;
-  /** Starts a node that has ended. Resolves when it answers, or when it has ended again. */
+  /** Starts a node that has exited. Resolves when the node responds or exits again. */
   start(node: RunningNode): Promise<void>;
-  /** Waits until no replica is to take the place of a node that has ended. @returns why the node must not come back */
+  /**
+   * Waits until no failover is pending for a node that has exited. Returns a reason if the node must not be
+   * restarted.
+   */
   untilReplaced(port: number): Promise<string | undefined>;
-  /** Rejects with an Error that says what is missing. */
+  /**
+   * Waits until the cluster is healthy. On timeout, rejects with an Error that describes the unmet condition.
+   */
   untilWhole(): Promise<void>;
 }
 
-/** A master hands over within five seconds, or goes on itself. */
+/** Timeout for a manual failover. The nodes themselves abort one after five seconds. */
 const FAILOVER_MS = 6000;
 const LOOK_EVERY_MS = 10;
-/** How long a node may take to end. */
+/** Maximum time to wait for a node's process to exit. */
 const END_MS = 60_000;
 
-/** The request for `restart --keep-data`. */
+/** The request that `restart --keep-data` sends. */
 export const RESTART_WITH_DATA = "restart-with-data";
 
-/** States of a node that has a process. */
+/** The states in which a node has a process. */
 const UP = ["running", "paused"] as const;
 
 export class Faults {
@@ -50,7 +56,10 @@ export class Faults {
     this.network = new NetworkFaults(cluster.nodes);
   }
 
-  /** @returns what was done, in a line. Rejects with an Error that says why it could not be */
+  /**
+   * Executes a control request and returns a one-line result. Rejects with an Error if the request is invalid
+   * or fails.
+   */
   carryOut(words: readonly string[]): Promise<string> {
     return this.#requests.run(() => this.#carryOut(words));
   }
@@ -91,7 +100,10 @@ export class Faults {
     }
   }
 
-  /** @param wanted states of which each node has one, or nothing is done to any */
+  /**
+   * Applies `work` to every node that `args` names, and joins the results.
+   * @param wanted the allowed states; if any node is in another state, no node is touched
+   */
   async #each(
     args: readonly string[],
     wanted: readonly RunningNode["state"][],
@@ -104,7 +116,7 @@ export class Faults {
     return told.join("; ");
   }
 
-  /** Nothing holds any process up from now on. */
+  /** Removes network faults and resumes paused nodes, so that every node can make progress. */
   letGo(): void {
     this.network.heal();
     for (const node of this.cluster.nodes) if (node.state === "paused") this.#resume(node);
@@ -130,7 +142,7 @@ export class Faults {
     const { child } = node;
     node.state = "down";
     child.signal(signal);
-    child.signal("SIGCONT"); // one that stands still would not hear of it
+    child.signal("SIGCONT"); // a paused process cannot handle SIGTERM
     await this.#untilEnded(node);
     return `${signal === "SIGKILL" ? "was killed" : "has ended"}, and stays down until it is restarted`;
   }
@@ -159,7 +171,7 @@ export class Faults {
     if (before.role === "sentinel") return await this.#restart(node);
     await this.#saveAndStop(node);
     const { unmaintainedSnapshot } = await this.#start(node);
-    // A snapshot that nothing updates would bring old keys back at a later restart.
+    // Without persistence, nothing updates the snapshot, so a later restart would load stale keys from it.
     if (unmaintainedSnapshot !== undefined && before.unmaintainedSnapshot?.exists === false)
       remove(unmaintainedSnapshot.path);
     return `runs as process ${node.child.pid}, with its keys`;
@@ -206,7 +218,7 @@ export class Faults {
     return "has taken its master's place";
   }
 
-  /** Rejects with an Error that names what to type if the node cannot start a manual failover. */
+  /** Rejects if the node cannot start a manual failover. The error suggests the command to run instead. */
   async #requireReplica({ port }: RunningNode, link: CommandLink): Promise<void> {
     if (!/^cluster_enabled:1/m.test(await link.text("INFO", "cluster")))
       throw new Error(
@@ -229,8 +241,8 @@ export class Faults {
   }
 
   /**
-   * Undoes all faults. A master that was ended has less on its disk than its replica has, which would copy that: it comes back once it
-   * has been replaced.
+   * Undoes all faults. A stopped master restarts only after its replica has been promoted. Otherwise the
+   * replica would resync from the master's files, which may be older than the replica's data.
    */
   async #heal(): Promise<string> {
     const { nodes } = this.cluster;

@@ -1,15 +1,18 @@
-// Faults of the network between the nodes of `slotmesh cluster`, as their supervisor spreads them: each process breaks the connections
-// that it opens.
+// The supervisor's side of network fault injection for `slotmesh chaos`. Validates each fault and broadcasts
+// it to all node processes. Each node applies the fault to the connections that it opens (node-network.ts).
 import { nodesNamed, portOf, type RunningNode } from "../running-node.ts";
 import type { NetworkFault, NetworkNews } from "./node-network.ts";
 
 export class NetworkFaults {
-  /** Since it was whole, for processes that start while it is not. */
+  /** The faults since the last heal, to be replayed to processes that start later. */
   readonly #faults: NetworkFault[] = [];
 
   constructor(private readonly nodes: readonly RunningNode[]) {}
 
-  /** As the others: takes what follows the fault on the command line, and returns what was done. Throws an Error that says what is wrong. */
+  /**
+   * Partitions the network. Like `delay` and `drop`, takes the fault's command-line arguments, returns a
+   * one-line result, and throws an Error for invalid arguments.
+   */
   partition(args: readonly string[]): string {
     const groups = args.map((ports) => this.#portsNamed(ports));
     const named = groups.flat();
@@ -41,7 +44,7 @@ export class NetworkFaults {
     this.#faults.length = 0;
   }
 
-  /** What a process has to know that starts now. */
+  /** The messages that give a newly started process the current faults. */
   get news(): readonly NetworkNews[] {
     return this.#faults.map((fault) => this.#newsOf(fault));
   }

@@ -1,10 +1,10 @@
-// Faults of the network between the nodes of `slotmesh cluster`, as the supervisor tells each node's process of them. This is loaded
-// when there are any.
+// The node's side of network fault injection for `slotmesh chaos`. Applies the faults that the supervisor
+// broadcasts (network-faults.ts). This module is loaded only when the first fault arrives.
 import { BUS_OFFSET } from "../../cluster/options.ts";
 import { Network, type NetworkNode } from "../../io/network.ts";
 import type { Node } from "../../server/node/node.ts";
 
-/** Nodes are named by their ports. */
+/** A network fault. Nodes are identified by their client ports. */
 export type NetworkFault =
   | { readonly type: "partition"; readonly groups: readonly (readonly number[])[] }
   | {
@@ -16,9 +16,9 @@ export type NetworkFault =
   | { readonly type: "drop"; readonly rate: number }
   | { readonly type: "heal" };
 
-/** What a process is told. */
+/** The message that the supervisor sends to each node process. */
 export interface NetworkNews {
-  /** Of all nodes. */
+  /** Client ports of all nodes. */
   readonly ports: readonly number[];
   readonly fault: NetworkFault;
 }
@@ -26,7 +26,10 @@ export interface NetworkNews {
 const places = new Map<number, NetworkNode>();
 const network = new Network(() => [...places.values()]);
 
-/** @param node the one this process has */
+/**
+ * Applies a network fault in this process.
+ * @param node the node that this process runs
+ */
 export function breakNetwork(node: Node, { ports, fault }: NetworkNews): void {
   for (const port of ports)
     if (!places.has(port))

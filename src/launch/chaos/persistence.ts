@@ -1,4 +1,5 @@
-// What `slotmesh chaos restart` needs to know about a node's data: the nodes of a temporary cluster have no persistence.
+// Queries a node's role and persistence settings for `slotmesh chaos restart`. The nodes of a temporary
+// cluster have no persistence, so a restart can lose their keys.
 import { absolute, exists } from "../../io/disk.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { infoFields } from "../../resp/info-fields.ts";
@@ -6,9 +7,12 @@ import type { CommandLink } from "../command-link.ts";
 
 export interface NodeData {
   readonly role: "master" | "replica" | "sentinel";
-  /** Keys that the node loaded from a snapshot at its start. */
+  /** Number of keys that the node loaded from a snapshot at startup. */
   readonly loadedKeys: number;
-  /** The snapshot of a node that has neither save points nor an AOF. Undefined if it has one of them, or refuses CONFIG. */
+  /**
+   * The snapshot file of a node that has neither save points nor an AOF. Undefined if the node has either, or
+   * rejects CONFIG.
+   */
   readonly unmaintainedSnapshot: { readonly path: string; readonly exists: boolean } | undefined;
 }
 

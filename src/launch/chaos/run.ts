@@ -1,4 +1,5 @@
-// `slotmesh chaos`: breaks the nodes of a cluster that `slotmesh cluster` runs, one fault at a time or at random for a while.
+// Implements `slotmesh chaos`: asks the supervisor of a running `slotmesh cluster` to inject one fault, or
+// random faults for a given time.
 import { nowMs, pause } from "../../io/clock.ts";
 import { placeAndReasonOf } from "../../io/disk.ts";
 import { exit, onSignal, print, printError } from "../../io/process.ts";
@@ -8,11 +9,14 @@ import { Flags, misused } from "../command-line/flags.ts";
 import { askSupervisor, controlledPorts } from "./control-socket.ts";
 import { RESTART_WITH_DATA, type Shape } from "./faults.ts";
 
-/** How long a random fault lasts at most, in node timeouts: within some a master is replaced, and within others not. */
+/**
+ * Maximum duration of a random fault, in multiples of `cluster-node-timeout`. Some faults then last long
+ * enough to cause a failover, and others do not.
+ */
 const LONGEST_FAULT = 2;
 const LONGEST_DELAY_MS = 500;
 
-/** @param args the words after `chaos`, as text that stands for bytes */
+/** @param args the arguments after `chaos`, as byte strings (one character per byte) */
 export async function runChaos(args: readonly string[]): Promise<void> {
   try {
     const flags = new Flags("chaos", args);
@@ -40,7 +44,11 @@ function readNumber(flags: Flags, name: string): number | undefined {
   return text === undefined ? undefined : Number(text);
 }
 
-/** @param wanted the first port of a cluster; undefined = there is only one. Rejects with an Error that names those that run */
+/**
+ * Returns the first port of the target cluster. Rejects with an Error if no cluster matches or the choice is
+ * ambiguous.
+ * @param wanted the value of `--port`; may be undefined if only one cluster is running
+ */
 async function clusterFrom(wanted: number | undefined): Promise<number> {
   const running = await controlledPorts();
   const [first] = running;
@@ -53,7 +61,10 @@ async function clusterFrom(wanted: number | undefined): Promise<number> {
 
 type Ask = (...request: readonly string[]) => Promise<string>;
 
-/** One fault after the other, so that no slot loses its master and its replica at once. */
+/**
+ * Injects random faults. Each is healed before the next, so that a shard never loses its master and its
+ * replica at the same time.
+ */
 async function breakAtRandom(ask: Ask, lengthMs: number, seed: number): Promise<void> {
   const random = seededFractions(seed);
   const { ports, nodeTimeoutMs } = JSON.parse(await ask("shape")) as Shape;

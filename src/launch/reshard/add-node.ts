@@ -1,5 +1,6 @@
-// `slotmesh add-node`: a node that runs and is empty becomes a master with its share of the slots, or a replica. One that is a member by now,
-// as after an interruption, gets what it still lacks.
+// Implements `slotmesh add-node`: adds a running, empty node to a cluster, as a master with its share of the
+// slots or as a replica. If the node is already a member, for example after an interrupted run, only the
+// remaining steps are performed.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { pause } from "../../io/clock.ts";
 import { addressBehind } from "../../io/names.ts";
@@ -55,7 +56,10 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   await moves.run();
 }
 
-/** Rejects with an OperatorError unless the node is as good as new: what it has would clash with what the cluster has. */
+/**
+ * Rejects with an OperatorError unless the node is empty and in no cluster. Its keys, slots or peers would
+ * conflict with the cluster's.
+ */
 async function refuseUsed(node: LiveNode): Promise<void> {
   const { myself, nodes } = node.first;
   const keyspace = await node.text("INFO", "keyspace");
@@ -70,7 +74,7 @@ async function refuseUsed(node: LiveNode): Promise<void> {
     );
 }
 
-/** The cluster as it is with the new node in it. */
+/** Returns the survey as it will be once the new node has joined. */
 async function joined(survey: Survey, node: LiveNode): Promise<Survey> {
   const { host } = node.target;
   const line: NodeLine = { ...node.first.myself, ip: (await addressBehind(host)) ?? host };
@@ -91,7 +95,7 @@ async function masterFor({ nodes, nameOf }: Survey, line: NodeLine, said: string
   return id;
 }
 
-/** Done when everybody knows everybody. */
+/** Introduces the node with CLUSTER MEET, and waits until all nodes know each other. */
 async function meet(
   cluster: LiveCluster,
   { nodes }: Survey,
@@ -107,7 +111,7 @@ async function meet(
     const { busPort } = node.first.myself;
     await entry.ask("CLUSTER", "MEET", (await addressBehind(host)) ?? host, port, busPort);
   } else {
-    // The new one greets all others, so that nobody has to wait for gossip.
+    // The new node meets every other node directly, which is faster than waiting for gossip.
     const others = nodes.filter(isAlive);
     await Promise.all(others.map(({ ip, port, busPort }) => node.ask("CLUSTER", "MEET", ip, port, busPort)));
   }

@@ -1,4 +1,5 @@
-// The talk with the operator: a plan and a question, how far it is, and what ctrl-C leaves behind.
+// Terminal interaction for the resharding commands: the plan and its confirmation prompt, the progress bar,
+// and Ctrl-C handling.
 import { after, nowMs } from "../../io/clock.ts";
 import { exit, isIgnored, onSignal, print } from "../../io/process.ts";
 import { readLine, replaceLine, terminalWidth } from "../../io/terminal.ts";
@@ -6,15 +7,15 @@ import { INTERRUPTED } from "../command-line/commands.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
 import type { Options } from "./options.ts";
 
-/** However long that takes. */
+/** Maximum time that the cleanup may delay the exit after Ctrl-C. */
 const LEAVE_MS = 1000;
-/** Where nobody watches a bar, it is told so often how far it is. */
+/** Interval between progress lines when the output is not a terminal. */
 const TELL_EVERY_MS = 10_000;
 
 export class Dialogue {
-  /** What ctrl-C says before it ends the command; undefined = a moment in which it does not. */
+  /** Returns the message to print when Ctrl-C exits the command. While undefined, Ctrl-C is ignored. */
   whenInterrupted: (() => string) | undefined = () => "Nothing was changed.";
-  /** What is put right before ctrl-C ends the command. */
+  /** Cleanup that runs before Ctrl-C exits the command. */
   beforeLeaving: () => Promise<void> = async () => {};
   #hasBar = false;
   #toldAtMs = nowMs();
@@ -44,7 +45,7 @@ export class Dialogue {
     print(`${question} (yes/no) `);
     const answer = (await readLine()).trim();
     if (/^y(es)?$/i.test(answer)) return true;
-    if (answer === "") print("\n"); // standard input may have ended without a line end
+    if (answer === "") print("\n"); // standard input may have ended without a newline
     throw new OperatorError(
       "the plan was not confirmed. Nothing was changed. Answer yes, or pass --yes in a script.",
     );
@@ -55,7 +56,10 @@ export class Dialogue {
     this.#hasBar = false;
   }
 
-  /** A line that takes the place of the one before, where a terminal can do that. */
+  /**
+   * Shows a progress line. On a terminal it overwrites the previous one; otherwise a line is printed at most
+   * every `PROGRESS_INTERVAL_MS`.
+   */
   showBar(text: string): void {
     const width = terminalWidth();
     if (width !== undefined) {

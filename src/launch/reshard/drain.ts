@@ -1,5 +1,6 @@
-// `slotmesh drain`: a node gives what it has to the others, is forgotten by them, and can be stopped. It does not forget them:
-// clients that have not heard of the change are sent on by it, for as long as it runs.
+// Implements `slotmesh drain`: moves a node's slots and replicas to other masters, then removes the node with
+// CLUSTER FORGET, so that it can be stopped. The drained node keeps its own view of the cluster, so it still
+// redirects clients with outdated slot maps while it runs.
 import type { NodeLine, NodeView } from "../node-view.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
 import type { Dialogue } from "./dialogue.ts";
@@ -18,7 +19,7 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   const name = nameOf(line.id);
   const others = nodes.filter((each) => each !== line);
   if (isAlive(line)) refuseAbsent(others, survey, name);
-  await cluster.untilAgreed({ without: line.id, everybody: true }); // who loads its data now could not forget the node
+  await cluster.untilAgreed({ without: line.id, everybody: true }); // a node that is loading cannot run CLUSTER FORGET
 
   const weights = new Map([...options.weights, [line.id, 0]]);
   const masters = await mastersOf(survey, { ...options, weights }, (id) =>
@@ -41,7 +42,7 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   dialogue.beforeLeaving = release;
   try {
     await moves.run();
-    dialogue.whenInterrupted = undefined; // a node that only some have forgotten would be known to all again soon
+    dialogue.whenInterrupted = undefined; // after a partial FORGET, gossip would soon add the node back
     await takeOut(cluster, line.id, others, places);
   } finally {
     await release();
@@ -50,16 +51,16 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
 }
 
 /**
- * A master whose last slot goes would follow the node that got it, and its replicas with it: all of them would begin to copy that
- * node's data, for nothing.
- * @returns what lets them do so again
+ * Temporarily disables `cluster-allow-replica-migration` on the nodes. Otherwise a master that loses its last
+ * slot, and its replicas, would become replicas of the new owner and start needless full syncs.
+ * @returns a function that restores the setting
  */
 async function keepRoles(nodes: readonly LiveNode[]): Promise<() => Promise<void>> {
   const name = "cluster-allow-replica-migration";
   const set =
     (value: string) =>
     async (node: LiveNode): Promise<void> => {
-      await node.ask("CONFIG", "SET", name, value).catch(() => {}); // not allowed, or gone: they copy, and that is all
+      await node.ask("CONFIG", "SET", name, value).catch(() => {}); // a failure only costs a needless full sync
     };
   const allowed = await Promise.all(
     nodes.map(
@@ -71,7 +72,7 @@ async function keepRoles(nodes: readonly LiveNode[]): Promise<() => Promise<void
   return async () => void (await Promise.all(held.map(set("yes"))));
 }
 
-/** Its replicas get other masters, and all others forget it. */
+/** Assigns the node's replicas to other masters, and makes all other nodes forget it. */
 async function takeOut(
   cluster: LiveCluster,
   id: string,
@@ -85,14 +86,17 @@ async function takeOut(
     others.filter(isAlive).map(async (other) => {
       const node = cluster.node(other.id);
       const master = places.get(other.id);
-      // In one breath: as soon as a replica copies its new master it does nothing else.
+      // Pipeline both commands: a replica that is loading its new master's data would reject FORGET.
       await Promise.all([master && node.ask("CLUSTER", "REPLICATE", master), forget(node, id)]);
     }),
   );
   await cluster.untilAgreed({ isSo: ({ nodes }) => nodes.every((each) => each.id !== id), without: id });
 }
 
-/** A node that is away now would tell the others of the one they have forgotten. */
+/**
+ * Throws if another node is down. That node would miss CLUSTER FORGET, and later gossip the drained node back
+ * into the cluster.
+ */
 function refuseAbsent(others: readonly NodeLine[], { nameOf }: Survey, name: string): void {
   const absent = others.find((each) => !isAlive(each));
   if (absent === undefined) return;

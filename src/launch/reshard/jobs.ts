@@ -1,23 +1,24 @@
-// What a node tells of the slots it has on their way: the reply of CLUSTER GETSLOTMIGRATIONS, as Valkey 9 gives it.
+// Parses the reply to CLUSTER GETSLOTMIGRATIONS (Valkey 9's format), which lists a node's atomic slot
+// migration jobs.
 import { printableLine } from "../../resp/printable.ts";
 import type { ReplyValue } from "../../resp/reply-reader.ts";
 
 export interface Job {
   readonly name: string;
   readonly target: string;
-  /** As `0-99 205-205`. */
+  /** Slot ranges as text, such as `0-99 205-205`. */
   readonly slots: string;
   readonly state: "active" | "success" | "failed" | "cancelled";
-  /** Why it ended as it did, if there is more to say. */
+  /** Details about the job's outcome. May be empty. */
   readonly message: string;
-  /** Keys that have left; Valkey does not tell. */
+  /** Number of keys sent so far. Valkey does not report it. */
   readonly keysSent: number | undefined;
 }
 
-/** Every other state is one on the way there. */
+/** The terminal states. Any other state counts as `active`. */
 const ENDS = ["success", "failed", "cancelled"] as const;
 
-/** The jobs in which the node that was asked is the source. */
+/** Returns the export jobs in a reply: the migrations in which the queried node is the source. */
 export function exportsIn(reply: ReplyValue): Job[] {
   if (!Array.isArray(reply)) return [];
   return reply.map(fieldsOf).flatMap((fields) => {
@@ -35,7 +36,7 @@ export function exportsIn(reply: ReplyValue): Job[] {
   });
 }
 
-/** A map as RESP2 has it: names and values in turn. */
+/** Converts a RESP2 map reply (a flat array of alternating names and values) to a Map. */
 export function fieldsOf(reply: ReplyValue): ReadonlyMap<ReplyValue, ReplyValue> {
   const flat: readonly ReplyValue[] = Array.isArray(reply) ? reply : [];
   return new Map(flat.flatMap((name, i) => (i % 2 === 0 ? [[name, flat[i + 1] ?? null] as const] : [])));

@@ -1,4 +1,5 @@
-// A running cluster as an operator's command sees it: what its nodes tell, and a connection to each that is asked something.
+// A client for a running cluster, used by `slotmesh status` and the resharding commands. Keeps one connection
+// per node, waits for the nodes to agree about the topology, and resolves the node names that users type.
 import { addressBehind } from "../../io/names.ts";
 import { after, nowMs, pause } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
@@ -10,13 +11,13 @@ import { type NodeLine, type NodeView, parseView, signatureOf } from "../node-vi
 import { OperatorError } from "../command-line/operator-error.ts";
 
 const CONNECT_MS = 5000;
-/** A node that takes longer stands still. */
+/** Default request timeout. A node that takes longer is considered stalled. */
 const ANSWER_MS = 30_000;
-/** How long nodes may take to tell the same: gossip reaches all within seconds. */
+/** Timeout for the nodes to agree about the topology. Gossip normally reaches all nodes within seconds. */
 const AGREE_MS = 30_000;
 const LOOK_EVERY_MS = 50;
 
-/** What a node answered instead of doing it. */
+/** An error reply from a node. */
 export class Refusal extends OperatorError {
   constructor(
     where: string,
@@ -27,7 +28,7 @@ export class Refusal extends OperatorError {
   }
 }
 
-/** Why a request failed. */
+/** Converts the error of a failed request to an OperatorError that names the node. */
 function failureOf(error: unknown, { host, port }: LinkTarget, request: string): OperatorError {
   if (error instanceof ReplyError) return new Refusal(`${host}:${port}`, request, error.message);
   return new OperatorError(`${host}:${port}: ${reasonOf(error)}`, { cause: error });
@@ -41,7 +42,10 @@ export class LiveNode {
     readonly answerMs: number,
   ) {}
 
-  /** Rejects with an OperatorError when nobody answers there, or no node of a cluster. */
+  /**
+   * Connects to a node and reads its view. Rejects with an OperatorError if the node is unreachable or does
+   * not support CLUSTER NODES.
+   */
   static async open(target: LinkTarget, answerMs = ANSWER_MS): Promise<LiveNode> {
     const link = await CommandLink.open(target, Math.min(CONNECT_MS, answerMs)).catch((error: unknown) => {
       throw failureOf(error, target, "AUTH");
@@ -56,7 +60,7 @@ export class LiveNode {
     }
   }
 
-  /** What it told when it was connected to. */
+  /** The node's view of the cluster when the connection was opened. */
   get first(): NodeView {
     return this.#first!;
   }
@@ -77,7 +81,10 @@ export class LiveNode {
     return `${this.target.host}:${this.target.port}`;
   }
 
-  /** Rejects with a Refusal when the node does not do it, with another OperatorError when it cannot be reached. */
+  /**
+   * Sends a request. Rejects with a NodeReplyError on an error reply, or with another OperatorError on a
+   * timeout or a closed connection.
+   */
   async ask(...request: readonly Part[]): Promise<ReplyValue> {
     let isLate = false;
     const limit = after(this.answerMs, () => {
@@ -114,14 +121,17 @@ interface Due {
 }
 
 export class LiveCluster {
-  /** By id. */
+  /** Connections by node ID. */
   readonly #nodes = new Map<string, LiveNode>();
 
   private constructor(readonly entry: LiveNode) {
     this.add(entry);
   }
 
-  /** @param answerMs a node that takes longer counts as gone */
+  /**
+   * Connects to the entry node, through which the other nodes are discovered.
+   * @param replyTimeoutMs the timeout of every request
+   */
   static async enter(target: LinkTarget, answerMs?: number): Promise<LiveCluster> {
     return new LiveCluster(await LiveNode.open(target, answerMs));
   }
@@ -130,17 +140,23 @@ export class LiveCluster {
     for (const node of this.#nodes.values()) node.close();
   }
 
-  /** Takes in a node that is connected to already. */
+  /** Registers an open connection to a node. */
   add(node: LiveNode): void {
     this.#nodes.set(node.id, node);
   }
 
-  /** A node that was never part of a cluster serves every slot and owns none. */
+  /**
+   * True if the entry node has never been part of a cluster. Such a node serves every slot without owning
+   * any.
+   */
   get isAlone(): boolean {
     return this.entry.first.nodes.length === 1 && this.entry.first.myself.slots.length === 0;
   }
 
-  /** A node that was there when the nodes agreed. */
+  /**
+   * Returns the connection to a node. `untilAgreed` opens one to every live node. Throws an OperatorError if
+   * there is none.
+   */
   node(id: string): LiveNode {
     const node = this.#nodes.get(id);
     if (node === undefined) throw new OperatorError(`there is no connection to node ${id}`);
@@ -148,16 +164,17 @@ export class LiveCluster {
   }
 
   /**
-   * Waits until all nodes that are not seen as failed tell the same of who there is, and of who has which slots. Replicas that
-   * load their master's copy tell nothing, and are waited for only if `everybody` is to be asked.
-   * @param due.isSo what must be so besides
-   * @param due.without a node that is not asked
+   * Waits until all nodes that are not marked as failed agree about membership and slot ownership, and
+   * returns that view. Rejects with an OperatorError on timeout.
+   * @param due.isSatisfied an additional condition that every view must meet
+   * @param due.without the ID of a node that is not queried
+   * @param due.includeLoading also wait for nodes that reply with LOADING; by default they are skipped
    */
   async untilAgreed(due: Due = {}): Promise<NodeView> {
     const deadlineMs = nowMs() + AGREE_MS;
     for (;;) {
       const found = await this.#agreed(due).catch((error: unknown) => {
-        if (error instanceof OperatorError) return error.message; // a node may be starting, or have ended just now
+        if (error instanceof OperatorError) return error.message; // a node may be starting or may have just stopped
         throw error;
       });
       if (typeof found !== "string") return found;
@@ -166,12 +183,12 @@ export class LiveCluster {
     }
   }
 
-  /** @returns what all tell alike, or why they do not */
+  /** Polls every node once. Returns the common view, or the reason why there is none. */
   async #agreed({ isSo = () => true, without, everybody = false }: Due): Promise<NodeView | string> {
     const asked = [...this.#nodes.values()].filter(({ id }) => id !== without);
     const told = await Promise.allSettled(asked.map((node) => node.look()));
     const lines = told.flatMap((each) => (each.status === "fulfilled" ? each.value.nodes : []));
-    // All that anybody knows: one that has just joined may know itself alone.
+    // Take the union of all views, because a node that has just joined may know only itself.
     const living = new Map(lines.filter(isAlive).map((line) => [line.id, line]));
     if (without !== undefined) living.delete(without);
     const views = await Promise.all(
@@ -192,7 +209,10 @@ export class LiveCluster {
     return `the nodes do not agree about the cluster: see redis-cli --cluster check ${this.entry.address}`;
   }
 
-  /** A node is where the others see it or, where names are announced, behind its name; at either place somebody else may be. */
+  /**
+   * Returns a connection to a node, opening one if necessary. Tries the node's IP address, then its announced
+   * hostname, and checks the node ID, because a different node may be listening at either address.
+   */
   async reach(line: NodeLine): Promise<LiveNode> {
     const known = this.#nodes.get(line.id);
     if (known !== undefined && !known.isClosed) return known;
@@ -219,12 +239,15 @@ export class LiveCluster {
 const storyOf = ({ myself, nodes }: NodeView): string =>
   signatureOf({ myself, nodes: nodes.filter(isAlive) });
 
-/** Whether other nodes reach it. */
+/** Returns true unless the node is flagged as failed, without an address, or in handshake. */
 export function isAlive({ flags }: NodeLine): boolean {
   return !["fail", "noaddr", "handshake"].some((flag) => flags.has(flag));
 }
 
-/** How a node is called to the operator: by its port, unless there are several hosts. */
+/**
+ * Returns a function that maps a node ID to a display name: the port, or `host:port` if the cluster spans
+ * several hosts.
+ */
 export function namesOf(nodes: readonly NodeLine[]): (id: string) => string {
   const isOneHost = new Set(nodes.map(({ ip }) => ip)).size === 1;
   const names = new Map(
@@ -233,7 +256,7 @@ export function namesOf(nodes: readonly NodeLine[]): (id: string) => string {
   return (id) => names.get(id) ?? id.slice(0, 8);
 }
 
-/** `host:port`, or a port alone. Throws an OperatorError. */
+/** Parses `host:port`, or a port alone with `host` as the default. Throws an OperatorError. */
 export function parseAddress(text: string, host: string): { host: string; port: number } {
   const [, name, port] = /^(?:\[?([^\]]*)\]?:)?(\d{1,5})$/.exec(text) ?? [];
   if (port === undefined || Number(port) === 0 || Number(port) > 65_535)
@@ -243,7 +266,10 @@ export function parseAddress(text: string, host: string): { host: string; port: 
 
 const ID_PART = /^[0-9a-f]{8,40}$/;
 
-/** The node an operator means: by its id or the first 8 digits of it, its port, or `host:port`. Rejects with an OperatorError. */
+/**
+ * Finds the node that a user named by its ID, an ID prefix of at least 8 digits, its port, or `host:port`.
+ * Rejects with an OperatorError unless exactly one node matches.
+ */
 export async function findNode(nodes: readonly NodeLine[], text: string): Promise<NodeLine> {
   const found = ID_PART.test(text)
     ? nodes.filter(({ id }) => id.startsWith(text))

@@ -1,4 +1,4 @@
-// The command lines of `slotmesh rebalance`, `add-node` and `drain`.
+// Parses the command lines of `slotmesh rebalance`, `add-node` and `drain`.
 import { environment } from "../../io/process.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
 import type { LinkTarget } from "../command-link.ts";
@@ -7,26 +7,29 @@ import { MEASURES, type Operation } from "../command-line/commands.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
 import { parseAddress } from "./live-cluster.ts";
 
-/** What masters are to have alike. */
+/** The quantity to balance across masters. */
 export type Measure = (typeof MEASURES)[number];
 
 export interface Options {
-  /** Any node of the cluster. */
+  /** The node to connect to first. Any node of the cluster will do. */
   readonly entry: LinkTarget;
-  /** The node that is added or drained, as it was said; empty for `rebalance`. */
+  /** The node to add or drain, as the user typed it. Empty for `rebalance`. */
   readonly node: string;
   readonly by: Measure;
-  /** By node, as it was said; 1 for all others. */
+  /** Weights by node name, as the user typed it. Other nodes have weight 1. */
   readonly weights: ReadonlyMap<string, number>;
-  /** Whose replica a new node is to be; undefined = a master. */
+  /** The master that the new node replicates, or `fewest`. Undefined adds a master. */
   readonly replicaOf: string | undefined;
-  /** Nothing is asked. */
+  /** True with `--yes`: do not ask for confirmation. */
   readonly isSure: boolean;
-  /** The plan is shown, and that is all. */
+  /** True with `--dry-run`: only show the plan. */
   readonly isDry: boolean;
 }
 
-/** @param args the words after the command, as text that stands for bytes. Throws an OperatorError. */
+/**
+ * Throws an OperatorError if the command line is invalid.
+ * @param args the arguments after the subcommand, as byte strings (one character per byte)
+ */
 export function readOptions(operation: Operation, args: readonly string[]): Options {
   const flags = new Flags(operation, args);
   const [node = "", ...more] = flags.words;
@@ -45,7 +48,10 @@ export function readOptions(operation: Operation, args: readonly string[]): Opti
   };
 }
 
-/** The node that is asked first, and who we are to it. Throws an OperatorError. */
+/**
+ * Returns the address and credentials of the node to connect to first. Throws an OperatorError if the port is
+ * invalid.
+ */
 export function readEntry(flags: Flags): LinkTarget {
   const host = toUnicode(flags.value("host") ?? "127.0.0.1");
   const password = flags.value("pass") ?? fromUnicode(environment("REDISCLI_AUTH"));

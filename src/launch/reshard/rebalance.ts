@@ -1,4 +1,4 @@
-// `slotmesh rebalance`: every master gets its share.
+// Implements `slotmesh rebalance`: migrates slots until each master's load is proportional to its weight.
 import { OperatorError } from "../command-line/operator-error.ts";
 import type { Dialogue } from "./dialogue.ts";
 import { findNode, type LiveCluster } from "./live-cluster.ts";
@@ -7,7 +7,10 @@ import { SlotMoves } from "./slot-moves.ts";
 import type { Master } from "./slot-plan.ts";
 import { type Survey, surveyCluster } from "./survey.ts";
 
-/** Keys come and go: who is this near to its share has it. */
+/**
+ * Allowed deviation from a master's target load, as a fraction. Key counts fluctuate, so an exact match is
+ * not required.
+ */
 export const TOLERANCE = 0.01;
 
 export async function rebalance(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
@@ -18,7 +21,10 @@ export async function rebalance(cluster: LiveCluster, options: Options, dialogue
   if (await dialogue.agreesTo(moves.text, `Move ${moves.size}?`)) await moves.run();
 }
 
-/** Those of a plan, with the weights that were said. @param mayOf what each may do */
+/**
+ * Returns the masters for the planner, with the weights from the command line.
+ * @param roleOf returns whether a master may give slots, take slots, or both
+ */
 export async function mastersOf(
   { masters, nodes }: Survey,
   { weights }: Options,

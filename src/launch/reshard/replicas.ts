@@ -1,11 +1,12 @@
-// Whose replica a node becomes: that of the master that has fewest, on another host if there is a choice.
+// Chooses a master for a replica: the master with the fewest replicas. On a tie, a master on a different host
+// is preferred.
 import type { NodeLine } from "../node-view.ts";
 import { isAlive } from "./live-cluster.ts";
 
 /**
- * Places one after the other; those placed count for the next.
- * @param nodes the cluster, in which those to be placed may copy somebody already
- * @returns by the id of each replica, that of its master; none where no master has slots
+ * Assigns the replicas one by one. Each assignment counts towards the following ones.
+ * @param nodes the cluster's nodes; the current masters of `replicas` are ignored
+ * @returns the master ID by replica ID; empty if no master owns slots
  */
 export function placeReplicas(
   nodes: readonly NodeLine[],

@@ -1,4 +1,5 @@
-// Runs an operator's command on a cluster that runs already: `slotmesh rebalance`, `add-node`, `drain`.
+// The entry point of the resharding commands `slotmesh rebalance`, `add-node` and `drain`, which act on a
+// running cluster.
 import { exit, printError } from "../../io/process.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
 import { addNode } from "./add-node.ts";
@@ -11,7 +12,7 @@ import { rebalance } from "./rebalance.ts";
 
 const RUN = { rebalance, "add-node": addNode, drain } as const satisfies Record<Operation, unknown>;
 
-/** @param args the words after the command, as text that stands for bytes */
+/** @param args the arguments after the subcommand, as byte strings (one character per byte) */
 export async function runOperation(operation: Operation, args: readonly string[]): Promise<void> {
   try {
     const options = readOptions(operation, args);

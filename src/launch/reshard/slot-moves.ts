@@ -1,6 +1,7 @@
-// Carries a plan out: slots go from master to master as a whole, by CLUSTER MIGRATESLOTS, some at a time. The masters do the
-// work; this only begins each piece, looks on, and begins the next. So it can be left at any time: the piece that is on its way
-// arrives by itself, and another run plans from what is there then.
+// Executes a resharding plan with atomic slot migration (CLUSTER MIGRATESLOTS), one batch of slots at a time.
+// The masters transfer the data; this code only starts each batch and polls its status. It can therefore be
+// interrupted at any time: the current batch finishes by itself, and the next run plans from the resulting
+// state.
 import { rangesOf, rangeWords } from "../../cluster/bus/slot-bitmap.ts";
 import { nowMs, pause } from "../../io/clock.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
@@ -12,7 +13,10 @@ import { cut, type Master, planMoves, type SlotMove, sumOf } from "./slot-plan.t
 import { exportsOf, type Survey } from "./survey.ts";
 import { count, countOf, duration, moveText, planText, progressText, rangesText } from "./texts.ts";
 
-/** So much goes at a time: some seconds of work, which is what is done again when it fails. */
+/**
+ * Maximum number of keys per batch. A batch takes a few seconds, which bounds the work that is repeated after
+ * a failure.
+ */
 export const KEYS_OF_PIECE = 100_000;
 const FIRST_LOOK_MS = 5;
 const LONGEST_LOOK_MS = 200;
@@ -25,7 +29,7 @@ export class SlotMoves {
   readonly #keys: number;
   #movedSlots = 0;
   #movedKeys = 0;
-  /** On its way now. */
+  /** The batch that is being migrated. */
   #piece: SlotMove | undefined;
 
   /** @param tolerance see `planMoves` */
@@ -54,8 +58,9 @@ export class SlotMoves {
   }
 
   /**
-   * Rejects with an OperatorError where a master of the plan cannot move slots as a whole: a redis-server, say.
-   * @param around what redis-cli would have to be told besides, around the commands that move slots
+   * Rejects with an OperatorError if a master in the plan does not support atomic slot migration, for example
+   * a redis-server. The error lists equivalent `redis-cli --cluster` commands.
+   * @param wrapCommands adds the redis-cli commands that are needed before or after the ones that move slots
    */
   async check(around: Around = (commands) => commands): Promise<void> {
     const ids = new Set(this.#moves.flatMap(({ source, target }) => [source, target]));
@@ -97,7 +102,10 @@ export class SlotMoves {
     this.dialogue.say(`Moved ${this.size} in ${duration((nowMs() - startedAtMs) / 1000)}.`);
   }
 
-  /** A master without slots may have joined by CLUSTER MEET. It needs the cluster's functions before clients reach it. */
+  /**
+   * Copies the cluster's functions to masters that receive their first slots. Such a master may have joined
+   * by CLUSTER MEET, and needs the functions before clients reach it.
+   */
   async #provideFunctions(): Promise<void> {
     const { cluster, dialogue, survey } = this;
     for (const { id, slots } of this.masters) {

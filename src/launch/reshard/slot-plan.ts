@@ -1,8 +1,10 @@
-// Which slots go from which master to which, so that each comes to hold its share of the load and little moves. The load of
-// a slot is whatever is to be evened out: 1, its keys, or its bytes.
+// Plans which slots to migrate between masters, so that each master ends up with its share of the total load
+// and little data moves. A slot's load is the quantity being balanced: 1, its key count, or its size in
+// bytes.
 //
-// Masters above their share give, those below it take, and nobody does both, so no slot moves twice. Slots are given in
-// runs, and where it can be to the owner of the slots beside them: long runs keep the tables of slots short that clients load.
+// Masters above their share give slots and masters below it take slots. No master does both, so no slot moves
+// twice. Slots move in contiguous ranges, preferably to the owner of an adjacent range, which keeps the
+// clients' slot maps small.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { rangesOf, type SlotRange, slotsIn } from "../../cluster/bus/slot-bitmap.ts";
 import { countSlots } from "../node-view.ts";
@@ -10,7 +12,10 @@ import { countSlots } from "../node-view.ts";
 export interface Master {
   readonly id: string;
   readonly slots: readonly SlotRange[];
-  /** Masters get load in proportion to their weights; 0 = this one is to have no slots. */
+  /**
+   * A master's share of the load is proportional to its weight. With weight 0, the master gives up all its
+   * slots.
+   */
   readonly weight: number;
   readonly may: "give" | "take" | "both";
 }
@@ -18,20 +23,21 @@ export interface Master {
 export interface SlotMove {
   readonly source: string;
   readonly target: string;
-  /** Ascending. */
+  /** Slot numbers in ascending order. */
   readonly slots: readonly number[];
 }
 
-/** A master that takes part, while the plan is made. */
+/** The planner's working state for one master. */
 interface Party {
   readonly master: Master;
-  /** Load beyond its share; negative = so much is missing. */
+  /** Load above the master's share. Negative if the master is below its share. */
   excess: number;
 }
 
 /**
- * @param loads of each of the 16384 slots, all above 0
- * @param tolerance nothing moves while no master is further from its share than this part of it
+ * Plans the migrations that balance the masters.
+ * @param loads the load of each of the 16384 slots; all must be above 0
+ * @param tolerance nothing moves if every master is within this fraction of its share
  * @returns at most one move for each pair of masters
  */
 export function planMoves(masters: readonly Master[], loads: Float64Array, tolerance = 0): SlotMove[] {
@@ -43,7 +49,7 @@ export function planMoves(masters: readonly Master[], loads: Float64Array, toler
   return parties.some(isFar) ? new Planner(parties, loads, leaving).plan() : [];
 }
 
-/** The shares masters are to have if these take part. */
+/** Returns each master's target load if the load is divided among these masters. */
 function sharesOf(masters: readonly Master[], loads: Float64Array): number[] {
   const load = masters.reduce((sum, { slots }) => sum + loadOf(slots, loads), 0);
   const weight = masters.reduce((sum, each) => sum + each.weight, 0);
@@ -51,8 +57,9 @@ function sharesOf(masters: readonly Master[], loads: Float64Array): number[] {
 }
 
 /**
- * A slot that is more than its master's whole share by itself stays, as it would be too much anywhere. All else of that
- * master goes, and the others even out as if neither were there.
+ * Excludes oversized slots from the plan. A slot whose load exceeds its master's entire share stays in place,
+ * because it would overload any master. That master gives up all its other slots, and the remaining masters
+ * are balanced without the oversized slot.
  */
 function withoutGiants(masters: readonly Master[], loads: Float64Array): readonly Master[] {
   const shares = sharesOf(masters, loads);
@@ -67,8 +74,9 @@ function withoutGiants(masters: readonly Master[], loads: Float64Array): readonl
 }
 
 /**
- * Those that give or take, and how much. Masters that may only give and have too little stay as they are, and the others even
- * out among themselves; then so do masters that may only take and have too much.
+ * Returns the masters that take part in the plan, with their excess load. First, masters that may only give
+ * but are not above their share are excluded, and the shares are recomputed. Then the same applies to masters
+ * that may only take but are above their share.
  */
 function partiesOf(masters: readonly Master[], loads: Float64Array): Party[] {
   const shares = sharesOf(masters, loads);
@@ -86,11 +94,11 @@ function partiesOf(masters: readonly Master[], loads: Float64Array): Party[] {
 export const loadOf = (ranges: readonly SlotRange[], loads: Float64Array): number =>
   sumOf(slotsIn(ranges), loads);
 
-/** What is in these slots together. */
+/** Returns the sum of `values` over the given slots. */
 export const sumOf = (slots: readonly number[], values: Float64Array): number =>
   slots.reduce((sum, slot) => sum + values[slot]!, 0);
 
-/** A move cut into several that hold at most so many keys each, or a single slot. */
+/** Splits a move into batches of at most `maxKeys` keys. A slot with more keys forms a batch of its own. */
 export function cut({ source, target, slots }: SlotMove, keys: Float64Array, mostKeys: number): SlotMove[] {
   const pieces: number[][] = [];
   let room = 0;
@@ -105,20 +113,20 @@ export function cut({ source, target, slots }: SlotMove, keys: Float64Array, mos
   return pieces.map((piece) => ({ source, target, slots: piece }));
 }
 
-/** Nobody. */
+/** The owner index of a slot that no participant owns. */
 const NONE = -1;
 
 class Planner {
-  /** Of each slot, who owns it now or will: an index of `parties`. */
+  /** Each slot's owner after the moves planned so far, as an index into `participants`. */
   readonly #owners = new Int32Array(SLOT_COUNT).fill(NONE);
   readonly #moved = new Map<string, number[]>();
   readonly #isMoved = new Uint8Array(SLOT_COUNT);
   readonly #givers: readonly Party[];
   readonly #takers: readonly Party[];
-  /** Load of an average slot: differences below it are none. */
+  /** The average load of a slot. Smaller imbalances are ignored. */
   readonly #average: number;
 
-  /** @param leaving masters that are to have no slots */
+  /** @param leaving IDs of the masters that must give up all their slots */
   constructor(
     private readonly parties: readonly Party[],
     private readonly loads: Float64Array,
@@ -144,7 +152,10 @@ class Planner {
     return moves.toSorted((a, b) => a.slots[0]! - b.slots[0]!);
   }
 
-  /** Gives slots while nobody gets beyond a share by them: the short runs first, each from its end. */
+  /**
+   * Moves slots away from a giver as long as neither the giver nor the taker crosses its share. Takes the
+   * shortest ranges first, each from its end.
+   */
   #giveRuns(giver: Party): void {
     const runs = giver.master.slots.toSorted((a, b) => a.end - a.start - (b.end - b.start));
     for (const { start, end } of runs) {
@@ -158,7 +169,10 @@ class Planner {
     }
   }
 
-  /** The owners of the slots before and behind a run first, then those that need most. */
+  /**
+   * Returns the takers for a range in order of preference: the owners of the adjacent slots, then those
+   * furthest below their share.
+   */
   #takersFor(start: number, end: number): readonly Party[] {
     const beside = [this.#owners[start - 1], this.#owners[end + 1]].map(
       (owner) => this.parties[owner ?? NONE],
@@ -169,7 +183,9 @@ class Planner {
       .toSorted((a, b) => rank(a) - rank(b) || a.excess - b.excess);
   }
 
-  /** What is left are parts of slots, so to speak: single slots go where they make two masters more even. */
+  /**
+   * Reduces the remaining imbalance by moving single slots, as long as a move makes two masters more even.
+   */
   #level(): void {
     const givers = new Set(this.#givers);
     for (;;) {
@@ -178,7 +194,8 @@ class Planner {
       if (giver === undefined || giver.excess <= 0 || taker.excess >= 0) return;
       const room = giver.excess - taker.excess;
       if (room <= this.#average) return;
-      // The last of those that do: it may lie beside what has gone.
+      // Pick the slot that best halves the gap. On a tie, take the last one, which may be adjacent to slots
+      // that have already moved.
       const slot = greatest(
         this.#slotsOf(giver)
           .filter((each) => this.loads[each]! < room)
@@ -190,17 +207,17 @@ class Planner {
     }
   }
 
-  /** All that is left goes, the greatest loads first. */
+  /** Moves all remaining slots of a giver, heaviest first. */
   #empty(giver: Party): void {
     const slots = this.#slotsOf(giver).toSorted((a, b) => this.loads[b]! - this.loads[a]!);
     for (const slot of slots) this.#move(slot, giver, this.#neediest);
   }
 
   get #neediest(): Party {
-    return greatest(this.#takers, ({ excess }) => -excess)!; // without takers there is no plan
+    return greatest(this.#takers, ({ excess }) => -excess)!; // `plan` returns early if there are no takers
   }
 
-  /** Those it has not given. */
+  /** Returns the master's slots that have not been moved yet. */
   #slotsOf({ master }: Party): number[] {
     return slotsIn(master.slots).filter((slot) => this.#isMoved[slot] === 0);
   }
@@ -217,7 +234,7 @@ class Planner {
   }
 }
 
-/** The first of those of which `valueOf` gives most; undefined = there are none. */
+/** Returns the first item with the highest `valueOf`, or undefined if there are no items. */
 function greatest<T>(items: Iterable<T>, valueOf: (item: T) => number): T | undefined {
   let found: T | undefined;
   let value = -Infinity;

@@ -1,4 +1,5 @@
-// What a plan is made from: who has which slots, and how much is in each.
+// Collects the input of a resharding plan from a running cluster: slot ownership, and the key count and load
+// of each slot.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { pause } from "../../io/clock.ts";
@@ -15,18 +16,18 @@ const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
 
 export interface Survey {
   readonly nodes: readonly NodeLine[];
-  /** Those that serve, or could. */
+  /** The masters that are not marked as failed, including those without slots. */
   readonly masters: readonly NodeLine[];
-  /** Of each slot. */
+  /** Key count by slot. */
   readonly keys: Float64Array;
-  /** Of each slot, what is to be evened out. */
+  /** Load by slot: the quantity to balance. */
   readonly loads: Float64Array;
   readonly nameOf: (id: string) => string;
 }
 
 /**
- * Looks at all masters, once what is on its way between them has arrived.
- * Rejects with an OperatorError where the cluster must be mended first.
+ * Waits for running migrations to finish, then queries all masters. Rejects with an OperatorError if the
+ * cluster needs repair first.
  */
 export async function surveyCluster(cluster: LiveCluster, by: Measure, dialogue: Dialogue): Promise<Survey> {
   const view = await untilNothingMoves(cluster, dialogue);
@@ -50,12 +51,18 @@ export async function surveyCluster(cluster: LiveCluster, by: Measure, dialogue:
   return { nodes, masters, keys, loads, nameOf };
 }
 
-/** It does not know its address yet; and one that was never part of a cluster serves every slot without owning any. */
+/**
+ * Completes the entry of a cluster's only node. That node does not know its own address yet, and if it has
+ * never been in a cluster, it serves every slot without owning any.
+ */
 function onlyNode({ entry, isAlone }: LiveCluster, { myself }: NodeView): NodeLine {
   return { ...myself, ip: entry.target.host, slots: isAlone ? [ALL_SLOTS] : myself.slots };
 }
 
-/** Slots that an earlier command has sent on their way arrive by themselves; what is open since longer does not. */
+/**
+ * Waits for atomic slot migrations, which finish by themselves. Rejects if a slot is MIGRATING or IMPORTING,
+ * because an abandoned key-by-key migration never finishes.
+ */
 async function untilNothingMoves(cluster: LiveCluster, dialogue: Dialogue): Promise<NodeView> {
   let told = "";
   for (;;) {
@@ -79,14 +86,14 @@ async function untilNothingMoves(cluster: LiveCluster, dialogue: Dialogue): Prom
       }),
     );
     const text = moving.flat().join("\n");
-    if (text === "") return await cluster.untilAgreed(); // what was on its way a moment ago has arrived
+    if (text === "") return await cluster.untilAgreed(); // a migration may have just finished
     if (text !== told) dialogue.say(text);
     told = text;
     await pause(LOOK_EVERY_MS);
   }
 }
 
-/** Slots the node has on their way; undefined = it moves no slots as a whole. */
+/** Returns the node's export jobs, or undefined if the node does not support atomic slot migration. */
 export async function exportsOf(node: LiveNode): Promise<Job[] | undefined> {
   try {
     return exportsIn(await node.ask("CLUSTER", "GETSLOTMIGRATIONS"));
@@ -109,7 +116,10 @@ async function countKeys(node: LiveNode, slots: readonly SlotRange[], keys: Floa
   await Promise.all(counts);
 }
 
-/** An empty slot counts as one with a key: sooner or later it will have some. */
+/**
+ * Computes the load of each of the node's slots. Every slot counts one extra key, because an empty slot will
+ * receive keys eventually.
+ */
 async function weigh(
   node: LiveNode,
   slots: readonly SlotRange[],
@@ -125,7 +135,10 @@ async function weigh(
       loads[slot] = (stats.get(slot) ?? keys[slot]! * bytes) + bytes;
 }
 
-/** Redis 8.4 counts them slot by slot, where it is told to; empty = this node does not. */
+/**
+ * Returns the bytes used by each slot, from CLUSTER SLOT-STATS. Redis 8.4 reports them if configured to.
+ * Empty if this node does not.
+ */
 async function memoryOfSlots(node: LiveNode): Promise<Map<number, number>> {
   const found = new Map<number, number>();
   try {
@@ -141,7 +154,7 @@ async function memoryOfSlots(node: LiveNode): Promise<Map<number, number>> {
   return found;
 }
 
-/** What a key of this node takes on average. */
+/** Returns the average size in bytes of a key on this node. */
 async function bytesOfKey(node: LiveNode, slots: readonly SlotRange[], keys: Float64Array): Promise<number> {
   const info = await node.text("INFO", "memory");
   const bytes = Number(/^used_memory_dataset:(\d+)/m.exec(info)?.[1] ?? 0);

@@ -1,26 +1,26 @@
-// What the operator reads: the plan, how far it is, and how long it will take.
+// Formats the output of the resharding commands: the plan table, the progress bar, counts and durations.
 import { rangesOf, rangeText, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { countSlots } from "../node-view.ts";
 import { loadOf, type Master, type SlotMove, sumOf } from "./slot-plan.ts";
 
-/** 9000 before 10000. */
+/** Compares numerically, so that 9000 sorts before 10000. */
 const byNumber = new Intl.Collator("en", { numeric: true });
-/** `273,107` */
+/** Formats a number with thousands separators: `273,107`. */
 export const { format: grouped } = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
 
-/** `273,107 keys`, `1 key`. */
+/** Formats a count with its noun: `273,107 keys`, `1 key`. */
 export function count(value: number, thing: string): string {
   return `${grouped(value)} ${thing}${value === 1 ? "" : "s"}`;
 }
 
-/** `68,280 of 273,107 keys` */
+/** Formats a part of a total: `68,280 of 273,107 keys`. */
 export function countOf(part: number, whole: number, thing: string): string {
   return `${grouped(part)} of ${count(whole, thing)}`;
 }
 
 const RUNS_SHOWN = 6;
 
-/** `4096-5460 7000`, cut off where there are many. */
+/** Formats slot ranges as `4096-5460 7000`. A long list is truncated. */
 export function rangesText(ranges: readonly SlotRange[]): string {
   const shown = ranges.slice(0, RUNS_SHOWN).map(rangeText).join(" ");
   return ranges.length > RUNS_SHOWN ? `${shown} and ${ranges.length - RUNS_SHOWN} runs more` : shown;
@@ -33,7 +33,7 @@ export function moveText({ source, target, slots }: SlotMove, keys: Float64Array
 
 type NameOf = (id: string) => string;
 
-/** What each master has now and will have, and the moves that make it so. */
+/** Formats a plan: a table of each master's slots and keys before and after, followed by the moves. */
 export function planText(
   masters: readonly Master[],
   moves: readonly SlotMove[],
@@ -58,7 +58,10 @@ export function planText(
   return [...table, ...moves.map((move) => moveText(move, keys, nameOf))].join("\n");
 }
 
-/** @param words so many columns begin below one another; the others, numbers, end so */
+/**
+ * Aligns rows as a table.
+ * @param textColumns number of leading columns that are left-aligned; the others are right-aligned
+ */
 export function columns(rows: readonly (readonly string[])[], words = 1): string[] {
   const widths = rows[0]!.map((_, i) => Math.max(...rows.map((row) => row[i]!.length)));
   return rows.map(
@@ -70,8 +73,8 @@ export function columns(rows: readonly (readonly string[])[], words = 1): string
 const BAR_WIDTH = 16;
 
 /**
- * `[####------------]  25%  68,280 of 273,107 keys, 41,200/s, 5 s left`
- * @param thing what is counted: keys, or slots where there are no keys
+ * Formats a progress line: `[####------------]  25%  68,280 of 273,107 keys, 41,200/s, 5 s left`.
+ * @param noun the unit that is counted: "key", or "slot" if there are no keys
  */
 export function progressText(done: number, total: number, thing: string, elapsedMs: number): string {
   const part = total === 0 ? 1 : Math.min(1, done / total);
@@ -84,7 +87,7 @@ export function progressText(done: number, total: number, thing: string, elapsed
   return `${told}, ${grouped(rate)}/s, ${duration((total - done) / rate)} left`;
 }
 
-/** `12 s`, `3 min 20 s`, `2 h 5 min`. */
+/** Formats a duration: `12 s`, `3 min 20 s`, `2 h 5 min`. */
 export function duration(seconds: number): string {
   const whole = Math.ceil(Math.max(0, seconds));
   if (whole < 60) return `${whole} s`;

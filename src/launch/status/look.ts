@@ -1,5 +1,5 @@
-// What a running cluster is like at this moment, as its nodes tell it: who there is by CLUSTER NODES of one of them, and how each is
-// by INFO. Redis-servers tell the same.
+// Collects the data that `slotmesh status` shows: the topology from one node's CLUSTER NODES, and each node's
+// statistics from its INFO. This also works with a cluster of redis-server nodes.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { reasonOf } from "../../io/reason.ts";
@@ -8,15 +8,15 @@ import type { LiveCluster, LiveNode } from "../reshard/live-cluster.ts";
 
 const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
 
-/** What a node tells of itself. */
+/** Statistics that a node reports about itself. The property names appear in the `--json` output. */
 export interface Vitals {
   readonly keys: number;
   readonly memoryBytes: number;
   readonly opsPerSecond: number;
   readonly clients: number;
-  /** To how many of the others it is connected on the bus. */
+  /** Number of healthy peers to which the node has a cluster bus link. */
   readonly links: number;
-  /** Of a replica: whether it hears its master. */
+  /** True if a replica's link to its master is up. Undefined for a master. */
   readonly isFollowing: boolean | undefined;
 }
 
@@ -26,7 +26,7 @@ export interface ClusterStatus {
   /** Masters that own slots and do not answer. The cluster may not have detected their failure yet. */
   readonly unreachable: readonly NodeLine[];
   readonly nodes: readonly NodeLine[];
-  /** By id; of one that does not answer, why. */
+  /** Statistics by node ID, or an error message for a node that does not respond. */
   readonly vitals: ReadonlyMap<string, Vitals | string>;
 }
 
@@ -41,7 +41,8 @@ export class Observer {
     const speaker = await this.#speaker();
     const state = await speaker?.text("CLUSTER", "INFO").catch(reasonOf);
     const isOk = /^cluster_state:ok\r?$/m.test(state ?? "");
-    // A node that never met another does not know its address, and serves every slot without owning any.
+    // A node that has never met another does not know its own address, and serves every slot without owning
+    // any.
     const isAlone = isOk && this.#view.nodes.length === 1 && this.#view.myself.slots.length === 0;
     const nodes = this.#view.nodes.map((line) => ({
       ...line,
@@ -55,7 +56,10 @@ export class Observer {
     return { isOk: isOk && unreachable.length === 0, unreachable, nodes, vitals: new Map(vitals) };
   }
 
-  /** The node that told of the others the last time or, when it is gone, the next that answers. */
+  /**
+   * Refreshes the topology and returns the node that supplied it: the same node as last time or, if that
+   * fails, the first one that responds.
+   */
   async #speaker(): Promise<LiveNode | undefined> {
     const { myself, nodes } = this.#view;
     for (const line of [myself, ...nodes.filter(({ id }) => id !== myself.id)]) {
@@ -64,7 +68,7 @@ export class Observer {
         this.#view = await node.look();
         return node;
       } catch {
-        // it is shown as one that does not answer
+        // Try the next node. This one will be shown as not responding.
       }
     }
     return undefined;

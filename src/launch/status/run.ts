@@ -1,4 +1,4 @@
-// `slotmesh status`: shows a running cluster, once or each second.
+// Implements `slotmesh status`: prints the state of a running cluster, once or every second.
 import { pause } from "../../io/clock.ts";
 import { exit, exitAtEnd, print, printError } from "../../io/process.ts";
 import { onReaderGone, showAlone } from "../../io/terminal.ts";
@@ -10,11 +10,11 @@ import { readEntry } from "../reshard/options.ts";
 import { Observer } from "./look.ts";
 import { statusJson, statusTable } from "./texts.ts";
 
-/** A node that takes longer counts as down. */
+/** Request timeout. A node that takes longer is shown as down. */
 const ANSWER_MS = 2000;
 const REFRESH_MS = 1000;
 
-/** @param args the words after `status`, as text that stands for bytes */
+/** @param args the arguments after `status`, as byte strings (one character per byte) */
 export async function runStatus(args: readonly string[]): Promise<void> {
   try {
     const flags = new Flags("status", args);

@@ -1,4 +1,4 @@
-// How `slotmesh status` shows a cluster: a table for people, or one line of JSON for programs.
+// Formats the output of `slotmesh status`: a table, or one line of JSON with `--json`.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { inColour } from "../../io/terminal.ts";
 import { ROLE_COLOURS } from "../announcement.ts";
@@ -9,10 +9,10 @@ import type { ClusterStatus, Vitals } from "./look.ts";
 
 const MEGABYTE = 2 ** 20;
 const HEAD = ["node", "role", "serves", "slots", "keys", "memory", "ops/s", "clients", "links"];
-/** Columns of words, which begin below one another; numbers end so. */
+/** Number of leading text columns, which are left-aligned. The numeric columns are right-aligned. */
 const WORDS = 3;
 
-/** The cells of a node that does not answer. */
+/** The statistics cells of a node that does not respond. */
 const NOTHING: readonly string[] = ["", "", "", "", ""];
 
 const roleOf = ({ masterId }: NodeLine): "master" | "replica" =>
