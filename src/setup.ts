@@ -80,7 +80,7 @@ if (existsSync(`${root}bun.lock`)) {
     .digest("hex");
   const installed = `${root}node_modules/.slotmesh-lock`;
   if (!existsSync(installed) || readFileSync(installed, "utf8") !== lock) {
-    console.error("installing packages and compiling the engine, once ...");
+    console.error("installing packages and compiling the engine (first run only) ...");
     run([executable, ...INSTALL]);
     writeFileSync(installed, lock);
   }

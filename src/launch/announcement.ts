@@ -24,7 +24,7 @@ export function tableOf({ ready, plan, dir, tookMs, pidOf }: Announcement): stri
     const place = `${String(port).padEnd(5)}  ${String(pidOf(port) ?? "another").padEnd(7)}`;
     return `  ${place}  ${inColour(role.padEnd(width), role === "-" ? "red" : ROLE_COLOURS[role])}  ${serves}`;
   });
-  const kept = plan.dir === undefined ? "removed when it ends" : "kept for the next start";
+  const kept = plan.dir === undefined ? "removed on exit" : "kept for the next start";
   const where = host === "127.0.0.1" ? "" : `-h ${host} `;
   const auth = password === undefined || sentinelPorts.length > 0 ? "" : " --askpass";
   return [
@@ -32,7 +32,7 @@ export function tableOf({ ready, plan, dir, tookMs, pidOf }: Announcement): stri
     inColour(`  port   process  ${"role".padEnd(width)}  serves`, "dim"),
     ...lines,
     `ready in ${(tookMs / 1000).toFixed(2)} s, ${summary}; files in ${dir}, ${kept}`,
-    `next: ${inColour(`redis-cli ${where}${next}${auth}`, "bold")}   (ctrl-C stops all nodes)`,
+    `next: ${inColour(`redis-cli ${where}${next}${auth}`, "bold")}   (Ctrl-C stops all nodes)`,
     "",
   ].join("\n");
 }

@@ -43,7 +43,7 @@ export class ClusterFormation implements Formation {
     const here = view.nodes.filter((node) => !elsewhere.includes(node));
     const away = elsewhere.filter(isAway).map(({ ip, port }) => `${ip}:${port}`);
     return {
-      headline: created ? "a new cluster:" : "the cluster as it was:",
+      headline: created ? "created a new cluster:" : "restarted the existing cluster:",
       rows: [
         ...ports.map((port) => rowOf(port, here, view)),
         ...elsewhere.map((node) => rowOf(node.port, [node], view)),
@@ -51,7 +51,7 @@ export class ClusterFormation implements Formation {
       summary:
         away.length === 0
           ? "all 16384 slots served"
-          : `without ${away.join(", ")}, to be started where it runs`,
+          : `without ${away.join(", ")} (unreachable; must be started separately)`,
       next: `-c -p ${ports[0]}`,
     };
   }
@@ -64,17 +64,17 @@ export class ClusterFormation implements Formation {
     const untilMs = nowMs() + 2 * this.plan.nodeTimeoutMs + FAILOVER_MS;
     return (await untilTakenOver(port, others, untilMs))
       ? undefined
-      : "its replica has its data and has not taken its place: tell it CLUSTER FAILOVER TAKEOVER";
+      : "its replica has the data but was not promoted: send CLUSTER FAILOVER TAKEOVER to the replica";
   }
 }
 
 function rowOf(port: number, among: readonly NodeLine[], { nodes }: NodeView): ReadyNode {
   const line = among.find((node) => node.port === port);
-  if (line === undefined) return { port, role: "-", serves: "taken out of the cluster", facts: {} };
+  if (line === undefined) return { port, role: "-", serves: "removed from the cluster", facts: {} };
   const { masterId, slots } = line;
   if (masterId !== undefined) {
     const replicaOf = nodes.find(({ id }) => id === masterId)?.port ?? masterId;
-    return { port, role: "replica", serves: `copies ${replicaOf}`, facts: { replicaOf } };
+    return { port, role: "replica", serves: `replica of ${replicaOf}`, facts: { replicaOf } };
   }
   const facts = { slots: slots.map(({ start, end }) => [start, end]) };
   return { port, role: "master", serves: `slots ${slots.map(rangeText).join(" ")}`, facts };

@@ -89,7 +89,7 @@ export function planCluster(args: readonly string[]): ClusterPlan {
   const sentinelPorts = isCluster ? [] : portsOfSentinels(own, firstPort, lastPort, sentinels);
   if (isCluster && lastPort + BUS_OFFSET > 65535) {
     throw new StartError(
-      `${nodes} nodes from port ${firstPort} on need bus ports up to ${lastPort + BUS_OFFSET}; the highest is 65535`,
+      `${nodes} nodes starting at port ${firstPort} need bus ports up to ${lastPort + BUS_OFFSET}; the highest is 65535`,
     );
   }
   const { config, directives, engine } = readDirectives(rest, firstPort, isCluster);
@@ -129,10 +129,10 @@ function portsOfSentinels(
   const last = first + sentinels - 1;
   if (last > 65535)
     throw new StartError(
-      `${sentinels} sentinels from port ${first} on need ports up to ${last}; the highest is 65535`,
+      `${sentinels} sentinels starting at port ${first} need ports up to ${last}; the highest is 65535`,
     );
   if (first <= lastPort && last >= firstPort)
-    throw new StartError("servers and sentinels would share ports: say --sentinel-port");
+    throw new StartError("the ports of servers and sentinels overlap: choose others with --sentinel-port");
   return Array.from({ length: sentinels }, (_, i) => first + i);
 }
 
@@ -165,7 +165,7 @@ function separate(args: readonly string[]): { own: ReadonlyMap<Own, string>; res
 function unknown(arg: string): StartError {
   const known = [...OWN, ...Object.keys(DIRECTIVES)].map((name) => `--${name}`);
   const hint = suggestion(arg.replace(/[= ].*/s, ""), known);
-  return new StartError(`${arg} is neither a flag of cluster nor a directive of its nodes${hint}; ${SEE}`);
+  return new StartError(`${arg} is neither a flag of slotmesh cluster nor a directive${hint}; ${SEE}`);
 }
 
 function count(own: ReadonlyMap<Own, string>, flag: Own, initial: number, least: number): number {
@@ -173,7 +173,7 @@ function count(own: ReadonlyMap<Own, string>, flag: Own, initial: number, least:
   if (text === undefined) return initial;
   const value = /^\d{1,5}$/.test(text) ? Number(text) : -1;
   if (value < least || value > 65535) {
-    throw new StartError(`--${flag} wants a number from ${least} to 65535, not '${text}'; ${SEE}`);
+    throw new StartError(`--${flag} must be a number from ${least} to 65535, not '${text}'; ${SEE}`);
   }
   return value;
 }
@@ -190,17 +190,22 @@ function readDirectives(
 ): { config: Config; directives: string[]; engine: EngineBuild } {
   try {
     const { stdin, lines, engine = "release" } = readArguments(args);
-    if (stdin) throw new StartError("the nodes of a cluster read no directives from standard input");
+    if (stdin)
+      throw new StartError("slotmesh cluster cannot read directives from standard input: use a file");
     const config = configure([...args, "--port", String(port)]);
     if (isCluster && !config.flag("cluster-enabled"))
       throw new StartError("the nodes of a cluster need cluster-enabled yes");
     for (const name of ALONE) {
       if (!config.isDefault(name))
-        throw new StartError(`${name} is not for the nodes of one command, which end with it: set it to no`);
+        throw new StartError(
+          `slotmesh cluster manages its nodes itself and does not support ${name}: set it to no`,
+        );
     }
     for (const name of PER_NODE) {
       if (config.text(name) !== "" && config.text(name) !== "0") {
-        throw new StartError(`${name} would be the same for all nodes: leave it out`);
+        throw new StartError(
+          `${name} must be different on each node, so it cannot be set for all of them: remove it`,
+        );
       }
     }
     refuseRenamed(config, isCluster ? NEEDED : [...NEEDED, ...NEEDED_BY_SENTINELS]);
@@ -217,7 +222,7 @@ function refuseRenamed(config: Config, needed: readonly string[]): void {
   const table = renameCommands(commandTable, config.renames);
   const missing = needed.filter((name) => table.named(name)?.fullName !== name);
   if (missing.length > 0)
-    throw new StartError(`rename-command: the nodes need ${missing.join(", ")} by that name`);
+    throw new StartError(`rename-command: the nodes use ${missing.join(", ")}, which must not be renamed`);
 }
 
 const toDirectory = (text: string | undefined): string | undefined =>

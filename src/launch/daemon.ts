@@ -28,7 +28,7 @@ export async function runDaemon(
   if (!canStartDaemons) throw new StartError("daemonize yes needs Deno 2.9 or later");
   const { file, lines, engine = "release" } = readArguments(args);
   if (/^\/(dev|proc)\//.test(file ?? ""))
-    throw new StartError(`a daemon cannot read ${file} once more: say - for standard input`);
+    throw new StartError(`a daemon cannot read ${file} again: use a regular file, or - for standard input`);
   const mode = config.isSentinel ? ["--sentinel"] : [];
   const words = [command, ...(file === undefined ? [] : [file]), "--engine", engine, ...mode, "-"];
   const configuration = [...readFileLines(input, "(standard input)"), ...lines]

@@ -2,6 +2,6 @@
 import type { Ending } from "../io/children.ts";
 
 export function describeEnding(ending: Ending): string {
-  if ("signal" in ending) return `was ended by ${ending.signal}`;
-  return "code" in ending ? `ended with code ${ending.code}` : `could not run: ${ending.reason}`;
+  if ("signal" in ending) return `was killed by ${ending.signal}`;
+  return "code" in ending ? `exited with code ${ending.code}` : `could not be started: ${ending.reason}`;
 }

@@ -36,7 +36,9 @@ export async function copyFunctions(
     if (kept.has(name)) continue;
     // Replies are decoded as UTF-8, so invalid bytes have been replaced and the code would be corrupted.
     if (code.includes("\ufffd"))
-      leaveOut(`Library ${name} is no UTF-8 and was left out: FUNCTION DUMP and RESTORE copy it.`);
+      leaveOut(
+        `Library ${name} was skipped because it is not valid UTF-8. Copy it with FUNCTION DUMP and FUNCTION RESTORE.`,
+      );
     else await to.ask("FUNCTION", "LOAD", "REPLACE", code);
   }
 }

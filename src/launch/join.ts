@@ -245,13 +245,13 @@ async function agreed(links: readonly CommandLink[], ids: ReadonlySet<string>): 
     const asked = links.slice(at, 2 * at + 1);
     const looks = await Promise.all(asked.map(lookUnlessLoading));
     for (const [i, found] of looks.entries()) {
-      if (found === undefined) return `port ${asked[i]!.target.port} is loading its copy`;
+      if (found === undefined) return `port ${asked[i]!.target.port} is loading its dataset`;
       first ??= found.view;
       const flaw = flawOf(found, first, ids);
       if (flaw !== undefined) return flaw;
     }
   }
-  if (first === undefined) return "no node";
+  if (first === undefined) return "there are no nodes";
   return { view: first, elsewhere: first.nodes.filter(({ id }) => !ids.has(id)) };
 }
 
@@ -305,15 +305,15 @@ function flawOf(
   if (signatureOf(view) !== signatureOf(first))
     return `${who} disagrees with the others about roles or slots`;
   const away = new Set(nodes.filter((node) => !ids.has(node.id) && isAway(node)).map(({ id }) => id));
-  if (away.size === 0 && !info.includes("cluster_state:ok")) return `${who} says cluster_state:fail`;
+  if (away.size === 0 && !info.includes("cluster_state:ok")) return `${who} reports cluster_state:fail`;
   const replicas = nodes.filter(({ id, masterId }) => masterId !== undefined && !away.has(id));
   if (myself.masterId === undefined) {
     const wanted = replicas.filter(({ masterId }) => masterId === myself.id).length;
     const online = replication.match(/^slave\d+:.*state=online/gm)?.length ?? 0;
     if (online < wanted) return `${who} has ${online} of ${wanted} replicas online`;
   } else if (!away.has(myself.masterId) && !replication.includes("master_link_status:up")) {
-    return `${who} is not in step with its master`;
+    return `${who} is not in sync with its master`;
   }
   const unlisted = replicas.find(({ id, masterId }) => !away.has(masterId!) && !slots.includes(id));
-  return unlisted && `${who} does not name port ${unlisted.port} in CLUSTER SLOTS`;
+  return unlisted && `${who} does not list port ${unlisted.port} in CLUSTER SLOTS`;
 }

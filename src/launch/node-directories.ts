@@ -11,7 +11,9 @@ import { StartError } from "../server/config/start-error.ts";
 export function makeNodeDirectories(dir: string, count: number): readonly string[] {
   const found = listDirectory(dir).filter((name) => /^node-\d+$/.test(name)).length;
   if (found > 0 && found !== count) {
-    throw new StartError(`${dir} keeps a cluster of ${found} nodes, and ${count} are asked for`);
+    throw new StartError(
+      `${dir} contains a cluster of ${found} nodes, but ${count} were requested: change the node count or use another directory`,
+    );
   }
   const dirs = Array.from({ length: count }, (_, i) => absolute(`node-${i + 1}`, dir));
   for (const each of dirs) makeDirectory(each);

@@ -125,7 +125,7 @@ function endWithSignals(node: Node, removePidFile: () => void): void {
       exit(1);
     }
     if (!isUnderWay) toldAtMs = nowMs();
-    node.log.write("warning", `Received ${signal}, shutting down.`);
+    node.log.write("warning", `Received ${signal} scheduling shutdown...`);
     node.shutdown.ask(signalRequest(node, signal), () => {});
   };
   // Run in the node's fault domain, like a client's SHUTDOWN, so that the temporary file of an aborted save
@@ -140,7 +140,7 @@ function endWithSignals(node: Node, removePidFile: () => void): void {
   });
   onAbandoned(() => {
     node.domain.resume();
-    node.log.write("warning", "The cluster's supervisor is gone, shutting down.");
+    node.log.write("warning", "The cluster's supervisor process has exited, shutting down.");
     node.shutdown.prepare({ save: undefined, now: true, force: true });
     node.ended();
   });
@@ -157,7 +157,7 @@ function tellMoot({ config, log }: Node): void {
 function greetSystemd(): void {
   if (canTellSystemd) return void tellSystemd("STATUS=Loading the data");
   throw new StartError(
-    `${runtimeName} cannot tell systemd that it serves: say Type=exec and --supervised no`,
+    `${runtimeName} cannot send readiness notifications to systemd: use Type=exec and --supervised no`,
   );
 }
 
@@ -167,9 +167,10 @@ function tellServes({ config, log }: Node, manager: ServiceManager | undefined):
   if (manager === undefined && ["no", "auto"].includes(expected)) return;
   const trouble =
     manager === undefined
-      ? `${expected} has not started this process`
+      ? `this process was not started by ${expected}`
       : tellSystemd("READY=1\nSTATUS=Ready to accept connections");
-  if (trouble !== undefined) log.warn(`Nobody is told that this node serves: ${trouble}`);
+  if (trouble !== undefined)
+    log.warn(`Could not notify the service manager that the node is ready: ${trouble}`);
 }
 
 /**
@@ -201,8 +202,11 @@ function greet(node: Node): void {
   const { mode } = node.config;
   const role = { standalone: "cluster mode off", sentinel: "sentinel", cluster: `bus port ${busPort}` }[mode];
   if (chosenEngine() === "debug")
-    node.log.write("warning", "This is the debug engine: it checks itself after each command, and is slow.");
-  node.log.write("notice", `slotmesh ${VERSION}, ${runtime}, port ${port}, ${role}, pid ${processId}`);
+    node.log.write(
+      "warning",
+      "Running the debug engine, which checks its data structures after each command and is slow.",
+    );
+  node.log.write("notice", `slotmesh ${VERSION}, ${runtime}, port ${port}, ${role}, PID: ${processId}`);
   const option = mode === "cluster" ? "-c " : "";
   const first = mode === "sentinel" ? "sentinel masters" : "set key value";
   const socket = node.config.path("unixsocket");

@@ -77,18 +77,23 @@ export class SentinelFormation implements Formation {
       const { master } = found;
       return master === port
         ? { port, role: "master", serves: `${name}`, facts: { name } }
-        : { port, role: "replica", serves: `${name}, copies ${master}`, facts: { name, replicaOf: master } };
+        : {
+            port,
+            role: "replica",
+            serves: `${name}, replica of ${master}`,
+            facts: { name, replicaOf: master },
+          };
     });
     const watchers = this.plan.sentinelPorts.map((port): ReadyNode => ({
       port,
       role: "sentinel",
-      serves: `watches ${names.join(", ")}`,
+      serves: `monitors ${names.join(", ")}`,
       facts: { watches: names },
     }));
     return {
-      headline: "masters and replicas that sentinels watch:",
+      headline: "masters and replicas monitored by sentinels:",
       rows: [...rows, ...watchers],
-      summary: `a master that fails is replaced when ${majorityOf(this.plan.sentinelPorts.length)} sentinels agree`,
+      summary: `a failover starts when ${majorityOf(this.plan.sentinelPorts.length)} sentinels agree that a master is down`,
       next: `-p ${this.plan.sentinelPorts[0]} sentinel get-master-addr-by-name ${masterName(0)}`,
     };
   }
@@ -118,7 +123,7 @@ export class SentinelFormation implements Formation {
       }
       await pause(LOOK_EVERY_MS);
     }
-    return "its replica has its data and has not taken its place: tell a sentinel SENTINEL FAILOVER";
+    return "its replica has the data but was not promoted: send SENTINEL FAILOVER to a sentinel";
   }
 
   /**

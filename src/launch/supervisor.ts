@@ -128,7 +128,7 @@ class Supervisor implements Supervised {
       await this.#stopNodes();
       if (this.plan.dir === undefined) removeDirectory(this.#dir);
     }
-    if (!this.#wasToldToStop) throw new StartError("no node is left");
+    if (!this.#wasToldToStop) throw new StartError("all nodes have exited");
   }
 
   /** Opens the control socket. A failure is only reported, because the cluster works without it. */
@@ -136,7 +136,7 @@ class Supervisor implements Supervised {
     try {
       return await listenForControl(this.plan.ports[0]!, (words) => this.#faults.carryOut(words));
     } catch (error) {
-      printError(`slotmesh chaos will not reach this cluster: ${placeAndReasonOf(error)}\n`);
+      printError(`slotmesh chaos is unavailable for this cluster: ${placeAndReasonOf(error)}\n`);
       return undefined;
     }
   }
@@ -218,9 +218,9 @@ class Supervisor implements Supervised {
    * Returns a sentence about the remaining nodes after one has exited. If none remains, also ends the run.
    */
   #whatIsLeft(): string {
-    if (this.nodes.some(({ state }) => state !== "ended")) return "The others go on without it.";
+    if (this.nodes.some(({ state }) => state !== "ended")) return "The other nodes keep running.";
     this.#end();
-    return "No node is left.";
+    return "All nodes have exited.";
   }
 
   async #startAgain(node: RunningNode): Promise<void> {
@@ -231,7 +231,7 @@ class Supervisor implements Supervised {
     const why = await this.untilReplaced(port);
     if (why !== undefined && !this.#isStopping) {
       node.state = "ended";
-      return printError(`node ${port} is not started again, as ${why}. ${this.#whatIsLeft()}\n`);
+      return printError(`node ${port} is not restarted, because ${why}. ${this.#whatIsLeft()}\n`);
     }
     node.retryUntilMs = nowMs() + RETRY_MS;
     await this.start(node);
@@ -264,7 +264,7 @@ class Supervisor implements Supervised {
     } catch (error) {
       node.state = "ended";
       const reason = `${logPath}: ${reasonOf(error)}`;
-      return printError(`node ${port} cannot be started again: ${reason}. ${this.#whatIsLeft()}\n`);
+      return printError(`node ${port} cannot be restarted: ${reason}. ${this.#whatIsLeft()}\n`);
     }
     node.state = "starting";
     this.#watch(node);
@@ -275,7 +275,7 @@ class Supervisor implements Supervised {
       link.close();
       if (node.child !== child || node.state !== "starting") return;
       node.state = "running";
-      printError(`node ${port} was started again, as process ${child.pid}\n`);
+      printError(`node ${port} was restarted as process ${child.pid}\n`);
     };
     await Promise.race([answered().catch(() => {}), child.ended]); // `#watch` handles an exit
   }
@@ -360,10 +360,10 @@ class Supervisor implements Supervised {
       node.child.signal("SIGTERM");
       const timer = after(STOP_TIMEOUT_MS, () => {
         if (this.plan.dir !== undefined) {
-          const where = `node ${node.port} has not ended: it saves its data, or cannot. Its log: ${node.logPath}`;
-          return printError(`${where}\nctrl-C once more ends it as it is\n`);
+          const where = `node ${node.port} has not exited: it is still saving its data, or cannot save it. Its log: ${node.logPath}`;
+          return printError(`${where}\npress Ctrl-C again to kill it; unsaved data will be lost\n`);
         }
-        printError(`node ${node.port} does not end: killing process ${node.child.pid}\n`);
+        printError(`node ${node.port} did not exit in time: killing process ${node.child.pid}\n`);
         node.child.signal("SIGKILL");
       });
       await node.child.ended;
@@ -376,7 +376,7 @@ class Supervisor implements Supervised {
 function describe(ending: Ending): string {
   const isCrash = "code" in ending && ending.code === CRASH_EXIT_CODE;
   return isCrash
-    ? `was ended by an engine trap or another defect, code ${CRASH_EXIT_CODE}`
+    ? `crashed because of an internal error (exit code ${CRASH_EXIT_CODE})`
     : describeEnding(ending);
 }
 

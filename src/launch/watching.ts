@@ -54,7 +54,7 @@ async function missing(
   const met = Number(master.get("num-other-sentinels"));
   const at = `sentinel ${link.target.port}`;
   if (master.get("flags") !== "master") return `${at} sees ${name} as ${master.get("flags")}`;
-  if (fit < replicas) return `${at} could promote ${fit} of ${replicas} replicas of ${name}`;
+  if (fit < replicas) return `${at} sees ${fit} of ${replicas} replicas of ${name} as healthy`;
   if (met < others) return `${at} knows ${met} of ${others} other sentinels`;
   return undefined;
 }

@@ -100,7 +100,7 @@ export async function askSupervisor(port: number, words: readonly string[]): Pro
           });
           if (wrong !== undefined) reject(wrong);
         },
-        closed: () => reject(new Error("the cluster has ended")),
+        closed: () => reject(new Error("the cluster has stopped")),
       };
       connection.send(encodeRequest(words));
     });

@@ -22,7 +22,7 @@ export async function runChaos(args: readonly string[]): Promise<void> {
     const flags = new Flags("chaos", args);
     const seconds = readNumber(flags, "for");
     if ((seconds === undefined) === (flags.words.length === 0))
-      throw misused("chaos", "say either a fault or --for");
+      throw misused("chaos", "specify either a fault or --for");
     const keepsData = flags.has("keep-data");
     if (keepsData && flags.words[0] !== "restart") throw misused("chaos", "--keep-data is only for restart");
     const words = keepsData ? [RESTART_WITH_DATA, ...flags.words.slice(1)] : flags.words;
@@ -52,11 +52,12 @@ function readNumber(flags: Flags, name: string): number | undefined {
 async function clusterFrom(wanted: number | undefined): Promise<number> {
   const running = await controlledPorts();
   const [first] = running;
-  if (first === undefined) throw new Error("no `slotmesh cluster` of this user runs on this machine");
+  if (first === undefined) throw new Error("no `slotmesh cluster` is running for this user on this machine");
   if (wanted === undefined && running.length === 1) return first;
   if (wanted !== undefined && running.includes(wanted)) return wanted;
-  const why = wanted === undefined ? "several clusters run" : `no cluster has ${wanted} as its first port`;
-  throw new Error(`${why}, say which: --port ${running.join(" or --port ")}`);
+  const why =
+    wanted === undefined ? "several clusters are running" : `no cluster has ${wanted} as its first port`;
+  throw new Error(`${why}; choose one with --port ${running.join(" or --port ")}`);
 }
 
 type Ask = (...request: readonly string[]) => Promise<string>;
@@ -73,7 +74,7 @@ async function breakAtRandom(ask: Ask, lengthMs: number, seed: number): Promise<
     for (const signal of ["SIGINT", "SIGTERM"] as const) onSignal(signal, () => resolve(true));
     onReaderGone(() => resolve(true));
   });
-  print(`--seed ${seed} draws the same faults again\n`);
+  print(`use --seed ${seed} to repeat these faults\n`);
   while (nowMs() < endAtMs && !(await Promise.race([toldToStop, false]))) {
     const fault = drawFault(random, ports);
     const lastsMs = Math.min(random() * LONGEST_FAULT * nodeTimeoutMs, endAtMs - nowMs());

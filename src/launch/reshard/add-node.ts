@@ -31,7 +31,7 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
     if (line.slots.length > 0) {
       const name = survey.nameOf(node.id);
       throw new OperatorError(
-        `${node.address} serves slots: slotmesh rebalance --weight ${name}=0 moves them away`,
+        `${node.address} owns slots: move them away first with slotmesh rebalance --weight ${name}=0`,
       );
     }
     const master = await masterFor(survey, line, replicaOf);
@@ -41,13 +41,14 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
     return replicate(node, master, survey, dialogue);
   }
   if (line.masterId !== undefined)
-    throw new OperatorError(`${node.address} is a replica of ${survey.nameOf(line.masterId)} already`);
+    throw new OperatorError(`${node.address} is already a replica of ${survey.nameOf(line.masterId)}`);
   const masters = await mastersOf(survey, options, (id) => (id === node.id ? "take" : "give"));
   const moves = new SlotMoves(cluster, survey, masters, dialogue, isNew ? 0 : TOLERANCE);
   const join = isNew ? [`add-node ${node.address} ${cluster.entry.address}`] : [];
   await moves.check((commands) => [...join, ...commands]);
   const question = isNew ? `Add ${node.address} and give it ${moves.size}?` : `Give it ${moves.size}?`;
-  if (!isNew && moves.areNone) return dialogue.say(`${moves.text}\n${node.address} has its share.`);
+  if (!isNew && moves.areNone)
+    return dialogue.say(`${moves.text}\n${node.address} already has its share of the slots.`);
   if (!(await dialogue.agreesTo(moves.text, question))) return;
   if (isNew) {
     await copyFunctions(cluster.entry, node, (why) => dialogue.say(why));
@@ -65,8 +66,8 @@ async function refuseUsed(node: LiveNode): Promise<void> {
   const keyspace = await node.text("INFO", "keyspace");
   const flaw = [
     nodes.length > 1 && `belongs to another cluster of ${nodes.length} nodes`,
-    /^db\d+:/m.test(keyspace) && "holds keys",
-    myself.slots.length > 0 && "has slots already",
+    /^db\d+:/m.test(keyspace) && "contains keys",
+    myself.slots.length > 0 && "already owns slots",
   ].find((text) => text !== false);
   if (flaw !== undefined)
     throw new OperatorError(
@@ -89,9 +90,9 @@ async function masterFor({ nodes, nameOf }: Survey, line: NodeLine, said: string
     return master;
   }
   const { id, masterId } = await findNode(nodes, said);
-  if (id === line.id) throw new OperatorError("a node cannot copy itself");
+  if (id === line.id) throw new OperatorError("a node cannot replicate itself");
   if (masterId !== undefined)
-    throw new OperatorError(`${nameOf(id)} is a replica itself, of ${nameOf(masterId)}`);
+    throw new OperatorError(`${nameOf(id)} is a replica of ${nameOf(masterId)}: --replica-of needs a master`);
   return id;
 }
 
@@ -103,7 +104,7 @@ async function meet(
   dialogue: Dialogue,
 ): Promise<void> {
   dialogue.whenInterrupted = () =>
-    `Interrupted: ${node.address} may have joined the cluster. The same command goes on from there.`;
+    `Interrupted: ${node.address} may have joined the cluster. Run the same command again to resume.`;
   const { entry, isAlone } = cluster;
   if (isAlone) await entry.ask("CLUSTER", "ADDSLOTSRANGE", 0, SLOT_COUNT - 1);
   if (nodes.length === 1) {
@@ -128,8 +129,9 @@ async function replicate(
   dialogue: Dialogue,
 ): Promise<void> {
   await node.ask("CLUSTER", "REPLICATE", master);
-  dialogue.whenInterrupted = () => `${node.address} goes on copying ${nameOf(master)} by itself.`;
+  dialogue.whenInterrupted = () =>
+    `Interrupted: ${node.address} continues to sync with ${nameOf(master)} in the background.`;
   while (!(await node.text("INFO", "replication")).includes("master_link_status:up"))
     await pause(LOOK_EVERY_MS);
-  dialogue.say(`${node.address} is a replica of ${nameOf(master)} and has all it has.`);
+  dialogue.say(`${node.address} is a replica of ${nameOf(master)} and has finished its full sync.`);
 }

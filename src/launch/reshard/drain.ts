@@ -32,9 +32,9 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   const plan = [
     moves.areNone ? "" : moves.text,
     ...Array.from(places, ([replica, master]) => `${nameOf(replica)} becomes a replica of ${nameOf(master)}`),
-    `${name} is forgotten by all others`,
+    `${name} is removed from the cluster`,
   ];
-  const question = moves.areNone ? `Take ${name} out?` : `Move ${moves.size} and take ${name} out?`;
+  const question = moves.areNone ? `Remove ${name}?` : `Move ${moves.size} and remove ${name}?`;
   if (!(await dialogue.agreesTo(plan.filter(Boolean).join("\n"), question))) return;
 
   const givers = moves.areNone ? [] : [line, ...replicas].map(({ id }) => cluster.node(id));
@@ -47,7 +47,7 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   } finally {
     await release();
   }
-  dialogue.say(`${name} has no slots, and no other node knows it any more: it can be stopped.`);
+  dialogue.say(`${name} has no slots and was removed from the cluster: it can be stopped.`);
 }
 
 /**
@@ -101,7 +101,7 @@ function refuseAbsent(others: readonly NodeLine[], { nameOf }: Survey, name: str
   const absent = others.find((each) => !isAlive(each));
   if (absent === undefined) return;
   throw new OperatorError(
-    `${nameOf(absent.id)} is down and would still know ${name} when it comes back: start it, or drain it first`,
+    `${nameOf(absent.id)} is down and would add ${name} back when it restarts: start it, or drain it first`,
   );
 }
 

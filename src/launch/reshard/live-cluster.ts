@@ -204,7 +204,7 @@ export class LiveCluster {
     );
     const [first, ...others] = views.filter((view) => view !== undefined);
     const isAgreed = others.every((view) => storyOf(view) === storyOf(first!));
-    if (first === undefined) return "no node answers";
+    if (first === undefined) return "no node responds";
     if (isAgreed && [first, ...others].every(isSo)) return first;
     return `the nodes do not agree about the cluster: see redis-cli --cluster check ${this.entry.address}`;
   }
@@ -260,7 +260,7 @@ export function namesOf(nodes: readonly NodeLine[]): (id: string) => string {
 export function parseAddress(text: string, host: string): { host: string; port: number } {
   const [, name, port] = /^(?:\[?([^\]]*)\]?:)?(\d{1,5})$/.exec(text) ?? [];
   if (port === undefined || Number(port) === 0 || Number(port) > 65_535)
-    throw new OperatorError(`${text} is no address: say host:port, or the port alone`);
+    throw new OperatorError(`${text} is not a valid address: use host:port, or only the port`);
   return { host: name ?? host, port: Number(port) };
 }
 
@@ -276,7 +276,8 @@ export async function findNode(nodes: readonly NodeLine[], text: string): Promis
     : await nodesAt(nodes, text);
   const [node] = found;
   if (node === undefined) throw new OperatorError(`there is no node ${text} in this cluster`);
-  if (found.length > 1) throw new OperatorError(`${text} could be several nodes: say host:port, or the id`);
+  if (found.length > 1)
+    throw new OperatorError(`${text} matches several nodes: use host:port or the node ID`);
   return node;
 }
 

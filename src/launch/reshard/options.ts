@@ -35,7 +35,10 @@ export function readOptions(operation: Operation, args: readonly string[]): Opti
   const [node = "", ...more] = flags.words;
   const wantsNode = operation !== "rebalance";
   if (wantsNode !== (node !== "") || more.length > 0)
-    throw misused(operation, wantsNode ? "say one node" : `what is ${toUnicode(flags.words[0]!)}?`);
+    throw misused(
+      operation,
+      wantsNode ? "expected exactly one node" : `unexpected argument ${toUnicode(flags.words[0]!)}`,
+    );
   const replicaOf = flags.value("replica-of");
   return {
     entry: readEntry(flags),
@@ -64,6 +67,7 @@ export function readEntry(flags: Flags): LinkTarget {
 
 function readWeight(text: string): [node: string, weight: number] {
   const [, node, weight] = /^(.+)=(\d+(?:\.\d+)?)$/.exec(toUnicode(text)) ?? [];
-  if (node === undefined) throw new OperatorError(`--weight wants node=number, not ${toUnicode(text)}`);
+  if (node === undefined)
+    throw new OperatorError(`--weight must have the form node=number, not ${toUnicode(text)}`);
   return [node, Number(weight)];
 }

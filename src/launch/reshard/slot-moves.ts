@@ -77,8 +77,8 @@ export class SlotMoves {
     );
     const lines = around(commands).map((command) => `\n  redis-cli --cluster ${command}`);
     return new OperatorError(
-      `${node.address} does not know CLUSTER MIGRATESLOTS, as a redis-server does not. Nothing was changed. ` +
-        `redis-cli moves slots there, key by key:${lines.join("")}`,
+      `${node.address} does not support CLUSTER MIGRATESLOTS; it may be a redis-server. Nothing was changed. ` +
+        `Use redis-cli to move the slots key by key:${lines.join("")}`,
     );
   }
 
@@ -141,9 +141,10 @@ export class SlotMoves {
 
   #failed(piece: SlotMove, job: Job | undefined): OperatorError {
     const { nameOf } = this.survey;
-    const why = job === undefined ? "it knows nothing of them any more" : `${job.state}: ${job.message}`;
+    const why =
+      job === undefined ? "the source no longer lists the migration" : `${job.state}: ${job.message}`;
     return new OperatorError(
-      `slots ${rangesText(rangesOf(piece.slots))} did not go from ${nameOf(piece.source)} to ${nameOf(piece.target)}: ${why}`,
+      `the migration of slots ${rangesText(rangesOf(piece.slots))} from ${nameOf(piece.source)} to ${nameOf(piece.target)} did not complete: ${why}`,
     );
   }
 
@@ -158,15 +159,14 @@ export class SlotMoves {
 
   #leftBehind(): string {
     const { keys, nameOf } = this.survey;
-    const goesOn =
-      this.#piece && `On their way, and arriving by themselves: ${moveText(this.#piece, keys, nameOf)}`;
+    const goesOn = this.#piece && `Still migrating in the background: ${moveText(this.#piece, keys, nameOf)}`;
     return ["Interrupted.", goesOn, this.#done()].filter(Boolean).join("\n");
   }
 
   #done(): string {
     return (
       `Moved so far: ${countOf(this.#movedSlots, this.#slots, "slot")}, with ${count(this.#movedKeys, "key")}. ` +
-      "The same command goes on from there."
+      "Run the same command again to resume."
     );
   }
 

@@ -75,13 +75,14 @@ async function untilNothingMoves(cluster: LiveCluster, dialogue: Dialogue): Prom
         const [open] = (await node.look()).myself.openSlots;
         if (open !== undefined)
           throw new OperatorError(
-            `slot ${open} of ${nameOf(id)} is half moved: see redis-cli --cluster fix ${node.address}`,
+            `slot ${open} of ${nameOf(id)} has an unfinished key-by-key migration: see redis-cli --cluster fix ${node.address}`,
           );
         const jobs = (await exportsOf(node)) ?? [];
         return jobs
           .filter(({ state }) => state === "active")
           .map(
-            ({ slots, target }) => `slots ${slots} are on their way from ${nameOf(id)} to ${nameOf(target)}`,
+            ({ slots, target }) =>
+              `waiting for the migration of slots ${slots} from ${nameOf(id)} to ${nameOf(target)}`,
           );
       }),
     );

@@ -23,7 +23,7 @@ const RUNS_SHOWN = 6;
 /** Formats slot ranges as `4096-5460 7000`. A long list is truncated. */
 export function rangesText(ranges: readonly SlotRange[]): string {
   const shown = ranges.slice(0, RUNS_SHOWN).map(rangeText).join(" ");
-  return ranges.length > RUNS_SHOWN ? `${shown} and ${ranges.length - RUNS_SHOWN} runs more` : shown;
+  return ranges.length > RUNS_SHOWN ? `${shown} and ${ranges.length - RUNS_SHOWN} more ranges` : shown;
 }
 
 export function moveText({ source, target, slots }: SlotMove, keys: Float64Array, nameOf: NameOf): string {

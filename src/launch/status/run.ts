@@ -19,7 +19,7 @@ export async function runStatus(args: readonly string[]): Promise<void> {
   try {
     const flags = new Flags("status", args);
     const [address, ...more] = flags.words;
-    if (more.length > 0) throw misused("status", "say one node");
+    if (more.length > 0) throw misused("status", "expected at most one address");
     const entry = readEntry(flags);
     const target =
       address === undefined ? entry : { ...entry, ...parseAddress(toUnicode(address), entry.host) };
