@@ -1,4 +1,5 @@
-// Which shard a key belongs to: Twemproxy's rules, so that one can take over from the other.
+// Maps keys to the shards behind the proxy. Implements Twemproxy's ketama, modula and random distributions
+// exactly, so that either proxy can replace the other without moving keys.
 import { type Hash, type HashName, hashNamed, type Md5 } from "./hashes.ts";
 
 export const DISTRIBUTIONS = ["ketama", "modula", "random"] as const;
@@ -6,14 +7,20 @@ export const DISTRIBUTIONS = ["ketama", "modula", "random"] as const;
 export interface Spread {
   readonly distribution: (typeof DISTRIBUTIONS)[number];
   readonly hash: HashName;
-  /** Two characters: what stands between them in a key is hashed in its place, `{}` as in a cluster. Empty = none. */
+  /**
+   * Two delimiter characters, such as `{}`. If a key contains them, only the text between them is hashed.
+   * Empty disables hash tags.
+   */
   readonly hashTag: string;
 }
 
 export interface Placed {
-  /** What ketama hashes: a shard that moves keeps its keys as long as it keeps its name. */
+  /**
+   * The name that ketama hashes. A shard keeps its keys across an address change as long as it keeps its
+   * name.
+   */
   readonly name: string;
-  /** 1 or more. */
+  /** Relative share of the keys, 1 or more. */
   readonly weight: number;
 }
 
@@ -22,13 +29,16 @@ interface Point {
   readonly owner: number;
 }
 
-/** Sums of weights are counted in 32 bits. */
+/** Maximum total weight of all shards. The sum must fit in 32 bits. */
 export const MOST_WEIGHT = 4_294_967_295;
 
-/** Points on ketama's circle for a shard of average weight, and how many of them one digest gives. */
+/**
+ * Number of ketama ring points for a shard of average weight, and the number of points that one MD5 digest
+ * yields.
+ */
 const POINTS = 160;
 const POINTS_A_DIGEST = 4;
-/** The circle is cut into so many equal parts, few of which hold more than one point. */
+/** The ring is indexed by this many equal buckets, so that few buckets contain more than one point. */
 const CIRCLE_PARTS = 4096;
 const CIRCLE_BITS = 32;
 const PART_BITS = 12;
@@ -39,18 +49,24 @@ export class Distribution {
   readonly #open: number;
   readonly #close: number;
   readonly #isRandom: boolean;
-  /** Modula: the sum of all weights, which is how far round its circle is; 0 = the circle is ketama's, of all hashes. */
+  /**
+   * For modula, the sum of all weights, which is the size of the ring. 0 for ketama, whose ring spans all
+   * 32-bit hashes.
+   */
   #total = 0;
-  /** Where points lie on the circle, in order. Ketama has many of each shard; modula one, the last place of its share. */
+  /**
+   * The positions of the points on the ring, ascending. Ketama has many points per shard. Modula has one, at
+   * the end of the shard's range.
+   */
   #points = new Uint32Array(0);
-  /** Whose each point is. */
+  /** The shard index of each point. */
   #owners = new Uint32Array(0);
-  /** For each of the equal parts of the circle, the first point that does not lie before it. */
+  /** For each bucket, the index of the first point at or after the bucket's start. */
   readonly #firstPoints = new Uint32Array(CIRCLE_PARTS);
-  /** A place on the circle without so many of its low bits is the part it lies in. */
+  /** Shifting a ring position right by this many bits gives its bucket. */
   #partShift = 0;
 
-  /** @param random from 0 to 1, 1 excluded */
+  /** @param random returns a number from 0 to less than 1 */
   constructor(
     private readonly shards: readonly Placed[],
     private readonly spread: Spread,
@@ -65,7 +81,10 @@ export class Distribution {
     this.include(shards.map(() => true));
   }
 
-  /** Spreads keys over some of the shards alone. @param isIncluded by shard; when none is, all stays as it was */
+  /**
+   * Rebuilds the distribution over a subset of the shards. Does nothing if the subset is empty.
+   * @param isIncluded one flag per shard
+   */
   include(isIncluded: readonly boolean[]): void {
     const indexes = [...this.shards.keys()].filter((index) => isIncluded[index]);
     if (indexes.length === 0) return;
@@ -77,7 +96,7 @@ export class Distribution {
       this.#place(this.spread.distribution === "ketama" ? this.#manyPoints(indexes) : this.#shares(indexes));
   }
 
-  /** The shard of the key that lies in [from, to). */
+  /** Returns the index of the shard for the key in `bytes[from, to)`. */
   shardOf(bytes: Uint8Array, from: number, to: number): number {
     if (this.shards.length === 1) return 0;
     const owners = this.#owners;
@@ -94,7 +113,7 @@ export class Distribution {
     return owners[next === points.length ? 0 : next]!;
   }
 
-  /** Of what stands between the two characters of a tag, if anything does. */
+  /** Hashes the key's hash tag, or the whole key if the tag is missing or empty. */
   #hashOfTag(bytes: Uint8Array, from: number, to: number): number {
     const open = indexWithin(bytes, this.#open, from, to);
     const close = open < 0 ? -1 : indexWithin(bytes, this.#close, open + 1, to);
@@ -129,7 +148,10 @@ export class Distribution {
     return found;
   }
 
-  /** @param found in order */
+  /**
+   * Stores the points and builds the bucket index.
+   * @param found the points, sorted by position
+   */
   #place(found: readonly Point[]): void {
     this.#points = Uint32Array.from(found, ({ at }) => at);
     this.#owners = Uint32Array.from(found, ({ owner }) => owner);
@@ -140,7 +162,10 @@ export class Distribution {
   }
 }
 
-/** How many digests of points a shard gets: Twemproxy counts in 32-bit floats, and rounds each step. */
+/**
+ * Returns the number of MD5 digests that supply a shard's points. Rounds every step to a 32-bit float, as
+ * Twemproxy does.
+ */
 function digestsOf(weight: number, total: number, count: number): number {
   const { fround } = Math;
   const share = fround(fround(weight) / fround(total));

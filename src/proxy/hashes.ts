@@ -1,16 +1,21 @@
-// The hash functions of Twemproxy: a key must land where it puts it. Several of them are no faithful copy of what they are
-// named after, and take bytes from 0x80 on for negative numbers, as C does with `char` on x86; both is kept.
+// Twemproxy's key hash functions, reproduced bit for bit so that every key maps to the same shard. Several of
+// them deviate from the algorithm that they are named after, or treat bytes from 0x80 up as negative, like
+// C's `char` on x86. These quirks are preserved on purpose.
 
-/** Hashes the bytes in [from, to) to 32 bits, unsigned. */
+/** Hashes `bytes[from, to)` to an unsigned 32-bit integer. */
 export type Hash = (bytes: Uint8Array, from: number, to: number) => number;
 
-/** The 16 bytes of an MD5 digest. */
+/** Returns the 16-byte MD5 digest of the input. */
 export type Md5 = (bytes: Uint8Array) => Uint8Array;
 
-// Beginnings are signed, as all that follows is: a number that is now this and now that is computed slowly.
+// The initial values are signed 32-bit integers, like the intermediate results. A variable that mixes signed
+// and unsigned values is optimized poorly.
 const FNV_32 = 0x811c9dc5 | 0;
 const FNV_32_PRIME = 0x01000193;
-/** Of the 64-bit ones only the lower halves reach the lower half of the result. */
+/**
+ * The 64-bit variants need only the low 32 bits of their constants, because the result is truncated to 32
+ * bits.
+ */
 const FNV_64_LOW = 0x84222325 | 0;
 const FNV_64_PRIME_LOW = 0x000001b3;
 
@@ -40,21 +45,24 @@ const oneAtATime: Hash = (bytes, from, to) => {
   return (hash + (hash << 15)) >>> 0;
 };
 
-/** More than 16 bits come out: those that leave the sum at the top stay in the result. */
+/**
+ * CRC-16 without the 16-bit mask: the bits that are shifted out remain in the result's upper half. The low 16
+ * bits are the usual CRC.
+ */
 export const crc16: Hash = (bytes, from, to) => {
   let crc = 0;
   for (let i = from; i < to; i++) crc = (crc << 8) ^ CRC16[((crc >>> 8) ^ bytes[i]!) & 0xff]!;
   return crc >>> 0;
 };
 
-/** CRC-32 as everybody has it. */
+/** Standard CRC-32. */
 export const crc32a: Hash = (bytes, from, to) => {
   let crc = -1;
   for (let i = from; i < to; i++) crc = (crc >>> 8) ^ CRC32[(crc ^ bytes[i]!) & 0xff]!;
   return ~crc >>> 0;
 };
 
-/** 15 bits of the sum. */
+/** Bits 16 to 30 of the standard CRC-32. */
 const crc32: Hash = (bytes, from, to) => (crc32a(bytes, from, to) >>> 16) & 0x7fff;
 
 const fnv1 =
@@ -101,7 +109,7 @@ const hsieh: Hash = (bytes, from, to) => {
       hash ^= hash << 10;
       hash = (hash + (hash >>> 1)) | 0;
       break;
-    default: // no rest
+    default: // no remaining bytes
   }
   hash ^= hash << 3;
   hash = (hash + (hash >>> 5)) | 0;
@@ -132,7 +140,7 @@ const murmur: Hash = (bytes, from, to) => {
 
 const turned = (word: number, bits: number): number => (word << bits) | (word >>> (32 - bits));
 
-/** Up to four bytes as a number, the first the lowest; what is behind `to` counts as 0. */
+/** Reads up to four bytes as a little-endian integer. Bytes at or after `to` count as 0. */
 function partAt(bytes: Uint8Array, at: number, to: number): number {
   let word = 0;
   for (let i = Math.min(at + 4, to) - 1; i >= at; i--) word = (word << 8) | bytes[i]!;

@@ -1,9 +1,10 @@
-// Rows of commands that shards know and we do not: what COMMAND says of one is all that a proxy needs.
+// Builds command table rows from a shard's reply to COMMAND. With them, the proxy can route commands that the
+// shards support and slotmesh itself does not.
 import { type Flag, printedFlags } from "../commands/flags.ts";
 import type { Command, KeyFlag, KeySpec } from "../commands/row.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 
-/** @param reply to COMMAND, of RESP2. Throws an Error when it is none */
+/** Parses the RESP2 reply to COMMAND. Throws an Error if the reply is malformed. */
 export function learnedRows(reply: ReplyValue): readonly Command[] {
   return listOf(reply).map(rowOf);
 }
@@ -25,7 +26,10 @@ function rowOf(value: ReplyValue): Command {
   };
 }
 
-/** What servers before 7.0 say instead of key specs. */
+/**
+ * Converts the first-key, last-key and step fields to key specs. Servers before Redis 7.0 report only these
+ * fields.
+ */
 function rangeKeys(first: number, last: number, step: number): readonly KeySpec[] {
   if (first === 0) return [];
   const range = [last < 0 ? last : last - first, step, 0] as const;
@@ -61,7 +65,7 @@ function listOf(value: ReplyValue | undefined): readonly ReplyValue[] {
 
 const textsOf = (value: ReplyValue | undefined): readonly string[] => listOf(value).map(String);
 
-/** A map as RESP2 has it: names and values by turns. */
+/** Converts a RESP2 map reply (a flat array of alternating names and values) to a Map. */
 function fieldsOf(value: ReplyValue | undefined): ReadonlyMap<string, ReplyValue> {
   const flat = listOf(value);
   return new Map(flat.flatMap((name, i) => (i % 2 === 0 ? [[String(name), flat[i + 1]!] as const] : [])));

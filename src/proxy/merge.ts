@@ -1,4 +1,5 @@
-// One reply from those of several shards, as bytes. An error of any of them is the reply.
+// Merges the RESP replies of several shards into one reply for the proxy's client. If any shard replies with
+// an error, that error is the result.
 import { ReplyScanner } from "../resp/reply-scanner.ts";
 import { readReply } from "../resp/reply-reader.ts";
 import { copyBytes } from "../resp/copies.ts";
@@ -6,18 +7,18 @@ import { returnRoom, takeRoom } from "./rooms.ts";
 import type { Parts } from "./split.ts";
 
 export type Merge =
-  /** Numbers are added up. */
+  /** Add up the integer replies. */
   | "sum"
-  /** All say the same. */
+  /** The replies are all the same: use the first. */
   | "any"
-  /** Arrays of 0 and 1: 1 stays where all have it. */
+  /** Combine arrays of 0 and 1 with a logical AND per element. */
   | "every"
-  /** Arrays, one behind the other. */
+  /** Concatenate the arrays. */
   | "joined"
-  /** An array with an element for each key, in the order of the keys. */
+  /** Build one array with an element per key, in the order of the request's keys. */
   | "in order";
 
-/** Where a part lies among the bytes. */
+/** The position of one shard's reply in the buffer. */
 interface Part {
   readonly from: number;
   readonly to: number;
@@ -35,17 +36,20 @@ const decoder = new TextDecoder();
 const scanner = new ReplyScanner();
 
 export class Merger {
-  /** Replies one behind the other, and at last what is made of them. */
+  /** Contains the shards' replies in order of arrival, followed by the merged reply. */
   readonly #room = takeRoom();
   readonly #parts: Part[] = [];
-  /** Parts that have come. */
+  /** Number of replies received so far. */
   count = 0;
 
   get bytes(): Uint8Array {
     return this.#room.bytes;
   }
 
-  /** @param part its number */
+  /**
+   * Copies one shard's reply into the buffer.
+   * @param part the index of the sub-request that it answers
+   */
   add(reply: Uint8Array, from: number, to: number, part: number): void {
     const room = this.#room;
     room.reserve(to - from);
@@ -56,9 +60,9 @@ export class Merger {
   }
 
   /**
-   * Throws an Error when a shard did not answer as the command has it.
-   * @param keys `in order`: which part each key is in
-   * @returns where the reply lies in `bytes`, until `release`
+   * Merges the replies. Throws an Error if a reply has the wrong type or length for the command.
+   * @param keys for the "in order" merge: the part that each key belongs to
+   * @returns the range of the merged reply in `bytes`, valid until `release`
    */
   merge(merge: Merge, keys: Parts): readonly [from: number, to: number] {
     for (const { from, to } of this.#parts)
@@ -79,7 +83,7 @@ export class Merger {
     }
   }
 
-  /** Its memory may be used by others. */
+  /** Returns the buffer to the pool. The merger must not be used afterwards. */
   release(): void {
     returnRoom(this.#room);
   }
@@ -108,7 +112,7 @@ export class Merger {
 
   #order({ ofKey, keyCounts }: Parts): readonly [from: number, to: number] {
     const room = this.#room;
-    // Of each part, where its next element begins.
+    // The offset of the next unread element in each part.
     const next = this.#parts.map(({ from }, part) => {
       if (room.bytes[from] !== ARRAY || countAt(room.bytes, from) !== keyCounts[part])
         throw new Error("a shard's reply has not one element for each key");
@@ -120,7 +124,7 @@ export class Merger {
       const from = next[part]!;
       let to = from;
       do to = scanner.next(room.bytes, to);
-      while (ofKey[++key] === part); // those that lie together are copied together
+      while (ofKey[++key] === part); // copy consecutive elements of the same part at once
       next[part] = to;
       this.#copy(from, to);
     }
@@ -143,7 +147,7 @@ export class Merger {
   }
 }
 
-/** How many elements the array has that begins here. */
+/** Returns the element count of the RESP array that starts at `from`. */
 function countAt(bytes: Uint8Array, from: number): number {
   let count = 0;
   for (let at = from + 1; bytes[at] !== CR; at++) count = count * 10 + bytes[at]! - ZERO;

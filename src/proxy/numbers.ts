@@ -1,13 +1,13 @@
-// Statistics by name, as every process of a proxy has them, and their sums.
+// The nested statistics that each proxy worker process keeps, and their aggregation across processes.
 
 export interface Numbers {
   readonly [name: string]: number | Numbers;
 }
 
-/** Moments, of which the latest counts. */
+/** Returns true if a statistic is a timestamp. Timestamps are aggregated by taking the latest. */
 const isMoment = (name: string): boolean => name.endsWith("_at");
 
-/** What several processes tell, as if it were one. */
+/** Aggregates the statistics of several processes: sums the counters and keeps the latest timestamps. */
 export function addedUp(all: readonly Numbers[]): Numbers {
   const sums: Record<string, number | Numbers> = {};
   for (const numbers of all) {

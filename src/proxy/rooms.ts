@@ -1,5 +1,5 @@
-// Memory that requests and replies are put together in, used again and again: fresh memory costs more than what is done
-// with it.
+// A pool of buffers in which the proxy assembles requests and replies. Allocating a new buffer would cost
+// more than filling it.
 import { GrowingBytes } from "../resp/growing-bytes.ts";
 
 const rooms: GrowingBytes[] = [];
@@ -10,7 +10,10 @@ export function takeRoom(): GrowingBytes {
   return rooms.pop() ?? new GrowingBytes(ROOM_BYTES);
 }
 
-/** One that has grown is given up: its like is seldom needed. */
+/**
+ * Returns a buffer to the pool. A buffer that has grown is discarded, because large buffers are rarely
+ * needed.
+ */
 export function returnRoom(room: GrowingBytes): void {
   room.end = 0;
   if (room.bytes.length === ROOM_BYTES && rooms.length < MOST_ROOMS) rooms.push(room);

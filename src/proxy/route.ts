@@ -1,16 +1,16 @@
-// What becomes of a request between several shards: it follows from the command's row, its key specs and its tips, which
-// Redis has for this purpose.
+// Decides how the proxy routes a command to its shards. The route is derived from the command's key specs and
+// from its `request_policy` and `response_policy` tips, which Redis defines for this purpose.
 import type { Command } from "../commands/row.ts";
 import type { Merge } from "./merge.ts";
 
 export type Route =
-  /** All its keys must be of one shard. */
+  /** Forward the request unchanged. All its keys must belong to one shard. */
   | { readonly type: "whole" }
-  /** Each shard gets the part that concerns its keys. */
+  /** Split the request by key, and merge the replies. */
   | { readonly type: "split"; readonly merge: Merge }
-  /** Every shard gets it. */
+  /** Send the request to every shard, and merge the replies. */
   | { readonly type: "everywhere"; readonly merge: Merge }
-  /** It concerns one server, and behind a proxy nobody knows which. */
+  /** Reject the request: it addresses one particular server, and the proxy cannot know which. */
   | { readonly type: "refused" };
 
 const POLICIES: Readonly<Record<string, Merge>> = {
@@ -27,10 +27,12 @@ export function routeOf({ tips = [], keys = [], flags }: Command): Route {
   if (keys.length > 0) {
     if (request !== "multi_shard") return { type: "whole" };
     if (response === undefined) return { type: "split", merge: "in order" };
-    // Others, as MSETNX, happen whole or not at all: that only one server can see to.
+    // A command with an unsupported response policy, such as MSETNX, must be atomic, which only a single
+    // server can guarantee.
     return merge === undefined ? { type: "whole" } : { type: "split", merge };
   }
-  // `all_nodes`: replicas get what is changed from their masters, and of scripts they are asked for none.
+  // `all_nodes` is treated like `all_shards`: replicas receive changes from their masters, and the proxy runs
+  // no scripts on replicas.
   if ((request !== "all_shards" && request !== "all_nodes") || flags.includes("admin"))
     return { type: "refused" };
   if (merge !== undefined) return { type: "everywhere", merge };

@@ -1,18 +1,20 @@
-// SCAN through several independent servers. Its cursor is all that is known of an iteration: the next step may come to another
-// process of the proxy, and after shards have come and gone. So it names the shard it has reached, not its number among them:
+// Implements the proxy's SCAN cursor across several independent servers. The cursor is the only state of an
+// iteration, because the next call may reach another proxy process, and shards may be added or removed in
+// between. It therefore identifies the current shard by hashes, not by index:
 //
-//   cursor = the shard's own cursor * 2^30 + mark, below 2^64; 0 begins and ends
+//   cursor = the shard's own cursor * 2^30 + mark, below 2^64; 0 starts and ends an iteration
 //   mark   = hash of the shard's name, 12 bits | hash of its address, 18 bits
 //
-// Shards are walked in an order that follows from their names alone. Those that are there all the time keep it, and none of them is
-// passed over. Another server under the same name, after a failover, has its keys in other buckets, where the cursor of the first
-// says nothing: it is walked from its beginning, and some keys are shown twice, as SCAN may.
+// Shards are scanned in an order that depends only on their names, so a shard that is present throughout is
+// never skipped. After a failover, the same name refers to another server, for which the old server's cursor
+// is meaningless. That shard is scanned again from the start, and some keys are returned twice, which SCAN
+// allows.
 import { hashNamed } from "./hashes.ts";
 
 export interface Stop {
-  /** Of the shard, in the list given. */
+  /** The shard's index in the list passed to `ShardOrder`. */
   readonly index: number;
-  /** Where to go on there; 0 = at its beginning. */
+  /** The shard's own SCAN cursor. 0 is the start. */
   readonly own: bigint;
 }
 
@@ -44,7 +46,7 @@ export class ShardOrder {
   readonly #places: readonly Place[];
 
   constructor(shards: readonly Walked[]) {
-    const taken = new Set([0]); // would be the end
+    const taken = new Set([0]); // cursor 0 would end the iteration
     this.#places = shards
       .map(({ name, address }, index) => {
         const nameHash = hashOf(name, NAME_BITS);
@@ -56,17 +58,21 @@ export class ShardOrder {
       .toSorted((a, b) => a.nameHash - b.nameHash || (a.name < b.name ? -1 : 1));
   }
 
-  /** Where an iteration goes on; undefined = it has been everywhere. */
+  /** Decodes a client's cursor. Returns undefined if all shards have been scanned. */
   stopAt(cursor: bigint): Stop | undefined {
     const mark = Number(BigInt.asUintN(Number(MARK_BITS), cursor));
     const exact = this.#places.find((place) => place.mark === mark);
     if (exact !== undefined) return { index: exact.index, own: cursor >> MARK_BITS };
-    // Names that share a hash are all walked again: it is not known which of them it was.
+    // The shard was replaced or removed. Rescan all shards with the same name hash, because the cursor could
+    // refer to any of them.
     const next = this.#places.find(({ nameHash }) => nameHash >= mark >>> ADDRESS_BITS);
     return next === undefined ? undefined : { index: next.index, own: 0n };
   }
 
-  /** @param own the cursor that the shard has told. @returns the client's; it may be too large */
+  /**
+   * Returns the next cursor for the client. The caller must check that it fits in 64 bits.
+   * @param shardCursor the cursor that the shard returned
+   */
   cursorAfter({ index }: Stop, own: bigint): bigint {
     const at = this.#places.findIndex((place) => place.index === index);
     if (own !== 0n) return (own << MARK_BITS) | BigInt(this.#places[at]!.mark);

@@ -1,13 +1,18 @@
-// SCAN through the masters of a cluster, between which slots move meanwhile. Its cursor is all that is known of an iteration:
+// Implements the proxy's SCAN cursor across the masters of a cluster, while slots may be migrating. The
+// cursor is the only state of an iteration:
 //
-//   cursor = a master's own cursor * 2^32 + begun * 2^15 + part * 2^14 + slot, below 2^64; 0 begins and ends
-//   begun  = when the iteration began, in seconds, 17 bits of them: it may take a day and a half
+//   cursor = the master's own cursor * 2^32 + start * 2^15 + phase * 2^14 + slot, below 2^64
+//   start  = start time of the iteration in seconds, modulo 2^17, so it can last about 36 hours
 //
-// Part 0 walks master after master with their own SCAN. What can be promised of it concerns slots that have stayed where they
-// were since the beginning: a master is known by the first of those it has, and masters are walked in the order of these. That
-// first slot may leave, and then the master stands further behind in the order, where it is walked anew; never does it come to
-// stand before the place that was reached, so none is passed over.
-// Part 1 lists the keys of all slots that have moved since the beginning, one slot after the other, wherever they are by then.
+// Cursor 0 starts and ends an iteration.
+//
+// Phase 0 runs SCAN on one master after another, and covers the slots that have not moved since the start. A
+// master is identified by its lowest unmoved slot, and masters are scanned in the order of those slots. If
+// that slot moves away, the master comes later in the order and is scanned again from the start. A master
+// never moves to an earlier position, so none is skipped.
+//
+// Phase 1 lists the keys of each slot that has moved since the start, one slot at a time, at its current
+// owner.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 
 const SLOT_BITS = 14n;
@@ -15,30 +20,36 @@ const BEGUN_BITS = 17n;
 const OWN_SHIFT = 32n;
 
 export interface SlotStop {
-  /** Unix seconds. */
+  /** Start time of the iteration, as Unix time in seconds. */
   readonly begun: number;
-  /** Part 1: slots that have moved are listed, from `slot` on. */
+  /** True in phase 1, which lists the moved slots from `slot` on. */
   readonly isListing: boolean;
   readonly slot: number;
-  /** Where to go on at the master of the slot; 0 = at its beginning. */
+  /** The SCAN cursor of the master that owns `slot`. 0 is the start. */
   readonly own: bigint;
 }
 
-/** What is known of slots: whose they are, and since when. */
+/** The current owner of each slot, and the time at which the slot last moved. */
 export interface SlotHistory<Master> {
-  /** Undefined = nobody serves the slot. */
+  /** Returns undefined if no master serves the slot. */
   masterOf(slot: number): Master | undefined;
-  /** Unix milliseconds. */
+  /** Unix time in milliseconds, indexed by slot. */
   readonly movedAtMs: Float64Array;
 }
 
 const secondsOf = (ms: number): number => Math.floor(ms / 1000);
 
-/** What moved in the second in which it began may have moved after the beginning. */
+/**
+ * Returns true if the slot may have moved since the iteration started. A move within the starting second
+ * counts.
+ */
 export const hasMoved = ({ movedAtMs }: SlotHistory<unknown>, slot: number, begun: number): boolean =>
   secondsOf(movedAtMs[slot]!) >= begun;
 
-/** The first slot of the next master to be walked, behind `after`; undefined = all have been. */
+/**
+ * Returns the lowest unmoved slot of the next master after the slot `after`, or undefined if all masters have
+ * been scanned.
+ */
 function nextSlot(history: SlotHistory<unknown>, begun: number, after: number): number | undefined {
   const passed = new Set<unknown>([undefined]);
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
@@ -55,7 +66,7 @@ function stopBehind(history: SlotHistory<unknown>, begun: number, after: number)
   return { begun, isListing: slot === undefined, slot: slot ?? 0, own: 0n };
 }
 
-/** Where an iteration goes on. */
+/** Decodes a client's cursor into the position at which the iteration continues. */
 export function slotStopAt(cursor: bigint, history: SlotHistory<unknown>, nowMs: number): SlotStop {
   const now = secondsOf(nowMs);
   if (cursor === 0n) return stopBehind(history, now, -1);
@@ -67,7 +78,10 @@ export function slotStopAt(cursor: bigint, history: SlotHistory<unknown>, nowMs:
   return { begun, isListing, slot, own: cursor >> OWN_SHIFT };
 }
 
-/** @param own the cursor that the master has told. @returns the client's; it may be too large */
+/**
+ * Returns the next cursor for the client. The caller must check that it fits in 64 bits.
+ * @param masterCursor the cursor that the master returned
+ */
 export function cursorAfter(stop: SlotStop, own: bigint, history: SlotHistory<unknown>): bigint {
   return cursorOf(own === 0n ? stopBehind(history, stop.begun, stop.slot) : { ...stop, own });
 }
@@ -77,10 +91,10 @@ export function cursorOf({ begun, isListing, slot, own }: SlotStop): bigint {
   return (own << OWN_SHIFT) | (time << (SLOT_BITS + 1n)) | (BigInt(isListing) << SLOT_BITS) | BigInt(slot);
 }
 
-/** What a node says of its own slots in its reply to CLUSTER NODES. */
+/** A node's own slots, from the `myself` line of its CLUSTER NODES reply. */
 export interface OwnSlots {
   readonly served: ReadonlySet<number>;
-  /** `host:port` of the node that keys of the slot are just being moved to. */
+  /** The `host:port` of the target node for each slot in the MIGRATING state. */
   readonly leaving: ReadonlyMap<number, string>;
 }
 

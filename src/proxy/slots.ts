@@ -1,4 +1,4 @@
-// The slots of a cluster as one of its nodes tells them.
+// Computes a key's cluster hash slot, and parses the reply to CLUSTER SLOTS.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import { crc16 } from "./hashes.ts";
@@ -6,7 +6,10 @@ import { crc16 } from "./hashes.ts";
 const OPEN = "{".charCodeAt(0);
 const CLOSE = "}".charCodeAt(0);
 
-/** The slot of the key in [from, to): of what stands between its first braces, if anything does. */
+/**
+ * Returns the slot of the key in `bytes[from, to)`. If the key has a non-empty hash tag, only the tag is
+ * hashed.
+ */
 export function slotOf(bytes: Uint8Array, from: number, to: number): number {
   let open = from;
   while (open < to && bytes[open] !== OPEN) open++;
@@ -16,7 +19,7 @@ export function slotOf(bytes: Uint8Array, from: number, to: number): number {
   return hash & (SLOT_COUNT - 1);
 }
 
-/** Slots from the first to the last, and the addresses of those that serve them: the master, then its replicas. */
+/** An inclusive slot range and the addresses of the nodes that serve it: the master, then its replicas. */
 export interface SlotOwners {
   readonly first: number;
   readonly last: number;
@@ -24,8 +27,9 @@ export interface SlotOwners {
 }
 
 /**
- * @param reply to CLUSTER SLOTS: ranges, each `[first, last, [host, port, id, …], …]`. Throws an Error when it is none
- * @param asked host of the node that was asked: one that does not know its own address leaves it out
+ * Parses the reply to CLUSTER SLOTS, a list of `[first, last, [host, port, id, …], …]`. Throws an Error if it
+ * is malformed.
+ * @param queriedHost the host of the queried node, which omits its own address if it does not know it
  */
 export function readSlots(reply: ReplyValue, asked: string): readonly SlotOwners[] {
   return listOf(reply).map((range) => {

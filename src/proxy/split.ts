@@ -1,5 +1,5 @@
-// The parts of a request whose keys are at several places: each has the command's name, and the keys of one place with what
-// belongs to them.
+// Splits a multi-key request, such as MGET or MSET, into parts: one sub-request per destination shard or
+// slot. Each part contains the command name and that destination's keys with their arguments.
 import { copyBytes } from "../resp/copies.ts";
 import { head, headLength } from "../resp/encode.ts";
 import type { GrowingBytes } from "../resp/growing-bytes.ts";
@@ -10,27 +10,33 @@ const LF = 10;
 const ARRAY = "*".charCodeAt(0);
 const BULK = "$".charCodeAt(0);
 
-/** Where the words of a request lie: address and length of each, from `argv` on. */
+/**
+ * The arguments of a parsed request. From index `argv` on, `u32` contains an (offset into `bytes`, length)
+ * pair per argument.
+ */
 export interface Words {
   readonly bytes: Uint8Array;
   readonly u32: Uint32Array;
   readonly argv: number;
 }
 
-/** Where keys stand: the first word that is one, and how many words belong to each, itself included. */
+/**
+ * The positions of a request's keys: the index of the first key, and the number of arguments per key,
+ * including the key itself.
+ */
 export interface KeyRun {
   readonly first: number;
   readonly step: number;
 }
 
 export interface Parts {
-  /** Of each key, the part it is in. */
+  /** The part index of each key. */
   readonly ofKey: readonly number[];
-  /** Of each part, how many keys it has. */
+  /** The number of keys in each part. */
   readonly keyCounts: readonly number[];
 }
 
-/** @returns each part as a request, in a room that the caller is to return */
+/** Encodes each part as a RESP request in a pooled buffer. The caller must release the buffers. */
 export function writeParts(
   words: Words,
   { first, step }: KeyRun,
