@@ -59,7 +59,7 @@ function keySpecOf(value: ReplyValue): KeySpec {
 }
 
 function listOf(value: ReplyValue | undefined): readonly ReplyValue[] {
-  if (!Array.isArray(value)) throw new Error("the reply to COMMAND has another form");
+  if (!Array.isArray(value)) throw new Error("the reply to COMMAND has an unexpected format");
   return value as readonly ReplyValue[];
 }
 

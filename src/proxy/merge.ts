@@ -89,14 +89,14 @@ export class Merger {
   }
 
   #number({ from, to }: Part): number {
-    if (this.bytes[from] !== NUMBER) throw new Error("a shard's reply is no number");
+    if (this.bytes[from] !== NUMBER) throw new Error("a shard's reply is not an integer");
     return Number(decoder.decode(this.bytes.subarray(from + 1, to)));
   }
 
   #every(): readonly [from: number, to: number] {
     const lists = this.#parts.map(({ from, to }) => readReply(this.bytes.subarray(from, to)));
     const [first = null, ...others] = lists;
-    if (!Array.isArray(first)) throw new Error("a shard's reply is no array");
+    if (!Array.isArray(first)) throw new Error("a shard's reply is not an array");
     const all = first.map((value, i) =>
       others.every((other) => Array.isArray(other) && other[i] === value) ? value : 0,
     );
@@ -115,7 +115,7 @@ export class Merger {
     // The offset of the next unread element in each part.
     const next = this.#parts.map(({ from }, part) => {
       if (room.bytes[from] !== ARRAY || countAt(room.bytes, from) !== keyCounts[part])
-        throw new Error("a shard's reply has not one element for each key");
+        throw new Error("a shard's reply does not have exactly one element per key");
       return room.bytes.indexOf(LF, from) + 1;
     });
     const [start] = this.#append(`*${ofKey.length}\r\n`);

@@ -47,11 +47,13 @@ export function readSlots(reply: ReplyValue, asked: string): readonly SlotOwners
 
 function listOf(value: ReplyValue | undefined): readonly ReplyValue[] {
   if (!Array.isArray(value))
-    throw new Error(`no slots: ${value instanceof Error ? value.message : String(value)}`);
+    throw new Error(
+      `invalid reply to CLUSTER SLOTS: ${value instanceof Error ? value.message : String(value)}`,
+    );
   return value as readonly ReplyValue[];
 }
 
 function slotNumber(value: ReplyValue | undefined): number {
   if (typeof value === "number" && value >= 0 && value < SLOT_COUNT) return value;
-  throw new Error("no slots: a number is out of range");
+  throw new Error("invalid reply to CLUSTER SLOTS: a slot number is out of range");
 }
