@@ -1,5 +1,6 @@
-// The elements of a long collection, read from their RDB form and written as requests that add them to a key, some at a
-// time: HSET, SADD, ZADD or RPUSH. So a value of any length takes many short steps, here and for all who read the log.
+// Converts the RDB encoding of a large collection into commands that add its elements in batches: HSET, SADD,
+// ZADD or RPUSH. A value of any size is then applied in short steps, both on this node and by the readers of
+// the mutation log (replicas and the AOF).
 import {
   REFUSED_OUT_OF_MEMORY,
   STATE_RECORD_LENGTH,
@@ -33,16 +34,16 @@ import {
   textPtr,
 } from "./read";
 
-/** A request takes on no further element beyond so many bytes. */
+/** No further element is added to a command once it has reached this many bytes. */
 const ENOUGH: u32 = 65536;
 const DIGITS: usize = memory.data(24);
 
-/** Arguments of the request at hand. */
+/** Number of arguments of the command being built. */
 let count: u32 = 0;
 
 /**
- * Reads how many elements a collection has, which stands before them: into STATE_RESULT_NUMBER.
- * @returns how many bytes that takes
+ * Decodes the element count at the start of a collection into STATE_RESULT_NUMBER.
+ * @returns the number of bytes consumed
  */
 export function rdbCount(ptr: usize, length: u32): u32 {
   Input.begin(ptr, length);
@@ -51,16 +52,18 @@ export function rdbCount(ptr: usize, length: u32): u32 {
 }
 
 /**
- * Writes the request that adds the first of these elements to a key: STATE_RESULT_PTR and _LENGTH.
- * @param type of the collection: a hash, a set, a sorted set or a list, in the form that snapshots have
- * @param most elements at most
- * @returns how many were read, which took STATE_RESULT_NUMBER bytes; 0 = the first is not whole, so many more are
- * needed at least; or RDB_PAYLOAD_DAMAGED or REFUSED_OUT_OF_MEMORY
+ * Builds one command that adds the first elements in the given RDB bytes to a key. The command, in RESP, is
+ * returned in STATE_RESULT_PTR and STATE_RESULT_LENGTH.
+ * @param type RDB_TYPE_HASH, RDB_TYPE_SET, RDB_TYPE_ZSET_2 or RDB_TYPE_LIST_QUICKLIST_2
+ * @param limit the maximum number of elements (for a list: nodes) to read
+ * @returns the number of elements read, with the bytes consumed in STATE_RESULT_NUMBER; 0 if the first
+ * element is incomplete, with the minimum number of missing bytes in STATE_RESULT_NUMBER; or
+ * RDB_PAYLOAD_DAMAGED or REFUSED_OUT_OF_MEMORY
  */
 export function rdbAdditions(type: u32, key: usize, keyLength: u32, ptr: usize, length: u32, most: u32): i32 {
   Record.begin();
   if (!Record.reserve(3 * RECORD_HEAD + keyLength)) return REFUSED_OUT_OF_MEMORY;
-  // Only behind the last argument it is known how many there are: their number gets its place then.
+  // The argument count is known only at the end, so leave space for the array header.
   store<u32>(STATE_RECORD_LENGTH, RECORD_HEAD);
   Record.text(verbOf(type));
   Record.bytes(key, keyLength);
@@ -85,7 +88,7 @@ function verbOf(type: u32): string {
   return type == RDB_TYPE_ZSET_2 ? "ZADD" : "RPUSH";
 }
 
-/** Puts the number of arguments right before them. */
+/** Writes the array header directly before the arguments, and sets the result pointer and length. */
 function publish(): void {
   const end = load<u32>(STATE_RECORD_LENGTH);
   store<u32>(STATE_RECORD_LENGTH, 0);
@@ -98,7 +101,10 @@ function publish(): void {
   store<u32>(STATE_RECORD_LENGTH, end);
 }
 
-/** Reads an element whole and writes it, or leaves nothing of it; false = bytes are missing or wrong. */
+/**
+ * Reads one complete element and appends it to the command. Returns false if the input is incomplete or
+ * corrupt, or if out of memory.
+ */
 function addElement(type: u32): bool {
   if (type == RDB_TYPE_LIST_QUICKLIST_2) return addNode();
   if (!readString(0)) return false;
@@ -123,7 +129,7 @@ function addPair(first: usize, firstLength: u32, second: usize, secondLength: u3
   return add(first, firstLength) && add(second, secondLength);
 }
 
-/** A node of a list: one element, or a listpack of some. */
+/** Appends the elements of one quicklist node, which is a single plain element or a listpack. */
 function addNode(): bool {
   if (!readLength()) return false;
   const form = lengthRead;

@@ -1,43 +1,51 @@
-// A value that is being built out of sight: an entry no key leads to yet, which is put in place in one step in the end.
-// One value is built at a time, `built`. Whoever builds it over several calls calls `takeUp` first and notes afterwards where
-// it stands.
+// Shared state of the value builders, which construct a value from its RDB elements. The value is built in an
+// entry outside the keyspace and is inserted in one step when it is complete.
 //
-// Functions that change it return true when that is done. Otherwise `buildProblem` says why, and the value can still be
-// disposed of, even if it holds half an element.
+// The builders work on one entry at a time, `built`. A caller that builds a value over several engine calls
+// must call `resumeBuild` first, and save `built` afterwards because the entry may have moved.
+//
+// Builder functions return true on success. On failure they set `buildError`. The value can then still be
+// freed, even if it contains a partial element.
 import { REFUSED_OUT_OF_MEMORY } from "../abi";
 import { Entry, createEntry, entrySize, hasRoomFor } from "../table/entry";
 import { free, roundUp, sizeOf } from "../heap/heap";
 import { RDB_PAYLOAD_DAMAGED } from "./format";
 
-/** The entry being built. */
+/** The entry under construction. */
 export let built: usize = 0;
-/** REFUSED_OUT_OF_MEMORY or RDB_PAYLOAD_DAMAGED: what was to be added cannot be. */
+/** The reason for the last failure: REFUSED_OUT_OF_MEMORY or RDB_PAYLOAD_DAMAGED. */
 export let buildProblem: i32 = 0;
 
 export function takeUp(entry: usize): void {
   built = entry;
 }
 
-/** What to return when there is no memory. */
+/** Records an out-of-memory failure and returns false. */
 export function noMemory(): bool {
   buildProblem = REFUSED_OUT_OF_MEMORY;
   return false;
 }
 
-/** What to return when bytes make no sense: a member that is there already, say. */
+/** Records that the input is corrupt (for example, a duplicate member) and returns false. */
 export function nonsense(): bool {
   buildProblem = RDB_PAYLOAD_DAMAGED;
   return false;
 }
 
-/** An entry of the same key with another value, whose bytes are for the caller to write; 0 = no memory. */
+/**
+ * Allocates an entry with the same key, type and expiry, and an uninitialized value. Returns 0 if out of
+ * memory.
+ */
 export function siblingOf(entry: usize, encoding: u32, length: u32, room: u32): usize {
   const expireAtMs = Entry.expires(entry) ? Entry.expireAt(entry) : 0;
   const type = Entry.type(entry);
   return createEntry(Entry.key(entry), Entry.keyLength(entry), type, encoding, length, room, expireAtMs);
 }
 
-/** Gives the value `length` bytes, at least as many as it has, and room for more of its kind. */
+/**
+ * Grows the value to `length` bytes. If it has to be reallocated, adds 50% spare capacity where memory
+ * allows.
+ */
 export function growBuilt(length: u32): bool {
   if (hasRoomFor(built, length)) {
     Entry.setValueLength(built, length);
@@ -53,7 +61,7 @@ export function growBuilt(length: u32): bool {
   return true;
 }
 
-/** Gives back the room the value has not used, if it is worth it. */
+/** Releases the value's spare capacity if a smaller size class would fit it. */
 export function trimBuilt(): void {
   const length = Entry.valueLength(built);
   if (roundUp(entrySize(Entry.keyLength(built), length, Entry.expires(built))) == sizeOf(built)) return;
@@ -63,7 +71,7 @@ export function trimBuilt(): void {
   replaceBuilt(fresh);
 }
 
-/** Gives the value other bytes, a copy of those at `ptr`. */
+/** Replaces the value with a copy of the bytes at `ptr`. */
 export function fillBuilt(encoding: u32, ptr: usize, length: u32): bool {
   const fresh = siblingOf(built, encoding, length, length);
   if (fresh == 0) return noMemory();
@@ -72,7 +80,10 @@ export function fillBuilt(encoding: u32, ptr: usize, length: u32): bool {
   return true;
 }
 
-/** Takes up another entry; of the one before, only the block is given back. */
+/**
+ * Makes `fresh` the entry under construction. Frees the previous entry's block, but nothing that its value
+ * points to.
+ */
 export function replaceBuilt(fresh: usize): void {
   free(built);
   built = fresh;

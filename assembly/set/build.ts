@@ -1,5 +1,6 @@
-// A set in the making, outside of the keyspace: what the commands that store a set gather, and what an intset becomes a
-// hashtable by. It takes the shape Redis would have given it when it becomes a value.
+// Builds a temporary set outside the keyspace, for SUNION, SDIFF and the STORE commands, and for converting
+// an intset to a hashtable. The set is built as a hashtable. `finish` gives it the encoding that Redis would
+// choose.
 import { ENCODING_RECORD, ENCODING_INTSET, STATE_SET_MAX_INTSET, TYPE_SET } from "../abi";
 import { Entry, createEntry } from "../table/entry";
 import { Intset, findInteger, insertInteger, integerIndex, intsetWidth } from "../formats/intset";
@@ -11,14 +12,17 @@ import { parse, parsed } from "../base/integers";
 import { Member, replyMember } from "./member";
 import { TABLE_RECORD, TableRecord } from "../table/record";
 
-/** However high set-max-intset-entries is. */
+/** Hard limit on the size of an intset, regardless of set-max-intset-entries. */
 const MOST_INTEGERS: u32 = 1 << 30;
 const RECORD: usize = memory.data(16);
 
-/** The outcome of an addition besides 1 = added and 0 = was there. */
+/** Result of an addition that ran out of memory. The other results are 1 (added) and 0 (already present). */
 export const NO_MEMORY: i32 = -1;
 
-/** Whether it could be an intset all along, and how wide. Members that go do not change that, as in Redis. */
+/**
+ * True if the set has qualified as an intset after every addition, and the integer width in bytes that it
+ * needs. As in Redis, removals change neither.
+ */
 let isIntegers: bool = true;
 let width: u32 = 2;
 
@@ -31,7 +35,7 @@ export abstract class SetBuild {
   static count(): u32 {
     return TableRecord.count(RECORD);
   }
-  /** Adds the member at hand; false = no memory, and nothing is left of the set. */
+  /** Adds the current member (member.ts). If out of memory, frees the whole set and returns false. */
   static add(): bool {
     const done = addToTable(RECORD);
     if (done == NO_MEMORY) SetBuild.drop();
@@ -41,11 +45,11 @@ export abstract class SetBuild {
     }
     return done != NO_MEMORY;
   }
-  /** Takes the member at hand out, if it is there. */
+  /** Removes the current member if it is present. */
   static remove(): void {
     if (findHashed(RECORD, Member.hash(), Member.ptr(), Member.length()) != 0) free(removeMember(RECORD));
   }
-  /** Writes all members into the reply; false = no memory. */
+  /** Writes all members to the reply. Returns false if out of memory. */
   static reply(): bool {
     for (let place = Walk.first(RECORD); place != 0; place = Walk.next(RECORD, place)) {
       Member.fromItem(Walk.item(place));
@@ -56,25 +60,29 @@ export abstract class SetBuild {
   static drop(): void {
     assert(releaseMembers(RECORD, u32.MAX_VALUE));
   }
-  /** Gives the table away: `record` is that of a value from now on. */
+  /** Transfers ownership of the hashtable to the value whose header is at `record`. */
   static moveTo(record: usize): void {
     memory.copy(record, RECORD, TABLE_RECORD);
   }
   /**
-   * An entry of the members, not in the keyspace yet; 0 = no memory, and nothing is left of the set.
-   * @param expireAtMs 0 = never
+   * Turns the set into an entry that is not yet in the keyspace. If out of memory, frees the set and returns
+   * 0.
+   * @param expireAtMs expiry time, or 0 for none
    */
   static finish(key: usize, keyLength: u32, expireAtMs: f64): usize {
     return isIntegers ? finishIntset(key, keyLength, expireAtMs) : finishTable(key, keyLength, expireAtMs);
   }
 }
 
-/** How many integers an intset may have. */
+/** Returns the maximum number of members of an intset. */
 export function mostIntegers(): u32 {
   return min(load<u32>(STATE_SET_MAX_INTSET), MOST_INTEGERS);
 }
 
-/** Adds the member at hand to a table: 1 = added, 0 = was there, NO_MEMORY = nothing changed. */
+/**
+ * Adds the current member to a hashtable. Returns 1 if added, 0 if already present, or NO_MEMORY (nothing is
+ * changed then).
+ */
 export function addToTable(record: usize): i32 {
   if (findHashed(record, Member.hash(), Member.ptr(), Member.length()) != 0) return 0;
   const item = createItem(Member.ptr(), Member.length(), 0);

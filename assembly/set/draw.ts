@@ -1,7 +1,8 @@
-// Drawing members of a set by chance.
+// Random selection of set members, for SRANDMEMBER and SPOP.
 //
-// What is drawn is told by a *token*: an item's address in a hashtable, index + 1 in an intset. A place of a walk tells
-// the same, so that the rest of a set can be walked past what was drawn.
+// A selected member is identified by a nonzero token: the item's address in a hashtable, or the index plus 1
+// in an intset. `tokenAt` gives the same token during an iteration, so that an iteration can skip the
+// selected members.
 import { below } from "../base/random";
 import { Entry } from "../table/entry";
 import { Intset } from "../formats/intset";
@@ -10,24 +11,27 @@ import { Sample } from "../heap/sample";
 import { Member } from "./member";
 import { SetValue } from "./value";
 
-/** The token of a random member. */
+/** Returns the token of a random member. */
 export function drawToken(set: usize): u32 {
   if (SetValue.isTable(set)) return <u32>drawMember(Entry.value(set));
   return below(Intset.count(Entry.value(set))) + 1;
 }
 
-/** Makes the member of a token the one at hand. */
+/** Makes the member identified by `token` the current member (member.ts). */
 export function memberOfToken(set: usize, token: u32): void {
   if (SetValue.isTable(set)) Member.fromItem(token);
   else Member.fromInteger(Intset.at(Entry.value(set), token - 1));
 }
 
-/** The token of the member at a place of a walk. */
+/** Returns the token of the member at a `SetWalk` position. */
 export function tokenAt(set: usize, place: u64): u32 {
   return SetValue.isTable(set) ? load<u32>(<u32>place) : <u32>place;
 }
 
-/** Begins a sample of different members, fewer than there are; false = no memory. */
+/**
+ * Fills `Sample` with the tokens of `size` distinct random members. `size` must be less than the set's size.
+ * Returns false if out of memory.
+ */
 export function drawSample(set: usize, size: u32): bool {
   if (!Sample.begin(size)) return false;
   while (Sample.count() < size) Sample.add(drawToken(set));

@@ -1,7 +1,8 @@
-// The sets a command of several sets works on: the addresses of their entries, 0 for a key that is not there. They are
-// good until the keyspace changes.
+// The input sets of SINTER, SUNION, SDIFF and their variants: an array of entry addresses, with 0 for a
+// missing key. The addresses are valid until the keyspace changes.
 //
-// All keys are looked up before anything is done, so that one of another type refuses the command whatever the rest is.
+// All keys are looked up first, so a key of the wrong type always fails the command, whatever the other keys
+// contain.
 import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE, TYPE_SET } from "../abi";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
@@ -23,24 +24,24 @@ export abstract class Sets {
   static end(): void {
     free(sets);
   }
-  /** Members of set number `index`. */
+  /** Returns the number of members of input `index`. */
   static size(index: u32): u32 {
     const set = Sets.at(index);
     return set == 0 ? 0 : SetValue.count(set);
   }
-  /** How many are there. */
+  /** Returns the number of input keys that exist. */
   static present(): u32 {
     let present: u32 = 0;
     for (let i: u32 = 0; i < count; i++) present += u32(Sets.at(i) != 0);
     return present;
   }
-  /** Members of all together. */
+  /** Returns the sum of the sizes of all inputs. */
   static total(): u64 {
     let total: u64 = 0;
     for (let i: u32 = 0; i < count; i++) total += Sets.size(i);
     return total;
   }
-  /** The set with the fewest members, an absent one first of all. */
+  /** Returns the input with the fewest members, or 0 if any key is missing. */
   static smallest(): usize {
     let least: u32 = 0;
     for (let i: u32 = 1; i < count; i++) {
@@ -50,7 +51,10 @@ export abstract class Sets {
   }
 }
 
-/** Looks up `number` keys from argument `first` on; returns 0, `Sets.end` to follow, or a REFUSED_ code. */
+/**
+ * Looks up `number` keys, starting at argument `first`. Returns 0 or a REFUSED_ code. After success, the
+ * caller must call `Sets.end`.
+ */
 export function gatherSets(first: u32, number: u32): i32 {
   sets = alloc(number << 2);
   if (sets == 0) return REFUSED_OUT_OF_MEMORY;

@@ -1,7 +1,8 @@
-// The member at hand: one member of a set, given as an argument or met on a walk, with what has been found out about it.
+// The current member: global state that holds the one set member being processed, taken from an argument or
+// from an iteration.
 //
-// Sets hold their members as text or as integers, and members come as either. So the other form, and the hash, are made
-// when they are first asked for and kept while the member goes from set to set.
+// A member can arrive as text or as an integer, and a set can store either form. The other form and the hash
+// code are computed on first use and cached, so looking up a member in many sets converts it only once.
 import { hashOf } from "../base/siphash";
 import { parse, parsed, render } from "../base/integers";
 import { Item } from "../table/item";
@@ -13,7 +14,7 @@ const UNKNOWN: u32 = 0;
 const YES: u32 = 1;
 const NO: u32 = 2;
 
-/** The text; its address is 0 while only the integer is known. */
+/** The member as text. The address is 0 while only the integer form is known. */
 let text: usize = 0;
 let textLength: u32 = 0;
 let integer: i64 = 0;
@@ -37,12 +38,12 @@ export abstract class Member {
     isInteger = YES;
     isHashed = false;
   }
-  /** Whether its text is the canonical spelling of an integer. */
+  /** Returns true if the member is the canonical decimal form of a 64-bit integer. */
   @inline static isInteger(): bool {
     if (isInteger == UNKNOWN) readInteger();
     return isInteger == YES;
   }
-  /** Only of one that is an integer. */
+  /** Returns the member's integer value. Valid only if `isInteger` has returned true. */
   @inline static integer(): i64 {
     return integer;
   }
@@ -73,7 +74,7 @@ function writeText(): void {
   text = DIGITS;
 }
 
-/** Writes the member at hand; false = no memory. */
+/** Writes the current member to the reply as a bulk string. Returns false if out of memory. */
 export function replyMember(): bool {
   const length = Member.length();
   if (!Reply.reserve(length + LINE_ROOM)) return false;

@@ -1,4 +1,4 @@
-// SINTER, SUNION, SDIFF, what they are like as STORE, and SINTERCARD.
+// SINTER, SUNION, SDIFF, their STORE variants, and SINTERCARD. The algorithms are in algebra.ts.
 import {
   EVENT_DEL,
   EVENT_SDIFFSTORE,
@@ -73,7 +73,9 @@ const INTERSECTION: u32 = 0;
 const UNION: u32 = 1;
 const DIFFERENCE: u32 = 2;
 
-/** Writes members as they are found; how many there are is known in the end. */
+/**
+ * Writes result members directly to the reply, and fills in the reply's header once their number is known.
+ */
 function finishFound(start: u32, operation: u32): i32 {
   const open = openReply();
   let done = open != NOT_OPEN;
@@ -84,7 +86,10 @@ function finishFound(start: u32, operation: u32): i32 {
   return done ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
-/** Makes the set of an operation on the sets gathered; false = no memory, and nothing is left of it. */
+/**
+ * Builds the result of an operation on `Sets` in `SetBuild`. If out of memory, frees the partial result and
+ * returns false.
+ */
 function build(operation: u32): bool {
   SetBuild.begin();
   if (operation == INTERSECTION) return intersect(INTO_SET, 0);
@@ -108,7 +113,7 @@ function replyBuilt(operation: u32): i32 {
   return REFUSED_OUT_OF_MEMORY;
 }
 
-/** Stores the outcome of an operation under the first key, which is deleted when nothing came out. */
+/** Stores the result of an operation under the key in argument 1. An empty result deletes that key. */
 function storeBuilt(operation: u32, event: u32): i32 {
   if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
   const refused = gatherSets(2, Args.count() - 2);
@@ -122,7 +127,8 @@ function storeBuilt(operation: u32, event: u32): i32 {
   const length = Args.length(1);
   const entry = SetBuild.finish(key, length, 0);
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
-  // One whose time has come is told to have expired, not replaced.
+  // Look up the destination first, so that an expired key is reported as expired instead of being
+  // overwritten.
   lookupWrite(Args.slot(), key, length);
   if (!placeIn(load<u32>(STATE_DB), entry)) {
     dispose(entry);
@@ -133,7 +139,10 @@ function storeBuilt(operation: u32, event: u32): i32 {
   return 1;
 }
 
-/** What was there is deleted, and told to be, even if its time has come. */
+/**
+ * Deletes the destination because the result is empty. The `del` event fires even if that key has already
+ * expired.
+ */
 function storeNothing(): i32 {
   const found = find(Args.slot(), Args.ptr(1), Args.length(1));
   if (found != 0) {

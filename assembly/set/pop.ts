@@ -1,7 +1,8 @@
-// SPOP: members by chance, which leave. Replicas are told an SREM of those members, or a DEL.
+// SPOP: removes and returns random members. It is propagated as an SREM of those members, or as a DEL if the
+// count covers the whole set.
 //
-// Several are drawn before anything is changed, and the reply and what replicas are told are written while the set is
-// still whole: memory can run out without harm.
+// The members are selected, and the reply and the propagated command are written, before the set is modified.
+// Running out of memory therefore leaves the set unchanged.
 import {
   EVENT_DEL,
   EVENT_SPOP,
@@ -32,10 +33,13 @@ import { isSet, tellRemoved } from "./sets";
 import { removeFound, replaceFound } from "../keyspace/slottable";
 import { resizeValue } from "../keyspace/value";
 
-/** "SREM" and "DEL", as wire/record.ts takes words. */
+/** "SREM" and "DEL" as little-endian integers, for `Record.word`. */
 const SREM: u64 = 0x4d455253;
 const DEL: u64 = 0x4c4544;
-/** When few of many stay, Redis makes a new set of those, so the encoding is theirs. */
+/**
+ * If at least this many members are popped for each one that remains, the remainder is rebuilt as a new set.
+ * Redis does the same, and it can change the encoding.
+ */
 const FEW_STAY: i64 = 5;
 
 /** SPOP key [count] */
@@ -83,7 +87,10 @@ function popSeveral(set: usize, count: i64): bool {
   return popMost(set, size, rest);
 }
 
-/** redis-server replies them as SUNION does, which looks the key up once more. */
+/**
+ * Pops every member. redis-server replies through SUNION here, which looks up the key again; the extra lookup
+ * keeps the statistics equal.
+ */
 function popAll(set: usize, all: u32): bool {
   assert(lookupInspected(Args.slot(), Args.ptr(1), Args.length(1)) == set);
   replySet(all);
@@ -137,7 +144,7 @@ function removeIntegers(entry: usize): void {
   assert(resizeValue(entry, Intset.bytes(kept, Intset.width(set))) != 0);
 }
 
-/** Pops all but `rest` members, of which a new set is made. */
+/** Pops all but `rest` members, by replacing the set with a new one that contains the remaining members. */
 function popMost(set: usize, size: u32, rest: u32): bool {
   if (!drawSample(set, rest)) return false;
   const fresh = copySample(set);
@@ -152,7 +159,10 @@ function popMost(set: usize, size: u32, rest: u32): bool {
   return done;
 }
 
-/** An entry of the members in the sample, in place of the set's; 0 = no memory. */
+/**
+ * Creates an entry with the set's key and TTL that contains only the members in `Sample`. Returns 0 if out of
+ * memory.
+ */
 function copySample(set: usize): usize {
   SetBuild.begin();
   for (let i: u32 = 0; i < Sample.count(); i++) {
@@ -171,7 +181,9 @@ function tellOthers(set: usize, size: u32): bool {
   return true;
 }
 
-/** Begins the SREM of so many members that replicas are told; false = no memory. */
+/**
+ * Starts the SREM command for propagation, which will list `size` members. Returns false if out of memory.
+ */
 function beginRecord(size: u32): bool {
   if (!Record.reserve(3 * RECORD_HEAD + Args.length(1))) return false;
   Record.request(size + 2);
@@ -180,7 +192,7 @@ function beginRecord(size: u32): bool {
   return true;
 }
 
-/** Writes the member at hand into the reply and the record; false = no memory. */
+/** Appends the current member to the reply and to the propagated SREM. Returns false if out of memory. */
 function tellPopped(): bool {
   if (!Record.reserve(RECORD_HEAD + Member.length()) || !replyMember()) return false;
   Record.bytes(Member.ptr(), Member.length());

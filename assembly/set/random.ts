@@ -1,4 +1,4 @@
-// SRANDMEMBER: members by chance, which stay.
+// SRANDMEMBER: returns random members without removing them.
 import {
   REFUSED_COUNT_RANGE,
   REFUSED_NOT_INTEGER,
@@ -17,9 +17,9 @@ import { SetValue } from "./value";
 import { SetWalk, replyMembers } from "./walk";
 import { isSet } from "./sets";
 
-/** The least bytes a member takes in a reply. */
+/** Minimum number of bytes that a member takes in a reply. */
 const LEAST_REPLY: i64 = 6;
-/** No reply gets longer than memory. */
+/** Upper bound on the size of a reply: the 4 GiB of WebAssembly memory. */
 const REPLY_LIMIT: i64 = 1 << 32;
 
 /** SRANDMEMBER key [count] */
@@ -46,7 +46,7 @@ export function srandmember(): i32 {
   return REFUSED_OUT_OF_MEMORY;
 }
 
-/** Any members, as often as is asked for. */
+/** Replies with `count` random members, which may repeat. */
 function replyRepeated(set: usize, count: i64): bool {
   if (count > REPLY_LIMIT / LEAST_REPLY) return false;
   replyArray(<u32>count);
@@ -61,13 +61,13 @@ function replyDrawn(set: usize, count: u32): bool {
   return true;
 }
 
-/** So many different members, all when there are no more. */
+/** Replies with `count` distinct members, or with all members if the set has fewer. */
 function replyDifferent(set: usize, count: i64): bool {
   const all = SetValue.count(set);
   const size = <u32>min(count, <i64>all);
   replyArray(size);
   if (size == all) return replyMembers(set);
-  // The fewer are drawn: those shown, or those left out.
+  // Sample the smaller side: either the members to return or the members to leave out.
   const rest = all - size;
   if (!drawSample(set, min(size, rest))) return false;
   const done = size <= rest ? replySample(set) : replyOthers(set);

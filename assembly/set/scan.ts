@@ -1,4 +1,4 @@
-// SSCAN: see keyspace/memberscan.ts.
+// SSCAN. Option parsing and hashtable scanning are shared with HSCAN and ZSCAN in keyspace/memberscan.ts.
 import { TYPE_SET } from "../abi";
 import { Entry } from "../table/entry";
 import { Scan, beginScan, endScan, scanTable } from "../keyspace/memberscan";

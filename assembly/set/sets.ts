@@ -1,4 +1,4 @@
-// The commands of one set and of single members.
+// SADD, SREM, SMOVE, SISMEMBER, SMISMEMBER, SCARD and SMEMBERS.
 import {
   EVENT_DEL,
   EVENT_NEW,
@@ -24,14 +24,14 @@ import { replyMembers } from "./walk";
 import { find, removeFound } from "../keyspace/slottable";
 import { Members } from "../prefetch/members";
 
-/** Larger blocks are runs of pages. */
+/** Blocks larger than this many bytes are allocated as separate page runs. */
 const LARGE: u32 = 32768;
 
 export function isSet(entry: usize): bool {
   return Entry.type(entry) == TYPE_SET;
 }
 
-/** Makes an argument the member at hand. */
+/** Makes argument `index` the current member (member.ts). */
 function memberAt(index: u32): void {
   Member.fromText(Args.ptr(index), Args.length(index));
 }
@@ -44,7 +44,7 @@ export function sadd(): i32 {
   const keyLength = Args.length(1);
   let set = lookupWrite(slot, key, keyLength);
   if (set != 0 && !isSet(set)) return REFUSED_WRONG_TYPE;
-  // One member is all or nothing by itself.
+  // Adding one member is atomic. For several, check memory up front so that the command cannot fail halfway.
   if (Args.count() > 3 && !hasRoomForMembers(set)) return REFUSED_OUT_OF_MEMORY;
   let added: i32 = 0;
   for (let i: u32 = 2; i < Args.count(); i++) {
@@ -66,7 +66,10 @@ export function sadd(): i32 {
   return added;
 }
 
-/** Whether all members of the request can be added for certain; `set` as it is, 0 = it is not there. */
+/**
+ * Returns true if there is certainly enough memory to add all members of the request. `set` is 0 if the key
+ * does not exist.
+ */
 function hasRoomForMembers(set: usize): bool {
   let small: f64 = 0;
   let large: f64 = <f64>entrySize(Args.length(1), 0, false);
@@ -76,7 +79,7 @@ function hasRoomForMembers(set: usize): bool {
     else small += size;
     small += TABLE_SHARE;
   }
-  // An intset may become a hashtable on the way, or grow where it stands.
+  // An intset may grow, or be converted to a hashtable, during the command.
   if (set != 0 && !SetValue.isTable(set)) {
     small += <f64>SetValue.count(set) * TABLE_SHARE;
     large += <f64>Entry.valueLength(set) * 4;
@@ -105,7 +108,10 @@ export function srem(): i32 {
   return removed;
 }
 
-/** Tells that members have gone from a set just found, and deletes it when they all have. */
+/**
+ * Fires `event` after members were removed, and deletes the key if the set is now empty. The key must be the
+ * most recent key lookup.
+ */
 export function tellRemoved(event: u32, slot: u32, set: usize, key: usize, keyLength: u32): void {
   Events.changed(event, key, keyLength);
   if (SetValue.count(set) != 0) return;
@@ -130,9 +136,9 @@ export function smove(): i32 {
     replyInteger(from == to && hasMember(from) ? 1 : 0);
     return 0;
   }
-  // It arrives before it leaves: only the arrival can fail.
+  // Add to the destination before removing from the source, because only the addition can fail.
   let added: i32 = 1;
-  const wanted = Events.unhearAppearing(); // but it is told after it left
+  const wanted = Events.unhearAppearing(); // the `new` event must follow the `srem` event
   if (to != 0) added = addMember(to);
   else if (createSet(toSlot, Args.ptr(2), Args.length(2)) == 0) added = NO_MEMORY;
   Events.hear(wanted);

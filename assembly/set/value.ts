@@ -1,6 +1,8 @@
-// Sets as values: an intset while all members are integers and few, else a hashtable of items.
+// Storage of a set: an intset while the set is small and all members are integers, otherwise a hashtable.
 //
-// Members are given as the member at hand (member.ts). An entry that changes may move; `changedSet` tells where to.
+// The functions here operate on the current member (member.ts). A function that modifies a set requires its
+// entry to be the result of the most recent key lookup. The entry may move; `changedSet` then has its new
+// address.
 import { ENCODING_RECORD, ENCODING_INTSET, TYPE_SET } from "../abi";
 import { Entry } from "../table/entry";
 import { Place, free } from "../heap/heap";
@@ -19,7 +21,7 @@ import { Member } from "./member";
 import { TABLE_RECORD, TableRecord } from "../table/record";
 import { createValue, replaceValue, resizeValue } from "../keyspace/value";
 
-/** Where the entry stands that was changed last. */
+/** Address of the entry after the last `addMember` or `takeMember`. */
 export let changedSet: usize = 0;
 
 export abstract class SetValue {
@@ -32,14 +34,17 @@ export abstract class SetValue {
   }
 }
 
-/** Whether the member at hand is in a set. */
+/** Returns true if the set contains the current member. */
 export function hasMember(entry: usize): bool {
   const value = Entry.value(entry);
   if (SetValue.isTable(entry)) return findHashed(value, Member.hash(), Member.ptr(), Member.length()) != 0;
   return Member.isInteger() && findInteger(value, Member.integer());
 }
 
-/** Makes a set of the member at hand under a key that was just looked up and is not there; 0 = no memory. */
+/**
+ * Creates a set that contains the current member. The most recent key lookup must have been a miss for this
+ * key. Returns the entry, or 0 if out of memory.
+ */
 export function createSet(slot: u32, key: usize, keyLength: u32): usize {
   if (Member.isInteger() && mostIntegers() != 0) {
     const room = Intset.bytes(1, 8);
@@ -59,7 +64,10 @@ export function createSet(slot: u32, key: usize, keyLength: u32): usize {
   return entry;
 }
 
-/** Adds the member at hand to a set just found: 1 = added, 0 = was there, NO_MEMORY = nothing changed. */
+/**
+ * Adds the current member. Returns 1 if added, 0 if already present, or NO_MEMORY (the members are then
+ * unchanged).
+ */
 export function addMember(entry: usize): i32 {
   changedSet = entry;
   if (SetValue.isTable(entry)) return addToTable(Entry.value(entry));
@@ -82,7 +90,10 @@ export function addMember(entry: usize): i32 {
   return addToTable(Entry.value(table));
 }
 
-/** Makes the intset of an entry just found a hashtable; returns the entry, which has moved, 0 = no memory. */
+/**
+ * Converts an intset to a hashtable, preserving the current member. Returns the entry's new address, or 0 if
+ * out of memory.
+ */
 function toTable(entry: usize): Place {
   const isInteger = Member.isInteger();
   const integer = Member.integer();
@@ -98,7 +109,10 @@ function toTable(entry: usize): Place {
   return table;
 }
 
-/** Begins to build a set of an intset's members; false = no memory, and nothing is left of it. */
+/**
+ * Starts a `SetBuild` with the members of an intset. If out of memory, frees the partial set and returns
+ * false.
+ */
 export function buildFrom(set: usize): bool {
   SetBuild.begin();
   for (let i: u32 = 0; i < Intset.count(set); i++) {
@@ -108,7 +122,7 @@ export function buildFrom(set: usize): bool {
   return true;
 }
 
-/** Takes the member at hand out of a set just found, which may be empty then; whether it was there. */
+/** Removes the current member, which may leave the set empty. Returns true if the member was present. */
 export function takeMember(entry: usize): bool {
   changedSet = entry;
   if (!hasMember(entry)) return false;
@@ -117,7 +131,7 @@ export function takeMember(entry: usize): bool {
   return true;
 }
 
-/** Takes integer number `index` out of the intset of an entry just found; returns the entry, which may have moved. */
+/** Removes the integer at `index` from an intset. Returns the entry, which may have moved. */
 export function removeIntegerAt(entry: usize, index: u32): Place {
   const set = Entry.value(entry);
   removeInteger(set, index);

@@ -1,8 +1,10 @@
-// Visiting every member of a set that does not change meanwhile; each becomes the member at hand.
+// Iterates over the members of a set in either encoding. Each step sets the current member (member.ts). The
+// set must not change during the iteration.
 //
-//   for (let place = SetWalk.first(entry); place != 0; place = SetWalk.next(entry, place)) … Member.ptr() …
+//   for (let position = SetWalk.first(entry); position != 0; position = SetWalk.next(entry, position)) …
+//   Member.ptr() …
 //
-// A place is table/memberwalk.ts's in a hashtable, and one more than the index in an intset.
+// For a hashtable, the position is that of table/memberwalk.ts. For an intset, it is the index plus 1.
 import { Entry } from "../table/entry";
 import { Intset } from "../formats/intset";
 import { Walk } from "../table/memberwalk";
@@ -10,11 +12,11 @@ import { Member, replyMember } from "./member";
 import { SetValue } from "./value";
 
 export abstract class SetWalk {
-  /** 0 = there is none. */
+  /** Moves to the first member. Returns its position, or 0 if the set is empty. */
   @inline static first(entry: usize): u64 {
     return SetValue.isTable(entry) ? atPlace(Walk.first(Entry.value(entry))) : atIndex(entry, 0);
   }
-  /** 0 = that was the last. */
+  /** Moves to the next member. Returns its position, or 0 at the end. */
   @inline static next(entry: usize, place: u64): u64 {
     if (SetValue.isTable(entry)) return atPlace(Walk.next(Entry.value(entry), place));
     return atIndex(entry, <u32>place);
@@ -33,7 +35,7 @@ function atIndex(entry: usize, index: u32): u64 {
   return index + 1;
 }
 
-/** Writes all members of a set; false = no memory. */
+/** Writes all members of a set to the reply. Returns false if out of memory. */
 export function replyMembers(set: usize): bool {
   for (let place = SetWalk.first(set); place != 0; place = SetWalk.next(set, place)) {
     if (!replyMember()) return false;

@@ -1,4 +1,4 @@
-// What the commands on streams share: finding the stream of a key, and IDs and entries in replies.
+// Helpers shared by the stream commands: key lookup, and writing IDs and entries to the reply.
 import { REFUSED_WRONG_TYPE, TYPE_STREAM } from "../abi";
 import { render } from "../base/integers";
 import { Found, beginFields, endFields, fieldAt, nextEntry, nextField, valueAt } from "../entrylog/cursor";
@@ -9,20 +9,20 @@ import { Entry } from "../table/entry";
 import { Args } from "../wire/args";
 import { LINE_ROOM, Reply, replyArray, replyBulk, replyBulkInteger } from "../wire/reply";
 
-/** The most bytes an ID takes as text, and as a bulk string. */
+/** Maximum size in bytes of an ID as text, and as a bulk string. */
 export const ID_TEXT: u32 = 44;
 export const ID_ROOM: u32 = ID_TEXT + LINE_ROOM;
 const TEXT: usize = memory.data(48);
 
-/** The stream that `openToRead` and `openToWrite` found; 0 = there is no such key. */
+/** The current stream, set by the `open…` functions. 0 if the key does not exist. */
 export let stream: usize = 0;
 
-/** Finds the stream of a key: 0 or REFUSED_WRONG_TYPE. */
+/** Looks up a key and sets `stream`. Returns 0 or REFUSED_WRONG_TYPE. */
 export function openToRead(slot: u32, key: usize, length: u32): i32 {
   return open(lookupRead(slot, key, length));
 }
 
-/** As `openToRead`, of argument 1, for a command that is about to change the stream. */
+/** Like `openToRead`, for a command that modifies the stream at the key in argument 1. */
 export function openToWrite(): i32 {
   return open(lookupWrite(Args.slot(), Args.ptr(1), Args.length(1)));
 }
@@ -35,7 +35,7 @@ export function open(entry: usize): i32 {
   return 0;
 }
 
-/** Writes an ID as text, ID_TEXT bytes at most; returns how many. */
+/** Writes an ID as text of at most ID_TEXT bytes. Returns the length. */
 export function renderId(ms: u64, seq: u64, ptr: usize): u32 {
   let at = ptr + renderUnsigned(ms, ptr);
   store<u8>(at++, 0x2d);
@@ -51,7 +51,7 @@ export function renderUnsigned(value: u64, ptr: usize): u32 {
   return length + 1;
 }
 
-/** An ID as a bulk string. Reserved before: ID_ROOM. */
+/** Replies with an ID as a bulk string. The caller must have reserved ID_ROOM bytes. */
 export function replyId(ms: u64, seq: u64): void {
   replyBulk(TEXT, renderId(ms, seq, TEXT));
 }
@@ -61,12 +61,18 @@ function replyElement(at: usize): void {
   else replyBulk(elementPtr, elementLength);
 }
 
-/** The most bytes the entry at hand takes in a reply: all of its listpack, and an integer is longer as text than it is there. */
+/**
+ * Returns an upper bound on the reply size of the current entry: the size of its whole listpack, plus an
+ * allowance per element for RESP framing and for integers written as text.
+ */
 export function entryRoom(): u64 {
   return <u64>Listpack.bytes(Found.lp) + <u64>(Found.fields * 2 + 4) * LINE_ROOM + ID_ROOM;
 }
 
-/** Replies the entry at hand: its ID, and its fields and values in a row. False = no memory, nothing written. */
+/**
+ * Replies with the current entry: its ID and a flat array of fields and values. Returns false, with nothing
+ * written, if out of memory.
+ */
 export function replyEntry(): bool {
   const fields = Found.fields;
   const room = entryRoom();
@@ -85,9 +91,9 @@ export function replyEntry(): bool {
 }
 
 /**
- * Replies entries of the walk begun last.
- * @param most 0 = all of them
- * @returns how many; u32.MAX_VALUE = no memory, after some are written
+ * Replies with the entries of the active iteration (`beginEntries`), without an array header.
+ * @param limit the maximum number of entries; 0 means no limit
+ * @returns the number of entries written, or u32.MAX_VALUE if out of memory (the reply may then be partial)
  */
 export function replyEntries(most: u64): u32 {
   let count: u32 = 0;

@@ -40,10 +40,10 @@ import { ID_ROOM, openToWrite, renderId, stream } from "./access";
 import { idMs, idSeq, readId } from "./id";
 import { Trimming, readTrimming, reserveTrimmed, tellTrimmed, trim } from "./trimming";
 
-/** The ID an entry gets. */
+/** The ID of the entry being added. */
 let newMs: u64 = 0;
 let newSeq: u64 = 0;
-/** The same as text, for the client and for replicas. */
+/** The new ID as text, for the reply and for propagation. */
 const NEW_ID: usize = memory.data(48);
 
 /** XADD key [NOMKSTREAM] [MAXLEN|MINID [=|~] threshold [LIMIT count]] *|id field value [field value ...] */
@@ -54,7 +54,7 @@ export function xadd(): i32 {
   const count = Args.count();
   if (count < first + 2 || ((count - first) & 1) != 0) return REFUSED_ARITY;
   const isGiven = Trimming.hasId && Trimming.hasSequence;
-  // What was read last of the options is the ID.
+  // The last ID that `readTrimming` parsed is the entry's ID.
   const ms = idMs;
   const seq = idSeq;
   if (isGiven && ms == 0 && seq == 0) return REFUSED_ID_ZERO;
@@ -89,7 +89,10 @@ export function xadd(): i32 {
   return RECORDED + 1;
 }
 
-/** Makes the ID of an entry for a stream, 0 = a new one, from what was given of it. @returns 0 or a REFUSED_ code */
+/**
+ * Sets `newMs` and `newSeq`, generating any part of the ID that the request left as `*`. `to` is the stream,
+ * or 0 if it does not exist yet. Returns 0 or a REFUSED_ code.
+ */
 function chooseId(to: usize, ms: u64, seq: u64): i32 {
   const lastMs = to == 0 ? 0 : Stream.lastMs(to);
   const lastSeq = to == 0 ? 0 : Stream.lastSeq(to);
@@ -109,7 +112,10 @@ function chooseId(to: usize, ms: u64, seq: u64): i32 {
   return isIdBefore(lastMs, lastSeq, newMs, newSeq) ? 0 : REFUSED_ID_NOT_BEHIND;
 }
 
-/** Adds a stream without entries under a key that was just looked up and is not there; 0 = no memory. */
+/**
+ * Adds an empty stream. The most recent key lookup must have been a miss for this key. Returns the stream, or
+ * 0 if out of memory.
+ */
 export function createStream(slot: u32, key: usize, length: u32): usize {
   const entry = createValue(slot, key, length, TYPE_STREAM, ENCODING_RECORD, STREAM_BYTES, STREAM_BYTES);
   if (entry == 0) return 0;
@@ -117,7 +123,7 @@ export function createStream(slot: u32, key: usize, length: u32): usize {
   return Entry.value(entry);
 }
 
-/** Takes a stream away again for which there was no memory. */
+/** Undoes `createStream` after a later allocation has failed. */
 export function removeStream(slot: u32, key: usize, length: u32): void {
   find(slot, key, length);
   removeFound(slot);

@@ -1,4 +1,5 @@
-// XCLAIM and XAUTOCLAIM: what is pending for a consumer becomes another's.
+// XCLAIM and XAUTOCLAIM: transfer pending entries to another consumer. Both commands first add up the memory
+// that they need and check it, so that claiming cannot fail halfway.
 import {
   RECORDED,
   REFUSED_AUTOCLAIM_COUNT,
@@ -35,25 +36,25 @@ const GROUP: u32 = 2;
 const CONSUMER: u32 = 3;
 const IDLE: u32 = 4;
 
-/** What is set of an ID that is claimed. */
+/** The delivery time to set on claimed entries, in Unix milliseconds. */
 let deliveredAt: i64 = 0;
-/** -1 = one more than before, unless only IDs are replied. */
+/** The delivery count to set on claimed entries. -1 increments the count instead, except with JUSTID. */
 let deliveries: i64 = -1;
 let isIdOnly: bool = false;
 
-/** What became of an ID. */
+/** Results of `claim`. */
 const LEFT: i32 = 0;
 const CLAIMED: i32 = 1;
-/** Its entry is deleted, so it is pending for nobody any more. */
+/** The entry no longer exists in the stream, so its ID was removed from the pending entries list (PEL). */
 const CLEARED: i32 = 2;
 
-/** Whether the stream has an entry of this ID, which is at hand then. */
+/** Returns true if the stream has an entry with this ID, and makes it the current entry (`Found`). */
 function isThere(ms: u64, seq: u64): bool {
   beginEntries(stream, ms, seq, ms, seq, false);
   return nextEntry();
 }
 
-/** What claiming takes at most: bytes of replies, IDs, and the longest name of a consumer. */
+/** Upper bounds for the request: reply bytes, number of IDs, and the length of the longest consumer name. */
 let replyRoom: u64 = 0;
 let claims: u32 = 0;
 let longestName: u32 = 0;
@@ -66,9 +67,9 @@ function beginClaims(): void {
 }
 
 /**
- * Adds up what it takes to claim an ID.
- * @param cell what the group says of it, 0 = nothing
- * @param hasEntry whether its entry is there, and at hand
+ * Adds the cost of claiming one ID to the upper bounds.
+ * @param cell the ID's cell in the group's PEL, or 0 if it is not pending
+ * @param hasEntry true if the entry exists and is the current entry
  */
 function expectClaim(cell: usize, hasEntry: bool): void {
   if (cell != 0) longestName = max(longestName, Name.length(Pending.consumer(cell)));
@@ -76,7 +77,7 @@ function expectClaim(cell: usize, hasEntry: bool): void {
   claims++;
 }
 
-/** Whether there is memory for all that was added up, so that nothing can fail any more. */
+/** Reserves or checks the memory for all expected claims. If it returns true, claiming cannot fail. */
 function hasRoomToClaim(): bool {
   Record.begin();
   return (
@@ -88,9 +89,9 @@ function hasRoomToClaim(): bool {
 }
 
 /**
- * Claims an ID, or leaves it where it is.
- * @param leastIdle milliseconds it must have been another's; 0 = any time
- * @param isForced it need not have been pending
+ * Tries to claim one ID. Returns SKIPPED, CLAIMED or CLEARED.
+ * @param minIdleMs the minimum time since the last delivery; 0 means no minimum
+ * @param isForced true to claim the ID even if it is not pending (FORCE)
  */
 function claim(group: usize, ms: u64, seq: u64, leastIdle: i64, isForced: bool): i32 {
   const had = findId(Group.pending(group), ms, seq);
@@ -108,7 +109,7 @@ function claim(group: usize, ms: u64, seq: u64, leastIdle: i64, isForced: bool):
   const cell: usize = consumer == 0 ? 0 : deliver(group, consumer, ms, seq);
   assert(cell != 0, "no memory for a pending ID");
   Pending.setDeliveredAt(cell, deliveredAt);
-  // One that was not pending has been delivered once.
+  // An ID that was not pending starts with a delivery count of 1.
   if (had == 0) Pending.setDeliveries(cell, 1);
   if (deliveries >= 0) Pending.setDeliveries(cell, deliveries);
   else if (!isIdOnly) Pending.setDeliveries(cell, Pending.deliveries(cell) + 1);
@@ -116,17 +117,17 @@ function claim(group: usize, ms: u64, seq: u64, leastIdle: i64, isForced: bool):
   return CLAIMED;
 }
 
-/** Whether an ID has not been its consumer's for long enough. */
+/** Returns true if a pending ID has been idle for less than `minIdleMs`. */
 function isTooFresh(cell: usize, leastIdle: i64): bool {
   return leastIdle != 0 && nowMs() - Pending.deliveredAt(cell) < leastIdle;
 }
 
-/** What the options of XCLAIM say besides. */
+/** The FORCE and LASTID options of XCLAIM. */
 let isForced: bool = false;
 let lastMs: u64 = 0;
 let lastSeq: u64 = 0;
 
-/** Reads the options from an argument on. */
+/** Parses the XCLAIM options, starting at argument `from`. Returns 0 or a REFUSED_ code. */
 function readOptions(from: u32): i32 {
   const count = Args.count();
   const now = nowMs();
@@ -159,7 +160,7 @@ function readOptions(from: u32): i32 {
       return refuseNaming(REFUSED_CLAIM_OPTION, i, 0);
     }
   }
-  // A time before 1970 or in the future counts as the present one.
+  // A missing, negative or future delivery time is replaced by the current time.
   if (deliveredAt < 0 || deliveredAt > now) deliveredAt = now;
   return 0;
 }
@@ -199,7 +200,7 @@ export function xclaim(): i32 {
     if (outcome == LEFT) continue;
     if (outcome == CLAIMED) claimed++;
     changes++;
-    isMoved = false; // what was told says it
+    isMoved = false; // the propagated XCLAIM already carries LASTID
   }
   if (isMoved) {
     tellPosition(KEY, GROUP, group);
@@ -209,16 +210,22 @@ export function xclaim(): i32 {
   return changes == 0 ? 0 : RECORDED + changes + <i32>consumersMade;
 }
 
-/** Elements of the reply at most, and IDs looked at for each. */
+/**
+ * XAUTOCLAIM limits: the default COUNT, the number of IDs to examine per unit of COUNT, and the largest valid
+ * COUNT.
+ */
 const COUNT: i64 = 100;
 const ATTEMPTS: i64 = 10;
 const MOST: i64 = i64.MAX_VALUE / 16;
-/** Redis makes room for as many IDs of 16 bytes before it looks at any: no process has an address space for more. */
+/**
+ * Redis allocates 16 bytes per unit of COUNT up front. Above this COUNT that exceeds any address space, so
+ * Redis replies with an error.
+ */
 const MOST_HELD: i64 = 1 << 43;
 
 /** XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID] */
 export function xautoclaim(): i32 {
-  // The key is looked up before the options are read, and what it holds is judged after them.
+  // Look up the key before parsing the options, but report a wrong type only after any option errors.
   const wrongType = openToRead(Args.slot(), Args.ptr(KEY), Args.length(KEY));
   if (!readNumber(IDLE)) return REFUSED_AUTOCLAIM_IDLE;
   const leastIdle = max(parsed, 0);
@@ -246,7 +253,10 @@ export function xautoclaim(): i32 {
   return claimFrom(group, idMs, idSeq, leastIdle, count);
 }
 
-/** Claims what is pending from an ID on. First it is looked at and noted, as far as the claiming comes. */
+/**
+ * Claims up to `limit` pending IDs from the start ID onwards. A first pass collects the IDs in `IdList`
+ * without changing anything.
+ */
 function claimFrom(group: usize, startMs: u64, startSeq: u64, leastIdle: i64, most: i64): i32 {
   const pending = Group.pending(group);
   beginClaims();
@@ -279,7 +289,7 @@ function claimFrom(group: usize, startMs: u64, startSeq: u64, leastIdle: i64, mo
   replyArray(cleared);
   for (let i: u32 = 0; i < cleared; i++) replyId(Noted.ms(i), Noted.seq(i));
   Noted.end();
-  // The ID to go on at stands before all that.
+  // The cursor for the next call comes first in the reply, so write it into the space left for the header.
   const end = Reply.written();
   Reply.truncate(outer);
   replyArray(3);
@@ -288,7 +298,10 @@ function claimFrom(group: usize, startMs: u64, startSeq: u64, leastIdle: i64, mo
   return changes == 0 ? 0 : RECORDED + <i32>(changes + consumersMade);
 }
 
-/** Claims what is noted; returns how many were cleared, whose IDs are the first noted then. */
+/**
+ * Claims the IDs in `IdList`. Returns the number of IDs whose entries were deleted, and moves those IDs to
+ * the front of the list.
+ */
 function claimNoted(group: usize): u32 {
   let cleared: u32 = 0;
   for (let i: u32 = 0; i < Noted.count; i++) {

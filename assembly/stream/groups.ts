@@ -1,4 +1,4 @@
-// XGROUP and XACK, and what the commands on consumer groups share.
+// XGROUP and XACK, and helpers shared by the consumer group commands.
 import {
   EVENT_READY,
   EVENT_XGROUP_CREATE,
@@ -47,21 +47,26 @@ export function nowMs(): i64 {
   return <i64>load<f64>(STATE_NOW_MS);
 }
 
-/** Refuses with a text that holds two arguments. */
+/** Returns the error `code`, and passes the host the indexes of two arguments to quote in the error text. */
 export function refuseNaming(code: i32, first: u32, second: u32): i32 {
   store<u32>(STATE_RESULT_PTR, first);
   store<u32>(STATE_RESULT_LENGTH, second);
   return code;
 }
 
-/** Consumers that `consumerFor` has made for the request at hand: each is a change. */
+/**
+ * Number of consumers that `consumerFor` has created during the current request. Each counts as one change.
+ */
 export let consumersMade: u32 = 0;
 
 export function beginConsumers(): void {
   consumersMade = 0;
 }
 
-/** The consumer an argument names, made if need be; it has been seen now. 0 = no memory. */
+/**
+ * Finds or creates the consumer named by an argument, and sets its seen time to now. Returns 0 if out of
+ * memory.
+ */
 export function consumerFor(group: usize, argument: u32, keyAt: u32): usize {
   const found = findConsumer(group, Args.ptr(argument), Args.length(argument));
   if (found != 0) {
@@ -75,7 +80,7 @@ export function consumerFor(group: usize, argument: u32, keyAt: u32): usize {
   return made;
 }
 
-/** What the options of XGROUP CREATE and SETID say. */
+/** The MKSTREAM and ENTRIESREAD options of XGROUP CREATE and XGROUP SETID. */
 let makesStream: bool = false;
 let entriesRead: i64 = UNKNOWN;
 
@@ -97,7 +102,7 @@ function readOptions(isCreate: bool): i32 {
   return 0;
 }
 
-/** Finds the stream of argument 2, which a subcommand of XGROUP changes: 0 or a REFUSED_ code. */
+/** Opens the stream at the key in argument 2 for an XGROUP subcommand. Returns 0 or a REFUSED_ code. */
 function openGroups(mayMiss: bool): i32 {
   const refused = open(lookupWrite(Args.slot(), Args.ptr(2), Args.length(2)));
   if (refused < 0) return refused;
@@ -105,16 +110,19 @@ function openGroups(mayMiss: bool): i32 {
   return Reply.reserve(LINE_ROOM) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
-/** The group of argument 3; 0 = there is none. */
+/** Returns the group named by argument 3, or 0 if it does not exist. */
 function groupNamed(): usize {
   return findGroup(stream, Args.ptr(3), Args.length(3));
 }
 
-/** The ID a group is to go on behind. */
+/** The last delivered ID to set for the group. */
 let groupMs: u64 = 0;
 let groupSeq: u64 = 0;
 
-/** Reads it from argument 4: `$` is the last ID of the stream. */
+/**
+ * Parses argument 4 into `groupMs` and `groupSeq`. `$` means the stream's last ID. Returns 0 or a REFUSED_
+ * code.
+ */
 function readPosition(takesEnds: bool): i32 {
   if (Args.length(4) == 1 && load<u8>(Args.ptr(4)) == DOLLAR) {
     groupMs = stream == 0 ? 0 : Stream.lastMs(stream);
@@ -178,7 +186,7 @@ export function xgroupdestroy(): i32 {
   if (group == 0) return 0;
   dropGroup(stream);
   Events.tell(EVENT_XGROUP_DESTROY, Args.ptr(2), Args.length(2));
-  // Who waits for entries of the group is told that it is gone.
+  // Wake the clients that are blocked on this group, so that they get an error.
   Events.tell(EVENT_READY + TYPE_STREAM, Args.ptr(2), Args.length(2));
   return 1;
 }

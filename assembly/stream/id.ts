@@ -1,23 +1,24 @@
-// IDs of entries as clients write them: `milliseconds-sequence`, or without the sequence; `-` and `+` are the least and the
-// greatest. Numbers are read as C's strtoull reads them, which redis-server asks where they are not spelled canonically.
+// Parses stream IDs: `milliseconds-sequence`, or only `milliseconds`. In ranges, `-` and `+` are the smallest
+// and greatest ID. As in redis-server, numbers that are not in canonical form are parsed by the rules of C's
+// strtoull.
 import { parse, parsed } from "../base/integers";
 import { Args } from "../wire/args";
 import { REFUSED_END_ID, REFUSED_START_ID, REFUSED_STREAM_ID } from "../abi";
 
-/** What `readId` and its like read. */
+/** The most recently parsed ID. */
 export let idMs: u64 = 0;
 export let idSeq: u64 = 0;
-/** False: the sequence was `*`, to be chosen. */
+/** False if the sequence was `*`, which asks the server to generate it. */
 export let hasSequence: bool = true;
 
-/** No ID is spelled with more bytes. */
+/** Maximum length of an ID in bytes. */
 const LONGEST: u32 = 127;
 const MINUS: u8 = 0x2d;
 const PLUS: u8 = 0x2b;
 const STAR: u8 = 0x2a;
 const OPENING: u8 = 0x28;
 
-/** What `readNumber` read. */
+/** The result of `readNumber`. */
 let number: u64 = 0;
 
 function readNumber(ptr: usize, length: u32): bool {
@@ -41,7 +42,7 @@ function readNumber(ptr: usize, length: u32): bool {
   return true;
 }
 
-/** Bytes up to the first zero: what follows does not count. */
+/** Returns the length up to the first NUL byte. As with a C string, the rest is ignored. */
 function textEnd(ptr: usize, length: u32): u32 {
   let end: u32 = 0;
   while (end < length && load<u8>(ptr + end) != 0) end++;
@@ -75,27 +76,27 @@ function read(ptr: usize, all: u32, missing: u64, takesEnds: bool, takesStar: bo
   return true;
 }
 
-/** Reads an argument that names one ID. */
+/** Parses an argument as a single ID. A missing sequence is 0. Returns false if the ID is invalid. */
 export function readId(argument: u32): bool {
   return read(Args.ptr(argument), Args.length(argument), 0, false, false);
 }
 
-/** As `readId`, of bytes that are no argument. */
+/** Like `readId`, for bytes that are not an argument of the request. */
 export function readIdText(ptr: usize, length: u32): bool {
   return read(ptr, length, 0, false, false);
 }
 
-/** As `readId`; `-` and `+` are taken as well. */
+/** Like `readId`, but also accepts `-` and `+`. */
 export function readAnyId(argument: u32): bool {
   return read(Args.ptr(argument), Args.length(argument), 0, true, false);
 }
 
-/** As `readId`; the sequence may be `*`, which `hasSequence` tells. */
+/** Like `readId`, but also accepts `*` as the sequence, and then clears `hasSequence`. */
 export function readNewId(argument: u32): bool {
   return read(Args.ptr(argument), Args.length(argument), 0, false, true);
 }
 
-/** Makes the ID read last the next one; false = it was the greatest. */
+/** Increments the most recently parsed ID. Returns false if it was the greatest possible ID. */
 export function toNextId(): bool {
   idSeq++;
   if (idSeq != 0) return true;
@@ -103,7 +104,7 @@ export function toNextId(): bool {
   return idMs != 0;
 }
 
-/** Makes the ID read last the one before; false = it was the least. */
+/** Decrements the most recently parsed ID. Returns false if it was 0-0. */
 export function toPreviousId(): bool {
   idSeq--;
   if (idSeq != u64.MAX_VALUE) return true;
@@ -111,14 +112,14 @@ export function toPreviousId(): bool {
   return idMs != u64.MAX_VALUE;
 }
 
-/** Reads the start of a range; an opening bracket leaves the ID itself out. @returns 0 or a REFUSED_ code */
+/** Parses the start of a range. A leading `(` makes it exclusive. Returns 0 or a REFUSED_ code. */
 export function readStart(argument: u32): i32 {
   if (!isOpen(argument)) return readBound(argument, 0);
   if (!readBehindBracket(argument, 0)) return REFUSED_STREAM_ID;
   return toNextId() ? 0 : REFUSED_START_ID;
 }
 
-/** As `readStart`, of the end. */
+/** Like `readStart`, for the end of a range. A missing sequence is the greatest possible one. */
 export function readEnd(argument: u32): i32 {
   if (!isOpen(argument)) return readBound(argument, u64.MAX_VALUE);
   if (!readBehindBracket(argument, u64.MAX_VALUE)) return REFUSED_STREAM_ID;

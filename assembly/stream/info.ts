@@ -1,4 +1,4 @@
-// XINFO: what a stream is made of, its consumer groups and their consumers.
+// XINFO STREAM, XINFO GROUPS and XINFO CONSUMERS.
 import {
   REFUSED_FORM,
   REFUSED_NOT_INTEGER,
@@ -19,15 +19,15 @@ import { LINE_ROOM, Reply, replyArray, replyBulk, replyInteger, replyMap, replyN
 import { ID_ROOM, openToRead, replyEntries, replyEntry, replyId, stream } from "./access";
 import { nowMs, refuseNaming } from "./groups";
 
-/** A name of up to so many letters in a reply; all literals are static. */
+/** Reply bytes to reserve for one field name. The names are literals of at most 32 characters. */
 const NAME_ROOM: u32 = LINE_ROOM + 32;
 const NAME: usize = memory.data(32);
-/** What all fields take whose length does not depend on entries. */
+/** Reply bytes to reserve for all fixed-size fields of XINFO STREAM. */
 const FIXED_ROOM: u32 = 12 * NAME_ROOM + 8 * ID_ROOM;
-/** The same of a group or a consumer, beside its name. */
+/** Reply bytes to reserve for the fixed-size fields of a group or consumer, excluding its name. */
 const GROUP_ROOM: u32 = 9 * NAME_ROOM + 6 * ID_ROOM;
 
-/** A name in ASCII as a bulk string. */
+/** Replies with an ASCII string literal as a bulk string. */
 function replyName(name: string): void {
   const length = <u32>name.length;
   const from = changetype<usize>(name);
@@ -56,10 +56,10 @@ export function xinfostream(): i32 {
   return REFUSED_OUT_OF_MEMORY;
 }
 
-/** Entries, and pending IDs of each group and consumer, that FULL shows when it is not told how many. */
+/** Default COUNT of the FULL form. It limits the entries, and the pending IDs of each group and consumer. */
 const SHOWN: i64 = 10;
 
-/** XINFO STREAM key FULL [COUNT count]: all of a stream, as far as it is asked for. */
+/** XINFO STREAM key FULL [COUNT count] */
 function replyAll(): i32 {
   const count = Args.count();
   if ((count != 4 && count != 6) || !isWord(3, "FULL")) return REFUSED_FORM;
@@ -130,7 +130,10 @@ function replyWholeGroup(group: usize, most: u64): bool {
   return true;
 }
 
-/** Replies what is pending in a group, or of that a consumer's `own`. */
+/**
+ * Replies with the pending entries of a group, or of one consumer if `own`, that consumer's tree of pending
+ * IDs, is not 0.
+ */
 function replyPending(pending: usize, own: usize, most: u64): bool {
   const start = openReply();
   if (start == NOT_OPEN) return false;
@@ -155,7 +158,10 @@ function replyPending(pending: usize, own: usize, most: u64): bool {
   return true;
 }
 
-/** How far a group has come: three pairs. Reserved before: GROUP_ROOM. */
+/**
+ * Writes a group's last-delivered-id, entries-read and lag fields. The caller must have reserved GROUP_ROOM
+ * bytes.
+ */
 function replyPosition(group: usize): void {
   replyName("last-delivered-id");
   replyId(Group.lastMs(group), Group.lastSeq(group));
@@ -222,7 +228,10 @@ export function xinfoconsumers(): i32 {
   return 0;
 }
 
-/** What both forms of XINFO STREAM begin with: seven pairs. Reserved before: FIXED_ROOM. */
+/**
+ * Writes the seven fields that both forms of XINFO STREAM start with. The caller must have reserved
+ * FIXED_ROOM bytes.
+ */
 function replyFacts(): void {
   const index = Stream.index(stream);
   replyName("length");
@@ -241,7 +250,9 @@ function replyFacts(): void {
   replyId(Stream.firstMs(stream), Stream.firstSeq(stream));
 }
 
-/** Replies the first entry or the last; false = no memory. */
+/**
+ * Replies with the first or last entry, or with null if the stream is empty. Returns false if out of memory.
+ */
 function replyEnd(isLast: bool): bool {
   beginEntries(stream, 0, 0, u64.MAX_VALUE, u64.MAX_VALUE, isLast);
   if (nextEntry()) return replyEntry() && Reply.reserve(NAME_ROOM + LINE_ROOM);
@@ -250,13 +261,17 @@ function replyEnd(isLast: bool): bool {
   return true;
 }
 
-/** Depths, in bytes, of the branches that lead to the ID at hand; none is deeper than an ID is long. */
+/**
+ * Stack of the depths, in bytes, of the branch nodes on the path to the current ID. No branch is deeper than
+ * ID_LENGTH.
+ */
 const BRANCHES: usize = memory.data(20);
 const ID_LENGTH: i32 = 16;
 
 /**
- * How many nodes the radix tree would have in which redis-server keeps these IDs, 16 bytes each, the highest first. Bytes that
- * do not branch are one node, each branch is one, and so is the end of an ID.
+ * Computes the radix-tree-nodes field: the number of nodes that redis-server's radix tree would have for
+ * these IDs as 16-byte big-endian keys. Each run of bytes without a branch, each branch and each end of a key
+ * is one node.
  */
 function radixNodes(tree: usize): u32 {
   if (IdTree.count(tree) == 0) return 1;
@@ -270,7 +285,7 @@ function radixNodes(tree: usize): u32 {
     cell = nextCell(tree);
     const common = cell == 0 ? -1 : commonBytes(ms, seq, IdCell.ms(cell), IdCell.seq(cell));
     nodes += 1 + nodesBetween(max(before, common), ID_LENGTH);
-    // Branches deeper than what is common with the next ID end here.
+    // Branches deeper than the prefix shared with the next ID are complete, so pop and count them.
     while (depth != 0 && <i32>load<u8>(BRANCHES + depth - 1) > common) {
       depth--;
       const above = depth == 0 ? -1 : <i32>load<u8>(BRANCHES + depth - 1);
@@ -283,7 +298,10 @@ function radixNodes(tree: usize): u32 {
   return nodes;
 }
 
-/** Nodes for the bytes between a branch, whose own byte leads to the next node, and a depth. */
+/**
+ * Returns 1 if a compressed node is needed between a branch and `depth`, otherwise 0. The branch itself
+ * consumes one byte.
+ */
 function nodesBetween(branch: i32, depth: i32): u32 {
   return u32(depth > branch + 1);
 }

@@ -1,8 +1,9 @@
-// IDs that a command notes while it looks, before it changes anything: a row of pairs of 64 bits. One row at a time.
+// A temporary growable array of stream IDs. XREADGROUP and XAUTOCLAIM collect IDs here in a read-only first
+// pass, before they change anything. There is only one array, so only one command can use it at a time.
 import { alloc, free, resize, sizeOf } from "../heap/heap";
 
 const PAIR: u32 = 16;
-/** So many need no memory. */
+/** Capacity of the static initial buffer, in IDs. */
 const FEW: u32 = 64;
 const FEW_PAIRS: usize = memory.data(1024, 8);
 
@@ -16,7 +17,7 @@ export abstract class Noted {
     Noted.count = 0;
   }
 
-  /** False = no memory. */
+  /** Appends an ID. Returns false if out of memory. */
   static add(ms: u64, seq: u64): bool {
     if (Noted.count == room && !grow()) return false;
     Noted.set(Noted.count++, ms, seq);

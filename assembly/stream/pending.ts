@@ -1,4 +1,4 @@
-// XPENDING: what a group was given and has not acknowledged.
+// XPENDING: lists the entries that were delivered to a consumer group and not yet acknowledged.
 import { REFUSED_NOT_INTEGER, REFUSED_NO_GROUP, REFUSED_OUT_OF_MEMORY, REFUSED_SYNTAX } from "../abi";
 import { parse, parsed } from "../base/integers";
 import { findConsumer, findGroup } from "../entrylog/groups";
@@ -21,14 +21,20 @@ import { ID_ROOM, openToRead, replyId, stream } from "./access";
 import { nowMs, refuseNaming } from "./groups";
 import { idMs, idSeq, readEnd, readStart } from "./id";
 
-/** Finds the group of argument 2 in the stream of argument 1; `refused` says why there is none. */
+/**
+ * Opens the stream at the key in argument 1 and returns the group named by argument 2. On failure, returns 0
+ * and sets `refused` to the error code.
+ */
 export function openGroup(): usize {
   refused = openToRead(Args.slot(), Args.ptr(1), Args.length(1));
   return refused < 0 ? 0 : groupAtHand();
 }
 export let refused: i32 = 0;
 
-/** The group of argument 2 in the stream that was opened last; `refused` says why there is none. */
+/**
+ * Returns the group named by argument 2 in the current stream. On failure, returns 0 and sets `refused` to
+ * the error code.
+ */
 export function groupAtHand(): usize {
   const group: usize = stream == 0 ? 0 : findGroup(stream, Args.ptr(2), Args.length(2));
   if (group == 0) refused = refuseNaming(REFUSED_NO_GROUP, 1, 2);
@@ -86,7 +92,10 @@ function readRange(at: u32): i32 {
   return wrong;
 }
 
-/** How many there are, the first and the last, and how many each consumer has. */
+/**
+ * Replies with the summary form: the number of pending IDs, the smallest and greatest ID, and the count per
+ * consumer.
+ */
 function replySummary(group: usize): i32 {
   const pending = Group.pending(group);
   const count = IdTree.count(pending);
@@ -117,7 +126,10 @@ function replyEndOf(pending: usize, isFirst: bool): void {
   replyId(IdCell.ms(cell), IdCell.seq(cell));
 }
 
-/** Replies the consumers for which something is pending; returns how many, u32.MAX_VALUE = no memory. */
+/**
+ * Replies with the name and count of each consumer that has pending IDs. Returns the number of such
+ * consumers, or u32.MAX_VALUE if out of memory.
+ */
 function replyConsumers(consumers: usize): u32 {
   let shown: u32 = 0;
   for (let i: u32 = 0; i < Names.count(consumers); i++) {
@@ -133,7 +145,10 @@ function replyConsumers(consumers: usize): u32 {
   return shown;
 }
 
-/** Replies each ID of the range with whose it is, how long it has been so and how often it was delivered. */
+/**
+ * Replies with the extended form: each pending ID in the range, with its consumer, idle time and delivery
+ * count.
+ */
 function replyRange(group: usize, own: usize, most: u64, leastIdle: i64): i32 {
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;

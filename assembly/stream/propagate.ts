@@ -1,8 +1,9 @@
-// What replicas are told of deliveries: not the reading, but what it led to, as redis-server tells it.
+// Builds the commands that propagate consumer group changes to replicas and the AOF. As in redis-server,
+// XREADGROUP, XCLAIM and XAUTOCLAIM are not propagated themselves; their effects are:
 //
-//   XCLAIM key group consumer 0 id TIME unix-ms RETRYCOUNT deliveries FORCE JUSTID LASTID id     an ID is a consumer's
-//   XGROUP SETID key group id ENTRIESREAD count                                                  the group has gone on
-//   XGROUP CREATECONSUMER key group consumer
+//   XCLAIM key group consumer 0 id TIME unix-ms RETRYCOUNT deliveries FORCE JUSTID LASTID id    an ID was delivered
+//   XGROUP SETID key group id ENTRIESREAD count                                                 the last ID advanced
+//   XGROUP CREATECONSUMER key group consumer                                                    a consumer was created
 import { Name } from "../entrylog/names";
 import { Group, Pending } from "../entrylog/stream";
 import { Args } from "../wire/args";
@@ -10,10 +11,13 @@ import { RECORD_HEAD, Record } from "../wire/record";
 import { ID_TEXT, renderId } from "./access";
 
 const TEXT: usize = memory.data(48);
-/** All words and numbers of the longest of them, beside names. */
+/** Upper bound on the size in bytes of one of these commands, excluding the key, group and consumer names. */
 const WORDS: u32 = 16 * RECORD_HEAD + 2 * ID_TEXT + 120;
 
-/** Room for `count` of them about keys, groups and consumers with names of at most so many bytes; false = no memory. */
+/**
+ * Reserves space for `count` of these commands, given the maximum lengths of the names. Returns false if out
+ * of memory.
+ */
 export function reserveTold(keyLength: u32, groupLength: u32, consumerLength: u32, count: u32): bool {
   const bytes = <u64>count * (WORDS + keyLength + groupLength + consumerLength);
   return bytes <= 0xf0000000 && Record.reserve(<u32>bytes);
@@ -27,7 +31,10 @@ function tellArgument(at: u32): void {
   Record.bytes(Args.ptr(at), Args.length(at));
 }
 
-/** An ID is pending for a consumer; `cell` is the group's. */
+/**
+ * Propagates an XCLAIM that reproduces the state of a pending ID. `cell` is its cell in the group's pending
+ * entries list.
+ */
 export function tellClaim(keyAt: u32, groupAt: u32, group: usize, cell: usize, ms: u64, seq: u64): void {
   const consumer = Pending.consumer(cell);
   Record.request(14);

@@ -37,7 +37,7 @@ function range(startAt: u32, endAt: u32, isBackward: bool): i32 {
   if (refused < 0) return refused;
   const endMs = idMs;
   const endSeq = idSeq;
-  // -1 = all
+  // -1 means no limit.
   let count: i64 = -1;
   for (let i: u32 = 4; i < Args.count(); i += 2) {
     if (i + 1 == Args.count() || !isWord(i, "COUNT")) return REFUSED_SYNTAX;

@@ -1,5 +1,5 @@
-// XREAD. A request that would have to wait is left to its handler (commands/stream/blocking.ts), which has nothing left to
-// refuse.
+// XREAD, and the option parsing that it shares with XREADGROUP. A request that has to block is validated here
+// and then passed on to its TypeScript handler (src/commands/stream/blocking.ts).
 import {
   LEFT_TO_HANDLER,
   REFUSED_NEGATIVE_TIMEOUT,
@@ -32,19 +32,21 @@ const DOLLAR: u8 = 0x24;
 const GREATER: u8 = 0x3e;
 const TEXT: usize = memory.data(48);
 
-/** What stands before the keys of XREAD and XREADGROUP. */
+/** The parsed options of XREAD or XREADGROUP. */
 export abstract class Reading {
-  /** The first key, and how many there are; so many IDs follow. */
+  /** Argument index of the first key, and the number of keys. The same number of IDs follows the keys. */
   static keysAt: u32 = 0;
   static keys: u32 = 0;
   static count: u64 = 0;
   static waits: bool = false;
-  /** The argument that names the group, the consumer behind it; 0 = there is none. */
+  /**
+   * Argument index of the group name, which is followed by the consumer name. 0 if there is no GROUP option.
+   */
   static groupAt: u32 = 0;
   static acknowledges: bool = false;
 }
 
-/** @returns 0 or a REFUSED_ code */
+/** Parses the options into `ReadOptions`. Returns 0 or a REFUSED_ code. */
 export function readReading(isGroup: bool): i32 {
   Reading.count = 0;
   Reading.waits = false;
@@ -81,19 +83,19 @@ export function readReading(isGroup: bool): i32 {
   return REFUSED_SYNTAX;
 }
 
-/** Whether an argument is this one character. */
+/** Returns true if an argument consists of exactly the character `char`. */
 export function isSign(argument: u32, char: u8): bool {
   return Args.length(argument) == 1 && load<u8>(Args.ptr(argument)) == char;
 }
 
-/** Finds the stream of key number `index`: 0 or REFUSED_WRONG_TYPE. */
+/** Opens the stream at the request's key number `index`. Returns 0 or REFUSED_WRONG_TYPE. */
 export function openKey(index: u32): i32 {
   const ptr = Args.ptr(Reading.keysAt + index);
   const length = Args.length(Reading.keysAt + index);
   return openToRead(slotOf(ptr, length), ptr, length);
 }
 
-/** Finds the stream of key number `index` once more, which counts as no further hit. */
+/** Opens the stream at key number `index` again, without counting another keyspace hit. */
 export function reopenKey(index: u32): void {
   const ptr = Args.ptr(Reading.keysAt + index);
   const length = Args.length(Reading.keysAt + index);
@@ -138,16 +140,19 @@ export function xread(): i32 {
   return 0;
 }
 
-/** Ends a reply of the entries of some keys. */
+/** Completes the outer reply for `keys` streams: a map in RESP3, an array in RESP2. */
 export function closeStreams(start: u32, keys: u32): void {
   if (load<u32>(STATE_PROTOCOL) == 3) closeWithMap(start, keys);
   else closeWithArray(start, keys);
 }
 
-/** The request at hand is that of a client which has waited. */
+/** True while the request is being run for a client that was blocked. */
 let hasWaited: bool = false;
 
-/** Whether a stream has an entry behind an ID. */
+/**
+ * Returns true if the stream has an entry after the given ID. For a client that was blocked, an entry that
+ * has since been deleted also counts.
+ */
 export function hasBehind(subject: usize, ms: u64, seq: u64): bool {
   if (hasWaited) return isIdBefore(ms, seq, Stream.lastMs(subject), Stream.lastSeq(subject));
   if (Stream.length(subject) == 0 || !isIdBefore(ms, seq, Stream.lastMs(subject), Stream.lastSeq(subject)))
@@ -156,7 +161,10 @@ export function hasBehind(subject: usize, ms: u64, seq: u64): bool {
   return nextEntry() && isIdBefore(ms, seq, Found.ms, Found.seq);
 }
 
-/** Replies a key and the entries of the stream at hand from the ID read last on. False = no memory, after some are written. */
+/**
+ * Replies with a key and the entries of the current stream, starting at the most recently parsed ID. Returns
+ * false if out of memory, possibly after a partial reply.
+ */
 function replyStream(keyAt: u32, most: u64): bool {
   if (!replyKey(keyAt)) return false;
   const start = openReply();
@@ -168,7 +176,7 @@ function replyStream(keyAt: u32, most: u64): bool {
   return true;
 }
 
-/** Begins the part of a reply that a key has. */
+/** Starts a stream's part of the reply by writing its key. Returns false if out of memory. */
 export function replyKey(keyAt: u32): bool {
   if (!Reply.reserve(2 * LINE_ROOM + Args.length(keyAt))) return false;
   if (load<u32>(STATE_PROTOCOL) != 3) replyArray(2);
@@ -176,7 +184,11 @@ export function replyKey(keyAt: u32): bool {
   return true;
 }
 
-/** For a handler: the ID of the entry added last to a key's stream, as text; that of none is 0-0. Leaves no trace. */
+/**
+ * Engine export for the blocking handler: puts the stream's last ID, as text, in STATE_RESULT_PTR and
+ * STATE_RESULT_LENGTH. A missing key gives 0-0. Does not update the key's access time or the hit statistics.
+ * Returns 0 or REFUSED_WRONG_TYPE.
+ */
 export function lastIdOf(key: usize, length: u32): i32 {
   const refused = open(lookup(slotOf(key, length), key, length));
   if (refused < 0) return refused;
@@ -186,14 +198,20 @@ export function lastIdOf(key: usize, length: u32): i32 {
   return 0;
 }
 
-/** For a handler: whether an entry was added to a key's stream behind an ID, which is one. Leaves no trace. */
+/**
+ * Engine export for the blocking handler: returns true if the stream's last ID is greater than `id`, which
+ * must be valid. Does not update the key's access time or the hit statistics.
+ */
 export function hasNews(key: usize, length: u32, id: usize, idLength: u32): bool {
   if (open(lookup(slotOf(key, length), key, length)) < 0 || stream == 0) return false;
   assert(readIdText(id, idLength), "an ID that was read before");
   return isIdBefore(idMs, idSeq, Stream.lastMs(stream), Stream.lastSeq(stream));
 }
 
-/** As XREAD for a client that has waited: what was added may be gone again, and it is told that there are no entries. */
+/**
+ * Runs XREAD for a client that was blocked. If the new entries have already been deleted, the client gets an
+ * empty list for that stream instead of blocking again.
+ */
 export function xreadwaited(): i32 {
   hasWaited = true;
   const outcome = xread();

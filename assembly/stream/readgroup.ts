@@ -1,7 +1,10 @@
-// XREADGROUP: entries nobody of the group has been given, which are pending for the consumer then; or, from an ID on, those that
-// are pending for it. A request that would have to wait is left to its handler, as of XREAD.
+// XREADGROUP. With the ID `>`, it delivers entries that the group has not seen yet and makes them pending for
+// the consumer. With another ID, it returns the consumer's pending entries after that ID. As with XREAD, a
+// request that has to block is passed on to its TypeScript handler.
 //
-// First all is replied and noted, then it is changed: by then there is memory for it, or the request is refused.
+// The command runs in two phases. The first writes the reply and collects the IDs in `IdList`. The second
+// checks that there is enough memory and only then updates the groups. In `IdList`, each key's IDs are
+// preceded by a header pair: (key number, number of IDs).
 import {
   LEFT_TO_HANDLER,
   RECORDED,
@@ -33,7 +36,7 @@ import { Reading, closeStreams, hasBehind, isSign, openKey, readReading, reopenK
 const DOLLAR: u8 = 0x24;
 const GREATER: u8 = 0x3e;
 
-/** The request at hand is that of a client which has waited for its group. */
+/** True while the request is being run for a client that was blocked. */
 let hasWaited: bool = false;
 
 /** XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...] */
@@ -70,9 +73,15 @@ export function xreadgroup(): i32 {
   return 0;
 }
 
-/** Counts requests, to see a group that one names twice: the second time it has been given what the first one replied. */
+/**
+ * Sequence number of the request. It detects a stream that one request names twice: the IDs collected for the
+ * first occurrence must be delivered before the second is read.
+ */
 let request: u32 = 0;
-/** Keys that have a part of the reply, and those of them whose entries are delivered, with where their parts end. */
+/**
+ * The number of keys written to the reply, the number of those whose IDs have been delivered, and the reply
+ * offset where the delivered part ends.
+ */
 let served: u32 = 0;
 let delivered: u32 = 0;
 let deliveredEnd: u32 = 0;
@@ -81,7 +90,7 @@ function groupAtHand(): usize {
   return findGroup(stream, Args.ptr(Reading.groupAt), Args.length(Reading.groupAt));
 }
 
-/** Whether key number `index` can be read as the request wants it: 0 or a REFUSED_ code. */
+/** Validates the key, group and ID at key number `index`. Returns 0 or a REFUSED_ code. */
 function checkKey(index: u32): i32 {
   const refused = openKey(index);
   if (refused < 0) return refused;
@@ -94,10 +103,10 @@ function checkKey(index: u32): i32 {
   return isSign(idAt, GREATER) || readId(idAt) ? 0 : REFUSED_STREAM_ID;
 }
 
-/** What stands behind the number of entries noted for a key, when they were pending already. */
+/** Flag in the ID count of a header pair: the IDs were already pending. */
 const PENDING: u64 = 1 << 32;
 
-/** Replies what key number `index` has for the consumer, and notes it; false = no memory. */
+/** Writes the reply for key number `index` and collects its IDs. Returns false if out of memory. */
 function replyFor(index: u32): bool {
   assert(openKey(index) == 0);
   const keyAt = Reading.keysAt + index;
@@ -123,7 +132,7 @@ function replyFor(index: u32): bool {
   return true;
 }
 
-/** The greatest ID there can be is another way to say `>`, in Redis too. */
+/** Returns true for the greatest possible ID, which is equivalent to `>`, as in Redis. */
 function isLastOfAll(idAt: u32): bool {
   return readId(idAt) && idMs == u64.MAX_VALUE && idSeq == u64.MAX_VALUE;
 }
@@ -135,12 +144,12 @@ function hasMore(group: usize): bool {
   return hasBehind(stream, ms, seq);
 }
 
-/** Whether the entries at hand are as many as were asked for. */
+/** Returns true if COUNT IDs have been collected since list index `head`. */
 function isEnough(head: u32): bool {
   return Reading.count != 0 && <u64>(Noted.count - head) >= Reading.count;
 }
 
-/** Replies entries behind the last one the group was given; false = no memory. */
+/** Replies with the entries after the group's last delivered ID. Returns false if out of memory. */
 function replyNew(group: usize): bool {
   const head = Noted.count;
   const last = endCell(Group.pending(group), false);
@@ -154,10 +163,16 @@ function replyNew(group: usize): bool {
   return true;
 }
 
-/** Entries that were pending already or stand before such: they may go anywhere among what is pending. */
+/**
+ * Number of collected IDs that may have to be inserted between existing pending IDs instead of appended,
+ * which needs more memory.
+ */
 let amidst: u32 = 0;
 
-/** Replies what is pending for the consumer behind the ID read last; an entry that is deleted has no fields. */
+/**
+ * Replies with the consumer's pending entries after the most recently parsed ID. A deleted entry has null in
+ * place of its fields. Returns false if out of memory.
+ */
 function replyPending(group: usize): bool {
   const consumerAt = Reading.groupAt + 1;
   const consumer = findConsumer(group, Args.ptr(consumerAt), Args.length(consumerAt));
@@ -183,7 +198,7 @@ function replyPending(group: usize): bool {
   return true;
 }
 
-/** Delivers all that is noted, if there is memory for it. */
+/** Delivers all collected IDs. Returns false, without delivering any, if there is not enough memory. */
 function deliverNoted(): bool {
   if (Noted.count == 0) return true;
   if (!hasRoomToDeliver()) return false;
@@ -195,7 +210,10 @@ function deliverNoted(): bool {
   return true;
 }
 
-/** Whether there is memory for a record for each entry and key noted, and two cells in trees of IDs. */
+/**
+ * Returns true if there is memory for one propagated command per collected ID and key, and for adding each ID
+ * to the pending lists of the group and the consumer.
+ */
 function hasRoomToDeliver(): bool {
   let longest: u32 = 0;
   for (let i: u32 = 0; i < Reading.keys; i++) longest = max(longest, Args.length(Reading.keysAt + i));
@@ -207,7 +225,10 @@ function hasRoomToDeliver(): bool {
   );
 }
 
-/** Delivers the entries of a key, whose head stands at an index of what is noted; returns that of the next. */
+/**
+ * Delivers the IDs of the key whose header pair is at list index `head`. Returns the index of the next header
+ * pair.
+ */
 function deliverKey(head: u32): u32 {
   const keyAt = Reading.keysAt + <u32>Noted.ms(head);
   const isPending = (Noted.seq(head) & PENDING) != 0;
@@ -238,7 +259,7 @@ function deliverKey(head: u32): u32 {
   return end;
 }
 
-/** An entry that is pending was delivered once more, if it is still there. */
+/** Updates the delivery time and count of a pending ID, unless its entry has been deleted. */
 function deliverAgain(group: usize, ms: u64, seq: u64): void {
   beginEntries(stream, ms, seq, ms, seq, false);
   if (!nextEntry()) return;
@@ -247,7 +268,7 @@ function deliverAgain(group: usize, ms: u64, seq: u64): void {
   Pending.setDeliveries(cell, Pending.deliveries(cell) + 1);
 }
 
-/** The group has been given an entry. */
+/** Advances the group's last delivered ID and its entries-read counter to a newly delivered entry. */
 function moveOn(group: usize, ms: u64, seq: u64): void {
   if (!isIdBefore(Group.lastMs(group), Group.lastSeq(group), ms, seq)) return;
   if (Group.read(group) != UNKNOWN && !hasGapBehind(stream, ms, seq))
@@ -256,7 +277,7 @@ function moveOn(group: usize, ms: u64, seq: u64): void {
   Group.setLast(group, ms, seq);
 }
 
-/** As XREADGROUP for a client that has waited. */
+/** Runs XREADGROUP for a client that was blocked. */
 export function xreadgroupwaited(): i32 {
   hasWaited = true;
   const outcome = xreadgroup();
@@ -264,7 +285,10 @@ export function xreadgroupwaited(): i32 {
   return outcome;
 }
 
-/** For a handler: whether a key's stream has entries that a group was not given, or has no such group any more. */
+/**
+ * Engine export for the blocking handler: returns true if the stream has entries that the group has not been
+ * given yet, or if the group no longer exists.
+ */
 export function hasNewsFor(key: usize, length: u32, name: usize, nameLength: u32): bool {
   if (open(lookup(slotOf(key, length), key, length)) < 0 || stream == 0) return false;
   const group = findGroup(stream, name, nameLength);

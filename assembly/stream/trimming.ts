@@ -1,4 +1,5 @@
-// What XADD and XTRIM say of entries that are to go: MAXLEN or MINID, `=` or `~`, LIMIT.
+// The trimming options of XADD and XTRIM (MAXLEN or MINID, `=` or `~`, LIMIT): parsing, execution and
+// propagation.
 import {
   EXPIRED_ALIVE,
   REFUSED_LIMIT_ALONE,
@@ -26,7 +27,10 @@ const NONE: u32 = 0;
 const BY_LENGTH: u32 = 1;
 const BY_ID: u32 = 2;
 
-/** Entries that a trim with `~` takes out at most when no LIMIT is given: so many full listpacks, and never more than this. */
+/**
+ * Default LIMIT of an approximate trim (`~`): PACKS times stream-node-max-entries, capped at MAX_LIMIT.
+ * DEFAULT_LIMIT applies if that setting is 0.
+ */
 const PACKS: u64 = 100;
 const LIMIT: u64 = 10000;
 const MOST: u64 = 1000000;
@@ -39,20 +43,23 @@ const TEXT: usize = memory.data(48);
 
 export abstract class Trimming {
   static strategy: u32 = 0;
-  /** The argument that says what to trim to; `~` stands before it when `isAbout`. */
+  /** Argument index of the threshold. If `isApproximate` is true, the previous argument is `~`. */
   static argument: u32 = 0;
   static isAbout: bool = false;
   static limit: i64 = 0;
   static length: i64 = 0;
   static ms: u64 = 0;
   static seq: u64 = 0;
-  /** Of XADD. */
+  /** XADD only: true if NOMKSTREAM was given, if the ID is not `*`, and if its sequence is not `*`. */
   static makesNone: bool = false;
   static hasId: bool = false;
   static hasSequence: bool = true;
 }
 
-/** Whether an argument is one character; what follows a zero byte does not count, as in redis-server. */
+/**
+ * Returns true if an argument is the single character `char`. As in redis-server, anything after a NUL byte
+ * is ignored.
+ */
 function isChar(argument: u32, char: u8): bool {
   const length = Args.length(argument);
   const ptr = Args.ptr(argument);
@@ -60,8 +67,8 @@ function isChar(argument: u32, char: u8): bool {
 }
 
 /**
- * Reads the options from argument 2 on.
- * @returns which argument the options end at: of XADD the entry's ID, which is read, too; or a REFUSED_ code
+ * Parses the options, starting at argument 2. For XADD, also parses the entry's ID.
+ * @returns the argument index at which the options end (for XADD, the index of the ID), or a REFUSED_ code
  */
 export function readTrimming(isAdd: bool): i32 {
   Trimming.strategy = NONE;
@@ -124,7 +131,7 @@ function settleLimit(isAdd: bool, hasLimit: bool): i32 {
     if (Trimming.limit != 0) return REFUSED_LIMIT_ALONE;
     if (!isAdd) return REFUSED_NO_STRATEGY;
   }
-  // What a master tells its replicas, or stands in a log, is trimmed to the very length or ID.
+  // Commands from the master or the AOF must trim to exactly the given length or ID, so no limit applies.
   if (load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE) {
     Trimming.limit = 0;
   } else if (hasLimit) {
@@ -136,7 +143,7 @@ function settleLimit(isAdd: bool, hasLimit: bool): i32 {
   return 0;
 }
 
-/** Trims a stream as the options say; returns how many entries went. */
+/** Trims a stream according to the parsed options. Returns the number of entries removed. */
 export function trim(stream: usize): u64 {
   const isAbout = Trimming.isAbout;
   const limit = <u64>Trimming.limit;
@@ -145,7 +152,7 @@ export function trim(stream: usize): u64 {
   return 0;
 }
 
-/** Makes room for what `tellTrimmed` tells; false = no memory. */
+/** Reserves space for `propagateResolved`. Returns false if out of memory. */
 export function reserveTrimmed(): bool {
   const count = Args.count();
   let length: u64 = 2 * ID_TEXT + <u64>(count + 1) * RECORD_HEAD;
@@ -155,8 +162,9 @@ export function reserveTrimmed(): bool {
 }
 
 /**
- * Tells replicas the request with what it led to in place of what was left open: trimmed about so far, an ID to be chosen.
- * @param idAt the argument in whose place the ID at `id` is told; 0 = none
+ * Propagates the request in deterministic form: an approximate trim becomes an exact trim to the resulting
+ * length or ID, and a generated ID replaces the `*`.
+ * @param idAt argument index to replace with the ID text at `id`, or 0 for none
  */
 export function tellTrimmed(stream: usize, idAt: u32, id: usize, idLength: u32): void {
   const count = Args.count();
@@ -169,7 +177,7 @@ export function tellTrimmed(stream: usize, idAt: u32, id: usize, idLength: u32):
   }
 }
 
-/** What a stream was trimmed to. */
+/** Appends the exact threshold that matches the stream's state after trimming. */
 function tellReached(stream: usize): void {
   if (Trimming.strategy == BY_LENGTH) return Record.integer(Stream.length(stream));
   beginAll(stream);

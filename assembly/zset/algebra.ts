@@ -1,16 +1,17 @@
-// What several sorted sets make together. The result is gathered by member first and put in order in the end.
+// Union, intersection and difference of sorted sets. The inputs are in `Sources` and the output goes to
+// `Result`. Members are collected in a hashtable first, and sorted by score at the end.
 import { Item } from "../table/item";
 import { Member } from "../set/member";
 import { addSought, dropSought, seekResult, sortResult } from "./result";
 import { Result } from "./result";
 import { Sources, askSource, askedScore, walkOn, walkSource, walkedScore } from "./sources";
 
-/** How the scores of one member become one. */
+/** Values of the AGGREGATE option, which combines the scores of a member that occurs in several inputs. */
 export const AGGREGATE_SUM: u32 = 0;
 export const AGGREGATE_MIN: u32 = 1;
 export const AGGREGATE_MAX: u32 = 2;
 
-/** Two scores put together. Infinities of both signs add up to 0. */
+/** Combines two scores. The sum of +inf and -inf is 0 instead of NaN. */
 function combine(score: f64, other: f64, aggregate: u32): f64 {
   if (aggregate == AGGREGATE_MIN) return other < score ? other : score;
   if (aggregate == AGGREGATE_MAX) return other > score ? other : score;
@@ -25,7 +26,7 @@ function seekMember(): usize {
   return seekResult(Member.hash(), Member.ptr(), Member.length());
 }
 
-/** All members of any input. False = no memory. */
+/** Computes the union of all inputs. Returns false if out of memory. */
 export function unite(aggregate: u32): bool {
   for (let i: u32 = 0; i < Sources.count(); i++) {
     const weight = Sources.weight(i);
@@ -39,7 +40,10 @@ export function unite(aggregate: u32): bool {
   return sortResult();
 }
 
-/** The members of the first, which is the smallest, that all others have. False = no memory. */
+/**
+ * Computes the intersection by iterating over the first input, which must be the smallest. Returns false if
+ * out of memory.
+ */
 export function intersect(aggregate: u32): bool {
   for (let goesOn = walkSource(0); goesOn; goesOn = walkOn()) {
     let score = orZero(walkedScore * Sources.weight(0));
@@ -54,7 +58,7 @@ export function intersect(aggregate: u32): bool {
   return sortResult();
 }
 
-/** How many members all have, counted up to a limit; 0 = without. */
+/** Returns the size of the intersection, counting at most to `limit`. 0 means no limit. */
 export function intersectionSize(limit: i64): u32 {
   let size: u32 = 0;
   for (let goesOn = walkSource(0); goesOn; goesOn = walkOn()) {
@@ -66,11 +70,12 @@ export function intersectionSize(limit: i64): u32 {
   return size;
 }
 
-/** The members of the first that no other has. False = no memory. */
+/** Computes the members of the first input that no other input contains. Returns false if out of memory. */
 export function subtract(): bool {
   let others: u64 = 0;
   for (let i: u32 = 0; i < Sources.count(); i++) others += Sources.size(i);
-  // Looking for each member in all others, or taking the others' members out of a copy: whichever is less work.
+  // Pick the cheaper method: look up each member in all other inputs, or copy the first input and remove the
+  // others' members.
   const done = (<u64>Sources.size(0) * Sources.count()) >> 1 <= others ? subtractEach() : subtractAll();
   return done && sortResult();
 }

@@ -1,12 +1,12 @@
-// Ranges of scores as requests give them, each end a number, behind `(` when it is not included, and the ranks that a
-// range comes to; those of members are in lex.ts.
+// Parses score ranges and converts them to rank ranges. Each bound is a number, and a leading `(` makes it
+// exclusive. Lexicographical ranges are in lex.ts.
 import { Args } from "../wire/args";
 import { parseBound, parsedDouble } from "../base/double";
 import { rankOfScore } from "./zset";
 
 const OPEN: u8 = 0x28;
 
-/** Ranks of the range last made: the first within, and the first behind it. */
+/** The most recently computed rank range: `firstRank` is inclusive and `endRank` is exclusive. */
 export let firstRank: u32 = 0;
 export let endRank: u32 = 0;
 
@@ -15,7 +15,7 @@ let highScore: f64 = 0;
 let isLowOpen: bool = false;
 let isHighOpen: bool = false;
 
-/** Reads the arguments at two places as the ends of a range of scores. */
+/** Parses the arguments at indexes `low` and `high` as a score range. Returns false if either is invalid. */
 export function readScoreBounds(low: u32, high: u32): bool {
   isLowOpen = isOpen(low);
   if (!readScore(low, isLowOpen)) return false;
@@ -35,12 +35,14 @@ function readScore(index: u32, isPrefixed: bool): bool {
   return parseBound(Args.ptr(index) + skipped, Args.length(index) - skipped);
 }
 
-/** The ranks of the range of scores in the open sorted set. */
+/**
+ * Sets `firstRank` and `endRank` to the ranks of the parsed score range in the open sorted set (`Zset.open`).
+ */
 export function scoreRanks(): void {
   setRanks(rankOfScore(lowScore, isLowOpen), rankOfScore(highScore, !isHighOpen));
 }
 
-/** A range whose end lies before its beginning is empty. */
+/** Sets the rank range. If `end` is before `first`, the range is empty. */
 export function setRanks(first: u32, end: u32): void {
   firstRank = first;
   endRank = max(first, end);

@@ -1,7 +1,9 @@
-// How a sorted set comes to be, changes, and outgrows its listpack: at zset-max-listpack-entries members, or at one of more
-// than zset-max-listpack-value bytes. It never goes back.
+// Creates and modifies sorted sets. A listpack is converted to a hashtable plus a tree when it exceeds
+// zset-max-listpack-entries members, or gets a member longer than zset-max-listpack-value bytes. It is never
+// converted back. A "record" is the header of that large encoding (see zset.ts).
 //
-// Entries are "just found" here in keyspace/value.ts's sense; each change returns the entry, which may have moved.
+// An `entry` parameter must be the result of the most recent key lookup. Each modifying function returns the
+// entry, which may have moved.
 import {
   ENCODING_LISTPACK,
   ENCODING_RECORD,
@@ -20,36 +22,45 @@ import { createValue, replaceValue, resizeValue } from "../keyspace/value";
 import { ZSET_RECORD, Zset, foundPlace, foundScore } from "./zset";
 import { Pack, insertPair, packedScore, pairBytes, pairSize, removePairs } from "./pack";
 
-/** Bytes of a score, an item's payload. */
+/** Size of a score, which is the payload of a hashtable item. */
 export const SCORE_BYTES: u32 = 8;
-/** Redis keeps a listpack below this. */
+/** As in Redis, a listpack must stay below this many bytes. */
 const PACK_LIMIT: u32 = 1 << 30;
-/** What a member may cost beside its item: its cells in tree and table, and their growth. */
+/**
+ * Upper bound on the bytes per member beyond its item: its cells in the tree and the hashtable, and a share
+ * of their growth.
+ */
 const SHARE: u32 = 64;
-/** The nodes a tree may need at once. */
+/** Upper bound on the bytes of new tree nodes that one insertion may need. */
 const NODES: u32 = 8192;
 const ALL_AT_ONCE: u32 = 1024;
 
-/** A record being filled, before an entry takes it over. */
+/** Scratch space for a record under construction, until it is copied into an entry. */
 const FRESH: usize = memory.data(24);
 
-/** Whether a listpack of `count` members may hold one of `length` bytes. */
+/** Returns true if a listpack may have `count` members, including one of `length` bytes. */
 export function fitsPack(count: u32, length: u32): bool {
   return count <= load<u32>(STATE_ZSET_MAX_ENTRIES) && length <= load<u32>(STATE_ZSET_MAX_VALUE);
 }
 
-/** Small blocks a member may cost, bytes. */
+/** Returns an upper bound on the bytes needed to add a member of `length` bytes. */
 export function memberCost(length: u32): f64 {
   return <f64>(roundUp(itemSize(length, SCORE_BYTES)) + SHARE);
 }
 
-/** What changing a sorted set may cost in blocks beside its new members: its listpack anew, or its items. */
+/**
+ * Returns an upper bound on the bytes that a change needs in addition to its new members: new tree nodes, and
+ * reallocating or converting a listpack.
+ */
 export function changeCost(entry: usize): f64 {
   if (entry == 0 || Entry.encoding(entry) != ENCODING_LISTPACK) return <f64>NODES;
   return <f64>NODES + <f64>Entry.valueLength(entry) * 2 + <f64>Pack.count(Entry.value(entry)) * <f64>SHARE;
 }
 
-/** A new sorted set of one member under a key that was just looked up and is not there; 0 = no memory. */
+/**
+ * Creates a sorted set with one member. The most recent key lookup must have been a miss for this key.
+ * Returns the entry, or 0 if out of memory.
+ */
 export function createZset(
   slot: u32,
   key: usize,
@@ -75,7 +86,10 @@ export function createZset(
   return entry;
 }
 
-/** Adds a member that `findScore` has just not found. 0 = no memory, nothing lost. */
+/**
+ * Adds a member. Must directly follow a failed `findScore` for it. Returns 0 if out of memory; the existing
+ * members are then intact.
+ */
 export function addMember(entry: usize, member: usize, length: u32, score: f64): Place {
   if (Entry.encoding(entry) != ENCODING_LISTPACK) {
     return addToRecord(Entry.value(entry), member, length, score) ? entry : 0;
@@ -93,7 +107,10 @@ export function addMember(entry: usize, member: usize, length: u32, score: f64):
   return longer;
 }
 
-/** Gives the member `findScore` has just found another score. 0 = no memory, nothing changed. */
+/**
+ * Changes the score of the member that `findScore` has just found. Returns 0 if out of memory; nothing is
+ * changed then.
+ */
 export function changeScore(entry: usize, member: usize, length: u32, score: f64): Place {
   if (Entry.encoding(entry) != ENCODING_LISTPACK) {
     if (!moveCell(Zset.tree(Entry.value(entry)), foundScore, score, foundPlace)) return 0;
@@ -111,7 +128,7 @@ export function changeScore(entry: usize, member: usize, length: u32, score: f64
   return bytes < had ? resizeValue(roomy, bytes) : roomy;
 }
 
-/** Takes out the member `findScore` has just found. */
+/** Removes the member that `findScore` has just found. */
 export function removeFoundMember(entry: usize): Place {
   const value = Entry.value(entry);
   if (Entry.encoding(entry) == ENCODING_LISTPACK) {
@@ -124,7 +141,7 @@ export function removeFoundMember(entry: usize): Place {
   return entry;
 }
 
-/** Takes out `count` members from a rank on. */
+/** Removes `count` members, starting at `rank`. */
 export function removeRanks(entry: usize, rank: u32, count: u32): Place {
   const value = Entry.value(entry);
   if (Entry.encoding(entry) == ENCODING_LISTPACK) {
@@ -140,13 +157,16 @@ export function removeRanks(entry: usize, rank: u32, count: u32): Place {
   return entry;
 }
 
-/** Makes the 24 bytes at `record` the value of a big sorted set without members. */
+/** Initializes the 24 bytes at `record` as an empty hashtable and tree. */
 export function initRecord(record: usize): void {
   initMembers(record);
   initTree(Zset.tree(record));
 }
 
-/** Adds a member to a record in which `findMember` has just not found it. False = no memory, nothing changed. */
+/**
+ * Adds a member to a record. Must directly follow a failed `findMember` for it. Returns false if out of
+ * memory; nothing is changed then.
+ */
 export function addToRecord(record: usize, member: usize, length: u32, score: f64): bool {
   const item = createItem(member, length, SCORE_BYTES);
   if (item == 0) return false;
@@ -159,13 +179,13 @@ export function addToRecord(record: usize, member: usize, length: u32, score: f6
   return false;
 }
 
-/** Gives back all that a record holds. */
+/** Frees a record's tree, hashtable and items. */
 export function releaseRecord(record: usize): void {
   while (!releaseTree(Zset.tree(record), ALL_AT_ONCE)) {}
   while (!releaseMembers(record, ALL_AT_ONCE)) {}
 }
 
-/** Turns a listpack into a table and a tree. 0 = no memory, nothing changed. */
+/** Converts a listpack to a hashtable plus a tree. Returns 0 if out of memory; nothing is changed then. */
 export function unpack(entry: usize): Place {
   if (recordFrom(Entry.value(entry)) == 0) return 0;
   const unpacked = replaceValue(entry, ENCODING_RECORD, ZSET_RECORD);
@@ -174,7 +194,10 @@ export function unpack(entry: usize): Place {
   return unpacked;
 }
 
-/** The record, to be copied, of a new table and tree of a listpack's members, none of which is there twice; 0 = no memory. */
+/**
+ * Builds a hashtable and tree from a listpack without duplicate members. Returns the record in scratch space,
+ * which the caller must copy, or 0 if out of memory.
+ */
 export function recordFrom(lp: usize): usize {
   initRecord(FRESH);
   for (let at = Listpack.first(lp); !Listpack.isEnd(at); at = Pack.next(at)) {

@@ -1,8 +1,10 @@
-// Ranges of members by their bytes: `[` or `(` and a member's bytes, or `-`, or `+`.
+// Parses lexicographical ranges and converts them to rank ranges. A bound is `[member` (inclusive), `(member`
+// (exclusive), `-` or `+`.
 //
-// Redis defines them for members of one score only. With others it still answers, always the same for a small sorted set:
-// it goes from one end to the first member within, and on while members are within. So it is done here. Of a big one the
-// ranks are searched for, and only what Redis asks before all else is the same for mixed scores.
+// Redis defines the result only if all members have the same score. With mixed scores, its result for a
+// listpack is still deterministic: it scans from one end to the first member in range, and continues while
+// members are in range. This file does the same. For the large encoding it searches the tree, so with mixed
+// scores only the initial checks for an empty result match Redis.
 import { Args } from "../wire/args";
 import { compare } from "../base/bytes";
 import { Zset, cellLength, cellMember, nextCell, previousCell, rankOfLex, readCell, seekCell } from "./zset";
@@ -13,11 +15,13 @@ const CLOSED: u8 = 0x5b;
 const LEAST: u8 = 0x2d;
 const GREATEST: u8 = 0x2b;
 
-/** Arguments of the lowest and the highest member. */
+/** Argument indexes of the lower and upper bound. */
 let lowMember: u32 = 0;
 let highMember: u32 = 0;
 
-/** Reads the arguments at two places as the ends of a range of members. */
+/**
+ * Uses the arguments at indexes `low` and `high` as the range. Returns false if either is not a valid bound.
+ */
 export function readLexBounds(low: u32, high: u32): bool {
   lowMember = low;
   highMember = high;
@@ -34,9 +38,10 @@ function isLexBound(index: u32): bool {
 }
 
 /**
- * Sets the ranks of the range of members in the open sorted set.
- * @param isReverse the walk begins at the greatest member
- * @param skipped so many members at the beginning of the walk are left out, at least 0
+ * Sets `firstRank` and `endRank` to the ranks of the range in the open sorted set (`Zset.open`).
+ * @param isReverse true if the iteration starts at the greatest member
+ * @param skipped the number of members to skip at the start of the iteration (the LIMIT offset); must not be
+ * negative
  */
 export function lexRanks(isReverse: bool, skipped: i64): void {
   setRanks(0, 0);
@@ -53,7 +58,10 @@ export function lexRanks(isReverse: bool, skipped: i64): void {
   else setRanks(first + left, end);
 }
 
-/** Members before a bound; `past` is the mark that counts the bound itself among them. */
+/**
+ * Returns the number of members before a bound. A member equal to the bound is counted if the bound starts
+ * with the character `past`.
+ */
 function lexRank(index: u32, past: u8): u32 {
   const ptr = Args.ptr(index);
   const head = load<u8>(ptr);
@@ -62,7 +70,7 @@ function lexRank(index: u32, past: u8): u32 {
   return rankOfLex(ptr + 1, Args.length(index) - 1, head == past);
 }
 
-/** Whether nothing can be within, whatever the sorted set holds. */
+/** Returns true if the bounds describe an empty range, whatever the sorted set contains. */
 function isEmptyRange(): bool {
   const low = Args.ptr(lowMember);
   const high = Args.ptr(highMember);
@@ -74,7 +82,10 @@ function isEmptyRange(): bool {
   return order > 0 || (order == 0 && (lowHead == OPEN || highHead == OPEN));
 }
 
-/** Whether the last member is not below the range, and the first not above it. */
+/**
+ * Returns true if the range overlaps the sorted set: the last member is not below it and the first member is
+ * not above it.
+ */
 function isReached(): bool {
   const count = Zset.count();
   if (count == 0) return false;
@@ -89,7 +100,7 @@ function goTo(rank: u32): void {
   readCell();
 }
 
-/** Whether the member at hand is not below the range. */
+/** Returns true if the current member satisfies the lower bound. */
 function isAboveLow(): bool {
   const ptr = Args.ptr(lowMember);
   const head = load<u8>(ptr);
@@ -98,7 +109,7 @@ function isAboveLow(): bool {
   return head == OPEN ? order > 0 : order >= 0;
 }
 
-/** Whether the member at hand is not above the range. */
+/** Returns true if the current member satisfies the upper bound. */
 function isBelowHigh(): bool {
   const ptr = Args.ptr(highMember);
   const head = load<u8>(ptr);
@@ -107,16 +118,19 @@ function isBelowHigh(): bool {
   return head == OPEN ? order < 0 : order <= 0;
 }
 
-/** From the first member that is not below the range, if it is within, on to the first above it. */
+/**
+ * Scans forwards to the first member that satisfies the lower bound. If that member is in range, the result
+ * extends to the first member above the range.
+ */
 function walkForward(skipped: i64): void {
   const count = Zset.count();
   let rank: u32 = 0;
   for (goTo(0); !isAboveLow(); readCell()) {
-    rank++; // the last member is not below
+    rank++; // in bounds: the last member satisfies the lower bound
     nextCell();
   }
   if (!isBelowHigh() || skipped >= <i64>(count - rank)) return;
-  // What is left out is not looked at.
+  // Skipped members are not compared with the bounds.
   const first = rank + <u32>skipped;
   rank = first;
   for (goTo(rank); isBelowHigh(); readCell()) {
@@ -126,11 +140,14 @@ function walkForward(skipped: i64): void {
   setRanks(first, rank);
 }
 
-/** From the last member that is not above the range, if it is within, back to the first below it. */
+/**
+ * Scans backwards to the first member that satisfies the upper bound. If that member is in range, the result
+ * extends to the first member below the range.
+ */
 function walkBackward(skipped: i64): void {
   let end = Zset.count();
   for (goTo(end - 1); !isBelowHigh(); readCell()) {
-    end--; // the first member is not above
+    end--; // in bounds: the first member satisfies the upper bound
     previousCell();
   }
   if (!isAboveLow() || skipped >= <i64>end) return;

@@ -1,4 +1,4 @@
-// ZUNION, ZINTER, ZDIFF, what they are like as STORE, and ZINTERCARD.
+// ZUNION, ZINTER, ZDIFF, their STORE variants, and ZINTERCARD. The algorithms are in algebra.ts.
 import {
   EVENT_ZDIFFSTORE,
   EVENT_ZINTERSTORE,
@@ -32,7 +32,7 @@ const UNION: u32 = 0;
 const INTERSECTION: u32 = 1;
 const DIFFERENCE: u32 = 2;
 
-/** The request at hand. */
+/** The operation and options of the current request. */
 let operation: u32 = UNION;
 let isStored: bool = false;
 let isCounted: bool = false;
@@ -95,7 +95,9 @@ function keep(which: u32, event: u32): i32 {
   return refused < 0 ? refused : storeResult(event, 1);
 }
 
-/** Reads the request, from numkeys at argument `at` on, and makes the result. */
+/**
+ * Parses the request, whose numkeys is argument `at`, and computes `Result`. Returns 0 or a REFUSED_ code.
+ */
 function compute(which: u32, at: u32, isKept: bool): i32 {
   const refused = begin(which, at, isKept, false);
   if (refused < 0) return refused;
@@ -107,7 +109,10 @@ function compute(which: u32, at: u32, isKept: bool): i32 {
   return REFUSED_OUT_OF_MEMORY;
 }
 
-/** Gathers the inputs and reads the options; `Sources.end` is to follow unless it refuses. */
+/**
+ * Looks up the inputs and parses the options. Returns 0 or a REFUSED_ code. After success, the caller must
+ * call `Sources.end`.
+ */
 function begin(which: u32, at: u32, isKept: bool, isCardinality: bool): i32 {
   operation = which;
   isStored = isKept;

@@ -1,7 +1,9 @@
-// A small sorted set: a listpack of pairs | member | score |, by score and then by the member's bytes, as Redis keeps it.
-// A score is held as an integer where it is one, otherwise as the text of base/doubletext.ts.
+// The listpack encoding of a small sorted set. As in Redis, it is a sequence of | member | score | pairs,
+// ordered by score and then by the member's bytes. An integral score is stored as an integer, and any other
+// score as text (base/doubletext.ts).
 //
-// Positions are addresses of members' elements. Nothing here allocates: changes come in two steps as in formats/listpack.ts.
+// A pair is identified by the address of its member element. Nothing here allocates: the caller resizes the
+// block before inserting and after removing.
 import { compare } from "../base/bytes";
 import { parseDouble, parsedDouble } from "../base/double";
 import { renderDouble } from "../base/doubletext";
@@ -19,7 +21,7 @@ import {
   writeInteger,
 } from "../formats/listpackelement";
 
-/** Beyond half of the range of 64 bits Redis does not hold a score as an integer. */
+/** 2^62. Redis stores scores of greater magnitude as text. */
 const GREATEST_INTEGER: f64 = 4611686018427387904;
 const TEXT: usize = memory.data(24);
 
@@ -27,7 +29,7 @@ export abstract class Pack {
   @inline static count(lp: usize): u32 {
     return listpackCount(lp) >> 1;
   }
-  /** Where a member's score stands. */
+  /** Returns the address of the score element of the pair at `at`. */
   @inline static scoreOf(at: usize): usize {
     return Listpack.next(at);
   }
@@ -39,29 +41,29 @@ export abstract class Pack {
   }
 }
 
-/** Where a member stands; 0 = nowhere. */
+/** Returns the address of a member's pair, or 0 if the member does not exist. */
 export function findPacked(lp: usize, member: usize, length: u32): usize {
   return findElement(Listpack.first(lp), member, length, 2);
 }
 
-/** The score of the member at `at`. */
+/** Returns the score of the pair at `at`. */
 export function packedScore(at: usize): f64 {
   if (readElement(Pack.scoreOf(at))) return <f64>elementInteger;
   return parseDouble(elementPtr, elementLength) ? parsedDouble : 0;
 }
 
-/** How the member at `at` sorts against one that is given as bytes. */
+/** Compares the member at `at` bytewise with `member`. Returns a negative number, 0 or a positive number. */
 export function comparePacked(at: usize, member: usize, length: u32): i32 {
   readText(at);
   return compare(elementPtr, elementLength, member, length);
 }
 
-/** Bytes the pair takes. */
+/** Returns the encoded size of a new pair, in bytes. */
 export function pairSize(member: usize, length: u32, score: f64): u32 {
   return elementSize(member, length) + scoreSize(score);
 }
 
-/** Bytes of the pair at `at`. */
+/** Returns the size of the pair at `at`, in bytes. */
 export function pairBytes(at: usize): u32 {
   const member = elementBytes(at);
   return member + elementBytes(at + member);
@@ -76,28 +78,31 @@ function isInteger(score: f64): bool {
   return abs(score) <= GREATEST_INTEGER && trunc(score) == score;
 }
 
-/** Puts a pair, for which there is room, in its place; the member is not in the listpack. */
+/** Inserts a pair in sort order. The block must have enough space, and the member must not be present. */
 export function insertPair(lp: usize, member: usize, length: u32, score: f64): void {
   const at = placeFor(lp, member, length, score);
   replaceBytes(lp, at, 0, pairSize(member, length, score), 2);
   writePair(at, member, length, score);
 }
 
-/** Writes a pair at `at`, where its room is; returns where the next one goes. */
+/** Writes a pair into the space at `at`. Returns the address after it. */
 export function writePair(at: usize, member: usize, length: u32, score: f64): usize {
   const next = writeElement(at, member, length);
   if (isInteger(score)) return writeInteger(next, <i64>score);
   return writeElement(next, TEXT, renderDouble(score, TEXT));
 }
 
-/** Takes `count` pairs out, from `at` on. */
+/** Removes `count` pairs, starting at `at`. */
 export function removePairs(lp: usize, at: usize, count: u32): void {
   let end = at;
   for (let i: u32 = 0; i < count; i++) end = Pack.next(end);
   replaceBytes(lp, at, <u32>(end - at), 0, -2 * <i32>count);
 }
 
-/** The first pair that sorts behind the given one. */
+/**
+ * Returns the address of the first pair that sorts after the given member and score, or the end of the
+ * listpack.
+ */
 function placeFor(lp: usize, member: usize, length: u32, score: f64): usize {
   const end = Listpack.end(lp);
   let at = Listpack.first(lp);

@@ -1,6 +1,7 @@
-// ZPOPMIN, ZPOPMAX and ZMPOP: members of the lowest or highest scores, replied and taken out.
+// ZPOPMIN, ZPOPMAX and ZMPOP: remove and return the members with the lowest or highest scores.
 //
-// Replies are written first, while nothing has changed: so they can still fail.
+// The reply is written before any member is removed, so running out of memory leaves the sorted set
+// unchanged.
 import {
   EVENT_ZPOPMAX,
   EVENT_ZPOPMIN,
@@ -23,7 +24,7 @@ import { removeRanks } from "./change";
 import { pairsAreNested, replyElements } from "./reply";
 import { endRemoval } from "./zsets";
 
-/** Names of the commands, as wire/record.ts takes words. */
+/** "ZPOPMIN" and "ZPOPMAX" as little-endian integers, for `Record.word`. */
 const WORD_ZPOPMIN: u64 = 0x4e494d504f505a;
 const WORD_ZPOPMAX: u64 = 0x58414d504f505a;
 
@@ -62,7 +63,11 @@ function pop(isMax: bool): i32 {
   return done;
 }
 
-/** ZMPOP numkeys key … MIN | MAX [COUNT count]; replicas are told of the pop from one key that it is. */
+/**
+ * ZMPOP numkeys key … MIN | MAX [COUNT count]
+ *
+ * Propagated as ZPOPMIN or ZPOPMAX on the key that was popped from.
+ */
 export function zmpop(): i32 {
   if (!parse(Args.ptr(1), Args.length(1)) || parsed < 1) return REFUSED_NUMKEYS_NOT_POSITIVE;
   const keys = parsed;
@@ -86,7 +91,10 @@ export function zmpop(): i32 {
   return 0;
 }
 
-/** Pops from the key at argument `i`: | key | pairs |. Returns 0 when there is no such key. */
+/**
+ * Pops from the key in argument `i`, and replies with the key and an array of pairs. Returns the command's
+ * result, or 0 if the key does not exist.
+ */
 function popNested(i: u32, count: i64, isMax: bool): i32 {
   const key = Args.ptr(i);
   const length = Args.length(i);
@@ -116,8 +124,8 @@ function popNested(i: u32, count: i64, isMax: bool): i32 {
 }
 
 /**
- * Replies `count` pairs of the open sorted set, which is there under argument `i` and was just found, and takes them out.
- * Returns the count, or a REFUSED_ code, some of the pairs being in the reply.
+ * Replies with `count` member-score pairs of the open sorted set and removes them. Its key is argument `i`
+ * and must be the most recent key lookup. Returns `count`, or a REFUSED_ code after a possibly partial reply.
  */
 function popCells(zset: usize, slot: u32, i: u32, count: u32, isMax: bool, isNested: bool): i32 {
   const all = Zset.count();

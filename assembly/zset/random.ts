@@ -1,5 +1,5 @@
-// ZRANDMEMBER: members drawn by chance, either each at most once or each time from all of them. Ranks are drawn, which any
-// sorted set finds quickly.
+// ZRANDMEMBER: returns random members of a sorted set. A positive count gives distinct members; a negative
+// count allows repeats. Members are selected by random rank, which works for both encodings.
 import {
   REFUSED_COUNT_RANGE,
   REFUSED_NOT_INTEGER,
@@ -17,7 +17,7 @@ import { Sample } from "../heap/sample";
 import { Zset, nextCell, seekCell } from "./zset";
 import { pairsAreNested, replyCell, replyCells } from "./reply";
 
-/** The least bytes a member takes in a reply, and the most there can be of a reply. */
+/** Minimum number of bytes that a member takes in a reply, and an upper bound on the size of a reply. */
 const LEAST_REPLY: i64 = 6;
 const REPLY_LIMIT: i64 = 1 << 32;
 
@@ -63,7 +63,7 @@ function replySeveral(): i32 {
   Zset.open(zset);
   isNested = withScores && pairsAreNested();
   const all = Zset.count();
-  // All of them come as Redis shows them, the highest first.
+  // If the count covers the whole sorted set, return it from the highest score down, as Redis does.
   if (count >= <i64>all) return replyCells(all - 1, all, true, withScores);
   const done = count < 0 ? replyRepeated(all, -count) : replyDistinct(all, <u32>count);
   return done ? 0 : REFUSED_OUT_OF_MEMORY;
@@ -83,13 +83,16 @@ function replyRepeated(all: u32, count: i64): bool {
   return true;
 }
 
-/** `size` different members, which are fewer than all. */
+/** Replies with `size` distinct members. `size` must be less than `all`. */
 function replyDistinct(all: u32, size: u32): bool {
   replyHead(size);
   return size > all / 3 ? replyWalked(all, size) : replyDrawn(all, size);
 }
 
-/** Each member in turn is taken with the chance that makes all choices of `size` out of `all` alike. */
+/**
+ * Picks `size` of the `all` members in one pass by selection sampling, which makes every subset equally
+ * likely.
+ */
 function replyWalked(all: u32, size: u32): bool {
   seekCell(0);
   for (let left = all, need = size; need > 0; left--) {
@@ -102,13 +105,16 @@ function replyWalked(all: u32, size: u32): bool {
   return true;
 }
 
-/** Draws until `size` different ones were drawn, which are few of all. */
+/**
+ * Picks random ranks and skips repeats until `size` distinct ones are found. Efficient only if `size` is a
+ * small part of `all`.
+ */
 function replyDrawn(all: u32, size: u32): bool {
   if (!Sample.begin(size)) return false;
   let isDone = true;
   for (let need = size; need > 0 && isDone;) {
     const rank = below(all);
-    // As an address is expected: never 0, and a multiple of eight.
+    // Make the rank look like the addresses that `Sample` usually stores: nonzero and a multiple of 8.
     if (!Sample.add((rank + 1) << 3)) continue;
     need--;
     seekCell(rank);

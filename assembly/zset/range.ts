@@ -1,4 +1,6 @@
-// ZRANGE and its many relatives: a range given by ranks, scores or members, walked either way, replied, stored or removed.
+// ZRANGE and its variants, ZRANGESTORE, and the ZREMRANGEBY… commands. A range is given by rank, by score or
+// lexicographically. It is converted to a start rank and a count, and its members are then returned, stored
+// or removed.
 import {
   EVENT_ZRANGESTORE,
   EVENT_ZREMRANGEBYLEX,
@@ -26,21 +28,21 @@ import { replyCells } from "./reply";
 import { Result, addResult, storeResult } from "./result";
 import { endRemoval } from "./zsets";
 
-/** What a range is given by. */
+/** Kinds of range. */
 const BY_RANK: u32 = 0;
 const BY_SCORE: u32 = 1;
 const BY_LEX: u32 = 2;
 
-/** The request at hand. */
+/** Options of the current request. */
 let kind: u32 = BY_RANK;
 let isReverse: bool = false;
 let withScores: bool = false;
 let offset: i64 = 0;
 let limit: i64 = 0;
-/** Ends of a range of ranks, as given. */
+/** The bounds of a BY_RANK range as given in the request, possibly negative. */
 let lowRank: i64 = 0;
 let highRank: i64 = 0;
-/** What it comes to: the rank to begin at, and how many cells. */
+/** The resolved range: the rank to start at, and the number of members. */
 let from: u32 = 0;
 let count: u32 = 0;
 
@@ -146,7 +148,11 @@ function begin(by: u32, isBackwards: bool): void {
   limit = -1;
 }
 
-/** Reads options from an argument on; `isAny`: those that choose kind and direction are among them. */
+/**
+ * Parses the options, starting at argument `first`. Returns 0 or a REFUSED_ code.
+ * @param allowsKind true if BYSCORE, BYLEX and REV are allowed
+ * @param allowsScores true if WITHSCORES is allowed
+ */
 function readOptions(first: u32, isAny: bool, isShown: bool): i32 {
   let isChosen = false;
   for (let i = first; i < Args.count(); i++) {
@@ -174,7 +180,10 @@ function readOptions(first: u32, isAny: bool, isShown: bool): i32 {
   return withScores && kind == BY_LEX ? REFUSED_WITHSCORES_BY_LEX : 0;
 }
 
-/** Reads the two ends at an argument and the one behind it; of scores and members the greater comes first in reverse. */
+/**
+ * Parses the bounds in arguments `first` and `first + 1`. In a reverse range by score or member, the upper
+ * bound comes first.
+ */
 function readRange(first: u32): i32 {
   if (kind == BY_RANK) {
     if (!parse(Args.ptr(first), Args.length(first))) return REFUSED_NOT_INTEGER;
@@ -205,7 +214,7 @@ function replyRange(refusedOptions: i32): i32 {
   return replyCells(from, count, isReverse, withScores);
 }
 
-/** Finds where the range begins in the open sorted set, and how many cells it has. */
+/** Resolves the range against the open sorted set, and sets `from` and `count`. */
 function findCells(): void {
   if (kind == BY_RANK) return findRanks();
   if (kind == BY_LEX) return findMembers();
@@ -238,7 +247,7 @@ function findRanks(): void {
   from = <u32>(isReverse ? all - 1 - low : low);
 }
 
-/** Adds the cells of the range to the result. */
+/** Adds the members of the resolved range to `Result`. Returns false if out of memory. */
 function gather(): bool {
   if (count != 0) seekCell(from);
   for (let left = count; left > 0; left--) {

@@ -1,4 +1,4 @@
-// The commands that read single members of a sorted set, and those that count.
+// ZCARD, ZSCORE, ZMSCORE, ZRANK, ZREVRANK, ZCOUNT and ZLEXCOUNT.
 import { REFUSED_LEX_RANGE, REFUSED_OUT_OF_MEMORY, REFUSED_SCORE_RANGE, REFUSED_WRONG_TYPE } from "../abi";
 import { Args } from "../wire/args";
 import { lookupRead } from "../keyspace/expiry";
@@ -7,7 +7,10 @@ import { Zset, findScore, foundScore, rankOfFound } from "./zset";
 import { endRank, firstRank, readScoreBounds, scoreRanks } from "./bounds";
 import { lexRanks, readLexBounds } from "./lex";
 
-/** Opens the sorted set under argument 1: 1, or 0 = there is none, or a REFUSED_ code. The reply has room for a line. */
+/**
+ * Reserves one reply line and opens the sorted set at the key in argument 1. Returns 1 on success, 0 if the
+ * key does not exist, or a REFUSED_ code.
+ */
 function openRead(): i32 {
   if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));

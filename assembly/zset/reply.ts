@@ -1,15 +1,15 @@
-// Members of the open sorted set as replies: alone, or with their scores, which follow them in RESP2 and form arrays of
-// two with them in RESP3.
+// Writes members of the open sorted set (`Zset.open`) to the reply. With scores, RESP2 uses a flat array of
+// alternating members and scores, and RESP3 uses an array of [member, score] pairs.
 import { REFUSED_OUT_OF_MEMORY, STATE_PROTOCOL } from "../abi";
 import { LINE_ROOM, Reply, replyArray, replyBulk, replyDouble } from "../wire/reply";
 import { cellLength, cellMember, cellScore, nextCell, previousCell, readCell, seekCell } from "./zset";
 
-/** Whether pairs are arrays of their own. */
+/** Returns true if each member-score pair is an array of its own (RESP3). */
 export function pairsAreNested(): bool {
   return load<u32>(STATE_PROTOCOL) == 3;
 }
 
-/** `count` members from a rank on, as an array. Returns 0 or a REFUSED_ code. */
+/** Replies with an array of `count` members, starting at rank `from`. Returns 0 or a REFUSED_ code. */
 export function replyCells(from: u32, count: u32, isReverse: bool, withScores: bool): i32 {
   const start = Reply.written();
   if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
@@ -20,7 +20,7 @@ export function replyCells(from: u32, count: u32, isReverse: bool, withScores: b
   return REFUSED_OUT_OF_MEMORY;
 }
 
-/** The elements of such an array. False = no memory. */
+/** Like `replyCells`, without the array header. Returns false if out of memory. */
 export function replyElements(
   from: u32,
   count: u32,
@@ -38,7 +38,7 @@ export function replyElements(
   return true;
 }
 
-/** The member at hand. False = no memory. */
+/** Replies with the member at the cursor. Returns false if out of memory. */
 export function replyCell(withScores: bool, isNested: bool): bool {
   readCell();
   if (!Reply.reserve(cellLength + 3 * LINE_ROOM)) return false;

@@ -1,5 +1,6 @@
-// A sorted set that is being computed, for ZRANGESTORE and for unions, intersections and differences: filled as a big one
-// that stands nowhere, then shown or stored, in the shape its size asks for.
+// The temporary sorted set in which ZRANGESTORE, ZUNION, ZINTER, ZDIFF and the geospatial STORE options build
+// their result. It is built outside the keyspace as a hashtable plus a tree. When stored, it becomes a
+// listpack if it is small enough.
 import { ENCODING_LISTPACK, ENCODING_RECORD, EVENT_DEL, REFUSED_OUT_OF_MEMORY, TYPE_ZSET } from "../abi";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
@@ -22,7 +23,10 @@ import { pairSize, writePair } from "./pack";
 
 const RECORD: usize = memory.data(24);
 let longest: u32 = 0;
-/** It fits a listpack so far, and is one where Redis fills it member by member: there a score of -0 becomes 0. */
+/**
+ * True while Redis would be building this result directly as a listpack. A listpack stores a score of -0 as
+ * 0, so `addResult` does the same.
+ */
 let isPackSoFar: bool = false;
 
 export abstract class Result {
@@ -37,17 +41,20 @@ export abstract class Result {
     longest = 0;
     isPackSoFar = false;
   }
-  /** Members come one after the other, so many of them; 0 = nobody knows. */
+  /**
+   * Declares that members are added one by one, as in Redis's ZRANGESTORE. `count` is their number, or 0 if
+   * unknown.
+   */
   static fillInOrder(count: u32): void {
     isPackSoFar = fitsPack(count, 0);
   }
-  /** Gives back what was computed. */
+  /** Frees the result. */
   static drop(): void {
     releaseRecord(RECORD);
   }
 }
 
-/** Adds a member that is not there, in its place. False = no memory. */
+/** Adds a member that is not present yet, in sort order. Returns false if out of memory. */
 export function addResult(member: usize, length: u32, score: f64): bool {
   assert(findMember(RECORD, member, length) == 0);
   longest = max(longest, length);
@@ -55,12 +62,15 @@ export function addResult(member: usize, length: u32, score: f64): bool {
   return addToRecord(RECORD, member, length, isPackSoFar && score == 0 ? 0 : score);
 }
 
-/** The item of a member; 0 = it is not there, and may be added with `addSought`. */
+/** Returns a member's item, or 0 if it is not present. It can then be added with `addUnsorted`. */
 export function seekResult(hash: u64, member: usize, length: u32): usize {
   return findHashed(RECORD, hash, member, length);
 }
 
-/** Adds the member `seekResult` has just not found; its place comes with `sortResult`. False = no memory. */
+/**
+ * Adds a member to the hashtable only; `sortResult` adds it to the tree later. Must directly follow a failed
+ * `seekResult` for it. Returns false if out of memory.
+ */
 export function addSought(member: usize, length: u32, score: f64): bool {
   const item = createItem(member, length, SCORE_BYTES);
   if (item == 0) return false;
@@ -70,12 +80,12 @@ export function addSought(member: usize, length: u32, score: f64): bool {
   return false;
 }
 
-/** Takes out the member `seekResult` has just found, which has no place yet. */
+/** Removes the member that `seekResult` has just found. Allowed only before `sortResult`. */
 export function dropSought(): void {
   free(removeMember(RECORD));
 }
 
-/** Puts all members of the result in order. False = no memory. */
+/** Inserts all members into the tree, which sorts them. Returns false if out of memory. */
 export function sortResult(): bool {
   for (let place = Walk.first(RECORD); place != 0; place = Walk.next(RECORD, place)) {
     const item = Walk.item(place);
@@ -86,9 +96,10 @@ export function sortResult(): bool {
 }
 
 /**
- * Puts the result under a key of the request, whatever that held, or deletes it when the result is empty.
- * Replies the count; returns the changes or a REFUSED_ code.
- * @param index the argument that names the key; argument 1 is the request's first
+ * Stores the result under a key, replacing any value there, or deletes the key if the result is empty.
+ * Replies with the number of members. Returns the number of changes or a REFUSED_ code.
+ * @param index argument index of the key; the slot of argument 1 is taken from the request instead of being
+ * computed
  */
 export function storeResult(event: u32, index: u32): i32 {
   const key = Args.ptr(index);
@@ -98,7 +109,7 @@ export function storeResult(event: u32, index: u32): i32 {
   if (!Reply.reserve(LINE_ROOM)) return refuse();
   if (count == 0) {
     replyInteger(0);
-    // What was there is deleted, and told to be, even if its time has come.
+    // An empty result deletes the destination. The `del` event fires even if that key has already expired.
     if (find(slot, key, length) == 0) return 0;
     removeFound(slot);
     Events.changed(EVENT_DEL, key, length);
@@ -115,7 +126,7 @@ export function storeResult(event: u32, index: u32): i32 {
     free(fresh);
     return refuse();
   }
-  // What is not packed belongs to the entry now.
+  // A listpack is a copy, so free the result. Otherwise the entry now owns the hashtable and tree.
   if (isPacked) Result.drop();
   Events.changed(event, key, length);
   replyInteger(count);
@@ -140,7 +151,10 @@ function packResult(key: usize, length: u32): usize {
   return entry;
 }
 
-/** Writes the members of a record as a listpack of so many bytes, which are those `packedBytes` told. */
+/**
+ * Writes the members of a large sorted set to `lp` as a listpack. `bytes` must be the result of
+ * `packedBytes`.
+ */
 export function packRecord(record: usize, lp: usize, bytes: u32): void {
   emptyListpack(lp);
   let at = Listpack.first(lp);
@@ -156,7 +170,7 @@ export function packRecord(record: usize, lp: usize, bytes: u32): void {
   Listpack.setCountWord(lp, countMembers(record) << 1);
 }
 
-/** Bytes of the listpack that a record of few members becomes. */
+/** Returns the size in bytes that a sorted set in the large encoding would have as a listpack. */
 export function packedBytes(record: usize): u32 {
   let bytes = LISTPACK_EMPTY;
   seekRank(Zset.tree(record), 0);

@@ -1,4 +1,4 @@
-// ZSCAN: see keyspace/memberscan.ts.
+// ZSCAN. Option parsing and hashtable scanning are shared with HSCAN and SSCAN in keyspace/memberscan.ts.
 import { ENCODING_LISTPACK, TYPE_ZSET } from "../abi";
 import { Entry } from "../table/entry";
 import { Listpack } from "../formats/listpack";

@@ -1,8 +1,8 @@
-// The inputs of unions, intersections and differences of sorted sets: sorted sets and plain sets, whose members all have
-// the score 1, each with a weight. Whatever its kind, an input is walked, and asked for the member at hand
+// The inputs of ZUNION, ZINTER and ZDIFF. An input is a sorted set, or a plain set whose members count as
+// score 1. Each input has a weight. Both kinds can be iterated, and searched for the current member
 // (set/member.ts).
 //
-//   record (16 bytes): | entry u32, 0 = no such key | count u32 | weight f64 |
+//   input record (16 bytes): | entry u32 (0 if the key does not exist) | member count u32 | weight f64 |
 import { ENCODING_LISTPACK, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE, TYPE_SET, TYPE_ZSET } from "../abi";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
@@ -22,14 +22,17 @@ const RECORD_SHIFT: u32 = 4;
 let records: usize = 0;
 let count: u32 = 0;
 
-/** The walk: what is walked, the place in a set, and how many cells of a sorted set are left. */
+/**
+ * Iteration state: the input's entry, the position if it is a set, and the number of members left if it is a
+ * sorted set.
+ */
 let walked: usize = 0;
 let setPlace: u64 = 0;
 let cellsLeft: u32 = 0;
 
-/** The score of the member the walk is at. */
+/** The score of the current member in the input being iterated. */
 export let walkedScore: f64 = 0;
-/** The score of the member at hand in the input that was asked last. */
+/** The score that `findInSource` found last. */
 export let askedScore: f64 = 0;
 
 export abstract class Sources {
@@ -53,9 +56,12 @@ export abstract class Sources {
   }
 }
 
-/** Looks up `number` keys from argument `first` on; returns 0, `Sources.end` to follow, or a REFUSED_ code. */
+/**
+ * Looks up `number` keys, starting at argument `first`. Returns 0 or a REFUSED_ code. After success, the
+ * caller must call `Sources.end`.
+ */
 export function gatherSources(first: u32, number: u32): i32 {
-  // As much again for sorting.
+  // Allocate twice the size; `sortSources` uses the second half as scratch space.
   records = alloc(number << (RECORD_SHIFT + 1));
   if (records == 0) return REFUSED_OUT_OF_MEMORY;
   count = number;
@@ -82,7 +88,10 @@ function sizeOfSource(entry: usize): u32 {
   return Zset.count();
 }
 
-/** Puts the inputs in the order of their sizes; equal ones stay as they are. (Sums of doubles depend on the order.) */
+/**
+ * Sorts the inputs by size, smallest first. The sort is stable, because floating-point sums depend on the
+ * order.
+ */
 export function sortSources(): void {
   let from = records;
   let to = records + (count << RECORD_SHIFT);
@@ -114,7 +123,10 @@ function sizeAt(from: usize, index: u32): u32 {
   return load<u32>(from + (index << RECORD_SHIFT), 4);
 }
 
-/** Goes to the first member of an input, which becomes the member at hand; false = it has none. */
+/**
+ * Starts iterating over an input and makes its first member the current member. Returns false if the input is
+ * empty.
+ */
 export function walkSource(index: u32): bool {
   walked = Sources.entry(index);
   if (walked == 0) return false;
@@ -130,7 +142,7 @@ export function walkSource(index: u32): bool {
   return true;
 }
 
-/** Goes to the next member; false = that was the last. */
+/** Advances to the next member. Returns false at the end. */
 export function walkOn(): bool {
   if (Entry.type(walked) == TYPE_SET) {
     setPlace = SetWalk.next(walked, setPlace);
@@ -148,7 +160,10 @@ function takeCell(): void {
   Member.fromText(cellMember, cellLength);
 }
 
-/** Whether an input has the member at hand; its score is left in `askedScore`. Does not disturb the walk. */
+/**
+ * Returns true if an input contains the current member, and sets `sourceScore`. Does not affect the
+ * iteration.
+ */
 export function askSource(index: u32): bool {
   const entry = Sources.entry(index);
   if (entry == 0) return false;

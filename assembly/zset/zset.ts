@@ -1,10 +1,13 @@
-// A sorted set as its readers see it, whichever of two shapes it has:
+// Read access to a sorted set in either encoding:
 //
-//   ENCODING_LISTPACK   the value is a listpack of pairs (pack.ts)
-//   ENCODING_RECORD   the value is | table record, 16 bytes | tree record, 8 bytes |: items by member (table/members.ts),
-//                       whose payload is the score, and the same items in order (tree/tree.ts)
+//   ENCODING_LISTPACK   a listpack of member-score pairs (pack.ts)
+//   ENCODING_RECORD     | hashtable header, 16 bytes | tree header, 8 bytes |
+//                       The hashtable (table/members.ts) finds an item by member; the item's payload is the
+//                       score.
+//                       The tree (tree/tree.ts) keeps the same items in sort order.
 //
-// A sorted set is opened before it is read. Ranks are the common ground: bounds become ranks, and a walk starts at one.
+// `Zset.open` selects the sorted set on which the other functions operate. All ranges are converted to ranks,
+// and iteration uses one global cursor that starts at a rank. A "cell" is one member with its score.
 import { ENCODING_LISTPACK, TYPE_ZSET } from "../abi";
 import { Entry } from "../table/entry";
 import { Item } from "../table/item";
@@ -16,24 +19,24 @@ import { foundCell, foundLeaf, searchLex, searchMember, searchScore, seekRank } 
 import { TABLE_RECORD } from "../table/record";
 import { Pack, comparePacked, findPacked, packedScore } from "./pack";
 
-/** Bytes of the value of a big sorted set. */
+/** Size in bytes of the record (the two headers) of a large sorted set. */
 export const ZSET_RECORD: u32 = TABLE_RECORD + TREE_RECORD;
 
-/** The sorted set that is open: its listpack or its record. */
+/** The open sorted set: the address of its listpack or its record. */
 let value: usize = 0;
 let isPacked: bool = true;
 
-/** The cell at hand. */
+/** The member and score that `readCell` read last. */
 export let cellMember: usize = 0;
 export let cellLength: u32 = 0;
 export let cellScore: f64 = 0;
 
-/** What `findScore` found. */
+/** The score that `findScore` found last. */
 export let foundScore: f64 = 0;
-/** Where it stands: in the listpack, or its item. */
+/** The position that `findScore` found last: the address of the listpack element or of the hashtable item. */
 export let foundPlace: usize = 0;
 
-/** Where the walk is: an address in the listpack, or a leaf and an index. */
+/** The cursor: an address in the listpack, or a tree leaf and an index in it. */
 let place: usize = 0;
 let index: u32 = 0;
 
@@ -45,7 +48,7 @@ export abstract class Zset {
     value = Entry.value(entry);
     isPacked = Entry.encoding(entry) == ENCODING_LISTPACK;
   }
-  /** Opens a record that stands in no entry. */
+  /** Opens a record that does not belong to a key, such as a temporary result. */
   @inline static openRecord(record: usize): void {
     value = record;
     isPacked = false;
@@ -61,7 +64,7 @@ export abstract class Zset {
   }
 }
 
-/** Looks a member up: its score is then `foundScore`, its place `foundPlace`. */
+/** Looks up a member. If it exists, sets `foundScore` and `foundPosition` and returns true. */
 export function findScore(member: usize, length: u32): bool {
   if (isPacked) {
     foundPlace = findPacked(value, member, length);
@@ -73,7 +76,7 @@ export function findScore(member: usize, length: u32): bool {
   return foundPlace != 0;
 }
 
-/** How many members come before the one just found. */
+/** Returns the rank of the member that `findScore` has just found. */
 export function rankOfFound(member: usize, length: u32): u32 {
   if (!isPacked) return searchMember(Zset.tree(value), foundScore, member, length, false);
   let rank: u32 = 0;
@@ -81,7 +84,7 @@ export function rankOfFound(member: usize, length: u32): u32 {
   return rank;
 }
 
-/** How many members have a score below this one, or at most this one. */
+/** Returns the number of members with a score below `score`, or at most `score` if `isInclusive`. */
 export function rankOfScore(score: f64, isPast: bool): u32 {
   if (!isPacked) return searchScore(Zset.tree(value), score, isPast);
   let rank: u32 = 0;
@@ -93,7 +96,10 @@ export function rankOfScore(score: f64, isPast: bool): u32 {
   return rank;
 }
 
-/** How many members come before this one by their bytes, itself included when `isPast`; all scores are the same. */
+/**
+ * Returns the number of members that sort bytewise before `member`, or not after it if `isInclusive`. Assumes
+ * that all scores are equal.
+ */
 export function rankOfLex(member: usize, length: u32, isPast: bool): u32 {
   if (!isPacked) return searchLex(Zset.tree(value), member, length, isPast);
   let rank: u32 = 0;
@@ -105,7 +111,7 @@ export function rankOfLex(member: usize, length: u32, isPast: bool): u32 {
   return rank;
 }
 
-/** Goes to the cell of a rank, which is below the count. */
+/** Moves the cursor to `rank`, which must be less than the number of members. */
 export function seekCell(rank: u32): void {
   if (isPacked) {
     place = seekElement(value, rank << 1, Pack.count(value) << 1);
@@ -116,7 +122,10 @@ export function seekCell(rank: u32): void {
   }
 }
 
-/** Makes the cell the walk is at the one at hand. A member that is a number stands in a scratch until the next. */
+/**
+ * Reads the member and score at the cursor. The text of an integer-encoded member is in a scratch buffer that
+ * the next read overwrites.
+ */
 export function readCell(): void {
   if (isPacked) {
     cellScore = packedScore(place);
@@ -131,7 +140,7 @@ export function readCell(): void {
   }
 }
 
-/** Goes to the next cell; there is one. */
+/** Moves the cursor to the next member, which must exist. */
 export function nextCell(): void {
   if (isPacked) {
     place = Pack.next(place);
@@ -141,7 +150,7 @@ export function nextCell(): void {
   }
 }
 
-/** Goes to the cell before; there is one. */
+/** Moves the cursor to the previous member, which must exist. */
 export function previousCell(): void {
   if (isPacked) {
     place = Pack.previous(place);

@@ -1,4 +1,4 @@
-// The commands that set, change and take out single members of a sorted set.
+// ZADD, ZINCRBY and ZREM.
 import {
   EVENT_DEL,
   EVENT_ZADD,
@@ -24,7 +24,7 @@ import { Members } from "../prefetch/members";
 import { Zset, findScore, foundScore } from "./zset";
 import { addMember, changeCost, changeScore, createZset, memberCost, removeFoundMember } from "./change";
 
-/** ZADD's options, as bits. */
+/** Bit flags for the options of ZADD. */
 const NX: u32 = 1;
 const XX: u32 = 2;
 const GT: u32 = 4;
@@ -32,16 +32,22 @@ const LT: u32 = 8;
 const CH: u32 = 16;
 const INCR: u32 = 32;
 
-/** The sorted set at hand; 0 = there is none yet. */
+/** The entry of the sorted set being modified, or 0 if the key does not exist. */
 let zset: usize = 0;
-/** Whether the last pair did something or was what the member had already; false = an option forbade it. */
+/**
+ * False if NX, XX, GT or LT skipped the last score-member pair. True otherwise, even if the score did not
+ * change.
+ */
 let isProcessed: bool = false;
-/** The score in the request's last pair, which is the only one of most requests. */
+/**
+ * The parsed score of the request's last pair. Most requests have only one pair, so this avoids parsing it
+ * twice.
+ */
 let lastScore: f64 = 0;
-/** The score the last member has. */
+/** The resulting score of the last processed member, for the INCR reply. */
 let newScore: f64 = 0;
 
-/** What became of a pair. */
+/** Results of `putPair`. */
 const NOTHING: i32 = 0;
 const ADDED: i32 = 1;
 const UPDATED: i32 = 2;
@@ -65,7 +71,7 @@ function add(given: u32): i32 {
   if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
   zset = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (zset != 0 && !Zset.is(zset)) return REFUSED_WRONG_TYPE;
-  // One pair is all or nothing by itself.
+  // Adding one pair is atomic. For several, check memory up front so that the command cannot fail halfway.
   if (Args.count() > first + 2 && !hasRoomForPairs(first)) return REFUSED_OUT_OF_MEMORY;
   let added: i32 = 0;
   let updated: i32 = 0;
@@ -86,9 +92,9 @@ function add(given: u32): i32 {
   return added + updated;
 }
 
-/** The option an argument is, 0 = none. */
+/** Returns the option flag that argument `index` names, or 0 if it is not an option. */
 function optionAt(index: u32): u32 {
-  // Scores seldom begin with a letter.
+  // Fast path: options start with a letter, and scores rarely do.
   if (index >= Args.count() || Args.length(index) == 0 || load<u8>(Args.ptr(index)) < 65) return 0;
   if (isWord(index, "NX")) return NX;
   if (isWord(index, "XX")) return XX;
@@ -98,7 +104,7 @@ function optionAt(index: u32): u32 {
   return isWord(index, "INCR") ? INCR : 0;
 }
 
-/** What can be said against the request without looking at the key. */
+/** Validates the options and scores, without looking at the key. Returns 0 or a REFUSED_ code. */
 function checkPairs(options: u32, first: u32): i32 {
   const rest = Args.count() - first;
   if (rest == 0 || (rest & 1) != 0) return REFUSED_SYNTAX;
@@ -112,7 +118,7 @@ function checkPairs(options: u32, first: u32): i32 {
   return 0;
 }
 
-/** Whether all members of the request can be added for certain. */
+/** Returns true if there is certainly enough memory to add all members of the request. */
 function hasRoomForPairs(first: u32): bool {
   let cost = changeCost(zset);
   let bytes: f64 = 0;
@@ -120,11 +126,14 @@ function hasRoomForPairs(first: u32): bool {
     cost += memberCost(Args.length(i));
     bytes += Args.length(i) + LINE_ROOM;
   }
-  // A listpack may have to be moved with all of it, more than once.
+  // A growing listpack may be reallocated several times.
   return hasRoom(cost, changeCost(zset) + bytes * 4);
 }
 
-/** Sets the score at argument `i` for the member behind it; returns what became of it, or a REFUSED_ code. */
+/**
+ * Applies the score in argument `i` to the member in the next argument. Returns NOTHING, ADDED, UPDATED or a
+ * REFUSED_ code.
+ */
 function putPair(options: u32, i: u32): i32 {
   if (Args.count() != i + 2) parseDouble(Args.ptr(i), Args.length(i));
   const score = Args.count() != i + 2 ? parsedDouble : lastScore;
@@ -141,14 +150,15 @@ function putPair(options: u32, i: u32): i32 {
     ? createZset(Args.slot(), Args.ptr(1), Args.length(1), member, length, score)
     : addMember(zset, member, length, score);
   if (done == 0) return REFUSED_OUT_OF_MEMORY;
-  // What was just inserted has not been found yet, as the next pair's change expects.
+  // Look the new key up, because adding the next pair may resize its entry, which requires a preceding
+  // lookup.
   if (isNew) find(Args.slot(), Args.ptr(1), Args.length(1));
   zset = done;
   newScore = score;
   return ADDED;
 }
 
-/** As `putPair`, for a member that was found. */
+/** Like `putPair`, for an existing member that `findScore` has just found. */
 function changePair(options: u32, member: usize, length: u32, given: f64): i32 {
   isProcessed = (options & NX) == 0;
   if (!isProcessed) return NOTHING;
@@ -185,7 +195,10 @@ export function zrem(): i32 {
   return removed;
 }
 
-/** Tells of members that were taken out, and deletes the key, just found, when they were the last. */
+/**
+ * Fires `event` after members were removed. If `isEmpty`, also deletes the key, which must be the most recent
+ * key lookup.
+ */
 export function endRemoval(slot: u32, key: usize, length: u32, event: u32, isEmpty: bool): void {
   if (isEmpty) removeFound(slot);
   Events.changed(event, key, length);
