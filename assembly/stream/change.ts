@@ -161,7 +161,7 @@ export function xdel(): i32 {
   let removed: i32 = 0;
   let isFirstGone = false;
   for (let i: u32 = 2; i < Args.count(); i++) {
-    assert(readId(i), "an ID that was read before");
+    assert(readId(i), "a stream ID that was already validated failed to parse");
     if (!removeEntry(stream, idMs, idSeq)) continue;
     if (idMs == Stream.firstMs(stream) && idSeq == Stream.firstSeq(stream)) isFirstGone = true;
     if (isIdBefore(Stream.deletedMs(stream), Stream.deletedSeq(stream), idMs, idSeq))

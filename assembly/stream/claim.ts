@@ -98,16 +98,16 @@ function claim(group: usize, ms: u64, seq: u64, leastIdle: i64, isForced: bool):
   if (!isThere(ms, seq)) {
     if (had == 0) return LEFT;
     tellClaim(KEY, GROUP, group, had, ms, seq);
-    assert(acknowledge(group, ms, seq), "an ID that is pending");
+    assert(acknowledge(group, ms, seq), "a pending ID was not found in the PEL");
     return CLEARED;
   }
   if (had == 0 && !isForced) return LEFT;
   if (had != 0 && isTooFresh(had, leastIdle)) return LEFT;
   if (isIdOnly) replyId(ms, seq);
-  else assert(replyEntry(), "no memory for a reply that was reserved");
+  else assert(replyEntry(), "out of memory for a reply that was already reserved");
   const consumer = consumerFor(group, CONSUMER, KEY);
   const cell: usize = consumer == 0 ? 0 : deliver(group, consumer, ms, seq);
-  assert(cell != 0, "no memory for a pending ID");
+  assert(cell != 0, "out of memory adding a pending ID despite the earlier check");
   Pending.setDeliveredAt(cell, deliveredAt);
   // An ID that was not pending starts with a delivery count of 1.
   if (had == 0) Pending.setDeliveries(cell, 1);
@@ -181,7 +181,7 @@ export function xclaim(): i32 {
   if (wrong < 0) return wrong;
   beginClaims();
   for (let i = IDLE + 1; i < idsEnd; i++) {
-    assert(readId(i), "an ID that was read before");
+    assert(readId(i), "a stream ID that was already validated failed to parse");
     expectClaim(findId(Group.pending(group), idMs, idSeq), isThere(idMs, idSeq));
   }
   const start = openReply();
@@ -195,7 +195,7 @@ export function xclaim(): i32 {
   let claimed: u32 = 0;
   let changes: i32 = 0;
   for (let i = IDLE + 1; i < idsEnd; i++) {
-    assert(readId(i), "an ID that was read before");
+    assert(readId(i), "a stream ID that was already validated failed to parse");
     const outcome = claim(group, idMs, idSeq, leastIdle, isForced);
     if (outcome == LEFT) continue;
     if (outcome == CLAIMED) claimed++;

@@ -122,10 +122,10 @@ export function xread(): i32 {
     const idAt = Reading.keysAt + keys + i;
     assert(openKey(i) == 0);
     if (stream == 0 || isSign(idAt, DOLLAR)) continue;
-    assert(readId(idAt), "an ID that was read before");
+    assert(readId(idAt), "a stream ID that was already validated failed to parse");
     if (!hasBehind(stream, idMs, idSeq)) continue;
     served++;
-    assert(toNextId(), "there are entries behind it");
+    assert(toNextId(), "an ID with entries after it cannot be the greatest ID");
     if (replyStream(Reading.keysAt + i, Reading.count)) continue;
     Reply.truncate(start);
     return REFUSED_OUT_OF_MEMORY;
@@ -204,7 +204,7 @@ export function lastIdOf(key: usize, length: u32): i32 {
  */
 export function hasNews(key: usize, length: u32, id: usize, idLength: u32): bool {
   if (open(lookup(slotOf(key, length), key, length)) < 0 || stream == 0) return false;
-  assert(readIdText(id, idLength), "an ID that was read before");
+  assert(readIdText(id, idLength), "a stream ID that was already validated failed to parse");
   return isIdBefore(idMs, idSeq, Stream.lastMs(stream), Stream.lastSeq(stream));
 }
 

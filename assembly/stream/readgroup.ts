@@ -123,7 +123,7 @@ function replyFor(index: u32): bool {
   if (!Noted.add(index, 0) || !replyKey(keyAt)) return false;
   const start = openReply();
   if (start == NOT_OPEN) return false;
-  if (!isNew) assert(readId(idAt), "an ID that was read before");
+  if (!isNew) assert(readId(idAt), "a stream ID that was already validated failed to parse");
   if (!(isNew ? replyNew(group) : replyPending(group))) return false;
   const count = Noted.count - head - 1;
   Noted.set(head, index, isNew ? count : count | PENDING);
@@ -238,7 +238,7 @@ function deliverKey(head: u32): u32 {
   const group = groupAtHand();
   const isKnown = findConsumer(group, Args.ptr(groupAt + 1), Args.length(groupAt + 1)) != 0;
   const consumer = consumerFor(group, groupAt + 1, keyAt);
-  assert(consumer != 0, "no memory for a consumer");
+  assert(consumer != 0, "out of memory creating a consumer despite the earlier check");
   if (!isKnown && Reading.acknowledges) tellConsumer(keyAt, groupAt, groupAt + 1);
   for (let i = head + 1; i < end; i++) {
     const ms = Noted.ms(i);
@@ -250,7 +250,7 @@ function deliverKey(head: u32): u32 {
     moveOn(group, ms, seq);
     if (Reading.acknowledges) continue;
     const cell = deliver(group, consumer, ms, seq);
-    assert(cell != 0, "no memory for a pending ID");
+    assert(cell != 0, "out of memory adding a pending ID despite the earlier check");
     Pending.setDeliveredAt(cell, nowMs());
     Pending.setDeliveries(cell, 1);
     tellClaim(keyAt, groupAt, group, cell, ms, seq);
