@@ -21,7 +21,7 @@ export function tableOf({ ready, plan, dir, tookMs, pidOf }: Announcement): stri
   const { host, password, sentinelPorts } = plan;
   const width = Math.max(...rows.map(({ role }) => role.length));
   const lines = rows.map(({ port, role, serves }) => {
-    const place = `${String(port).padEnd(5)}  ${String(pidOf(port) ?? "another").padEnd(7)}`;
+    const place = `${String(port).padEnd(5)}  ${String(pidOf(port) ?? "-").padEnd(7)}`;
     return `  ${place}  ${inColour(role.padEnd(width), role === "-" ? "red" : ROLE_COLOURS[role])}  ${serves}`;
   });
   const kept = plan.dir === undefined ? "removed on exit" : "kept for the next start";

@@ -68,7 +68,7 @@ export class CommandLink {
     });
   }
 
-  /** Like `request`, but rejects unless the reply is a string. */
+  /** Like `ask`, but rejects unless the reply is a string. */
   async text(...request: readonly Part[]): Promise<string> {
     const value = await this.ask(...request);
     if (typeof value !== "string") throw new Error(`${request.join(" ")}: expected a string reply`);

@@ -189,7 +189,7 @@ export const COMMANDS = {
         about: "first port of the target cluster; required if several clusters are running",
       },
     },
-    exits: { 0: "done", 1: "the fault was rejected, or the cluster did not recover" },
+    exits: { 0: "success", 1: "the fault was rejected, or the cluster did not recover" },
   },
   "check-config": {
     summary: "validate a configuration without starting a node",
@@ -205,7 +205,7 @@ export const COMMANDS = {
       zsh: "load after compinit with: source <(slotmesh completion zsh)",
       fish: "load with: slotmesh completion fish | source",
     },
-    exits: { 0: "printed", [MISUSED]: "unknown shell" },
+    exits: { 0: "success", [MISUSED]: "unknown shell" },
   },
 } as const satisfies Record<string, Command>;
 

@@ -3,8 +3,8 @@ import { ABOUT } from "../../server/config/about.ts";
 import { VERSION } from "../../server/node/version.ts";
 import { type Command, type CommandName, COMMANDS, commandEntries, flagsOf } from "./commands.ts";
 
-const OVERVIEW_END = `slotmesh help <command> prints a command's options and exit statuses. slotmesh --version prints the version.
-A link to slotmesh that is called redis-server or redis-sentinel takes the command line of that program.
+const OVERVIEW_END = `Run "slotmesh help <command>" for a command's options and exit statuses, or "slotmesh --version" for the version.
+When run through a link named redis-server or redis-sentinel, slotmesh accepts that program's arguments.
 `;
 
 export function overview(): string {

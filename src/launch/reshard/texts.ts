@@ -54,7 +54,7 @@ export function planText(
       typeof cell === "number" ? grouped(cell) : cell,
     );
   });
-  const table = columns([["master", "slots", "then", "keys", "then"], ...rows]);
+  const table = columns([["master", "slots", "after", "keys", "after"], ...rows]);
   return [...table, ...moves.map((move) => moveText(move, keys, nameOf))].join("\n");
 }
 
