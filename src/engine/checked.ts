@@ -1,24 +1,28 @@
-// The debug engine's exports as everybody calls them, with a check behind each that may have changed a value.
+// Wraps the exports of the debug build of the engine, so that an integrity check runs after each call that
+// may have changed a value.
 import { isCommand, type Exports } from "./exports.ts";
 
-/** What only the debug engine has. */
+/** Exports that exist only in the debug build. */
 export interface Checks {
-  /** Before the request at hand runs. */
+  /** Records the current request before it runs. */
   noteRequest(): void;
-  /** Of the request, which is still as it was, and of the keys its arguments name. */
+  /** Checks that the request is unmodified, and validates the keys that its arguments name. */
   checkRequest(): void;
-  /** Before bytes are read that are not the engine's, and behind it: they are still as they were. */
+  /** Called before and after the engine reads caller-owned bytes, to check that it did not modify them. */
   noteBytes(ptr: number, length: number): void;
   checkBytes(ptr: number, length: number): void;
-  /** Of one key of the selected database. */
+  /** Validates one key of the selected database. */
   checkKey(key: number, length: number): void;
-  /** Of some keys, the next ones with each call. */
+  /** Validates a few keys. Each call continues where the previous one stopped. */
   checkSome(): void;
-  /** Of all there is. */
+  /** Validates all data. */
   checkAll(): void;
 }
 
-/** Calls that change the keys they are given; where in their parameters each one's address is, its length behind it. */
+/**
+ * Exports that modify the keys passed to them, with the parameter index of each key's address. The key's
+ * length is the next parameter.
+ */
 const BY_KEY: Readonly<Record<string, readonly number[]>> = {
   setString: [0],
   setField: [0],
@@ -30,7 +34,10 @@ const BY_KEY: Readonly<Record<string, readonly number[]>> = {
   copyKey: [0, 3],
 };
 
-/** Calls that read bytes of RDB form; where in their parameters the address is, the length behind it. */
+/**
+ * Exports that read RDB-encoded input, with the parameter index of its address. The length is the next
+ * parameter.
+ */
 const READING: Readonly<Record<string, number>> = {
   rdbCheckPayload: 0,
   rdbExpand: 0,
@@ -40,7 +47,7 @@ const READING: Readonly<Record<string, number>> = {
   rdbLoadKeys: 0,
 };
 
-/** Calls that may change any key. */
+/** Exports that may modify any key. */
 const IN_THE_BACKGROUND = new Set([
   "defrag",
   "dropMoved",
@@ -54,7 +61,10 @@ const IN_THE_BACKGROUND = new Set([
 
 type Call = (...args: number[]) => unknown;
 
-/** Throws, from the call at fault, an error that names the assertion and its place in assembly/. */
+/**
+ * Returns the exports with checks added. A call that fails a check throws an error with the assertion text
+ * and its location in assembly/.
+ */
 export function checked(exports: Exports): Exports {
   const checks = exports as Exports & Checks;
   const all = Object.entries(exports).map(([name, value]): [string, unknown] => {
@@ -76,7 +86,10 @@ export function checked(exports: Exports): Exports {
   return { ...Object.fromEntries(all), ...checkedTable() } as unknown as Exports;
 }
 
-/** The table of functions, which are checked here and so none of WASM's. */
+/**
+ * Returns a JavaScript replacement for the function table. The wrapped functions are not WebAssembly
+ * functions, so the real table cannot store them.
+ */
 function checkedTable(): object {
   const functions: (() => number)[] = [];
   return {
@@ -90,7 +103,7 @@ function checkedTable(): object {
 
 const nothing = (): void => {};
 
-/** A check of the bytes whose address stands there in a call's parameters, their length behind it. */
+/** Adapts a check to a call that has an address at parameter `index` and a length in the next parameter. */
 function at(index: number, check: (ptr: number, length: number) => void): (...args: number[]) => void {
   return (...args) => check(args[index]!, args[index + 1]!);
 }
@@ -104,12 +117,15 @@ function between(before: (...args: number[]) => void, call: Call, after: (...arg
   };
 }
 
-/** What the debug engine calls when an assertion does not hold: places are addresses of text in its memory. */
+/**
+ * Builds the error for a failed assertion in the debug engine. `message` and `file` are addresses of strings
+ * in its memory.
+ */
 export function failedAssertion(bytes: Uint8Array, message: number, file: number, line: number): Error {
   return new Error(`engine assertion: ${textAt(bytes, message)} (${textAt(bytes, file)}:${line})`);
 }
 
-/** AssemblyScript's strings are UTF-16, their length in bytes before them. */
+/** Decodes an AssemblyScript string: UTF-16, preceded by its length in bytes. */
 function textAt(bytes: Uint8Array, ptr: number): string {
   if (ptr === 0) return "it does not hold";
   const view = new DataView(bytes.buffer);

@@ -1,19 +1,20 @@
-// The elements of a collection, copied by the engine into one block that is given back as soon as they have been used.
+// Read access to collection elements that the engine has copied into one temporary block. The block is freed
+// right after use. Layout of each element:
 //
-//   | length u32 | bytes | up to 3 unused | ...
+//   | length u32 | bytes | up to 3 bytes of padding | ...
 import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
 
-/** Bytes one element takes in such a block. */
+/** Returns the number of bytes that an element occupies in the block. */
 export function elementRoom(length: number): number {
   return (4 + length + 3) & ~3;
 }
 
 export class Elements {
-  /** Where each one's length stands. */
+  /** Address of each element's length field. */
   readonly #places: Uint32Array;
 
-  /** @param ptr the block's first byte */
+  /** @param ptr address of the block */
   constructor(
     private readonly memory: Memory,
     ptr: number,
@@ -31,7 +32,7 @@ export class Elements {
     return { ptr: place + 4, length: this.memory.getU32(place) };
   }
 
-  /** An element's bytes, as a view that dies with the next call into the engine. */
+  /** Returns an element as a view that is valid until the next engine call. */
   view(index: number): Uint8Array {
     const place = this.#places[index]!;
     return this.memory.bytes.subarray(place + 4, place + 4 + this.memory.getU32(place));

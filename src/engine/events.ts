@@ -1,7 +1,7 @@
-// The engine's events as keyspace notifications name them. notify-keyspace-events turns them on class by class.
+// Maps the engine's key events to the names and classes of keyspace notifications (`notify-keyspace-events`).
 import * as abi from "../../assembly/abi.ts";
 
-/** The letters of notify-keyspace-events, and the classes they mean. */
+/** Event class for each flag character of `notify-keyspace-events`. */
 export const EVENT_CLASSES = {
   g: abi.CLASS_GENERIC,
   $: abi.CLASS_STRING,
@@ -16,7 +16,9 @@ export const EVENT_CLASSES = {
   n: abi.CLASS_NEW,
 } as const;
 
-/** Names by EVENT_ constant; EVENT_READY and EVENT_MODIFIED are no notifications. */
+/**
+ * Notification name for each EVENT_ constant. EVENT_READY and EVENT_MODIFIED are internal and have no name.
+ */
 export const EVENT_NAMES: ReadonlyMap<number, string> = new Map([
   [abi.EVENT_EXPIRED, "expired"],
   [abi.EVENT_NEW, "new"],
@@ -82,6 +84,6 @@ export const EVENT_NAMES: ReadonlyMap<number, string> = new Map([
   [abi.EVENT_XGROUP_DELCONSUMER, "xgroup-delconsumer"],
 ]);
 
-/** Whether the event is a change of its key. */
+/** Returns true if the event means that its key was modified. */
 export const isChange = (kind: number): boolean =>
   kind >= abi.CLASS_CHANGES && (kind & abi.EVENTS_NOTIFIED) === 0;

@@ -1,5 +1,5 @@
-// A value on its way into the keyspace from its RDB form. The engine builds it out of sight, from pieces that may end
-// anywhere, so that it need not be in memory twice; stored, it takes its key's place in one step.
+// Loads one value from its RDB encoding. The engine builds the value outside the keyspace from chunks that
+// may end at any byte, so the value is never in memory twice. Storing it replaces the key atomically.
 import { REFUSED_OUT_OF_MEMORY, STATE_RESULT_LENGTH, STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
 import {
   RDB_PAYLOAD_DAMAGED,
@@ -12,22 +12,25 @@ import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
 
-/** Bytes brought into linear memory at a time, unless one element is longer: few at first, most values are small. */
+/**
+ * Bytes copied into linear memory per step, unless a single element is larger. The window starts small
+ * because most values are small.
+ */
 const FIRST_WINDOW = 512;
 const WINDOW = 65536;
 
 export class Incoming {
-  /** How many bytes it must see at once to go on; 0 = it is whole. */
+  /** Minimum number of bytes that the next `feed` needs to make progress; 0 once the value is complete. */
   needed = 1;
-  /** It turned out to be a collection without elements, and cannot be stored. */
+  /** True if the value is a collection without elements, which cannot be stored. */
   isEmpty = false;
   #window = FIRST_WINDOW;
-  /** 0 = there is none any more. */
+  /** Address of the value under construction; 0 if there is none. */
   #value = 0;
 
   constructor(
     private readonly memory: Memory,
-    /** Throws for a RDB_PAYLOAD_ code. */
+    /** Throws the error for an RDB_PAYLOAD_ code. */
     private readonly refuse: (code: number) => never,
   ) {}
 
@@ -37,7 +40,10 @@ export class Incoming {
     this.#value = this.memory.result().ptr;
   }
 
-  /** Takes bytes of JavaScript's from the front; returns how many. Throws what `refuse` does, and OUT_OF_MEMORY. */
+  /**
+   * Consumes bytes from the start of a JavaScript buffer and returns the number consumed. Throws
+   * OUT_OF_MEMORY and errors from `refuse`.
+   */
   feed(bytes: Uint8Array): number {
     let taken = 0;
     while (this.needed > 0 && bytes.length - taken >= this.needed) {
@@ -55,8 +61,8 @@ export class Incoming {
   }
 
   /**
-   * Takes bytes of a long string that is not compressed: those behind the ones it has, as many as there are.
-   * @param size of all of it. Throws OUT_OF_MEMORY
+   * Appends the next bytes of a large uncompressed string. Throws OUT_OF_MEMORY.
+   * @param size total length of the string
    */
   feedBytes(bytes: Uint8Array, size: number): void {
     for (let at = 0; at < bytes.length; at += WINDOW) {
@@ -70,14 +76,15 @@ export class Incoming {
     }
   }
 
-  /** As `feed`, of bytes in linear memory. */
+  /** Like `feed`, for bytes that are already in linear memory. */
   read(bytes: Slice): number {
     return this.#feed(bytes);
   }
 
   /**
-   * Reads on in a string, all of which lies in linear memory, if it is a long one; false = it is none, nothing is read.
-   * @param budgetBytes of the string itself
+   * Continues reading a large string whose encoding is entirely in linear memory. Returns false, and reads
+   * nothing, if the string is short.
+   * @param budgetBytes how many bytes of the string's content to process
    */
   readLong({ ptr, length }: Slice, budgetBytes: number): boolean {
     const outcome = this.memory.wasm.rdbFeedText(this.#value, ptr, length, budgetBytes);
@@ -86,18 +93,18 @@ export class Incoming {
     return outcome !== RDB_VALUE_SHORT;
   }
 
-  /** Gives it up, as damaged bytes would; throws what `refuse` does. */
+  /** Discards the value and calls `refuse` with RDB_PAYLOAD_DAMAGED. */
   refuseAsDamaged(): void {
     this.#check(RDB_PAYLOAD_DAMAGED);
   }
 
-  /** Puts the value, which is whole, under its key, whatever that held. Throws OUT_OF_MEMORY. */
+  /** Stores the completed value under its key, replacing any existing value. Throws OUT_OF_MEMORY. */
   store(database: number): void {
     this.#check(this.memory.wasm.rdbStore(this.#value, database));
     this.#value = 0;
   }
 
-  /** Gives it up. */
+  /** Discards the value. */
   abandon(): void {
     if (this.#value !== 0) this.memory.wasm.rdbClose(this.#value);
     this.#value = 0;

@@ -1,11 +1,12 @@
-// Engine commands run with other words than those of the request at hand: BLPOP takes its element as LPOP does. The
-// words stand in the argv table while the command runs; the request's own come back afterwards.
+// Runs an engine command with arguments other than those of the current request. For example, BLPOP pops its
+// element by running LPOP. The arguments temporarily replace the contents of the argv table, which is
+// restored afterwards.
 import type { Slice } from "../resp/reply.ts";
 import { bindCommand, type EngineCommand } from "./exports.ts";
 import type { RequestArena } from "./request-memory.ts";
 import { Scratch } from "./scratch.ts";
 
-/** An argument: text in ASCII, bytes, or a place in linear memory. */
+/** An argument: an ASCII string, bytes, or a slice of linear memory. */
 export type Word = string | Uint8Array | Slice;
 
 const encoder = new TextEncoder();
@@ -18,9 +19,10 @@ export class InnerRequests {
   }
 
   /**
-   * @param words name first; no more than the argv table has room for
-   * @param keyAt which of them is the first key
-   * @returns what the command returned: changes, or a REFUSED_ code. Throws OUT_OF_MEMORY.
+   * Runs the command. Throws OUT_OF_MEMORY.
+   * @param words the arguments, starting with the command name; they must fit in the argv table
+   * @param keyAt index of the first key
+   * @returns the command's result: the number of changes, or a REFUSED_ code
    */
   run(command: EngineCommand, words: readonly Word[], keyAt: number): number {
     const slices = this.#bring(words);
@@ -30,7 +32,7 @@ export class InnerRequests {
     });
   }
 
-  /** All words as places in linear memory. */
+  /** Returns all arguments as slices of linear memory, copying them there if necessary. */
   #bring(words: readonly Word[]): Slice[] {
     const owned = words.map((word) => (typeof word === "string" ? encoder.encode(word) : word));
     const length = owned.reduce((sum, word) => sum + (word instanceof Uint8Array ? word.length : 0), 0);

@@ -1,32 +1,36 @@
-// Instances of the engine, each with a linear memory of its own. From the fifth memory on, Bun looks for garbage in the whole process
-// before it makes one: whoever starts many nodes has all memories made first, while there is little to look at.
+// Creates instances of the engine (the WebAssembly module), each with its own linear memory. From the fifth
+// memory on, Bun runs a full garbage collection before creating one. Code that starts many nodes should
+// therefore call `prepareMemories` first, while the heap is still small.
 import { engineModule } from "./binary.ts";
 import type { Exports } from "./exports.ts";
 
-/** Who is told of what happens inside an instance. */
+/** Callbacks from an engine instance to the host. */
 export interface EngineUser {
-  /** Linear memory has another buffer. */
+  /** Called when linear memory has grown, which replaces its buffer. */
   readonly grown: () => void;
-  /** An assertion has failed; throws. */
+  /** Called when an assertion fails. Must throw. */
   readonly abort: (message: number, file: number, line: number) => never;
 }
 
-/** In pages of 64 KiB: room for the heap's own tables and for first keys, and all that 32 bits can address. */
+/**
+ * Sizes in 64 KiB pages. The initial size fits the allocator's tables and the first keys. The maximum is the
+ * 32-bit address space.
+ */
 const MEMORY_SIZE = { initial: 112, maximum: 65_536 };
 
 const spare: WebAssembly.Memory[] = [];
 
-/** Makes the memories of as many engines as are about to be made. */
+/** Preallocates the memories for `count` engines that are about to be created. */
 export function prepareMemories(count: number): void {
   while (spare.length < count) spare.push(new WebAssembly.Memory(MEMORY_SIZE));
 }
 
-/** Those that no engine has taken are gone. */
+/** Releases the preallocated memories that no engine has used. */
 export function dropSpareMemories(): void {
   spare.length = 0;
 }
 
-/** An instance of the chosen build; it calls its user from `init` on. Throws EngineMissing. */
+/** Instantiates the selected build. The callbacks are not called before `init`. Throws EngineMissing. */
 export function makeEngine({ grown, abort }: EngineUser): Exports {
   const memory = spare.pop() ?? new WebAssembly.Memory(MEMORY_SIZE);
   const { exports } = new WebAssembly.Instance(engineModule(), { env: { memory, grown, abort } });

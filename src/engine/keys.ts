@@ -1,8 +1,9 @@
-// The keyspace of the selected database, as handlers in TypeScript use it.
+// The keyspace API for command handlers written in TypeScript. Methods operate on the selected database
+// unless they take a database number.
 //
-// A key or value is a Slice of linear memory (an argument, say) or bytes of JavaScript's, which are brought in through
-// a scratch. What comes back as a Slice lies in linear memory and dies with the next change of the keyspace: reply or
-// copy it at once.
+// A key or value is either a Slice of the engine's linear memory (for example, a request argument) or a
+// JavaScript buffer, which is copied into scratch space. A returned Slice points into linear memory and is
+// valid only until the next keyspace change, so reply with it or copy it immediately.
 import * as abi from "../../assembly/abi.ts";
 import { EXPIRED_ALIVE, HOW_PEEK, HOW_COUNTED, HOW_READ, HOW_TRACELESS } from "../../assembly/abi.ts";
 import type { Slice } from "../resp/reply.ts";
@@ -26,10 +27,13 @@ export type How = typeof HOW_PEEK | typeof HOW_TRACELESS | typeof HOW_COUNTED | 
 
 export type TypeName = "none" | "string" | "list" | "set" | "zset" | "hash" | "stream";
 export type TypeCode = 0 | 1 | 2 | 3 | 4 | 5 | 6;
-/** Names by TYPE_ constant. */
+/** Type name for each TYPE_ constant. */
 export const TYPE_NAMES: readonly TypeName[] = ["none", "string", "list", "set", "zset", "hash", "stream"];
 
-/** Names by ENCODING_ constant; a list of one listpack is a quicklist of one node to those who ask. */
+/**
+ * Encoding name for each ENCODING_ constant. A list is always reported as `quicklist`, even if it is a single
+ * listpack.
+ */
 const ENCODING_NAMES: readonly string[] = [
   "raw", "int", "embstr", "listpack", "intset", "hashtable",
 ]; // prettier-ignore
@@ -41,28 +45,32 @@ function encodingOf(shape: number): string | undefined {
   return type === abi.TYPE_ZSET && encoding === abi.ENCODING_RECORD ? "skiplist" : ENCODING_NAMES[encoding];
 }
 
-/** What the engine's `shapeOf` and `inspect` say, in words. */
+/** Formats a type and encoding, as returned by the engine's `shapeOf` and `inspect`. */
 export function shapeText(shape: number): string {
   return shape === 0 ? "no value" : `${TYPE_NAMES[shape & 7]}, ${encodingOf(shape)}`;
 }
 
 export interface SetOptions {
-  /** Unix milliseconds; absent = never. */
+  /** Expiry time in Unix milliseconds. Default: no expiry. */
   readonly expireAtMs?: number;
-  /** The expiry stays as it was. */
+  /** True to keep the existing expiry. */
   readonly keepTtl?: boolean;
-  /** What looks like an integer is kept as text all the same (OBJECT ENCODING tells). */
+  /**
+   * True to store the value as text even if it looks like an integer. OBJECT ENCODING shows the difference.
+   */
   readonly plain?: boolean;
 }
 
-/** The slot where a SCAN cursor goes on: its lowest 14 bits. */
+/** Returns the slot at which a SCAN cursor continues: its lowest 14 bits. */
 export const slotAt = (cursor: bigint): number => Number(cursor & BigInt(abi.SLOT_COUNT - 1));
 
 export class Keys {
   readonly #keys: Scratch;
   readonly #values: Scratch;
 
-  /** @param randomNumber what chooses keys: a number in [0, 1), as Math.random gives */
+  /**
+   * @param randomNumber source of randomness for choosing keys; returns a number in [0, 1), like Math.random
+   */
   constructor(
     private readonly memory: Memory,
     private readonly randomNumber: () => number,
@@ -71,7 +79,7 @@ export class Keys {
     this.#values = new Scratch(memory);
   }
 
-  /** A TYPE_ constant; TYPE_NONE where there is no such key. */
+  /** Returns the key's TYPE_ constant, or TYPE_NONE if the key does not exist. */
   type(key: Bytes, how: How = HOW_TRACELESS): TypeCode {
     const { ptr, length } = this.#keys.bring(key);
     return this.memory.wasm.typeOf(ptr, length, how) as TypeCode;
@@ -81,7 +89,7 @@ export class Keys {
     return this.type(key, how) !== abi.TYPE_NONE;
   }
 
-  /** As `has` in another database. */
+  /** Like `has`, in the given database. */
   hasIn(database: number, key: Bytes, how: How = HOW_TRACELESS): boolean {
     const selected = this.memory.database;
     this.memory.database = database;
@@ -92,29 +100,29 @@ export class Keys {
     }
   }
 
-  /** Where a key lies in linear memory until the next one is brought in. */
+  /** Returns the key as a slice of linear memory, valid until the next key is copied in. */
   bring(key: Bytes): Slice {
     return this.#keys.bring(key);
   }
 
-  /** Linear memory, where slices lie; read anew after any call into the engine. */
+  /** The linear memory that slices refer to. Read it again after every engine call. */
   get linear(): Uint8Array {
     return this.memory.bytes;
   }
 
-  /** A copy of a slice's bytes. */
+  /** Returns a copy of a slice's bytes. */
   bytesOf(slice: Slice): Uint8Array {
     return this.memory.copy(slice);
   }
 
-  /** A string's bytes; undefined when absent; throws WRONG_TYPE. */
+  /** Returns a string value, or undefined if the key does not exist. Throws WRONG_TYPE. */
   string(key: Bytes, how: How = HOW_READ): Slice | undefined {
     const { ptr, length } = this.#keys.bring(key);
     const found = orThrow(this.memory.wasm.stringOf(ptr, length, how));
     return found === 0 ? undefined : this.memory.result();
   }
 
-  /** Sets a key to a string whatever it held; throws OUT_OF_MEMORY before any change. */
+  /** Sets a key to a string, replacing any existing value. Throws OUT_OF_MEMORY before making any change. */
   setString(key: Bytes, value: Bytes, options: SetOptions = {}): void {
     const at = this.#keys.bring(key);
     const bytes = this.#values.bring(value);
@@ -123,7 +131,10 @@ export class Keys {
     orThrow(wasm.setString(at.ptr, at.length, bytes.ptr, bytes.length, expireAtMs, options.plain === true));
   }
 
-  /** The value of a field of a hash; undefined when either is absent; throws WRONG_TYPE. Leaves no trace. */
+  /**
+   * Returns the value of a hash field, or undefined if the key or field does not exist. Does not count as an
+   * access. Throws WRONG_TYPE.
+   */
   field(key: Bytes, field: Bytes): Slice | undefined {
     const at = this.#keys.bring(key);
     const name = this.#values.bring(field);
@@ -131,7 +142,10 @@ export class Keys {
     return found === 0 ? undefined : this.memory.result();
   }
 
-  /** Sets a field of a hash, which is made if need be; throws WRONG_TYPE, or OUT_OF_MEMORY before any change. */
+  /**
+   * Sets a hash field, creating the hash if necessary. Throws WRONG_TYPE or OUT_OF_MEMORY before making any
+   * change.
+   */
   setField(key: Bytes, field: Slice, value: Bytes): void {
     const at = this.#keys.bring(key);
     const bytes = this.#values.bring(value);
@@ -139,36 +153,48 @@ export class Keys {
     orThrow(wasm.setField(at.ptr, at.length, field.ptr, field.length, bytes.ptr, bytes.length));
   }
 
-  /** The ID of the entry added last to a stream, 0-0 where there is no such key; throws WRONG_TYPE. Leaves no trace. */
+  /**
+   * Returns the last generated ID of a stream, or 0-0 if the key does not exist. Does not count as an access.
+   * Throws WRONG_TYPE.
+   */
   lastId(key: Bytes): Uint8Array {
     const { ptr, length } = this.#keys.bring(key);
     orThrow(this.memory.wasm.lastIdOf(ptr, length));
     return this.memory.copy(this.memory.result());
   }
 
-  /** Whether a key holds a stream that an entry was added to behind an ID. Leaves no trace. */
+  /**
+   * Returns true if the key is a stream whose last generated ID is greater than `id`. Does not count as an
+   * access.
+   */
   hasNews(key: Bytes, id: Bytes): boolean {
     const at = this.#keys.bring(key);
     const seen = this.#values.bring(id);
     return this.memory.wasm.hasNews(at.ptr, at.length, seen.ptr, seen.length) !== 0;
   }
 
-  /** Whether a key holds a stream with entries that a consumer group was not given, or without that group. Leaves no trace. */
+  /**
+   * Returns true if the key is a stream that has entries not yet delivered to the consumer group, or that no
+   * longer has the group. Does not count as an access.
+   */
   hasNewsFor(key: Bytes, group: Bytes): boolean {
     const at = this.#keys.bring(key);
     const name = this.#values.bring(group);
     return this.memory.wasm.hasNewsFor(at.ptr, at.length, name.ptr, name.length) !== 0;
   }
 
-  /** What SORT can sort: type and number of elements, none where there is no such key; throws WRONG_TYPE. */
+  /**
+   * Returns the type and length of a value that SORT accepts; TYPE_NONE if the key does not exist. Throws
+   * WRONG_TYPE.
+   */
   collection(key: Slice): { readonly type: TypeCode; readonly count: number } {
     const type = orThrow(this.memory.wasm.collectionOf(key.ptr, key.length)) as TypeCode;
     return { type, count: this.memory.getF64(abi.STATE_RESULT_NUMBER) };
   }
 
   /**
-   * Hands out copies of `count` elements of a list, set or sorted set from number `from` on, all there; they are gone
-   * when `use` returns. Throws OUT_OF_MEMORY.
+   * Calls `use` with copies of `count` elements of a list, set or sorted set, starting at index `from`. The
+   * range must exist. The copies are freed when `use` returns. Throws OUT_OF_MEMORY.
    */
   withElements(key: Slice, from: number, count: number, use: (elements: Elements) => void): void {
     const { wasm } = this.memory;
@@ -180,7 +206,7 @@ export class Keys {
     }
   }
 
-  /** Sets a key to a list, whatever it held; throws OUT_OF_MEMORY before any change. */
+  /** Sets a key to a list, replacing any existing value. Throws OUT_OF_MEMORY before making any change. */
   setList(key: Slice, elements: readonly Uint8Array[]): void {
     const size = elements.reduce((sum, { length }) => sum + elementRoom(length), 0);
     const block = this.memory.alloc(size);
@@ -197,33 +223,42 @@ export class Keys {
     }
   }
 
-  /** Whether there was something to delete. */
+  /** Deletes a key. Returns true if it existed. */
   delete(key: Bytes): boolean {
     const { ptr, length } = this.#keys.bring(key);
     return this.memory.wasm.deleteKey(ptr, length) !== 0;
   }
 
-  /** When a key expires in unix milliseconds: 0 = never, undefined = no such key. */
+  /**
+   * Returns the expiry time in Unix milliseconds, 0 if the key has no expiry, or undefined if it does not
+   * exist.
+   */
   expireAtMs(key: Bytes, how: How = HOW_TRACELESS): number | undefined {
     const { ptr, length } = this.#keys.bring(key);
     const atMs = this.memory.wasm.expireAtOf(ptr, length, how);
     return atMs === -1 ? undefined : atMs;
   }
 
-  /** Gives a key an expiry, also one in the past; false = no such key. Throws OUT_OF_MEMORY. */
+  /**
+   * Sets the expiry time, which may be in the past. Returns false if the key does not exist. Throws
+   * OUT_OF_MEMORY.
+   */
   setExpire(key: Bytes, atMs: number): boolean {
     const { ptr, length } = this.#keys.bring(key);
     return orThrow(this.memory.wasm.setExpiry(ptr, length, atMs)) !== 0;
   }
 
-  /** Takes a key's expiry away; whether it had one. Throws OUT_OF_MEMORY. */
+  /** Removes the expiry. Returns true if the key had one. Throws OUT_OF_MEMORY. */
   persist(key: Bytes): boolean {
     const { ptr, length } = this.#keys.bring(key);
     if (this.memory.wasm.expireAtOf(ptr, length, HOW_TRACELESS) <= 0) return false;
     return orThrow(this.memory.wasm.setExpiry(ptr, length, 0)) !== 0;
   }
 
-  /** Moves value and expiry to another key, whatever that held; false = no such key. Throws OUT_OF_MEMORY. */
+  /**
+   * Renames a key, keeping its expiry and overwriting the destination. Returns false if the key does not
+   * exist. Throws OUT_OF_MEMORY.
+   */
   rename(from: Bytes, to: Bytes): boolean {
     const source = this.#keys.bring(from);
     const target = this.#values.bring(to);
@@ -231,13 +266,19 @@ export class Keys {
     return orThrow(wasm.renameKey(source.ptr, source.length, target.ptr, target.length)) !== 0;
   }
 
-  /** Moves a key with its value and expiry to another database, whatever that held under it; false = no such key. */
+  /**
+   * Moves a key and its expiry to another database, overwriting the destination. Returns false if the key
+   * does not exist.
+   */
   move(key: Bytes, toDatabase: number): boolean {
     const { ptr, length } = this.#keys.bring(key);
     return orThrow(this.memory.wasm.moveKey(ptr, length, toDatabase)) !== 0;
   }
 
-  /** Copies value and expiry to a key of any database, whatever that held; false = no such key. */
+  /**
+   * Copies a value and its expiry to a key in any database, overwriting the destination. Returns false if the
+   * source does not exist.
+   */
   copy(from: Bytes, toDatabase: number, to: Bytes): boolean {
     const source = this.#keys.bring(from);
     const target = this.#values.bring(to);
@@ -245,70 +286,88 @@ export class Keys {
     return orThrow(wasm.copyKey(source.ptr, source.length, toDatabase, target.ptr, target.length)) !== 0;
   }
 
-  /** What the hashtables of a database look like, one a slot. */
+  /** Returns statistics for the hash tables of a database, which has one table per slot. */
   tableShape(database: number): TableShape {
     return databaseShape(this.memory, database);
   }
 
-  /** What a value looks like that is a hashtable; undefined = it is none. */
+  /** Returns hash table statistics for a value, or undefined if the value is not a hash table. */
   valueShape(key: Bytes): TableShape | undefined {
     return valueShape(this.memory, this.#keys.bring(key));
   }
 
-  /** Bytes a string can grow by where it lies; undefined = the key holds none, or an integer. */
+  /**
+   * Returns how many bytes a string can grow in place, or undefined if the value is not a string or is
+   * integer-encoded.
+   */
   stringRoom(key: Bytes): number | undefined {
     const { ptr, length } = this.#keys.bring(key);
     const room = this.memory.wasm.stringRoom(ptr, length);
     return room < 0 ? undefined : room;
   }
 
-  /** The elements of the listpack a key's value is; none = it is no listpack. */
+  /** Returns the elements of a listpack-encoded value, or an empty array for any other value. */
   packedElements(key: Bytes): readonly PackedElement[] {
     return packedElements(this.memory, this.#keys.bring(key));
   }
 
-  /** The nodes of a list; none = it is no list. */
+  /** Returns the quicklist nodes of a list, or an empty array for any other value. */
   listNodes(key: Bytes): readonly ListNode[] {
     return listNodes(this.memory, this.#keys.bring(key));
   }
 
-  /** Bytes of the longest string a client may make: proto-max-bulk-len. */
+  /** Maximum length of a string that a client may create, in bytes (`proto-max-bulk-len`). */
   get longestString(): number {
     return this.memory.getU32(abi.STATE_STRING_MAX);
   }
 
-  /** What OBJECT ENCODING says; undefined = no such key. */
+  /** Returns the name that OBJECT ENCODING reports, or undefined if the key does not exist. */
   encoding(key: Bytes, how: How = HOW_COUNTED): string | undefined {
     const { ptr, length } = this.#keys.bring(key);
     const shape = this.memory.wasm.shapeOf(ptr, length, how);
     return shape === 0 ? undefined : encodingOf(shape);
   }
 
-  /** The 24-bit access clock: seconds of the host's choice when it was last used. Undefined = no such key. */
+  /**
+   * Returns the key's 24-bit access clock, or undefined if the key does not exist. It contains the time of
+   * the last access in seconds, or the LFU data under an LFU policy.
+   */
   accessClock(key: Bytes, how: How = HOW_COUNTED): number | undefined {
     const { ptr, length } = this.#keys.bring(key);
     const clock = this.memory.wasm.clockOf(ptr, length, how);
     return clock === -1 ? undefined : clock;
   }
 
-  /** Seconds since a key was last used, where the access clock counts seconds. Undefined = no such key. */
+  /**
+   * Returns the seconds since the last access, or undefined if the key does not exist. Not meaningful under
+   * an LFU policy.
+   */
   idleSeconds(key: Bytes, how: How = HOW_COUNTED): number | undefined {
     const clock = this.accessClock(key, how);
     return clock === undefined ? undefined : (this.memory.getU32(abi.STATE_ACCESS_CLOCK) - clock) & 0xffffff;
   }
 
-  /** Whether access clocks count uses and do not tell the last one's time. */
+  /**
+   * True under an LFU policy, where access clocks contain a frequency counter instead of the last access
+   * time.
+   */
   get countsUses(): boolean {
     return this.memory.getU32(abi.STATE_LFU) !== 0;
   }
 
-  /** How often a key is used, 0 to 255 on a logarithmic scale, where access clocks count that. Undefined = no such key. */
+  /**
+   * Returns the logarithmic access frequency (0 to 255), or undefined if the key does not exist. Meaningful
+   * only under an LFU policy.
+   */
   frequency(key: Bytes): number | undefined {
     const clock = this.accessClock(key);
     return clock === undefined ? undefined : this.memory.wasm.frequencyNow(clock);
   }
 
-  /** The access clock of a key whose age is known from elsewhere; undefined = it says nothing the clock counts. */
+  /**
+   * Converts an idle time or frequency (from RESTORE or an RDB) to an access clock. Returns undefined if the
+   * field that the current policy uses is missing.
+   */
   clockFor(age: {
     readonly idleSeconds: number | undefined;
     readonly frequency: number | undefined;
@@ -319,7 +378,7 @@ export class Keys {
     return (now - Math.min(age.idleSeconds, 0xffffff)) & 0xffffff;
   }
 
-  /** Runs `change` with another access clock than the host's: what it writes is as old as that. */
+  /** Runs `change` with the given access clock, which is assigned to the keys that it writes. */
   stamped(clock: number, change: () => void): void {
     const now = this.memory.getU32(abi.STATE_ACCESS_CLOCK);
     this.memory.setU32(abi.STATE_ACCESS_CLOCK, clock);
@@ -331,37 +390,37 @@ export class Keys {
   }
 
   /**
-   * Bytes a key takes, all counted; undefined = no such key.
-   * @param samples so many elements of a big value are looked at, and the rest taken to be like them; 0 = all
+   * Returns the total memory usage of a key in bytes, or undefined if it does not exist.
+   * @param samples number of elements of a large value that are sampled to estimate the rest; 0 for all
    */
   memoryUsage(key: Bytes, samples: number): number | undefined {
     const { ptr, length } = this.#keys.bring(key);
     const bytes = this.memory.wasm.memoryOf(ptr, length, Math.min(samples, 0xffffffff));
-    return Math.trunc(bytes) || undefined; // what a mean of samples stands for is seldom whole
+    return Math.trunc(bytes) || undefined; // the estimate is usually fractional
   }
 
-  /** Runs `work`, for which keys whose time has come are there until they are deleted. */
+  /** Runs `work` with expired keys treated as existing until they are actually deleted. */
   asStored<T>(work: () => T): T {
     return this.memory.withExpired(EXPIRED_ALIVE, work);
   }
 
-  /** Whether a database stores a key, whether its time has come or not. */
+  /** Returns true if the database contains the key, even if it has expired. */
   isStored(database: number, key: Bytes): boolean {
     return this.asStored(() => this.hasIn(database, key, HOW_PEEK));
   }
 
-  /** Any key, each with the same chance; undefined = there is none. */
+  /** Returns a uniformly random key, or undefined if the database is empty. */
   random(): Slice | undefined {
     return this.memory.wasm.randomKey(this.randomNumber()) === 0 ? undefined : this.memory.result();
   }
 
   /**
-   * One step of SCAN.
-   * @param cursor 0n begins; what a step returned goes on from there
-   * @param count about how many keys to visit
-   * @param visit must not call the engine; the key dies with the next call into it
-   * @param withExpired keys whose time has come are visited too, as of TYPE_NONE
-   * @returns the next cursor, 0n = done
+   * Runs one SCAN iteration.
+   * @param cursor 0n to start, or the cursor that the previous call returned
+   * @param count approximate number of keys to visit
+   * @param visit must not call the engine; the key is valid until the next engine call
+   * @param withExpired true to also visit expired keys, which are reported as TYPE_NONE
+   * @returns the next cursor, or 0n when the scan is complete
    */
   scan(
     cursor: bigint,
@@ -379,7 +438,7 @@ export class Keys {
     return next;
   }
 
-  /** Visits every living key once. `visit` must not call the engine. */
+  /** Visits every non-expired key once. `visit` must not call the engine. */
   keys(visit: (key: Slice, type: TypeCode) => void): void {
     let cursor = 0n;
     do cursor = this.scan(cursor, 4096, visit);
@@ -387,28 +446,28 @@ export class Keys {
   }
 
   /**
-   * Those of the request's arguments from `from` to `to` that are keys, to be moved to another server; undefined = none
-   * is. Throws OUT_OF_MEMORY.
+   * Collects the existing keys among the request's arguments `from` to `to`, for MIGRATE. Returns undefined
+   * if none exists. Throws OUT_OF_MEMORY.
    */
   moving(from: number, to: number): MovingKeys | undefined {
     return MovingKeys.among(this.memory, from, to);
   }
 
-  /** The hash slot of a key. */
+  /** Returns the hash slot of a key. */
   slotOf(key: Bytes): number {
     return this.memory.slotOf(this.#keys.bring(key));
   }
 
-  /** Number of keys of a slot, expired ones that still lie there included. */
+  /** Returns the number of keys in a slot, including expired keys that have not been deleted yet. */
   countInSlot(slot: number, database: number = this.memory.database): number {
     return this.memory.wasm.slotKeys(database, slot) >>> 0;
   }
 
   /**
-   * Adds up the bytes that keys of a slot take, with their values and their share of the table.
-   * @param from the bucket to begin with
-   * @param limit buckets looked at
-   * @returns the bytes, those of big values estimated, and where to go on; 0 = that was all
+   * Sums the memory usage of keys in a slot, including their values and their share of the hash table.
+   * @param from first bucket to examine
+   * @param limit number of buckets to examine
+   * @returns the bytes (estimated for large values) and the next bucket, which is 0 when the slot is complete
    */
   bytesInSlot(database: number, slot: number, from: number, limit: number): readonly [number, number] {
     const bytes = this.memory.wasm.slotBytes(database, slot, from, limit);
@@ -420,56 +479,59 @@ export class Keys {
     this.#visit(orThrow(this.memory.wasm.listSlot(slot, Math.min(limit, 0xffffffff))), visit);
   }
 
-  /** Drops all keys of a slot; returns how many. */
+  /** Deletes all keys of a slot and returns their number. */
   flushSlot(slot: number): number {
     return this.memory.wasm.flushSlot(slot) >>> 0;
   }
 
   /**
-   * The keys of a slot are in another database from here on, in place of what that held of it. Takes no longer for many keys.
-   * Throws OUT_OF_MEMORY, before any change, when the other database holds no key and there is not even room for its tables.
+   * Moves all keys of a slot to another database in constant time, replacing that database's keys in the
+   * slot. Throws OUT_OF_MEMORY, before making any change, if the destination is empty and its tables cannot
+   * be allocated.
    */
   moveSlot(slot: number, from: number, to: number): void {
     orThrow(this.memory.wasm.moveSlot(slot, from, to));
   }
 
-  /** Number of keys of a database, the selected one by default. */
+  /** Returns the number of keys in a database. Default: the selected database. */
   size(database: number = this.memory.database): number {
     return this.memory.wasm.databaseKeys(database) >>> 0;
   }
 
-  /** Number of keys of all databases, those that no client gets into included. */
+  /** Returns the number of keys in all databases, including the staging databases of slot migration. */
   total(): number {
     let keys = 0;
     for (let i = 0; i < abi.ALL_DATABASES; i++) keys += this.size(i);
     return keys;
   }
 
-  /** Number of keys of a database that have an expiry. */
+  /** Returns the number of keys with an expiry in a database. */
   expiring(database: number = this.memory.database): number {
     return this.memory.wasm.databaseExpiring(database) >>> 0;
   }
 
-  /** An estimate of their mean time to live, milliseconds. */
+  /** Returns the estimated average TTL of the keys with an expiry, in milliseconds. */
   averageTtlMs(database: number = this.memory.database): number {
     return this.memory.wasm.databaseAverageTtl(database);
   }
 
   /**
-   * Sweeps on through all databases for expired keys, for a cost of about `budget` bucket lines (some 20 ns each;
-   * a key that expired is as ten). To be called where this node decides when keys expire.
+   * Continues the active expiry scan across all databases. Call it only if this node is responsible for
+   * expiring keys.
+   * @param budget approximate work, in bucket cache lines of about 20 ns each; deleting an expired key counts
+   * as ten
    */
   expireCycle(budget: number): { readonly expired: number; readonly examined: number } {
     const expired = this.memory.wasm.expireCycle(budget);
     return { expired, examined: this.memory.getF64(abi.STATE_RESULT_NUMBER) };
   }
 
-  /** Drops all keys of a database; returns how many. */
+  /** Deletes all keys of a database and returns their number. */
   flush(database: number = this.memory.database): number {
     return this.memory.wasm.flushDatabase(database) >>> 0;
   }
 
-  /** Drops all keys of all databases that clients can get into; returns how many. */
+  /** Deletes all keys of all databases that clients can access, and returns their number. */
   flushAll(): number {
     let dropped = 0;
     for (let i = 0; i < abi.DATABASE_COUNT; i++) dropped += this.flush(i);
@@ -477,20 +539,20 @@ export class Keys {
   }
 
   /**
-   * Gives back memory of what was deleted and was too much to be given back at once.
-   * @param budget blocks, about; one takes some 50 to 100 ns
-   * @returns whether more waits
+   * Lazy free: continues freeing deleted data that was too large to free in one step.
+   * @param budget approximate number of blocks, at 50 to 100 ns each
+   * @returns true if more remains to be freed
    */
   release(budget: number): boolean {
     return this.memory.wasm.releaseWaiting(budget) !== 0;
   }
 
-  /** Deleted keys and values whose memory is still to be given back. */
+  /** Number of deleted keys and values that are waiting to be freed. */
   get waitingObjects(): number {
     return this.memory.wasm.waitingObjects() >>> 0;
   }
 
-  /** Those that have waited and are given back, since `forgetReleased`. */
+  /** Number of objects freed lazily since `resetLazyFreed`. */
   get releasedObjects(): number {
     return this.memory.wasm.releasedObjects();
   }
@@ -500,28 +562,29 @@ export class Keys {
   }
 
   /**
-   * Which keys `evict` takes.
+   * Sets the eviction policy for `evict`.
    * @param rule an EVICT_ constant
-   * @param samples keys looked at for each that goes
+   * @param samples number of keys sampled for each eviction
    */
   setEviction(rule: number, onlyVolatile: boolean, samples: number): void {
     this.memory.wasm.setEviction(rule, onlyVolatile, samples);
   }
 
   /**
-   * Evicts keys, a microsecond or two each, until at most `ceiling` bytes are in use or so many steps are done.
-   * @returns false = memory is above the ceiling and nothing was found that may go
+   * Evicts keys until at most `ceiling` bytes are in use or `steps` steps have run. A key takes one or two
+   * microseconds.
+   * @returns false if memory usage is still above `ceiling` and no key can be evicted
    */
   evict(ceiling: number, steps: number): boolean {
     return this.memory.wasm.evict(ceiling, steps) !== 0;
   }
 
-  /** How often a key that was looked for was there, and was not, in all databases since `forgetLookups`. */
+  /** Keyspace hits and misses in all databases since `resetLookups`. */
   get lookups(): { readonly hits: number; readonly misses: number } {
     return { hits: this.memory.getF64(abi.STATE_HITS), misses: this.memory.getF64(abi.STATE_MISSES) };
   }
 
-  /** Counts keys that were looked at outside a command's own lookup. */
+  /** Adds keyspace hits for keys that were read outside a command's own lookup. */
   noteHits(count: number): void {
     this.memory.setF64(abi.STATE_HITS, this.memory.getF64(abi.STATE_HITS) + count);
   }
@@ -531,7 +594,7 @@ export class Keys {
     this.memory.setF64(abi.STATE_MISSES, 0);
   }
 
-  /** SWAPDB. */
+  /** Swaps two databases (SWAPDB). */
   swap(a: number, b: number): void {
     this.memory.wasm.swapDatabases(a, b);
   }

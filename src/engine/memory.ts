@@ -1,7 +1,8 @@
-// An engine instance, its linear memory and the state block in it.
+// Wraps one instance of the engine (the WebAssembly module): its linear memory, and the state block through
+// which the host and the engine exchange values.
 //
-// Linear memory grows, and each growth replaces its buffer: `grown()` renews the views. So a view is read anew from
-// here after any call into WASM, never kept across one.
+// Growing linear memory replaces its buffer, and `refresh` then recreates the typed-array views. Never keep a
+// view across an engine call: read it from this object again.
 import * as abi from "../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
@@ -11,33 +12,35 @@ import { isChange } from "./events.ts";
 import type { Exports } from "./exports.ts";
 import { makeEngine } from "./instances.ts";
 
-/** The highest ceiling linear memory can have, bytes: one node can never hold more. */
+/** Maximum size of linear memory in bytes, and therefore of the data on one node. */
 export const MEMORY_CEILING = 2 ** 32 - 65536;
 
-/** What happened to a key. */
+/** A key event that the engine recorded. */
 export interface EngineEvent {
   /** An EVENT_ constant. */
   readonly kind: number;
   readonly database: number;
   readonly slot: number;
   readonly key: Uint8Array;
-  /** How far the reply arena reached then; undefined = a handler told it. */
+  /**
+   * Length of the reply arena when the event occurred; undefined if a TypeScript handler raised the event.
+   */
   readonly answeredBytes: number | undefined;
 }
 
 export interface MemoryOptions {
-  /** 128 bits nobody outside knows: the seed of the hashtables. */
+  /** Secret 128-bit seed for the hash tables. */
   readonly seed: readonly [number, number, number, number];
-  /** Ceiling of linear memory in bytes. */
+  /** Maximum size of linear memory in bytes. */
   readonly limitBytes?: number;
 }
 
 export class Memory {
   /** All of linear memory. */
   bytes = new Uint8Array(0);
-  /** The same as 32-bit words: index = address >> 2. */
+  /** Linear memory as 32-bit words: index = address >> 2. */
   u32 = new Uint32Array(0);
-  /** The same as doubles: index = address >> 3. */
+  /** Linear memory as doubles: index = address >> 3. */
   f64 = new Float64Array(0);
   readonly wasm: Exports;
 
@@ -79,14 +82,17 @@ export class Memory {
     this.f64[at >>> 3] = value;
   }
 
-  /** A block of at least `length` bytes; throws OUT_OF_MEMORY. */
+  /** Allocates a block of at least `length` bytes. Throws OUT_OF_MEMORY. */
   alloc(length: number): number {
     const ptr = this.wasm.alloc(length) >>> 0;
     if (ptr === 0) throw OUT_OF_MEMORY;
     return ptr;
   }
 
-  /** The block with its first `keep` bytes and room for `length`; throws OUT_OF_MEMORY, and `ptr` lives on. */
+  /**
+   * Resizes a block to `length` bytes, preserving the first `keep`, and returns its new address. Throws
+   * OUT_OF_MEMORY, in which case `ptr` remains valid.
+   */
   resize(ptr: number, keep: number, length: number): number {
     const moved = this.wasm.resize(ptr, keep, length) >>> 0;
     if (moved === 0) throw OUT_OF_MEMORY;
@@ -97,30 +103,30 @@ export class Memory {
     this.wasm.free(ptr);
   }
 
-  /** Room of a block in bytes, at least what was asked for. */
+  /** Returns the usable size of a block in bytes, which is at least the requested size. */
   sizeOf(ptr: number): number {
     return this.wasm.sizeOf(ptr) >>> 0;
   }
 
-  /** A copy of bytes, good for as long as one likes. */
+  /** Copies a slice out of linear memory. */
   copy(slice: Slice): Uint8Array {
     return this.bytes.slice(slice.ptr, slice.ptr + slice.length);
   }
 
-  /** Whether the engine is to tell events of a class, a CLASS_ constant. */
+  /** Enables or disables the recording of an event class (a CLASS_ constant). */
   want(eventClass: number, isWanted: boolean): void {
     const wanted = this.getU32(abi.STATE_EVENTS_WANTED);
     const bit = 1 << (eventClass >>> 8);
     this.setU32(abi.STATE_EVENTS_WANTED, isWanted ? wanted | bit : wanted & ~bit);
   }
 
-  /** Whether anybody wants to be told of an event, an EVENT_ constant. */
+  /** Returns true if an event (an EVENT_ constant) is currently recorded. */
   wants(kind: number): boolean {
     const modified = isChange(kind) ? 1 << (abi.CLASS_MODIFIED >>> 8) : 0;
     return (this.getU32(abi.STATE_EVENTS_WANTED) & ((1 << (kind >>> 8)) | modified)) !== 0;
   }
 
-  /** Runs `change` with no event wanted: nobody is told of keys that are loaded. */
+  /** Runs `change` with all events disabled, for example to load keys without notifications. */
   unheard(change: () => void): void {
     const wanted = this.getU32(abi.STATE_EVENTS_WANTED);
     this.setU32(abi.STATE_EVENTS_WANTED, 0);
@@ -131,7 +137,7 @@ export class Memory {
     }
   }
 
-  /** Runs `work` while expired keys are treated as said: an EXPIRED_ constant. */
+  /** Runs `work` with the given handling of expired keys (an EXPIRED_ constant). */
   withExpired<T>(treatment: number, work: () => T): T {
     const keeps = this.getU32(abi.STATE_KEEP_EXPIRED);
     this.setU32(abi.STATE_KEEP_EXPIRED, treatment);
@@ -142,12 +148,12 @@ export class Memory {
     }
   }
 
-  /** What an engine call left in STATE_RESULT_PTR and _LENGTH. */
+  /** Returns the slice that the last engine call stored in STATE_RESULT_PTR and STATE_RESULT_LENGTH. */
   result(): Slice {
     return { ptr: this.getU32(abi.STATE_RESULT_PTR), length: this.getU32(abi.STATE_RESULT_LENGTH) };
   }
 
-  /** Unix milliseconds, for all that follows. */
+  /** The engine's current time, in Unix milliseconds. */
   set nowMs(value: number) {
     this.setF64(abi.STATE_NOW_MS, value);
   }
@@ -165,7 +171,7 @@ export class Memory {
     return this.getU32(abi.STATE_DB);
   }
 
-  /** Of the first key of the request at hand, or NO_SLOT. */
+  /** Slot of the current request's first key, or NO_SLOT. */
   set slot(slot: number) {
     this.setU32(abi.STATE_SLOT, slot);
   }
@@ -179,39 +185,40 @@ export class Memory {
     return this.wasm.usedBytes();
   }
 
-  /** Bytes of the pages that hold blocks. */
+  /** Total size of the pages that contain allocated blocks, in bytes. */
   get activeBytes(): number {
     return this.wasm.activeBytes();
   }
 
-  /** Bytes of pages that hold nothing but that the system still keeps memory for. */
+  /** Total size of the empty pages that have not been returned to the operating system, in bytes. */
   get idleBytes(): number {
     return this.wasm.idleBytes();
   }
 
   /**
-   * Up to `limit` bytes of such pages, side by side, which are not counted as idle any more: the caller gives them back
-   * to the system before it calls the engine again. Undefined = there are none.
+   * Returns a contiguous run of up to `limit` bytes of idle pages, or undefined if there are none. The pages
+   * no longer count as idle. The caller must release them to the operating system before the next engine
+   * call.
    */
   takeIdle(limit: number): Slice | undefined {
     return this.wasm.takeIdle(limit >>> 16) === 0 ? undefined : this.result();
   }
 
-  /** Bytes in pages of small blocks that no block is in. Looks at every page. */
+  /** Unused bytes in the pages of small blocks (fragmentation). Scans every page. */
   get sparseBytes(): number {
     return this.wasm.sparseBytes();
   }
 
-  /** Begins a pass that empties pages of few blocks; false = there are none worth it. */
+  /** Starts a defragmentation pass that empties sparsely used pages. Returns false if no page qualifies. */
   beginDefrag(): boolean {
     this.wasm.beginDefrag();
     return this.wasm.beginQuarantine() > 0;
   }
 
   /**
-   * Goes on with the pass.
-   * @param budget keys and elements to look at, about; some tens of nanoseconds each
-   * @returns whether there is more to do
+   * Continues the defragmentation pass.
+   * @param budget approximate number of keys and elements to examine, at some tens of nanoseconds each
+   * @returns true if work remains
    */
   defrag(budget: number): boolean {
     const hasMore = this.wasm.defrag(budget) !== 0;
@@ -219,29 +226,29 @@ export class Memory {
     return hasMore;
   }
 
-  /** Gives the pass up. */
+  /** Aborts the defragmentation pass. */
   endDefrag(): void {
     this.wasm.endQuarantine();
   }
 
-  /** Blocks moved since this was asked last. */
+  /** Returns the number of blocks moved since the previous call. */
   takeMovedCount(): number {
     return this.wasm.takeMovedCount() >>> 0;
   }
 
-  /** Fails on purpose, by a FAULT_ constant: throws a WebAssembly.RuntimeError. */
+  /** Injects a fault (a FAULT_ constant), which throws a WebAssembly.RuntimeError. */
   fault(kind: number): never {
     this.wasm.fault(kind);
     throw new Error("the engine did not fail");
   }
 
-  /** The slot of a key that stands in linear memory. */
+  /** Returns the hash slot of a key in linear memory. */
   slotOf(key: Slice): number {
     return this.wasm.slotOf(key.ptr, key.length);
   }
 
   /**
-   * Hands out what happened to keys since the last call, in order; then forgets it.
+   * Visits the key events recorded since the previous call, in order, and clears them.
    * @param visit must not call the engine
    */
   takeEvents(visit: (event: EngineEvent) => void): void {

@@ -1,16 +1,19 @@
-// Keys that are on their way to another server, as the engine keeps them: see assembly/rdb/movingkeys.ts. The block is its
-// holder's to close.
+// The keys of one MIGRATE command, which the engine tracks in a block of linear memory (see
+// assembly/rdb/movingkeys.ts). The owner must call `close` to free the block.
 import { FATE_GONE, FATE_SENT, MOVING_ALL, MOVING_LONG, STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
 import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
 import { recordBytes } from "./record.ts";
 import { orThrow } from "./refused.ts";
 
-/** How far a step of writing came; "long" = the next key's value is to be written in steps of its own. */
+/**
+ * Result of a `pack` step: "all" keys are written, "more" remain, or the next value is "long" and must be
+ * serialized separately, in steps.
+ */
 export type Packed = "all" | "more" | "long";
 
 export class MovingKeys {
-  /** Keys sent so far. */
+  /** Number of keys sent so far. */
   sentCount = 0;
 
   private constructor(
@@ -19,28 +22,28 @@ export class MovingKeys {
   ) {}
 
   /**
-   * Those of the request's arguments from `from` to `to` that are keys of the selected database, each looked at as a
-   * read does; undefined = none is. Throws OUT_OF_MEMORY.
+   * Collects the request's arguments `from` to `to` that exist as keys in the selected database. Each lookup
+   * counts as a read. Returns undefined if none exists. Throws OUT_OF_MEMORY.
    */
   static among(memory: Memory, from: number, to: number): MovingKeys | undefined {
     const count = orThrow(memory.wasm.noteMoving(from, to));
     return count === 0 ? undefined : new MovingKeys(memory, memory.result().ptr);
   }
 
-  /** Whether a key, which lies in linear memory, is among them. */
+  /** Returns true if the key, a slice of linear memory, is one of the migrating keys. */
   has({ ptr, length }: Slice): boolean {
     return this.memory.wasm.isMoving(this.block, ptr, length) !== 0;
   }
 
-  /** They are to be written from the first on, for another connection. */
+  /** Restarts at the first key, to send the keys again over a new connection. */
   rewind(): void {
     this.sentCount = 0;
     this.memory.wasm.rewindMoving(this.block);
   }
 
   /**
-   * Writes on for a while: the requests that carry the keys, which are `packed` then. Throws OUT_OF_MEMORY.
-   * @param isAsking RESTORE-ASKING in place of RESTORE
+   * Serializes the RESTORE commands for the next batch of keys into `packed`. Throws OUT_OF_MEMORY.
+   * @param isAsking true to use RESTORE-ASKING instead of RESTORE
    */
   pack(isAsking: boolean, replaces: boolean): Packed {
     const outcome = orThrow(this.memory.wasm.packMoving(this.block, isAsking, replaces));
@@ -49,21 +52,21 @@ export class MovingKeys {
     return outcome === MOVING_LONG ? "long" : "more";
   }
 
-  /** What the last step wrote; dies with the next call into the engine. */
+  /** Output of the last step, valid until the next engine call. */
   get packed(): Uint8Array {
     return recordBytes(this.memory);
   }
 
-  /** The key whose value is long. */
+  /** The key with the large value, after `pack` has returned "long". */
   get next(): Slice {
     this.memory.wasm.nextMoving(this.block);
     return this.memory.result();
   }
 
   /**
-   * Writes the request that carries that key, but for its payload: it is `packed` then, and the key counts as sent. Throws
-   * OUT_OF_MEMORY.
-   * @returns how many bytes of it stand before the payload; undefined = the key is not there any more
+   * Serializes the RESTORE command for the `next` key into `packed`, without its payload, and counts the key
+   * as sent. Throws OUT_OF_MEMORY.
+   * @returns the offset in `packed` at which the payload belongs, or undefined if the key no longer exists
    */
   frame(payloadBytes: number, isAsking: boolean, replaces: boolean): number | undefined {
     const { memory } = this;
@@ -73,12 +76,15 @@ export class MovingKeys {
     return memory.getF64(STATE_RESULT_NUMBER);
   }
 
-  /** Goes on behind that key. */
+  /** Advances past the `next` key. */
   pass(): void {
     this.memory.wasm.passMoving(this.block);
   }
 
-  /** Those sent that did not arrive stay. @param arrived for each that was sent, in order; what is missing did not */
+  /**
+   * Excludes from deletion the sent keys that the target did not acknowledge.
+   * @param acknowledged one entry per sent key, in order; a missing entry counts as false
+   */
   keepUnless(arrived: readonly boolean[]): void {
     let sent = 0;
     this.#each(FATE_SENT, (key) => {
@@ -87,19 +93,19 @@ export class MovingKeys {
   }
 
   /**
-   * Deletes those that have arrived from the selected database; returns how many there were.
-   * @param answers how many of those sent the target has answered: whatever comes behind them has not arrived
+   * Deletes the acknowledged keys from the selected database and returns their number.
+   * @param answers number of sent keys that the target replied to; later keys are not deleted
    */
   drop(answers: number): number {
     return this.memory.wasm.dropMoved(this.block, answers);
   }
 
-  /** Copies of the keys that were deleted. */
+  /** Returns copies of the keys that were deleted. */
   gone(): readonly Uint8Array[] {
     return this.#copies(FATE_GONE);
   }
 
-  /** Copies of the keys that were sent and are not deleted. */
+  /** Returns copies of the keys that were sent but not deleted. */
   sent(): readonly Uint8Array[] {
     return this.#copies(FATE_SENT);
   }
@@ -114,7 +120,7 @@ export class MovingKeys {
     return keys;
   }
 
-  /** @param visit the key's name is the engine's result */
+  /** Visits the keys in the given state. During `visit`, `memory.result()` is the key's name. */
   #each(fate: number, visit: (key: number) => void): void {
     const { wasm } = this.memory;
     for (let key = 0; (key = wasm.walkMoving(this.block, key, fate) >>> 0) !== 0;) visit(key);

@@ -1,4 +1,5 @@
-// The engine's RDB side: checksums, compression, values as DUMP and snapshots carry them.
+// The engine's RDB functions: checksums, LZF compression, and the serialization of values for DUMP, RESTORE
+// and snapshots.
 import {
   REFUSED_OUT_OF_MEMORY,
   STATE_ANY_CHECKSUM,
@@ -16,11 +17,14 @@ import { SlotWriter } from "./slot-writer.ts";
 import { SteppedDump } from "./stepped-dump.ts";
 import { SteppedRestore } from "./stepped-restore.ts";
 
-/** Bytes of JavaScript's checksummed at a time. */
+/** Bytes of a JavaScript buffer that are checksummed per engine call. */
 const SCRATCH = 8192;
 
 export class Rdb {
-  /** Taken once, so that a checksum never makes memory grow: views of what is being written stay good. */
+  /**
+   * Allocated once, so that computing a checksum never grows linear memory and invalidates views of the data
+   * being written.
+   */
   readonly #scratch: number;
   readonly #keys: Scratch;
   readonly #pieces: Scratch;
@@ -31,12 +35,12 @@ export class Rdb {
     this.#scratch = memory.alloc(SCRATCH);
   }
 
-  /** Whether strings are compressed from now on: rdbcompression. */
+  /** Enables or disables string compression (`rdbcompression`). */
   set compression(isOn: boolean) {
     this.memory.wasm.setRdbCompression(isOn);
   }
 
-  /** Payloads and files are taken whatever their checksums say. */
+  /** True if the checksums of DUMP payloads and RDB files are not verified. */
   get takesAnyChecksum(): boolean {
     return this.memory.getU32(STATE_ANY_CHECKSUM) !== 0;
   }
@@ -45,7 +49,7 @@ export class Rdb {
     this.memory.setU32(STATE_ANY_CHECKSUM, isSo ? 1 : 0);
   }
 
-  /** CRC-64 of bytes of either side, going on from `crc`. */
+  /** Updates the CRC-64 `start` with `bytes`, which may be in linear memory or in a JavaScript buffer. */
   crc64(start: bigint, bytes: Uint8Array): bigint {
     if (bytes.buffer === this.memory.bytes.buffer) {
       return BigInt.asUintN(64, this.memory.wasm.crc64(start, bytes.byteOffset, bytes.length));
@@ -59,7 +63,9 @@ export class Rdb {
     return BigInt.asUintN(64, crc);
   }
 
-  /** Expands an LZF string of JavaScript's; fresh bytes, or undefined when it does not give `length` bytes. */
+  /**
+   * Decompresses LZF data into a new buffer. Returns undefined if the data does not expand to `length` bytes.
+   */
   decompress(packed: Uint8Array, length: number): Uint8Array | undefined {
     if (length > LARGEST_STRING) return undefined;
     const ptr = this.memory.alloc(Math.max(packed.length, 1));
@@ -70,21 +76,22 @@ export class Rdb {
     return outcome < 0 ? undefined : this.memory.copy(this.memory.result());
   }
 
-  /** Bytes as the string they are in an RDB, compressed if that saves anything. Throws OUT_OF_MEMORY. */
+  /** Encodes bytes as an RDB string, compressed if that makes it smaller. Throws OUT_OF_MEMORY. */
   text(bytes: Uint8Array): Uint8Array {
     const { ptr, length } = this.bring(bytes);
     if (!this.memory.wasm.rdbText(ptr, length)) throw OUT_OF_MEMORY;
     return this.memory.copy(this.memory.result());
   }
 
-  /** Brings bytes of a file to where `loadKeys` finds them, until the next are brought. */
+  /** Copies a chunk of an RDB into linear memory for `loadKeys`. The slice is valid until the next call. */
   bring(bytes: Uint8Array): Slice {
     return this.#pieces.bring(bytes);
   }
 
   /**
-   * Loads all keys from the front of these bytes that need no looking after; throws nothing, and nobody is told of them.
-   * @param liveFromMs keys that expire before are left
+   * Loads keys from the start of the slice until it reaches a record that needs special handling. Does not
+   * throw and records no key events.
+   * @param liveFromMs keys that expire before this time are left for the caller to handle
    */
   loadKeys({ ptr, length }: Slice, database: number, liveFromMs: number): { taken: number; count: number } {
     const { memory } = this;
@@ -94,24 +101,30 @@ export class Rdb {
     return { taken, count: memory.getF64(STATE_RESULT_NUMBER) };
   }
 
-  /** Begins to write the entries of a slot in steps; throws OUT_OF_MEMORY. */
+  /** Starts serializing the keys of a slot in steps. Throws OUT_OF_MEMORY. */
   beginSlot(database: number, slot: number): SlotWriter {
     return new SlotWriter(this.memory, this.#keys, database, slot);
   }
 
-  /** 20 bytes that tell what a key of the selected database holds; zeros = no such key. */
+  /**
+   * Returns the 20-byte digest of a key's value in the selected database; all zeros if the key does not
+   * exist.
+   */
   digestOf(key: Slice): Uint8Array {
     this.memory.wasm.digestKey(key.ptr, key.length);
     return this.memory.copy(this.memory.result());
   }
 
-  /** 20 bytes that tell what all databases hold. */
+  /** Returns the 20-byte digest of all databases. */
   digest(): Uint8Array {
     this.memory.wasm.digestAll();
     return this.memory.copy(this.memory.result());
   }
 
-  /** The DUMP payload of a key of the selected database; undefined = no such key. Dies with the next call. */
+  /**
+   * Returns the DUMP payload of a key in the selected database, valid until the next engine call. Returns
+   * undefined if the key does not exist.
+   */
   dump(key: Slice, how: How): Slice | undefined {
     const found = this.memory.wasm.rdbDump(key.ptr, key.length, how);
     if (found < 0) throw OUT_OF_MEMORY;
@@ -119,8 +132,9 @@ export class Rdb {
   }
 
   /**
-   * The DUMP payload of a key of the selected database, written in steps: see SteppedDump. Undefined = no such key.
-   * Looking at the key leaves no trace (hits, access clock, expiry): that is the caller's affair. Throws OUT_OF_MEMORY.
+   * Starts an incremental DUMP (see SteppedDump) of a key in the selected database. Returns undefined if the
+   * key does not exist. The caller is responsible for hit counting, the access clock and expiry. Throws
+   * OUT_OF_MEMORY.
    */
   beginDump(key: Slice): SteppedDump | undefined {
     const found = this.memory.wasm.rdbDumpBegin(this.memory.slotOf(key), key.ptr, key.length);
@@ -129,19 +143,19 @@ export class Rdb {
   }
 
   /**
-   * Begins to read a DUMP payload into a value for `key`, which nobody sees until it is stored: see SteppedRestore. Key
-   * and payload stay where they are until it is read.
-   * @param expireAtMs 0 = never
+   * Starts an incremental RESTORE (see SteppedRestore). The value is invisible until it is stored. `key` and
+   * `payload` must stay valid until the payload has been read.
+   * @param expireAtMs 0 for no expiry
    */
   beginRestore(key: Slice, payload: Slice, expireAtMs: number): SteppedRestore {
     return new SteppedRestore(this.memory, key, payload, expireAtMs);
   }
 
   /**
-   * A value that comes in pieces.
-   * @param type as assembly/rdb/format.ts has it
-   * @param isKept false: it is only looked through for faults
-   * @param refuse throws for a RDB_PAYLOAD_ code
+   * Starts loading a value that arrives in chunks.
+   * @param type RDB type byte (see assembly/rdb/format.ts)
+   * @param isKept false to validate the value without building it
+   * @param refuse throws the error for an RDB_PAYLOAD_ code
    */
   incoming(
     key: Uint8Array,
@@ -161,7 +175,7 @@ export class Rdb {
     return incoming;
   }
 
-  /** The elements of a long collection on their way into requests that add them to `key`: see Additions. */
+  /** Starts converting a large collection into commands that add its elements to `key` (see Additions). */
   additions(
     key: Uint8Array,
     type: number,

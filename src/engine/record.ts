@@ -1,22 +1,23 @@
-// What the engine tells replicas in place of a request: whole requests in RESP, in a block of linear memory.
+// Reads the engine's propagation record: RESP commands in linear memory that are sent to replicas and the AOF
+// instead of the original request.
 import { STATE_RECORD_LENGTH, STATE_RECORD_PTR } from "../../assembly/abi.ts";
 import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
 
 const CR = 13;
 
-/** All that was told, as a view that dies with the next call into the engine. */
+/** Returns the whole record, as a view that is valid until the next engine call. */
 export function recordBytes(memory: Memory): Uint8Array {
   const ptr = memory.getU32(STATE_RECORD_PTR);
   return memory.bytes.subarray(ptr, ptr + memory.getU32(STATE_RECORD_LENGTH));
 }
 
-/** Visits the arguments of each request. `visit` must not call the engine. */
+/** Calls `visit` with the arguments of each command in the record. `visit` must not call the engine. */
 export function eachRecord(memory: Memory, visit: (parts: readonly Slice[]) => void): void {
   const { bytes } = memory;
   let at = memory.getU32(STATE_RECORD_PTR);
   const end = at + memory.getU32(STATE_RECORD_LENGTH);
-  /** The number after a type byte; `at` is then behind its line. */
+  /** Parses the number after a RESP type byte and moves `at` to the next line. */
   const number = (): number => {
     let value = 0;
     for (at++; bytes[at] !== CR; at++) value = value * 10 + bytes[at]! - 48;

@@ -1,4 +1,4 @@
-// What the engine's refusals say to a client.
+// Maps the engine's REFUSED_ error codes to the error replies that clients receive.
 import * as abi from "../../assembly/abi.ts";
 import type { Args } from "./args.ts";
 import type { Memory } from "./memory.ts";
@@ -197,7 +197,7 @@ const refusals: readonly (readonly [number, ReplyError])[] = [
 
 const byCode = new Map(refusals);
 
-/** Refusals whose texts hold two arguments, or one. */
+/** Errors whose message includes one or two of the request's arguments. */
 const naming = new Map<number, (first: string, second: string) => ReplyError>([
   [abi.REFUSED_NO_GROUP, noGroup],
   [abi.REFUSED_NO_GROUP_OF_KEY, noGroupOfKey],
@@ -205,20 +205,23 @@ const naming = new Map<number, (first: string, second: string) => ReplyError>([
   [abi.REFUSED_CLAIM_OPTION, unknownClaimOption],
 ]);
 
-/** The error behind a REFUSED_ code that was just returned for the request at hand, if its text holds arguments. */
+/**
+ * Returns the error for a REFUSED_ code that the current request just returned, if its message includes
+ * arguments. Otherwise returns undefined.
+ */
 export function refusalNaming(code: number, memory: Memory, args: Args): ReplyError | undefined {
   const { ptr, length } = memory.result();
   return naming.get(code)?.(args.latin1(ptr), args.latin1(length));
 }
 
-/** The error behind a REFUSED_ code. (Texts that hold the command's name are not here: commands/refusal.ts.) */
+/** Returns the error for a REFUSED_ code. Errors that include the command name are in commands/refusal.ts. */
 export function refusal(code: number): ReplyError {
   const error = byCode.get(code);
   if (error === undefined) throw new Error(`the engine refused with an unknown code: ${code}`);
   return error;
 }
 
-/** The result of an engine call, unless it is a refusal, which is thrown. */
+/** Returns the result of an engine call, or throws the corresponding error if it is a REFUSED_ code. */
 export function orThrow(result: number): number {
   if (result < 0) throw refusal(result);
   return result;

@@ -1,4 +1,5 @@
-// Where requests are decoded: the argv table of the state block, and an arena that takes one chunk of a socket.
+// The parts of the engine's linear memory in which requests are decoded: an input arena that contains one
+// chunk from a socket, and the argv table with the address and length of each argument.
 import { STATE_ARGC, STATE_ARGV, STATE_SLOT } from "../../assembly/abi.ts";
 import type { RequestMemory } from "../resp/decoder.ts";
 import { ReplyError } from "../resp/errors.ts";
@@ -8,7 +9,7 @@ import type { Memory } from "./memory.ts";
 /** A socket delivers at most 512 KiB at once. */
 const ARENA_BYTES = 524_288;
 const PAIR_BYTES = 8;
-/** Arguments the argv table holds from the start. */
+/** Initial capacity of the argv table, in arguments. */
 const FIRST_CAPACITY = 1024;
 
 const ARGC = STATE_ARGC >> 2;
@@ -16,7 +17,7 @@ const ARGV = STATE_ARGV >> 2;
 const SLOT = STATE_SLOT >> 2;
 
 export class RequestArena implements RequestMemory {
-  /** Address of the arena that all clients' chunks are brought into. */
+  /** Address of the input arena, which all clients share. */
   readonly ptr: number;
   readonly sizeBytes = ARENA_BYTES;
   #capacity = FIRST_CAPACITY;
@@ -51,8 +52,8 @@ export class RequestArena implements RequestMemory {
   }
 
   /**
-   * Runs `work`, which may put other requests in the argv table: the one at hand is there again afterwards. After a fault
-   * it is not, so that a crash report names the request that ran.
+   * Runs `work`, which may overwrite the argv table, and then restores the current request. After an internal
+   * error the table is not restored, so that the crash report shows the request that failed.
    */
   within<T>(work: () => T): T {
     const { u32 } = this.memory;
@@ -74,7 +75,7 @@ export class RequestArena implements RequestMemory {
     }
   }
 
-  /** Makes words that lie in memory the request at hand; `keyAt` = which of them is its first key. */
+  /** Makes the given slices the arguments of the current request. `keyAt` is the index of the first key. */
   place(words: readonly Slice[], keyAt: number): void {
     const { memory, argv } = this;
     for (const [i, { ptr, length }] of words.entries()) {
@@ -85,7 +86,7 @@ export class RequestArena implements RequestMemory {
     memory.u32[SLOT] = memory.slotOf(words[keyAt]!);
   }
 
-  /** Gives back an argv table that one request has made large. Call it between requests. */
+  /** Shrinks an argv table that a large request has grown. Call it between requests. */
   trim(): void {
     if (this.#capacity <= 65_536) return;
     const { memory } = this;

@@ -1,8 +1,9 @@
-// A place in linear memory for bytes of JavaScript's, good for one call. Short ones find room when memory is full.
+// Scratch space in the engine's linear memory, for passing a JavaScript buffer to one engine call. The space
+// is preallocated, so short buffers fit even when memory is full.
 import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
 
-/** Bytes in linear memory or in JavaScript. */
+/** A slice of linear memory or a JavaScript buffer. */
 export type Bytes = Slice | Uint8Array;
 
 const SCRATCH_FIRST = 4096;

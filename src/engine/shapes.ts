@@ -1,48 +1,49 @@
-// What the engine's heap, hashtables and listpacks look like (assembly/host/shapes.ts and listpacks.ts).
+// Reads diagnostic statistics about the engine's heap, hash tables and listpacks (see assembly/host/shapes.ts
+// and listpacks.ts).
 import { STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
 import type { Memory } from "./memory.ts";
 
-/** Blocks of one size, in pages of 64 KiB each. */
+/** An allocator size class: blocks of one size, stored in 64 KiB pages. */
 export interface SizeClass {
   readonly bytes: number;
   readonly pages: number;
   readonly blocks: number;
-  /** Blocks its pages have room for. */
+  /** Number of blocks that fit in the pages of this class. */
   readonly room: number;
 }
 
 export interface HeapShape {
-  /** Blocks that have pages to themselves. */
+  /** Large blocks, which occupy whole pages. */
   readonly large: { readonly blocks: number; readonly pages: number };
-  /** Pages without any block, and runs of them. */
+  /** Empty pages, and the number of contiguous runs that they form. */
   readonly free: { readonly pages: number; readonly runs: number };
-  /** Those that have pages, from the smallest up. */
+  /** The size classes that are in use, smallest first. */
   readonly classes: readonly SizeClass[];
 }
 
-/** One hashtable, or all of a database: one a slot that holds keys. */
+/** Statistics for one hash table, or for all tables of a database (one per non-empty slot). */
 export interface TableShape {
   readonly tables: number;
   readonly elements: number;
   readonly buckets: number;
-  /** Elements of the fullest bucket. */
+  /** Number of elements in the fullest bucket. */
   readonly longest: number;
-  /** How many buckets are of 1, 2, 3 and more cache lines. */
+  /** Histogram of bucket sizes: the number of buckets with 1, 2, 3 and more cache lines. */
   readonly byLines: readonly number[];
 }
 
-/** An element of a listpack: where it begins, how many bytes it takes, and what it says. */
+/** A listpack element: its offset, its encoded size and its content. */
 export interface PackedElement {
   readonly offset: number;
   readonly bytes: number;
   readonly text: Uint8Array;
 }
 
-/** A node of a list: a listpack of some elements. */
+/** A quicklist node, which is one listpack. */
 export interface ListNode {
   readonly elements: number;
   readonly bytes: number;
-  /** Bytes it takes compressed; 0 = it is not. */
+  /** Compressed size in bytes; 0 if the node is not compressed. */
   readonly compressedBytes: number;
 }
 
@@ -65,12 +66,18 @@ export function databaseShape(memory: Memory, database: number): TableShape {
   return tableShape(memory);
 }
 
-/** Of a key's value in the selected database; undefined = it is no hashtable. `key` lies in linear memory. */
+/**
+ * Returns statistics for a value in the selected database, or undefined if it is not a hash table. `key` is a
+ * slice of linear memory.
+ */
 export function valueShape(memory: Memory, key: { ptr: number; length: number }): TableShape | undefined {
   return memory.wasm.valueShape(key.ptr, key.length) === 0 ? undefined : tableShape(memory);
 }
 
-/** The elements of the listpack a key's value is; none = it is no listpack. `key` lies in linear memory. */
+/**
+ * Returns the elements of a listpack-encoded value, or an empty array for any other value. `key` is a slice
+ * of linear memory.
+ */
 export function packedElements(memory: Memory, key: { ptr: number; length: number }): PackedElement[] {
   const elements: PackedElement[] = [];
   for (let at = 0; ;) {
@@ -81,7 +88,10 @@ export function packedElements(memory: Memory, key: { ptr: number; length: numbe
   }
 }
 
-/** The nodes of a list, from its head on; none = it is no list. `key` lies in linear memory. */
+/**
+ * Returns the nodes of a list from head to tail, or an empty array for any other value. `key` is a slice of
+ * linear memory.
+ */
 export function listNodes(memory: Memory, key: { ptr: number; length: number }): ListNode[] {
   const nodes: ListNode[] = [];
   for (let node = 0; memory.wasm.listNode(key.ptr, key.length, node) !== 0;) {

@@ -1,4 +1,5 @@
-// The entries of one slot in RDB form, written in steps: see assembly/rdb/slotwriter.ts.
+// Serializes the keys of one slot in RDB format, in small steps, for a snapshot. See
+// assembly/rdb/slotwriter.ts.
 import { RDB_SLOT_INSIDE, RDB_SLOT_LONG, RDB_SLOT_WHOLE } from "../../assembly/rdb/format.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import { copyBytes } from "../resp/copies.ts";
@@ -6,19 +7,22 @@ import type { GrowingBytes } from "../resp/growing-bytes.ts";
 import type { Memory } from "./memory.ts";
 import type { Bytes, Scratch } from "./scratch.ts";
 
-/** Bytes written at a time: some 100 microseconds. */
+/** Bytes written per step, which takes about 100 microseconds. */
 const PIECE = 65536;
 
 export class SlotWriter {
-  /** All entries are written. */
+  /** True once all keys have been written. */
   isWhole = false;
-  /** It stopped inside a value: the rest of that must come before anything else. */
+  /**
+   * True if the last step ended in the middle of a value. The rest of that value must be written before
+   * anything else.
+   */
   isInside = false;
-  /** Keys of the slot when it was begun. */
+  /** Number of keys in the slot when serialization started. */
   readonly keyCount: number;
   readonly #writer: number;
 
-  /** Throws OUT_OF_MEMORY, as all that writes. */
+  /** Throws OUT_OF_MEMORY, as do all methods that write. */
   constructor(
     private readonly memory: Memory,
     private readonly keys: Scratch,
@@ -30,15 +34,16 @@ export class SlotWriter {
     if (this.#writer === 0) throw OUT_OF_MEMORY;
   }
 
-  /** Writes on a little. The bytes die with the next call into the engine. */
+  /** Serializes the next chunk. The result is valid until the next engine call. */
   more(): Uint8Array {
     return this.#note(this.memory.wasm.rdbSlotMore(this.#writer, PIECE));
   }
 
   /**
-   * A key is about to change.
-   * @param out is given its entry, unless that is written
-   * @returns whether it may change now; false = its value is long, and is for `long` to write
+   * Writes a key out of order because it is about to change.
+   * @param out receives the key's entry, unless it has already been written
+   * @returns true if the key may be modified now; false if its value is large and must be written with
+   * `beginLargeValue`
    */
   key(key: Bytes, out: GrowingBytes): boolean {
     const { ptr, length } = this.keys.bring(key);
@@ -56,18 +61,21 @@ export class SlotWriter {
     return this.memory.copy(this.keys.bring(key));
   }
 
-  /** Begins to write a key's long value before its turn; `more` goes on with it. To be called while `isInside` is not set. */
+  /**
+   * Starts writing a large value out of order; `step` continues it. Must not be called while `isInsideValue`
+   * is true.
+   */
   long(key: Uint8Array): Uint8Array {
     const { ptr, length } = this.keys.bring(key);
     return this.#note(this.memory.wasm.rdbSlotLong(this.#writer, ptr, length, PIECE));
   }
 
-  /** Its database has changed places with another one. */
+  /** Updates the database number after the slot's keys have moved, for example by SWAPDB. */
   follow(database: number): void {
     this.memory.wasm.rdbSlotFollow(this.#writer, database);
   }
 
-  /** Leaves out what is not written, but for the rest of a value it stopped inside. */
+  /** Skips all unwritten keys. A partly written value is still completed. */
   end(): void {
     this.memory.wasm.rdbSlotEnd(this.#writer);
     if (!this.isInside) this.isWhole = true;

@@ -1,27 +1,31 @@
-// A DUMP payload that is written in steps, so that a value of a million elements holds nobody up.
+// Incremental DUMP: serializes a value in steps, so that a value with millions of elements does not block
+// other clients.
 import { RDB_DUMP_GONE, RDB_DUMP_WHOLE } from "../../assembly/rdb/format.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Memory } from "./memory.ts";
 
 /**
- * Made by `Rdb.beginDump`. The pieces together are byte for byte what DUMP answers:
+ * Created by `Rdb.beginDump`. The concatenated chunks are identical to the reply of DUMP:
  *
- *   const dump = rdb.beginDump(key); // undefined = no such key
- *   while (dump.state === "open") pieces.push(dump.more(65536)); // other requests may run between two steps
- *   if (dump.state === "whole") … dump.length bytes in `pieces` …
+ *   const dump = rdb.beginDump(key); // undefined if the key does not exist
+ *   while (dump.state === "open") chunks.push(dump.step(65536)); // other requests may run between steps
+ *   if (dump.state === "complete") … dump.length bytes in `chunks` …
  *   dump.close();
  *
- * Between two steps the value must not be changed, nor the key be given to another value: whoever holds the dump holds
- * back such writes. Everything else may happen: reads of it, defragmentation, snapshots of its slot, other dumps, a
- * change of `rdbcompression`, another selected database; and the key may expire or be deleted, evicted or flushed, which
- * the next step tells ("gone"). A dump keeps the database and the key it was begun with.
+ * Between steps, the value must not be modified or overwritten: the caller must postpone such writes.
+ * Everything else is allowed: reads, defragmentation, snapshots of the slot, other dumps, changing
+ * `rdbcompression` and selecting another database. If the key expires or is deleted, evicted or flushed, the
+ * next step sets the state to "gone". A dump stays bound to the database and key that it started with.
  */
 export class SteppedDump {
-  /** "open": there is more; "whole": all pieces were handed out; "gone": the key went, what was written is of no use. */
+  /**
+   * "open": more chunks follow. "complete": all chunks have been returned. "gone": the key was deleted, so
+   * discard the chunks.
+   */
   state: "open" | "whole" | "gone" = "open";
-  /** Bytes of all pieces so far: of the payload once it is whole. */
+  /** Total size of the chunks so far, in bytes. */
   length = 0;
-  /** 0 = closed. */
+  /** Address of the engine's dump state; 0 after `close`. */
   #dump: number;
 
   constructor(
@@ -32,11 +36,11 @@ export class SteppedDump {
   }
 
   /**
-   * The next piece; to be called while `state` is "open". Sets `state` and `length`.
-   * @param budgetBytes about how long the piece becomes; of a string longer than 64 KiB no less than that is looked at.
-   * 65536 takes a quarter of a millisecond for a list or a string and about one for members of a big table
-   * @returns fresh bytes, the caller's; none while a long string is being compressed and when the key is gone. Throws
-   * OUT_OF_MEMORY, after which the dump is only to be closed.
+   * Serializes the next chunk and updates `state` and `length`. Call it only while `state` is "open". Throws
+   * OUT_OF_MEMORY, after which only `close` may be called.
+   * @param budgetBytes approximate chunk size; a larger string is always processed at least 64 KiB at a time.
+   * 65536 takes about 0.25 ms for a list or string, and about 1 ms for a large hash table.
+   * @returns a new buffer, which is empty while a large string is being compressed or if the key is gone
    */
   more(budgetBytes: number): Uint8Array {
     const { memory } = this;
@@ -52,7 +56,7 @@ export class SteppedDump {
     return piece;
   }
 
-  /** Gives back what the dump holds in linear memory; to be called once in any case. Nothing happens the second time. */
+  /** Frees the dump's state in linear memory. Must always be called; further calls have no effect. */
   close(): void {
     if (this.#dump !== 0) this.memory.wasm.rdbDumpClose(this.#dump);
     this.#dump = 0;

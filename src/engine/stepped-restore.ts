@@ -1,5 +1,6 @@
-// A DUMP payload read in steps into a value nobody sees yet, so that one of a million elements holds nobody up: first its
-// checksum, then its elements.
+// Incremental RESTORE: verifies the checksum of a DUMP payload and then decodes it, both in steps, so that a
+// value with millions of elements does not block other clients. The value is invisible until the caller
+// stores it.
 import {
   RDB_PAYLOAD_CHECKSUM,
   RDB_PAYLOAD_FOOTER,
@@ -12,29 +13,32 @@ import type { Slice } from "../resp/reply.ts";
 import { Incoming } from "./incoming.ts";
 import type { Memory } from "./memory.ts";
 
-/** What stands before a value in a DUMP payload: its type. */
+/** Size of the type byte that precedes the value in a DUMP payload. */
 const HEAD = 1;
-/** Bytes are summed up and strings copied faster than elements are read, so many times at least. */
+/**
+ * Budget multiplier for checksumming and for copying strings, which are at least this many times faster than
+ * decoding elements.
+ */
 const TEXT_PIECES = 4;
-/** More than any string has. */
+/** A budget larger than any string. */
 const WITHOUT_END = 0xffffffff;
 
 export class SteppedRestore {
-  /** Nothing is left but `take`. */
+  /** True once the payload has been decoded or rejected. Call `take` next. */
   isDone = false;
-  /** Bytes of the payload that are summed up, and their checksum. */
+  /** Number of payload bytes checksummed so far, and their checksum. */
   #summed = 0;
   #crc = 0n;
-  /** The value, once the checksum has proved right; where it is read on. */
+  /** The value, created once the checksum has been verified, and the read position in the payload. */
   #incoming: Incoming | undefined;
   #at = HEAD;
-  /** It may be a long string. */
+  /** True while the value may be a large string. */
   #isText = false;
   #refusal: ReplyError | undefined;
 
   /**
-   * @param payload both slices stay where they are until it is done
-   * @param expireAtMs 0 = never
+   * @param payload `key` and `payload` must stay valid until `isDone`
+   * @param expireAtMs 0 for no expiry
    */
   constructor(
     private readonly memory: Memory,
@@ -44,8 +48,9 @@ export class SteppedRestore {
   ) {}
 
   /**
-   * Works on; throws nothing.
-   * @param budgetBytes of elements to read, unless one alone is longer; of what is quicker to look at some times as many
+   * Runs one step. Error replies are not thrown here, but later by `take`.
+   * @param budgetBytes bytes of elements to decode, unless a single element is larger; checksums and strings
+   * get a multiple of it
    */
   more(budgetBytes: number): void {
     try {
@@ -58,7 +63,10 @@ export class SteppedRestore {
     }
   }
 
-  /** The value, which is the caller's to store or abandon. Throws what RESTORE answers when there is none. */
+  /**
+   * Returns the value, which the caller must store or abandon. Throws RESTORE's error reply if the payload
+   * was rejected.
+   */
   take(): Incoming {
     const incoming = this.#incoming;
     if (this.#refusal !== undefined) throw this.#refusal;
@@ -67,7 +75,7 @@ export class SteppedRestore {
     return incoming;
   }
 
-  /** Gives up what was not taken. */
+  /** Discards the value unless it has been taken. */
   close(): void {
     this.#incoming?.abandon();
     this.#incoming = undefined;
@@ -95,7 +103,8 @@ export class SteppedRestore {
     const { payload } = this;
     const left = payload.length - RDB_PAYLOAD_FOOTER - this.#at;
     const rest = { ptr: payload.ptr + this.#at, length: left };
-    // All of a string must be there to be read, so a long one takes no notice of how much that is.
+    // A string can be decoded only from its complete encoding, so pass the whole rest and limit the work with
+    // the budget.
     if (this.#isText && incoming.readLong(rest, Math.min(budgetBytes * TEXT_PIECES, WITHOUT_END))) {
       this.isDone = incoming.needed === 0;
       return;
@@ -104,7 +113,7 @@ export class SteppedRestore {
     const length = Math.min(left, Math.max(budgetBytes, incoming.needed));
     this.#at += incoming.read({ ptr: payload.ptr + this.#at, length });
     this.isDone = incoming.needed === 0;
-    // What is missing does not come any more; without elements it is no value. Bytes behind its end do not matter.
+    // Reject an empty collection and a truncated payload. Trailing bytes after the value are ignored.
     if (incoming.isEmpty || (!this.isDone && length === left)) incoming.refuseAsDamaged();
   }
 }

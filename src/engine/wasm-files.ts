@@ -1,18 +1,21 @@
-// Where WebAssembly is kept: engines in build/ of a checkout, the Lua interpreter in its package. A bundle has the release
-// engine and Lua inside and another module in place of this one (src/bundle.ts).
+// Locates the WebAssembly files: the engine builds in build/ of a source checkout, and the Lua interpreter in
+// its npm package. A bundle embeds the release engine and Lua, and replaces this module (see src/bundle.ts).
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-/** The folder of the sources, where engines are compiled; undefined = this is a bundle. */
+/** Root of the source checkout, where the engines are built; undefined in a bundle. */
 export const checkout: string | undefined = fileURLToPath(new URL("../..", import.meta.url));
 
-/** @param name as `engine`; `lua` = the interpreter of scripts */
+/**
+ * Returns the path of a module.
+ * @param name an engine build such as `engine`, or `lua` for the script interpreter
+ */
 export function moduleFile(name: string): string {
   if (name === "lua") return `${checkout}node_modules/wasmoon-lua5.1/dist/liblua5.1.wasm`;
   return `${checkout}build/${name}.wasm`;
 }
 
-/** Throws the system's error. */
+/** Reads a module. Throws the system error if that fails. */
 export function readModule(name: string): Uint8Array<ArrayBuffer> {
   return new Uint8Array(readFileSync(moduleFile(name)));
 }

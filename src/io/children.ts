@@ -1,4 +1,5 @@
-// Child processes: those that end with this one, and daemons, which go on.
+// Starts and controls child processes: tethered children, which exit when this process does, daemons, which
+// outlive it, and external programs.
 import { type ChildProcess, spawn, type SpawnOptions, spawnSync } from "node:child_process";
 import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 import { constants } from "node:os";
@@ -6,12 +7,12 @@ import type { Readable } from "node:stream";
 import { soon } from "./clock.ts";
 import { runtimeName } from "./runtime.ts";
 
-/** How a process ended: with a code, by a signal, or it never began. */
+/** How a process ended: with an exit code, by a signal, or with a spawn error (`reason`). */
 export type Ending = { readonly code: number } | { readonly signal: string } | { readonly reason: string };
 
 /**
- * Set in the environment of a child: its standard input is a pipe that ends when the process that made it does, and brings what that tells.
- * It holds what the child is told from the start, as a list in JSON.
+ * Environment variable that marks a tethered child. Its value is a JSON array of the initial messages. The
+ * child's standard input is a pipe that carries later messages and closes when the parent exits.
  */
 const TETHERED = "SLOTMESH_TETHERED";
 
@@ -25,17 +26,20 @@ export type RelayedSignal = (typeof RELAYED_SIGNALS)[number];
 const isRelayed = (text: string): text is RelayedSignal => RELAYED_SIGNALS.some((name) => name === text);
 
 export interface Child {
-  /** Undefined when it could not be started. */
+  /** Undefined if the process could not be started. */
   readonly pid: number | undefined;
-  /** Never rejects. */
+  /** Resolves when the process ends. Never rejects. */
   readonly ended: Promise<Ending>;
-  /** Does nothing once the process has ended. */
+  /** Sends a signal. Does nothing if the process has exited. */
   signal(name: RelayedSignal | "SIGKILL"): void;
-  /** Sends it anything that JSON can hold. Does nothing once it has ended. */
+  /** Sends a JSON-serializable message. Does nothing if the process has exited. */
   tell(message: unknown): void;
 }
 
-/** A runtime may throw what others tell by an event: that the file is no program, is being written, gets too much. */
+/**
+ * Spawns a process, and returns a synchronous failure instead of throwing it. Some runtimes throw errors that
+ * others emit as events: the file is not executable, is being written, or the arguments are too long.
+ */
 function begin(program: string, args: readonly string[], options: SpawnOptions): ChildProcess | Error {
   try {
     return spawn(program, args, options);
@@ -44,7 +48,7 @@ function begin(program: string, args: readonly string[], options: SpawnOptions):
   }
 }
 
-/** Our environment for a process that is no child of ours in that sense. */
+/** Returns this process's environment without the marker of a tethered child. */
 function untethered(): NodeJS.ProcessEnv {
   const environment = { ...process.env };
   delete environment[TETHERED];
@@ -60,15 +64,16 @@ function endingOf(child: ChildProcess): Promise<Ending> {
 
 function sendSignal({ pid }: ChildProcess, name: NodeJS.Signals): void {
   try {
-    if (pid !== undefined) process.kill(pid, name); // `child.kill` does nothing the second time under Deno
+    if (pid !== undefined) process.kill(pid, name); // on Deno, a second `child.kill` does nothing
   } catch {
     // the process has just exited
   }
 }
 
 /**
- * Has a process that stands still go on once this one is gone, however it went: it cannot hear of that by itself.
- * @returns ends the watch
+ * Starts a watchdog that sends SIGCONT to a stopped child when this process exits for any reason. A stopped
+ * child cannot notice the exit itself.
+ * @returns a function that stops the watchdog
  */
 function wakeWhenAlone(pid: number): () => void {
   const watch = begin("sh", ["-c", 'read -r line; kill -CONT "$0"', String(pid)], {
@@ -76,16 +81,17 @@ function wakeWhenAlone(pid: number): () => void {
     detached: true,
   });
   if (watch instanceof Error) return () => {};
-  watch.on("error", () => {}); // a machine without a shell
+  watch.on("error", () => {}); // the machine may have no shell
   return () => void watch.kill("SIGKILL");
 }
 
 /**
- * Starts a process that leads a group of its own, so that a ctrl-C meant for this process does not reach it too.
+ * Starts a tethered child in its own process group, so that a Ctrl-C for this process does not reach it.
  * @param command program and arguments
- * @param logPath what it prints is appended to this file; without one it goes where our own output goes. Throws the system's error when that cannot be opened.
- * @param heard takes what the child says by `tellParent`
- * @param told what it finds in `toldAtStart`: anything that JSON can hold
+ * @param logPath file to which the child's output is appended. Default: this process's output. Throws the
+ * system error if the file cannot be opened.
+ * @param onMessage receives the messages that the child sends with `sendToParent`
+ * @param startMessages JSON-serializable messages that the child reads with `initialMessages`
  */
 export function startChild(
   command: readonly string[],
@@ -107,7 +113,7 @@ export function startChild(
       return { pid: undefined, ended, signal: () => {}, tell: () => {} };
     }
     if (heard !== undefined) child.on("message", heard);
-    child.stdin?.on("error", () => {}); // it may end while it is told something
+    child.stdin?.on("error", () => {}); // the child may exit during a write
     const writeLine = (line: string): void => {
       if (child.stdin?.writable === true) child.stdin.write(`${line}\n`);
     };
@@ -116,7 +122,7 @@ export function startChild(
       endWatch?.();
       endWatch = undefined;
     };
-    child.once("exit", isAwake); // its number may be another's soon
+    child.once("exit", isAwake); // the PID may be reused soon
     return {
       pid: child.pid,
       ended: endingOf(child),
@@ -134,14 +140,14 @@ export function startChild(
   }
 }
 
-/** Whether this process is a child of another of this program. */
+/** Returns true if this process is a tethered child of another slotmesh process. */
 export const wasStartedByUs = (): boolean => process.env[TETHERED] !== undefined;
 
-/** In a child: what the process that started it had to say before. */
+/** In a child: returns the messages that the parent passed at startup. */
 export const toldAtStart = (): readonly unknown[] =>
   JSON.parse(process.env[TETHERED] ?? "[]") as readonly unknown[];
 
-/** In a child: calls `run` when the process that started it is gone, however it went. */
+/** In a child: calls `run` when the parent exits for any reason. */
 export function onAbandoned(run: () => void): void {
   if (!wasStartedByUs()) return;
   process.stdin.on("end", run);
@@ -149,14 +155,20 @@ export function onAbandoned(run: () => void): void {
   process.stdin.resume();
 }
 
-/** In a child: takes what the process that started it says by `tell`. To be called with `onAbandoned`, or the first words are lost. */
+/**
+ * In a child: receives the messages that the parent sends with `Child.send`. Call it in the same event-loop
+ * iteration as `onParentExit`, or the first messages are lost.
+ */
 export function onTold(run: (message: unknown) => void): void {
   onParentLine((line) => {
     if (!isRelayed(line)) run(JSON.parse(line));
   });
 }
 
-/** In a child on Windows: receives the signals that the parent cannot send. Call it in the same turn as `onAbandoned`. */
+/**
+ * In a child on Windows: receives the signals that the parent cannot send. Call it in the same event-loop
+ * iteration as `onParentExit`.
+ */
 export function onRelayedSignal(run: (signal: RelayedSignal) => void): void {
   onParentLine((line) => {
     if (isRelayed(line)) run(line);
@@ -174,24 +186,30 @@ function onParentLine(run: (line: string) => void): void {
 }
 
 export function tellParent(message: unknown): void {
-  process.send?.(message, undefined, undefined, () => {}); // the parent may have ended
+  process.send?.(message, undefined, undefined, () => {}); // the parent may have exited
 }
 
-/** Set in the environment of a daemon: the configuration that only the process that started it could read. */
+/** Environment variable that passes a daemon the configuration that only its parent could read. */
 const HANDED_OVER = "SLOTMESH_DAEMON";
-/** The file in which a daemon says, once, why it does not serve; nothing but the end mark = it serves. */
+/**
+ * File descriptor on which a daemon reports its startup result once: an error message, or nothing on success,
+ * followed by REPORT_END.
+ */
 const REPORT_FILE = 3;
 const REPORT_END = "\0";
 
-/** Before 2.9 Deno gives a child no more than its first three files. */
+/** Before version 2.9, Deno passes only the three standard file descriptors to a child. */
 export const canStartDaemons = runtimeName !== "Deno" || !/^2\.[0-8]\./.test(process.versions["deno"] ?? "");
 
 /**
- * Starts a process that goes on when this one and its terminal are gone, and waits until it serves. There is no fork here.
- * @param configuration what it finds in `takeHandedOver`: in its environment, which is there whole or not at all, and which no
- * other user can read
- * @param logPath what it prints is appended to this file; nowhere without one, or where that cannot be opened
- * @returns what it says on why it does not serve, empty when it does; or how it ended without a word
+ * Starts a daemon that outlives this process and its terminal, and waits until it is ready. The daemon is
+ * spawned because `fork` is not available.
+ * @param configuration text that the daemon reads with `takeDaemonConfig`. It is passed in the environment,
+ * which arrives atomically and is unreadable to other users.
+ * @param logPath file to which the daemon's output is appended. The output is discarded if this is undefined
+ * or cannot be opened.
+ * @returns the daemon's startup error, an empty string on success, or its exit status if it ended without
+ * reporting
  */
 export async function startDaemon(
   [program = "", ...args]: readonly string[],
@@ -220,14 +238,17 @@ function openLog(path: string): number | "ignore" {
   try {
     const file = openSync(path, "a");
     if (fstatSync(file).isFile()) return file;
-    closeSync(file); // /dev/stdout, say: whoever reads it would wait for the daemon's end
+    closeSync(file); // /dev/stdout, for example: its reader would wait until the daemon exits
   } catch {
-    // the daemon finds out as well, and says so
+    // The daemon gets the same error and reports it.
   }
   return "ignore";
 }
 
-/** In a daemon, once: the configuration it was started with. Undefined elsewhere, and in whatever a daemon starts. */
+/**
+ * In a daemon: returns the configuration from its parent, on the first call only. Returns undefined in other
+ * processes, including the daemon's children.
+ */
 export function takeHandedOver(): string | undefined {
   const configuration = process.env[HANDED_OVER];
   delete process.env[HANDED_OVER];
@@ -236,19 +257,19 @@ export function takeHandedOver(): string | undefined {
 
 let hasReported = false;
 
-/** In a daemon: tells whoever started it that it serves, or why it does not. What is said later is heard by nobody. */
+/** In a daemon: reports success or a startup error to the parent. Later calls have no effect. */
 export function reportStart(refusal = ""): void {
-  if (hasReported) return; // the file's number may be another's by now
+  if (hasReported) return; // the descriptor may have been reused
   hasReported = true;
   try {
     writeSync(REPORT_FILE, refusal + REPORT_END);
     closeSync(REPORT_FILE);
   } catch {
-    // nobody waits any more
+    // The parent is no longer waiting.
   }
 }
 
-/** Runs a program to its end; what it prints goes to standard error. */
+/** Runs a program synchronously, with its output redirected to standard error. */
 export function runToEnd([program = "", ...args]: readonly string[]): void {
   spawnSync(program, args, { stdio: ["ignore", 2, 2] });
 }
@@ -270,15 +291,17 @@ export async function runInForeground([program = "", ...args]: readonly string[]
 }
 
 export interface Script {
-  /** 0 = it could not be started. */
+  /** 0 if the script could not be started. */
   readonly pid: number;
   kill(): void;
 }
 
 /**
- * Runs a program of the operator's beside this one, which may end before it; what it prints goes where our own output goes.
- * @param ended called once: the exit code, or the number of the signal that ended it and 0. Code 2 = it could not start.
- * @param directory its working directory. Default: that of this process.
+ * Runs an operator's script in the background, with this process's output streams. The script does not keep
+ * this process alive.
+ * @param onExit called once, with the exit code, or with the signal number and code 0. Code 2 means that the
+ * script could not start.
+ * @param directory working directory. Default: that of this process.
  */
 export function startScript(
   [program = "", ...args]: readonly string[],

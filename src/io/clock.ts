@@ -1,4 +1,5 @@
-// Time, and waiting for it.
+// Clocks and timers. Tests can move them forward with `advance`. Timers belong to the current fault domain
+// (fault-domain.ts) and stop with it.
 import { contained, FaultDomain } from "./fault-domain.ts";
 import {
   elapsedMs,
@@ -14,28 +15,28 @@ let aheadMs = 0;
 /** Milliseconds that `advance` has added to the wall clock since `restoreWallClock`. */
 let wallAheadMs = 0;
 
-/** Unix milliseconds. */
+/** Returns the wall-clock time in Unix milliseconds. */
 export function nowMs(): number {
   return wallMs() + wallAheadMs;
 }
 
-/** Unix microseconds. */
+/** Returns the wall-clock time in Unix microseconds. */
 export function nowUs(): number {
   return (originMs + elapsedMs() + wallAheadMs) * 1000;
 }
 
-/** Microseconds of a clock that never goes back; only differences mean something. */
+/** Returns monotonic time in microseconds. Only differences are meaningful. */
 export function monotonicUs(): number {
   return (elapsedMs() + aheadMs) * 1000;
 }
 
-/** The same in milliseconds. */
+/** Returns monotonic time in milliseconds. */
 export const monotonicMs = (): number => elapsedMs() + aheadMs;
 
-/** Milliseconds of a clock that `advance` leaves alone; only differences mean something. */
+/** Returns monotonic time in milliseconds, unaffected by `advance`. Only differences are meaningful. */
 export const processMs = (): number => elapsedMs();
 
-/** Holds this thread, and so everything in the process, for `ms` milliseconds. */
+/** Blocks this thread, and with it every node in the process, for `ms` milliseconds. */
 export function holdMs(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
@@ -44,11 +45,14 @@ export interface Timer {
   stop(): void;
 }
 
-/** What is done every so many milliseconds: the nodes of a process wake it once for all that is the same for each of them. */
+/**
+ * One timer shared by all periodic callbacks with the same period, so that many nodes in one process cause a
+ * single wakeup.
+ */
 class Beat {
   static readonly #byPeriod = new Map<number, Beat>();
   readonly #runs = new Set<() => void>();
-  /** The same as a list, until somebody begins or stops. */
+  /** Cached array of the callbacks; reset when one is added or removed. */
   #round: readonly (() => void)[] | undefined;
   #timeout: RealTimeout;
   #lastAtMs = monotonicMs();
@@ -58,7 +62,10 @@ class Beat {
     this.#timeout = startTimeout(this.#tick, periodMs);
   }
 
-  /** A chain of timeouts: Bun would move an interval to the fake timers of a test, and drop it with them. */
+  /**
+   * Uses chained timeouts, because Bun would move an interval to a test's fake timers and discard it with
+   * them.
+   */
   readonly #tick = (): void => {
     this.#timeout = startTimeout(this.#tick, this.periodMs);
     this.#beat();
@@ -66,12 +73,12 @@ class Beat {
 
   #beat(): void {
     this.#lastAtMs = monotonicMs();
-    // Whoever begins during this round is not in it, and whoever is stopped is no more.
+    // Callbacks added during this round wait for the next one. Callbacks removed during it are skipped.
     const round = (this.#round ??= [...this.#runs]);
     for (const run of round) if (this.#round === round || this.#runs.has(run)) run();
   }
 
-  /** Does what is due since time was put forward. */
+  /** Runs the periodic callbacks that are due because the clock was advanced. */
   static catchUp(): void {
     for (const beat of Beat.#byPeriod.values())
       if (monotonicMs() - beat.#lastAtMs >= beat.periodMs) beat.#beat();
@@ -94,29 +101,31 @@ class Beat {
   }
 }
 
-/** Calls `run` every `periodMs` milliseconds until stopped, for the first time within that. */
+/**
+ * Calls `run` every `periodMs` milliseconds until stopped. The first call may come sooner than a full period.
+ */
 export function every(periodMs: number, run: () => void): Timer {
   const beat = Beat.of(periodMs);
   const domain = FaultDomain.current;
-  // The same function may be done for several.
+  // Always wrap `run`, so that the same function can be registered more than once.
   const own = domain === undefined ? () => run() : () => domain.repeat(run);
   beat.add(own);
   return owned(() => beat.delete(own));
 }
 
-/** The longest the runtime can wait at once: beyond, it would not wait at all. */
+/** Longest delay that `setTimeout` supports. A longer timeout would fire immediately. */
 const LONGEST_MS = 2 ** 31 - 1;
 
-/** Of each timer of `after`: waits for what is left of its time. */
+/** One function per pending `after` timer, which reschedules it for its remaining time. */
 const waits = new Set<() => void>();
 
-/** Calls `run` once, `delayMs` milliseconds from now, unless stopped before. */
+/** Calls `run` once after `delayMs` milliseconds, unless the timer is stopped first. */
 export function after(delayMs: number, run: () => void): Timer {
   const dueAtMs = monotonicMs() + delayMs;
   let timer: RealTimeout | undefined;
   let isOver = false;
   const end = contained(() => {
-    if (isOver) return; // stopped after its time had come, in a domain that was paused
+    if (isOver) return; // the timer fired while its domain was paused, and was then stopped
     handle.stop();
     run();
   });
@@ -135,14 +144,17 @@ export function after(delayMs: number, run: () => void): Timer {
   return handle;
 }
 
-/** Nodes of a cluster look around so often, and take much longer steps for a machine that slept. */
+/**
+ * Step size of `advance`. It matches the cluster tick, which treats a much longer gap as a suspended machine.
+ */
 const STEP_MS = 100;
-/** So much of the time is lived through. */
+/** `advance` simulates at most this much time step by step, and jumps over the rest. */
 const LIVED_MS = 60_000;
 
 /**
- * Puts time forward for all that runs in this process: by more than a minute as for a machine that slept until a minute ago, and
- * then step by step, so that all can say what they have to say in time. Resolves when that time has come.
+ * Advances the clocks of everything in this process by `ms`. Time beyond the last minute is skipped in one
+ * jump, as on a suspended machine. The last minute passes in small steps, so that nodes can exchange
+ * heartbeats in time. Resolves when the target time is reached.
  */
 export async function advance(ms: number): Promise<void> {
   const leapMs = Math.max(0, ms - LIVED_MS);
@@ -152,7 +164,7 @@ export async function advance(ms: number): Promise<void> {
     Beat.catchUp();
     for (const wait of waits) wait();
     await new Promise<void>((resolve) => {
-      startTimeout(resolve, 1); // whoever was spoken to answers
+      startTimeout(resolve, 1); // let peers receive and answer messages
     });
   }
 }
@@ -167,7 +179,7 @@ export function restoreWallClock(): void {
   wallAheadMs = 0;
 }
 
-/** A timer that ends with the domain it was begun in. */
+/** Returns a timer that stops when the current fault domain ends. */
 function owned(clear: () => void): Timer {
   const domain = FaultDomain.current;
   if (domain === undefined) return { stop: clear };
@@ -181,33 +193,35 @@ function owned(clear: () => void): Timer {
   };
 }
 
-/** Resolves `ms` milliseconds from now. */
+/** Resolves after `ms` milliseconds. */
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => {
     after(ms, resolve);
   });
 }
 
-/** Calls `run` as soon as what is ready now has been dealt with. */
+/** Calls `run` after the I/O events that are ready now have been handled (`setImmediate`). */
 export function soon(run: () => void): void {
   setImmediate(contained(run));
 }
 
-/** Resolves as soon as what is ready now has been dealt with. */
+/** Resolves after the I/O events that are ready now have been handled. */
 export function untilSoon(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
   });
 }
 
-/** Work that must not overlap, such as the ends and starts of a node, or changes of a configuration. */
+/**
+ * Serializes asynchronous operations that must not overlap, such as node restarts or configuration changes.
+ */
 export class Sequence {
   #last: Promise<unknown> = Promise.resolve();
 
-  /** Begins once all that was given before has ended, well or not. */
+  /** Starts `work` once all earlier operations have resolved or rejected. */
   run<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#last.then(work);
-    this.#last = done.catch(() => {}); // whoever asked for it is told
+    this.#last = done.catch(() => {}); // the caller receives the rejection through `done`
     return done;
   }
 }

@@ -1,11 +1,11 @@
-// Many waits that nearly never run out: one timer, set for the earliest of them, looks at all. A wait that ends in time
-// costs nothing but its place in a set; the timer finds it gone.
+// A set of timeouts that rarely expire. They share one timer, which is set for the earliest deadline. A wait
+// that ends in time only costs an insertion into a set and a deletion; the timer is not cancelled.
 import { after, nowMs, type Timer } from "./clock.ts";
 
 export interface Deadline {
-  /** Unix milliseconds. */
+  /** The deadline, in Unix milliseconds. */
   readonly dueAtMs: number;
-  /** It has run out, and is waited for no more. */
+  /** Called when the deadline has passed, after it was removed from the set. */
   overdue(): void;
 }
 

@@ -1,5 +1,5 @@
-// Files: small whole ones are read and replaced here. A replacement is on disk before it is seen under its name, so a
-// crash leaves the old file or the new one, never a part.
+// Synchronous file system helpers that report failures as DiskError. Small files are replaced atomically: the
+// new content is on disk before the rename, so a crash leaves either the old file or the new one.
 import {
   accessSync,
   appendFileSync,
@@ -32,10 +32,13 @@ import { syncDirectory, syncFile } from "./files/fsync.ts";
 import { renameOver } from "./files/open-file-names.ts";
 import { codeOf, reasonOf } from "./reason.ts";
 
-/** Stands for a file that was closed: its number may be another file's by now, and this one the system refuses. */
+/**
+ * Marks a closed descriptor. The old number may have been reused for another file, whereas the system rejects
+ * -1.
+ */
 export const NO_FILE = -1;
 
-/** What the disk refused, in the operating system's words. */
+/** A file system error, with the operating system's description as its message. */
 export class DiskError extends Error {
   override readonly name = "DiskError";
 
@@ -49,11 +52,14 @@ export class DiskError extends Error {
   }
 }
 
-/** What went wrong, and on the disk where: for an operator who was not told of the path. */
+/**
+ * Formats an error, prefixed with the path if it is a DiskError. For messages that do not mention the path
+ * otherwise.
+ */
 export const placeAndReasonOf = (error: unknown): string =>
   error instanceof DiskError ? `${error.path}: ${error.reason}` : reasonOf(error);
 
-/** Runs what touches the disk; what the system refuses becomes a DiskError. */
+/** Runs a file system operation and converts any exception to a DiskError. */
 export function attempt<T>(path: string, run: () => T): T {
   try {
     return run();
@@ -62,11 +68,11 @@ export function attempt<T>(path: string, run: () => T): T {
   }
 }
 
-/** What a callback of node:fs is told, as a DiskError; undefined = nothing was wrong. */
+/** Converts the error argument of a node:fs callback to a DiskError. Returns undefined on success. */
 export const asDiskError = (path: string, error: Error | null): DiskError | undefined =>
   error === null ? undefined : new DiskError(path, reasonOf(error));
 
-/** What the disk refused; undefined = nothing. */
+/** Runs `work` and returns the DiskError that it throws, or undefined on success. */
 export function problemOf(work: () => void): DiskError | undefined {
   try {
     work();
@@ -78,8 +84,9 @@ export function problemOf(work: () => void): DiskError | undefined {
 }
 
 /**
- * Throws DiskError where the path begins in a working directory that has been removed: `resolve` would take the one of the
- * runtime's program in its place under Bun, and data would be read and written there.
+ * Resolves a path to an absolute one. Throws DiskError if that needs the working directory and it has been
+ * deleted. On Bun, `resolve` would fall back to the directory of the runtime's executable, and data would be
+ * read and written there.
  */
 export function absolute(path: string, base = "."): string {
   if (isAbsolute(path) || isAbsolute(base)) return resolve(base, path);
@@ -91,8 +98,8 @@ export function absolute(path: string, base = "."): string {
 }
 
 /**
- * Whether there is something of this name. Only the system's "no such file" is a no: what cannot be reached may well be
- * there, and whoever took it for absent would write over it. Throws DiskError.
+ * Returns true if the path exists. Only ENOENT counts as absent; other errors throw DiskError, because a
+ * caller might overwrite an inaccessible file that it believes to be missing.
  */
 export function exists(path: string): boolean {
   try {
@@ -104,10 +111,13 @@ export function exists(path: string): boolean {
   }
 }
 
-/** Whether a regular file has this name, or a link to one. Throws DiskError. */
+/** Returns true if the path is a regular file or a symbolic link to one. Throws DiskError. */
 export const isFile = (path: string): boolean => exists(path) && attempt(path, () => statSync(path).isFile());
 
-/** When the file was written last, Unix milliseconds; 0 = it cannot be seen: reading it tells why. */
+/**
+ * Returns the modification time in Unix milliseconds, or 0 if `stat` fails. Reading the file reports the
+ * cause.
+ */
 export function changedAtMs(path: string): number {
   try {
     return statSync(path).mtimeMs;
@@ -117,26 +127,26 @@ export function changedAtMs(path: string): number {
 }
 
 /**
- * Another text whenever somebody has written into the file or put another in its place, be that as old as the first; empty =
- * nothing can be seen there: reading it tells why.
+ * Returns a token that changes whenever the file is modified or replaced, even by a file with the same
+ * modification time. Returns an empty string if `stat` fails. Reading the file reports the cause.
  */
 export function versionOf(path: string): string {
   try {
     const about = statSync(path);
-    // A pipe changes whenever it is read.
+    // Use only the inode for a pipe, whose timestamps change whenever it is read.
     return about.isFile() ? [about.ino, about.size, about.mtimeMs, about.ctimeMs].join() : String(about.ino);
   } catch {
     return "";
   }
 }
 
-/** The file's text, read as UTF-8. Throws DiskError. */
+/** Reads a file as UTF-8. Throws DiskError. */
 export const readText = (path: string): string => attempt(path, () => readFileSync(path, "utf8"));
 
-/** The file's bytes, a character for each. Throws DiskError. */
+/** Reads a file as a string with one character per byte. Throws DiskError. */
 export const readByteText = (path: string): string => attempt(path, () => readFileSync(path, "latin1"));
 
-/** Everything standard input has until it ends, a character for each byte. */
+/** Reads standard input to its end, as a string with one character per byte. */
 export const readStandardInput = (): string => attempt("standard input", () => readFileSync(0, "latin1"));
 
 export const append = (path: string, data: string | Uint8Array): void =>
@@ -144,7 +154,9 @@ export const append = (path: string, data: string | Uint8Array): void =>
 
 export const remove = (path: string): void => attempt(path, () => rmSync(path, { force: true }));
 
-/** The same of a file that may be large, whose blocks take long to be given back: nobody waits for it. */
+/**
+ * Deletes a file in the background, because freeing the blocks of a large file is slow. Errors are ignored.
+ */
 export const removeLater = (path: string): void => rm(path, { force: true }, () => {});
 
 /** Truncates a file and syncs it. Throws DiskError. */
@@ -160,10 +172,12 @@ export function truncate(path: string, length: number): void {
   });
 }
 
-/** Bytes of a file. Throws DiskError. */
+/** Returns the size of a file in bytes. Throws DiskError. */
 export const sizeOf = (path: string): number => attempt(path, () => statSync(path).size);
 
-/** A symbolic link leads to the same file from its new place. Throws DiskError. */
+/**
+ * Renames a file. A symbolic link is recreated so that it still points to the same target. Throws DiskError.
+ */
 export const rename = (from: string, to: string): void =>
   attempt(to, () => {
     if (!lstatSync(from).isSymbolicLink()) return renameSync(from, to);
@@ -172,7 +186,7 @@ export const rename = (from: string, to: string): void =>
     rmSync(from);
   });
 
-/** Makes the directory, and those above it, if they are not there. Throws DiskError. */
+/** Creates a directory and its parents if they do not exist. Throws DiskError. */
 export const makeDirectory = (path: string): void => {
   attempt(path, () => mkdirSync(path, { recursive: true }));
 };
@@ -180,7 +194,7 @@ export const makeDirectory = (path: string): void => {
 const temporaryDirectories = new Set<string>();
 let exitHook: unknown;
 
-/** A new directory, removed when this process ends if it was not before. Throws DiskError. */
+/** Creates a temporary directory, which is removed at process exit at the latest. Throws DiskError. */
 export function makeTemporaryDirectory(prefix: string): string {
   exitHook ??= process.once("exit", () => temporaryDirectories.forEach((path) => removeDirectory(path)));
   const path = attempt(tmpdir(), () => mkdtempSync(join(tmpdir(), prefix)));
@@ -188,13 +202,16 @@ export function makeTemporaryDirectory(prefix: string): string {
   return path;
 }
 
-/** Where processes of this user find each other; nobody else can look into it. It stays. Throws DiskError. */
+/**
+ * Returns a persistent directory, private to the current user, in which this user's processes find each
+ * other. Throws DiskError.
+ */
 export function userDirectory(): string {
   const user = process.getuid?.() ?? 0;
   const path = join(tmpdir(), `slotmesh-${user}`);
   return attempt(path, () => {
     mkdirSync(path, { recursive: true, mode: 0o700 });
-    const there = lstatSync(path); // another user may have made it, or a link
+    const there = lstatSync(path); // another user may have created it, possibly as a symbolic link
     // Windows reports no owner or mode, and gives each user a temporary directory.
     const isPrivate = process.platform === "win32" || (there.uid === user && (there.mode & 0o77) === 0);
     if (!there.isDirectory() || !isPrivate)
@@ -203,10 +220,13 @@ export function userDirectory(): string {
   });
 }
 
-/** Bun leaves a directory half removed, and says nothing, when another thread removes a file in it meanwhile. */
+/**
+ * Maximum removal attempts. Bun silently leaves a directory partly removed if another thread deletes a file
+ * in it at the same time.
+ */
 const REMOVALS = 100;
 
-/** Removes a directory and all in it. Throws DiskError. */
+/** Removes a directory recursively. Throws DiskError. */
 export function removeDirectory(path: string): void {
   let left = REMOVALS;
   // Windows keeps a deleted file in its directory until a background thread has closed it.
@@ -218,7 +238,10 @@ export function removeDirectory(path: string): void {
 
 export const directoryOf = (path: string): string => dirname(path);
 
-/** Bytes of the files in a directory whose names end so; 0 when it cannot be read. */
+/**
+ * Returns the total size of the files in a directory whose names end with `ending`, or 0 if the directory
+ * cannot be read.
+ */
 export function bytesInDirectory(path: string, ending: string): number {
   try {
     const names = readdirSync(path).filter((name) => name.endsWith(ending));
@@ -228,11 +251,14 @@ export function bytesInDirectory(path: string, ending: string): number {
   }
 }
 
-/** Names in a directory, sorted; none when it is not there. Throws DiskError. */
+/** Returns the sorted names in a directory, or an empty array if it does not exist. Throws DiskError. */
 export const listDirectory = (path: string): readonly string[] =>
   exists(path) ? attempt(path, () => readdirSync(path).toSorted()) : [];
 
-/** Why this directory cannot be entered or, if `mustBeWritable`, written to. Undefined if it can. */
+/**
+ * Returns the reason why a directory cannot be entered or, with `mustBeWritable`, written to. Returns
+ * undefined if it is usable.
+ */
 export function directoryFault(path: string, mustBeWritable = true): string | undefined {
   try {
     attempt(path, () => {
@@ -245,7 +271,7 @@ export function directoryFault(path: string, mustBeWritable = true): string | un
   }
 }
 
-/** Whether there is a file of this name that this process may run. */
+/** Returns true if the path exists and this process may execute it. */
 export function isExecutable(path: string): boolean {
   try {
     accessSync(path, constants.X_OK);
@@ -256,8 +282,8 @@ export function isExecutable(path: string): boolean {
 }
 
 /**
- * No file may take the place of a device such as /dev/null, or of a pipe; of a directory the system refuses it itself.
- * Throws DiskError.
+ * Throws DiskError if the path is a special file, such as /dev/null or a pipe, which must never be replaced.
+ * Directories pass, because the system itself refuses to replace them.
  */
 export function refuseSpecialFile(path: string): void {
   attempt(path, () => {
@@ -268,21 +294,24 @@ export function refuseSpecialFile(path: string): void {
 }
 
 /**
- * The bytes of a file that is to be written anew, a character for each; empty = there is none. A pipe may have given its text
- * at the start, and reading it again would wait for somebody to write. Throws DiskError.
+ * Reads a file that is about to be rewritten, with one character per byte. Returns an empty string if it does
+ * not exist. Throws DiskError, also for a pipe: it may have supplied the content at startup, but a second
+ * read would block.
  */
 export function readOld(path: string): string {
   refuseSpecialFile(path);
   return exists(path) ? readByteText(path) : "";
 }
 
-/** Opening a pipe to write into it would wait for somebody to read. Throws DiskError. */
+/**
+ * Throws DiskError if the path is a pipe, because opening it for writing would block until it has a reader.
+ */
 export function refusePipe(path: string): void {
   if (attempt(path, () => statSync(path, { throwIfNoEntry: false }))?.isFIFO() === true)
     throw new DiskError(path, "Not a regular file");
 }
 
-/** Removes the file of a unix socket, if there is one. Throws DiskError where something else has its name. */
+/** Removes a Unix socket file if it exists. Throws DiskError if the path is not a socket. */
 export function removeSocket(path: string): void {
   attempt(path, () => {
     const there = lstatSync(path, { throwIfNoEntry: false });
@@ -292,12 +321,12 @@ export function removeSocket(path: string): void {
   });
 }
 
-/** Who may read, write and run the file, as `chmod` has it. Throws DiskError. */
+/** Sets the file's permission bits, like `chmod`. Throws DiskError. */
 export const setMode = (path: string, mode: number): void => attempt(path, () => chmodSync(path, mode));
 
 /**
- * The path of the file that is to be replaced: a symbolic link stays, and what it leads to is replaced. Throws DiskError where
- * that is no regular file.
+ * Returns the path of the file to replace. A symbolic link is resolved, so that the link remains and its
+ * target is replaced. Throws DiskError for a special file.
  */
 export function replaceablePath(path: string): string {
   refuseSpecialFile(path);
@@ -309,16 +338,17 @@ export function replaceablePath(path: string): string {
 
 const TEMPORARY = ".tmp-";
 
-/** Where a file is written until it takes the place of the one at `path`. */
+/** Returns the temporary path at which the replacement for `path` is written. */
 export const temporaryOf = (path: string): string => `${path}${TEMPORARY}${process.pid}`;
 
-/** Whether `other` is the file at `path`, or one that a process wrote to take its place. */
+/** Returns true if `other` is `path` itself or one of its temporary files. */
 export const isVersionOf = (path: string, other: string): boolean =>
   other === path || other.startsWith(path + TEMPORARY);
 
 /**
- * Replaces the file whole: a temporary file beside it, fsync, rename, fsync of the directory. Throws DiskError.
- * @param isLasting false = the file need not outlive this machine's next crash: no fsync
+ * Replaces a file atomically: writes a temporary file in the same directory, fsyncs it, renames it and fsyncs
+ * the directory. Throws DiskError.
+ * @param isDurable false to skip fsync, if the file need not survive a machine crash
  */
 export function replaceFile(name: string, data: string | Uint8Array, isLasting = true): void {
   const path = replaceablePath(name);
@@ -333,7 +363,8 @@ export function replaceFile(name: string, data: string | Uint8Array, isLasting =
       } finally {
         closeSync(file);
       }
-      // Some file systems write a file out before it takes another's place, which takes longer than all the rest.
+      // Delete the target first: some file systems flush a file that is renamed over another, which would be
+      // the slowest step.
       if (!isLasting) rmSync(path, { force: true });
       const replace = (): void => renameOver(temporary, path);
       if (isLasting) syncDirectory(path, replace);
@@ -341,13 +372,13 @@ export function replaceFile(name: string, data: string | Uint8Array, isLasting =
     } catch (error) {
       try {
         rmSync(temporary, { force: true });
-      } catch {} // what went wrong first is told
+      } catch {} // report the original error
       throw error;
     }
   });
 }
 
-/** A file read from its beginning to its end. Every method throws DiskError. */
+/** Reads a file sequentially. Every method throws DiskError. */
 export class InputFile implements Resource {
   readonly #domain = FaultDomain.current;
   readonly sizeBytes: number;
@@ -355,13 +386,16 @@ export class InputFile implements Resource {
   #buffer = new Uint8Array(0);
 
   constructor(private readonly path: string) {
-    refuseSpecialFile(path); // opening a pipe would wait for somebody to write into it
+    refuseSpecialFile(path); // opening a pipe would block until it has a writer
     this.#file = attempt(path, () => openSync(path, "r"));
     this.#domain?.own(this);
     this.sizeBytes = attempt(path, () => fstatSync(this.#file).size);
   }
 
-  /** Up to `length` of the next bytes, whose memory is used again; undefined = all were read. */
+  /**
+   * Reads up to `length` bytes into a buffer that the next call reuses. Returns undefined at the end of the
+   * file.
+   */
   read(length: number): Uint8Array | undefined {
     if (this.#buffer.length < length) this.#buffer = new Uint8Array(length);
     const count = attempt(this.path, () => readSync(this.#file, this.#buffer, 0, length, null));
@@ -381,8 +415,8 @@ export class InputFile implements Resource {
 }
 
 /**
- * Bytes put aside on disk, to be read once in the same order. The file has no name any more: it vanishes with the
- * process at the latest. Every method throws DiskError.
+ * A temporary file that buffers bytes on disk until they are read back in order. The file is unlinked right
+ * after it is opened, so it disappears when the process exits at the latest. Every method throws DiskError.
  */
 export class Spool implements Resource {
   readonly #domain = FaultDomain.current;
@@ -390,7 +424,7 @@ export class Spool implements Resource {
   #written = 0;
   #read = 0;
 
-  /** @param directory where there is room */
+  /** @param directory where to create the file */
   constructor(private readonly directory: string) {
     const path = `${directory}/temp-${process.pid}-${performance.now()}.rdb`;
     this.#file = attempt(path, () => openSync(path, "w+", 0o600));
@@ -412,7 +446,10 @@ export class Spool implements Resource {
     });
   }
 
-  /** Up to `length` bytes, fresh ones; undefined = all were read. */
+  /**
+   * Reads up to `length` of the next bytes into a new buffer. Returns undefined once everything has been
+   * read.
+   */
   read(length: number): Uint8Array | undefined {
     if (this.#read === this.#written) return undefined;
     const bytes = this.readAt(this.#read, length);
@@ -420,7 +457,7 @@ export class Spool implements Resource {
     return bytes;
   }
 
-  /** Up to `length` bytes from a place on, fresh ones; none at the end. */
+  /** Reads up to `length` bytes at offset `from` into a new buffer, which is empty at the end of the file. */
   readAt(from: number, length: number): Uint8Array {
     const bytes = new Uint8Array(Math.min(length, this.#written - from));
     if (bytes.length === 0) return bytes;
@@ -431,7 +468,7 @@ export class Spool implements Resource {
     });
   }
 
-  /** Its blocks are given back on another thread: of a large file that takes long. */
+  /** Closes the file on another thread, because freeing the blocks of a large file is slow. */
   close(): void {
     this.#domain?.disown(this);
     const file = this.#file;

@@ -1,25 +1,26 @@
-// What fails together: a node with all its timers and sockets. An exception that nobody expected says that the state it
-// left behind cannot be trusted, so nothing of the domain runs any more. Nodes that share a process are domains of their
-// own: the fault of one ends neither the others nor the process.
+// A fault domain groups everything that fails together: one node with its timers, sockets and files. An
+// unexpected exception leaves the node's state untrustworthy, so nothing in the domain runs after it. Each
+// node in a process has its own domain, so a crash stops neither the other nodes nor the process.
 //
-// Whatever begins while a domain is current belongs to it: timers (clock.ts), listeners and connections (sockets.ts) and
-// locks remember it, and what they call runs in it.
+// Timers (clock.ts), listeners and connections (sockets.ts) and locks belong to the domain that was current
+// when they were created, and their callbacks run in that domain.
 //
-// A domain can be paused, as a process is between SIGSTOP and SIGCONT: what happens to it meanwhile, it hears of afterwards.
+// A domain can be paused, like a process between SIGSTOP and SIGCONT. Its callbacks are queued and run when
+// it resumes.
 
-/** What a domain holds open. */
+/** An open resource that a domain owns, such as a timer, socket or file. */
 export interface Resource {
-  /** Ends it at once; tells nobody in the domain. */
+  /** Closes the resource immediately, without calling any callbacks in the domain. */
   abort(): void;
-  /** The domain is paused: what arrives stays with the system. */
+  /** Called when the domain is paused. Incoming data should stay in the kernel's buffers. */
   halt?(): void;
-  /** The domain goes on. */
+  /** Called when the domain resumes. */
   goOn?(): void;
 }
 
 let current: FaultDomain | undefined;
 
-/** Makes a domain the current one; returns what was. */
+/** Sets the current domain and returns the previous one. */
 function become(domain: FaultDomain | undefined): FaultDomain | undefined {
   const before = current;
   current = domain;
@@ -29,20 +30,20 @@ function become(domain: FaultDomain | undefined): FaultDomain | undefined {
 export class FaultDomain {
   readonly #resources = new Set<Resource>();
   #hasEnded = false;
-  /** What is to run once the domain goes on, in order; undefined = it is not paused. */
+  /** Callbacks to run, in order, when the domain resumes; undefined if it is not paused. */
   #missed: (() => void)[] | undefined;
-  /** It has ended or is paused: one look tells that neither is so. */
+  /** True if the domain has ended or is paused. A single flag keeps the hot path to one check. */
   #isHalted = false;
 
-  /** @param failed told of the first exception; what the domain holds open is still open then */
+  /** @param onFailure called with the first exception, while the domain's resources are still open */
   constructor(private readonly failed: (cause: unknown) => void) {}
 
-  /** The domain of what runs now. */
+  /** The domain of the code that is running now. */
   static get current(): FaultDomain | undefined {
     return current;
   }
 
-  /** By a fault of its own, or because somebody ended it. */
+  /** True once the domain has failed or was aborted. */
   get hasEnded(): boolean {
     return this.#hasEnded;
   }
@@ -51,12 +52,15 @@ export class FaultDomain {
     return this.#missed !== undefined;
   }
 
-  /** What it holds open. */
+  /** The domain's open resources. */
   get resources(): Iterable<Resource> {
     return this.#resources;
   }
 
-  /** Ends the resource with the domain; at once when that has ended already. */
+  /**
+   * Registers a resource to be aborted with the domain. Aborts it immediately if the domain has already
+   * ended.
+   */
   own(resource: Resource): void {
     if (this.#hasEnded) return resource.abort();
     this.#resources.add(resource);
@@ -67,7 +71,10 @@ export class FaultDomain {
     this.#resources.delete(resource);
   }
 
-  /** Runs work in the domain, later if that is paused, and never once it has ended; an exception fails it. Makes no closure. */
+  /**
+   * Runs `work(a, b)` in the domain. The call is deferred if the domain is paused, and dropped if it has
+   * ended. An exception fails the domain. The arguments are passed separately to avoid allocating a closure.
+   */
   run<A, B>(work: (a: A, b: B) => void, a: A, b: B): void {
     if (this.#isHalted) return this.#miss(work, a, b);
     const outer = become(this);
@@ -80,17 +87,20 @@ export class FaultDomain {
     }
   }
 
-  /** Apart from `run`, which would make room for the closure's variables at each call, paused or not. */
+  /**
+   * Queues a call for `resume`. Separate from `run`, which would otherwise allocate the closure's scope on
+   * every call.
+   */
   #miss<A, B>(work: (a: A, b: B) => void, a: A, b: B): void {
     this.#missed?.push(() => this.run(work, a, b));
   }
 
-  /** As `run`, for what is done again and again: a domain that is paused leaves it out. */
+  /** Like `run`, for periodic work: the call is skipped instead of deferred while the domain is paused. */
   repeat(work: () => void): void {
     if (!this.#isHalted) this.run(begin, work, undefined);
   }
 
-  /** Runs work in the domain for a caller who deals with its exceptions. */
+  /** Runs `work` in the domain and lets exceptions propagate to the caller. */
   within<T>(work: () => T): T {
     const outer = become(this);
     try {
@@ -100,7 +110,7 @@ export class FaultDomain {
     }
   }
 
-  /** The first time: tells of it, and ends all that the domain holds open. */
+  /** Reports the error and aborts all resources. Has no effect if the domain has already ended. */
   fail(cause: unknown): void {
     if (this.#hasEnded) return;
     this.#end();
@@ -111,7 +121,7 @@ export class FaultDomain {
     }
   }
 
-  /** Ends all that the domain holds open; nothing runs in it any more. */
+  /** Ends the domain and aborts all its resources. */
   abort(): void {
     this.#end();
     const resources = [...this.#resources];
@@ -121,7 +131,7 @@ export class FaultDomain {
       try {
         resource.abort();
       } catch (error) {
-        problem ??= error; // the others are to be ended all the same
+        problem ??= error; // still abort the remaining resources
       }
     }
     if (problem !== undefined) throw problem;
@@ -132,7 +142,7 @@ export class FaultDomain {
     this.#missed = undefined;
   }
 
-  /** Nothing runs in it until `resume`, while time passes. */
+  /** Suspends all callbacks until `resume`. The clocks keep running. */
   pause(): void {
     if (this.#isHalted) return;
     this.#isHalted = true;
@@ -140,13 +150,13 @@ export class FaultDomain {
     for (const resource of this.#resources) resource.halt?.();
   }
 
-  /** Runs what it has missed, and goes on. */
+  /** Resumes the domain and runs the deferred callbacks. */
   resume(): void {
     const missed = this.#missed;
     if (missed === undefined) return;
     this.#missed = undefined;
     this.#isHalted = false;
-    for (const resource of this.#resources) resource.goOn?.(); // before others are made, which were never halted
+    for (const resource of this.#resources) resource.goOn?.(); // first, because the deferred callbacks may create resources that were never paused
     for (const work of missed) work();
   }
 }
@@ -155,7 +165,7 @@ function begin(work: () => void): void {
   work();
 }
 
-/** `work` as what the current domain does, for whoever calls it later. */
+/** Binds `work` to the current domain, so that later calls run in it. */
 export function contained<A extends readonly unknown[]>(work: (...args: A) => void): (...args: A) => void {
   const domain = current;
   if (domain === undefined) return work;

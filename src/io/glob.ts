@@ -1,11 +1,12 @@
-// Files by a pattern, as `include` of redis.conf has them (glob(3)): `*`, `?` and `[...]` stand for parts of one name,
-// and a name that begins with a dot is meant only where the pattern begins with one.
+// Expands file name patterns for the `include` directive of redis.conf, like glob(3). `*`, `?` and `[...]`
+// match within one path component. A name that starts with a dot matches only a pattern that starts with a
+// dot.
 import { lstatSync, readdirSync } from "node:fs";
 
 const SPECIAL = /[*?[\\]/;
 const MARKS = /\\(.)|\*|\?|\[([!^]?)(\]?[^\]]*)\]|[^]/g;
 
-/** Paths of the files a pattern names, sorted; none when there are none. */
+/** Returns the sorted paths that match a pattern, or an empty array. */
 export function expand(path: string): readonly string[] {
   // On Windows a backslash separates folders and escapes nothing.
   const pattern = process.platform === "win32" ? path.replaceAll("\\", "/") : path;
@@ -20,7 +21,7 @@ export function expand(path: string): readonly string[] {
   return found.filter(isThere).toSorted();
 }
 
-/** A link that leads nowhere is there as well: who opens it is told. */
+/** Returns true if the path exists. A dangling symbolic link counts, so that opening it reports the error. */
 function isThere(path: string): boolean {
   try {
     lstatSync(path);
@@ -34,7 +35,7 @@ function namesIn(folder: string): readonly string[] {
   try {
     return readdirSync(folder === "" ? "." : folder);
   } catch {
-    return []; // no folder, or one that cannot be read
+    return []; // not a directory, or not readable
   }
 }
 
@@ -52,7 +53,7 @@ function matcherOf(part: string): (name: string) => boolean {
 
 const literal = (character: string): string => character.replace(/[$()*+./?[\\\]^{|}]/, String.raw`\$&`);
 
-/** A range the wrong way around names nothing. */
+/** Compiles the pattern. An invalid one, such as a reversed range, matches nothing. */
 function expressionOf(source: string): RegExp {
   try {
     return new RegExp(`^${source}$`, "u");

@@ -1,11 +1,12 @@
-// The newest text of a small file whose own text may be a little older. Replacing a file whole costs the disk some
-// milliseconds; its journal, a file beside it, is written over in place, in one call to the system, and costs some
-// microseconds. What is in it outlives this process from then on; it outlives the machine once the file is replaced.
+// A journal that stores the latest content of a small, frequently changed file (the main file). Replacing the
+// main file atomically takes milliseconds. Overwriting the journal next to it takes one system call and a few
+// microseconds. Journaled content survives a process crash; it survives a machine crash only once the main
+// file has been replaced.
 //
-//   <SHA-1 of the file's text> <SHA-1 of the newest text> <length of that, 10 digits>\n<newest text>
+//   <SHA-1 of the main file> <SHA-1 of the latest text> <its length, 10 digits>\n<latest text>
 //
-// It counts only beside the very text it was written for, and only whole: a record that a machine's crash tore, or that
-// the file has overtaken, is as if it were not there.
+// The record is valid only if both hashes match. A record that was torn by a machine crash, or that predates
+// the current main file, is ignored.
 import { Buffer } from "node:buffer";
 import { closeSync, constants, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { attempt, exists, NO_FILE, refuseSpecialFile } from "./disk.ts";
@@ -20,13 +21,14 @@ const NOTHING = new Uint8Array(40);
 export const journalOf = (path: string): string => `${path}.journal`;
 
 /**
- * What the journal of a file says, where it counts. Throws DiskError.
- * @param text what the file itself says
+ * Returns the latest text from the journal of `path`, or undefined if there is no valid record. Throws
+ * DiskError.
+ * @param text content of the main file
  */
 export function readJournal(path: string, text: string): string | undefined {
   const journal = journalOf(path);
   if (!exists(journal)) return undefined;
-  refuseSpecialFile(journal); // reading a pipe would wait for somebody to write into it
+  refuseSpecialFile(journal); // reading a pipe would block until it has a writer
   const bytes = attempt(journal, () => readFileSync(journal));
   const [head, follows, expected, length] = HEAD.exec(bytes.toString("latin1", 0, 100)) ?? [];
   if (head === undefined || follows !== hashOf(text)) return undefined;
@@ -39,18 +41,24 @@ export function readJournal(path: string, text: string): string | undefined {
 export class Journal implements Resource {
   readonly #domain = FaultDomain.current;
   #file = NO_FILE;
-  /** What the file said when its hash was needed last, and the hash: thousands of records may follow one text. */
+  /**
+   * Cached content of the main file and its hash. Thousands of records may be written for the same content.
+   */
   #follows: string | undefined;
   #followsHash = "";
-  /** Where records are put together: they come by the thousand. */
+  /** Reusable buffer for building records. */
   #record = Buffer.alloc(0);
-  /** undefined = not known: a process before this one may have left something. */
+  /** True if the journal has no record. Undefined while unknown: an earlier process may have left one. */
   #isClear: boolean | undefined;
 
-  /** @param path of the file whose journal it is */
+  /** @param path path of the main file */
   constructor(private readonly path: string) {}
 
-  /** Does what the first record would have to wait for. Throws DiskError. @param follows as for `write` */
+  /**
+   * Opens the journal and hashes the main file in advance, so that the first `write` is fast. Throws
+   * DiskError.
+   * @param baseText content of the main file
+   */
   prepare(follows: string): void {
     if (follows !== this.#follows) {
       this.#follows = follows;
@@ -60,13 +68,13 @@ export class Journal implements Resource {
   }
 
   /**
-   * Throws DiskError.
-   * @param follows what the file itself says
+   * Records `text` as the latest content. Throws DiskError.
+   * @param baseText content of the main file
    */
   write(text: string, follows: string): void {
     this.prepare(follows);
     this.#isClear = false;
-    const longest = HEAD_BYTES + 3 * text.length; // no character takes more bytes
+    const longest = HEAD_BYTES + 3 * text.length; // UTF-8 needs at most 3 bytes per UTF-16 code unit
     if (this.#record.length < longest) this.#record = Buffer.alloc(2 * longest);
     const record = this.#record;
     const length = record.write(text, HEAD_BYTES);
@@ -75,8 +83,9 @@ export class Journal implements Resource {
   }
 
   /**
-   * The file says it all now. Throws DiskError.
-   * @param isLasting sync the journal: after a power failure its old record would apply again if the file has its old text
+   * Invalidates the record, once the main file is up to date. Throws DiskError.
+   * @param isDurable true to sync the journal. Otherwise a power failure could revive the old record, which
+   * applies again if the main file has its old content.
    */
   clear(isLasting = false): void {
     this.#isClear ??= !exists(journalOf(this.path));
@@ -90,7 +99,7 @@ export class Journal implements Resource {
     this.#isClear = true;
   }
 
-  /** For good, the file being up to date. */
+  /** Deletes the journal. The main file must be up to date. */
   remove(): void {
     this.#domain?.disown(this);
     this.#remove();
@@ -111,7 +120,7 @@ export class Journal implements Resource {
   #open(): void {
     if (this.#file !== NO_FILE) return;
     const journal = journalOf(this.path);
-    // What is there counts until it is written over.
+    // Do not truncate: the existing record stays valid until it is overwritten.
     this.#file = attempt(journal, () => openSync(journal, constants.O_RDWR | constants.O_CREAT, 0o644));
     this.#domain?.own(this);
   }

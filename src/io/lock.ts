@@ -1,4 +1,5 @@
-// A lock on a file between processes, held until it is released or the process ends, however it ends.
+// An exclusive file lock between processes (flock). It is held until it is released or the process exits for
+// any reason.
 import { closeSync, openSync } from "node:fs";
 import { refusePipe } from "./disk.ts";
 import { FaultDomain } from "./fault-domain.ts";
@@ -9,7 +10,7 @@ import { builtin, isPermitted } from "./runtime.ts";
 const LOCK_EXCLUSIVE = 2;
 const LOCK_AT_ONCE = 4;
 const READ_AND_WRITE = 2;
-/** Children do not share the file: O_CLOEXEC. */
+/** O_CLOEXEC, so that child processes do not inherit the lock. */
 const OURS_ALONE = process.platform === "linux" ? 0o2000000 : 0x1000000;
 
 /** `flock` fails with these codes when another process holds the lock. */
@@ -20,12 +21,15 @@ const UNSUPPORTED = new Set(["ENOLCK", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVA
 type Outcome = "locked" | "taken" | "impossible";
 
 export interface FileLock {
-  /** False = nothing here can lock a file: another process may use it as well. */
+  /** False if file locking is unavailable, so another process may be using the file too. */
   readonly isExclusive: boolean;
   release(): void;
 }
 
-/** Locks a file, making it if need be. @returns undefined when somebody else holds it; throws the system's error. */
+/**
+ * Locks a file, creating it if necessary. Returns undefined if it is already locked. Throws the system error
+ * on other failures.
+ */
 export function lockFile(path: string): FileLock | undefined {
   refusePipe(path);
   const { file, close } = open(path);
@@ -43,7 +47,7 @@ export function lockFile(path: string): FileLock | undefined {
   const domain = FaultDomain.current;
   let isHeld = true;
   const release = (): void => {
-    if (isHeld) close(); // a second time it may be somebody else's file
+    if (isHeld) close(); // close only once: the descriptor may have been reused
     isHeld = false;
     domain?.disown(resource);
   };
@@ -52,9 +56,12 @@ export function lockFile(path: string): FileLock | undefined {
   return { isExclusive: outcome === "locked", release };
 }
 
-/** The C library locks what it has opened itself: Deno's own numbers for files were not the system's until 2.7. */
+/**
+ * Opens the file through libc if possible, because before version 2.7 Deno's file numbers were not the
+ * system's descriptors.
+ */
 function open(path: string): { readonly file: number; close(): void } {
-  const file = openSync(path, "a", 0o644); // makes it, and says what is wrong with it
+  const file = openSync(path, "a", 0o644); // creates the file, and throws a descriptive error on failure
   if (libc === undefined) return { file, close: () => closeSync(file) };
   closeSync(file);
   const { close } = libc;
@@ -72,7 +79,10 @@ function lock(file: number): Outcome {
   throw error;
 }
 
-/** The lock belongs to the open file, which a child shares: it may take the lock, and we keep it. */
+/**
+ * Takes the lock by running flock(1). The lock belongs to the open file, which the child shares, so it
+ * remains after the child exits.
+ */
 function lockInChild(file: number): Outcome {
   if (process.platform === "win32" || !isPermitted({ name: "run", command: "flock" })) return "impossible";
   const { status, stderr } = builtin("node:child_process").spawnSync("flock", ["-n", "3"], {

@@ -1,7 +1,9 @@
-// Addresses behind host names.
+// Host name resolution.
 import { builtin } from "./runtime.ts";
 
-/** The first address of a name, as the system finds it; undefined = it finds none. */
+/**
+ * Resolves a host name to its first address with the system resolver. Returns undefined if the lookup fails.
+ */
 export async function addressBehind(name: string): Promise<string | undefined> {
   try {
     const { address } = await builtin("node:dns/promises").lookup(name);

@@ -1,8 +1,9 @@
-// Functions of the C library, for what a runtime offers no way to: Bun and Deno can call them, Node cannot.
+// Calls libc through FFI, for features that the runtimes do not expose. Available on Bun and Deno, but not on
+// Node.
 import { constants } from "node:os";
 import { builtin, isPermitted, runtimeName } from "./runtime.ts";
 
-/** What each takes: numbers, and memory whose address is passed on. All of them return an int. */
+/** Parameter types of each function. A `buffer` is passed by address. Every function returns an int. */
 const PARAMETERS = {
   close: ["i32"],
   fcntl: ["i32", "i32"],
@@ -24,7 +25,7 @@ type Functions = Readonly<
 >;
 type Libc = { readonly [Name in keyof typeof PARAMETERS]: Functions[string] };
 
-/** The part of Deno's interface that is used here. */
+/** The part of Deno's API that is used here. */
 interface DenoNative {
   dlopen(
     library: string,
@@ -54,8 +55,8 @@ interface Library {
 const loaded = find();
 
 /**
- * Undefined = they cannot be called here. Looked for at once: a test runner that counts what a test opens and does not
- * close would count a library.
+ * The libc functions, or undefined if FFI is unavailable. The library is loaded at import time, because a
+ * test runner's leak detection would report a library that is opened during a test.
  */
 export const libc = loaded?.functions;
 
@@ -64,7 +65,7 @@ function find(): Library | undefined {
     try {
       return open(library);
     } catch {
-      continue; // another C library, maybe
+      continue; // try the next library name
     }
   }
   return undefined;
@@ -98,7 +99,7 @@ export function lastSystemError(): Error {
   return Object.assign(new Error(code), { code });
 }
 
-/** Where memory begins, for a `u64` argument. Only where functions can be called. */
+/** Returns the address of a buffer, for a `u64` argument. Requires FFI. */
 export function addressOf(bytes: Uint8Array): number {
   if (bun !== undefined) return bun.ptr(bytes);
   return Number(deno?.UnsafePointer.value(deno.UnsafePointer.of(bytes)));

@@ -1,9 +1,9 @@
-// Faults of the network between nodes, which talk over real sockets. All that a network can do to a connection is to make it late, as
-// TCP sends again what was lost: so what a socket tells goes by a `Way`, which hands it on in order, once its time has come and the
-// network lets it through.
+// Network fault injection (partitions, delay and packet loss) for test clusters whose nodes use real sockets.
+// TCP retransmits lost data, so every fault appears to a connection as a delay. Socket events therefore pass
+// through a `DelayedLink`, which delivers them in order once they are due and no partition blocks them.
 //
-// Nodes may have a process each. Of a connection between two of them only the one that opened it knows whose the other end is, by its
-// port: there what is sent goes by the `Way` as well.
+// Nodes may run in separate processes. For a connection between two processes, only the side that opened it
+// can identify the peer (by its port), so that side also delays its outgoing data.
 import { after, monotonicMs, type Timer } from "./clock.ts";
 import { FaultDomain } from "./fault-domain.ts";
 import { randomFraction } from "./random.ts";
@@ -11,35 +11,37 @@ import { Connection, faultyNetworks, type SocketUser } from "./sockets.ts";
 import { type Outlet, type OutputBuffer, turn } from "./turn.ts";
 
 export interface NetworkNode {
-  /** Another one each time it is started; undefined = it has another process. */
+  /**
+   * The node's fault domain, which changes on each restart; undefined if the node runs in another process.
+   */
   readonly domain: FaultDomain | undefined;
-  /** Where others reach it. */
+  /** The ports on which the node listens. */
   readonly ports: readonly number[];
 }
 
-/** `clients` is whoever is no node of the network. */
+/** A member of a partition group. `clients` stands for every peer that is not a node of this network. */
 export type Place = NetworkNode | "clients";
 
-/** Milliseconds after which TCP sends again what was lost; twice as many each further time. */
+/** Simulated TCP retransmission timeout. It doubles with each consecutive loss. */
 const RETRY_MS = 200;
 
 export class Network {
   #groups: ReadonlyMap<Place, number> = new Map<Place, number>();
-  /** Milliseconds by sender, then by receiver. */
+  /** Delays in milliseconds, by sender and then by receiver. */
   readonly #delays = new Map<NetworkNode, Map<NetworkNode, number>>();
   #lossRate = 0;
   readonly #ways = new Set<Way>();
-  /** What opens connections once the partition allows it. */
+  /** Connection attempts that wait for a partition to heal. */
   readonly #attempts = new Set<() => void>();
 
-  /** @param nodes those there are at the moment */
+  /** @param nodes returns the current nodes */
   constructor(private readonly nodes: () => readonly NetworkNode[]) {}
 
   get isWhole(): boolean {
     return this.#groups.size === 0 && this.#delays.size === 0 && this.#lossRate === 0;
   }
 
-  /** Replaces the partition there was. */
+  /** Splits the network into groups, replacing any previous partition. */
   partition(groups: readonly (readonly Place[])[]): void {
     this.#groups = new Map(groups.flatMap((group, i) => group.map((place) => [place, i] as const)));
     this.#apply();
@@ -58,7 +60,10 @@ export class Network {
     this.#apply();
   }
 
-  /** @param rate share of what nodes send each other, from 0 to less than 1 */
+  /**
+   * Sets the packet loss rate between nodes.
+   * @param rate a fraction in [0, 1)
+   */
   lose(rate: number): void {
     this.#lossRate = rate;
     this.#apply();
@@ -84,18 +89,20 @@ export class Network {
     for (const attempt of this.#attempts) attempt();
   }
 
-  /** For each connection that opens while there are faults. */
+  /**
+   * Called for each connection that is open while faults are active. Routes its events through a DelayedLink.
+   */
   opened(connection: Connection): void {
     const owner = this.#nodeOf(connection.domain);
-    if (owner === undefined || connection.localPort === 0) return; // it is nobody's here, or a unix socket
+    if (owner === undefined || connection.localPort === 0) return; // not a node's connection, or a Unix socket
     const way = new Way(this, owner, connection);
     this.#ways.add(way);
     connection.socketUser = way;
   }
 
   /**
-   * For each attempt to connect to a port of this machine: resolves when it gets there, and rejects when the time is up. Undefined = there is
-   * no partition in its way.
+   * Called for each connection attempt to a local port. Returns undefined if no partition blocks it.
+   * Otherwise returns a promise that resolves when the partition heals, or rejects after `timeoutMs`.
    */
   reaching(port: number, timeoutMs: number): Promise<void> | undefined {
     const from = this.#nodeOf(FaultDomain.current);
@@ -122,7 +129,10 @@ export class Network {
     this.#ways.delete(way);
   }
 
-  /** The node at the other end of a node's connection; undefined = it is none, or has yet to hear of the connection. */
+  /**
+   * Returns the node at the other end of a connection. Returns undefined if the peer is not a node, or has
+   * not registered the connection yet.
+   */
   peerOf(owner: NetworkNode, { localPort, remotePort }: Connection): NetworkNode | undefined {
     if (!owner.ports.includes(localPort)) return this.#at(remotePort);
     for (const { connection, owner: caller } of this.#ways)
@@ -138,13 +148,16 @@ export class Network {
     return this.nodes().find(({ ports }) => ports.includes(port));
   }
 
-  /** Whoever is in no group is with all others of whom that is true; clients are with everybody then. */
+  /**
+   * Returns true if a partition separates the two. Nodes that are in no group form one implicit group.
+   * Clients that are in no group can reach every node.
+   */
   isCut(from: Place, to: NetworkNode): boolean {
     const groups = this.#groups;
     return (from !== "clients" || groups.has(from)) && groups.get(from) !== groups.get(to);
   }
 
-  /** How long what is sent now takes. */
+  /** Returns the latency for data that is sent now: the configured delay plus random retransmissions. */
   latencyMs(from: NetworkNode, to: NetworkNode): number {
     const delayMs = this.#delays.get(from)?.get(to) ?? 0;
     const losses = Math.floor(Math.log(1 - randomFraction()) / Math.log(this.#lossRate));
@@ -152,12 +165,15 @@ export class Network {
   }
 }
 
-/** What has yet to get to the other end, in order. */
+/** Events that wait for delivery, in order. */
 type Late = { readonly dueAtMs: number; readonly tell: () => void }[];
 
-/** What comes to a node by one of its connections, and what it sends to a node of another process. */
+/**
+ * Delays the incoming events of one connection, and also its outgoing data if the peer is a node in another
+ * process.
+ */
 class Way implements SocketUser, OutputBuffer {
-  /** The network goes on when the node does not. */
+  /** No fault domain: the network keeps running while the node is paused. */
   readonly domain = undefined;
   readonly #coming: Late = [];
   readonly #going: Late = [];
@@ -210,7 +226,7 @@ class Way implements SocketUser, OutputBuffer {
       dueAtMs: monotonicMs() + latencyMs,
       tell: () => outlet.write(copy, 0, copy.length),
     });
-    this.#wait(); // its sender is in the middle of something: nothing may come to it now
+    this.#wait(); // only schedule: delivering events now would re-enter the sender
     return true;
   }
 
@@ -219,7 +235,10 @@ class Way implements SocketUser, OutputBuffer {
     else this.#going.push({ dueAtMs: 0, tell: then });
   }
 
-  /** A node is known by its own end of the connection, which is there before it can send anything. */
+  /**
+   * Looks up the peer lazily. A peer is identified by its own end of the connection, which exists before it
+   * can send anything.
+   */
   #findPeer(): NetworkNode | undefined {
     return (this.#peer ??= this.network.peerOf(this.owner, this.connection));
   }
@@ -228,7 +247,7 @@ class Way implements SocketUser, OutputBuffer {
     this.connection.domain?.run(call, work, undefined);
   }
 
-  /** Hands on what is due, and lets out what has waited for the network. */
+  /** Delivers the events that are due, and flushes output that a partition had blocked. */
   goOn(): void {
     this.#timer?.stop();
     const { network, connection } = this;

@@ -1,5 +1,5 @@
-// A large file written in pieces beside the one it replaces, and put in its place once all of it is on disk. Until then
-// the old file is whole under its name; a file given up leaves nothing behind.
+// Writes a large file incrementally under a temporary name, and renames it over the target once it is
+// completely on disk. Until then the old file stays intact. An abandoned file is deleted.
 import { close, closeSync, openSync, writeSync } from "node:fs";
 import {
   asDiskError,
@@ -14,9 +14,9 @@ import { contained, FaultDomain, type Resource } from "./fault-domain.ts";
 import { syncDirectory, syncDirectoryInBackground, syncFile, syncFileInBackground } from "./files/fsync.ts";
 import { removeOpenFile, renameOverLarge } from "./files/open-file-names.ts";
 
-/** Bytes gathered for one write. */
+/** Size of the write buffer, in bytes. */
 const BUFFER = 262_144;
-/** Bytes between two requests to the system to write to the disk what it holds: the last one then has little to do. */
+/** Bytes written between background fsyncs, which keep the final fsync short. */
 const SYNC_EVERY = 33_554_432;
 
 export class NewFile implements Resource {
@@ -28,16 +28,19 @@ export class NewFile implements Resource {
   #buffered = 0;
   #written = 0;
   #unsynced = 0;
-  /** The system is at it on another thread: the file must stay open meanwhile. */
+  /** True while an fsync runs on another thread. The file must stay open until it finishes. */
   #isSyncing = false;
-  /** Why a sync failed. The system tells once: the next one would pass. */
+  /**
+   * The first fsync error. It must be remembered, because the system reports it only once and the next fsync
+   * would succeed.
+   */
   #problem: DiskError | undefined;
   #isAbandoned = false;
   #afterSync: ((problem: DiskError | undefined) => void) | undefined;
 
   /**
-   * Throws DiskError when it cannot be made.
-   * @param isLasting false = it need not outlive this machine's next crash: nothing waits for the disk
+   * Creates the temporary file. Throws DiskError.
+   * @param isDurable false to skip fsync, if the file need not survive a machine crash
    */
   constructor(
     name: string,
@@ -53,7 +56,7 @@ export class NewFile implements Resource {
     return this.#written + this.#buffered;
   }
 
-  /** @param bytes the caller's again when this returns. Throws DiskError. */
+  /** Appends bytes, which the caller may reuse after the call. Throws DiskError. */
   write(bytes: Uint8Array): void {
     if (this.#buffered + bytes.length > BUFFER) this.flush();
     if (bytes.length > BUFFER) return this.#put(bytes);
@@ -61,14 +64,14 @@ export class NewFile implements Resource {
     this.#buffered += bytes.length;
   }
 
-  /** Hands what was gathered to the system. Throws DiskError. */
+  /** Writes the buffered bytes to the file. Throws DiskError. */
   flush(): void {
     const gathered = this.#buffer.subarray(0, this.#buffered);
     this.#buffered = 0;
     this.#put(gathered);
   }
 
-  /** Lets the disk begin with what was written so far, if that is much; the caller goes on meanwhile. */
+  /** Starts a background fsync if at least SYNC_EVERY bytes are unsynced. */
   syncAhead(): void {
     if (!this.isLasting || this.#isSyncing || this.#unsynced < SYNC_EVERY) return;
     // A second descriptor, because `finish` may close the first meanwhile. Linux reports a write error to both.
@@ -81,8 +84,9 @@ export class NewFile implements Resource {
   }
 
   /**
-   * Puts the file in its place and holds the caller until that is on disk. Throws DiskError: `abandon` it then.
-   * @param path another place on the same file system
+   * Syncs the file and renames it into place, blocking until both are on disk. Throws DiskError, after which
+   * the caller must call `abandon`.
+   * @param path a different destination on the same file system
    */
   finish(path = this.#path): void {
     attempt(path, () => {
@@ -95,7 +99,7 @@ export class NewFile implements Resource {
     });
   }
 
-  /** The same without holding the caller: `done` is told what was wrong, if anything: `abandon` it then. */
+  /** Like `finish`, without blocking. If `done` receives an error, the caller must call `abandon`. */
   finishLater(done: (problem: DiskError | undefined) => void): void {
     const synced = contained((error: Error | null) => done(asDiskError(this.#path, error)));
     const end = (problem: DiskError | undefined): void => {
@@ -117,14 +121,14 @@ export class NewFile implements Resource {
       return done(error as DiskError);
     }
     if (!this.isLasting) return end(undefined);
-    // What an earlier request is at does not cover what came after it.
+    // An fsync that is already running does not cover later writes, so run another one after it.
     if (this.#isSyncing) this.#afterSync = () => this.#sync(end);
     else this.#sync(end);
   }
 
-  /** Gives it up: the old file stays, and nothing of this one. */
+  /** Deletes the temporary file and leaves the old file in place. */
   abandon(): void {
-    if (this.#isAbandoned) return; // its name may be another's by now
+    if (this.#isAbandoned) return; // the temporary name may have been reused
     this.#isAbandoned = true;
     this.#domain?.disown(this);
     removeOpenFile(this.#temporary);
@@ -144,7 +148,7 @@ export class NewFile implements Resource {
     if (file !== NO_FILE) closeSync(file);
   }
 
-  /** As `#close`, of a file that has no name any more. */
+  /** Closes the deleted file on another thread, because freeing its blocks is slow. */
   #closeLater(): void {
     const file = this.#takeFile();
     if (file !== NO_FILE) close(file, () => {});
@@ -165,7 +169,10 @@ export class NewFile implements Resource {
     this.#unsynced += bytes.length;
   }
 
-  /** @param file another descriptor than the file's own is closed afterwards */
+  /**
+   * Starts a background fsync.
+   * @param file the descriptor to sync; it is closed afterwards unless it is the main descriptor
+   */
   #sync(done: ((problem: DiskError | undefined) => void) | undefined, file = this.#file): void {
     const isOwn = file === this.#file;
     this.#isSyncing = true;
@@ -180,7 +187,7 @@ export class NewFile implements Resource {
     syncFileInBackground(file, (error) => {
       if (!isOwn) close(file, () => {});
       this.#isSyncing = false;
-      if (this.#isAbandoned) return this.#closeLater(); // also in a domain that has failed
+      if (this.#isAbandoned) return this.#closeLater(); // even if the fault domain has failed
       synced(error);
     });
   }

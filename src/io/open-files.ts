@@ -1,14 +1,14 @@
-// How many files the system lets this process have open at once; sockets are files too.
+// Reads and raises the limit on open file descriptors (RLIMIT_NOFILE), which includes sockets.
 import { readFileSync } from "node:fs";
 import { libc } from "./native.ts";
 
-/** getrlimit's word for it: RLIMIT_NOFILE. */
+/** Value of RLIMIT_NOFILE on each platform. */
 const RESOURCE: Readonly<Record<string, number>> = { linux: 7, darwin: 8 };
 
 /**
- * Asks the system to allow `wanted` open files where it allows fewer. Of what it refuses the most it grants is taken;
- * the hard limit is never lowered.
- * @returns how many it allowed before and allows now; undefined = there is no telling here
+ * Raises the open file limit to `wanted`, or to the highest value that the system allows. Never lowers the
+ * hard limit.
+ * @returns the old and the new limit, or undefined if the limit cannot be determined
  */
 export function allowOpenFiles(
   wanted: number,
@@ -16,7 +16,7 @@ export function allowOpenFiles(
   const resource = RESOURCE[process.platform];
   if (libc === undefined || resource === undefined) return allowedAlready();
   const { getrlimit, setrlimit } = libc;
-  const pair = new BigUint64Array(2); // what holds now, and how far it may be raised
+  const pair = new BigUint64Array(2); // soft and hard limit
   if (getrlimit(resource, pair) !== 0) return undefined;
   const [soft = 0n, hard = 0n] = pair;
   const grants = (count: bigint): boolean =>
@@ -33,7 +33,7 @@ export function allowOpenFiles(
   return { before: Number(soft), now: Number(granted) };
 }
 
-/** Node raises the limit as far as it can by itself, when it starts. */
+/** Reads the current limit without FFI. Node already raises it as far as possible at startup. */
 function allowedAlready(): { readonly before: number; readonly now: number } | undefined {
   try {
     const soft = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];

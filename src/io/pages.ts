@@ -1,17 +1,17 @@
-// Giving memory back to the system that this process has mapped and needs no more: it reads as zeros when it is used
-// again. WebAssembly memory cannot shrink, and this is the way around that, where the system and the runtime know it.
+// Returns unused memory pages to the operating system with madvise. WebAssembly memory cannot shrink, so this
+// is the way to reduce its resident size. The pages stay mapped and can be used again. Requires FFI.
 import { addressOf, libc } from "./native.ts";
 
-/** madvise's word for it: MADV_DONTNEED on Linux, MADV_FREE on macOS. */
+/** The madvise constant: MADV_DONTNEED on Linux, MADV_FREE on macOS. */
 const ADVICE: Readonly<Record<string, number>> = { linux: 4, darwin: 5 };
-/** What the system's pages are aligned to; where they are larger still, it refuses. */
+/** Assumed page size. On a system with larger pages, madvise rejects the unaligned range. */
 const SYSTEM_PAGE = process.platform === "darwin" && process.arch === "arm64" ? 16384 : 4096;
 
 let isPossible = libc !== undefined;
 
 /**
- * Gives back the memory behind a part of `bytes`, which holds zeros or anything at all afterwards.
- * @returns false = not possible here, now or ever
+ * Releases the physical memory of a range of `bytes`. The content of the range is undefined afterwards.
+ * @returns false if this is unsupported, in which case later calls fail too
  */
 export function givePages(bytes: Uint8Array, from: number, length: number): boolean {
   if (libc === undefined || !isPossible) return false;

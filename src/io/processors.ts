@@ -1,17 +1,18 @@
-// Who has a processor, where there are few: work in the background must not keep clients that have just been answered in line.
+// CPU scheduling hints for machines with few cores. They keep background work from delaying local clients
+// that have just received a reply and need a core to process it.
 import { readdirSync, readFileSync } from "node:fs";
 import { monotonicMs } from "./clock.ts";
 import { addressOf, libc } from "./native.ts";
 import { runtimeName } from "./runtime.ts";
 
-/** System calls by their numbers: the C libraries have no functions for them. */
+/** Numbers of the sched_getattr and sched_setattr system calls, which have no libc wrappers. */
 const CALLS: Readonly<Record<string, Readonly<Record<"get" | "set", number>>>> = {
   x64: { get: 315, set: 314 },
   arm64: { get: 275, set: 274 },
 };
 const calls = runtimeName === "Bun" && process.platform === "linux" ? CALLS[process.arch] : undefined;
 
-/** Lets whoever waits for this thread's processor run first. */
+/** Yields the CPU to other runnable threads. */
 export function letOthersRun(): void {
   libc?.sched_yield();
 }
@@ -19,12 +20,12 @@ export function letOthersRun(): void {
 const THREADS = "/proc/self/task";
 const COMPILER = "JITWorker\n";
 const NICE = 10;
-/** The most that the system takes, nanoseconds. */
+/** Longest time slice that the kernel accepts, in nanoseconds. */
 const LONGEST_TURN = 100_000_000n;
-/** They end when there is nothing to compile, and begin anew. */
+/** Interval between scans for compiler threads, which exit when idle and are started again on demand. */
 const LOOK_EVERY_MS = 250;
 
-/** `struct sched_attr`, and where it has how nice a thread is and how long its turns are. */
+/** `struct sched_attr`, and the offsets of its nice value and its time slice. */
 const attributes = new DataView(new ArrayBuffer(56));
 const NICE_AT = 16;
 const TURN_AT = 24;
@@ -33,9 +34,10 @@ let lookedAtMs = -Infinity;
 let known: readonly string[] = [];
 
 /**
- * Has the threads on which the runtime compiles what runs often give way to clients; to be called now and then while that matters. The
- * system would let each go on for some milliseconds before others have their turn. One of less weight that asks for longer turns is
- * interrupted by whoever wakes (Linux 6.12 and newer, man 2 sched_setattr), and a new node is as quick as soon as before.
+ * Lowers the priority of the runtime's JIT compiler threads. Call it periodically while latency matters. By
+ * default such a thread can run for milliseconds before a client is scheduled. With a higher nice value and a
+ * longer time slice, any thread that wakes up preempts it (Linux 6.12 and later, man 2 sched_setattr). A new
+ * node still warms up equally fast.
  */
 export function holdBackCompilers(): void {
   if (libc === undefined || calls === undefined || monotonicMs() - lookedAtMs < LOOK_EVERY_MS) return;
@@ -44,7 +46,7 @@ export function holdBackCompilers(): void {
     const threads = readdirSync(THREADS);
     for (const thread of threads) if (!known.includes(thread) && isCompiler(thread)) weaken(thread);
     known = threads;
-  } catch {} // it has just ended, or the system does not tell: all stays as it is
+  } catch {} // the thread has just exited, or /proc is unavailable
 }
 
 const isCompiler = (thread: string): boolean =>

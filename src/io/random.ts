@@ -1,28 +1,31 @@
-// Random numbers from the operating system, and such as a seed repeats.
+// Random numbers: from the operating system, or reproducible from a seed.
 import { Buffer } from "node:buffer";
 
 export const randomBytes = (count: number): Uint8Array => crypto.getRandomValues(new Uint8Array(count));
 
-/** `byteCount` random bytes as lower-case hexadecimal digits. */
+/** Returns `byteCount` random bytes as lowercase hexadecimal digits. */
 export const randomHex = (byteCount: number): string => Buffer.from(randomBytes(byteCount)).toString("hex");
 
-/** Four random 32-bit words, for the keyspace's hash seed. */
+/** Returns four random 32-bit words, for the keyspace's hash seed. */
 export function randomWords(): [number, number, number, number] {
   const [a = 0, b = 0, c = 0, d = 0] = crypto.getRandomValues(new Uint32Array(4));
   return [a, b, c, d];
 }
 
-/** Words the system was asked for at once, and how many of them are left: a call for each takes longer than all else that is done with it. */
+/**
+ * A batch of random words and the number still unused. Requesting each word separately would cost more than
+ * its use.
+ */
 const words = new Uint32Array(256);
 let wordsLeft = 0;
 
-/** A number in [0, 1). */
+/** Returns a random number in [0, 1). */
 export function randomFraction(): number {
   if (wordsLeft === 0) wordsLeft = crypto.getRandomValues(words).length;
   return words[--wordsLeft]! / 4294967296;
 }
 
-/** Numbers in [0, 1), the same for the same seed: the generator is mulberry32. */
+/** Returns a deterministic generator (mulberry32) of numbers in [0, 1). */
 export function seededFractions(seed: number): () => number {
   let state = seed;
   return () => {

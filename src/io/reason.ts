@@ -1,4 +1,5 @@
-// What an exception says: the system's error codes in the words operators know, everything else by its message.
+// Converts exceptions to messages for operators: the standard `strerror` text for known system error codes,
+// otherwise the exception's own message.
 
 const WORDS: Readonly<Record<string, string>> = {
   ENOENT: "No such file or directory",
@@ -24,9 +25,10 @@ const WORDS: Readonly<Record<string, string>> = {
   EADDRNOTAVAIL: "Cannot assign requested address",
 };
 
-/** The system's code, as `EADDRINUSE`; empty when the system did not refuse anything. */
+/** Returns the system error code, such as `EADDRINUSE`, or an empty string if there is none. */
 export function codeOf(error: unknown): string {
-  // No `instanceof`: where tests run in a realm of their own, the runtime's errors are from another.
+  // Do not use `instanceof`: some test runners use a separate realm, so the runtime's errors have a different
+  // Error class.
   return typeof error === "object" && error !== null && "code" in error ? String(error.code) : "";
 }
 

@@ -1,4 +1,5 @@
-// Which runtime this is. Bun comes first; Deno and Node run the same code over their own ways to the system.
+// Detects the JavaScript runtime and wraps runtime-specific APIs. Bun is the primary runtime; Deno and Node
+// run the same code through their own system interfaces.
 import { Module } from "node:module";
 
 export type RuntimeName = "Bun" | "Deno" | "Node";
@@ -12,11 +13,11 @@ function nameOf(): RuntimeName {
 
 export const runtimeName = nameOf();
 
-/** `Bun 1.4.5`, `Deno 2.9.6` or `Node 20.20.2`. */
+/** Runtime name and version, for example `Bun 1.4.5`, `Deno 2.9.6` or `Node 20.20.2`. */
 export const runtime = `${runtimeName} ${versions[runtimeName.toLowerCase()]}`;
 
 interface Modules {
-  /** Bun's alone. */
+  /** Bun only. */
   "bun:ffi": typeof import("bun:ffi");
   "node:child_process": typeof import("node:child_process");
   "node:crypto": typeof import("node:crypto");
@@ -25,10 +26,11 @@ interface Modules {
   "node:zlib": typeof import("node:zlib");
 }
 
-// Not the named export `createRequire`: webpack replaces that with `undefined` unless its argument is a constant.
+// Do not use the named export `createRequire`: webpack replaces it with `undefined` unless its argument is a
+// constant.
 const load = Module.createRequire(process.execPath);
 
-/** A module of the runtime that is loaded when it is asked for: `node:net` and `node:crypto` take Bun 15 ms each. */
+/** Loads a built-in module on first use. On Bun, `node:net` and `node:crypto` take 15 ms each to load. */
 export function builtin<Name extends keyof Modules>(name: Name): Modules[Name] {
   return load(name) as Modules[Name];
 }
@@ -38,12 +40,12 @@ type Permission =
   | { readonly name: "net"; readonly host: string }
   | { readonly name: "run"; readonly command: string };
 
-/** The part of Deno's interface that is used here. */
+/** The part of Deno's API that is used here. */
 interface DenoPermissions {
   readonly permissions: { querySync(permission: Permission): { readonly state: string } };
 }
 
-/** Whether Deno's permissions allow this already: nobody is asked at the terminal. The other runtimes have none. */
+/** Returns true if Deno has already granted the permission. Never prompts. Always true on other runtimes. */
 export function isPermitted(permission: Permission): boolean {
   const { Deno } = globalThis as { readonly Deno?: DenoPermissions };
   return Deno === undefined || Deno.permissions.querySync(permission).state === "granted";

@@ -1,5 +1,5 @@
-// Service managers that want to be told when this process serves: systemd reads messages from a socket, see sd_notify(3),
-// and upstart waits until the process stops itself.
+// Readiness notification for service managers. systemd reads messages from a socket (see sd_notify(3));
+// upstart waits until the process stops itself with SIGSTOP.
 import { libc } from "./native.ts";
 
 export type ServiceManager = "systemd" | "upstart";
@@ -7,7 +7,9 @@ export type ServiceManager = "systemd" | "upstart";
 const UNIX_SOCKETS = 1;
 const DATAGRAMS = 2;
 
-/** Who waits for a word of this process; undefined = nobody, whatever the configuration expects. */
+/**
+ * Returns the service manager to notify, or undefined if the environment shows none that matches `expected`.
+ */
 export function serviceManager(expected: "no" | "auto" | ServiceManager): ServiceManager | undefined {
   const { UPSTART_JOB, NOTIFY_SOCKET } = process.env;
   if (UPSTART_JOB !== undefined && ["auto", "upstart"].includes(expected)) return "upstart";
@@ -15,12 +17,13 @@ export function serviceManager(expected: "no" | "auto" | ServiceManager): Servic
   return undefined;
 }
 
-/** Node cannot call what it takes. */
+/** False without FFI, as on Node, which cannot send to a Unix datagram socket. */
 export const canTellSystemd = libc !== undefined;
 
 /**
- * Sends lines such as `READY=1` to systemd, which must come from this very process.
- * @returns why they could not be sent, if so
+ * Sends lines such as `READY=1` to systemd. systemd requires them to come from this process, not from a
+ * child.
+ * @returns the reason if they could not be sent
  */
 export function tellSystemd(lines: string): string | undefined {
   const name = process.env["NOTIFY_SOCKET"] ?? "";
@@ -33,13 +36,16 @@ export function tellSystemd(lines: string): string | undefined {
   return sent === message.length ? undefined : `nobody reads from NOTIFY_SOCKET, ${name}`;
 }
 
-/** A `sockaddr_un`: the family in the machine's byte order, then the name; one that begins with @ is in no directory. */
+/**
+ * Builds a `sockaddr_un`: the address family in native byte order, then the name. A leading @ denotes the
+ * abstract namespace.
+ */
 function unixAddress(name: string): Uint8Array {
   const bytes = new TextEncoder().encode(name.replace(/^@/, "\0"));
   return new Uint8Array([...new Uint8Array(Uint16Array.of(UNIX_SOCKETS).buffer), ...bytes]);
 }
 
-/** Tells upstart: it lets the process go on. */
+/** Signals readiness to upstart by stopping this process. upstart then resumes it. */
 export function tellUpstart(): void {
   process.kill(process.pid, "SIGSTOP");
 }

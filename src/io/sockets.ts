@@ -1,9 +1,10 @@
-// TCP, one small face: listen, connect, and a connection that keeps what the socket does not take at once.
+// TCP and Unix sockets, with the same interface on every runtime: `listen`, `connect` and a buffered
+// `Connection`.
 //
-// What the runtime leaves to its callers is done here: a write that is only partly accepted is queued and goes on
-// when the socket drains; closing after the last byte means shutting the sending side down first and waiting for
-// the peer, since closing with bytes unread may cost the peer what it has yet to read. That wait is bounded in time, in
-// bytes and in sockets: the peer may be anybody.
+// This module handles what the runtimes leave to the caller. A partial write is queued and continues when the
+// socket drains. A graceful close first shuts down the sending side and waits for the peer to close, because
+// closing with unread input can reset the connection and discard data that the peer has not read yet. The
+// peer is untrusted, so this lingering is limited in time, in bytes and in the number of sockets.
 import { after, monotonicUs, type Timer, untilSoon } from "./clock.ts";
 import { contained, FaultDomain, type Resource } from "./fault-domain.ts";
 import type { Network } from "./network.ts";
@@ -24,23 +25,32 @@ import { type Outlet, type OutputBuffer, turn } from "./turn.ts";
 
 const transport: Transport = runtimeName === "Bun" ? bunTransport : nodeTransport;
 
-/** Milliseconds a peer has to close its side after we shut ours down. */
+/** Time for the peer to close its side after this side has shut down. */
 const LINGER_MS = 5_000;
-/** Milliseconds a peer may take nothing of what goes out before the close. */
+/** A closing connection is dropped if the peer reads none of the remaining output for this long. */
 const STALL_MS = 30_000;
-/** Bytes read and thrown away while we wait for a peer to close; one that sends more has not understood. */
+/**
+ * Maximum bytes read and discarded while waiting for the peer to close. Beyond that, the connection is closed
+ * immediately.
+ */
 const DISCARDED_BYTES = 1_048_576;
-/** Connections that may wait for their peers to close; one more, and the oldest is closed at once. */
+/**
+ * Maximum number of connections that wait for their peer to close. Beyond that, the oldest is closed
+ * immediately.
+ */
 const LINGERING = 64;
 const lingering = new Set<Connection>();
 
-/** Bytes that wait for a socket lie in blocks of this size, unless they are long: small replies are many. */
+/**
+ * Block size of the output queue. Small writes, which are frequent, share a block; a large write gets its
+ * own.
+ */
 const BLOCK_BYTES = 16_384;
 
-/** Sockets of this process, those that listen included. */
+/** Counts the sockets of this process, including listeners. */
 export const openSockets = {
   count: 0,
-  /** So many may be open before those who knock are turned away: see server/client/limit.ts. */
+  /** New connections are rejected once this many sockets are open. See server/client/limit.ts. */
   limit: Infinity,
   get areAllTaken(): boolean {
     return this.count >= this.limit;
@@ -48,40 +58,46 @@ export const openSockets = {
 };
 
 /**
- * A socket delivers up to some megabytes at a time. They are handed on in pieces, for this long before others have their
- * turn: a pipeline of heavy requests must not keep everybody waiting for the whole of it.
+ * A socket can deliver megabytes at once. Input is passed to the handler in chunks of CHUNK_BYTES, for at
+ * most TIME_SLICE_US before yielding, so that one heavy pipeline does not block all other clients.
  */
 const PIECE_BYTES = 16_384;
 const TURN_US = 1000;
 
-/** What stands for both ends of a unix socket, which have no address; as redis-server has it. */
+/** The address reported for both ends of a Unix socket, as in redis-server. */
 const UNIX_ADDRESS = "/unixsocket";
 
-/** Who is told what happens to a socket: its connection, or whoever stands before that. */
+/**
+ * Receives the raw events of a socket. This is the Connection, or a fault injector in front of it
+ * (network.ts).
+ */
 export interface SocketUser {
   readonly domain: FaultDomain | undefined;
   wasReceived(chunk: Uint8Array): void;
   wasDrained(): void;
   wasEnded(): void;
   wasClosed(): void;
-  /** The system has given the connection up. */
+  /** Called on a socket error. */
   close(): void;
 }
 
-/** They make connections late: see network.ts. */
+/** The networks that currently inject faults. See network.ts. */
 export const faultyNetworks = new Set<Network>();
 
-/** Who uses a connection. */
+/** The application's callbacks for a connection. */
 export interface ConnectionUser {
-  /** `chunk` is the receiver's to keep. */
+  /** Called with received data. The handler may keep `chunk`. */
   received(chunk: Uint8Array): void;
-  /** The queue is empty again after having held something. */
+  /** Called when the output queue has become empty. */
   drained?(): void;
-  /** The peer sends nothing more: who has this is to call `finish`, once all has been sent that the peer may still read. */
+  /**
+   * Called when the peer has shut down its sending side. A handler that implements this must call `finish`
+   * after sending its remaining output.
+   */
   ended?(): void;
-  /** All that was sent before `finish` has gone out, and nothing more is received: only the peer has yet to close. */
+  /** Called after `finish`, once all output has been written and only the peer's close is outstanding. */
   finished?(): void;
-  /** Called exactly once, whoever closed. */
+  /** Called exactly once, regardless of which side closed the connection. */
   closed(): void;
 }
 
@@ -90,35 +106,44 @@ export class Connection implements Outlet, Resource, SocketUser {
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
-  /** Bytes accepted by `send` that the socket has not taken yet. */
+  /** Bytes accepted by `send` that are queued because the socket could not take them yet. */
   queuedBytes = 0;
-  /** How many of them had not gone out when it was closed. */
+  /** The value of `queuedBytes` when the connection closed. */
   unsentBytes = 0;
-  /** Where what is sent waits for the end of the turn, or for more than that. */
+  /**
+   * Buffers output before it is written. By default this is the write batch of the current event-loop
+   * iteration.
+   */
   output: OutputBuffer = turn;
-  /** The network lets nothing through: what is sent waits here until `wasDrained`. */
+  /**
+   * True while an injected network partition blocks the connection. Output is queued until `onDrain` is
+   * called.
+   */
   isCut = false;
 
   #user: ConnectionUser | undefined;
   #queue: Uint8Array[] = [];
-  /** Received and not handed on yet; the socket is paused while its user's turn is over, or there is none yet. */
+  /**
+   * Input not yet delivered to the handler. The socket is paused when the time slice is used up or there is
+   * no handler yet.
+   */
   #unread: Uint8Array[] = [];
   #isPaused = false;
   #isHeldBack = false;
   #finishing = false;
-  /** It is finishing, and its buffer holds nothing of it any more. */
+  /** True once `finish` was called and `output` has released all data for this connection. */
   #hasWrittenAll = false;
   #discardedBytes = 0;
-  /** Closes a connection whose peer takes too long over its end. */
+  /** Timer that closes the connection if the peer takes too long during a graceful close. */
   #deadline: RealTimeout | undefined;
   #peerEnded = false;
   #closed = false;
 
   constructor(
     private readonly socket: RawSocket<unknown>,
-    /** What its user belongs to. */
+    /** The fault domain in which the handler runs. */
     readonly domain = FaultDomain.current,
-    /** Of the unix socket it came by; undefined = it came over the network. */
+    /** Path of the Unix socket; undefined for TCP. */
     readonly path?: string,
   ) {
     openSockets.count++;
@@ -131,7 +156,7 @@ export class Connection implements Outlet, Resource, SocketUser {
     for (const network of faultyNetworks) network.opened(this);
   }
 
-  /** Has another told what happens to its socket. */
+  /** Redirects the socket's raw events to another receiver. */
   set socketUser(user: SocketUser) {
     this.socket.data = user;
   }
@@ -140,22 +165,25 @@ export class Connection implements Outlet, Resource, SocketUser {
     return this.#closed;
   }
 
-  /** Nothing is read from it while its user has enough to do. */
+  /** True while reading is paused for backpressure. */
   get isPaused(): boolean {
     return this.#isPaused;
   }
 
-  /** Blocks of memory that hold what the socket has not taken yet. */
+  /** Number of blocks in the output queue. */
   get queuedBlocks(): number {
     return this.#queue.length;
   }
 
-  /** The system's number of the socket; -1 = the runtime does not tell, or it is closed. */
+  /** The socket's file descriptor; -1 if the runtime does not expose it or the socket is closed. */
   get descriptor(): number {
     return this.socket.fd ?? -1;
   }
 
-  /** The first to use it is told of what has come before, in one of the next turns: its end included. */
+  /**
+   * Sets the handler. The first handler receives earlier input, or an earlier close, in a later event-loop
+   * iteration.
+   */
   set user(user: ConnectionUser) {
     const isFirst = this.#user === undefined;
     this.#user = user;
@@ -164,13 +192,19 @@ export class Connection implements Outlet, Resource, SocketUser {
     else if (this.#unread.length > 0) this.#handOnLater();
   }
 
-  /** Sends the bytes in [from, to), at the end of the turn at the latest; they may be reused as soon as this returns. */
+  /**
+   * Sends the bytes in [from, to), at the latest at the end of this event-loop iteration. The caller may
+   * reuse them after the call.
+   */
   send(bytes: Uint8Array, from = 0, to = bytes.length): void {
     if (this.#closed || this.#finishing || from === to) return;
     if (!this.output.take(this, bytes, from, to)) this.write(bytes, from, to);
   }
 
-  /** For the buffer: writes now, behind all that was written before, which what the buffer still holds was not. */
+  /**
+   * Writes immediately, after any queued bytes but bypassing `output`. Called by the output buffer when it
+   * flushes.
+   */
   write(bytes: Uint8Array, from: number, to: number): void {
     if (this.#closed) return;
     let written = 0;
@@ -182,7 +216,7 @@ export class Connection implements Outlet, Resource, SocketUser {
     this.#enqueue(bytes.subarray(from + written, to));
   }
 
-  /** Copies what the socket did not take behind what it did not take before. */
+  /** Appends a copy of the bytes to the output queue. */
   #enqueue(bytes: Uint8Array): void {
     this.queuedBytes += bytes.length;
     const last = this.#queue.at(-1);
@@ -200,7 +234,7 @@ export class Connection implements Outlet, Resource, SocketUser {
     }
   }
 
-  /** Closes once everything sent has gone out; nothing more is received or sent. */
+  /** Closes gracefully once all output has been written. No further data is received or sent. */
   finish(): void {
     if (this.#closed || this.#finishing) return;
     this.#finishing = true;
@@ -209,12 +243,15 @@ export class Connection implements Outlet, Resource, SocketUser {
       this.#hasWrittenAll = true;
       if (this.#closed) return;
       if (this.queuedBytes === 0) return this.#shutdown();
-      this.#pause(); // what it sends need not be read to be thrown away
+      this.#pause(); // further input would only be discarded, so do not read it
       this.#closeAfter(STALL_MS);
     });
   }
 
-  /** Closes now. What the socket has taken still goes out, unless the peer has sent what was not read; the rest is lost. */
+  /**
+   * Closes immediately. Queued output is lost. Bytes that the socket has accepted are still delivered, unless
+   * there is unread input.
+   */
   close(): void {
     if (this.#closed) return;
     turn.flush();
@@ -222,13 +259,16 @@ export class Connection implements Outlet, Resource, SocketUser {
     this.wasClosed();
   }
 
-  /** Closes now and tells nobody here. What was not written yet is lost, what the turn holds included. */
+  /**
+   * Closes immediately without calling the handler. All unwritten output is lost, including output in the
+   * write batch.
+   */
   abort(): void {
     if (!this.#wasOpen()) return;
     this.socket.terminate();
   }
 
-  /** For the domain, which is paused: what the peer sends stays with the system. */
+  /** Called when the fault domain is paused. Incoming data stays in the kernel's buffer. */
   halt(): void {
     if (!this.#isPaused) this.socket.pause();
   }
@@ -237,7 +277,7 @@ export class Connection implements Outlet, Resource, SocketUser {
     if (!this.#isPaused && !this.#closed) this.socket.resume();
   }
 
-  /** After so many seconds of silence the system asks whether the peer is still there; 0 = it does not. */
+  /** Enables TCP keepalive after `seconds` of inactivity; 0 disables it. */
   keepAlive(seconds: number): void {
     this.socket.setKeepAlive(seconds > 0, seconds * 1000);
   }
@@ -271,7 +311,10 @@ export class Connection implements Outlet, Resource, SocketUser {
     setImmediate(contained(this.#handOn));
   }
 
-  /** Hands nothing on until `letGo`: what the peer sends meanwhile stays with the system, its end included. */
+  /**
+   * Stops delivering input until `resumeInput`. Data from the peer, including its EOF, stays in the kernel's
+   * buffer.
+   */
   holdBack(): void {
     this.#isHeldBack = true;
     this.#pause();
@@ -322,10 +365,12 @@ export class Connection implements Outlet, Resource, SocketUser {
     else if (this.#hasWrittenAll) this.#shutdown();
   }
 
-  /** The peer sends nothing more. It may still read: what is queued for it goes out before the close. */
+  /**
+   * Handles EOF from the peer. The peer may still be reading, so queued output is written before the close.
+   */
   wasEnded(): void {
     this.#peerEnded = true;
-    if (this.#unread.length > 0 || this.#closed) return; // when that has been handed on
+    if (this.#unread.length > 0 || this.#closed) return; // called again once the input has been delivered
     if (!this.#finishing) return this.#user?.ended === undefined ? this.finish() : this.#user.ended();
     if (this.#hasWrittenAll && this.queuedBytes === 0) this.#shutdown();
   }
@@ -334,7 +379,7 @@ export class Connection implements Outlet, Resource, SocketUser {
     if (this.#wasOpen()) this.#user?.closed();
   }
 
-  /** Whether it was open until now. */
+  /** Marks the connection as closed and releases its state. Returns false if it was already closed. */
   #wasOpen(): boolean {
     if (this.#closed) return false;
     this.#closed = true;
@@ -352,14 +397,14 @@ export class Connection implements Outlet, Resource, SocketUser {
   #shutdown(): void {
     const isSending = this.socket.isBusy === true;
     if (this.#peerEnded && !isSending) {
-      // Nothing more can arrive, so this close does not cut off what the kernel has yet to deliver.
+      // No more input can arrive, so closing cannot discard output that the kernel has yet to deliver.
       this.socket.end();
       return this.wasClosed();
     }
     this.socket.shutdown();
     if (this.#closed) return;
     this.#user?.finished?.();
-    this.#resume(); // or its end would not be heard
+    this.#resume(); // reading is needed to detect the peer's EOF
     this.#closeAfter(isSending ? STALL_MS : LINGER_MS);
     lingering.add(this);
     if (lingering.size <= LINGERING) return;
@@ -376,7 +421,10 @@ export class Connection implements Outlet, Resource, SocketUser {
   }
 }
 
-/** A connection that leads nowhere, for requests that come from a file: nothing is received, and what is sent is gone. */
+/**
+ * Returns a dummy connection for commands that are replayed from a file. It receives nothing and discards all
+ * output.
+ */
 export function unconnected(): Connection {
   const nothing = (): void => {};
   return new Connection({
@@ -398,29 +446,30 @@ export function unconnected(): Connection {
 export interface Listener {
   readonly port: number;
   /**
-   * Begins to accept: those who connected before have waited.
-   * @param accept is called with each new connection and says who uses it; undefined = close it
+   * Starts accepting connections, beginning with those that have waited since `listen`.
+   * @param accept returns the handler for a new connection, or undefined to close it
    */
   serve(accept: Accept): void;
-  /** Accepts nothing more; connections live on. */
+  /** Stops accepting. Established connections stay open. */
   stop(): void;
 }
 
 export type Accept = (connection: Connection) => ConnectionUser | undefined;
 
-/**
- * Opens a port. Rejects with the system's error (`code` EADDRINUSE, EACCES, EADDRNOTAVAIL).
- */
+/** Listens on a TCP port. Rejects with the system error (`code` EADDRINUSE, EACCES, EADDRNOTAVAIL). */
 export function listen(host: string, port: number, options?: ListenOptions): Promise<Listener> {
   return listenBy((own) => transport.listen(host, port, undefined, own, options));
 }
 
-/** As `listen`, on a unix socket whose file is made and, at the end, removed. @param shown the file as it is to be called */
+/**
+ * Like `listen`, on a Unix socket. The socket file is created, and removed when the listener stops.
+ * @param displayPath the path that connections report
+ */
 export function listenAt(path: string, shown: string, options?: ListenOptions): Promise<Listener> {
   return listenBy((own) => transport.listenAt(path, undefined, own, options), shown);
 }
 
-/** Whether anybody accepts connections at the path of a unix socket. */
+/** Resolves to true if a server accepts connections on the Unix socket. */
 export function isServed(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = builtin("node:net").createConnection(path, () => {
@@ -433,7 +482,7 @@ export function isServed(path: string): Promise<boolean> {
 
 type Events = SocketEvents<SocketUser | undefined>;
 
-/** @param path of a unix socket */
+/** @param path set for a Unix socket */
 async function listenBy(open: (own: Events) => Promise<RawListener>, path?: string): Promise<Listener> {
   const domain = FaultDomain.current;
   const waiting: Connection[] = [];
@@ -480,8 +529,8 @@ function accepted(connection: Connection, accept: Accept): void {
 }
 
 /**
- * Attempts to connect that the system has not ended yet, by target. Some outlast their time-out by minutes, when nothing
- * answers at all and the runtime cannot break them off, and each takes a socket.
+ * Number of pending connection attempts per target. If the target does not respond and the runtime cannot
+ * cancel the attempt, it can outlast its timeout by minutes and occupies a socket meanwhile.
  */
 const attempts = new Map<string, number>();
 
@@ -493,8 +542,8 @@ function noteAttempt(target: string, by: 1 | -1): void {
 }
 
 /**
- * Connects; the promise is rejected when the peer refuses or `timeoutMs` passes, and also when sockets are so few that
- * an attempt made before must end first.
+ * Opens a TCP connection. Rejects if the peer refuses, if `timeoutMs` passes, or if the socket limit is
+ * reached and an earlier attempt to the same target is still pending.
  */
 export function connect(host: string, port: number, timeoutMs: number): Promise<Connection> {
   const domain = FaultDomain.current;
@@ -507,7 +556,7 @@ export function connect(host: string, port: number, timeoutMs: number): Promise<
   return open();
 }
 
-/** As `connect`, to a unix socket. */
+/** Like `connect`, to a Unix socket. */
 export function connectAt(path: string, timeoutMs: number): Promise<Connection> {
   return connectBy((own) => transport.connectAt(path, undefined, own), path, timeoutMs, path);
 }
@@ -532,7 +581,7 @@ async function connectBy(
   });
   noteAttempt(target, 1);
   const ended = (): void => noteAttempt(target, -1);
-  attempt.ended.then(ended, ended); // a refusal after the time-out was told already
+  attempt.ended.then(ended, ended); // also handles a rejection that comes after the timeout
   let timer: Timer | undefined;
   const timeout = new Promise<never>((_, reject) => {
     const giveUp = (): void => {
@@ -541,7 +590,7 @@ async function connectBy(
       reject(new Error(`no connection to ${target} within ${timeoutMs} ms`));
     };
     timer = after(timeoutMs, () => {
-      timer = after(1, giveUp); // a process that stood still has yet to hear of what happened meanwhile
+      timer = after(1, giveUp); // if the process was stalled, let it handle pending socket events first
     });
   });
   try {
@@ -553,20 +602,24 @@ async function connectBy(
   return opened;
 }
 
-/** Resolves when the runtime has let go of all that was closed: Node does so behind the turn that follows. */
+/**
+ * Resolves once the runtime has released all closed sockets. Node does that after the next event-loop
+ * iteration.
+ */
 export async function socketsReleased(): Promise<void> {
   await untilSoon();
   await untilSoon();
 }
 
-/** Whether `connect` failed because nobody listens there. */
+/** Returns true if `connect` failed with ECONNREFUSED. */
 export function isRefused(reason: unknown): boolean {
   return codeOf(reason) === "ECONNREFUSED";
 }
 
 /**
- * Runs what a connection's user is told. An exception is the domain's to deal with; without one it goes on to whoever
- * started the process, as what a half-run request left behind must not reach the next client.
+ * Dispatches a socket event in the receiver's fault domain, which handles any exception. Without a domain the
+ * exception is left uncaught, because the state that a partly executed request leaves behind must not reach
+ * the next client.
  */
 function handle<U extends SocketUser, T>(
   user: U | undefined,
@@ -592,7 +645,7 @@ const events: Omit<Events, "open"> = {
   error: (socket) => handle(socket.data, closing, undefined),
 };
 
-/** An IPv4 address mapped into IPv6 is shown as IPv4. */
+/** Converts an IPv4-mapped IPv6 address to plain IPv4. */
 function plainAddress(address: string): string {
   return address.startsWith("::ffff:") ? address.slice(7) : address;
 }

@@ -1,15 +1,16 @@
-// Where an error was thrown. The runtime writes `unknown` for each function of a WebAssembly module, though it knows
-// their names: it tells them to whoever prepares the text of the stack, which happens when that is read first.
+// Extracts stack traces that include WebAssembly function names. The runtime's default trace shows `unknown`
+// for these functions, but it passes their names to `Error.prepareStackTrace`, which runs when `stack` is
+// first read.
 
 const MODULE_FRAME = /^\.?wasm-function\[(.*)\]/;
 
-/** One line for each call, the innermost first. */
+/** Returns one line per stack frame, innermost first. */
 export function framesOf(error: Error): readonly string[] {
   const usual = Error.prepareStackTrace;
   Error.prepareStackTrace = (_, sites) => sites.map(String).join("\n");
   try {
     const text = error.stack ?? "";
-    // Read before by somebody else, it is as the runtime writes it: what was thrown, then each call behind an `at`.
+    // If `stack` was read earlier, it has the default format: the message, then one `at` line per frame.
     const lines = text.split("\n").map((line) => line.trim());
     const calls = lines.filter((line) => line.startsWith("at "));
     const frames = calls.length > 0 ? calls.map((line) => line.slice(3)) : lines;

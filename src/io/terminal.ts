@@ -1,40 +1,40 @@
-// The operator at the terminal: how wide it is, and what is typed there.
+// Terminal helpers for the command line: width, colors, screen updates and line input.
 import { createInterface } from "node:readline";
 import { OWN_ESCAPE, print } from "./process.ts";
 
-/** Of a terminal that does not tell. */
+/** Width to assume if the terminal does not report one. */
 const USUAL_WIDTH = 80;
 
-/** Columns of the terminal that reads what is printed; undefined = a file or another program does. */
+/** Returns the terminal's width in columns, or undefined if standard output is not a terminal. */
 export function terminalWidth(): number | undefined {
   return process.stdout.isTTY ? process.stdout.columns || USUAL_WIDTH : undefined;
 }
 
-/** Begins a terminal command that `print` lets through. */
+/** Start of an escape sequence that `print` does not escape. */
 const CSI = `${OWN_ESCAPE}[`;
 
-/** By the numbers that terminals know them by. */
+/** ANSI SGR codes. */
 const COLOURS = { bold: 1, dim: 2, red: 31, green: 32, yellow: 33, cyan: 36 } as const;
 
-/** For standard output, where that is a terminal with colours and NO_COLOR is not set. */
+/** Colors the text if standard output is a color terminal and NO_COLOR is not set. */
 export function inColour(text: string, colour: keyof typeof COLOURS): string {
   const { stdout } = process;
   return stdout.isTTY && stdout.hasColors() ? `${CSI}${COLOURS[colour]}m${text}${CSI}0m` : text;
 }
 
-/** Prints in place of all that a terminal shows; elsewhere behind what was printed before. */
+/** Clears the screen and prints the text. If standard output is not a terminal, only prints it. */
 export const showAlone = (text: string): void =>
   print(process.stdout.isTTY ? `${CSI}H${CSI}2J${text}` : text);
 
 /** Replaces the terminal's current line. */
 export const replaceLine = (text: string): void => print(`${CSI}G${text}${CSI}K`);
 
-/** Calls `run` when whoever read what is printed has gone, as `head` does. */
+/** Calls `run` when writing to standard output fails, for example because `head` closed the pipe. */
 export function onReaderGone(run: () => void): void {
   process.stdout.on("error", run);
 }
 
-/** The next line of standard input; empty when it has ended. */
+/** Reads one line from standard input. Resolves to an empty string at EOF. */
 export function readLine(): Promise<string> {
   return new Promise((resolve) => {
     const lines = createInterface({ input: process.stdin });

@@ -1,40 +1,41 @@
-// What is sent during one turn of the event loop, written when every socket that was readable has been read. The first
-// write wakes its peer, and by the time that has been scheduled the others' bytes are on their way too: under load
-// many peers share one waking, which costs more than the write itself.
+// Batches the socket writes of one event-loop iteration, and flushes them after all readable sockets have
+// been read. Waking a peer costs more than the write itself. The first write of a batch wakes its peer, and
+// the other writes are done by the time that peer is scheduled, so under load many connections share one
+// wakeup.
 //
-// A peer that talks alone would only wait for the end of the turn: while there is but one, its bytes are not taken, and
-// once in a while a turn is gathered to see whether that still holds.
+// With a single active connection, batching would only add latency, so its writes go out directly. One
+// iteration is still batched periodically, to detect whether more connections have become active.
 import { setImmediate } from "./time/real-time.ts";
 import { copyBytes } from "../resp/copies.ts";
 import { soon } from "./clock.ts";
 import { FaultDomain } from "./fault-domain.ts";
 import { letOthersRun } from "./processors.ts";
 
-/** Where gathered bytes go in the end. */
+/** The destination of buffered bytes, normally a connection. */
 export interface Outlet {
   /** Writes the bytes in [from, to); the caller may reuse them. */
   write(bytes: Uint8Array, from: number, to: number): void;
 }
 
-/** Where the bytes of connections wait until they are written. */
+/** Buffers the output of connections until it is written. */
 export interface OutputBuffer {
-  /** Takes bytes to be written later; false = the caller is to write them now. */
+  /** Buffers bytes for a later write. Returns false if the caller must write them now. */
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean;
-  /** Runs `then` once all that was taken so far is written. */
+  /** Calls `then` once everything buffered so far has been written. */
   afterAll(then: () => void): void;
 }
 
 const ROOM_BYTES = 262_144;
-/** Longer runs are not worth copying. */
+/** Larger writes bypass the batch, because copying them costs more than batching saves. */
 const LONG_BYTES = 16_384;
-/** So many sends go out at once before the next turn is gathered to see who shares it. */
+/** With a single active connection, an iteration is batched again after this many direct writes. */
 const ALONE_SENDS = 32;
 
-/** Runs of bytes, one behind the other, and whose each is. */
+/** A buffer of consecutive byte runs, each with its destination. */
 export class GatheredOutput {
   readonly #bytes: Uint8Array;
   readonly #outlets: Outlet[] = [];
-  /** Where each run ends. */
+  /** End offset of each run. */
   readonly #ends: number[] = [];
   #length = 0;
 
@@ -50,12 +51,12 @@ export class GatheredOutput {
     return this.#outlets.length > 1;
   }
 
-  /** It is worth keeping for others. */
+  /** True if the buffer has the default capacity, so it is worth keeping for reuse. */
   get hasUsualRoom(): boolean {
     return this.roomBytes === ROOM_BYTES;
   }
 
-  /** False = there is no room for them. */
+  /** Appends bytes for a destination. Returns false if they do not fit. */
   add(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
     if (this.#length + to - from > this.roomBytes) return false;
     this.#length = copyBytes(bytes, from, to, this.#bytes, this.#length);
@@ -70,8 +71,9 @@ export class GatheredOutput {
   }
 
   /**
-   * Writes all, and is empty then. Writing calls nobody back: a socket tells of its end in an event of its own.
-   * @param next what takes it instead, where that is asked for
+   * Writes all runs and empties the buffer. Writing never re-enters this buffer, because a socket reports its
+   * close in a separate event.
+   * @param next another buffer that is offered each run first
    */
   write(next?: OutputBuffer): void {
     if (this.#length === 0) return;
@@ -86,7 +88,7 @@ export class GatheredOutput {
     this.#clear();
   }
 
-  /** Forgets all. @param outlets gets whose it was */
+  /** Discards all runs and adds their destinations to `outlets`. */
   drop(outlets: Set<Outlet>): void {
     for (const outlet of this.#outlets) outlets.add(outlet);
     this.#clear();
@@ -100,10 +102,10 @@ export class GatheredOutput {
 }
 
 export class Turn implements OutputBuffer {
-  /** Run before anything goes out. */
+  /** Hooks that run before any output is written. */
   #preparations: readonly (() => void)[] = [];
   readonly #gathered = new GatheredOutput();
-  /** The end of the turn is awaited. */
+  /** True while a flush is scheduled for the end of this iteration. */
   #isOpen = false;
   #isShared = true;
   #aloneSends = 0;
@@ -134,9 +136,9 @@ export class Turn implements OutputBuffer {
   }
 
   /**
-   * Has something done each time before anything goes out, as long as the current domain lasts: a log is to be written
-   * before its changes are answered.
-   * @returns ends that
+   * Registers a hook that runs before any output is written, until the current fault domain ends. This allows
+   * a log such as the AOF to be written before the replies to its changes are sent.
+   * @returns a function that removes the hook
    */
   prepareBy(work: () => void): () => void {
     const domain = FaultDomain.current;
@@ -153,7 +155,7 @@ export class Turn implements OutputBuffer {
     };
   }
 
-  /** Writes what was taken so far. */
+  /** Writes everything buffered so far. */
   flush(): void {
     this.#prepare();
     this.#gathered.write();
@@ -171,17 +173,18 @@ export class Turn implements OutputBuffer {
   };
 }
 
-/** The turn of this process's one event loop. */
+/** The write batch of this process, shared by all its nodes. */
 export const turn = new Turn();
 
 /**
- * Calls `step` as soon as what is ready now has been dealt with and answered. Steps of long work come this way: behind `soon` alone
- * the turn would end after the step, and clients that were answered before it would wait for it.
+ * Calls `step` after the I/O events that are ready now have been handled and their replies written. Use it
+ * for the steps of long-running work. With `soon` alone, the batch would be flushed after the step, and the
+ * buffered replies would wait for it.
  */
 export function behindReplies(step: () => void): void {
   soon(() => {
     turn.flush();
-    letOthersRun(); // where there are few processors, who was answered may have been waiting for this one
+    letOthersRun(); // with few cores, a client that was just answered may be waiting for this core
     step();
   });
 }

@@ -1,5 +1,6 @@
-// A file that only grows, by whole pieces: what the disk has taken of a piece it does not take whole is cut off again, so
-// that the file always ends where a piece does.
+// An append-only file with all-or-nothing appends and several fsync modes. If a write fails partway, the
+// partial data is truncated, so the file always ends at an append boundary. Small appends can be made durable
+// through a journal (sync-journal.ts).
 import { close, closeSync, fstatSync, ftruncateSync, openSync, truncateSync, writeSync } from "node:fs";
 import { asDiskError, attempt, DiskError, NO_FILE, refusePipe, remove } from "../disk.ts";
 import { contained, FaultDomain, type Resource } from "../fault-domain.ts";
@@ -9,28 +10,28 @@ import { startTimeout } from "../time/real-time.ts";
 import { beginSync } from "./limited-sync.ts";
 import { SyncJournal } from "./sync-journal.ts";
 
-/** How often the disk is asked whether it has done what took it too long to be waited for. */
+/** Polling interval for an fsync that outlasted its blocking wait. */
 const ASK_EVERY_MS = 1;
 
 export class AppendFile implements Resource {
-  /** Bytes the file holds. */
+  /** Current size of the file. */
   sizeBytes: number;
-  /** How many of them are on disk for sure, here or in the journal. */
+  /** Bytes known to be durable, in this file or in the journal. */
   syncedBytes: number;
-  /** How many are on disk here. */
+  /** Bytes known to be durable in this file itself. */
   #settledBytes: number;
   readonly #domain = FaultDomain.current;
   #file: number;
-  /** So many syncs are under way on other threads: the file must stay open meanwhile. */
+  /** Number of fsyncs in progress on other threads. The file must stay open until they finish. */
   #syncCount = 0;
   #isClosed = false;
-  /** From the first sync on that somebody is held by; null = there can be none. */
+  /** Created by the first `syncWithin`; null if no journal can be used. */
   #journal: SyncJournal | null | undefined;
 
   /**
-   * Throws DiskError.
-   * @param isNew what the file holds, if there is one, is dropped
-   * @param isLasting false = it need not outlive this machine's next crash: nothing waits for the disk
+   * Opens the file. Throws DiskError.
+   * @param isNew true to discard any existing content
+   * @param isDurable false to skip fsync, if the file need not survive a machine crash
    */
   constructor(
     readonly path: string,
@@ -38,9 +39,9 @@ export class AppendFile implements Resource {
     private readonly isLasting: boolean,
   ) {
     refusePipe(path);
-    if (isNew) remove(journalOf(path)); // of a former file of this name, that somebody removed without it
+    if (isNew) remove(journalOf(path)); // left over from a deleted file with the same name
     this.#file = attempt(path, () => {
-      if (isNew) closeSync(openSync(path, "w", 0o644)); // Deno does not empty a file and append to it in one go
+      if (isNew) closeSync(openSync(path, "w", 0o644)); // Deno cannot truncate and open for appending in one call
       return openSync(path, "a+", 0o644);
     });
     this.sizeBytes = this.syncedBytes = this.#settledBytes = attempt(path, () => fstatSync(this.#file).size);
@@ -52,8 +53,8 @@ export class AppendFile implements Resource {
   }
 
   /**
-   * Adds all of the pieces, or nothing. Throws DiskError; if the file could not be cut back to what it was, its size says
-   * so: that much of the pieces stays.
+   * Appends all chunks or none. Throws DiskError. If the rollback fails too, `sizeBytes` includes the bytes
+   * that remain in the file.
    */
   append(pieces: readonly Uint8Array[]): void {
     const before = this.sizeBytes;
@@ -72,13 +73,13 @@ export class AppendFile implements Resource {
     }
   }
 
-  /** Holds the caller until all is on disk. Throws DiskError. */
+  /** Blocks until all data is on disk. Throws DiskError. */
   syncNow(): void {
     if (this.isLasting && this.#settledBytes < this.sizeBytes) attempt(this.path, () => syncData(this.#file));
     this.syncedBytes = this.#settledBytes = this.sizeBytes;
   }
 
-  /** The same without holding the caller. `done` is told what was wrong, if anything. */
+  /** Syncs in the background, then calls `done` with the error, if any. */
   sync(done: (problem: DiskError | undefined) => void): void {
     if (!this.isLasting) {
       this.syncNow();
@@ -89,8 +90,9 @@ export class AppendFile implements Resource {
   }
 
   /**
-   * As `sync`, but the caller is held until it is done, for `mostMs` at most. A limit costs some microseconds; Infinity = none, and
-   * where the system knows no limit there is none either. It is quick where little was added: the first time makes a journal.
+   * Like `sync`, but blocks for up to `maxWaitMs` before continuing in the background. A timeout costs a few
+   * microseconds. The wait is unlimited with Infinity, and on systems that do not support a timeout. Small
+   * appends are synced through the journal, which is faster; the first call creates it.
    */
   syncWithin(mostMs: number, done: (problem: DiskError | undefined) => void): void {
     if (!this.isLasting) return this.sync(done);
@@ -111,7 +113,10 @@ export class AppendFile implements Resource {
     look(mostMs);
   }
 
-  /** To be called now and then: what a journal has that somebody removed meanwhile is to be synced once more. */
+  /**
+   * Call periodically. If the journal file was deleted externally, its data is marked as unsynced so that it
+   * is synced again.
+   */
   checkJournal(): void {
     if (this.isSyncing || this.#journal?.isGone !== true) return;
     this.#journal.close();
@@ -119,12 +124,15 @@ export class AppendFile implements Resource {
     this.syncedBytes = this.#settledBytes;
   }
 
-  /** Whether the journal has what is not on disk yet. */
+  /**
+   * Copies the unsynced bytes to the journal. Returns true on success, in which case syncing the journal is
+   * sufficient.
+   */
   #writeJournal(): boolean {
     try {
       if (this.#journal === undefined) this.#journal = SyncJournal.create(this.path) ?? null;
       if (this.#journal?.isBroken === true) {
-        this.#journal.remove(); // it has no records
+        this.#journal.remove(); // a broken journal has no records
         this.#journal = null;
       }
       return this.#journal?.write(this.#file, this.syncedBytes, this.sizeBytes, this.#settledBytes) === true;
@@ -136,7 +144,10 @@ export class AppendFile implements Resource {
     }
   }
 
-  /** @returns to be called with what was wrong, once what the file holds now is on disk, `isHere` or in the journal */
+  /**
+   * Registers an fsync of the current content and returns its completion callback.
+   * @param isMainFile true if this file is synced, false if the journal is
+   */
   #syncing(isHere: boolean, done: (problem: DiskError | undefined) => void): (error: Error | null) => void {
     const size = this.sizeBytes;
     this.#syncCount++;
@@ -147,17 +158,20 @@ export class AppendFile implements Resource {
         this.syncedBytes = Math.max(this.syncedBytes, size);
         if (isHere) this.#settledBytes = Math.max(this.#settledBytes, size);
       }
-      if (this.#isClosed && !this.isSyncing) this.#closeLater(); // also in a domain that has failed
+      if (this.#isClosed && !this.isSyncing) this.#closeLater(); // even if the fault domain has failed
       tell(error);
     };
   }
 
-  /** Closes it; the last who has a file that was removed pays for giving its blocks back, which another thread does. */
+  /**
+   * Closes the file on another thread, because the last close of a deleted file frees its blocks, which is
+   * slow.
+   */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#domain?.disown(this);
-    this.#removeJournal(); // before somebody opens the file again, and makes another
+    this.#removeJournal(); // now, before the file can be reopened with a new journal
     if (!this.isSyncing) this.#closeLater();
   }
 
@@ -175,7 +189,7 @@ export class AppendFile implements Resource {
     close(this.#takeFile(), () => {});
   }
 
-  /** Unless the file lacks some of it. */
+  /** Removes the journal, unless the file has data that is not yet durable without it. */
   #removeJournal(): void {
     if (this.#settledBytes < this.sizeBytes) return;
     this.#journal?.remove();
@@ -196,7 +210,7 @@ export class AppendFile implements Resource {
       else ftruncateSync(this.#file, size);
       this.sizeBytes = size;
     } catch {
-      // it stays longer, and says so
+      // The partial data remains, and `sizeBytes` reflects that.
     }
   }
 }

@@ -1,34 +1,43 @@
-// A sync that is waited for with a limit, which neither the runtimes nor the C library's own functions offer. `fdatasync` holds its
-// thread for as long as the disk stalls, and a thread of the runtime for each costs more than a quick disk takes; here the kernel's
-// own threads do it (man 2 io_submit). Linux only.
+// fdatasync with a timeout, which neither the JavaScript runtimes nor libc offer. A plain `fdatasync` blocks
+// its thread for as long as the disk stalls, and handing each call to the runtime's thread pool costs more
+// than the sync itself on a fast disk. This module uses kernel asynchronous I/O instead (man 2 io_submit).
+// Linux only.
 import { getSystemErrorName } from "node:util";
 import { addressOf, libc } from "../native.ts";
 import { runtimeName } from "../runtime.ts";
 
-/** System calls by their numbers: not every C library has functions for them. */
+/** System call numbers by architecture. Not every libc has wrappers for these calls. */
 const CALLS: Readonly<Record<string, Readonly<Record<"setup" | "getEvents" | "submit", number>>>> = {
   x64: { setup: 206, getEvents: 208, submit: 209 },
   arm64: { setup: 0, getEvents: 4, submit: 2 },
 };
-/** Older Denos number files in their own way: the system would take another file for one. */
+/**
+ * Bun only: older Deno versions use their own file numbers, which the kernel would map to the wrong files.
+ */
 const calls = runtimeName === "Bun" && process.platform === "linux" ? CALLS[process.arch] : undefined;
 
-/** IOCB_CMD_FDSYNC, and where `struct iocb` has what to do and with which file. */
+/** IOCB_CMD_FDSYNC, and the offsets of the opcode and the file descriptor in `struct iocb`. */
 const FDATASYNC = 3;
 const OPERATION_AT = 16;
 const FILE_AT = 20;
 const IOCB_BYTES = 64;
-/** `struct io_event` is four words of 64 bits: the third says how it ended. */
+/** Index of the result in `struct io_event`, which consists of four 64-bit words. */
 const RESULT = 2;
-/** A signal may end the wait, and the runtimes send their threads some: so often it is taken up again. */
+/**
+ * Maximum number of retries of a wait that a signal interrupted. The runtimes send signals to their own
+ * threads.
+ */
 const MOST_SIGNALS = 10;
 
-/** False = the system was asked, and does not let this process. */
+/** False if asynchronous I/O is unsupported, or `io_setup` has failed. */
 let canSync = calls !== undefined;
-/** Those that have ended, for the next. */
+/** Finished instances, kept for reuse. */
 const spare: WaitableSync[] = [];
 
-/** Begins fdatasync of a file, to be waited for until it has ended. Undefined = not possible here. */
+/**
+ * Starts an fdatasync. The caller must call `wait` until it has finished. Returns undefined if asynchronous
+ * I/O is unavailable.
+ */
 export function beginSync(file: number): WaitableSync | undefined {
   const sync = spare.pop() ?? WaitableSync.open();
   if (sync === undefined || sync.begin(file)) return sync;
@@ -36,13 +45,13 @@ export function beginSync(file: number): WaitableSync | undefined {
   return undefined;
 }
 
-/** One fdatasync at a time, each of any file. */
+/** An asynchronous I/O context that runs one fdatasync at a time, on any file. */
 export class WaitableSync {
   readonly #request = new DataView(new ArrayBuffer(IOCB_BYTES));
-  /** Where the request lies: the kernel takes lists of them. */
+  /** A one-element array with the address of the request, because `io_submit` takes a list. */
   readonly #requests = new BigUint64Array(1);
   readonly #event = new BigInt64Array(4);
-  /** Seconds and nanoseconds. */
+  /** The timeout as a `struct timespec`: seconds and nanoseconds. */
   readonly #limit = new BigUint64Array(2);
   readonly #requestsAt = addressIn(this.#requests);
   readonly #eventAt = addressIn(this.#event);
@@ -56,7 +65,7 @@ export class WaitableSync {
     this.#requests[0] = BigInt(addressIn(this.#request));
   }
 
-  /** Undefined = not possible here. */
+  /** Creates a context. Returns undefined if asynchronous I/O is unavailable. */
   static open(): WaitableSync | undefined {
     if (calls === undefined || !canSync) return undefined;
     const context = new BigUint64Array(1);
@@ -64,14 +73,15 @@ export class WaitableSync {
     return canSync ? new WaitableSync(calls, Number(context[0])) : undefined;
   }
 
-  /** False = the system does not take it. */
+  /** Submits the fdatasync. Returns false if the kernel rejects it. */
   begin(file: number): boolean {
     this.#request.setUint32(FILE_AT, file, true);
     return libc?.syscall(this.numbers.submit, this.context, 1, this.#requestsAt, 0, 0) === 1;
   }
 
   /**
-   * Holds the caller until it has ended, for `mostMs` (less than a second) at most; true = it has. Throws the system's error.
+   * Blocks until the sync finishes, for at most `maxWaitMs` (less than a second). Returns true if it
+   * finished. Throws the system error if the sync failed.
    */
   wait(mostMs: number): boolean {
     this.#limit[1] = BigInt(mostMs * 1e6);

@@ -1,13 +1,15 @@
-// Makes the syncs of a growing file cheap. One that has grown costs the disk several writes in a row, since its file system notes the
-// new length in a journal of its own. So what was added is written to a second file as well, whose blocks are there and whose length
-// stays: one write, and it is safe. When that file is full, the growing one is synced itself, and it begins anew. What the growing file
-// lacks after a crash of the machine is taken from here.
+// A journal that makes fsync of an append-only file (the main file) cheaper. Syncing a file that has grown
+// takes several sequential disk writes, because the file system must also journal the new length. Appended
+// data is therefore also written to a preallocated file of fixed size, where a single disk write makes it
+// durable. When the journal is full, the main file is synced and the journal is reused from the start. After
+// a machine crash, data missing from the main file is restored from the journal.
 //
-// The journal begins with the kernel's boot id, which distinguishes a machine crash from an operator's edit of the growing file. Where
-// there is no boot id, the directory cannot be synced or the file system is unsuitable, no journal is used. Records lie behind one another,
-// numbered without a gap; what follows the last is left from earlier:
+// The journal begins with the kernel's boot ID, which distinguishes a machine crash from an operator's edit
+// of the main file. No journal is used if there is no boot ID, the directory cannot be synced, or the file
+// system is unsuitable. Records are contiguous and consecutively numbered; anything after the last one is
+// stale data:
 //
-//   | CRC-32 of all that follows u32 | length of the bytes u32 | number f64 | where they belong in the growing file f64 | bytes |
+//   | CRC-32 of the rest u32 | data length u32 | sequence number f64 | offset in the main file f64 | data |
 import { Buffer } from "node:buffer";
 import {
   closeSync,
@@ -27,19 +29,26 @@ import { journalOf } from "../journal.ts";
 import { crc32a } from "../../proxy/hashes.ts";
 import { builtin } from "../runtime.ts";
 
-/** Of the file. The more it holds, the longer the sync that everybody waits for when it is full. */
+/**
+ * Journal size in bytes. A larger journal lengthens the sync of the main file that clients wait for when it
+ * is full.
+ */
 const SIZE = 1_048_576;
-/** Where records begin. */
+/** Offset of the first record. */
 const FIRST_AT = 64;
 const HEAD_BYTES = 24;
-/** Of a record, its head included. What is longer costs less where it belongs than in two places. */
+/**
+ * Maximum record size in bytes, including the header. For larger appends, syncing the main file is cheaper
+ * than writing the data twice.
+ */
 const LONGEST = 32_768;
 /** Linux generates a UUID at every boot. */
 const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
 const UUID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 /**
- * Magic numbers of statfs(2). Network and user-space file systems can lose unsynced data without a reboot of this machine, and
- * their timestamps come from another clock. FAT can expose old blocks after a crash, which recovery would take for an edit.
+ * Magic numbers of statfs(2). Network and user-space file systems can lose unsynced data without a reboot of
+ * this machine, and their timestamps come from another clock. FAT can expose old blocks after a crash, which
+ * recovery would mistake for an edit.
  */
 const UNSAFE_FILE_SYSTEMS = new Set(
   Object.values({
@@ -56,22 +65,28 @@ const UNSAFE_FILE_SYSTEMS = new Set(
 );
 
 export class SyncJournal {
-  /** To be synced after `write`. */
+  /** File descriptor that the caller must sync after `write`. */
   readonly file: number;
   readonly #path: string;
-  /** Syncs under way without which the journal might be gone after a crash. */
+  /**
+   * Number of pending initial fsyncs (of the journal and its directory). Until they finish, the journal might
+   * not survive a crash.
+   */
   #preparing = 0;
   #isUsable = true;
   #isClosed = false;
   readonly #record = Buffer.alloc(LONGEST);
   readonly #checksum = checksumOfRuntime();
   #number = 0;
-  /** Where the next record goes. */
+  /** Offset of the next record. */
   #at = FIRST_AT;
-  /** Up to here the growing file is in its records. */
+  /** Offset in the main file up to which data has been journaled. */
   #end = 0;
 
-  /** Returns undefined where a journal would not be safe. Throws DiskError. @param path of the growing file */
+  /**
+   * Creates the journal for the main file at `path`. Returns undefined if a journal would not be safe. Throws
+   * DiskError.
+   */
   static create(path: string): SyncJournal | undefined {
     const bootId = readBootId();
     return bootId === undefined || !isSafeFileSystem(path) ? undefined : new SyncJournal(path, bootId);
@@ -91,7 +106,7 @@ export class SyncJournal {
         this.#prepare(directory, () => closeSync(directory));
       });
     } catch (error) {
-      this.remove(); // a full disk has better uses for the room
+      this.remove(); // free the space, in case the disk is full
       throw error;
     }
   }
@@ -101,7 +116,7 @@ export class SyncJournal {
     return !this.#isUsable;
   }
 
-  /** Whether somebody has removed it: after a crash it would be missing. */
+  /** True if the journal file was deleted externally, so it would be missing after a crash. */
   get isGone(): boolean {
     return fstatSync(this.file).nlink === 0;
   }
@@ -117,12 +132,12 @@ export class SyncJournal {
   }
 
   /**
-   * Writes down what the growing file has between two places, unless that is much or there is no room for it: then the growing
-   * file is to be synced itself. Throws DiskError.
-   * @param grown the growing file, open for reading
-   * @param from all before it is safe
-   * @param settled all before it is on disk in the growing file itself
-   * @returns whether a sync of the journal will do
+   * Copies the range [from, to) of the main file to the journal. Throws DiskError.
+   * @param mainFile descriptor of the main file, open for reading
+   * @param from all data before this offset is already durable
+   * @param mainSyncedBytes all data before this offset is durable in the main file itself
+   * @returns true if syncing the journal is sufficient. False if the range is too large, or the journal is
+   * full or not ready: the caller must then sync the main file.
    */
   write(grown: number, from: number, to: number, settled: number): boolean {
     const length = HEAD_BYTES + to - from;
@@ -144,13 +159,13 @@ export class SyncJournal {
     return true;
   }
 
-  /** It is needed no more: the growing file has all of it on disk. */
+  /** Deletes the journal. Call it once the main file has all the data on disk. */
   remove(): void {
     problemOf(() => remove(this.#path));
     this.close();
   }
 
-  /** Leaves it to the next start. */
+  /** Closes the journal and leaves it on disk for recovery at the next start. */
   close(): void {
     this.#isClosed = true;
     this.#letGo();
@@ -163,28 +178,33 @@ export class SyncJournal {
 
 type Checksum = (bytes: Uint8Array) => number;
 
-/** CRC-32. Node has it from 20.15 on. */
+/** Returns a CRC-32 function: the native one (Node 20.15 and later) or a fallback. */
 function checksumOfRuntime(): Checksum {
   const { crc32 }: { readonly crc32?: Checksum } = builtin("node:zlib");
   return crc32 ?? ((bytes) => crc32a(bytes, 0, bytes.length));
 }
 
-/** Restores what a machine crash has taken from a file, syncs the file and removes its journal. Throws DiskError. */
+/**
+ * Restores the data that a file lost in a machine crash, syncs the file and removes its journal. Throws
+ * DiskError.
+ */
 export function restoreEnd(path: string): void {
   const journal = journalOf(path);
-  // A killed process may have left the end in the page cache. If the file cannot be opened, loading it reports why.
+  // Sync anyway: a killed process may have left data only in the page cache. If the file cannot be opened,
+  // loading it reports why.
   if (!exists(journal)) return void problemOf(() => isFile(path) && attempt(path, () => restore(path, [])));
   refuseSpecialFile(journal);
   const bytes = attempt(journal, () => readFileSync(journal));
   const records = isEdited(path, bytes) ? [] : readRecords(bytes);
   attempt(path, () => restore(path, records));
-  // The file has all of it now, so that it does no harm where it cannot be removed.
+  // The file is complete now, so a journal that cannot be removed is harmless.
   problemOf(() => attempt(journal, () => syncDirectory(journal, () => rmSync(journal))));
 }
 
 /**
- * Whether somebody has changed the file since, on a machine that ran on: then nothing is missing but what was taken out. The
- * node itself writes the journal last, or has added something since, and then nothing is missing either.
+ * Returns true if the file was modified after the journal, with no reboot in between. Recovery must then be
+ * skipped: either an operator removed data on purpose, or the node itself appended more and nothing is
+ * missing.
  */
 function isEdited(path: string, journal: Buffer): boolean {
   const bootId = readBootId();
@@ -192,7 +212,7 @@ function isEdited(path: string, journal: Buffer): boolean {
   return isSameBoot && touchedAtMs(path) > touchedAtMs(journalOf(path));
 }
 
-/** A backup that was put in the file's place may have brought its own time of writing along, but not that of its inode. */
+/** Returns the later of mtime and ctime. A restored backup may preserve its old mtime, but not its ctime. */
 function touchedAtMs(path: string): number {
   const times = attempt(path, () => statSync(path));
   return Math.max(times.mtimeMs, times.ctimeMs);
@@ -236,7 +256,10 @@ function readRecords(journal: Buffer): readonly Written[] {
   return records;
 }
 
-/** The file is on disk then, all of it: after the end of a mere process it may have been in the system's memory alone. */
+/**
+ * Applies the records and syncs the whole file. After a process crash, some of its data may exist only in the
+ * page cache.
+ */
 function restore(path: string, records: readonly Written[]): void {
   const file = openSync(path, "r+");
   try {
@@ -250,7 +273,10 @@ function restore(path: string, records: readonly Written[]): void {
   }
 }
 
-/** Whether nobody has written anything else there since. What the disk was not given before the crash may read as zeros. */
+/**
+ * Returns true if the file's content at `from` is consistent with the record. Data that did not reach the
+ * disk before the crash may read as zeros.
+ */
 function belongs(file: number, from: number, bytes: Uint8Array): boolean {
   if (from > fstatSync(file).size) return false;
   const buffer = Buffer.alloc(bytes.length);

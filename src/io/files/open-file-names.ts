@@ -5,7 +5,7 @@ import { codeOf } from "../reason.ts";
 
 /** Windows reports an open rename target with one of these codes. */
 const IN_USE = new Set(["EPERM", "EACCES", "EBUSY"]);
-/** Virus scanners and indexers open new files briefly. Pauses between attempts to rename. */
+/** Delays between rename attempts on Windows, where virus scanners and indexers briefly open new files. */
 const RETRY_DELAYS_MS = [1, 2, 5, 10, 20, 50, 100];
 
 let deletedCount = 0;

@@ -5,12 +5,16 @@ import { closeSync, fstatSync, ftruncateSync, openSync, writeSync } from "node:f
 import { attempt, exists, problemOf, replaceFile } from "../disk.ts";
 import { syncFile } from "./fsync.ts";
 
-/** Errors of creating a file next to the target, or of renaming it over the target, that say nothing about the target. */
+/**
+ * Error codes that prevent creating a file next to the target or renaming it over the target, although the
+ * target itself may be writable.
+ */
 const CANNOT_REPLACE: ReadonlySet<string> = new Set(["EACCES", "EPERM", "EROFS", "EBUSY", "EXDEV"]);
 
 /**
- * Replaces a text file atomically or, where the system forbids that, overwrites it in place. Throws DiskError.
- * @param isLasting false = skip fsync
+ * Replaces a text file atomically or, where the system forbids that, overwrites it in place. Throws
+ * DiskError.
+ * @param isDurable false to skip fsync
  */
 export function rewriteFile(path: string, bytes: Uint8Array, isLasting = true): void {
   const problem = problemOf(() => replaceFile(path, bytes, isLasting));
@@ -19,7 +23,10 @@ export function rewriteFile(path: string, bytes: Uint8Array, isLasting = true): 
   attempt(path, () => overwrite(path, bytes, isLasting));
 }
 
-/** Pads with newlines, so that the file is complete between any two steps and a full disk leaves the old text. */
+/**
+ * Overwrites the file in place. It is padded with newlines first, so that it is valid after every step and a
+ * full disk leaves the old text intact.
+ */
 function overwrite(path: string, bytes: Uint8Array, isLasting: boolean): void {
   const file = openSync(path, "r+");
   try {

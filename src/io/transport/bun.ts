@@ -1,9 +1,12 @@
-// Bun's own sockets.
+// The socket transport for Bun, built on `Bun.listen` and `Bun.connect`.
 import type { Socket } from "bun";
 import { libc } from "../native.ts";
 import type { Attempt, ListenOptions, SocketEvents, Transport } from "./transport.ts";
 
-/** An exception in our own code: no fault of the socket's, though Bun hands both to `error`. */
+/**
+ * Wraps an exception thrown by an event handler. Bun passes both these and socket errors to `error`, which
+ * must distinguish them.
+ */
 class Defect extends Error {}
 
 function guarded<T, A>(tell: (socket: Socket<T>, about: A) => void): (socket: Socket<T>, about: A) => void {
@@ -16,13 +19,13 @@ function guarded<T, A>(tell: (socket: Socket<T>, about: A) => void): (socket: So
   };
 }
 
-/** @param hasAddresses false for unix sockets */
+/** @param hasAddresses false for Unix sockets */
 function handlers<T>(events: SocketEvents<T>, hasAddresses = true) {
   const open = guarded<T, void>(events.open);
   return {
     binaryType: "uint8array" as const,
     open(socket: Socket<T>): void {
-      // A peer that has broken off already has no address any more, whatever the types say.
+      // The address is undefined if the peer has already disconnected, although the type does not allow that.
       if (hasAddresses && (socket.remoteAddress as string | undefined) === undefined)
         return void socket.terminate();
       if (hasAddresses) socket.setNoDelay(true);
@@ -37,12 +40,12 @@ function handlers<T>(events: SocketEvents<T>, hasAddresses = true) {
       events.error(socket);
     },
     connectError(): void {
-      // the promise of the attempt is rejected with the same error
+      // The promise of `Bun.connect` rejects with the same error.
     },
   };
 }
 
-/** Bun has no word for it; the system takes another length from whoever listens once more. */
+/** Sets the listen backlog. Bun has no option for it, but calling listen(2) again updates it. */
 function setBacklog(server: object, { backlog }: ListenOptions): void {
   if (backlog !== undefined && "fd" in server) libc?.listen(Number(server.fd), backlog);
 }
@@ -51,14 +54,16 @@ function attemptOf(attempt: Promise<unknown>): Attempt {
   return {
     ended: attempt.then(() => {}),
     abandon() {
-      // There is no way to: some attempts outlast their time-out by minutes, when nothing answers at all.
+      // Bun cannot cancel an attempt. If the target does not respond, the attempt can outlast its timeout by
+      // minutes.
     },
   };
 }
 
 export const bunTransport: Transport = {
   async listen<T>(host: string, port: number, data: T, events: SocketEvents<T>, options: ListenOptions = {}) {
-    // An IPv6 address means that alone, IPv4 is another word of `bind`. Bun heeds both here; its types do not know.
+    // An IPv6 address is IPv6-only; IPv4 needs its own entry in `bind`. Bun supports both options, but its
+    // types omit them.
     const more = { ipv6Only: host.includes(":"), reusePort: options.isShared === true };
     const socket = handlers(events);
     const server = Bun.listen<T>({

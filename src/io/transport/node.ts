@@ -1,6 +1,6 @@
-// The sockets of node:net, for Node and Deno, in the shape of Bun's. They take all they are given and keep what the system
-// does not take at once; here they are given no more while they keep something, so that what waits for a slow peer is
-// counted where it is bounded.
+// The socket transport for Node and Deno, which adapts node:net to Bun's socket interface. node:net buffers
+// writes without limit. This adapter stops accepting writes while that buffer is full, so output for a slow
+// peer accumulates in the Connection's queue, where it is counted and limited.
 import { Buffer } from "node:buffer";
 import type { ListenOptions, Socket } from "node:net";
 import { plainBytes } from "../../resp/copies.ts";
@@ -8,12 +8,12 @@ import { builtin, isPermitted } from "../runtime.ts";
 import { startTimeout } from "../time/real-time.ts";
 import type { Attempt, RawListener, RawSocket, SocketEvents, Transport } from "./transport.ts";
 
-/** Bytes node:net may keep, and the most it is given at once. */
+/** High-water mark of node:net's write buffer, and the largest single write, in bytes. */
 const KEPT_BYTES = 262_144;
-/** Milliseconds what was written may take to go out once the socket is to be closed. */
+/** Time allowed for flushing buffered output when the socket is closed. */
 const FLUSH_MS = 5_000;
 
-/** Connections that may wait to be accepted, unless told otherwise. */
+/** Default listen backlog. */
 const BACKLOG = 511;
 
 const SETTINGS = { allowHalfOpen: true, highWaterMark: KEPT_BYTES };
@@ -23,21 +23,21 @@ class NodeSocket<T> implements RawSocket<T> {
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
-  /** Nothing is given to node:net until it has handed on what it keeps. */
+  /** True while node:net's buffer is full. No writes are accepted until it drains. */
   isFull = false;
 
   constructor(
     private readonly socket: Socket,
     public data: T,
   ) {
-    // All of them are gone once the socket is closed.
+    // Copy the addresses now: they are unavailable once the socket is closed.
     this.remoteAddress = socket.remoteAddress ?? "";
     this.remotePort = socket.remotePort ?? 0;
     this.localAddress = socket.localAddress ?? "";
     this.localPort = socket.localPort ?? 0;
   }
 
-  /** Node tells nobody, but its handle knows. */
+  /** Node has no public API for the file descriptor, so read it from the internal handle. */
   get fd(): number | undefined {
     const handle = Reflect.get(this.socket, "_handle") as { readonly fd?: number } | null | undefined;
     return handle?.fd;
@@ -54,7 +54,7 @@ class NodeSocket<T> implements RawSocket<T> {
     let at = from;
     while (at < to && !this.isFull) {
       const end = Math.min(to, at + KEPT_BYTES);
-      // The memory is used again: node:net gets a copy.
+      // Copy the bytes, because the caller reuses its buffer.
       const copy = Buffer.allocUnsafe(end - at);
       copy.set(bytes.subarray(at, end));
       this.isFull = !socket.write(copy);
@@ -113,7 +113,7 @@ function listenOn<T>(place: ListenOptions, data: T, events: SocketEvents<T>): Pr
     server.once("error", reject);
     server.listen(place, () => {
       server.off("error", reject);
-      server.on("error", () => {}); // of one connection that could not be accepted
+      server.on("error", () => {}); // ignore a failure to accept one connection
       const address = server.address();
       const port = typeof address === "object" && address !== null ? address.port : 0;
       resolve({ port, stop: () => void server.close() });
@@ -121,10 +121,13 @@ function listenOn<T>(place: ListenOptions, data: T, events: SocketEvents<T>): Pr
   });
 }
 
-/** What the system keeps the path of a unix socket in (`sun_path`), a zero at its end. */
+/** Size of `sun_path`, the path field of a Unix socket address, including the terminating zero. */
 const PATH_BYTES = process.platform === "linux" ? 108 : 104;
 
-/** Node cuts a longer path off, and would use a socket of another name, maybe in another directory. */
+/**
+ * Throws if the path is too long. Node would truncate it and use a different socket, possibly in another
+ * directory.
+ */
 function refuseLong(path: string): void {
   if (Buffer.byteLength(path) >= PATH_BYTES)
     throw Object.assign(new Error("the path is too long"), { code: "EINVAL" });
@@ -149,10 +152,10 @@ function connectTo<T>(place: Place, data: T, events: SocketEvents<T>): Attempt {
 export const nodeTransport: Transport = {
   async listen(host, port, data, events, { backlog = BACKLOG } = {}) {
     const isIpv6 = host.includes(":");
-    // Deno would tell nobody in particular.
+    // Check the permission first, because Deno would report a denial as an uncaught error.
     if (!isPermitted({ name: "net", host: `${isIpv6 ? `[${host}]` : host}:${port}` }))
       throw Object.assign(new Error("--allow-net does not cover it"), { code: "EACCES" });
-    // An IPv6 address means that alone: IPv4 is another word of `bind`.
+    // An IPv6 address is IPv6-only; IPv4 needs its own entry in `bind`.
     return await listenOn({ host, port, ipv6Only: isIpv6, backlog }, data, events);
   },
 
@@ -162,7 +165,7 @@ export const nodeTransport: Transport = {
   },
 
   connect(host, port, data, events): Attempt {
-    if (host === "") throw new Error("no host"); // node:net would take it for this machine
+    if (host === "") throw new Error("no host"); // node:net would connect to localhost
     return connectTo({ host, port }, data, events);
   },
 

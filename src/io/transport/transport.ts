@@ -1,69 +1,73 @@
-// What sockets.ts needs of a runtime's sockets. The shape is that of Bun's own, so that there nothing stands between a
-// connection and its socket; node.ts gives node:net the same shape.
+// The interface that sockets.ts requires from a runtime's sockets. It matches Bun's socket API, so Bun needs
+// no wrapper object. node.ts adapts node:net to it.
 
 export interface RawSocket<T> {
-  /** Whoever handles the socket's events leaves here what they are about. */
+  /** Context that the event handlers attach to the socket. */
   data: T;
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly localAddress: string;
   readonly localPort: number;
-  /** The system's number; undefined = the runtime does not tell. */
+  /** The file descriptor; undefined if the runtime does not expose it. */
   readonly fd?: number | undefined;
   /**
-   * Hands `length` bytes from `from` on to the system; they may be reused as soon as this returns.
-   * @returns how many were taken: the caller keeps the others, and offers them again after `drain`. -1 = the socket is closed
+   * Writes up to `length` bytes, starting at `from`. The caller may reuse them after the call.
+   * @returns the number of bytes accepted, or -1 if the socket is closed. The caller must retry the rest
+   * after `drain`.
    */
   write(bytes: Uint8Array, from: number, length: number): number;
-  /** Some of what it took has not gone to the system. Undefined = that cannot be. */
+  /** True if accepted bytes are still buffered in the runtime. Undefined if the runtime never buffers. */
   readonly isBusy?: boolean;
   pause(): void;
   resume(): void;
-  /** Ends the sending side, behind all that was written. */
+  /** Shuts down the sending side after all written data. */
   shutdown(): void;
-  /** Closes both sides; what was written still goes out, unless the peer has sent what was not read. */
+  /** Closes both directions. Written data is still delivered, unless there is unread input. */
   end(): void;
-  /** Closes both sides at once. */
+  /** Closes both directions immediately. */
   terminate(): void;
   setKeepAlive(isOn: boolean, delayMs: number): void;
 }
 
-/** What a socket tells. An exception of these goes on to whoever started the process. */
+/** Socket event handlers. An exception from a handler becomes an uncaught exception. */
 export interface SocketEvents<T> {
   open(socket: RawSocket<T>): void;
   /** `chunk` is a plain Uint8Array, never a Buffer, and the receiver may keep it. */
   data(socket: RawSocket<T>, chunk: Uint8Array): void;
-  /** It takes bytes again, after it took fewer than it was given. */
+  /** The socket accepts data again after a partial write. */
   drain(socket: RawSocket<T>): void;
-  /** The peer sends nothing more. */
+  /** The peer has shut down its sending side. */
   end(socket: RawSocket<T>): void;
   close(socket: RawSocket<T>): void;
-  /** The system has given the connection up; `close` follows. */
+  /** A socket error occurred. `close` follows. */
   error(socket: RawSocket<T>): void;
 }
 
 export interface RawListener {
   readonly port: number;
-  /** Accepts nothing more; connections live on. */
+  /** Stops accepting. Established connections stay open. */
   stop(): void;
 }
 
 export interface Attempt {
-  /** Settles when the socket is open, after `open` was told, or when the system has given up. */
+  /** Resolves after the `open` event, or rejects if the attempt fails. */
   readonly ended: Promise<void>;
-  /** Breaks the attempt off, where the runtime can. */
+  /** Cancels the attempt, if the runtime supports that. */
   abandon(): void;
 }
 
 export interface ListenOptions {
-  /** Other processes may listen on the same port: the system gives each connection to one of them. Bun alone can. */
+  /**
+   * True to let other processes listen on the same port (SO_REUSEPORT); the kernel distributes the
+   * connections. Bun only.
+   */
   readonly isShared?: boolean;
-  /** So many connections may wait to be accepted; the system may allow fewer. */
+  /** Maximum number of connections that wait to be accepted. The system may impose a lower limit. */
   readonly backlog?: number;
 }
 
 export interface Transport {
-  /** Rejects with the system's error (`code` EADDRINUSE, EACCES, EADDRNOTAVAIL). */
+  /** Listens on a TCP port. Rejects with the system error (`code` EADDRINUSE, EACCES, EADDRNOTAVAIL). */
   listen<T>(
     host: string,
     port: number,
@@ -71,10 +75,10 @@ export interface Transport {
     events: SocketEvents<T>,
     options?: ListenOptions,
   ): Promise<RawListener>;
-  /** As `listen`, on a unix socket, for whose file there is nothing yet; the sockets have no addresses. */
+  /** Like `listen`, on a Unix socket. The path must not exist yet. Accepted sockets have no addresses. */
   listenAt<T>(path: string, data: T, events: SocketEvents<T>, options?: ListenOptions): Promise<RawListener>;
-  /** Throws when there is no such address. */
+  /** Starts a TCP connection attempt. Throws if the address is invalid. */
   connect<T>(host: string, port: number, data: T, events: SocketEvents<T>): Attempt;
-  /** As `connect`, to a unix socket. */
+  /** Like `connect`, to a Unix socket. */
   connectAt<T>(path: string, data: T, events: SocketEvents<T>): Attempt;
 }
