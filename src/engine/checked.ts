@@ -127,7 +127,7 @@ export function failedAssertion(bytes: Uint8Array, message: number, file: number
 
 /** Decodes an AssemblyScript string: UTF-16, preceded by its length in bytes. */
 function textAt(bytes: Uint8Array, ptr: number): string {
-  if (ptr === 0) return "it does not hold";
+  if (ptr === 0) return "assertion failed";
   const view = new DataView(bytes.buffer);
   return new TextDecoder("utf-16le").decode(bytes.subarray(ptr, ptr + view.getUint32(ptr - 4, true)));
 }

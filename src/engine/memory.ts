@@ -239,7 +239,7 @@ export class Memory {
   /** Injects a fault (a FAULT_ constant), which throws a WebAssembly.RuntimeError. */
   fault(kind: number): never {
     this.wasm.fault(kind);
-    throw new Error("the engine did not fail");
+    throw new Error("the injected engine fault did not trap");
   }
 
   /** Returns the hash slot of a key in linear memory. */

@@ -217,7 +217,7 @@ export function refusalNaming(code: number, memory: Memory, args: Args): ReplyEr
 /** Returns the error for a REFUSED_ code. Errors that include the command name are in commands/refusal.ts. */
 export function refusal(code: number): ReplyError {
   const error = byCode.get(code);
-  if (error === undefined) throw new Error(`the engine refused with an unknown code: ${code}`);
+  if (error === undefined) throw new Error(`the engine returned an unknown error code: ${code}`);
   return error;
 }
 

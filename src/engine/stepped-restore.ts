@@ -70,7 +70,8 @@ export class SteppedRestore {
   take(): Incoming {
     const incoming = this.#incoming;
     if (this.#refusal !== undefined) throw this.#refusal;
-    if (!this.isDone || incoming === undefined) throw new Error("the payload is not read yet");
+    if (!this.isDone || incoming === undefined)
+      throw new Error("the RESTORE payload has not been decoded completely");
     this.#incoming = undefined;
     return incoming;
   }

@@ -215,7 +215,7 @@ export function userDirectory(): string {
     // Windows reports no owner or mode, and gives each user a temporary directory.
     const isPrivate = process.platform === "win32" || (there.uid === user && (there.mode & 0o77) === 0);
     if (!there.isDirectory() || !isPrivate)
-      throw new DiskError(path, "It is not a directory of this user alone");
+      throw new DiskError(path, "Not a private directory of the current user");
     return path;
   });
 }
@@ -316,7 +316,7 @@ export function removeSocket(path: string): void {
   attempt(path, () => {
     const there = lstatSync(path, { throwIfNoEntry: false });
     if (there === undefined) return;
-    if (!there.isSocket()) throw new DiskError(path, "It is there already, and no socket");
+    if (!there.isSocket()) throw new DiskError(path, "The path exists and is not a socket");
     rmSync(path);
   });
 }
@@ -463,7 +463,7 @@ export class Spool implements Resource {
     if (bytes.length === 0) return bytes;
     return attempt(this.directory, () => {
       const count = readSync(this.#file, bytes, 0, bytes.length, from);
-      if (count === 0) throw new DiskError(this.directory, "the file was cut");
+      if (count === 0) throw new DiskError(this.directory, "the temporary file was truncated");
       return bytes.subarray(0, count);
     });
   }

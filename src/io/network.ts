@@ -117,7 +117,7 @@ export class Network {
       };
       const timer = after(timeoutMs, () => {
         this.#attempts.delete(attempt);
-        reject(new Error(`port ${port} was not reached within ${timeoutMs} ms`));
+        reject(new Error(`connection to port ${port} timed out after ${timeoutMs} ms`));
       });
       this.#attempts.add(attempt);
     });

@@ -27,13 +27,13 @@ export const canTellSystemd = libc !== undefined;
  */
 export function tellSystemd(lines: string): string | undefined {
   const name = process.env["NOTIFY_SOCKET"] ?? "";
-  if (libc === undefined) return "its socket is out of reach here";
+  if (libc === undefined) return "this runtime cannot send to NOTIFY_SOCKET";
   const socket = libc.socket(UNIX_SOCKETS, DATAGRAMS, 0);
-  if (socket < 0) return "no socket can be made";
+  if (socket < 0) return "cannot create a socket";
   const [address, message] = [unixAddress(name), new TextEncoder().encode(lines)];
   const sent = libc.sendto(socket, message, message.length, 0, address, address.length);
   libc.close(socket);
-  return sent === message.length ? undefined : `nobody reads from NOTIFY_SOCKET, ${name}`;
+  return sent === message.length ? undefined : `cannot send to NOTIFY_SOCKET ${name}`;
 }
 
 /**

@@ -567,7 +567,8 @@ async function connectBy(
   timeoutMs: number,
   path?: string,
 ): Promise<Connection> {
-  if (openSockets.areAllTaken && attempts.has(target)) throw new Error(`still connecting to ${target}`);
+  if (openSockets.areAllTaken && attempts.has(target))
+    throw new Error(`too many open sockets, and an earlier connection attempt to ${target} is still pending`);
   const domain = FaultDomain.current;
   let opened: Connection | undefined;
   let late = false;
@@ -587,7 +588,7 @@ async function connectBy(
     const giveUp = (): void => {
       late = true;
       attempt.abandon();
-      reject(new Error(`no connection to ${target} within ${timeoutMs} ms`));
+      reject(new Error(`connection to ${target} timed out after ${timeoutMs} ms`));
     };
     timer = after(timeoutMs, () => {
       timer = after(1, giveUp); // if the process was stalled, let it handle pending socket events first
@@ -598,7 +599,7 @@ async function connectBy(
   } finally {
     timer?.stop();
   }
-  if (opened === undefined) throw new Error(`no connection to ${target}`);
+  if (opened === undefined) throw new Error(`could not connect to ${target}`);
   return opened;
 }
 

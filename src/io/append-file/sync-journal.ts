@@ -147,7 +147,7 @@ export class SyncJournal {
     const record = this.#record;
     attempt(this.#path, () => {
       if (readSync(grown, record, HEAD_BYTES, to - from, from) !== to - from)
-        throw new Error("the file was cut");
+        throw new Error("the file was truncated by another process");
       record.writeUInt32LE(to - from, 4);
       record.writeDoubleLE(++this.#number, 8);
       record.writeDoubleLE(from, 16);

@@ -14,7 +14,7 @@ function guarded<T, A>(tell: (socket: Socket<T>, about: A) => void): (socket: So
     try {
       tell(socket, about);
     } catch (cause) {
-      throw new Defect("exception in a socket's user", { cause });
+      throw new Defect("exception in a socket event handler", { cause });
     }
   };
 }

@@ -130,7 +130,7 @@ const PATH_BYTES = process.platform === "linux" ? 108 : 104;
  */
 function refuseLong(path: string): void {
   if (Buffer.byteLength(path) >= PATH_BYTES)
-    throw Object.assign(new Error("the path is too long"), { code: "EINVAL" });
+    throw Object.assign(new Error("the Unix socket path is too long"), { code: "EINVAL" });
 }
 
 type Place = { readonly host: string; readonly port: number } | { readonly path: string };
@@ -139,7 +139,7 @@ function connectTo<T>(place: Place, data: T, events: SocketEvents<T>): Attempt {
   const socket = builtin("node:net").connect({ ...SETTINGS, ...place });
   const ended = new Promise<void>((resolve, reject) => {
     socket.once("error", reject);
-    socket.once("close", () => reject(new Error("the attempt was broken off")));
+    socket.once("close", () => reject(new Error("the connection attempt was aborted")));
     socket.once("connect", () => {
       socket.off("error", reject);
       opened(socket, data, events);
@@ -154,7 +154,7 @@ export const nodeTransport: Transport = {
     const isIpv6 = host.includes(":");
     // Check the permission first, because Deno would report a denial as an uncaught error.
     if (!isPermitted({ name: "net", host: `${isIpv6 ? `[${host}]` : host}:${port}` }))
-      throw Object.assign(new Error("--allow-net does not cover it"), { code: "EACCES" });
+      throw Object.assign(new Error("the address is not permitted by --allow-net"), { code: "EACCES" });
     // An IPv6 address is IPv6-only; IPv4 needs its own entry in `bind`.
     return await listenOn({ host, port, ipv6Only: isIpv6, backlog }, data, events);
   },
@@ -165,7 +165,7 @@ export const nodeTransport: Transport = {
   },
 
   connect(host, port, data, events): Attempt {
-    if (host === "") throw new Error("no host"); // node:net would connect to localhost
+    if (host === "") throw new Error("the host name is empty"); // node:net would connect to localhost
     return connectTo({ host, port }, data, events);
   },
 
