@@ -60,8 +60,8 @@ const CHANGE = {
     about: "what to balance across masters: slots, keys or memory (default: slots)",
   },
   weight: {
-    value: "node=2",
-    about: "relative share of a master; 0 moves all its slots away; repeatable (default: 1)",
+    value: "node=weight",
+    about: "relative share of a master, as in 8001=2; 0 moves all its slots away; repeatable (default: 1)",
   },
   "dry-run": { about: "show the plan without changing anything" },
   yes: { about: "do not ask for confirmation; required in scripts" },
@@ -156,7 +156,7 @@ export const COMMANDS = {
   },
   drain: {
     summary: "move a node's slots and replicas to other masters, then remove the node from the cluster",
-    synopsis: "node",
+    synopsis: "port|host:port|node-id",
     flags: CHANGE,
     exits: CHANGED,
   },
