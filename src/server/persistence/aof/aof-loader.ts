@@ -128,7 +128,7 @@ class FileReader implements DataReader {
     if (!this.isLast) throw cannotLoad(location, "the truncated file is not the last file", UNEXPECTED_END);
     if (!config.flag("aof-load-truncated")) {
       const reason =
-        "the last command is incomplete. To discard it, back up the file and set aof-load-truncated yes";
+        "the last command or transaction is incomplete. To discard it, back up the file and set aof-load-truncated yes";
       throw cannotLoad(location, reason, UNEXPECTED_END);
     }
     log.warn(`!!! Warning: short read while loading the AOF file ${this.path}!!!`);

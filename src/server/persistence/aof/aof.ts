@@ -281,7 +281,7 @@ export class NodeAof implements AppendOnly {
     try {
       if (this.state === "waiting") this.#writeFirstBase();
     } catch (error) {
-      this.host.log.warn(`Error writing initial AOF base file: ${refusalText(error)}`);
+      this.host.log.warn(`Writing initial AOF base file failed: ${refusalText(error)}`);
       return false;
     }
     this.#writer.finish();
