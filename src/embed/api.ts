@@ -351,6 +351,8 @@ export interface EmbeddedCluster {
    *
    * Idle clients stay connected, unless all nodes have to restart: after a node stopped, a failover, a change of slots or members, a
    * script that is still running, or a change of a node's address, directory or initial password.
+   *
+   * Rejects with an Error if the cluster was stopped, or does not become healthy again.
    */
   reset(): Promise<void>;
   /**

@@ -1,5 +1,6 @@
-// Handles: the objects that the library returns. They are plain objects whose methods are closures, so a method can be detached
-// (`afterAll(cluster.stop)`), and spreading, serializing or printing a handle shows its public state and no internals.
+// Creates handles, the objects that the library returns. A handle is a plain object whose methods are
+// closures, so a method can be detached (`afterAll(cluster.stop)`). Spreading, serializing or printing a
+// handle shows its public state and no internals.
 import { DiskError, placeAndReasonOf } from "../io/disk.ts";
 import { fromUnicode } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";

@@ -28,7 +28,7 @@ const REPLY_TIMEOUT_MS = 1000;
 const WAS_RESET = new ReplyError("ERR the cluster was reset");
 
 export function settingsOf(config: Config): Settings {
-  // The cluster maintains `replicaof`.
+  // `replicaof` is skipped, because the cluster sets it when roles change.
   const names = (Object.keys(DIRECTIVES) as Name[]).filter((name) => name !== "replicaof");
   return new Map(names.map((name) => [name, config.text(name)]));
 }
