@@ -1,5 +1,5 @@
-# Three shards, whose masters sentinels watch, behind one port. `bun run cluster --sentinels 3 --masters 3 --replicas 1 --port 6379`
-# starts all of them on this machine.
+# Three Sentinel-monitored shards behind one port. To start them on this machine, run
+# `bun run cluster --sentinels 3 --masters 3 --replicas 1 --port 6379`.
 shop:
   listen: 127.0.0.1:22121
   hash_tag: "{}"

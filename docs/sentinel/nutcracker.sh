@@ -1,17 +1,17 @@
 #!/bin/sh
-# Writes the new master's address into the configuration of Twemproxy (nutcracker) and restarts it. Servers are named there by
-# the names sentinels know: `- 10.0.0.1:6379:1 mymaster`.
+# Writes the new master's address into the configuration of Twemproxy (nutcracker) and restarts it. Each server line must end
+# with the master name that the sentinels use: `- 10.0.0.1:6379:1 mymaster`.
 #
 #   sentinel client-reconfig-script mymaster /etc/slotmesh/nutcracker.sh
 #
-# Called with: <master's name> <role> <state> <from ip> <from port> <to ip> <to port>
-# Settings: CONFIGURATION and RESTART, here or in the environment. DRY_RUN=1 only prints the new file.
+# Arguments: <master name> <role> <state> <from ip> <from port> <to ip> <to port>
+# Settings: CONFIGURATION and RESTART, set here or in the environment. DRY_RUN=1 only prints the new file.
 set -eu
 : "${CONFIGURATION:=/etc/nutcracker/nutcracker.yml}" "${RESTART:=systemctl restart nutcracker}"
 name=$1
 to="$6:$7"
 
-# Several masters may change at once, and each call replaces the whole file.
+# Lock the file: several masters can fail over at once, and each call rewrites all of it.
 exec 9>"$CONFIGURATION.lock"
 flock 9
 text=$(sed -E "s/^([[:space:]]*-[[:space:]]*)[^[:space:]]+:([0-9]+)([[:space:]]+$name[[:space:]]*)\$/\\1$to:\\2\\3/" "$CONFIGURATION")
@@ -19,7 +19,7 @@ if [ -n "${DRY_RUN:-}" ]; then
   printf '%s\n' "$text"
   exit 0
 fi
-[ "$text" = "$(cat "$CONFIGURATION")" ] && exit 0 # another sentinel was first
+[ "$text" = "$(cat "$CONFIGURATION")" ] && exit 0 # another sentinel already updated it
 temporary=$(mktemp "$CONFIGURATION.XXXXXX")
 printf '%s\n' "$text" > "$temporary"
 chmod 644 "$temporary"
