@@ -1,45 +1,52 @@
-// Integers both sides of the WASM boundary agree on. Untyped constants on purpose: asc reads them as i32,
-// TypeScript as numbers, so each is written once.
+// Constants shared by the engine (the WebAssembly module that stores the keyspace) and the host (the
+// TypeScript server). They have no type annotations, so that one file serves both: AssemblyScript reads them
+// as i32 and TypeScript as numbers.
 
-// --- The state block: fixed addresses below the module's static data (asconfig's memoryBase) -------------------
-/** f64, unix milliseconds; the host sets it before it calls anything. */
+// --- State block: fixed addresses below the module's static data (memoryBase in asconfig.json) -------------
+/** f64: current Unix time in milliseconds. The host sets it before calling the engine. */
 export const STATE_NOW_MS = 64;
-/** u32, index of the selected database. */
+/** u32: index of the selected database. */
 export const STATE_DB = 72;
-/** u32, hash slot of the first key of the request, or NO_SLOT; single-key commands need not compute it again. */
+/**
+ * u32: hash slot of the request's first key, or NO_SLOT. Single-key commands use it instead of hashing the
+ * key again.
+ */
 export const STATE_SLOT = 76;
-/** u32, 2 or 3: the RESP version replies are written in. */
+/** u32: RESP version of replies, 2 or 3. */
 export const STATE_PROTOCOL = 80;
-/** u32, number of arguments of the request, the command's name included. */
+/** u32: number of arguments of the request, including the command name. */
 export const STATE_ARGC = 84;
-/** u32, address of the argv table: per argument its address and its length, both u32. */
+/** u32: address of the argv table, which has an (address u32, length u32) pair per argument. */
 export const STATE_ARGV = 88;
-/** u32, first byte of the reply arena. */
+/** u32: start of the reply arena, the growable buffer that replies are written to. */
 export const STATE_REPLY = 92;
-/** u32, where the next reply byte goes; both sides append and advance it. */
+/** u32: address of the next reply byte. Both the engine and the host append here and advance it. */
 export const STATE_REPLY_END = 96;
-/** u32, end of the arena's room; `reserveReply` must be called before writing past it. */
+/** u32: end of the arena's capacity. Call `reserveReply` before writing past it. */
 export const STATE_REPLY_LIMIT = 100;
-/** u32, 24-bit access clock stamped on entries that are read or written: seconds, or LFU minutes << 8 | LFU_FIRST. */
+/**
+ * u32: 24-bit access clock stored in keys that are read or written. It is the time in seconds, or (minutes <<
+ * 8 | LFU_INITIAL) under an LFU policy.
+ */
 export const STATE_ACCESS_CLOCK = 104;
-/** u32, an EXPIRED_ constant: what becomes of expired keys. */
+/** u32: how expired keys are treated, an EXPIRED_ constant. */
 export const STATE_KEEP_EXPIRED = 108;
-/** u32, how many events wait to be taken (see keyspace/events.ts). */
+/** u32: number of key events that the host has not yet collected (see keyspace/events.ts). */
 export const STATE_EVENT_COUNT = 112;
-/** f64 counters, read and reset by the host. */
+/** f64: keyspace hit and miss counters. The host reads and resets them. */
 export const STATE_HITS = 120;
 export const STATE_MISSES = 128;
-/** u32 pair, address and length of a value an engine call returns by reference. */
+/** u32 pair: address and length of a value that an engine call returns by reference. */
 export const STATE_RESULT_PTR = 136;
 export const STATE_RESULT_LENGTH = 140;
-/** f64, a number an engine call returns beside its status. */
+/** f64: a number that an engine call returns in addition to its status. */
 export const STATE_RESULT_NUMBER = 144;
-/** f64, ceiling in bytes on linear memory; at most 2^32 - 65536. */
+/** f64: maximum size of linear memory in bytes, at most 2^32 - 65536. */
 export const STATE_MEMORY_LIMIT = 152;
-/** u32 pair, address and length of what replicas are told in place of a request (see wire/record.ts). */
+/** u32 pair: address and length of the commands to propagate instead of the request (see wire/record.ts). */
 export const STATE_RECORD_PTR = 160;
 export const STATE_RECORD_LENGTH = 164;
-/** Limits of the small encodings, by the names of their directives; all u32 but the first, which is i32. */
+/** Limits of the compact encodings, named after their directives. The first is i32, the others are u32. */
 export const STATE_LIST_MAX_LISTPACK_SIZE = 168;
 export const STATE_LIST_COMPRESS_DEPTH = 172;
 export const STATE_HASH_MAX_ENTRIES = 176;
@@ -47,94 +54,107 @@ export const STATE_HASH_MAX_VALUE = 180;
 export const STATE_SET_MAX_INTSET = 184;
 export const STATE_ZSET_MAX_ENTRIES = 188;
 export const STATE_ZSET_MAX_VALUE = 192;
-/** u32, bit n = events of class n << 8 are wanted (a CLASS_ constant). */
+/** u32: bit mask of the event classes that the host wants. Bit n stands for the CLASS_ constant n << 8. */
 export const STATE_EVENTS_WANTED = 200;
-/** u32, hll-sparse-max-bytes. */
+/** u32: hll-sparse-max-bytes. */
 export const STATE_HLL_SPARSE_MAX_BYTES = 204;
-/** u32, not 0: the access clock counts uses (table/frequency.ts) and does not tell the last one's time. */
+/**
+ * u32: non-zero if the access clock is an LFU counter (table/frequency.ts) instead of the last access time.
+ */
 export const STATE_LFU = 224;
-/** u32, lfu-log-factor and lfu-decay-time. */
+/** u32 each: lfu-log-factor and lfu-decay-time. */
 export const STATE_LFU_LOG_FACTOR = 228;
 export const STATE_LFU_DECAY_MINUTES = 232;
-/** u32, stream-node-max-bytes and stream-node-max-entries; 0 = no limit. */
+/** u32 each: stream-node-max-bytes and stream-node-max-entries. 0 means no limit. */
 export const STATE_STREAM_MAX_BYTES = 236;
 export const STATE_STREAM_MAX_ENTRIES = 240;
-/** u32, not 0: keys that are looked up keep their access clocks, for a client that said CLIENT NO-TOUCH. */
+/** u32: non-zero if lookups must not update the access clock (CLIENT NO-TOUCH). */
 export const STATE_NO_TOUCH = 244;
-/** u32, not 0: payloads are taken whatever their checksums say. */
+/** u32: non-zero to accept DUMP payloads without verifying their checksum. */
 export const STATE_ANY_CHECKSUM = 248;
-/** u32, bytes from which on an element that is pushed gets a node of its own, for tests; 0 = none does for that. */
+/**
+ * u32: for tests, the size in bytes from which a list element gets a quicklist node of its own. 0 disables
+ * it.
+ */
 export const STATE_LIST_LARGE = 252;
-/** u32, bytes, proto-max-bulk-len: the longest string a client may make of a shorter one. */
+/** u32: proto-max-bulk-len, the size in bytes up to which a command such as APPEND may grow a string. */
 export const STATE_STRING_MAX = 256;
 
-// --- What an engine command returns ---------------------------------------------------------------------------
-// n >= 0: done, its reply is in the arena, n changes were made (0 = nothing to tell replicas). With RECORDED added,
-//         replicas are told what stands in the record block, not the request.
-// n < 0: refused before its first change, nothing written to the arena; the host writes the error's text.
+// --- Return value of an engine command
+// -----------------------------------------------------------------------
+// n >= 0: success. The reply is in the arena and n is the number of changes (0 = nothing to propagate).
+//   If the RECORDED bit is set, the host propagates the commands at STATE_RECORD_PTR instead of the request.
+// n < 0: a REFUSED_ code. The command failed before its first change and wrote no reply.
+//   The host writes the error reply.
 export const RECORDED = 0x40000000;
-/** No refusal: nothing has happened, and the handler whose shortcut this is runs the request. */
+/**
+ * Not an error: the engine's fast path did nothing, and the command's TypeScript handler must run the
+ * request.
+ */
 export const LEFT_TO_HANDLER = -100;
-// Whatever the command.
+// Errors of any command.
 export const REFUSED_WRONG_TYPE = -1;
 export const REFUSED_SYNTAX = -2;
-/** Wrong number of arguments, found only when the command looked closer (MSET with an odd one). */
+/** Wrong number of arguments that the arity check cannot detect, such as an MSET key without a value. */
 export const REFUSED_ARITY = -3;
-/** No key at all for a command of any number of them; its text holds the command's name, as REFUSED_ARITY's does. */
+/**
+ * A multi-key command was given no input key. As with REFUSED_ARITY, the error text includes the command
+ * name.
+ */
 export const REFUSED_NO_INPUT_KEYS = -4;
-/** Linear memory is at its ceiling. */
+/** Linear memory has reached its limit. */
 export const REFUSED_OUT_OF_MEMORY = -5;
 export const REFUSED_NO_SUCH_KEY = -6;
-/** What should go on with a scan is no number. */
+/** The scan cursor is not a valid number. */
 export const REFUSED_CURSOR = -7;
 // Numbers.
 export const REFUSED_NOT_INTEGER = -10;
 export const REFUSED_NOT_FLOAT = -11;
 export const REFUSED_OVERFLOW = -12;
 export const REFUSED_DECREMENT_OVERFLOW = -13;
-/** A number of elements to pop that is none or negative. */
+/** The count of elements to pop is negative or not an integer. */
 export const REFUSED_NOT_POSITIVE = -14;
 export const REFUSED_COUNT_NOT_POSITIVE = -15;
 export const REFUSED_NEGATIVE_LIMIT = -16;
 export const REFUSED_NUMKEYS_NOT_POSITIVE = -17;
-/** More keys announced than there are arguments. */
+/** `numkeys` is greater than the number of remaining arguments. */
 export const REFUSED_NUMKEYS_TOO_MANY = -18;
-/** A count of random elements that has no opposite. */
+/** The count of random elements is -2^63, which cannot be negated. */
 export const REFUSED_COUNT_RANGE = -19;
-/** A count of random elements that cannot be doubled. */
+/** The count of random elements would overflow when doubled for WITHVALUES or WITHSCORES. */
 export const REFUSED_PAIR_COUNT_RANGE = -20;
 // Strings.
 export const REFUSED_STRING_TOO_LONG = -30;
 export const REFUSED_OFFSET = -31;
-// Bits of strings.
+// Bitmaps.
 export const REFUSED_BIT_OFFSET = -32;
-/** A bit to be set that is neither 0 nor 1, and one to be looked for. */
+/** The bit argument of SETBIT (first code) or BITPOS (second code) is neither 0 nor 1. */
 export const REFUSED_BIT_VALUE = -33;
 export const REFUSED_BIT_SOUGHT = -34;
-/** BITOP NOT of several strings. */
+/** BITOP NOT with more than one source key. */
 export const REFUSED_BITOP_NOT = -35;
 export const REFUSED_FIELD_TYPE = -36;
 export const REFUSED_FIELD_OVERFLOW = -37;
-/** BITFIELD_RO that would write. */
+/** BITFIELD_RO with a subcommand that writes. */
 export const REFUSED_FIELD_WRITE = -38;
 // HyperLogLogs.
 export const REFUSED_NOT_HLL = -80;
-/** It looks like a HyperLogLog, and its registers are no more or less than they should be. */
+/** The value has a HyperLogLog header, but its register data is corrupt. */
 export const REFUSED_HLL_DAMAGED = -81;
 export const REFUSED_HLL_MISSING = -82;
 export const REFUSED_HLL_NOT_SPARSE = -83;
-/** PFSELFTEST has found a fault. */
+/** PFSELFTEST failed. */
 export const REFUSED_HLL_FAULT = -84;
 // Lists.
-/** LSET beyond the list. */
+/** The LSET index is out of range. */
 export const REFUSED_INDEX = -40;
 export const REFUSED_LPOS_RANK = -41;
 export const REFUSED_LPOS_COUNT = -42;
 export const REFUSED_LPOS_MAXLEN = -43;
 // Hashes.
-/** What a field of a hash holds is no integer, though what is to be added to it is one. */
+/** HINCRBY: the field's current value is not an integer. */
 export const REFUSED_FIELD_NOT_INTEGER = -50;
-// Sorted sets: options of ZADD that exclude each other, scores and ranges.
+// Sorted sets: conflicting ZADD options, invalid scores and invalid ranges.
 export const REFUSED_ZADD_NX_XX = -60;
 export const REFUSED_ZADD_NX_GT_LT = -61;
 export const REFUSED_ZADD_INCR_PAIRS = -62;
@@ -142,10 +162,10 @@ export const REFUSED_SCORE_NAN = -63;
 export const REFUSED_SCORE_RANGE = -64;
 export const REFUSED_LEX_RANGE = -65;
 export const REFUSED_WEIGHT = -66;
-// Options of ZRANGE that do not go with what the range is given by.
+// ZRANGE options that are incompatible with the range type.
 export const REFUSED_LIMIT_BY_RANK = -67;
 export const REFUSED_WITHSCORES_BY_LEX = -68;
-// Places on a map.
+// Geospatial indexes.
 export const REFUSED_GEO_UNIT = -90;
 export const REFUSED_GEO_RADIUS = -91;
 export const REFUSED_GEO_RADIUS_NEGATIVE = -92;
@@ -155,13 +175,15 @@ export const REFUSED_GEO_BOX_NEGATIVE = -95;
 export const REFUSED_GEO_MEMBER = -96;
 export const REFUSED_GEO_COUNT = -97;
 export const REFUSED_GEO_ANY = -98;
-/** What is stored cannot have what is shown beside members. */
+/** WITHDIST, WITHHASH or WITHCOORD in a search that stores its result. */
 export const REFUSED_GEO_SEARCH_STORE = -110;
 export const REFUSED_GEO_RADIUS_STORE = -111;
-/** No centre and no shape; their texts hold the command's name as it was sent. */
+/** The search has no centre or no shape. The error text includes the command name as the client sent it. */
 export const REFUSED_GEO_CENTRE = -112;
 export const REFUSED_GEO_SHAPE = -113;
-/** Longitude and latitude beyond the map: the code is as much lower as the number of the argument they begin at. */
+/**
+ * Longitude or latitude out of range. The code returned is this value minus the longitude's argument index.
+ */
 export const REFUSED_GEO_PLACE_AT = -1000;
 // Streams: IDs and trimming.
 export const REFUSED_STREAM_ID = -130;
@@ -173,7 +195,7 @@ export const REFUSED_TRIM_LIMIT = -135;
 export const REFUSED_LIMIT_ALONE = -136;
 export const REFUSED_LIMIT_EXACT = -137;
 export const REFUSED_NO_STRATEGY = -138;
-/** XADD: 0-0 is no entry's ID, none is left behind the last, one is not behind the last. */
+/** XADD: the ID is 0-0; no ID is left after the stream's last ID; the ID is not greater than the last ID. */
 export const REFUSED_ID_ZERO = -139;
 export const REFUSED_ID_EXHAUSTED = -140;
 export const REFUSED_ID_NOT_BEHIND = -141;
@@ -190,7 +212,7 @@ export const REFUSED_SETID_DELETED = -149;
 export const REFUSED_SETID_TOP = -150;
 export const REFUSED_SETID_ADDED = -151;
 export const REFUSED_NEGATIVE_ADDED = -152;
-/** A container's subcommand whose arguments make no sense; its text holds what was sent. */
+/** Invalid arguments for a subcommand. The error text includes the subcommand name as the client sent it. */
 export const REFUSED_FORM = -153;
 // Consumer groups.
 export const REFUSED_GROUP_NEEDS_KEY = -154;
@@ -205,7 +227,7 @@ export const REFUSED_CLAIM_IDLE_OPTION = -162;
 export const REFUSED_CLAIM_TIME = -163;
 export const REFUSED_CLAIM_RETRIES = -164;
 export const REFUSED_AUTOCLAIM_COUNT = -165;
-// Their texts hold arguments, whose places are in STATE_RESULT_PTR and _LENGTH.
+// These error texts include request arguments, whose indexes are in STATE_RESULT_PTR and STATE_RESULT_LENGTH.
 export const REFUSED_NO_GROUP = -166;
 export const REFUSED_NO_GROUP_OF_KEY = -167;
 export const REFUSED_NO_GROUP_TO_READ = -168;
@@ -214,19 +236,22 @@ export const REFUSED_AUTOCLAIM_ROOM = -170;
 
 // --- Sizes ----------------------------------------------------------------------------------------------------
 export const SLOT_COUNT = 16384;
-/** In place of a slot: there is no key. */
+/** Slot value for a request without a key. */
 export const NO_SLOT = 16384;
-/** Databases that clients can get into. */
+/** Number of databases that clients can select. */
 export const DATABASE_COUNT = 16;
-/** One beside them: keys of slots that another node is handing over, until they are served here. */
+/** Staging database for the keys of slots being imported, until this node owns the slots. */
 export const ARRIVING_DATABASE = DATABASE_COUNT;
-/** Another: keys of slots that another node has taken, until they are deleted. */
+/** Staging database for the keys of slots that another node has taken over, until the keys are deleted. */
 export const DEPARTED_DATABASE = DATABASE_COUNT + 1;
-/** How many there are with these two. */
+/** Number of databases, including the two staging databases. */
 export const ALL_DATABASES = DATABASE_COUNT + 2;
-/** Longest string value and longest argument, bytes (proto-max-bulk-len's default). */
+/** Default of proto-max-bulk-len: the maximum size in bytes of a string value or an argument. */
 export const STRING_LIMIT = 536870912;
-/** Linear memory is hardly larger, and something else must fit in it, such as the room a string grows into. */
+/**
+ * Hard limit on a string's size in bytes. Linear memory is 4 GiB and must also fit the string's spare
+ * capacity and other data.
+ */
 export const LARGEST_STRING = 0xe0000000;
 
 // --- Types and encodings of entries ---------------------------------------------------------------------------
@@ -240,51 +265,65 @@ export const TYPE_STREAM = 6;
 
 export const ENCODING_RAW = 0;
 export const ENCODING_INT = 1;
-/** A string as short as EMBSTR_LIMIT that was never modified in place; only OBJECT ENCODING tells it from raw. */
+/**
+ * A string of at most EMBSTR_LIMIT bytes that was never modified in place. It is stored like a raw string;
+ * only OBJECT ENCODING shows the difference.
+ */
 export const ENCODING_EMBSTR = 2;
 export const EMBSTR_LIMIT = 44;
-/** The value is a listpack: a small hash or sorted set, or a list of one node. */
+/** The value is a listpack: a small hash, a small sorted set or a single-node list. */
 export const ENCODING_LISTPACK = 3;
 /** The value is an intset: a small set of integers. */
 export const ENCODING_INTSET = 4;
 /**
- * The value has outgrown its entry, which holds a record: of a hashtable (a hash or a set), of several nodes (a list), of
- * a hashtable and a tree in the order of scores (a sorted set), of a stream. Its type says which.
+ * The value is stored outside the key's entry, and the entry contains only a fixed-size header (a "record").
+ * The type determines the structure: a hash table for a hash or set, a quicklist for a list, a hash table and
+ * a B+tree for a sorted set, or a stream.
  */
 export const ENCODING_RECORD = 5;
 
-// --- How keys are treated whose time has come ---------------------------------------------------------------------
-/** Deleted when met. */
+// --- Treatment of expired keys -----------------------------------------------------------------------------
+/** Deleted when accessed. */
 export const EXPIRED_DELETED = 0;
-/** Hidden but kept: a replica waits for its master's DEL, a master for the end of a pause of writes. */
+/**
+ * Reported as missing but not deleted: a replica waits for its master's DEL, and a master waits until writes
+ * are no longer paused.
+ */
 export const EXPIRED_HIDDEN = 1;
-/** As alive as any: for commands that come from the master, which decides when a key has expired. */
+/**
+ * Treated as not expired. Used for commands from the master, because the master decides when a key expires.
+ */
 export const EXPIRED_ALIVE = 2;
 
 // --- Eviction -------------------------------------------------------------------------------------------------
 /** Initial LFU counter of a new key (LFU_INIT_VAL). */
 export const LFU_FIRST = 5;
-/** The highest count. */
+/** Maximum of the LFU counter. */
 export const LFU_LIMIT = 255;
-/** Which key goes first: the one unused for longest, the least used, the one whose time comes first, any. */
+/** Which key is evicted first: least recently used, least frequently used, nearest expiry, or random. */
 export const EVICT_LRU = 0;
 export const EVICT_LFU = 1;
 export const EVICT_TTL = 2;
 export const EVICT_RANDOM = 3;
-/** None goes. */
+/** No eviction. */
 export const EVICT_NONE = 4;
 
-// --- Events: what happened to keys ------------------------------------------------------------------------------
-// An event's class is its second byte. The host says which classes are wanted (STATE_EVENTS_WANTED): those of
-// notify-keyspace-events, and these. src/engine/events.ts has the events' names.
-/** A list, a sorted set or a stream came to be, an entry was added to a stream, or a key no longer holds the stream it held. */
+// --- Key events
+// ----------------------------------------------------------------------------------------------
+// The second-lowest byte of an event code is its class. The host selects classes with STATE_EVENTS_WANTED.
+// Most classes match those of notify-keyspace-events; CLASS_READY and CLASS_MODIFIED are internal.
+// src/engine/events.ts has the notification names.
+/**
+ * A blocked client may be ready: a list, sorted set or stream was created, a stream got a new entry, or a
+ * stream was deleted or overwritten.
+ */
 export const CLASS_READY = 0x000;
-/** A key came to be. */
+/** A key was created. */
 export const CLASS_NEW = 0x100;
 export const CLASS_MISSED = 0x200;
-/** From here on an event is a change of its key. */
+/** Events of this class and all higher classes are modifications of a key. */
 export const CLASS_CHANGES = 0x300;
-/** Always told: its time had come, or it had to make room. */
+/** Expiry and eviction events are always recorded, whether or not the host asked for them. */
 export const CLASS_EXPIRED = 0x300;
 export const CLASS_EVICTED = 0x400;
 export const CLASS_GENERIC = 0x500;
@@ -294,10 +333,13 @@ export const CLASS_SET = 0x800;
 export const CLASS_HASH = 0x900;
 export const CLASS_ZSET = 0xa00;
 export const CLASS_STREAM = 0xb00;
-/** Who wants this class is told all changes. Its own event is one that is no notification. */
+/**
+ * Selecting this class records every modification. Its only own event, EVENT_MODIFIED, has no keyspace
+ * notification.
+ */
 export const CLASS_MODIFIED = 0x1f00;
 
-/** With the TYPE_ of that value added. */
+/** The value's TYPE_ constant is added to this code. */
 export const EVENT_READY = 0x000;
 export const EVENT_NEW = 0x100;
 export const EVENT_KEYMISS = 0x200;
@@ -356,9 +398,14 @@ export const EVENT_MODIFIED = 0x1f00;
 export const EVENT_XADD = 0xb00;
 export const EVENT_XTRIM = 0xb01;
 export const EVENT_XDEL = 0xb02;
-/** XGROUP CREATE has made the key: a change that nobody is notified of by name. */
+/**
+ * XGROUP CREATE with MKSTREAM created the key. This is a modification without a keyspace notification of its
+ * own.
+ */
 export const EVENT_XGROUP_MADE = 0xb03;
-/** From here on a class has what is notified of and told to nobody else: WATCH and client tracking take no notice of it. */
+/**
+ * Flag in an event code: the event only causes a keyspace notification. WATCH and client tracking ignore it.
+ */
 export const EVENTS_NOTIFIED = 0x80;
 export const EVENT_XSETID = 0xb80;
 export const EVENT_XGROUP_CREATE = 0xb81;
@@ -367,31 +414,34 @@ export const EVENT_XGROUP_DESTROY = 0xb83;
 export const EVENT_XGROUP_CREATECONSUMER = 0xb84;
 export const EVENT_XGROUP_DELCONSUMER = 0xb85;
 
-// --- How a handler looks at a key -----------------------------------------------------------------------------
-/** Leaves no trace: neither a hit or miss nor the access clock. */
+// --- Lookup modes for TypeScript command handlers ----------------------------------------------------------
+/** Updates neither the hit and miss counters nor the access clock. */
 export const HOW_TRACELESS = 0;
-/** Nor is a key deleted whose time has come, though it counts as missing. */
+/** Like LOOKUP_NO_TOUCH, but an expired key is reported as missing without being deleted. */
 export const HOW_PEEK = 3;
-/** Counts as a hit or a miss, which nobody is notified of. */
+/** Counts a hit or a miss, without a `keymiss` notification. */
 export const HOW_COUNTED = 1;
-/** As a command that uses the value: counted, and the access clock is set. */
+/** A normal read: counts a hit or a miss and updates the access clock. */
 export const HOW_READ = 2;
 
-// --- Keys that move to another server (rdb/movingkeys.ts) -------------------------------------------------------
-/** All is written; the step is over and there is more; the next key's value is for steps of its own. */
+// --- MIGRATE (rdb/movingkeys.ts) ---------------------------------------------------------------------------
+/**
+ * Result of one serialisation step: all keys are written; more keys remain; the next value is large and must
+ * be written incrementally.
+ */
 export const MOVING_ALL = 0;
 export const MOVING_MORE = 1;
 export const MOVING_LONG = 2;
-/** A key has not been sent. */
+/** The key has not been sent. */
 export const FATE_HERE = 0;
-/** It has, and is taken to arrive unless the host says FATE_KEPT. */
+/** The key was sent. It counts as transferred unless the host marks it MIGRATE_KEPT. */
 export const FATE_SENT = 1;
 export const FATE_KEPT = 2;
-/** It has arrived, and is not here any more. */
+/** The key was transferred and has been deleted here. */
 export const FATE_GONE = 3;
 
-// --- Faults on purpose ------------------------------------------------------------------------------------------
-/** Memory is read that is not there. */
+// --- Injected faults ---------------------------------------------------------------------------------------
+/** Read from an out-of-bounds address. */
 export const FAULT_ACCESS = 0;
-/** A place is reached that cannot be. */
+/** Execute an `unreachable` instruction. */
 export const FAULT_UNREACHABLE = 1;

@@ -1,2 +1,3 @@
-// What the engine asks of its host: one call, after linear memory has grown and every view of it went stale.
+// The engine's only imported function. The engine calls it after linear memory has grown, so that the host
+// (the TypeScript side) can recreate its typed-array views of the memory.
 export declare function grown(): void;

@@ -1,6 +1,8 @@
-// The whole ABI. Times and counts beyond 32 bits are f64, bytes are (ptr, length), pointers are unsigned.
+// Entry point of the engine, the WebAssembly module that stores the keyspace: lists all exported functions.
+// Times and counts wider than 32 bits are f64, byte strings are (ptr, length) pairs, and pointers are
+// unsigned.
 
-// set-up and memory
+// Initialisation and memory
 export { init } from "./start";
 export { beginQuarantine, endQuarantine, sparseBytes, takeMovedCount } from "./heap/sparse";
 export { beginDefrag, defrag } from "./host/defrag";
@@ -9,7 +11,7 @@ export { activeBytes, idleBytes, reserve, takeIdle } from "./heap/pages";
 export { reserveReply, resetReply } from "./wire/reply";
 export { runCommand } from "./wire/run";
 export { crc16, slotOf } from "./base/crc16";
-// databases, slots, walks
+// Databases, slots and scans
 export { databaseAverageTtl, databaseExpiring, databaseKeys, swapDatabases } from "./keyspace/database";
 export { moveSlot } from "./keyspace/moveslot";
 export { flushDatabase, flushSlot, slotKeys } from "./keyspace/flush";
@@ -21,7 +23,7 @@ export { clearEvents, takeEvents } from "./keyspace/events";
 export { evict } from "./eviction/evict";
 export { setEviction } from "./eviction/rule";
 export { expireCycle } from "./keyspace/expirecycle";
-// single keys, for handlers in TypeScript
+// Single-key operations for TypeScript command handlers
 export {
   clockOf,
   copyKey,
@@ -35,14 +37,14 @@ export {
 export { setExpiry, setString, shapeOf, stringOf, typeOf } from "./keyspace/access";
 export { fieldOf, setField } from "./hash/access";
 export { collectionOf, freeElements, listElements, setList } from "./host/collection";
-// faults
+// Fault injection and introspection
 export { fault, inspect } from "./keyspace/fault";
 export { listNode, listpackElement } from "./host/listpacks";
 export { databaseShape, heapShape, stringRoom, valueShape } from "./host/shapes";
-// keys that move to another server
+// MIGRATE
 export { frameMoving, nextMoving, packMoving, passMoving, rewindMoving } from "./rdb/movingkeys";
 export { dropMoved, isMoving, keepMoving, noteMoving, walkMoving } from "./rdb/movingkeys";
-// values in RDB form
+// RDB serialisation
 export { crc64 } from "./base/crc64";
 export { rdbCheckPayload, rdbDump } from "./rdb/payload";
 export {
@@ -62,7 +64,7 @@ export { digestAll, digestKey } from "./host/digest";
 export { slotBytes } from "./host/slotbytes";
 export { rdbExpand } from "./rdb/read";
 export { rdbText, setRdbCompression } from "./rdb/write";
-// commands
+// Commands
 export { get, set, setnx, strlen } from "./string/strings";
 export { append, getrange, setrange } from "./string/ranges";
 export { decr, decrby, incr, incrby } from "./string/counters";

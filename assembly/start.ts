@@ -1,4 +1,4 @@
-// Makes a fresh instance ready.
+// Initialises a new instance of the engine (the WebAssembly module).
 import { stir } from "./base/random";
 import { initCrc16 } from "./base/crc16";
 import { initEvents } from "./keyspace/events";
@@ -8,7 +8,10 @@ import { releaseWaiting } from "./keyspace/lazyfree";
 import { reserveReply } from "./wire/reply";
 import { setRelease } from "./heap/reclaim";
 
-/** Must be called once before anything else, with 128 random bits that nobody outside knows. */
+/**
+ * Must be called once, before any other export. The arguments are 128 secret random bits that seed the hash
+ * function and the random number generator.
+ */
 export function init(a: u32, b: u32, c: u32, d: u32): void {
   initHeap();
   setRelease(releaseWaiting);

@@ -1,18 +1,20 @@
-// Whole numbers of some thousand bits, for the doubles that 128 bits cannot read or print exactly.
+// Arbitrary-precision unsigned integers (up to 4096 bits), used to parse and format doubles when 128-bit
+// arithmetic is not exact.
 //
-// Two registers are all it takes: a dividend and a divisor, each | 32-bit words, lowest first |.
+// There are only two static registers, a dividend and a divisor. Each is an array of 32-bit words, least
+// significant first.
 
-/** 128 words: 770 decimal digits, or the power of five that divides so many, take 90. */
+/** 128 words. The largest operands (770 decimal digits, or the matching power of five) need about 90. */
 const ROOM: u32 = 512;
 const REGISTERS: usize = memory.data(1024);
-/** 5^13, the greatest power of five in a word. */
+/** 5^13, the largest power of five that fits in a word. */
 const FIVES: u32 = 1220703125;
 const FIVES_POWER: u32 = 13;
 
 let dividendLength: u32 = 0;
 let divisorLength: u32 = 0;
 
-/** The registers, by number. */
+/** Register numbers. */
 export const DIVIDEND: u32 = 0;
 export const DIVISOR: u32 = 1;
 
@@ -20,7 +22,7 @@ export abstract class Big {
   @inline static at(register: u32): usize {
     return REGISTERS + register * ROOM;
   }
-  /** In words; the last is not zero. */
+  /** Returns the length in words, without leading zero words. */
   @inline static length(register: u32): u32 {
     return register == DIVIDEND ? dividendLength : divisorLength;
   }
@@ -35,7 +37,7 @@ export function setBig(register: u32, value: u64): void {
   Big.setLength(register, value == 0 ? 0 : value >> 32 == 0 ? 1 : 2);
 }
 
-/** register = register * by + more */
+/** register = register * by + addend */
 export function multiplyBig(register: u32, by: u32, more: u32): void {
   const at = Big.at(register);
   const length = Big.length(register);
@@ -72,16 +74,17 @@ export function shiftBig(register: u32, bits: u32): void {
   Big.setLength(register, length + words);
 }
 
-/** How many bits the number takes; it must not be zero. */
+/** Returns the number of significant bits. The register must not be zero. */
 export function bitLength(register: u32): u32 {
   const length = Big.length(register);
   return (length << 5) - <u32>clz(load<u32>(Big.at(register) + ((length - 1) << 2)));
 }
 
 /**
- * dividend / divisor, which must be below 2^64; the rest stays in the dividend. Both are shifted on the way by the same
- * count of bits, so that the rest and the divisor can still be compared.
- * (Knuth, The Art of Computer Programming 2, 4.3.1, algorithm D.)
+ * Returns dividend / divisor, which must be below 2^64, and leaves the remainder in the dividend.
+ * Normalisation shifts both registers by the same number of bits, so the remainder can still be compared with
+ * the divisor.
+ * (Knuth, The Art of Computer Programming, vol. 2, 4.3.1, algorithm D.)
  */
 export function divideBig(): u64 {
   const shift = <u32>clz(load<u32>(Big.at(DIVISOR) + ((divisorLength - 1) << 2)));
@@ -100,7 +103,10 @@ export function divideBig(): u64 {
   return quotient;
 }
 
-/** One digit of the quotient: how often the divisor goes into the words from `at` on, which keep the rest. */
+/**
+ * Returns one 32-bit digit of the quotient: divides the words starting at `at` by the divisor and leaves the
+ * remainder in those words.
+ */
 function takeDigit(at: usize): u64 {
   const divisor = Big.at(DIVISOR);
   const last = (divisorLength - 1) << 2;
@@ -121,7 +127,7 @@ function takeDigit(at: usize): u64 {
   return guess - 1;
 }
 
-/** Takes the divisor `times` times from the words at `at`; false = that was once too often. */
+/** Subtracts divisor * `times` from the words at `at`. Returns false if the result is negative. */
 function subtractTimes(at: usize, times: u64): bool {
   const divisor = Big.at(DIVISOR);
   let carry: u64 = 0;
@@ -151,7 +157,10 @@ function addDivisor(at: usize): void {
   store<u32>(word, load<u32>(word) + <u32>carry);
 }
 
-/** After `divideBig`: -1, 0 or 1 as the rest is less than, equal to or more than half of the divisor. */
+/**
+ * Compares the remainder of `divideBig` with half of the divisor. Returns -1 if less, 0 if equal, 1 if
+ * greater.
+ */
 export function compareToHalf(): i32 {
   shiftBig(DIVIDEND, 1);
   if (dividendLength != divisorLength) return dividendLength < divisorLength ? -1 : 1;

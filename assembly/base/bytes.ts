@@ -1,8 +1,9 @@
-// Runs of bytes: copying and comparing. Most keys and values are short, and the bulk instruction costs a call,
-// so short runs go word by word; the last word overlaps the one before instead of a byte loop.
+// Copies and compares byte ranges. Most keys and values are short and `memory.copy` has the overhead of a
+// call, so short ranges are processed a word at a time. The last word overlaps the previous one, which avoids
+// a byte-by-byte loop for the tail.
 
 export abstract class Bytes {
-  /** Copies `length` bytes between runs that do not overlap. */
+  /** Copies `length` bytes. The ranges must not overlap. */
   @inline static copy(to: usize, from: usize, length: u32): void {
     if (length > 128) memory.copy(to, from, length);
     else copyShort(to, from, length);
@@ -43,7 +44,10 @@ export function equal(a: usize, b: usize, length: u32): bool {
   return true;
 }
 
-/** Less than, equal to or greater than 0 as one run of bytes sorts before, with or behind another. */
+/**
+ * Compares two byte strings lexicographically. Returns a negative number if a < b, 0 if equal, a positive
+ * number if a > b.
+ */
 export function compare(a: usize, aLength: u32, b: usize, bLength: u32): i32 {
   const length = min(aLength, bLength);
   let i: u32 = 0;
@@ -51,7 +55,7 @@ export function compare(a: usize, aLength: u32, b: usize, bLength: u32): i32 {
     const x = load<u64>(a + i);
     const y = load<u64>(b + i);
     if (x == y) continue;
-    // The lowest byte comes first: the lowest bit that differs lies in the byte that decides.
+    // Loads are little-endian, so the lowest differing bit is in the first differing byte.
     const shift = ctz(x ^ y) & 56;
     return <i32>((x >> shift) & 255) - <i32>((y >> shift) & 255);
   }

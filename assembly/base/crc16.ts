@@ -1,7 +1,7 @@
-// CRC16-XMODEM (polynomial 0x1021, starting at 0) and the hash slot of a key.
+// CRC16-XMODEM (polynomial 0x1021, initial value 0) and the hash slot of a key.
 //
-// Sliced by eight: row k of the tables is the checksum of one byte with k zero bytes behind it, and since the
-// checksum of a sum is the sum of the checksums, eight bytes are eight look-ups that need not wait for each other.
+// Uses slicing-by-8: table row k contains the CRC of each byte followed by k zero bytes. A CRC is linear, so
+// eight input bytes take eight independent lookups whose results are XORed.
 
 const POLYNOMIAL: u32 = 0x1021;
 const OPEN: u8 = 0x7b;
@@ -51,7 +51,10 @@ export function crc16(ptr: usize, length: u32): u32 {
   return crc;
 }
 
-/** The slot of a key: only what stands between its first `{` and the next `}` counts, unless that is nothing. */
+/**
+ * Returns the hash slot of a key. If the key has a non-empty hash tag (the text between the first `{` and the
+ * next `}`), only the tag is hashed.
+ */
 export function slotOf(ptr: usize, length: u32): u32 {
   const end = ptr + length;
   const open = indexOf(ptr, end, OPEN);
@@ -62,12 +65,12 @@ export function slotOf(ptr: usize, length: u32): u32 {
   return crc16(ptr, length) & 16383;
 }
 
-/** Where `byte` first stands, `end` when nowhere. */
+/** Returns the address of the first occurrence of `byte`, or `end` if there is none. */
 function indexOf(from: usize, end: usize, byte: u8): usize {
   let at = from;
   const pattern = <u64>byte * 0x0101010101010101;
   for (; at + 8 <= end; at += 8) {
-    // A byte of `x` is zero where it matches; the trick marks zero bytes, the lowest one reliably.
+    // Matching bytes of `x` are zero. This bit trick marks zero bytes; only the lowest mark is reliable.
     const x = load<u64>(at) ^ pattern;
     const zero = (x - 0x0101010101010101) & ~x & 0x8080808080808080;
     if (zero != 0) return at + <usize>(ctz(zero) >> 3);

@@ -1,5 +1,5 @@
-// CRC-64 with Jones' polynomial, reflected, without inversion: the checksum of RDB files and DUMP payloads.
-// Eight bytes a step: table k holds what a byte contributes once k more bytes have passed behind it.
+// CRC-64 (Jones polynomial, reflected, no inversion), the checksum of RDB files and DUMP payloads.
+// Uses slicing-by-8: table k contains the CRC of each byte followed by k zero bytes.
 
 const REFLECTED_POLYNOMIAL: u64 = 0x95ac9329ac4bc9b5;
 const TABLE_SIZE: usize = 256 << 3;
@@ -29,7 +29,7 @@ abstract class Crc64 {
 }
 
 /**
- * Goes on from `crc` (0 at the start) over `length` bytes.
+ * Updates the checksum `start` (0 initially) with `length` bytes and returns the result.
  * Check value: "123456789" gives e9c6d914c4b8d9ca.
  */
 export function crc64(start: u64, ptr: usize, length: u32): u64 {

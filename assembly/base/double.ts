@@ -1,9 +1,12 @@
-// Doubles read from text, correctly rounded: what C's strtod accepts, and what Redis takes of that for a score.
+// Parses doubles with correct rounding. Accepts the syntax of C's strtod, with Redis's restrictions for
+// scores.
 //
-// A decimal is a whole number of digits times a power of ten. Three ways lead to its double, each exact:
-//   1. digits up to 2^53 and a power up to 10^22 are both doubles: one multiplication or division rounds correctly;
-//   2. up to 19 digits and 10^27: the product with a power of five takes 128 bits, as does a quotient by one;
-//   3. all else by long division of whole numbers, from which 63 bits and whether anything is left decide.
+// A decimal number is an integer (its digits) times a power of ten. There are three exact conversion paths:
+//   1. Digits up to 2^53 and powers up to 10^22: both are exact doubles, so one multiplication or division
+//      rounds correctly.
+//   2. Up to 19 digits and powers up to 10^27: multiply or divide by a power of five in 128-bit arithmetic.
+//   3. Everything else: big-integer division. The result depends on 63 quotient bits and on whether the
+//      remainder is zero.
 import {
   DIVIDEND,
   DIVISOR,
@@ -17,13 +20,13 @@ import {
 import { Big } from "./bignum";
 import { divide, multiply, productHigh, remainder } from "./wide";
 
-/** Powers of ten that are doubles. */
+/** Powers of ten that a double represents exactly. */
 const TENS: usize = memory.data<f64>([
   1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20,
   1e21, 1e22,
 ]); // prettier-ignore
 const EXACT_TENS: i32 = 22;
-/** Powers of five that fit 64 bits. */
+/** Powers of five that fit in 64 bits. */
 const FIVES: usize = memory.data<u64>([
   1, 5, 25, 125, 625, 3125, 15625, 78125, 390625, 1953125, 9765625, 48828125, 244140625, 1220703125, 6103515625,
   30517578125, 152587890625, 762939453125, 3814697265625, 19073486328125, 95367431640625, 476837158203125,
@@ -32,16 +35,16 @@ const FIVES: usize = memory.data<u64>([
 ]); // prettier-ignore
 export const FIVES_COUNT: i32 = 28;
 const EXACT_INTEGERS: u64 = 9007199254740992;
-/** So many significant digits fit 64 bits. */
+/** Number of decimal digits that always fit in 64 bits. */
 const SHORT: u32 = 19;
-/** Beyond so many digits only matters whether one of them is not zero. */
+/** Digits beyond this many affect rounding only by whether any of them is non-zero. */
 const LONGEST: u32 = 770;
-/** Exponents beyond make any number infinite or zero; they are not counted further. */
+/** Exponents are clamped to this magnitude. Any larger exponent gives infinity or zero anyway. */
 const FAR: i32 = 1 << 28;
 
-/** What was read. */
+/** Result of the last parse. */
 export let parsedDouble: f64 = 0;
-/** Whether the text is of a number too great, or too small but for zero, for a double. */
+/** True if the last number overflowed to infinity or underflowed to zero. */
 let isOutOfRange: bool = false;
 
 export abstract class Fives {
@@ -51,22 +54,26 @@ export abstract class Fives {
   }
 }
 
-/** Reads a whole text as a score: neither space before nor anything after, no nan, nothing out of range. */
+/**
+ * Parses a score into `parsedDouble`. Returns false for leading whitespace, trailing characters, NaN and
+ * out-of-range numbers.
+ */
 export function parseDouble(ptr: usize, length: u32): bool {
   if (length == 0 || isSpace(load<u8>(ptr))) return false;
   return readDouble(ptr, ptr + length) == ptr + length && !isOutOfRange && parsedDouble == parsedDouble;
 }
 
 /**
- * Reads the end of a range of scores, with strtod's leniency: space before, nothing at all (0), a zero byte as the end;
- * what is out of range is infinite or zero. Anything else behind the number, and nan, is refused.
+ * Parses a bound of a score range into `parsedDouble`, as leniently as strtod: leading whitespace is skipped,
+ * an empty string is 0, a NUL byte ends the text, and out-of-range numbers become infinity or zero. Returns
+ * false for NaN and for other trailing characters.
  */
 export function parseBound(ptr: usize, length: u32): bool {
   const end = ptr + length;
   let at = ptr;
   while (at < end && isSpace(load<u8>(at))) at++;
   const stop = readDouble(at, end);
-  // Where there is no number, strtod stays before the space.
+  // If there is no number, strtod sets its end pointer to the start of the text, before any whitespace.
   const after = stop == at ? ptr : stop;
   return (after == end || load<u8>(after) == 0) && parsedDouble == parsedDouble;
 }
@@ -75,7 +82,10 @@ function isSpace(byte: u32): bool {
   return byte == 32 || byte - 9 < 5;
 }
 
-/** Reads the longest number at `at` into `parsedDouble`; returns where it stops, `at` when there is none. */
+/**
+ * Parses the longest valid number at `at` into `parsedDouble`. Returns the address after it, or `at` if there
+ * is no number.
+ */
 function readDouble(at: usize, end: usize): usize {
   parsedDouble = 0;
   isOutOfRange = false;
@@ -96,7 +106,7 @@ function readDouble(at: usize, end: usize): usize {
   return stop;
 }
 
-/** inf, infinity or nan, in any case. */
+/** Parses "inf", "infinity" or "nan", case-insensitively. */
 function readWord(at: usize, end: usize): usize {
   if (end - at < 3) return at;
   const word = load<u16>(at) | ((<u32>load<u8>(at + 2)) << 16) | 0x202020;
@@ -111,13 +121,13 @@ function readWord(at: usize, end: usize): usize {
   return at + (isLong ? 8 : 3);
 }
 
-/** Digits with a point somewhere, maybe an exponent. */
+/** Parses decimal digits with an optional decimal point and an optional exponent. */
 function readDecimal(from: usize, end: usize): usize {
   let digits: u64 = 0;
-  let count: u32 = 0; // significant ones
+  let count: u32 = 0; // number of significant digits
   let exponent: i32 = 0;
   let point: usize = 0;
-  let first: usize = 0; // the first significant digit
+  let first: usize = 0; // address of the first significant digit
   let at = from;
   for (; at < end; at++) {
     const digit = <u32>load<u8>(at) - 48;
@@ -132,7 +142,7 @@ function readDecimal(from: usize, end: usize): usize {
     if (count < SHORT) digits = digits * 10 + digit;
     count++;
   }
-  if (at == from + 1 && point != 0) return from; // a lone point
+  if (at == from + 1 && point != 0) return from; // a decimal point without digits
   const last = at;
   if (at < end && (load<u8>(at) | 0x20) == 0x65) {
     const stop = readExponent(at + 1, end);
@@ -151,10 +161,10 @@ function clamp(exponent: i64): i32 {
   return <i32>max(min(exponent, <i64>FAR), -(<i64>FAR));
 }
 
-/** What `readExponent` read. */
+/** Result of `readExponent`. */
 let readPower: i32 = 0;
 
-/** Digits after e or p; returns where they stop, `from` when there are none. */
+/** Parses the exponent after "e" or "p". Returns the address after it, or `from` if there are no digits. */
 function readExponent(from: usize, end: usize): usize {
   let at = from;
   if (at == end) return from;
@@ -171,7 +181,10 @@ function readExponent(from: usize, end: usize): usize {
   return at == digits ? from : at;
 }
 
-/** 0x, hexadecimal digits with a point somewhere, maybe a power of two; `from` when it is none of it. */
+/**
+ * Parses a hexadecimal float: "0x", digits with an optional point, and an optional binary exponent. Returns
+ * `from` if the text does not have this form.
+ */
 function readHex(from: usize, end: usize): usize {
   if (end - from < 3 || (load<u8>(from + 1) | 0x20) != 0x78) return from;
   let digits: u64 = 0;
@@ -195,7 +208,7 @@ function readHex(from: usize, end: usize): usize {
       exponent += 4;
     }
   }
-  if (at == from + 2 + usize(point != 0)) return from; // no digit at all
+  if (at == from + 2 + usize(point != 0)) return from; // no digits
   if (at < end && (load<u8>(at) | 0x20) == 0x70) {
     const stop = readExponent(at + 1, end);
     if (stop != at + 1) {
@@ -216,7 +229,7 @@ function hexDigit(byte: u32): u32 {
   return letter < 6 ? letter + 10 : 16;
 }
 
-/** digits * 10^exponent; digits are not 0 and below 10^19. */
+/** Returns digits * 10^exponent. Requires 0 < digits < 10^19. */
 function fromDigits(digits: u64, exponent: i32): f64 {
   if (digits <= EXACT_INTEGERS && exponent >= -EXACT_TENS && exponent <= EXACT_TENS) {
     if (exponent == 0) return <f64>digits;
@@ -246,16 +259,19 @@ function overFives(digits: u64, power: i32): f64 {
   const upFive = clz(five);
   const a = digits << up;
   const b = five << upFive;
-  // One bit less of the dividend, where that is what it takes for a quotient of 64 bits.
+  // Shift the dividend right by one bit if the quotient would otherwise exceed 64 bits.
   const less: u64 = a >= b ? 1 : 0;
   const quotient = divide(a >> less, less == 0 ? 0 : a << 63, b);
   const exponent = -power - 64 + <i32>(less + upFive - up);
   return assemble(quotient, exponent, remainder != 0);
 }
 
-/** A number of many digits: `count` significant ones between `first` and `last`, with maybe a point among them. */
+/**
+ * Converts a number with more than 19 digits. The text from `first` to `last` has `count` significant digits
+ * and may contain a decimal point.
+ */
 function fromText(first: usize, last: usize, count: u32, exponent: i32): f64 {
-  // The number is below 10^(count + exponent), and at least a tenth of that.
+  // The number is at least 10^(count + exponent - 1) and less than 10^(count + exponent).
   const size = <i64>count + <i64>exponent;
   if (size > 310) return Infinity;
   if (size < -345) return 0;
@@ -274,14 +290,15 @@ function fromText(first: usize, last: usize, count: u32, exponent: i32): f64 {
   }
   let dropped = <i32>(count - kept);
   if (isSticky) {
-    // Any digit will do for those that were dropped: it only tells that the number is above what was kept.
+    // Append a non-zero digit in place of the dropped ones, so that rounding sees a value above the kept
+    // digits.
     multiplyBig(DIVIDEND, 10, 1);
     dropped--;
   }
   return fromBig(exponent + dropped);
 }
 
-/** dividend * 10^exponent */
+/** Returns the DIVIDEND register * 10^exponent as a double. */
 function fromBig(exponent: i32): f64 {
   setBig(DIVISOR, 1);
   multiplyFives(exponent < 0 ? DIVISOR : DIVIDEND, abs(exponent));
@@ -293,19 +310,20 @@ function fromBig(exponent: i32): f64 {
 }
 
 /**
- * The double nearest to (bits + a bit when isSticky) * 2^exponent, halves going to the even one.
- * @param bits its top bit is set
+ * Returns the double nearest to bits * 2^exponent, with ties rounded to even.
+ * @param bits must have its top bit set
+ * @param isSticky true if non-zero bits were discarded below `bits`
  */
 function assemble(bits: u64, exponent: i32, isSticky: bool): f64 {
   const biased = exponent + 63 + 1023;
   if (biased >= 2047) return Infinity;
-  // A double too small for its leading one to be implied has fewer bits.
+  // A subnormal double has fewer mantissa bits.
   const shift = biased <= 0 ? 12 - biased : 11;
   if (shift > 64) return 0;
   let mantissa: u64 = shift == 64 ? 0 : bits >> shift;
   const half = (<u64>1) << (shift - 1);
   const rest = bits & (half - 1 + half);
   if (rest > half || (rest == half && (isSticky || (mantissa & 1) != 0))) mantissa++;
-  // Where rounding carries, the exponent counts up by itself.
+  // If rounding overflows the mantissa, the addition carries into the exponent.
   return reinterpret<f64>(biased <= 0 ? mantissa : ((<u64>(biased - 1)) << 52) + mantissa);
 }

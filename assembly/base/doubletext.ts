@@ -1,7 +1,8 @@
-// Doubles as text: C's %.17g, which is how Redis prints scores. Seventeen digits tell every double from its neighbours.
+// Formats doubles like C's %.17g, which Redis uses for scores. Seventeen digits identify every double
+// uniquely.
 //
-// The digits are the number times a power of ten, rounded to a whole number of seventeen digits; an exact half goes to
-// the even one. For ordinary sizes the product takes 128 bits, for all others long division of whole numbers.
+// The digits are computed by scaling the number by a power of ten and rounding to a 17-digit integer, with
+// ties to even. Common magnitudes use a 128-bit multiplication; all others use big-integer division.
 import { DIVIDEND, DIVISOR, compareToHalf, divideBig, multiplyFives, setBig, shiftBig } from "./bignum";
 import { FIVES_COUNT, Fives } from "./double";
 import { render } from "./integers";
@@ -13,7 +14,9 @@ const TEN_DIGITS_LESS: u64 = 100000000;
 const LOG_10_OF_2: f64 = 0.30102999566398119521;
 const SCRATCH: usize = memory.data(24);
 
-/** Writes a double at `at` (up to 24 bytes: -1.2345678901234567e-308); returns its length. */
+/**
+ * Writes a double as text at `at` and returns the length. Needs up to 24 bytes (-1.2345678901234567e-308).
+ */
 export function renderDouble(value: f64, at: usize): u32 {
   if (abs(value) < <f64>BEYOND && trunc(value) == value) return renderWhole(value, at);
   if (abs(value) == Infinity) {
@@ -46,19 +49,19 @@ function renderPositive(value: f64, at: usize): u32 {
   const fraction = bits & 0xfffffffffffff;
   const mantissa = biased == 0 ? fraction : fraction | 0x10000000000000;
   const exponent = (biased == 0 ? 1 : biased) - 1075;
-  // The power of ten of the first digit, from the number of bits: right, or one too low.
+  // Estimate the decimal exponent from the binary one. The estimate is exact or one too low.
   const length = exponent + 64 - <i32>clz(mantissa);
   let first = <i32>floor(<f64>(length - 1) * LOG_10_OF_2);
   let digits = scale(mantissa, exponent, DIGITS - 1 - first);
   if (digits >= BEYOND) {
     first++;
-    // Rounding up to a power of ten, or a guess that was too low: only the digits can tell, so they are made again.
+    // There are 18 digits: the estimate was too low, or rounding reached a power of ten. Compute them again.
     digits = scale(mantissa, exponent, DIGITS - 1 - first);
   }
   return layOut(digits, first, at);
 }
 
-/** mantissa * 2^exponent * 10^power, rounded. */
+/** Returns mantissa * 2^exponent * 10^power, rounded half to even. */
 function scale(mantissa: u64, exponent: i32, power: i32): u64 {
   const shift = -(exponent + power);
   if (power >= 0 && power < FIVES_COUNT && shift > 0 && shift < 128) {
@@ -74,11 +77,11 @@ function scale(mantissa: u64, exponent: i32, power: i32): u64 {
   return quotient + u64(half > 0 || (half == 0 && (quotient & 1) != 0));
 }
 
-/** (high, low) / 2^by, rounded; 0 < by < 128. */
+/** Returns the 128-bit number (high, low) / 2^by, rounded half to even. Requires 0 < by < 128. */
 function shiftRight(high: u64, low: u64, by: i32): u64 {
   let quotient: u64 = 0;
-  let rest: u64 = 0; // the bits shifted out, from the highest on
-  let isSticky = false; // whether there are more of them
+  let rest: u64 = 0; // the highest 64 bits that were shifted out
+  let isSticky = false; // true if any lower bit that was shifted out is set
   if (by < 64) {
     quotient = (high << (64 - by)) | (low >> by);
     rest = low << (64 - by);
@@ -94,7 +97,9 @@ function shiftRight(high: u64, low: u64, by: i32): u64 {
   return quotient + u64(rest > half || (rest == half && (isSticky || (quotient & 1) != 0)));
 }
 
-/** Writes digits without their trailing zeros, the first of which counts 10^first, as %g lays them out. */
+/**
+ * Writes the digits in %g format, without trailing zeros. `first` is the decimal exponent of the first digit.
+ */
 function layOut(digits: u64, first: i32, at: usize): u32 {
   let rest = digits;
   let count = DIGITS;
@@ -123,7 +128,7 @@ function layOut(digits: u64, first: i32, at: usize): u32 {
   return count + 1;
 }
 
-/** d.ddde+XX */
+/** Writes scientific notation: d.ddde+XX. */
 function layOutPower(count: i32, power: i32, at: usize): u32 {
   let end = at;
   store<u8>(end++, load<u8>(SCRATCH));

@@ -1,5 +1,6 @@
-// Redis's glob patterns over bytes, as MATCH of HSCAN, SSCAN and ZSCAN has them: `*`, `?`, `[a-z]`, `[^a]`, `\` before
-// a literal. An unfinished class is not an error, it reaches to the pattern's end.
+// Redis-style glob matching on bytes, for the MATCH option of HSCAN, SSCAN and ZSCAN. Supports `*`, `?`,
+// `[a-z]`, `[^a]` and `\` escapes. An unterminated character class is not an error: it extends to the end of
+// the pattern.
 
 const STAR: u8 = 42;
 const QUESTION: u8 = 63;
@@ -9,17 +10,17 @@ const CARET: u8 = 94;
 const DASH: u8 = 45;
 const BACKSLASH: u8 = 92;
 
-/** Where the next element of the pattern begins. */
+/** Address of the next pattern element. Set by `matchesByte`. */
 let next: usize = 0;
 
-/** Whether a text fits a whole pattern. An empty text fits only an empty pattern. */
+/** Returns true if the whole text matches the pattern. An empty text matches only an empty pattern. */
 export function matchesGlob(pattern: usize, patternLength: u32, text: usize, length: u32): bool {
   const patternEnd = pattern + patternLength;
   if (length == 0) return patternLength == 0;
   const end = text + length;
   let at = text;
   let p = pattern;
-  // Only the last star seen can need another try: it can give any byte an earlier one could.
+  // Backtrack only to the most recent star: it can absorb any bytes that an earlier star could.
   let star: usize = 0;
   let starAt: usize = 0;
   while (at < end) {
@@ -39,7 +40,7 @@ export function matchesGlob(pattern: usize, patternLength: u32, text: usize, len
   return p == patternEnd;
 }
 
-/** Holds the element at `p`, not a star, against one byte. */
+/** Matches one byte against the pattern element at `p`, which must not be a star. */
 function fitsByte(p: usize, end: usize, byte: u8): bool {
   const head = load<u8>(p);
   if (head == OPEN) return fitsClass(p + 1, end, byte);
@@ -52,7 +53,7 @@ function fitsByte(p: usize, end: usize, byte: u8): bool {
   return load<u8>(literal) == byte;
 }
 
-/** A class from behind its bracket. */
+/** Matches one byte against a character class. `p` points just after the opening bracket. */
 function fitsClass(p: usize, end: usize, byte: u8): bool {
   const isNegated = p < end && load<u8>(p) == CARET;
   let at = isNegated ? p + 1 : p;
@@ -73,7 +74,7 @@ function fitsClass(p: usize, end: usize, byte: u8): bool {
   return isFound != isNegated;
 }
 
-/** Ends may come in any order; bytes compare as C's signed characters. */
+/** Tests a range such as a-z. The bounds may be in either order, and bytes compare as C's signed char. */
 function isWithin(first: i8, last: i8, byte: i8): bool {
   return first <= last ? byte >= first && byte <= last : byte >= last && byte <= first;
 }

@@ -1,10 +1,13 @@
-// Integers as text. Only the one canonical spelling of a number counts as an integer: a value kept as a number must
-// come back as the very bytes that were stored.
+// Parses and formats 64-bit decimal integers. Only the canonical form counts as an integer, because a string
+// that is stored as a number must be returned with exactly its original bytes.
 
-/** What `parse` found. */
+/** Result of the last successful `parse`. */
 export let parsed: i64 = 0;
 
-/** Whether the bytes spell a 64-bit integer canonically: no plus, no leading zeros, no "-0". */
+/**
+ * Parses a signed 64-bit integer into `parsed`. Returns false unless the form is canonical: no plus sign, no
+ * leading zeros, no "-0".
+ */
 export function parse(ptr: usize, length: u32): bool {
   if (length == 0 || length > 20) return false;
   let at = ptr;
@@ -37,7 +40,7 @@ export function parse(ptr: usize, length: u32): bool {
   return true;
 }
 
-/** How many characters the number takes. */
+/** Returns the length of the number in decimal, including the minus sign. */
 export function width(value: i64): u32 {
   return value < 0 ? 1 + digitsIn(0 - value) : digitsIn(value);
 }
@@ -45,12 +48,12 @@ export function width(value: i64): u32 {
 function digitsIn(value: u64): u32 {
   let count: u32 = 1;
   for (let limit: u64 = 10; value >= limit; limit *= 10) {
-    if (++count == 20) break; // the next limit is none of 64 bits
+    if (++count == 20) break; // the next limit would overflow 64 bits
   }
   return count;
 }
 
-/** Writes the number at `ptr` (room for 20 bytes); returns its length. */
+/** Writes the number in decimal at `ptr` and returns the length. Needs up to 20 bytes. */
 export function render(value: i64, ptr: usize): u32 {
   let rest: u64 = value;
   let at = ptr;
@@ -70,8 +73,9 @@ export function render(value: i64, ptr: usize): u32 {
 }
 
 /**
- * Writes `count` digits that end before `end`, two at a time. Divisions are multiplications, which take a tenth of their
- * time: they hold for all 32-bit numbers by 100, and for those below 100 by 10.
+ * Writes `count` digits backwards from `end`, two at a time. Divides by multiplying with a reciprocal, which
+ * is much faster. The constant for 100 is exact for all 32-bit numbers, and the constant for 10 is exact
+ * below 100.
  */
 function renderDigits(value: u32, end: usize, count: u32): void {
   let rest = value;

@@ -1,11 +1,12 @@
-// LZF, the compression of strings in RDB. A compressed string is a row of runs:
+// LZF compression, which RDB uses for strings. The compressed data is a sequence of these instructions:
 //
-//   000nnnnn  bytes            n + 1 literal bytes follow
-//   lllooooo  oooooooo         l in 1..6: copy l + 2 bytes from o + 1 bytes back
-//   111ooooo  llllllll oooooooo       copy l + 9 bytes from o + 1 bytes back
+//   000nnnnn  bytes                n + 1 literal bytes follow
+//   lllooooo  oooooooo             l in 1..6: copy l + 2 bytes from o + 1 bytes back
+//   111ooooo  llllllll oooooooo    copy l + 9 bytes from o + 1 bytes back
 //
-// A payload equals Redis's byte for byte only if the same matches are found, so the hash, the places it is noted at and
-// the longest match are those of liblzf in its "very fast" setting.
+// DUMP payloads are byte-identical to Redis's only if the compressor finds the same matches. The hash
+// function, the positions added to the hash table and the maximum match length therefore follow liblzf's
+// "very fast" mode.
 
 const SLOTS: u32 = 1 << 16;
 const LONGEST_RUN: usize = 32;
@@ -13,18 +14,21 @@ const FARTHEST_BACK: u32 = 8192;
 const LONGEST_MATCH: usize = 264;
 
 /**
- * Per hash of three bytes where they were last seen, as `origin` + position. What is not above `origin` comes from
- * strings before this one; so the table need not be cleared for each string.
+ * Hash table that maps three bytes to their most recent position, stored as `origin` + position. Values not
+ * above `origin` belong to earlier inputs, so the table does not need to be cleared for each input.
  */
 const SHARED: usize = memory.data(262144, 64);
 let origin: u32 = 0;
-/** The table in use: a string that is compressed in steps has its own, since others are compressed between them. */
+/**
+ * The hash table in use. An incremental compression has its own, because other inputs are compressed between
+ * its steps.
+ */
 let seen: usize = SHARED;
-/** Bytes of a table. */
+/** Size of a hash table in bytes. */
 export const LZF_TABLE: u32 = SLOTS << 2;
 
 abstract class Lzf {
-  /** Slot of the three bytes at `at`. */
+  /** Returns the address of the hash table slot for the three bytes at `at`. */
   @inline static slot(table: usize, at: usize): usize {
     const three: u32 = ((load<u8>(at) as u32) << 16) | ((load<u8>(at, 1) as u32) << 8) | load<u8>(at, 2);
     return table + ((((three >> 8) - three * 5) & (SLOTS - 1)) << 2);
@@ -35,9 +39,13 @@ abstract class Lzf {
   }
 }
 
-/** Bytes two runs share, given that the first three are the same; `left` bytes remain from `at` on. */
+/**
+ * Returns the length of a match whose first three bytes are known to be equal. `left` is the number of input
+ * bytes from `at` to the end.
+ */
 function matchLength(from: usize, at: usize, left: usize): usize {
-  // The last two bytes are never part of a match unless 19 are left: liblzf compares the first 18 without counting.
+  // A match normally excludes the last two input bytes. As in liblzf, this limit is not checked while
+  // comparing the first 19 bytes, if at least 19 are left.
   const longest = min(left - 2, LONGEST_MATCH);
   let length: usize = 3;
   if (longest > 16) {
@@ -50,14 +58,17 @@ function matchLength(from: usize, at: usize, left: usize): usize {
   return length;
 }
 
-/** Where a compression stands: the next byte to look at, the length of the literal run in hand, the end of the output. */
+/**
+ * Compressor state: the next input byte, the length byte of the current literal run, and the end of the
+ * output.
+ */
 let reached: usize = 0;
 let openRun: usize = 0;
 let written: usize = 0;
 
 /**
- * Compresses `length` bytes (three at least) into `room` bytes.
- * @returns bytes written; 0 = they do not fit
+ * Compresses `length` bytes (at least three) into a buffer of `capacity` bytes.
+ * @returns the compressed size, or 0 if the output does not fit
  */
 export function lzfCompress(source: usize, length: u32, target: usize, room: u32): u32 {
   if (length < 3 || room == 0) return 0;
@@ -76,11 +87,14 @@ export function lzfCompress(source: usize, length: u32, target: usize, room: u32
 
 function begin(source: usize, target: usize): void {
   reached = source;
-  openRun = target; // where the length of the literal run in hand will stand
+  openRun = target; // reserve the length byte of the first literal run
   written = target + 1;
 }
 
-/** Compresses until `stop` is reached or three bytes are no longer left; false = the output does not fit. */
+/**
+ * Compresses up to `stop`, or until fewer than three input bytes remain. Returns false if the output does not
+ * fit.
+ */
 function goOn(source: usize, end: usize, stop: usize, base: u32, limit: usize): bool {
   const table = seen;
   const lastThree = end - 2;
@@ -94,7 +108,7 @@ function goOn(source: usize, end: usize, stop: usize, base: u32, limit: usize): 
     const position = (at - source) as u32;
     store<u32>(slot, base + position);
     const from = source + (noted - base);
-    // Position 0 is never matched: `base` itself reads as "not in this string".
+    // Position 0 is never matched: a stored value equal to `base` means "not from this input".
     if (noted > base && position - (noted - base) <= FARTHEST_BACK && Lzf.sameThree(from, at)) {
       const literals = out - run - 1;
       if (literals > 0) store<u8>(run, literals - 1);
@@ -113,7 +127,7 @@ function goOn(source: usize, end: usize, stop: usize, base: u32, limit: usize): 
       run = out++;
       at += taken;
       if (at >= lastThree) break;
-      // Of the bytes in the match only its last two places are noted.
+      // Only the last two positions of the match are added to the hash table.
       store<u32>(Lzf.slot(table, at - 2), base + ((at - 2 - source) as u32));
       store<u32>(Lzf.slot(table, at - 1), base + ((at - 1 - source) as u32));
     } else {
@@ -131,7 +145,7 @@ function goOn(source: usize, end: usize, stop: usize, base: u32, limit: usize): 
   return true;
 }
 
-/** Writes the last bytes as they are; returns the length of all the output, 0 = it does not fit. */
+/** Writes the remaining input as literals. Returns the total output size, or 0 if it does not fit. */
 function finish(end: usize, target: usize, limit: usize): u32 {
   let at = reached;
   let run = openRun;
@@ -151,12 +165,13 @@ function finish(end: usize, target: usize, limit: usize): u32 {
 }
 
 /**
- * A compression in steps, of a string that may move between them. All its places are kept as distances:
+ * Incremental compression. The input may move in memory between steps, so the state (LZF_STEPS bytes) stores
+ * offsets instead of addresses:
  *
- *   | reached u32 | open run u32 | written u32 | length u32 | room u32 |      of LZF_STEPS bytes
+ *   | input offset u32 | literal run offset u32 | output offset u32 | input length u32 | capacity u32 |
  */
 export abstract class LzfSteps {
-  /** @param table LZF_TABLE bytes, zeroed here */
+  /** Initialises the state at `steps` and clears `table`, a buffer of LZF_TABLE bytes. */
   static begin(steps: usize, length: u32, room: u32, table: usize): void {
     memory.fill(table, 0, LZF_TABLE);
     store<u32>(steps, 0);
@@ -167,8 +182,8 @@ export abstract class LzfSteps {
   }
 
   /**
-   * Looks at `budget` bytes more.
-   * @returns LZF_OPEN, or bytes written when all are compressed, 0 = they do not fit
+   * Compresses about `budget` more input bytes.
+   * @returns LZF_UNFINISHED if input remains, 0 if the output does not fit, otherwise the compressed size
    */
   static more(steps: usize, source: usize, target: usize, table: usize, budget: u32): i64 {
     const length = load<u32>(steps, 12);
@@ -192,9 +207,9 @@ export const LZF_STEPS: u32 = 20;
 export const LZF_OPEN: i64 = -1;
 
 /**
- * Expands `length` bytes into exactly `expected` bytes. Whatever the input holds, nothing outside the two areas is
- * read or written.
- * @returns whether the input was whole and gave exactly that many bytes
+ * Decompresses `length` bytes into exactly `expected` bytes. Never accesses memory outside the two buffers,
+ * even if the input is corrupt.
+ * @returns true if the input is valid and produces exactly `expected` bytes
  */
 export function lzfDecompress(source: usize, length: u32, target: usize, expected: u32): bool {
   const end = source + length;
@@ -202,13 +217,14 @@ export function lzfDecompress(source: usize, length: u32, target: usize, expecte
   return expand(source, end, target, target, limit, limit) && expandedFrom == end && expandedTo == limit;
 }
 
-/** How far `lzfExpand` came: bytes read and bytes written. */
+/** Progress of `lzfExpand`: total bytes read and total bytes written. */
 export let lzfRead: u32 = 0;
 export let lzfWritten: u32 = 0;
 
 /**
- * As `lzfDecompress`, in steps: goes on behind `read` bytes that gave `done` bytes, until about `budget` more are written.
- * @returns false = it is not whole or gives another number of bytes
+ * Incremental `lzfDecompress`. Resumes after `read` input bytes and `done` output bytes, and writes about
+ * `budget` more bytes.
+ * @returns false if the input is corrupt or does not produce exactly `expected` bytes
  */
 export function lzfExpand(
   source: usize,
@@ -231,7 +247,10 @@ export function lzfExpand(
 let expandedFrom: usize = 0;
 let expandedTo: usize = 0;
 
-/** Expands from `from` on, until all is read or `stop` is reached; false = it makes no sense. */
+/**
+ * Decompresses from `from` until the input ends or the output reaches `stop`. Returns false if the input is
+ * corrupt.
+ */
 function expand(from: usize, end: usize, target: usize, to: usize, stop: usize, limit: usize): bool {
   let at = from;
   let out = to;
@@ -263,8 +282,9 @@ function expand(from: usize, end: usize, target: usize, to: usize, stop: usize, 
 }
 
 /**
- * Copies `count` bytes from `back` bytes before, which they may overlap; `room` bytes may be written. Matches are short
- * and a call of the bulk instruction is not: what is written too much is overwritten by what comes next.
+ * Copies a match of `count` bytes from `back` bytes earlier; the ranges may overlap. `capacity` is the space
+ * left in the output. Matches are too short for `memory.copy` to pay off, so this copies 16 bytes at a time
+ * where possible. Later output overwrites any excess.
  */
 function copyBack(out: usize, back: usize, count: usize, room: usize): void {
   if (back >= 16 && room >= count + 15) {
@@ -276,12 +296,13 @@ function copyBack(out: usize, back: usize, count: usize, room: usize): void {
   }
 }
 
-/** As `copyBack` for more than 16 bytes, none of them too much. */
+/** Like `copyBack` for more than 16 bytes, but writes exactly `count` bytes. */
 function copyLong(out: usize, back: usize, count: usize): void {
   let i: usize = 0;
   let distance = back;
   if (back < 16) {
-    // The bytes repeat: once 16 of them stand, the next are those some whole repetitions before.
+    // The output repeats every `back` bytes. After the first 16 bytes, copy from a multiple of `back` that is
+    // at least 16.
     for (; i < 16; i++) store<u8>(out + i, load<u8>(out + i - back));
     while (distance < 16) distance += back;
   }

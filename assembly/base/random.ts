@@ -1,13 +1,13 @@
-// Random numbers for what the protocol calls random: keys, members, fields. (Nobody's secret hangs on them.)
+// Pseudo-random number generator for choosing random keys, members and fields. Not cryptographically secure.
 
 let state: u64 = 1;
 
-/** Mixes a number of the host's in. */
+/** Mixes a seed from the host into the generator's state. */
 export function stir(seed: u64): void {
   state = (seed ^ (state << 1)) | 1;
 }
 
-/** A number below `limit` (xorshift64*). */
+/** Returns a random integer in [0, limit), using xorshift64*. */
 export function below(limit: u32): u32 {
   state ^= state >> 12;
   state ^= state << 25;

@@ -1,7 +1,10 @@
-// SHA-1, in which Redis tells what a key or a whole data set holds (DEBUG DIGEST). No secret depends on it.
+// SHA-1, for DEBUG DIGEST and DEBUG DIGEST-VALUE. Not used for security.
 
 const BLOCK: u32 = 64;
-/** Five words, in the order of the digest's bytes; the words of a block at hand; the last block or two. */
+/**
+ * Static buffers: the five state words, the current block's message schedule, and the final one or two padded
+ * blocks.
+ */
 const STATE: usize = memory.data(20, 8);
 const WORDS: usize = memory.data(320, 8);
 const TAIL: usize = memory.data(128, 8);
@@ -15,7 +18,7 @@ abstract class Word {
   }
 }
 
-/** Writes the 20 bytes of the digest to `target`. */
+/** Writes the 20-byte digest to `target`. */
 export function sha1(ptr: usize, length: u32, target: usize): void {
   store<u32>(STATE, 0x67452301);
   store<u32>(STATE, 0xefcdab89, 4);
@@ -24,7 +27,8 @@ export function sha1(ptr: usize, length: u32, target: usize): void {
   store<u32>(STATE, 0xc3d2e1f0, 16);
   const whole = length & ~(BLOCK - 1);
   for (let at: u32 = 0; at < whole; at += BLOCK) mixBlock(ptr + at);
-  // The rest, a bit, zeros, and the length in bits: in one block if it fits, else in two.
+  // Padding: the remaining bytes, a 1 bit, zeros and the length in bits. It takes one block if it fits,
+  // otherwise two.
   const rest = length - whole;
   const tail: u32 = rest < BLOCK - 8 ? BLOCK : BLOCK * 2;
   memory.fill(TAIL, 0, tail);

@@ -1,4 +1,5 @@
-// SipHash-1-2 of keys, seeded by the host so that nobody outside can aim keys at one bucket.
+// SipHash-1-2, the hash function of all hash tables. The host supplies a secret seed, so that clients cannot
+// craft keys that collide in one bucket (hash flooding).
 
 let seed0: u64 = 0;
 let seed1: u64 = 0;
@@ -15,7 +16,8 @@ export function hashOf(ptr: usize, length: u32): u64 {
   let v3 = seed1 ^ 0x7465646279746573;
   const tail = length & 7;
   const end = ptr + length - tail;
-  // Words of the key, then its last bytes under its length, then two rounds to finish: one round each.
+  // Each iteration is one round: one per 8-byte word, one for the trailing bytes and the length, and two to
+  // finalise.
   for (let step = 0, at = ptr; step < 3;) {
     let word: u64 = 0;
     if (at < end) {

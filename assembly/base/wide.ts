@@ -1,12 +1,13 @@
-// 64-bit numbers whose product, or dividend, takes 128 bits. WebAssembly has no such instructions: both go by halves.
+// 128-bit multiplication and division of 64-bit integers. WebAssembly has no such instructions, so both are
+// computed from 32-bit halves.
 const HALF: u64 = 0xffffffff;
 
 /** Upper 64 bits of the last product. */
 export let productHigh: u64 = 0;
-/** What the last division left over. */
+/** Remainder of the last division. */
 export let remainder: u64 = 0;
 
-/** Lower 64 bits of a * b; the upper ones are left in `productHigh`. */
+/** Returns the lower 64 bits of a * b and stores the upper 64 bits in `productHigh`. */
 export function multiply(a: u64, b: u64): u64 {
   const low = (a & HALF) * (b & HALF);
   const left = (a >> 32) * (b & HALF) + (low >> 32);
@@ -15,20 +16,26 @@ export function multiply(a: u64, b: u64): u64 {
   return (right << 32) | (low & HALF);
 }
 
-/** (high, low) / by, where `by` has its top bit set and high < by; the rest is left in `remainder`. */
+/**
+ * Divides the 128-bit number (high, low) by `by` and sets `remainder`. Requires high < by, and the top bit of
+ * `by` set.
+ */
 export function divide(high: u64, low: u64, by: u64): u64 {
   const first = digit(high, low >> 32, by);
   const second = digit(remainder, low & HALF, by);
   return (first << 32) | second;
 }
 
-/** One 32-bit digit of a quotient: (rest, next) / by, by guessing with the divisor's upper half. */
+/**
+ * Returns one 32-bit digit of the quotient, (rest * 2^32 + next) / by. The first guess uses the divisor's
+ * upper half.
+ */
 function digit(rest: u64, next: u64, by: u64): u64 {
   const upper = by >> 32;
   const lower = by & HALF;
   let guess = rest / upper;
   let over = rest - guess * upper;
-  // The guess is too high by two at most.
+  // The guess is too high by at most two.
   while (guess > HALF || guess * lower > ((over << 32) | next)) {
     guess--;
     over += upper;

@@ -1,11 +1,12 @@
-// An intset: a small set of integers in Redis's own format, which memory, DUMP and replication share.
+// Redis's intset encoding for small sets of integers. The same bytes are used in memory, in DUMP payloads and
+// in RDB.
 //
-//   | bytes per integer u32: 2, 4 or 8 | count u32 | integers in ascending order |        all little-endian
+//   | bytes per integer u32: 2, 4 or 8 | count u32 | integers in ascending order |    all little-endian
 //
-// Every integer takes as many bytes as the one that needs most; an intset never goes back to fewer. All functions take
-// the address of an intset; room for what is added is the caller's to provide.
+// All integers have the width of the widest one, and the width never decreases. These functions take the
+// address of an intset and never allocate: the caller provides space for insertions.
 
-/** Bytes before the integers. */
+/** Size of the header in bytes. */
 export const INTSET_HEAD: u32 = 8;
 
 export abstract class Intset {
@@ -18,16 +19,16 @@ export abstract class Intset {
   @inline static setCount(set: usize, count: u32): void {
     store<u32>(set, count, 4);
   }
-  /** Makes an intset without integers of INTSET_HEAD bytes. */
+  /** Initialises an empty intset in INTSET_HEAD bytes. */
   @inline static init(set: usize): void {
     store<u32>(set, 2);
     store<u32>(set, 0, 4);
   }
-  /** Bytes of an intset. */
+  /** Returns the size in bytes of an intset with `count` integers of `width` bytes. */
   @inline static bytes(count: u32, width: u32): u32 {
     return INTSET_HEAD + count * width;
   }
-  /** Integer number `index`. */
+  /** Returns the integer at `index`. */
   @inline static at(set: usize, index: u32): i64 {
     return readInteger(set + INTSET_HEAD, index, Intset.width(set));
   }
@@ -45,16 +46,16 @@ function writeInteger(integers: usize, index: u32, width: u32, value: i64): void
   else store<i64>(integers + (index << 3), value);
 }
 
-/** Bytes an integer needs. */
+/** Returns the number of bytes needed to store `value`: 2, 4 or 8. */
 export function intsetWidth(value: i64): u32 {
   if (value == <i64>(<i16>value)) return 2;
   return value == <i64>(<i32>value) ? 4 : 8;
 }
 
-/** Where `findInteger` ended: at the integer, or where it would go. */
+/** Set by `findInteger`: the index of the integer, or its insertion point if it was not found. */
 export let integerIndex: u32 = 0;
 
-/** Whether the set has an integer. */
+/** Returns true if the set contains `value` (binary search). Sets `integerIndex`. */
 export function findInteger(set: usize, value: i64): bool {
   const width = Intset.width(set);
   const integers = set + INTSET_HEAD;
@@ -74,12 +75,15 @@ export function findInteger(set: usize, value: i64): bool {
   return false;
 }
 
-/** Bytes the set takes with one integer more. */
+/** Returns the size in bytes of the intset after adding `value`. */
 export function bytesWith(set: usize, value: i64): u32 {
   return Intset.bytes(Intset.count(set) + 1, max(Intset.width(set), intsetWidth(value)));
 }
 
-/** Adds an integer that is not there, at the index `findInteger` gave; there is room for `bytesWith`. */
+/**
+ * Inserts a new integer at the index found by `findInteger`. The buffer must have the size returned by
+ * `bytesWith`.
+ */
 export function insertInteger(set: usize, index: u32, value: i64): void {
   const count = Intset.count(set);
   const had = Intset.width(set);
@@ -89,7 +93,7 @@ export function insertInteger(set: usize, index: u32, value: i64): void {
     const at = integers + index * width;
     memory.copy(at + width, at, (count - index) * width);
   } else {
-    // From the last to the first, as what is read must not be overwritten before.
+    // Widen from back to front, so that no integer is overwritten before it is read.
     for (let i = count; i-- > 0;) {
       writeInteger(integers, i < index ? i : i + 1, width, readInteger(integers, i, had));
     }
@@ -99,7 +103,7 @@ export function insertInteger(set: usize, index: u32, value: i64): void {
   Intset.setCount(set, count + 1);
 }
 
-/** Takes out integer number `index`; the set's last bytes are unused then. */
+/** Removes the integer at `index`. Does not shrink the buffer. */
 export function removeInteger(set: usize, index: u32): void {
   const width = Intset.width(set);
   const count = Intset.count(set) - 1;
@@ -108,12 +112,12 @@ export function removeInteger(set: usize, index: u32): void {
   Intset.setCount(set, count);
 }
 
-/** Puts another integer at `index`, where it must fit the width and the order. */
+/** Overwrites the integer at `index`. The value must fit the width and preserve the order. */
 export function moveInteger(set: usize, index: u32, value: i64): void {
   writeInteger(set + INTSET_HEAD, index, Intset.width(set), value);
 }
 
-/** Whether bytes of unknown origin are an intset that holds anything. */
+/** Returns true if untrusted bytes are a valid, non-empty intset. */
 export function isIntset(ptr: usize, length: u32): bool {
   if (length < INTSET_HEAD) return false;
   const width = Intset.width(ptr);

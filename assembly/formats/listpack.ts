@@ -1,28 +1,28 @@
-// The listpack: a row of short elements in one run of bytes, in Redis's own format, so that what is held in memory is
-// what DUMP, RDB files and replication carry.
+// Redis's listpack encoding: a sequence of short elements in one contiguous buffer. The same bytes are used
+// in memory, in DUMP payloads and in RDB.
 //
 //   | bytes u32 | count u16 | element | element | ... | 0xFF |
 //
-//   bytes   of all of it, header and 0xFF included
-//   count   of the elements; 65535 = so many, or unknown: they must be walked
-//   element | body | backlen |     what a body looks like: listpackelement.ts
-//   backlen the length of the body, written so that it can be read from its end backwards
+//   bytes    total size, including the header and the 0xFF terminator
+//   count    number of elements; 65535 = unknown, so the elements must be counted by iterating
+//   element  | body | backlen |    (listpackelement.ts describes the body)
+//   backlen  length of the body, encoded so that it can be read backwards
 //
-// Nothing here allocates. A change is made in two steps: how many bytes the new elements take is asked of
-// `elementSize`, the caller makes room for `Listpack.bytes(lp) - had + size` bytes, and `replaceBytes` moves what
-// follows; the new elements are then written with `writeElement`, one behind the other. A pair of a hash or a sorted
-// set is two elements, and is put in with one move:
+// These functions never allocate. To modify a listpack, compute the size of the new elements with
+// `elementSize`, make sure that the buffer is large enough, open a gap with `replaceBytes`, and fill the gap
+// with `writeElement`. A hash field or sorted set member is a pair of elements, which is inserted with a
+// single move:
 //
 //   const size = elementSize(field, fieldLength) + elementSize(value, valueLength);
-//   ... room for Listpack.bytes(lp) + size ...
+//   ... grow the buffer to Listpack.bytes(lp) + size ...
 //   const at = replaceBytes(lp, Listpack.end(lp), 0, size, 2);
 //   writeElement(writeElement(at, field, fieldLength), value, valueLength);
 //
-// Positions are addresses: `at` is where an element begins, or where the 0xFF stands.
+// Positions are addresses: `at` points to the start of an element or to the terminator.
 import { elementBytes, elementIs, seekText } from "./listpackelement";
 
 export const LISTPACK_HEAD: u32 = 6;
-/** Bytes of a listpack without elements. */
+/** Size of an empty listpack in bytes. */
 export const LISTPACK_EMPTY: u32 = 7;
 const COUNT_UNKNOWN: u32 = 65535;
 const END: u8 = 0xff;
@@ -34,7 +34,7 @@ export abstract class Listpack {
   @inline static setBytes(lp: usize, bytes: u32): void {
     store<u32>(lp, bytes);
   }
-  /** The header's count; 65535 = unknown. */
+  /** Returns the header's count field, where 65535 means unknown. */
   @inline static countWord(lp: usize): u32 {
     return load<u16>(lp, 4);
   }
@@ -57,18 +57,20 @@ export abstract class Listpack {
     assert(!Listpack.isEnd(at), "behind the end of a listpack");
     return at + elementBytes(at);
   }
-  /** The element before `at`, which is not the first. */
+  /** Returns the element before `at`, which must not be the first element. */
   @inline static previous(at: usize): usize {
     const last = <u32>load<u8>(at - 1);
     return last < 128 ? at - 1 - last : previousFar(at);
   }
-  /** The last element of a listpack that has some. */
+  /** Returns the last element of a non-empty listpack. */
   @inline static last(lp: usize): usize {
     return Listpack.previous(Listpack.end(lp));
   }
 }
 
-/** The element before `at` whose backlen takes several bytes: seven bits each, the lowest last. */
+/**
+ * Returns the element before `at` when its backlen has several bytes (7 bits each, least significant last).
+ */
 function previousFar(at: usize): usize {
   let body: u32 = 0;
   let shift: u32 = 0;
@@ -82,21 +84,27 @@ function previousFar(at: usize): usize {
   return byte - body;
 }
 
-/** Makes the LISTPACK_EMPTY bytes at `lp` a listpack without elements. */
+/** Initialises an empty listpack in the LISTPACK_EMPTY bytes at `lp`. */
 export function emptyListpack(lp: usize): void {
   store<u32>(lp, LISTPACK_EMPTY);
   store<u16>(lp, 0, 4);
   store<u8>(lp, END, 6);
 }
 
-/** Number of elements; walks them where the header does not say, and notes it there. */
+/**
+ * Returns the number of elements. If the header's count is unknown, counts the elements and updates the
+ * header.
+ */
 export function listpackCount(lp: usize): u32 {
   const count = countElements(lp);
   if (Listpack.countWord(lp) == COUNT_UNKNOWN) Listpack.setCountWord(lp, count);
   return count;
 }
 
-/** As `listpackCount` for one that is not ours to change: part of a payload, which may be read or logged once more. */
+/**
+ * Like `listpackCount`, but never writes. Use it for a listpack inside a payload, which may still be read or
+ * propagated.
+ */
 export function countElements(lp: usize): u32 {
   const word = Listpack.countWord(lp);
   if (word != COUNT_UNKNOWN) return word;
@@ -105,7 +113,7 @@ export function countElements(lp: usize): u32 {
   return count;
 }
 
-/** The element `index`, which is below `count`, the number of elements: from whichever end is nearer. */
+/** Returns the element at `index`, iterating from the nearer end. `count` is the number of elements. */
 export function seekElement(lp: usize, index: u32, count: u32): usize {
   if (index <= count >> 1) return skipElements(Listpack.first(lp), index);
   let at = Listpack.end(lp);
@@ -113,7 +121,7 @@ export function seekElement(lp: usize, index: u32, count: u32): usize {
   return at;
 }
 
-/** The element `count` after `at`; there must be so many, or one less. */
+/** Advances `at` by `count` elements. The result may be the terminator, but must not lie beyond it. */
 export function skipElements(at: usize, count: u32): usize {
   let to = at;
   for (let left = count; left > 0; left--) to = Listpack.next(to);
@@ -121,8 +129,9 @@ export function skipElements(at: usize, count: u32): usize {
 }
 
 /**
- * Puts `size` bytes, not yet written, in the place of the `had` bytes at `at`, which are whole elements.
- * The block has room. `more` = elements there will be more (fewer: negative).
+ * Replaces the `oldSize` bytes of whole elements at `at` with an uninitialised gap of `size` bytes. The
+ * buffer must be large enough.
+ * @param countDelta change in the number of elements
  * @returns `at`
  */
 export function replaceBytes(lp: usize, at: usize, had: u32, size: u32, more: i32): usize {
@@ -136,8 +145,9 @@ export function replaceBytes(lp: usize, at: usize, had: u32, size: u32, more: i3
 }
 
 /**
- * The first element from `at` on that holds these bytes, looking at every `step`th: 1 = all, 2 = the fields of pairs.
- * @returns 0 = none
+ * Searches from `at` for an element equal to the given bytes.
+ * @param step 1 to compare every element, 2 to compare only the first element of each pair
+ * @returns the element, or 0 if not found
  */
 export function findElement(at: usize, ptr: usize, length: u32, step: u32): usize {
   seekText(ptr, length);

@@ -1,8 +1,12 @@
-// Whether bytes from outside are a listpack: nothing is read beyond them, and afterwards they can be walked both ways.
+// Validates untrusted listpacks without reading out of bounds. A listpack that passes is safe to iterate in
+// both directions.
 import { LISTPACK_EMPTY, LISTPACK_HEAD, Listpack } from "./listpack";
 import { backlenBytes, elementBytes } from "./listpackelement";
 
-/** Whether these bytes are a whole listpack: its length, every element with its backlen, the count, the end. */
+/**
+ * Returns true if the total size, every element and its backlen, the element count and the terminator are
+ * valid.
+ */
 export function isListpack(lp: usize, bytes: u32): bool {
   if (bytes < LISTPACK_EMPTY || Listpack.bytes(lp) != bytes) return false;
   const end = lp + bytes - 1;
@@ -19,18 +23,21 @@ export function isListpack(lp: usize, bytes: u32): bool {
   return word == 65535 || word == count;
 }
 
-/** Whether an element begins at `at` and ends within `left` bytes. */
+/** Returns true if a valid element starts at `at` and ends within `left` bytes. */
 function isElement(at: usize, left: u32): bool {
   const head = <u32>load<u8>(at);
   if (head > 0xf4) return false;
-  // What tells the length must be there before it is read.
+  // Check that the length field is in bounds before reading it.
   const said: u32 = head < 0xe0 ? 1 : head < 0xf0 ? 2 : head == 0xf0 ? 5 : 1;
   if (said > left || (head == 0xf0 && load<u32>(at, 1) > left)) return false;
   const size = elementBytes(at);
   return size <= left && hasBacklen(at, size);
 }
 
-/** Whether the last bytes of the element say how long its body is, in as many bytes as such a length takes. */
+/**
+ * Returns true if the element's backlen equals the length of its body and is encoded in the expected number
+ * of bytes.
+ */
 function hasBacklen(at: usize, size: u32): bool {
   const end = at + size;
   let bytes: u32 = 1;

@@ -1,14 +1,15 @@
-// One element of a listpack: the smallest form its bytes have.
+// Encodes and decodes single listpack elements. A value is always written in its shortest encoding.
 //
-//   body     0vvvvvvv                                  an integer of 0..127
-//            10llllll bytes                            up to 63 bytes
-//            110vvvvv vvvvvvvv                         an integer of 13 bits
-//            1110llll llllllll bytes                   up to 4095 bytes
-//            0xF0 l u32 bytes                          more
-//            0xF1 i16   0xF2 i24   0xF3 i32   0xF4 i64   wider integers, lowest byte first
-//   backlen  the body's length, seven bits a byte; only the first byte has its top bit clear
+//   body     0vvvvvvv                                  integer 0..127
+//            10llllll bytes                            string of up to 63 bytes
+//            110vvvvv vvvvvvvv                         13-bit signed integer
+//            1110llll llllllll bytes                   string of up to 4095 bytes
+//            0xF0 length u32 bytes                     longer string
+//            0xF1 i16, 0xF2 i24, 0xF3 i32, 0xF4 i64    wider integers, little-endian
+//   backlen  length of the body, 7 bits per byte; only the first byte has its top bit clear
 //
-// Bytes that spell an integer canonically are kept as one, so reading gives either a run of bytes or a number.
+// A string that is a canonical decimal integer is stored as an integer, so reading an element yields either a
+// string or a number.
 import { equal, Bytes } from "../base/bytes";
 import { parse, parsed, render, width } from "../base/integers";
 
@@ -18,21 +19,21 @@ const FORM_I16: u32 = 0xf1;
 const FORM_I24: u32 = 0xf2;
 const FORM_I32: u32 = 0xf3;
 const FORM_I64: u32 = 0xf4;
-/** The most an element takes beyond the bytes it holds. */
+/** Maximum encoding overhead of an element in bytes. */
 export const ELEMENT_OVERHEAD: u32 = 10;
 
 const DIGITS: usize = memory.data(24);
 
-/** What `readElement` and `readText` found. */
+/** Results of `readElement` and `readText`. */
 export let elementPtr: usize = 0;
 export let elementLength: u32 = 0;
 export let elementInteger: i64 = 0;
 
-/** What `seekText` was told. */
+/** The search value as an integer, set by `setSearchText`. */
 let soughtIsInteger: bool = false;
 let soughtInteger: i64 = 0;
 
-/** Bytes of the body at `at`, which is an element. */
+/** Returns the size of the body of the element at `at`. */
 function bodyBytes(at: usize): u32 {
   const head = <u32>load<u8>(at);
   if (head < 0x80) return 1;
@@ -43,7 +44,10 @@ function bodyBytes(at: usize): u32 {
   return head == FORM_I64 ? 9 : head - FORM_I16 + 3;
 }
 
-/** Bytes the backlen of a body takes. The limits are a little below what fits, as Redis has them. */
+/**
+ * Returns the size of the backlen for a body of `body` bytes. The thresholds match Redis's, some of which are
+ * one below what would fit.
+ */
 export function backlenBytes(body: u32): u32 {
   if (body < 128) return 1;
   if (body < 16383) return 2;
@@ -51,7 +55,7 @@ export function backlenBytes(body: u32): u32 {
   return body < 268435455 ? 4 : 5;
 }
 
-/** Bytes of the whole element at `at`. */
+/** Returns the total size of the element at `at`. */
 export function elementBytes(at: usize): u32 {
   const head = <u32>load<u8>(at);
   if (head < 0x80) return 2;
@@ -60,7 +64,7 @@ export function elementBytes(at: usize): u32 {
   return body + backlenBytes(body);
 }
 
-/** Bytes the integer's body takes. */
+/** Returns the size of the body that encodes an integer. */
 function integerBody(value: i64): u32 {
   if (value >= 0 && value < 128) return 1;
   if (value >= -4096 && value < 4096) return 2;
@@ -69,19 +73,21 @@ function integerBody(value: i64): u32 {
   return value >= -2147483648 && value < 2147483648 ? 5 : 9;
 }
 
-/** Bytes an element takes that holds these bytes. */
+/** Returns the encoded size of an element with the given contents. */
 export function elementSize(ptr: usize, length: u32): u32 {
   if (parse(ptr, length)) return integerBody(parsed) + 1;
   const body = length + (length < 64 ? 1 : length < 4096 ? 2 : 5);
   return body + backlenBytes(body);
 }
 
-/** Bytes an element takes that holds this integer. */
+/** Returns the encoded size of an integer element. */
 export function integerSize(value: i64): u32 {
   return integerBody(value) + 1;
 }
 
-/** Writes an element that holds these bytes, which do not overlap it; returns where the next one goes. */
+/**
+ * Writes an element at `at` and returns the address after it. The source must not overlap the destination.
+ */
 export function writeElement(at: usize, ptr: usize, length: u32): usize {
   if (parse(ptr, length)) return writeInteger(at, parsed);
   let data = at + 1;
@@ -100,10 +106,10 @@ export function writeElement(at: usize, ptr: usize, length: u32): usize {
   return writeBacklen(data + length, <u32>(data + length - at));
 }
 
-/** As `writeElement`, for an integer. */
+/** Like `writeElement`, for an integer. */
 export function writeInteger(at: usize, value: i64): usize {
   if (<u64>value < 128) {
-    // Most of them by far: the body and its length at once.
+    // Fast path for the most common case: write the body and the backlen in one store.
     store<u16>(at, (<u16>value) | 0x100);
     return at + 2;
   }
@@ -139,7 +145,7 @@ function writeBacklen(at: usize, body: u32): usize {
   return end;
 }
 
-/** The integer at `at`, whose head is none of a string's. */
+/** Decodes the element at `at`, which must have an integer encoding. */
 function integerAt(at: usize): i64 {
   const head = <u32>load<u8>(at);
   if (head < 0x80) return head;
@@ -150,8 +156,9 @@ function integerAt(at: usize): i64 {
 }
 
 /**
- * Reads the element at `at`.
- * @returns true = an integer, in `elementInteger`; false = bytes, at `elementPtr`, `elementLength` of them
+ * Decodes the element at `at`.
+ * @returns true for an integer (in `elementInteger`), false for a string (in `elementPtr` and
+ * `elementLength`)
  */
 export function readElement(at: usize): bool {
   const head = <u32>load<u8>(at);
@@ -171,25 +178,30 @@ export function readElement(at: usize): bool {
   return true;
 }
 
-/** Reads the element at `at` as bytes: an integer's digits stand in a scratch until the next one is read. */
+/**
+ * Decodes the element at `at` as a string into `elementPtr` and `elementLength`. An integer is formatted into
+ * a scratch buffer that the next call may overwrite.
+ */
 export function readText(at: usize): void {
   if (!readElement(at)) return;
   elementPtr = DIGITS;
   elementLength = render(elementInteger, DIGITS);
 }
 
-/** Length of what the element at `at` holds, as bytes. */
+/** Returns the length of the element at `at` as a string. */
 export function textLength(at: usize): u32 {
   return readElement(at) ? width(elementInteger) : elementLength;
 }
 
-/** Says what `elementIs` compares with from now on. */
+/** Sets the search value for later `elementIs` calls, so that it is parsed as an integer only once. */
 export function seekText(ptr: usize, length: u32): void {
   soughtIsInteger = parse(ptr, length);
   soughtInteger = parsed;
 }
 
-/** Whether the element at `at` holds the bytes that `seekText` was last told. */
+/**
+ * Returns true if the element at `at` equals the given bytes, which must have been passed to `setSearchText`.
+ */
 export function elementIs(at: usize, ptr: usize, length: u32): bool {
   const head = <u32>load<u8>(at);
   if (head >= 0x80 && head < 0xc0) return (head & 63) == length && equal(at + 1, ptr, length);

@@ -1,29 +1,32 @@
-// The ziplist, which Redis wrote before version 7 where it writes listpacks now. Read only, from bytes of any kind: nothing
-// beyond them is looked at.
+// Reader for the ziplist encoding, which Redis used instead of listpacks before version 7. The input is
+// untrusted, and the reader never reads out of bounds.
 //
 //   | bytes u32 | offset of the last entry u32 | count u16 | entry | entry | ... | 0xFF |
-//   entry: | length of the entry before, u8, or 254 and u32 | head | bytes |
-//   head:  00llllll, 01llllll u8, 10______ u32 with the highest byte first: so many bytes
-//          0xC0 i16, 0xD0 i32, 0xE0 i64, 0xF0 i24, 0xFE i8, 0xF1..0xFD 0..12: integers, lowest byte first
+//
+//   entry   | length of the previous entry: u8, or 254 and u32 | header | data |
+//   header  strings:  00llllll, 01llllll u8, 10______ u32 (big-endian length)
+//           integers: 0xC0 i16, 0xD0 i32, 0xE0 i64, 0xF0 i24, 0xFE i8 (little-endian), 0xF1..0xFD for 0..12
 import { render } from "../base/integers";
 
 const HEAD: u32 = 10;
 const END: u32 = 0xff;
 const FAR: u32 = 254;
-/** Where an integer's digits go: of two entries, a field and its value, in turn. */
+/**
+ * Two scratch buffers for formatted integers, used alternately so that a field and its value are both valid.
+ */
 const DIGITS: usize = memory.data(48);
 
 let at: usize = 0;
 let end: usize = 0;
 let before: u32 = 0;
 let turn: u32 = 0;
-/** The entry `nextInZiplist` found. */
+/** The entry read by `nextInZiplist`. */
 export let ziplistPtr: usize = 0;
 export let ziplistLength: u32 = 0;
-/** Whether all entries were as they should be, once `nextInZiplist` has found no more. */
+/** True if `nextInZiplist` reached the end without finding an invalid entry. */
 export let ziplistIsWhole: bool = false;
 
-/** Whether these bytes have a ziplist's head and end; its entries follow by `nextInZiplist`. */
+/** Starts iterating a ziplist. Returns false if its size field or terminator is invalid. */
 export function beginZiplist(ptr: usize, bytes: u32): bool {
   ziplistIsWhole = false;
   if (bytes <= HEAD || load<u32>(ptr) != bytes || load<u8>(ptr + bytes - 1) != END) return false;
@@ -33,7 +36,10 @@ export function beginZiplist(ptr: usize, bytes: u32): bool {
   return true;
 }
 
-/** False = no more, or what follows is damaged: `ziplistIsWhole` tells. */
+/**
+ * Reads the next entry. Returns false at the end or at a corrupt entry; `ziplistIsValid` distinguishes the
+ * two.
+ */
 export function nextInZiplist(): bool {
   if (at == end) {
     ziplistIsWhole = true;
@@ -52,7 +58,7 @@ export function nextInZiplist(): bool {
   return true;
 }
 
-/** Reads what stands behind an entry's first length; returns where the next entry begins, 0 = this is none. */
+/** Reads an entry's header and data. Returns the address of the next entry, or 0 if this entry is invalid. */
 function readBody(head: usize): usize {
   const first = <u32>load<u8>(head);
   if (first < 0xc0) return readBytes(head, first >> 6, first & 63);

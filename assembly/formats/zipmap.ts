@@ -1,18 +1,19 @@
-// The zipmap, in which Redis kept small hashes before version 2.6. Read only, from bytes of any kind.
+// Reader for the zipmap encoding, which Redis used for small hashes before version 2.6. The input is
+// untrusted.
 //
-//   | count u8, 254 = many | length, field, length, free u8, value, `free` unused bytes | ... | 0xFF |
+//   | count u8, 254 = unknown | length, field, length, free u8, value, `free` unused bytes | ... | 0xFF |
 //   length: u8 below 254, or 254 and u32
 const END: u32 = 0xff;
 const FAR: u32 = 254;
 
 let at: usize = 0;
 let end: usize = 0;
-/** The field and value `nextInZipmap` found. */
+/** The field and value read by `nextInZipmap`. */
 export let zipmapField: usize = 0;
 export let zipmapFieldLength: u32 = 0;
 export let zipmapValue: usize = 0;
 export let zipmapValueLength: u32 = 0;
-/** Whether all was as it should be, once `nextInZipmap` has found no more. */
+/** True if `nextInZipmap` reached the end without finding an invalid entry. */
 export let zipmapIsWhole: bool = false;
 
 export function beginZipmap(ptr: usize, bytes: u32): bool {
@@ -23,7 +24,10 @@ export function beginZipmap(ptr: usize, bytes: u32): bool {
   return true;
 }
 
-/** False = no more, or what follows is damaged: `zipmapIsWhole` tells. */
+/**
+ * Reads the next field and value. Returns false at the end or at a corrupt entry; `zipmapIsValid`
+ * distinguishes the two.
+ */
 export function nextInZipmap(): bool {
   if (at == end) {
     zipmapIsWhole = true;
@@ -44,7 +48,7 @@ export function nextInZipmap(): bool {
 
 let length: u32 = 0;
 
-/** Reads a length that so many bytes and `more` follow at least. */
+/** Reads a length field into `length`. Returns false unless at least `length` + `more` bytes follow it. */
 function readLength(more: u32): bool {
   const first = <u32>load<u8>(at);
   const size: u32 = first == FAR ? 5 : 1;

@@ -1,23 +1,24 @@
-// Whether any of many short texts comes twice. Only their hashes are kept: two texts with the same 64 bits are taken
-// for one, which nobody can bring about who does not know the seed.
+// Detects duplicates in a sequence of byte strings. Only their hashes are stored, so two strings with the
+// same hash count as duplicates. A client cannot force such a collision without knowing the hash seed.
 //
-//   a table of at least twice as many places of 8 bytes, 0 = free; a hash goes to the first free place from its own on
+// The hashes are kept in an open-addressing table with linear probing, at most half full. Each element is 8
+// bytes; 0 means empty.
 import { hashOf } from "../base/siphash";
 import { alloc, free } from "./heap";
 
-/** Up to so many texts need no memory. */
+/** Up to this many strings use a static table and need no allocation. */
 const FEW: u32 = 32;
 const FEW_PLACES: usize = memory.data(512);
 
 let places: usize = FEW_PLACES;
 let mask: u32 = 0;
 
-/** Places of a table, a power of two, of which so many texts take half at most. */
+/** Returns a table capacity, a power of two, at which `count` elements fill at most half of the table. */
 export function placesFor(count: u32): u32 {
   return (<u32>1) << (33 - clz(count));
 }
 
-/** To be followed by up to `count` texts; false = no memory. */
+/** Starts a duplicate check for up to `count` strings. Returns false if out of memory. */
 export function beginDistinct(count: u32): bool {
   const size: u32 = count <= FEW ? FEW * 2 : placesFor(count);
   if (count > FEW && count >= 1 << 28) return false;
@@ -28,7 +29,7 @@ export function beginDistinct(count: u32): bool {
   return true;
 }
 
-/** False = it was added before. */
+/** Adds a string. Returns false if it is a duplicate. */
 export function addDistinct(ptr: usize, length: u32): bool {
   const hash = hashOf(ptr, length) | 1;
   let place = (<u32>(hash >> 32)) & mask;

@@ -1,14 +1,21 @@
-// The allocator: blocks in pages of 64 KiB. A small block lives in a slab: one page of blocks of one size class, of
-// which blocks of 64 n bytes begin on a cache line. A large block is a run of whole pages. pages.ts has the pages;
-// of a slab its record says
+// The engine's memory allocator: a slab allocator on top of 64 KiB pages (pages.ts).
+//
+// A small block comes from a slab, which is one page divided into blocks of one size class. Blocks whose size
+// is a multiple of 64 are cache-line aligned. A large block is a run of consecutive pages. A slab's page
+// record is:
 //
 //   | kind u8 | class u8 | used u16 | free u32 | bump u32 | prev u32 | next u32 | … |
-//     class, blocks in use, first freed block, where never-used room begins, list of slabs with room
 //
-// Room that was never used is left untouched, so the process is charged for what is in use only. Nothing traps:
-// what cannot be had is 0.
+//   class       size class
+//   used        number of allocated blocks
+//   free        head of the list of freed blocks
+//   bump        offset of the first block that has never been allocated
+//   prev, next  links in the class's list of slabs that have free space
 //
-// Slabs of few blocks each can be quarantined (sparse.ts), to be emptied and given back.
+// Space that has never been allocated is not written to, so it does not count towards the process's resident
+// memory. A failed allocation returns 0 and never traps.
+//
+// Defragmentation can quarantine sparsely used slabs (sparse.ts) in order to empty and free them.
 import { QUARANTINED, unmarkQuarantined } from "./quarantine";
 import {
   FIRST,
@@ -32,23 +39,24 @@ import {
 } from "./pages";
 import { reclaim } from "./reclaim";
 
-/** The longest block that shares a page with others. */
+/** Maximum size in bytes of a block in a slab. */
 const SMALL_LIMIT: u32 = 32768;
 const FINE_LIMIT: u32 = 1024;
-/** Bytes of blocks that a page takes at least, whatever their class. */
+/** Lower bound on the usable bytes of a slab, across all size classes. */
 const PACKED: u32 = 60000;
-/** Pages for what comes along with the blocks asked for: a bucket, a record, a note of an event. */
+/** Pages reserved for incidental allocations, such as buckets, table records and key events. */
 const SPARE_PAGES: u32 = 4;
-/** Sizes up to here come in steps of 4 bytes, then of an eighth. */
+/** Size classes are 4 bytes apart up to this size, and an eighth of a power of two apart above it. */
 const FINEST: u32 = 64;
 /**
- * In between, where small collections are, of a sixteenth. Not everywhere: each class may take a page that it fills but
- * partly, and what a request needs at most is reckoned so.
+ * In this range, typical of small collections, size classes are a sixteenth of a power of two apart. Finer
+ * classes are not used everywhere because each class may occupy a partly filled page, which `canAllocate`
+ * must count in its worst-case estimate.
  */
 const FINER_FROM: u32 = 128;
 const FINER_TO: u32 = 512;
 
-/** What the debug engine fills new blocks and freed ones with, up to so many bytes of each. */
+/** The debug build fills new and freed blocks with these patterns, up to MAX_POISON_BYTES per block. */
 const UNWRITTEN: u8 = 0xcd;
 const FREED: u8 = 0xdd;
 const FREED_WORD: u32 = 0xdddddddd;
@@ -61,19 +69,19 @@ export const BUMP: usize = 8;
 
 export const CLASS_SIZE: usize = memory.data(512);
 export const CLASS_ROOM: usize = memory.data(512);
-/** First slab with room, per class. */
+/** Per size class, the first slab that has free space. */
 export const CLASS_SLAB: usize = memory.data(512);
-/** Size to class: by 4 bytes up to FINE_LIMIT, then by 64. */
+/** Lookup tables from size to size class: in steps of 4 bytes up to FINE_LIMIT, then in steps of 64. */
 const FINE: usize = memory.data(264);
 const COARSE: usize = memory.data(520);
 
 let used: u64 = 0;
-/** How many size classes there are, at most 128. */
+/** Number of size classes, at most 128. */
 export let classes: u32 = 0;
 let fineEnd: u32 = 0;
 let coarseEnd: u32 = (FINE_LIMIT >> 6) + 1;
 
-/** Bytes in blocks that are in use. */
+/** Returns the total size in bytes of all allocated blocks. */
 export function usedBytes(): f64 {
   return <f64>used;
 }
@@ -84,7 +92,7 @@ export function initHeap(): void {
     addClass(size);
     size += step(size);
   }
-  // Beyond, as many blocks as fit a page, ever fewer; whole cache lines.
+  // Larger classes divide a page into fewer and fewer blocks, each a multiple of the cache line size.
   for (let blocks: u32 = 56; blocks >= 2;) {
     addClass((PAGE / blocks) & ~63);
     blocks -= blocks > 40 ? 6 : blocks > 28 ? 4 : blocks > 18 ? 3 : blocks > 12 ? 2 : 1;
@@ -92,7 +100,7 @@ export function initHeap(): void {
   initPages();
 }
 
-/** How much larger the next class is, up to FINE_LIMIT. */
+/** Returns the distance in bytes to the next size class, for sizes up to FINE_LIMIT. */
 function step(size: u32): u32 {
   if (size < FINEST) return 4;
   return 1 << ((size >= FINER_FROM && size < FINER_TO ? 27 : 28) - clz(size));
@@ -102,7 +110,7 @@ function addClass(size: u32): void {
   const index = classes++;
   store<u32>(CLASS_SIZE + (index << 2), size);
   store<u32>(CLASS_ROOM + (index << 2), PAGE / size);
-  // From the sizes of the class before on.
+  // Map all sizes above the previous class to this class.
   if (size <= FINE_LIMIT) {
     for (; fineEnd <= size >> 2; fineEnd++) store<u8>(FINE + fineEnd, <u8>index);
   } else {
@@ -117,26 +125,26 @@ abstract class Class {
 }
 
 /**
- * Where a block, or what stands in it, is after an operation that may have moved it; 0 = no memory, unless the function
- * says otherwise. Whoever had the old address goes on with this one. A test reads the sources for places that are
- * dropped, and for old addresses that are used again.
+ * Return type of functions that may move a block: the address after the operation, or 0 if out of memory
+ * (unless the function documents otherwise). The caller must use this address from then on. A test scans the
+ * sources for ignored results of this type and for uses of the old address.
  */
 export type Place = usize;
 
-/** How many bytes a block for `size` bytes takes. */
+/** Returns the actual size of a block allocated for `size` bytes. */
 export function roundUp(size: u32): u32 {
   if (size <= SMALL_LIMIT) return load<u32>(CLASS_SIZE + (Class.of(size) << 2));
   return (size + (PAGE - 1)) & ~(PAGE - 1);
 }
 
-/** A block of at least `size` bytes, 0 when there is no room. */
+/** Allocates at least `size` bytes. Returns 0 if out of memory. */
 export function alloc(size: u32): usize {
   if (size > SMALL_LIMIT) return allocRun(size);
   const index = Class.of(size);
   let page = load<u32>(CLASS_SLAB + (index << 2));
   if (page == 0) {
     page = newSlab(index);
-    // What was reclaimed on the way may be room in slabs of this very class.
+    // No page was available, but the attempt may have reclaimed blocks of this size class.
     if (page == 0) page = load<u32>(CLASS_SLAB + (index << 2));
     if (page == 0) return 0;
   }
@@ -179,15 +187,19 @@ export function free(ptr: usize): void {
   if (inUse == load<u32>(CLASS_ROOM + (index << 2))) {
     link(head, page, record);
   } else if (inUse == 1 && load<u32>(record, PREV) + load<u32>(record, NEXT) != 0) {
-    // Empty, and not the only one with room: the page goes back. (The last is kept, or a block taken and given
-    // back again and again would take and give back a page each time.)
+    // The slab is empty and is not the class's only slab with free space, so release its page. The last slab
+    // is kept; otherwise repeatedly allocating and freeing one block would acquire and release a page each
+    // time.
     if (load<u32>(record, PREV) == QUARANTINED) unmarkQuarantined(page);
     else unlink(head, record);
     giveRun(page, 1);
   }
 }
 
-/** In the debug engine: refuses what is no block in use, and leaves a mark that shows in whatever reads it still. */
+/**
+ * Debug build only: asserts that `ptr` is an allocated block, then poisons the block to expose use after
+ * free.
+ */
 function markFreed(ptr: usize, record: usize): void {
   const size = load<u32>(CLASS_SIZE + ((<u32>load<u8>(record, CLASS)) << 2));
   const offset = (<u32>ptr) & (PAGE - 1);
@@ -201,21 +213,24 @@ function markFreed(ptr: usize, record: usize): void {
   if (size >= 16) store<u64>(ptr, FREED_MARK, 8);
 }
 
-/** In the debug engine: refuses a block that somebody has written into since it was given back. */
+/** Debug build only: asserts that a block has not been written to since it was freed. */
 function checkFreed(ptr: usize, size: u32): void {
   const end = ptr + min(size, MARKED);
   for (let at = ptr + 16; at + 4 <= end; at += 4)
     assert(load<u32>(at) == FREED_WORD, "somebody has written into a block that was given back");
 }
 
-/** The size of a block: what was asked for, rounded up to its class. */
+/** Returns the size of a block: the requested size rounded up to its size class. */
 export function sizeOf(ptr: usize): u32 {
   const record = Page.record(Page.of(ptr));
   if (load<u8>(record, KIND) == LARGE) return load<u32>(record, FIRST) << PAGE_SHIFT;
   return load<u32>(CLASS_SIZE + ((<u32>load<u8>(record, CLASS)) << 2));
 }
 
-/** The block with its first `keep` bytes, at least `size` long; 0 when there is no room, and `ptr` lives on. */
+/**
+ * Resizes a block to at least `size` bytes, preserving its first `keep` bytes. Returns the new address, or 0
+ * if out of memory, in which case `ptr` stays valid.
+ */
 export function resize(ptr: usize, keep: u32, size: u32): Place {
   if (roundUp(size) == sizeOf(ptr)) return ptr;
   if (size > SMALL_LIMIT && sizeOf(ptr) > SMALL_LIMIT && resizeLarge(ptr, size)) return ptr;
@@ -226,7 +241,10 @@ export function resize(ptr: usize, keep: u32, size: u32): Place {
   return moved;
 }
 
-/** Whether blocks of `small` bytes in all, and large ones of `large` bytes in all, could be had for certain. */
+/**
+ * Returns true if allocating `small` bytes of small blocks and `large` bytes of large blocks is guaranteed to
+ * succeed. Completes pending lazy frees if necessary.
+ */
 export function hasRoom(small: f64, large: f64): bool {
   while (!hasRoomNow(small, large)) if (!reclaim()) return hasRoomNow(small, large);
   return true;
@@ -239,12 +257,15 @@ function hasRoomNow(small: f64, large: f64): bool {
   if (growable >= needLarge + max(0, needSmall + <f64>classes)) return true;
   const concerned = <f64>classesOf(small);
   if (growable >= needLarge + max(0, needSmall + concerned)) return true;
-  // Memory that has grown to its end has room for large blocks in what was given back: in one run that holds all.
+  // Memory cannot grow enough, so require a single free run that is long enough for everything.
   const inAll = needLarge + small / <f64>PACKED + <f64>SPARE_PAGES + concerned;
   return inAll < <f64>freePageCount() && hasRun(<u32>Math.ceil(inAll));
 }
 
-/** Into how many size classes blocks of so many bytes in all can fall: each may need a page it fills but partly. */
+/**
+ * Returns the maximum number of size classes that blocks totalling `bytes` can use. Each may need a partly
+ * filled page.
+ */
 function classesOf(bytes: f64): u32 {
   let index: u32 = 0;
   for (let left = bytes; index < classes; index++) {

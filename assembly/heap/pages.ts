@@ -1,16 +1,20 @@
-// Linear memory in pages of 64 KiB: which of them are taken, and runs of them; the only caller of memory.grow.
+// Page allocator: manages WebAssembly linear memory as 64 KiB pages and runs of consecutive pages. This is
+// the only caller of memory.grow.
 //
-// What is known about a page stands outside of it, in the page map, so that finding a block's page is a shift:
+// Page metadata is stored in a separate page map, so a shift of a block's address finds its page record:
 //
 //   page record (32 bytes)
 //   | kind u8 | class u8 | used u16 | free u32 | bump u32 | prev u32 | next u32 | touched u8 | unused 11 |
-//     slab:      as heap.ts says
-//     large run: `free` = length in pages, at its first page
-//     free run:  `free` = length in pages, at its first and last page; list of runs of about that length
-//     inside of a run: nothing but `touched` means anything
 //
-// A page that was taken once is `touched`: the system keeps memory for it. In a free run that is memory for nothing,
-// which `takeIdle` finds for the host to give back; pages never taken, and those given back, cost nothing.
+//   slab          see heap.ts
+//   large block   `free` = length in pages, stored in the first page's record
+//   free run      `free` = length in pages, stored in the first and last page's records;
+//                 `prev` and `next` link runs of similar length
+//   inside a run  only `touched` is valid
+//
+// `touched` is set when a page is allocated, because the OS then backs it with physical memory. A free page
+// that is touched is called idle. `takeIdle` finds idle pages so that the host can return them to the OS.
+// Untouched pages use no physical memory.
 import { STATE_MEMORY_LIMIT, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { grown } from "../env";
 import { reclaim } from "./reclaim";
@@ -31,17 +35,17 @@ export const PREV: usize = 12;
 export const NEXT: usize = 16;
 const TOUCHED: usize = 20;
 
-/** First free run, per power of two of its length. */
+/** Heads of the lists of free runs, indexed by floor(log2(length)). */
 const RUNS: usize = memory.data(68);
 
 let map: usize = 0;
-/** The first page there is anything to say of. */
+/** First page of the heap, after the static data and the page map. */
 let firstPage: u32 = 0;
-/** Pages of memory in all, those in free runs, and those of them that are touched. */
+/** Page counts: all of linear memory, free pages, and free pages that are touched. */
 let pages: u32 = 0;
 let freePages: u32 = 0;
 let idlePages: u32 = 0;
-/** Where `takeIdle` goes on. */
+/** Page at which `takeIdle` resumes its search. */
 let idleCursor: u32 = 0;
 
 export abstract class Page {
@@ -60,7 +64,7 @@ export abstract class Page {
   @inline static end(): u32 {
     return pages;
   }
-  /** Pages from `page` on that are one thing: the length of a run, 1 for a slab. */
+  /** Returns the number of pages in the unit that starts at `page`: the length of a run, or 1 for a slab. */
   @inline static span(page: u32): u32 {
     const record = Page.record(page);
     return load<u8>(record, KIND) >= LARGE ? load<u32>(record, FIRST) : 1;
@@ -81,19 +85,20 @@ export function initPages(): void {
   idleCursor = firstPage;
 }
 
-/** Bytes in pages that hold blocks. */
+/** Returns the size in bytes of all pages that are not free. */
 export function activeBytes(): f64 {
   return <f64>(pages - freePages) * <f64>PAGE;
 }
 
-/** Bytes in pages that hold nothing but that the system keeps memory for. */
+/** Returns the size in bytes of the free pages that are still backed by physical memory. */
 export function idleBytes(): f64 {
   return <f64>idlePages * <f64>PAGE;
 }
 
 /**
- * Takes up to `limit` pages side by side that are idle off the count of those the system keeps memory for, and leaves
- * them as the result; the host gives them back at once, before anything else runs. False = there are none.
+ * Finds up to `limit` consecutive idle pages, marks them as untouched, and stores their address and size in
+ * STATE_RESULT_PTR and STATE_RESULT_LENGTH. The host must return them to the OS before it calls the engine
+ * again. Returns false if no page is idle.
  */
 export function takeIdle(limit: u32): bool {
   if (idlePages == 0) return false;
@@ -126,7 +131,7 @@ function isTouched(page: u32): bool {
   return load<u8>(Page.record(page), TOUCHED) != 0;
 }
 
-/** By how many pages memory may grow, and how many free ones there are, wherever they stand. */
+/** Returns the number of pages by which memory may still grow. */
 export function growablePages(): u32 {
   return pageLimit() - min(pages, pageLimit());
 }
@@ -140,7 +145,7 @@ function pageLimit(): u32 {
   return limit > 0 && limit < <f64>MAX_PAGES ? <u32>limit : MAX_PAGES;
 }
 
-/** Makes a large run longer or shorter where it stands; false when what follows it is taken. */
+/** Grows or shrinks a large block in place. Returns false if the pages after it are not available. */
 export function resizeRun(page: u32, length: u32): bool {
   const record = Page.record(page);
   const had = load<u32>(record, FIRST);
@@ -163,7 +168,7 @@ export function resizeRun(page: u32, length: u32): bool {
   return true;
 }
 
-/** A run of `length` pages cut off a free one; 0 when there is none and memory cannot grow. */
+/** Allocates `length` consecutive pages and returns the first page number, or 0 if out of memory. */
 export function takePages(length: u32): u32 {
   let page = findRun(length);
   while (page == 0) {
@@ -182,13 +187,13 @@ export function takePages(length: u32): u32 {
   return page;
 }
 
-/** Gives pages back that were taken. */
+/** Frees a run of allocated pages. */
 export function giveRun(page: u32, length: u32): void {
   idlePages += length;
   addRun(page, length);
 }
 
-/** Adds a free run, joined with free neighbours. */
+/** Adds a free run and coalesces it with adjacent free runs. */
 function addRun(page: u32, length: u32): void {
   let first = page;
   let count = length;
@@ -206,22 +211,22 @@ function addRun(page: u32, length: u32): void {
     unlinkRun(first, run);
     count += run;
   }
-  // Pages inside a run say nothing; only its ends may be asked.
+  // These pages may now be in the middle of the merged run. Only a run's first and last page are marked FREE.
   store<u8>(Page.record(page), INSIDE, KIND);
   store<u8>(Page.record(after - 1), INSIDE, KIND);
   markRun(first, count, FREE);
   link(RUNS + ((31 - clz(count)) << 2), first, Page.record(first));
-  // A walk over runs must not come to lie inside of one.
+  // The cursor of `takeIdle` must point to the start of a run.
   if (idleCursor > first && idleCursor < first + count) idleCursor = first;
 }
 
-/** Whether so many pages in a row are free. */
+/** Returns true if a free run of at least `length` pages is found. */
 export function hasRun(length: u32): bool {
   return findRun(length) != 0;
 }
 
 function findRun(length: u32): u32 {
-  // Runs of the same power of two may be too short; any of the next is long enough.
+  // Runs in the matching bin may be too short. Any run in a higher bin is long enough.
   let bin: u32 = 31 - clz(length);
   let page = load<u32>(RUNS + (bin << 2));
   for (let tries = 0; page != 0 && tries < 16; tries++) {
@@ -237,9 +242,9 @@ function findRun(length: u32): u32 {
 }
 
 /**
- * Grows memory at once, where that is allowed, so that it ends in room for blocks of so many bytes and what is lost between them: they
- * are about to come, and each growth on the way would have the host look for garbage.
- * @returns whether the room is there
+ * Grows memory in one step to fit `bytes` of upcoming allocations, plus 1/16 for fragmentation. This avoids
+ * many small growths, each of which may trigger a garbage collection in the host.
+ * @returns true if the space is available
  */
 export function reserve(bytes: f64): bool {
   const length = (bytes * (1 + 1.0 / 16)) / <f64>PAGE;
@@ -247,8 +252,9 @@ export function reserve(bytes: f64): bool {
 }
 
 /**
- * Grows memory so that it ends in `length` free pages, where that is allowed. By a quarter at least: pages cost
- * nothing before they are used, but each growth costs the host new views.
+ * Grows memory, within the limit, until it ends in at least `length` free pages. Grows by at least a quarter
+ * (clamped to 4..256 MiB), because unused pages cost nothing and every growth makes the host recreate its
+ * views.
  */
 function growBy(length: u32): bool {
   const limit = pageLimit();
@@ -259,7 +265,7 @@ function growBy(length: u32): bool {
   if (pages + need > limit) return false;
   let step = min(max(need, min(max(pages >> 2, 64), 4096)), limit - pages);
   if (memory.grow(step) < 0) {
-    // The system may still have what is needed.
+    // Retry with the minimum, which the OS may still be able to provide.
     step = max(need, 1);
     if (memory.grow(step) < 0) return false;
   }
@@ -270,7 +276,7 @@ function growBy(length: u32): bool {
   return true;
 }
 
-/** Pages that have just left their free run are taken, so the system keeps memory for them. */
+/** Marks newly allocated pages as touched (backed by physical memory). */
 function touch(page: u32, length: u32): void {
   for (let i = page; i < page + length; i++) {
     const record = Page.record(i);
@@ -299,7 +305,7 @@ function markRun(page: u32, length: u32, kind: u8): void {
   store<u32>(tail, length, FIRST);
 }
 
-/** Puts a page at the front of the list whose first is at `head`. */
+/** Inserts a page at the front of a doubly linked list. `head` is the address of the list's head pointer. */
 export function link(head: usize, page: u32, record: usize): void {
   const next = load<u32>(head);
   store<u32>(record, 0, PREV);

@@ -1,37 +1,38 @@
-// Slabs in quarantine: nothing is taken from them any more, and once empty their page goes back. sparse.ts chooses
-// them.
+// Tracks quarantined slabs: slabs that defragmentation is emptying. The allocator does not allocate from
+// them, and frees each one when it becomes empty. sparse.ts chooses the slabs.
 //
-// A quarantined slab is in no list: its `prev` is QUARANTINED. And it has a bit in a map that fits the caches, since every
-// block of the keyspace is looked up there.
+// A quarantined slab is not linked into any list, and the `prev` field of its page record is QUARANTINED. It
+// also has a bit in a bitmap small enough to stay in the CPU cache, because defragmentation checks every
+// block of the keyspace.
 import { PAGE_SHIFT, PREV, Page } from "./pages";
 
 export const QUARANTINED: u32 = 0xffffffff;
-/** One bit a page: quarantined. */
+/** Bitmap with one bit per page, set if the page is a quarantined slab. */
 const MAP: usize = memory.data(8192);
 const MAP_END: usize = MAP + 8192;
 
 export abstract class Quarantine {
-  /** Whether a small block stands in a slab that is quarantined. (No large block does.) */
+  /** Returns true if the block is in a quarantined slab. Always false for a large block. */
   @inline static has(ptr: usize): bool {
     return ((load<u8>(MAP + (ptr >> 19)) >> ((<u32>(ptr >> PAGE_SHIFT)) & 7)) & 1) != 0;
   }
 }
 
-/** Marks a slab that is in no list. */
+/** Marks a slab as quarantined. The caller must have unlinked it from its list. */
 export function markQuarantined(page: u32): void {
   store<u32>(Page.record(page), QUARANTINED, PREV);
   const at = MAP + (page >> 3);
   store<u8>(at, load<u8>(at) | ((<u8>1) << ((<u8>page) & 7)));
 }
 
-/** Takes the mark away; the slab is in no list still. */
+/** Clears the quarantine mark. Does not link the slab back into a list. */
 export function unmarkQuarantined(page: u32): void {
   store<u32>(Page.record(page), 0, PREV);
   const at = MAP + (page >> 3);
   store<u8>(at, load<u8>(at) & ~((<u8>1) << ((<u8>page) & 7)));
 }
 
-/** The first page at or behind `from` whose slab is quarantined; 0 = there is none. */
+/** Returns the first quarantined page at or after `from`, or 0 if there is none. */
 export function nextQuarantined(from: u32): u32 {
   let at = MAP + ((from >> 6) << 3);
   let bits = load<u64>(at) & (u64.MAX_VALUE << (from & 63));

@@ -1,10 +1,11 @@
-// Memory has run short: whoever keeps some that nobody needs any more gives it back. The allocator asks here and so
-// knows nothing of what stands in its blocks; start.ts says who is asked.
+// Out-of-memory hook of the allocator. Before an allocation fails, the allocator calls a registered function
+// to free memory that is no longer needed. start.ts registers the lazy-free queue, so the allocator does not
+// depend on the keyspace.
 
-/** Gives back about so many blocks, and allocates nothing; false = there is no more to give back. */
+/** Frees about `budget` blocks without allocating. Returns false if nothing is left to free. */
 type Release = (budget: u32) => bool;
 
-/** Blocks given back each time. */
+/** Number of blocks to free per call. */
 const STEP: u32 = 1024;
 
 let release: Release = (): bool => false;
@@ -13,7 +14,7 @@ export function setRelease(by: Release): void {
   release = by;
 }
 
-/** Has some memory given back; false = no more can be. */
+/** Frees some memory. Returns false if nothing is left to free. */
 export function reclaim(): bool {
   return release(STEP);
 }

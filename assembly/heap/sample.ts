@@ -1,12 +1,12 @@
-// Things drawn at random of which none may come twice: the ones drawn, in order, and a hashtable to tell them by, half
-// full at most.
+// A set of distinct random picks, for commands such as SRANDMEMBER. One heap block contains the picks in
+// insertion order, followed by a hash table (at most half full) that detects duplicates:
 //
-//   | drawn u32, as many as are wanted | places u32, a power of two of them, 0 = free |
+//   | picks: u32 each | hash table: u32 each, a power of two in length, 0 = empty |
 //
-// Each is told by a number that is not 0: an item's address, or an index and one. There is one sample at a time.
+// A pick is identified by a non-zero number, such as a member's address. Only one sample can exist at a time.
 import { alloc, free } from "./heap";
 
-/** More are refused as if there were no memory. */
+/** Larger samples fail as out of memory. */
 const MOST: u32 = 1 << 27;
 
 let block: usize = 0;
@@ -15,7 +15,10 @@ let mask: u32 = 0;
 let count: u32 = 0;
 
 export abstract class Sample {
-  /** Makes ready for `size` numbers; false = no memory. `end` must follow. */
+  /**
+   * Allocates a sample for up to `size` picks. Returns false if out of memory; otherwise the caller must call
+   * `end`.
+   */
   static begin(size: u32): bool {
     if (size > MOST) return false;
     const room: u32 = 0x80000000 >> (clz(size | 1) - 2);
@@ -30,7 +33,7 @@ export abstract class Sample {
   static end(): void {
     free(block);
   }
-  /** False = it is there already. */
+  /** Adds a pick. Returns false if it is already in the sample. */
   static add(token: usize): bool {
     const number = <u32>token;
     const place = placeOf(number);
@@ -46,15 +49,17 @@ export abstract class Sample {
   @inline static count(): u32 {
     return count;
   }
-  /** Number `index` in the order they came. */
+  /** Returns the pick at `index`, in insertion order. */
   @inline static at(index: u32): u32 {
     return load<u32>(block + (index << 2));
   }
 }
 
-/** Where a number stands, or would. */
+/**
+ * Returns the address of the table element that contains `number`, or of the empty element where it belongs.
+ */
 function placeOf(number: u32): usize {
-  // Addresses are multiples of four: the lowest bits of the product are no use.
+  // Addresses are multiples of four, so discard the lowest bits of the product.
   let i = (number * 0x9e3779b1) >> 4;
   let place = places + ((i & mask) << 2);
   while (load<u32>(place) != 0 && load<u32>(place) != number) place = places + ((++i & mask) << 2);

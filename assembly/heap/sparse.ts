@@ -1,16 +1,18 @@
-// Sparse slabs. Deletions leave slabs of few blocks each; where the blocks of many fit into notably fewer, those with
-// the least are quarantined: nothing is taken from them any more, whoever knows where all blocks are moves them
-// (host/defrag.ts), and a page that is empty goes back.
+// Selects sparsely used slabs for active defragmentation.
+//
+// Deletions leave many slabs with only a few blocks in use. If the blocks of a size class would fit into
+// significantly fewer slabs, the emptiest slabs are quarantined: the allocator stops allocating from them,
+// host/defrag.ts moves their blocks elsewhere, and each slab is freed when it becomes empty.
 import { CLASS, CLASS_ROOM, CLASS_SIZE, CLASS_SLAB, Place, USED, alloc, classes, free, sizeOf } from "./heap";
 import { Quarantine, unmarkQuarantined, markQuarantined, nextQuarantined } from "./quarantine";
 import { KIND, PAGE, Page, SLAB, link, unlink } from "./pages";
 
-/** Blocks moved since the counter was read last. */
+/** Number of blocks moved since the last `takeMovedCount`. */
 let movedCount: u32 = 0;
 
 /**
- * Moves a block away from a slab that is quarantined; whoever points to it points to the new place from then on.
- * @returns where it stands: elsewhere, or where it stood
+ * Moves a block if it is in a quarantined slab. The caller must update all pointers to the block.
+ * @returns the block's address, unchanged if the block was not moved
  */
 export function relocate(block: usize): Place {
   const fresh = copyAway(block);
@@ -19,7 +21,10 @@ export function relocate(block: usize): Place {
   return fresh;
 }
 
-/** A copy of a block that is to leave its slab, which the caller frees; 0 = it may stay, or there is no memory. */
+/**
+ * Copies a block out of a quarantined slab; the caller frees the original. Returns the copy, or 0 if the slab
+ * is not quarantined or memory is full.
+ */
 export function copyAway(block: usize): usize {
   if (!Quarantine.has(block)) return 0;
   const size = sizeOf(block);
@@ -30,17 +35,20 @@ export function copyAway(block: usize): usize {
   return fresh;
 }
 
-/** How many blocks were moved since this was asked last. */
+/** Returns the number of blocks moved since the last call. */
 export function takeMovedCount(): u32 {
   const count = movedCount;
   movedCount = 0;
   return count;
 }
 
-/** Levels a slab's fullness is told in, and those below which it can be worth emptying. */
+/** Slab utilisation is measured in LEVELS steps. Only slabs below MAX_THRESHOLD_LEVEL can be quarantined. */
 const LEVELS: u32 = 16;
 const WORTH_LEVELS: u32 = 12;
-/** Per class: of a level the slabs, then of a level the blocks in them, u32 each. */
+/**
+ * Histogram per size class: the number of slabs at each level, then the number of used blocks at each level
+ * (u32 each).
+ */
 const TALLY: usize = memory.data(16384);
 
 abstract class Tally {
@@ -50,7 +58,7 @@ abstract class Tally {
   @inline static blocks(index: u32, level: u32): usize {
     return TALLY + (((index << 5) + LEVELS + level) << 2);
   }
-  /** How full a slab with room is. */
+  /** Returns the utilisation level of a slab that is not full, from 0 to LEVELS - 1. */
   @inline static level(record: usize): u32 {
     const room = load<u32>(CLASS_ROOM + ((<u32>load<u8>(record, CLASS)) << 2));
     return (<u32>load<u16>(record, USED) * LEVELS) / room;
@@ -58,7 +66,8 @@ abstract class Tally {
 }
 
 /**
- * Bytes in slabs that no block is in. Looks at every page: some tens of microseconds a GiB.
+ * Returns the number of unused bytes in all slabs. Scans every page, which takes tens of microseconds per
+ * GiB.
  */
 export function sparseBytes(): f64 {
   let bytes: f64 = 0;
@@ -72,8 +81,9 @@ export function sparseBytes(): f64 {
 }
 
 /**
- * Quarantines the slabs whose blocks fit into notably fewer; returns how many. Those quarantined before are released first.
- * The host has the blocks moved (host/defrag.ts), and calls this again or `endQuarantine`.
+ * Ends any previous quarantine, then quarantines the slabs that are worth emptying and returns their number.
+ * The host then runs a defragmentation pass (host/defrag.ts) and calls this function again or
+ * `endQuarantine`.
  */
 export function beginQuarantine(): u32 {
   endQuarantine();
@@ -88,7 +98,7 @@ export function beginQuarantine(): u32 {
     store<u32>(slabs, load<u32>(slabs) + 1);
     store<u32>(blocks, load<u32>(blocks) + load<u16>(record, USED));
   }
-  // From here on of a class's first word: the level below which its slabs are quarantined.
+  // Reuse each class's first histogram word for its threshold: slabs below this level are quarantined.
   for (let index: u32 = 0; index < classes; index++) store<u32>(Tally.slabs(index, 0), worthLevel(index));
   let count: u32 = 0;
   for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {
@@ -101,7 +111,7 @@ export function beginQuarantine(): u32 {
   return count;
 }
 
-/** Slabs still in quarantine can be taken from again. */
+/** Makes all slabs that are still quarantined available for allocation again. */
 export function endQuarantine(): void {
   for (let page = nextQuarantined(0); page != 0; page = nextQuarantined(page)) {
     const record = Page.record(page);
@@ -116,7 +126,10 @@ function hasBlocksAndRoom(record: usize): bool {
   return inUse != 0 && inUse < load<u32>(CLASS_ROOM + ((<u32>load<u8>(record, CLASS)) << 2));
 }
 
-/** The highest level such that emptying all slabs below it saves a third of them or more; 0 = there is none. */
+/**
+ * Returns the highest level such that moving the blocks out of all slabs below it saves at least a third of
+ * those slabs, or 0 if there is no such level.
+ */
 function worthLevel(index: u32): u32 {
   const room = load<u32>(CLASS_ROOM + (index << 2));
   let slabs: u32 = 0;

@@ -1,14 +1,18 @@
-// Cache lines of twelve elements (entries of the keyspace, or items of a collection), and which of a table's buckets a
-// key lives in.
+// Memory layout and addressing of hash table buckets. The same table stores the keys of a slot and the
+// members of a large collection.
 //
-//   bucket (64 bytes): | 12 elements u32 | 12 tags u8 | next u32 |
-//   tag: 0 = free, otherwise 7 bits of the key's hash; bit 7 = the entry has an expiry
+// A bucket is one 64-byte cache line (a "line") with pointers to up to twelve elements:
 //
-// One SIMD instruction compares all tags of a line, so a look-up touches the table's record, one line and one element.
-// Elements beyond twelve go to further lines, chained by `next` and kept dense: only the last has gaps at its end.
+//   | 12 element pointers u32 | 12 tags u8 | next u32 |
+//   tag: 0 = empty; otherwise bits 0-6 come from the key's hash, and bit 7 is set if the key has an expiry
 //
-// Buckets stand in one block while they are few (the table's `root` points to it), later in segments of 256: `root` then
-// points to the directory of segments, lowest bit set as a mark.
+// One SIMD instruction compares all tags of a line, so a typical lookup reads only the table header, one line
+// and one element. Additional elements go to overflow lines, chained by `next`. A chain has no gaps: only its
+// last line can be partly filled.
+//
+// A small table stores its buckets in one block, which the table's `root` points to. A large table stores
+// them in segments of 256 buckets; `root` then points to an array of segment pointers and has its lowest bit
+// set.
 import { TableRecord } from "./record";
 
 export const BUCKET_ENTRIES: u32 = 12;
@@ -40,16 +44,16 @@ export abstract class Bucket {
     store<u64>(bucket, 0, TAGS);
     store<u64>(bucket, 0, TAGS + 8);
   }
-  /** Bit n set where tag n is this one. */
+  /** Returns a mask with bit n set if tag n equals `tag`. */
   @inline static matches(bucket: usize, tag: u8): i32 {
     const tags = v128.and(v128.load(bucket, TAGS), i8x16.splat(0x7f));
     return i8x16.bitmask(i8x16.eq(tags, i8x16.splat(<i8>tag))) & LANES;
   }
-  /** Bit n set where place n is taken. */
+  /** Returns a mask with bit n set if position n is occupied. */
   @inline static taken(bucket: usize): i32 {
     return ~i8x16.bitmask(i8x16.eq(v128.load(bucket, TAGS), i8x16.splat(0))) & LANES;
   }
-  /** Bit n set where entry n has an expiry. */
+  /** Returns a mask with bit n set if element n has an expiry. */
   @inline static expiring(bucket: usize): i32 {
     return i8x16.bitmask(v128.load(bucket, TAGS)) & LANES;
   }
@@ -59,7 +63,7 @@ export abstract class Bucket {
   }
 }
 
-/** Bucket number `index` of a table. */
+/** Returns the address of the bucket at `index`. */
 export function bucketAt(record: usize, index: u32): usize {
   const root = TableRecord.root(record);
   if ((root & SEGMENTED) == 0) return root + (index << 6);
@@ -75,7 +79,7 @@ abstract class Address {
   }
 }
 
-/** The bucket a key of this hash lives in. */
+/** Returns the address of the bucket for a hash. */
 export function bucketOf(record: usize, hash: u64): usize {
   return bucketAt(record, Address.of(hash, TableRecord.buckets(record)));
 }

@@ -1,13 +1,14 @@
-// The room a table's buckets stand in: one block while they are few, segments later, so that no step copies more than
-// 32 KiB (the directory of a million buckets excepted, which is 16 KiB).
+// Allocates and frees the bucket array of a hash table. A small table uses one block and a large table uses
+// fixed-size segments, so that a resize step never copies more than 32 KiB of buckets. The directory of
+// segments is also copied when it grows (16 KiB for a million buckets).
 import { Bucket, LINE, SEGMENT, SEGMENTED, SEGMENT_SHIFT } from "./bucket";
 import { alloc, free, resize, roundUp, sizeOf } from "../heap/heap";
 import { TableRecord } from "./record";
 
-/** So many stand in one block at most. */
+/** Number of buckets above which a table switches from one block to segments. */
 const BLOCK_BUCKETS: u32 = 512;
 
-/** The first bucket of a table that has none. */
+/** Allocates the first bucket of an empty table. Returns false if out of memory. */
 export function firstBucket(record: usize): bool {
   const root = alloc(LINE);
   if (root == 0) return false;
@@ -17,7 +18,7 @@ export function firstBucket(record: usize): bool {
   return true;
 }
 
-/** Sees to it that bucket `index`, the first beyond the table, has its line. */
+/** Ensures that there is storage for a new last bucket at `index`. Returns false if out of memory. */
 export function makeRoom(record: usize, index: u32): bool {
   const root = TableRecord.root(record);
   if ((root & SEGMENTED) != 0) {
@@ -73,7 +74,7 @@ function addSegment(record: usize, directory: usize, index: u32): bool {
   return true;
 }
 
-/** Gives back the room of buckets beyond the first `buckets`, once it is worth the copying. */
+/** Frees the storage beyond the first `buckets` buckets, if enough is unused to justify the copy. */
 export function releaseRoom(record: usize, buckets: u32): void {
   const root = TableRecord.root(record);
   if ((root & SEGMENTED) == 0) {
@@ -92,7 +93,7 @@ export function releaseRoom(record: usize, buckets: u32): void {
   }
 }
 
-/** Gives back all buckets; their chains have no further lines any more. */
+/** Frees the bucket array. All overflow lines must already have been freed. */
 export function releaseBuckets(record: usize): void {
   const root = TableRecord.root(record);
   if (root == 0) return;

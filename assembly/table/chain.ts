@@ -1,7 +1,8 @@
-// The chain of lines behind one bucket: looking through it, adding to its end, taking out of it.
+// Finds, appends and removes elements in a hash bucket's chain: its first cache line plus any overflow lines
+// (layout in bucket.ts).
 //
-// Where an element stands is told by the address of its *cell*, the word of a line that points to it. Lines begin at
-// multiples of 64, so the cell tells its line as well.
+// A "cell" is the 4-byte word in a line that points to an element. Lines are 64-byte aligned, so a cell's
+// address also identifies its line.
 import { Bucket, LANES, LINE, NEXT, TAGS, bucketOf } from "./bucket";
 import { Element } from "./element";
 import { alloc, free } from "../heap/heap";
@@ -25,7 +26,7 @@ export abstract class Cell {
 }
 
 export abstract class Chain {
-  /** The cell of a key in a table that has buckets; 0 = it is not there. */
+  /** Returns the cell of a key, or 0 if not found. The table must have at least one bucket. */
   @inline static find(record: usize, hash: u64, key: usize, length: u32, isItem: bool): usize {
     let line = bucketOf(record, hash);
     const tag = Bucket.tagOf(hash);
@@ -43,9 +44,9 @@ export abstract class Chain {
 }
 
 /**
- * Appends to a chain, which gets a further line when it is full.
- * @param spare lines to take that from, chained by `next`; 0 = from the heap
- * @returns the line the element went to, 0 = no memory
+ * Appends an element to a chain, adding an overflow line if the chain is full.
+ * @param spare a preallocated line to use for overflow, or 0 to allocate one
+ * @returns the line that received the element, or 0 if out of memory
  */
 export function appendToChain(first: usize, element: usize, tag: u8, spare: usize): usize {
   let line = first;
@@ -63,10 +64,13 @@ export function appendToChain(first: usize, element: usize, tag: u8, spare: usiz
   return fresh;
 }
 
-/** Whether the last `takeFromChain` gave back the last line of its chain. */
+/** True if the last `takeFromChain` freed the chain's last overflow line. */
 export let removedLine: bool = false;
 
-/** Takes an element out of the chain that begins at `first`; the chain's last element fills the gap. */
+/**
+ * Removes and returns the element in `cell` of the chain that starts at `first`. The chain's last element
+ * fills the gap.
+ */
 export function takeFromChain(first: usize, cell: usize): usize {
   const element = Cell.element(cell);
   let last = first;
@@ -86,7 +90,7 @@ export function takeFromChain(first: usize, cell: usize): usize {
   return element;
 }
 
-/** How many elements a chain holds. */
+/** Returns the number of elements in a chain. */
 export function chainLength(first: usize): u32 {
   let length: u32 = 0;
   for (let line = first; line != 0; line = Bucket.next(line)) length += <u32>popcnt(Bucket.taken(line));

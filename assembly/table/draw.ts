@@ -1,5 +1,5 @@
-// Draws an element of one hashtable, each with the same chance: a bucket is drawn and accepted as often as it holds
-// elements (out of 32), which makes up for buckets being unequal.
+// Picks a uniformly random element of a hash table by rejection sampling. A random bucket with n elements is
+// accepted with probability n/32, which compensates for unequal bucket sizes.
 import { BUCKET_ENTRIES, Bucket, bucketAt } from "./bucket";
 import { Cell, chainLength } from "./chain";
 import { below } from "../base/random";
@@ -7,16 +7,16 @@ import { TableRecord } from "./record";
 
 const DRAWS: u32 = 32;
 
-/** The first line of the chain the last `draw` came to. */
+/** The bucket that contains the element picked by the last `draw`. */
 export let drawnBucket: usize = 0;
 
-/** The cell of a random element of a table that is not empty. */
+/** Returns the address of the pointer (the "cell") to a random element. The table must not be empty. */
 export function draw(record: usize): usize {
   const buckets = TableRecord.buckets(record);
   for (;;) {
     const first = bucketAt(record, below(buckets));
     let chance = below(DRAWS);
-    // A chain beyond the draws is always accepted, and any of it may be meant.
+    // A bucket with more than 32 elements is always accepted; pick among all of its elements.
     const length = chainLength(first);
     if (length > DRAWS) chance = below(length);
     if (chance >= length) continue;

@@ -1,5 +1,6 @@
-// What hashtables hold: entries of the keyspace, or items of a collection. Tables are one implementation for both; this
-// is the difference. Callers pass ENTRIES or ITEMS as a constant, so that the choice costs nothing where it is inlined.
+// Key access for the two element types of a hash table: keyspace entries (entry.ts) and collection items
+// (item.ts). One table implementation serves both. Callers pass ENTRIES or ITEMS as a constant, so the branch
+// disappears when inlined.
 import { Entry } from "./entry";
 import { hashOf } from "../base/siphash";
 import { Item } from "./item";

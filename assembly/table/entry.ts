@@ -1,14 +1,15 @@
-// An entry: one key with its value, one block of the heap.
+// Memory layout of a keyspace entry: a key, its value and its optional expiry time in one heap block.
 //
-//   | word u32 | keyLength u8 | unused u8 | valueLength u16 |       8 bytes, or when a length does not fit:
-//   | word u32 | keyLength u32 | valueLength u32 |                  12 bytes, `wide`
-//   | expireAtMs f64 |                                              only when `expires`
-//   | key bytes | value bytes | room to grow |
+//   | word u32 | keyLength u8 | unused u8 | valueLength u16 |    narrow header, 8 bytes
+//   | word u32 | keyLength u32 | valueLength u32 |               wide header, 12 bytes, for larger lengths
+//   | expireAtMs f64 |                                           only if `expires` is set
+//   | key bytes | value bytes | spare capacity |
 //
-//   word: | type 3 | encoding 3 | expires 1 | wide 1 | access clock 24 |     (lowest bits first)
+//   word: | type 3 | encoding 3 | expires 1 | wide 1 | access clock 24 |    (bits, lowest first)
 //
-// A string's value is its bytes, or eight bytes holding the integer it spells (ENCODING_INT). Other types keep their
-// small encodings in the same place, or a pointer to what outgrew it: `dispose` (keyspace/lazyfree.ts) gives all of it back.
+// A string value is stored as its bytes, or as an 8-byte integer (ENCODING_INT). For other types, the value
+// bytes are a listpack, an intset, or the header of a larger structure stored elsewhere. `dispose`
+// (keyspace/lazyfree.ts) frees an entry together with that structure.
 import { ENCODING_INT, STATE_ACCESS_CLOCK, STATE_LFU, STATE_NO_TOUCH, TYPE_STRING } from "../abi";
 import { Bytes, equal } from "../base/bytes";
 import { usedAfter } from "./frequency";
@@ -36,7 +37,7 @@ export abstract class Entry {
   @inline static isWide(entry: usize): bool {
     return (load<u8>(entry) & WIDE) != 0;
   }
-  /** Unix milliseconds; only of an entry that expires. */
+  /** Returns the expiry time in Unix milliseconds. The entry must have an expiry. */
   @inline static expireAt(entry: usize): f64 {
     return load<f64>(entry + (Entry.isWide(entry) ? 12 : 8));
   }
@@ -49,13 +50,15 @@ export abstract class Entry {
   @inline static valueLength(entry: usize): u32 {
     return Entry.isWide(entry) ? load<u32>(entry, 8) : load<u16>(entry, 6);
   }
-  /** The new length must fit the entry's form; see `fits`. */
+  /** Sets the value's length, which must fit the entry (see `canHoldValue`). */
   @inline static setValueLength(entry: usize, length: u32): void {
     assert(hasRoomFor(entry, length), "a value longer than its entry");
     if (Entry.isWide(entry)) store<u32>(entry, length, 8);
     else store<u16>(entry, <u16>length, 6);
   }
-  /** Bytes before the key: 8, 12, 16 or 20, by the two bits that choose the form. */
+  /**
+   * Returns the number of bytes before the key: 8, 12, 16 or 20, depending on the `expires` and `wide` bits.
+   */
   @inline static headLength(entry: usize): u32 {
     const form = <u32>load<u8>(entry);
     return 8 + ((form & EXPIRES) >> 3) + ((form & WIDE) >> 5);
@@ -66,7 +69,7 @@ export abstract class Entry {
   @inline static value(entry: usize): usize {
     return Entry.key(entry) + Entry.keyLength(entry);
   }
-  /** The integer of a string that is kept as one. */
+  /** Returns the value of an integer-encoded string. */
   @inline static integer(entry: usize): i64 {
     return load<i64>(Entry.value(entry));
   }
@@ -76,20 +79,20 @@ export abstract class Entry {
   @inline static setClock(entry: usize, clock: u32): void {
     store<u32>(entry, (load<u32>(entry) & 0xff) | (clock << 8));
   }
-  /** It is as new as one made now. */
+  /** Resets the access clock to that of a newly created key. */
   @inline static stamp(entry: usize): void {
     Entry.setClock(entry, load<u32>(STATE_ACCESS_CLOCK));
   }
-  /** It is being used, by a client whose uses count. */
+  /** Records an access, unless the client has enabled CLIENT NO-TOUCH. */
   @inline static touch(entry: usize): void {
     if (load<u32>(STATE_NO_TOUCH) == 0) Entry.use(entry);
   }
-  /** It is being used. */
+  /** Records an access: updates the LRU time or the LFU counter. */
   @inline static use(entry: usize): void {
     if (load<u32>(STATE_LFU) == 0) Entry.stamp(entry);
     else Entry.setClock(entry, usedAfter(Entry.clock(entry)));
   }
-  /** It takes another's place: what uses were counted are its own. */
+  /** Under an LFU policy, copies the access frequency from the entry that this entry replaces. */
   @inline static inherit(entry: usize, from: usize): void {
     if (load<u32>(STATE_LFU) != 0) Entry.setClock(entry, Entry.clock(from));
   }
@@ -98,16 +101,17 @@ export abstract class Entry {
   }
 }
 
-/** Bytes an entry of this shape takes. */
+/** Returns the size in bytes of an entry with these properties. */
 export function entrySize(keyLength: u32, valueLength: u32, expires: bool): u32 {
   const wide = keyLength > NARROW_KEY || valueLength > NARROW_VALUE;
   return (wide ? 12 : 8) + (expires ? 8 : 0) + keyLength + valueLength;
 }
 
 /**
- * A new entry, stamped with the access clock; its value's bytes are for the caller to write. 0 = no memory.
- * @param room bytes to keep for the value, at least `valueLength`
- * @param expireAtMs 0 = never
+ * Allocates an entry with the current access clock. The caller writes the value bytes.
+ * @param capacity bytes to allocate for the value, at least `valueLength`
+ * @param expireAtMs 0 for no expiry
+ * @returns the entry, or 0 if out of memory
  */
 export function createEntry(
   key: usize,
@@ -121,7 +125,7 @@ export function createEntry(
   const expires = expireAtMs != 0;
   const entry = alloc(entrySize(keyLength, room, expires));
   if (entry == 0) return 0;
-  // The room decides the form, so that the value can grow into it.
+  // Choose the header format by capacity, so that the length field is wide enough when the value grows.
   const wide = keyLength > NARROW_KEY || room > NARROW_VALUE;
   const form = type | (encoding << 3) | (expires ? EXPIRES : 0) | (wide ? WIDE : 0);
   store<u32>(entry, form | (load<u32>(STATE_ACCESS_CLOCK) << 8));
@@ -136,20 +140,23 @@ export function createEntry(
   return entry;
 }
 
-/** Whether a value of `length` bytes can replace the entry's in place. */
+/** Returns true if a value of `length` bytes fits in the entry without reallocation. */
 export function hasRoomFor(entry: usize, length: u32): bool {
   if (length > NARROW_VALUE && !Entry.isWide(entry)) return false;
   return Entry.headLength(entry) + Entry.keyLength(entry) + length <= sizeOf(entry);
 }
 
-/** Where the bytes of a string begin; an integer is written out in `scratch` (room for 20 bytes). */
+/**
+ * Returns the address of a string value's bytes. An integer is formatted into `scratch`, which needs 20
+ * bytes.
+ */
 export function stringBytes(entry: usize, scratch: usize): usize {
   if (Entry.encoding(entry) != ENCODING_INT) return Entry.value(entry);
   render(Entry.integer(entry), scratch);
   return scratch;
 }
 
-/** Length of a string as its readers see it. */
+/** Returns the length of a string value as STRLEN reports it. */
 export function stringLength(entry: usize): u32 {
   return Entry.encoding(entry) == ENCODING_INT ? width(Entry.integer(entry)) : Entry.valueLength(entry);
 }

@@ -1,20 +1,21 @@
-// Walking one hashtable in steps while it grows and shrinks between them, so that nothing is missed that is there all
-// along. (Something may be met twice.)
+// Reverse-binary cursor for scanning a hash table, as in Redis's SCAN. A scan visits every element that
+// exists for its whole duration, even if the table is resized between calls. An element may be visited twice.
 //
-// A table of n buckets, p the greatest power of two <= n, splits its keys into p families by the low bits of their
-// hash: family i is bucket i, and bucket i + p where that exists. Families are visited in the order of their bits
-// reversed (0, p/2, p/4, 3p/4 ...): the highest bit is counted first. When p doubles, each family falls into two that
-// stand next to each other in the new order; when p halves, two such become one. So what lies before the cursor stays
-// before it, however the table grows or shrinks.
+// For a table of n buckets, let p be the largest power of two <= n. The low bits of the hash divide the keys
+// into p scan groups: group i consists of bucket i and, if it exists, bucket i + p.
+//
+// Groups are visited in bit-reversed order (0, p/2, p/4, 3p/4, ...). When p doubles, each group splits into
+// two that are adjacent in the new order. When p halves, two adjacent groups merge. A resize therefore never
+// moves an unvisited key to a position before the cursor.
 import { bucketAt } from "./bucket";
 import { TableRecord } from "./record";
 
-/** The family after this one of a table that has buckets; 0 = it was the last. */
+/** Returns the next scan group, or 0 after the last one. The table must have at least one bucket. */
 export function nextFamily(record: usize, family: u32): u32 {
   const high: u32 = 0x80000000 >> clz(TableRecord.buckets(record));
   let bit = high >> 1;
   let next = family & (high - 1);
-  // Adds one to a number whose bits are read from the highest of the table's down.
+  // Increment the group number with its bits reversed.
   while ((next & bit) != 0) {
     next ^= bit;
     bit >>= 1;
@@ -22,13 +23,13 @@ export function nextFamily(record: usize, family: u32): u32 {
   return next | bit;
 }
 
-/** The first line of a family's first bucket. */
+/** Returns the first bucket of a scan group. */
 export function firstOfFamily(record: usize, family: u32): usize {
   const high: u32 = 0x80000000 >> clz(TableRecord.buckets(record));
   return bucketAt(record, family & (high - 1));
 }
 
-/** The first line of a family's second bucket; 0 = it has none. */
+/** Returns the second bucket of a scan group, or 0 if the group has only one. */
 export function secondOfFamily(record: usize, family: u32): usize {
   const buckets = TableRecord.buckets(record);
   const high: u32 = 0x80000000 >> clz(buckets);

@@ -1,10 +1,9 @@
-// How often a key is used, for the LFU policies of eviction: Redis's approximate counter in the 24 bits of the access
-// clock.
+// Redis's approximate access counter for the LFU eviction policies, stored in an entry's 24-bit access clock:
 //
-//   | count u8 | minutes u16 |       (lowest bits first) the minute the count was last brought up to date
+//   | count u8 | time of the last update in minutes u16 |    (lowest bits first)
 //
-// The count is the logarithm of uses: the higher it is, the less likely another use raises it. It falls with time, one
-// for every `lfu-decay-time` minutes. New keys begin with a few, so that they are not the first to go.
+// The counter is logarithmic: the higher it is, the less likely an access is to increment it. It decays by
+// one every `lfu-decay-time` minutes. New keys start above zero, so that they are not evicted first.
 import {
   LFU_FIRST,
   LFU_LIMIT,
@@ -16,7 +15,7 @@ import { below } from "../base/random";
 
 const CHANCES: u32 = 1 << 24;
 
-/** The count of a key with this access clock, as it is now. */
+/** Returns the LFU counter of an access clock, after applying decay up to the current time. */
 export function frequencyOf(clock: u32): u32 {
   const count = clock & (<u32>LFU_LIMIT);
   const period = load<u32>(STATE_LFU_DECAY_MINUTES);
@@ -27,7 +26,7 @@ export function frequencyOf(clock: u32): u32 {
   return count - min(count, minutes / period);
 }
 
-/** The access clock of a key that is used now, after this one. */
+/** Returns the new access clock for a key that is accessed now. */
 export function usedAfter(clock: u32): u32 {
   let count = frequencyOf(clock);
   if (count < <u32>LFU_LIMIT) {

@@ -1,8 +1,9 @@
-// How a hashtable grows and shrinks: linear hashing.
+// Grows and shrinks a hash table one bucket at a time (linear hashing).
 //
-// With n buckets, let p be the greatest power of two <= n. A key lives in bucket hash mod 2p where that exists, else
-// in hash mod p. To grow by bucket n is to move to it the keys of bucket n - p whose hash has bit p set; to shrink is
-// the reverse. So a table of any size grows in equal small steps and never stands still to be rehashed.
+// With n buckets, let p be the largest power of two <= n. A key belongs to bucket (hash mod 2p) if that
+// bucket exists, otherwise to bucket (hash mod p). Adding bucket n splits bucket n - p: the keys whose hash
+// has the bit of value p set move to the new bucket. Shrinking reverses this. Every resize step is small, so
+// there is never a pause for a full rehash.
 import { BUCKET_ENTRIES, Bucket, LINE, NEXT, TAGS, bucketAt } from "./bucket";
 import { makeRoom, releaseBuckets, releaseRoom } from "./bucketroom";
 import { appendToChain } from "./chain";
@@ -10,24 +11,24 @@ import { Element } from "./element";
 import { alloc, free } from "../heap/heap";
 import { TableRecord } from "./record";
 
-/** Keys per bucket above which a table grows and below which it shrinks. */
+/** Average elements per bucket above which a table grows (FULL) and below which it shrinks (SPARSE). */
 const FULL: u32 = 9;
 const SPARSE: u32 = 5;
 
-/** Takes on a bucket when keys have become many. `isItem`: what the table holds, as element.ts says. */
+/** Adds a bucket if the load factor is too high. `isItem` is the element type (see element.ts). */
 export function growIfFull(record: usize, isItem: bool): void {
-  // Twelve fit the first line, so few keys need no second bucket.
+  // The + 3 lets a table use all twelve positions of its first bucket before it gets a second one.
   if (TableRecord.count(record) > TableRecord.buckets(record) * FULL + 3) grow(record, isItem);
 }
 
-/** Takes back a bucket when keys have become few, all of them when none is left. */
+/** Removes a bucket if the load factor is too low, or all buckets if the table is empty. */
 export function shrink(record: usize): void {
   if (TableRecord.count(record) == 0) return releaseBuckets(record);
   const buckets = TableRecord.buckets(record);
   if (buckets > 1 && TableRecord.count(record) < buckets * SPARSE) merge(record);
 }
 
-/** Splits the next bucket in turn. Without memory the table stays as it is, its chains a little longer. */
+/** Splits the next bucket. If memory is full, the table stays unchanged and its chains become longer. */
 function grow(record: usize, isItem: bool): void {
   const buckets = TableRecord.buckets(record);
   const half: u32 = 0x80000000 >> clz(buckets);
@@ -35,7 +36,8 @@ function grow(record: usize, isItem: bool): void {
   const source = bucketAt(record, buckets - half);
   const target = bucketAt(record, buckets);
   touchElements(source);
-  // The target's chain is no longer than the source's was, so with as many lines at hand nothing can fail midway.
+  // Preallocate as many overflow lines as the source has. The target cannot need more, so the split cannot
+  // fail midway.
   let spare: usize = 0;
   for (let line = Bucket.next(source); line != 0; line = Bucket.next(line)) {
     const fresh = alloc(LINE);
@@ -49,7 +51,8 @@ function grow(record: usize, isItem: bool): void {
   let kept: u32 = 0;
   let moved: u32 = 0;
   for (let line = source; line != 0; line = Bucket.next(line)) {
-    // What stays is written back behind the reading, dense; places read are cleared as they go.
+    // Compact the remaining elements in place: clear each position as it is read, and write at or before that
+    // position.
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
       const index = <u32>ctz(taken);
       const element = Bucket.entry(line, index);
@@ -80,10 +83,10 @@ function grow(record: usize, isItem: bool): void {
   TableRecord.setBuckets(record, buckets + 1);
 }
 
-/** Where `touchElements` leaves what it read, or it would be optimised away. */
+/** `touchElements` stores its result here, so that the compiler does not remove the reads. */
 const TOUCHED: usize = memory.data(8);
 
-/** Reads a word of each element of a chain, so that the waits for memory pass at the same time. */
+/** Prefetches a chain's elements by reading one word of each, so that their cache misses overlap. */
 function touchElements(first: usize): void {
   let seen: u32 = 0;
   for (let line = first; line != 0; line = Bucket.next(line)) {
@@ -94,13 +97,13 @@ function touchElements(first: usize): void {
   store<u32>(TOUCHED, seen);
 }
 
-/** Merges the last bucket into the one it was split from. Without memory the table stays as it is. */
+/** Merges the last bucket into the bucket it was split from. If memory is full, the table stays unchanged. */
 function merge(record: usize): void {
   const last = TableRecord.buckets(record) - 1;
   const half: u32 = 0x80000000 >> clz(last);
   const target = bucketAt(record, last - half);
   const source = bucketAt(record, last);
-  // Two lines more than the source's chain frees by the time they are needed.
+  // Two spare lines are enough, because the source's overflow lines are reused as they are emptied.
   const a = alloc(LINE);
   if (a == 0) return;
   let spare = alloc(LINE);

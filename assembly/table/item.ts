@@ -1,12 +1,13 @@
-// An item: one member of a set, field of a hash or member of a sorted set that has outgrown the small encodings; one
-// block of the heap.
+// Memory layout of an item: one member of a large set or sorted set, or one field of a large hash, in its own
+// heap block.
 //
 //   | key length, 1 or 5 bytes | key bytes | payload |
 //
-//   a length: | n u8 | below 255, else | 255 u8 | n u32 |
-//   payload: of a set nothing; of a sorted set its score f64; of a hash | value length, 1 or 5 bytes | value bytes |
+//   length   | n u8 | if n < 255, otherwise | 255 u8 | n u32 |
+//   payload  set: none; sorted set: | score f64 |; hash: | value length, 1 or 5 bytes | value bytes |
 //
-// Keys stand alike in all of them, so one hashtable serves all.
+// The key (member or field name) has the same layout for all three types, so they share one hash table
+// implementation.
 import { Bytes, equal } from "../base/bytes";
 import { alloc } from "../heap/heap";
 
@@ -25,14 +26,14 @@ export abstract class Item {
   @inline static hasKey(item: usize, key: usize, length: u32): bool {
     return Item.keyLength(item) == length && equal(Item.key(item), key, length);
   }
-  /** Of an item of a sorted set. */
+  /** Returns the score of a sorted set item. */
   @inline static score(item: usize): f64 {
     return load<f64>(Item.payload(item));
   }
   @inline static setScore(item: usize, score: f64): void {
     store<f64>(Item.payload(item), score);
   }
-  /** Of an item of a hash. */
+  /** Returns the value length of a hash item. */
   @inline static valueLength(item: usize): u32 {
     return Length.read(Item.payload(item));
   }
@@ -42,9 +43,9 @@ export abstract class Item {
   }
 }
 
-/** Lengths as items hold them. */
+/** The variable-size length field of an item. */
 export abstract class Length {
-  /** Bytes the length `n` takes; as well of its first byte. */
+  /** Returns the size of the field that encodes length `n`. Also works when `n` is the field's first byte. */
   @inline static size(n: u32): u32 {
     return n < LONG ? 1 : 5;
   }
@@ -52,7 +53,7 @@ export abstract class Length {
     const short = <u32>load<u8>(at);
     return short != LONG ? short : load<u32>(at, 1);
   }
-  /** Writes a length; returns where it ends. */
+  /** Writes a length and returns the address after it. */
   @inline static write(at: usize, n: u32): usize {
     if (n < LONG) {
       store<u8>(at, <u8>n);
@@ -64,12 +65,12 @@ export abstract class Length {
   }
 }
 
-/** Bytes an item takes. */
+/** Returns the size of an item in bytes. */
 export function itemSize(keyLength: u32, payloadLength: u32): u32 {
   return Length.size(keyLength) + keyLength + payloadLength;
 }
 
-/** A new item, its payload for the caller to write; 0 = no memory. */
+/** Allocates an item; the caller writes the payload. Returns 0 if out of memory. */
 export function createItem(key: usize, keyLength: u32, payloadLength: u32): usize {
   const item = alloc(itemSize(keyLength, payloadLength));
   if (item == 0) return 0;

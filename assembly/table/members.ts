@@ -1,9 +1,9 @@
-// The members of one big collection: a hashtable of items (item.ts) behind a record (record.ts), the same table
-// that holds the keys of a slot.
+// Hash table operations for a large set, hash or sorted set. The elements are items (item.ts), and `record`
+// is the address of the table's header (record.ts). The keyspace uses the same table structure.
 //
-// `findMember` remembers where it ended, for the insertion, replacement or removal of that very member that follows.
-// Looking up keys meanwhile disturbs nothing: the keyspace remembers its own. A record may move (its entry may), but
-// not between a look-up and what follows it.
+// `findMember` saves its hash and position for a following insertion, replacement or removal of the same
+// member. Key lookups do not affect this state, because the keyspace saves its own. The header moves whenever
+// its entry moves, but must not move between a lookup and the operation that follows it.
 import { Bucket, bucketOf } from "./bucket";
 import { firstBucket } from "./bucketroom";
 import { Cell, Chain, appendToChain, takeFromChain } from "./chain";
@@ -15,17 +15,20 @@ import { free } from "../heap/heap";
 import { releaseElements } from "./release";
 import { TABLE_RECORD, TableRecord } from "./record";
 
-/** A table of so many members is not in the processor's caches as a whole. */
+/** A table with at least this many members is assumed not to fit in the CPU cache. */
 const BIG_TABLE: u32 = 16384;
 
-/** Counts look-ups in such tables, and wraps. */
+/**
+ * Number of lookups in such tables (wraps around). The prefetcher uses it to decide whether to prefetch
+ * members.
+ */
 export let bigTablesMet: u32 = 0;
 
-/** The hash of the member `findMember` looked for. */
+/** Hash of the member that `findMember` last searched for. */
 let memberHash: u64 = 0;
 let memberCell: usize = 0;
 
-/** Makes the 16 bytes at `record` the record of a table without members. */
+/** Initialises an empty table in the 16 bytes at `record`. */
 export function initMembers(record: usize): void {
   memory.fill(record, 0, TABLE_RECORD);
 }
@@ -38,12 +41,12 @@ export function countMembers(record: usize): u32 {
   return TableRecord.count(record);
 }
 
-/** The item of a member; 0 = none. */
+/** Returns a member's item, or 0 if not found. */
 export function findMember(record: usize, member: usize, length: u32): usize {
   return findHashed(record, hashOf(member, length), member, length);
 }
 
-/** As `findMember`, of a member whose hash is known (`memberHash` of a look-up in another table, say). */
+/** Like `findMember`, with a precomputed hash (for example from a lookup in another table). */
 export function findHashed(record: usize, hash: u64, member: usize, length: u32): usize {
   memberHash = hash;
   if (TableRecord.buckets(record) == 0) return 0;
@@ -52,7 +55,10 @@ export function findHashed(record: usize, hash: u64, member: usize, length: u32)
   return memberCell == 0 ? 0 : Cell.element(memberCell);
 }
 
-/** Adds the item of the member `findMember` has just not found. False = no memory, nothing changed. */
+/**
+ * Inserts an item after `findMember` failed to find its member. Returns false and changes nothing if out of
+ * memory.
+ */
 export function insertMember(record: usize, item: usize): bool {
   if (TableRecord.buckets(record) == 0 && !firstBucket(record)) return false;
   const bucket = bucketOf(record, memberHash);
@@ -62,23 +68,23 @@ export function insertMember(record: usize, item: usize): bool {
   return true;
 }
 
-/** Notes that the item `findMember` has just found stands elsewhere now, or is another one of the same member. */
+/** Replaces the pointer to the item that `findMember` just found. The new item must have the same member. */
 export function replaceMember(item: usize): void {
   Cell.setElement(memberCell, item);
 }
 
-/** Takes the item `findMember` has just found out of its table; it is the caller's to free. */
+/** Removes and returns the item that `findMember` just found. The caller frees it. */
 export function removeMember(record: usize): usize {
   return takeOut(record, bucketOf(record, memberHash), memberCell);
 }
 
-/** A random item of a table that has members, each with the same chance. */
+/** Returns a uniformly random item. The table must not be empty. */
 export function drawMember(record: usize): usize {
   memberCell = draw(record);
   return Cell.element(memberCell);
 }
 
-/** Takes the item `drawMember` has just drawn out of its table; it is the caller's to free. */
+/** Removes and returns the item that `drawMember` just picked. The caller frees it. */
 export function removeDrawn(record: usize): usize {
   return takeOut(record, drawnBucket, memberCell);
 }
@@ -90,7 +96,10 @@ function takeOut(record: usize, first: usize, cell: usize): usize {
   return item;
 }
 
-/** Frees about `budget` items; false = there are more. Nothing else may be done with the table meanwhile. */
+/**
+ * Frees about `budget` items and returns true once the table is fully freed. The table must not be used
+ * between calls.
+ */
 export function releaseMembers(record: usize, budget: u32): bool {
   releaseElements(record, budget, free);
   return TableRecord.buckets(record) == 0;

@@ -1,9 +1,10 @@
-// Visiting every item of a table that does not change meanwhile:
+// Iterates over the items of a collection's hash table, which must not change during the iteration:
 //
-//   for (let place = Walk.first(record); place != 0; place = Walk.next(record, place)) … Walk.item(place)
+//   for (let at = MemberIterator.first(record); at != 0; at = MemberIterator.next(record, at))
+//     … MemberIterator.item(at) …
 //
-// A place is | index of the bucket, 32 bits | address of the cell, 32 bits |: a walk keeps no state of its own, so that
-// walks may be nested.
+// A position is a u64: the bucket index in the upper half, and the address of the item's pointer in the lower
+// half. The iterator has no other state, so iterations can be nested.
 import { BUCKET_ENTRIES, Bucket, LINE, SEGMENTED, TAGS, bucketAt } from "./bucket";
 import { Cell } from "./chain";
 import { sizeOf } from "../heap/heap";
@@ -13,15 +14,15 @@ export abstract class Walk {
   @inline static item(place: u64): usize {
     return Cell.element(<u32>place);
   }
-  /** 0 = the table is empty. */
+  /** Returns the first position, or 0 if the table is empty. */
   @inline static first(record: usize): u64 {
     return bucketFrom(record, 0);
   }
-  /** 0 = that was the last. */
+  /** Returns the next position, or 0 after the last item. */
   @inline static next(record: usize, place: u64): u64 {
     const cell = <usize>(<u32>place) + 4;
     const index = Cell.index(cell);
-    // A line has no gaps before its end.
+    // A bucket line has no gaps, so the first empty tag marks its end.
     if (index < BUCKET_ENTRIES && load<u8>(Cell.line(cell) + index, TAGS) != 0) return place + 4;
     return nextLine(record, place);
   }
@@ -34,7 +35,7 @@ function nextLine(record: usize, place: u64): u64 {
   return (place & 0xffffffff00000000) | line;
 }
 
-/** The first place in bucket `index` or a later one. */
+/** Returns the first position in bucket `index` or a later bucket, or 0 if there is none. */
 function bucketFrom(record: usize, index: u32): u64 {
   const buckets = TableRecord.buckets(record);
   for (let at = index; at < buckets; at++) {
@@ -46,10 +47,10 @@ function bucketFrom(record: usize, index: u32): u64 {
   return 0;
 }
 
-/** Where `touch` leaves what it read, or it would be optimised away. */
+/** `touch` stores its result here, so that the compiler does not remove the reads. */
 const TOUCHED: usize = memory.data(8);
 
-/** Reads a word of each item of a line, so that the waits for memory pass at the same time. */
+/** Prefetches the items of a bucket line by reading one word of each, so that their cache misses overlap. */
 function touch(line: usize): void {
   let seen: u32 = 0;
   for (let i: u32 = 0; i < BUCKET_ENTRIES && load<u8>(line + i, TAGS) != 0; i++)
@@ -58,8 +59,8 @@ function touch(line: usize): void {
 }
 
 /**
- * Bytes a table takes beside its record.
- * @param samples so many items at least are looked at, and the rest taken to be like them; 0 = all
+ * Estimates the memory usage in bytes of a table's buckets and items.
+ * @param samples minimum number of items to measure before extrapolating; 0 measures all
  */
 export function memberBytes(record: usize, samples: u32): f64 {
   const buckets = TableRecord.buckets(record);

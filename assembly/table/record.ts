@@ -1,12 +1,12 @@
-// What a hashtable is known by: one record of 16 bytes, of which the keyspace has one per slot and a big set, hash or
-// sorted set has one as its value. It may lie at any address.
+// The 16-byte header of a hash table, called its record. The keyspace has one per hash slot, and a large set,
+// hash or sorted set has one as its value. It needs no alignment.
 //
 //   | root u32 | count u32 | buckets u32 | spare u32 |
 //
-//   root: where the buckets stand, as bucket.ts has it; 0 = there are none
-//   spare: of a slot how many of its keys expire; of a collection for its own use
+//   root   address of the buckets (see bucket.ts), or 0 if there are none
+//   spare  for a slot, the number of keys with an expiry; a collection may use it freely
 
-/** Bytes of a record. */
+/** Size of a record in bytes. */
 export const TABLE_RECORD: u32 = 16;
 
 export abstract class TableRecord {
@@ -16,7 +16,7 @@ export abstract class TableRecord {
   @inline static setRoot(record: usize, root: usize): void {
     store<u32>(record, <u32>root);
   }
-  /** How many elements the table holds. */
+  /** Returns the number of elements in the table. */
   @inline static count(record: usize): u32 {
     return load<u32>(record, 4);
   }

@@ -1,17 +1,18 @@
-// Giving back all that a hashtable holds, in steps of any size: from its last bucket to its first, which the record
-// counts down, so that a step needs to remember nothing. Nobody looks into such a table any more.
+// Frees a deleted hash table incrementally. Buckets are freed from last to first and the header's bucket
+// count is decremented, so no other state is needed between steps. The table must not be used for lookups
+// once this has started.
 import { Bucket, SEGMENTED, bucketAt } from "./bucket";
 import { releaseBuckets, releaseRoom } from "./bucketroom";
 import { free } from "../heap/heap";
 import { TableRecord } from "./record";
 
-/** Frees an element with all it holds. */
+/** Frees an element and everything it owns. */
 type Give = (element: usize) => void;
 
 /**
- * Frees about `budget` elements; when the table has no buckets left, everything is given back.
- * @param give frees one of them
- * @returns how many elements were freed
+ * Frees about `budget` elements. The table is fully freed when its bucket count reaches 0.
+ * @param freeElement frees one element
+ * @returns the number of elements freed
  */
 export function releaseElements(record: usize, budget: u32, give: Give): u32 {
   let freed: u32 = 0;
@@ -28,7 +29,7 @@ export function releaseElements(record: usize, budget: u32, give: Give): u32 {
   return freed;
 }
 
-/** Frees the elements of a chain, and its lines but the first; returns how many elements there were. */
+/** Frees the elements and overflow lines of one bucket. Returns the number of elements freed. */
 export function releaseChain(first: usize, give: Give): u32 {
   let freed: u32 = 0;
   for (let line = first; line != 0;) {

@@ -1,19 +1,27 @@
-// A full leaf takes one more cell. It shares with a neighbour while that has room; two that are full become three. So
-// leaves are about four fifths full when cells come in any order, and full when they come in order: a cell at either
-// end of the whole tree begins a leaf of its own.
+// Inserts a cell (a score and a member pointer) into a full leaf of the sorted set B+tree (tree.ts).
+//
+// The leaf shares its cells with a sibling if the sibling has space; otherwise the two leaves are split into
+// three. With random insertions, leaves are about 80% full. A cell inserted at either end of the whole tree
+// starts a new leaf, so sorted insertions leave the leaves completely full.
 import { free } from "../heap/heap";
 import { INNER_CHILDREN, Inner, LEAF_CELLS, Leaf, Tree, cellsBelow, createInner, createLeaf } from "./node";
 import { Path, countAlong, foundCell, foundLeaf, tellFirst } from "./search";
 
-/** Two leaves with more cells are not worth sharing out: they would soon be full again. */
+/** Two leaves with more cells than this are split into three, because they would soon be full again. */
 const SHARED: u32 = 2 * LEAF_CELLS - 8;
-/** The cells of two leaves and the new one, as a leaf of its own has them: scores here, items in the other. */
+/** Scratch arrays for the scores and items of two leaves plus the new cell. */
 const SCORES: usize = memory.data(1000);
 const ITEMS: usize = memory.data(500);
-/** Nodes made ahead, chained by their first word, because nothing may change when one is missing. */
+/**
+ * Preallocated inner nodes, linked through their first word, so that an insertion cannot run out of memory
+ * midway.
+ */
 let spareNodes: usize = 0;
 
-/** Adds a cell where the last search ended, in a full leaf. False = no memory, nothing changed. */
+/**
+ * Inserts a cell at the position of the last search, in a full leaf. Returns false and changes nothing if out
+ * of memory.
+ */
 export function growLeaf(tree: usize, score: f64, item: usize): bool {
   const leaf = foundLeaf;
   const height = Tree.height(tree);
@@ -48,9 +56,10 @@ function addAtEnd(tree: usize, isLast: bool, score: f64, item: usize): bool {
 }
 
 /**
- * Shares the cells of a leaf, or of two neighbours, and the new one out over those and, if they are too full, a further.
+ * Distributes the new cell and the cells of one leaf or two siblings evenly, adding a leaf if they are too
+ * full.
  * @param first index of `left` in its parent
- * @param right 0 = `left` has no neighbour
+ * @param right 0 if `left` has no sibling
  */
 function spread(tree: usize, first: u32, left: usize, right: usize, score: f64, item: usize): bool {
   const height = Tree.height(tree);
@@ -76,7 +85,7 @@ function spread(tree: usize, first: u32, left: usize, right: usize, score: f64, 
     const count = (total - from) / (leaves - i);
     fillLeaf(leaf, from, count);
     from += count;
-    // A fresh leaf comes last: its parent learns of it below.
+    // A new leaf is always last; `addChild` below adds it to the parent.
     if (leaf != fresh && height > 0) describe(Path.node(height - 1), first + i, leaf);
   }
   if (first == 0 && height > 0) tellFirst(height - 1, Leaf.score(left, 0), Leaf.item(left, 0));
@@ -93,7 +102,7 @@ function spread(tree: usize, first: u32, left: usize, right: usize, score: f64, 
   return true;
 }
 
-/** What an inner node says of a child that is a leaf. */
+/** Updates the cell count and the first cell that a parent stores for a leaf. */
 function describe(parent: usize, index: u32, leaf: usize): void {
   Inner.setCells(parent, index, Leaf.count(leaf));
   Inner.setFirst(parent, index, Leaf.score(leaf, 0), Leaf.item(leaf, 0));
@@ -128,7 +137,7 @@ function linkAfter(leaf: usize, previous: usize, next: usize): void {
   if (next != 0) Leaf.setPrevious(next, leaf);
 }
 
-/** Makes a node for each inner one that a new leaf would split, and for a new root if it comes to that. */
+/** Preallocates one node for each inner node that a new leaf would split, plus a new root if needed. */
 function makeSpares(height: u32): bool {
   let level = height;
   while (level > 0 && Inner.count(Path.node(level - 1)) == INNER_CHILDREN) level--;
@@ -152,8 +161,8 @@ function takeSpare(): usize {
 }
 
 /**
- * Puts a child in the inner node that ends the path's upper `levels`, which splits when it is full.
- * What the levels above say of their cells includes the child's already.
+ * Inserts a child into the inner node at level `levels` - 1 of the search path, splitting that node if it is
+ * full. The cell counts in higher levels must already include the child's cells.
  */
 function addChild(
   tree: usize,
@@ -168,7 +177,7 @@ function addChild(
   const node = Path.node(levels - 1);
   if (Inner.count(node) < INNER_CHILDREN) return putChild(node, index, child, cells, score, item);
   const right = takeSpare();
-  // Children that come in order leave full nodes behind.
+  // When appending, keep the old node full, so that sorted insertions produce full nodes.
   const kept = index == INNER_CHILDREN ? INNER_CHILDREN : INNER_CHILDREN / 2;
   Inner.move(right, 0, node, kept, INNER_CHILDREN - kept);
   Inner.setCount(right, INNER_CHILDREN - kept);
@@ -194,7 +203,7 @@ function putChild(node: usize, index: u32, child: usize, cells: u32, score: f64,
   Inner.setCount(node, count + 1);
 }
 
-/** A new root over the old one and a child before or behind it. */
+/** Creates a new root whose children are the old root and `child`, which goes at `index` (0 or 1). */
 function addRoot(tree: usize, index: u32, child: usize, cells: u32, score: f64, item: usize): void {
   const old = Tree.root(tree);
   const height = Tree.height(tree);

@@ -1,10 +1,14 @@
-// Moving the nodes of a tree, and the items its cells point to, to other places in memory: see tree.ts.
+// Defragmentation support for the sorted set B+tree (tree.ts): moves tree nodes and updates pointers to moved
+// members.
 import { Item } from "../table/item";
 import { relocate } from "../heap/sparse";
 import { Inner, Leaf, Tree } from "./node";
 import { foundCell, foundLeaf, searchMember, tellFirst } from "./search";
 
-/** The item of a cell stands elsewhere now, `item`, with the same member and score. */
+/**
+ * Updates the tree after a member has been copied to the new address `item`. The member and its score are
+ * unchanged.
+ */
 export function movedItem(tree: usize, item: usize): void {
   const score = Item.score(item);
   searchMember(tree, score, Item.key(item), Item.keyLength(item), true);
@@ -13,8 +17,8 @@ export function movedItem(tree: usize, item: usize): void {
 }
 
 /**
- * Moves the leaf that holds the cell of a rank, and the nodes above it, away from slabs that are to be emptied.
- * @returns the rank of the next leaf's first cell
+ * Moves the leaf that contains `rank`, and its ancestors, out of slabs that defragmentation is emptying.
+ * @returns the rank of the first member in the next leaf
  */
 export function relocatePath(tree: usize, rank: u32): u32 {
   const root = relocate(Tree.root(tree));

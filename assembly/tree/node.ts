@@ -1,13 +1,14 @@
-// The nodes of the tree that keeps a sorted set in order: see tree.ts.
+// Memory layout of the B+tree that orders a large sorted set (tree.ts).
 //
-//   tree record (8 bytes)  | root u32 | height u32 |                height = levels of inner nodes; root 0 = no cells
+//   tree header (8 bytes)  | root u32 | height u32 |    height = levels of inner nodes; root 0 = empty
 //
 //   leaf (760 bytes)       | count u32 | previous u32 | next u32 | unused u32 | 62 scores f64 | 62 items u32 |
 //   inner (1008 bytes)     | count u32 | unused u32 | 50 children u32 | 50 counts u32 | 50 scores f64 | 50 items u32 |
 //
-// A cell is a score and an item. An inner node knows of each child how many cells are below it, which makes ranks a
-// sum over one path, and its first cell, which is what a search compares with. Scores and items stand in rows of their
-// own, so a search by score reads nothing else.
+// A cell is a score and a pointer to the member's item (table/item.ts). For each child, an inner node stores
+// the number of cells in the subtree, so that a rank is a sum along one path, and the subtree's first cell,
+// which serves as the search key. Scores and items are in separate arrays, so a search by score reads only
+// scores.
 import { alloc } from "../heap/heap";
 
 export const LEAF_CELLS: u32 = 62;
@@ -22,7 +23,7 @@ const COUNTS: usize = 208;
 const FIRST_SCORES: usize = 408;
 const FIRST_ITEMS: usize = 808;
 
-/** Bytes of a tree's record. */
+/** Size of the tree header in bytes. */
 export const TREE_RECORD: u32 = 8;
 
 export abstract class Tree {
@@ -67,7 +68,7 @@ export abstract class Leaf {
     store<f64>(leaf + (index << 3), score, SCORES);
     store<u32>(leaf + (index << 2), <u32>item, ITEMS);
   }
-  /** Copies `count` cells to a leaf from another, or within one. */
+  /** Copies `count` cells between two leaves or within one leaf. */
   @inline static move(to: usize, at: u32, from: usize, first: u32, count: u32): void {
     memory.copy(to + SCORES + (at << 3), from + SCORES + (first << 3), count << 3);
     memory.copy(to + ITEMS + (at << 2), from + ITEMS + (first << 2), count << 2);
@@ -84,14 +85,14 @@ export abstract class Inner {
   @inline static child(node: usize, index: u32): usize {
     return load<u32>(node + (index << 2), CHILDREN);
   }
-  /** Cells below a child. */
+  /** Returns the number of cells in a child's subtree. */
   @inline static cells(node: usize, index: u32): u32 {
     return load<u32>(node + (index << 2), COUNTS);
   }
   @inline static setCells(node: usize, index: u32, count: u32): void {
     store<u32>(node + (index << 2), count, COUNTS);
   }
-  /** The first cell below a child. */
+  /** Returns the score of the first cell in a child's subtree. */
   @inline static score(node: usize, index: u32): f64 {
     return load<f64>(node + (index << 3), FIRST_SCORES);
   }
@@ -113,21 +114,21 @@ export abstract class Inner {
   }
 }
 
-/** A leaf without cells or neighbours; 0 = no memory. */
+/** Allocates an empty, unlinked leaf. Returns 0 if out of memory. */
 export function createLeaf(): usize {
   const leaf = alloc(LEAF_BYTES);
   if (leaf != 0) memory.fill(leaf, 0, SCORES);
   return leaf;
 }
 
-/** An inner node without children; 0 = no memory. */
+/** Allocates an empty inner node. Returns 0 if out of memory. */
 export function createInner(): usize {
   const node = alloc(INNER_BYTES);
   if (node != 0) Inner.setCount(node, 0);
   return node;
 }
 
-/** All cells below an inner node. */
+/** Returns the number of cells in an inner node's subtree. */
 export function cellsBelow(node: usize): u32 {
   let sum: u32 = 0;
   for (let i: u32 = 0; i < Inner.count(node); i++) sum += Inner.cells(node, i);

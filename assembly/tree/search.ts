@@ -1,17 +1,21 @@
-// Finding places in the tree of a sorted set (tree.ts): by score, by score and member, by member alone, by rank.
+// Searches the sorted set B+tree (tree.ts) by score, by score and member, by member only, or by rank.
 //
-// A bound divides the cells: those before it and the rest. A search leaves the place of the first that is not before
-// it, and the path that led there, from which the rank follows and along which a change is carried up.
+// A search finds the first cell (a score and a member pointer) that does not sort before the given bound. It
+// saves that position in `foundLeaf` and `foundCell`, and saves the path from the root, which a following
+// insertion or removal uses to update the ancestors.
 //
-//   path entry: | inner node u32 | index of the child taken u32 |      level 0 = the root
+//   path entry: | inner node u32 | index of the chosen child u32 |    level 0 = the root
 import { compare } from "../base/bytes";
 import { Item } from "../table/item";
 import { Inner, Leaf, Tree } from "./node";
 
-/** A tree of 2^32 cells is a few levels high even where its nodes are nearly empty. */
+/** Space for 32 levels. Even a sparse tree with 2^32 cells has far fewer. */
 const PATH: usize = memory.data(256);
 
-/** Where the last search ended: a leaf (0 = the tree has none) and an index in it, which may be its count. */
+/**
+ * Result of the last search: a leaf (0 if the tree is empty) and an index, which may be one past the leaf's
+ * last cell.
+ */
 export let foundLeaf: usize = 0;
 export let foundCell: u32 = 0;
 
@@ -23,7 +27,7 @@ let kind: u32 = 0;
 let boundScore: f64 = 0;
 let boundPtr: usize = 0;
 let boundLength: u32 = 0;
-/** Whether what equals the bound lies before it. */
+/** True if cells equal to the bound count as being before it. */
 let takesEqual: bool = false;
 
 export abstract class Path {
@@ -47,8 +51,8 @@ function isBefore(score: f64, item: usize): bool {
 }
 
 /**
- * Finds the first cell with at least this score, or with more than it.
- * @returns how many cells lie before it
+ * Finds the first cell whose score is >= `score`, or > `score` if `isPast` is true.
+ * @returns the number of cells before that position
  */
 export function searchScore(tree: usize, score: f64, isPast: bool): u32 {
   kind = BY_SCORE;
@@ -57,7 +61,10 @@ export function searchScore(tree: usize, score: f64, isPast: bool): u32 {
   return search(tree);
 }
 
-/** As `searchScore`, for the place of a member among those of its score; `isPast`: behind the member itself. */
+/**
+ * Like `searchScore`, but compares members when scores are equal. If `isPast` is true, stops after the member
+ * itself.
+ */
 export function searchMember(tree: usize, score: f64, ptr: usize, length: u32, isPast: bool): u32 {
   kind = BY_SCORE_AND_MEMBER;
   boundScore = score;
@@ -67,7 +74,7 @@ export function searchMember(tree: usize, score: f64, ptr: usize, length: u32, i
   return search(tree);
 }
 
-/** As `searchScore`, by member alone: for sets whose scores are all the same. */
+/** Like `searchScore`, but compares members only. All scores in the set should be equal. */
 export function searchLex(tree: usize, ptr: usize, length: u32, isPast: bool): u32 {
   kind = BY_MEMBER;
   boundPtr = ptr;
@@ -84,7 +91,7 @@ function search(tree: usize): u32 {
   foundCell = 0;
   if (node == 0) return 0;
   for (let level: u32 = 0; level < height; level++) {
-    // The last child whose first cell is before the bound; what is before all of them goes to the first.
+    // Choose the last child whose first cell is before the bound, or the first child if there is none.
     let low: u32 = 0;
     let high = Inner.count(node) - 1;
     while (low < high) {
@@ -108,14 +115,14 @@ function search(tree: usize): u32 {
   return rank + low;
 }
 
-/** Cells below the first `count` children. */
+/** Returns the number of cells in the subtrees of the first `count` children. */
 function cellsBefore(node: usize, count: u32): u32 {
   let sum: u32 = 0;
   for (let i: u32 = 0; i < count; i++) sum += Inner.cells(node, i);
   return sum;
 }
 
-/** Finds the cell of a rank, which is below the count of cells. */
+/** Finds the cell at `rank`, which must be less than the number of cells. */
 export function seekRank(tree: usize, rank: u32): void {
   const height = Tree.height(tree);
   let node = Tree.root(tree);
@@ -130,7 +137,7 @@ export function seekRank(tree: usize, rank: u32): void {
   foundCell = rest;
 }
 
-/** n cells more (or fewer) below the path's upper `levels`. */
+/** Adds `n` (which may be negative) to the subtree counts in the top `levels` levels of the saved path. */
 export function countAlong(levels: u32, n: i32): void {
   for (let level: u32 = 0; level < levels; level++) {
     const node = Path.node(level);
@@ -139,7 +146,9 @@ export function countAlong(levels: u32, n: i32): void {
   }
 }
 
-/** What leads down the path's upper `levels` begins with another cell now. */
+/**
+ * Updates the ancestors after the first cell of the subtree at depth `levels` of the saved path has changed.
+ */
 export function tellFirst(levels: u32, score: f64, item: usize): void {
   for (let level = levels; level > 0;) {
     level--;

@@ -1,14 +1,14 @@
-// A leaf that has become half empty joins a neighbour when both fit one node with room left over; an inner node does the
-// same. What has become empty goes.
+// Rebalances the sorted set B+tree (tree.ts) after a removal. A leaf or inner node that is at most half full
+// is merged with a sibling if both fit in one node with space to spare. Empty nodes are freed.
 import { free } from "../heap/heap";
 import { INNER_CHILDREN, Inner, LEAF_CELLS, Leaf, Tree } from "./node";
 import { Path, tellFirst } from "./search";
 
-/** Joined nodes keep room for cells to come, or they would soon be split again. */
+/** A merged node keeps eight free positions, so that it does not have to be split again immediately. */
 const JOINED_CELLS: u32 = LEAF_CELLS - 8;
 const JOINED_CHILDREN: u32 = INNER_CHILDREN - 8;
 
-/** Looks after a leaf at the end of the path from which a cell was taken. */
+/** Merges or frees the leaf at the end of the saved search path, after a cell was removed from it. */
 export function shrinkLeaf(tree: usize, leaf: usize): void {
   const height = Tree.height(tree);
   const count = Leaf.count(leaf);
@@ -27,7 +27,7 @@ export function shrinkLeaf(tree: usize, leaf: usize): void {
   }
 }
 
-/** Joins leaf `index` of the lowest inner node with the one behind it. */
+/** Merges child `index` + 1 of the path's lowest inner node into child `index`. Both are leaves. */
 function joinLeaves(tree: usize, height: u32, index: u32): void {
   const parent = Path.node(height - 1);
   const left = Inner.child(parent, index);
@@ -48,7 +48,7 @@ function dropLeaf(tree: usize, leaf: usize, height: u32, index: u32): void {
   dropChild(tree, height, index);
 }
 
-/** Takes a child, which is gone, out of the inner node that ends the path's upper `levels`. */
+/** Removes an already freed child from the inner node at level `levels` - 1 of the search path. */
 function dropChild(tree: usize, levels: u32, index: u32): void {
   const node = Path.node(levels - 1);
   const count = Inner.count(node) - 1;
@@ -73,7 +73,7 @@ function canJoin(above: usize, index: u32): bool {
   return Inner.count(left) + Inner.count(right) <= JOINED_CHILDREN;
 }
 
-/** Joins child `index` of the inner node that ends the path's upper `levels` with the one behind it. */
+/** Merges child `index` + 1 into child `index` of the inner node at level `levels` - 1 of the search path. */
 function joinInner(tree: usize, levels: u32, index: u32): void {
   const above = Path.node(levels - 1);
   const left = Inner.child(above, index);
@@ -86,7 +86,7 @@ function joinInner(tree: usize, levels: u32, index: u32): void {
   dropChild(tree, levels, index + 1);
 }
 
-/** A root of one child is not needed; one of none means that the tree is empty. */
+/** Replaces a root that has one child with that child. A root without children leaves an empty tree. */
 function shrinkRoot(tree: usize): void {
   let root = Tree.root(tree);
   let height = Tree.height(tree);

@@ -1,10 +1,12 @@
-// The order of a big sorted set: a B+tree of (score, item) cells, by score and then by the member's bytes.
+// The B+tree that keeps a large sorted set ordered by score, then by member bytes. Each element of a leaf,
+// called a cell, is a score and a pointer to the member's item (table/item.ts).
 //
-// Why a B+tree and no skiplist: a cell takes 12 bytes and its share of a node, where a skiplist's node takes some 40 of
-// pointers; and a walk over a range reads one line after the other. node.ts has the layout, search.ts finds
-// places, grow.ts and shrink.ts keep nodes from being too full or too empty.
+// Redis uses a skiplist. A B+tree cell needs only 12 bytes plus its share of a node, compared with about 40
+// bytes of pointers per skiplist node, and a range scan reads consecutive cache lines.
 //
-// An item's member must not change, nor its place in memory, while a cell points to it.
+// node.ts defines the layout, search.ts finds positions, and grow.ts and shrink.ts split and merge nodes.
+//
+// While a cell points to an item, the item's member and address must not change.
 import { Item } from "../table/item";
 import { growLeaf } from "./grow";
 import { Inner, LEAF_CELLS, Leaf, Tree, createLeaf } from "./node";
@@ -12,12 +14,15 @@ import { countAlong, foundCell, foundLeaf, searchMember, seekRank, tellFirst } f
 import { shrinkLeaf } from "./shrink";
 import { free, sizeOf } from "../heap/heap";
 
-/** Makes the 8 bytes at `tree` the record of a tree without cells. */
+/** Initialises an empty tree in the 8 bytes at `tree`. */
 export function initTree(tree: usize): void {
   Tree.set(tree, 0, 0);
 }
 
-/** Adds a cell for an item that has none with this score. False = no memory, nothing changed. */
+/**
+ * Inserts a cell. The item must not already be in the tree with this score. Returns false and changes nothing
+ * if out of memory.
+ */
 export function insertCell(tree: usize, score: f64, item: usize): bool {
   searchMember(tree, score, Item.key(item), Item.keyLength(item), true);
   if (foundLeaf == 0) {
@@ -39,13 +44,13 @@ export function insertCell(tree: usize, score: f64, item: usize): bool {
   return true;
 }
 
-/** Takes the cell of an item out. */
+/** Removes an item's cell. */
 export function removeCell(tree: usize, score: f64, item: usize): void {
   searchMember(tree, score, Item.key(item), Item.keyLength(item), true);
   removeAtPath(tree, foundLeaf, foundCell - 1);
 }
 
-/** Takes the cell of a rank out; returns its item. */
+/** Removes the cell at `rank` and returns its item. */
 export function removeRank(tree: usize, rank: u32): usize {
   seekRank(tree, rank);
   const item = Leaf.item(foundLeaf, foundCell);
@@ -53,7 +58,7 @@ export function removeRank(tree: usize, rank: u32): usize {
   return item;
 }
 
-/** Gives an item's cell another score. False = no memory, nothing changed. */
+/** Changes an item's score in the tree. Returns false and changes nothing if out of memory. */
 export function moveCell(tree: usize, from: f64, to: f64, item: usize): bool {
   searchMember(tree, from, Item.key(item), Item.keyLength(item), true);
   const leaf = foundLeaf;
@@ -80,7 +85,8 @@ function removeAtPath(tree: usize, leaf: usize, index: u32): void {
 }
 
 /**
- * Frees about `budget` nodes, not the items; false = there are more. Nothing else may be done with the tree meanwhile.
+ * Frees up to `budget` nodes, but not the items, and returns true once the tree is fully freed. The tree must
+ * not be used between calls.
  */
 export function releaseTree(tree: usize, budget: u32): bool {
   let left = budget;
@@ -91,7 +97,7 @@ export function releaseTree(tree: usize, budget: u32): bool {
   return Tree.root(tree) == 0;
 }
 
-/** Frees the last node without children. */
+/** Frees the rightmost node that has no children. */
 function releaseLast(tree: usize): void {
   let above: usize = 0;
   let node = Tree.root(tree);
@@ -106,12 +112,12 @@ function releaseLast(tree: usize): void {
   else Inner.setCount(above, Inner.count(above) - 1);
 }
 
-/** Bytes the nodes of a tree take. */
+/** Returns the total size in bytes of the tree's nodes. */
 export function treeBytes(tree: usize): f64 {
   return Tree.root(tree) == 0 ? 0 : bytesFrom(Tree.root(tree), Tree.height(tree));
 }
 
-/** Bytes of a node and all below it; `level` = levels of inner nodes from it on. */
+/** Returns the size in bytes of a subtree. `level` is the subtree's height, 0 for a leaf. */
 function bytesFrom(node: usize, level: u32): f64 {
   let bytes = <f64>sizeOf(node);
   if (level == 0) return bytes;

@@ -1,4 +1,5 @@
-// The arguments of the request at hand, from the argv table.
+// Accessors for the arguments of the current request, which the host has written to the argv table (see
+// abi.ts).
 import { STATE_ARGC, STATE_ARGV, STATE_SLOT } from "../abi";
 
 export abstract class Args {
@@ -11,13 +12,16 @@ export abstract class Args {
   @inline static length(index: u32): u32 {
     return load<u32>(load<u32>(STATE_ARGV) + (index << 3), 4);
   }
-  /** Slot of the first key, which the host had to know before it called. */
+  /** Returns the hash slot of the first key, which the host computed while routing the request. */
   @inline static slot(): u32 {
     return load<u32>(STATE_SLOT);
   }
 }
 
-/** Whether an argument is this word, whatever its case. `word` is ASCII in capitals, and like all literals static. */
+/**
+ * Returns true if the argument equals `word`, ignoring case. `word` must be an upper-case ASCII string
+ * literal.
+ */
 export function isWord(index: u32, word: string): bool {
   const length = <u32>word.length;
   if (index >= Args.count() || Args.length(index) != length) return false;

@@ -1,17 +1,18 @@
-// Replies whose head is known only when their elements are written: room is left for it, and the elements move up to
-// it in the end.
+// Deferred-length RESP replies, for aggregates whose length is known only after their elements are written.
+// Space is reserved for the header, and closing the reply moves the elements down to follow the actual
+// header.
 //
-//   const start = openReply();             // false room: REFUSED_OUT_OF_MEMORY
-//   … replyBulk … count elements …
+//   const start = openReply();   // NOT_OPEN if out of memory
+//   … replyBulk … count the elements …
 //   closeWithArray(start, count);
 import { Reply, replyArray, replyMap, replySet } from "./reply";
 
-/** The most room a head takes. */
+/** Space reserved for the header. */
 const HEAD_ROOM: u32 = 64;
-/** What `openReply` returns when there is no memory. */
+/** Result of `openReply` when out of memory. */
 export const NOT_OPEN: u32 = u32.MAX_VALUE;
 
-/** Leaves room for a head; returns where it begins, in bytes from the arena's start. */
+/** Reserves space for a header and returns its offset in the reply buffer. */
 export function openReply(): u32 {
   if (!Reply.reserve(HEAD_ROOM)) return NOT_OPEN;
   const start = Reply.written();
@@ -19,7 +20,7 @@ export function openReply(): u32 {
   return start;
 }
 
-/** Ends the reply opened at `start` as an array of `count` elements. */
+/** Closes the reply opened at `start` as an array of `count` elements. */
 export function closeWithArray(start: u32, count: u32): void {
   const end = Reply.written();
   Reply.truncate(start);
@@ -27,7 +28,7 @@ export function closeWithArray(start: u32, count: u32): void {
   closeReply(start, end);
 }
 
-/** Ends the reply opened at `start` as a set of `count` elements. */
+/** Closes the reply opened at `start` as a set of `count` elements. */
 export function closeWithSet(start: u32, count: u32): void {
   const end = Reply.written();
   Reply.truncate(start);
@@ -35,7 +36,7 @@ export function closeWithSet(start: u32, count: u32): void {
   closeReply(start, end);
 }
 
-/** Ends the reply opened at `start` as a map of `pairs`. */
+/** Closes the reply opened at `start` as a map with `pairs` entries. */
 export function closeWithMap(start: u32, pairs: u32): void {
   const end = Reply.written();
   Reply.truncate(start);
@@ -44,8 +45,9 @@ export function closeWithMap(start: u32, pairs: u32): void {
 }
 
 /**
- * Ends the reply opened at `start`, whose head has just been written there, behind which the arena was cut off.
- * @param end where its elements end, in bytes from the arena's start
+ * Closes the reply opened at `start` by moving its elements down to follow the header. The caller must first
+ * truncate the reply buffer to `start` and write the header.
+ * @param end offset of the end of the elements in the reply buffer
  */
 export function closeReply(start: u32, end: u32): void {
   const head = Reply.written();

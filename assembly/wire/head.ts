@@ -1,10 +1,10 @@
-// How a bulk string or an aggregate of RESP begins.
+// Writes the header line of a RESP bulk string or aggregate, such as `$5\r\n` or `*3\r\n`.
 import { render } from "../base/integers";
 
-/** Writes `type`, a length and the end of the line; returns where what follows goes. */
+/** Writes the type byte, the length and CRLF at `at`. Returns the address after the header. */
 export function writeHead(at: usize, type: u32, length: u32): usize {
   if (length < 10) {
-    // Most of them: all four bytes at once.
+    // Fast path for one digit: write all four bytes at once.
     store<u32>(at, 0x0a0d3000 | (length << 8) | type);
     return at + 4;
   }

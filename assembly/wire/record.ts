@@ -1,7 +1,8 @@
-// Whole requests in RESP, one after the other, in a block that grows: what replicas are told in place of a request, and
-// what carries keys to another server.
+// Builds RESP commands in a growable buffer. The buffer contains either the commands to propagate to replicas
+// and the AOF instead of the original request, or the RESTORE commands that MIGRATE sends.
 //
-// A command that tells a record reserves room for it before its first change, and returns its changes with RECORDED.
+// A command that rewrites its propagation must reserve buffer space before its first change, and must set the
+// RECORDED bit in its result.
 import { STATE_RECORD_LENGTH, STATE_RECORD_PTR } from "../abi";
 import { Bytes } from "../base/bytes";
 import { alloc, free, resize, sizeOf } from "../heap/heap";
@@ -10,7 +11,7 @@ import { writeHead } from "./head";
 
 const FIRST_ROOM: u32 = 1024;
 const KEPT_ROOM: u32 = 65536;
-/** The most the head of a request or of an argument takes, with the ends of lines. */
+/** Maximum RESP framing overhead in bytes of one command or one argument. */
 export const RECORD_HEAD: u32 = 24;
 
 let block: usize = 0;
@@ -25,14 +26,17 @@ abstract class At {
 }
 
 export abstract class Record {
-  /** Forgets what was told; a block that has grown large is given back. */
+  /** Empties the buffer, and frees it if it has grown large. */
   static begin(): void {
     store<u32>(STATE_RECORD_LENGTH, 0);
     if (block == 0 || sizeOf(block) <= KEPT_ROOM) return;
     free(block);
     block = 0;
   }
-  /** Room for `length` more bytes; RECORD_HEAD for each request and each argument, besides their bytes. */
+  /**
+   * Reserves `length` more bytes, which must include RECORD_HEAD per command and per argument. Returns false
+   * if out of memory.
+   */
   static reserve(length: u32): bool {
     const written = load<u32>(STATE_RECORD_LENGTH);
     const need = max(written + length, FIRST_ROOM);
@@ -43,7 +47,7 @@ export abstract class Record {
     store<u32>(STATE_RECORD_PTR, <u32>moved);
     return true;
   }
-  /** A request of `argc` arguments, its name included, which follow. */
+  /** Starts a command with `argc` arguments, including the command name. */
   static request(argc: u32): void {
     At.setEnd(writeHead(At.end(), 0x2a, argc));
   }
@@ -53,7 +57,10 @@ export abstract class Record {
     store<u16>(at + length, 0x0a0d);
     At.setEnd(at + length + 2);
   }
-  /** An argument of `length` bytes begins, which somebody else puts in; `close` writes what stands behind them. */
+  /**
+   * Writes only the header of an argument of `length` bytes. The caller supplies the bytes, and `close`
+   * writes the final CRLF.
+   */
   static open(length: u32): void {
     At.setEnd(writeHead(At.end(), 0x24, length));
   }
@@ -62,7 +69,10 @@ export abstract class Record {
     store<u16>(at, 0x0a0d);
     At.setEnd(at + 2);
   }
-  /** A word of up to eight characters, the first in the lowest byte. */
+  /**
+   * Appends an argument of up to eight characters, packed into a u64 with the first character in the lowest
+   * byte.
+   */
   static word(text: u64): void {
     const length: u32 = 8 - <u32>(clz(text) >> 3);
     const at = writeHead(At.end(), 0x24, length);
@@ -70,7 +80,7 @@ export abstract class Record {
     store<u16>(at + length, 0x0a0d);
     At.setEnd(at + length + 2);
   }
-  /** A word of any length, in ASCII. */
+  /** Appends an ASCII string as an argument. */
   static text(word: string): void {
     const length = <u32>word.length;
     const at = writeHead(At.end(), 0x24, length);

@@ -1,5 +1,7 @@
-// Appends RESP to the reply arena, a block of the heap that grows. A command reserves before its first change, so
-// that it can still refuse when there is no memory.
+// Writes RESP replies to the reply arena, a growable buffer that the host sends to the client.
+//
+// The reply functions do not check capacity. A command calls `Reply.reserve` before its first change, so that
+// it can still fail cleanly when out of memory.
 import { STATE_PROTOCOL, STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT } from "../abi";
 import { Bytes } from "../base/bytes";
 import { renderDouble } from "../base/doubletext";
@@ -9,11 +11,11 @@ import { writeHead } from "./head";
 
 const FIRST_ROOM: u32 = 65536;
 const DOUBLE: usize = memory.data(24);
-/** Room for a head (`$` and a length) and the ends of lines. */
+/** Bytes to reserve for a one-line reply, or for the header and the CRLFs of a bulk string. */
 export const LINE_ROOM: u32 = 32;
 
 export abstract class Reply {
-  /** Room for `length` more bytes. */
+  /** Ensures capacity for `length` more bytes. Returns false if out of memory. */
   @inline static reserve(length: u32): bool {
     return length <= load<u32>(STATE_REPLY_LIMIT) - load<u32>(STATE_REPLY_END) || reserveReply(length);
   }
@@ -23,17 +25,17 @@ export abstract class Reply {
   @inline static setEnd(at: usize): void {
     store<u32>(STATE_REPLY_END, <u32>at);
   }
-  /** Bytes in the arena. */
+  /** Returns the number of bytes in the arena. */
   @inline static written(): u32 {
     return load<u32>(STATE_REPLY_END) - load<u32>(STATE_REPLY);
   }
-  /** Takes back all but the first `length` bytes. */
+  /** Discards everything after the first `length` bytes. */
   @inline static truncate(length: u32): void {
     store<u32>(STATE_REPLY_END, load<u32>(STATE_REPLY) + length);
   }
 }
 
-/** Makes room for `length` more bytes in the arena, which may move; false = no memory. */
+/** Ensures capacity for `length` more bytes, which may move the arena. Returns false if out of memory. */
 export function reserveReply(length: u32): bool {
   const start = load<u32>(STATE_REPLY);
   const written = load<u32>(STATE_REPLY_END) - start;
@@ -45,7 +47,10 @@ export function reserveReply(length: u32): bool {
   return moveArena(written, ahead) || moveArena(written, <u32>need);
 }
 
-/** Gives the arena `size` bytes, of which the first `written` stay what they are; false = no memory, nothing changed. */
+/**
+ * Resizes the arena to `size` bytes, preserving the first `written`. Returns false and changes nothing if out
+ * of memory.
+ */
 function moveArena(written: u32, size: u32): bool {
   const start = load<u32>(STATE_REPLY);
   const moved = start == 0 ? alloc(size) : resize(start, written, size);
@@ -56,7 +61,7 @@ function moveArena(written: u32, size: u32): bool {
   return true;
 }
 
-/** Empties the arena; one that has grown large is given back. */
+/** Empties the arena, and shrinks it to its initial capacity if it has grown beyond 1 MiB. */
 export function resetReply(): void {
   const start = load<u32>(STATE_REPLY);
   store<u32>(STATE_REPLY_END, start);
@@ -69,7 +74,7 @@ export function resetReply(): void {
   store<u32>(STATE_REPLY_LIMIT, <u32>fresh + FIRST_ROOM);
 }
 
-/** `$length`, the bytes, the line's end. Reserved before: length + LINE_ROOM. */
+/** Writes a bulk string. Reserve `length` + MAX_LINE_BYTES first. */
 export function replyBulk(ptr: usize, length: u32): void {
   const at = writeHead(Reply.end(), 0x24, length);
   Bytes.copy(at, ptr, length);
@@ -77,7 +82,7 @@ export function replyBulk(ptr: usize, length: u32): void {
   Reply.setEnd(at + length + 2);
 }
 
-/** `:n`. Reserved before: LINE_ROOM. */
+/** Writes an integer. Reserve MAX_LINE_BYTES first. */
 export function replyInteger(value: i64): void {
   const at = Reply.end();
   if (<u64>value < 10) {
@@ -90,12 +95,14 @@ export function replyInteger(value: i64): void {
   Reply.setEnd(end + 2);
 }
 
-/** `*n`: n replies follow. Reserved before: LINE_ROOM. */
+/** Writes the header of an array of `length` elements. Reserve MAX_LINE_BYTES first. */
 export function replyArray(length: u32): void {
   Reply.setEnd(writeHead(Reply.end(), 0x2a, length));
 }
 
-/** A map of n pairs, which follow key by value: twice as long an array in RESP2. Reserved before: LINE_ROOM. */
+/**
+ * Writes the header of a map (in RESP2, an array of twice as many elements). Reserve MAX_LINE_BYTES first.
+ */
 export function replyMap(pairs: u32): void {
   Reply.setEnd(
     load<u32>(STATE_PROTOCOL) == 3
@@ -104,12 +111,12 @@ export function replyMap(pairs: u32): void {
   );
 }
 
-/** A set of n members, which follow: an array in RESP2. Reserved before: LINE_ROOM. */
+/** Writes the header of a set (in RESP2, an array). Reserve MAX_LINE_BYTES first. */
 export function replySet(length: u32): void {
   Reply.setEnd(writeHead(Reply.end(), load<u32>(STATE_PROTOCOL) == 3 ? 0x7e : 0x2a, length));
 }
 
-/** An integer as a bulk string. Reserved before: LINE_ROOM + 20. */
+/** Writes an integer as a bulk string. Reserve MAX_LINE_BYTES + 20 first. */
 export function replyBulkInteger(value: i64): void {
   const length = width(value);
   const at = writeHead(Reply.end(), 0x24, length);
@@ -118,7 +125,7 @@ export function replyBulkInteger(value: i64): void {
   Reply.setEnd(at + length + 2);
 }
 
-/** A double: a bulk string, or in RESP3 a type of its own. Reserved before: LINE_ROOM. */
+/** Writes a double (in RESP2, a bulk string). Reserve MAX_LINE_BYTES first. */
 export function replyDouble(value: f64): void {
   if (load<u32>(STATE_PROTOCOL) != 3) return replyBulk(DOUBLE, renderDouble(value, DOUBLE));
   const at = Reply.end();
@@ -128,7 +135,7 @@ export function replyDouble(value: f64): void {
   Reply.setEnd(end + 2);
 }
 
-/** No array. Reserved before: LINE_ROOM. */
+/** Writes a null array. Reserve MAX_LINE_BYTES first. */
 export function replyNullArray(): void {
   if (load<u32>(STATE_PROTOCOL) == 3) return replyNull();
   const at = Reply.end();
@@ -137,7 +144,7 @@ export function replyNullArray(): void {
   Reply.setEnd(at + 5);
 }
 
-/** No value. Reserved before: LINE_ROOM. */
+/** Writes a null (in RESP2, a null bulk string). Reserve MAX_LINE_BYTES first. */
 export function replyNull(): void {
   const at = Reply.end();
   if (load<u32>(STATE_PROTOCOL) == 3) {
@@ -150,7 +157,7 @@ export function replyNull(): void {
   Reply.setEnd(at + 5);
 }
 
-/** `+` and a short word in ASCII. Reserved before: LINE_ROOM. */
+/** Writes a short ASCII word as a simple string. Reserve MAX_LINE_BYTES first. */
 export function replySimple(word: string): void {
   let at = Reply.end();
   store<u8>(at++, 0x2b);
@@ -160,7 +167,7 @@ export function replySimple(word: string): void {
   Reply.setEnd(at + 2);
 }
 
-/** `+OK`. Reserved before: LINE_ROOM. */
+/** Writes `+OK`. Reserve MAX_LINE_BYTES first. */
 export function replyOk(): void {
   const at = Reply.end();
   store<u32>(at, 0x0d4b4f2b);

@@ -1,6 +1,7 @@
 /**
- * Runs the command that stands there in the table of functions. JavaScript calls this one for all: where it calls many functions
- * of WASM from one place, each call takes a slow way through the runtime.
+ * Runs the command at index `at` of the WebAssembly function table. The host calls all engine commands
+ * through this one export, because JavaScript runtimes use a slow path when one call site invokes many
+ * different WebAssembly functions.
  */
 export function runCommand(at: u32): i32 {
   return call_indirect<i32>(at);
