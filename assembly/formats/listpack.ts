@@ -54,7 +54,7 @@ export abstract class Listpack {
     return load<u32>(lp) == LISTPACK_EMPTY;
   }
   @inline static next(at: usize): usize {
-    assert(!Listpack.isEnd(at), "behind the end of a listpack");
+    assert(!Listpack.isEnd(at), "iterated past the end of a listpack");
     return at + elementBytes(at);
   }
   /** Returns the element before `at`, which must not be the first element. */
@@ -135,7 +135,10 @@ export function skipElements(at: usize, count: u32): usize {
  * @returns `at`
  */
 export function replaceBytes(lp: usize, at: usize, had: u32, size: u32, more: i32): usize {
-  assert(at >= Listpack.first(lp) && at + had <= Listpack.end(lp), "outside of the listpack");
+  assert(
+    at >= Listpack.first(lp) && at + had <= Listpack.end(lp),
+    "the range to replace is outside the listpack",
+  );
   const after = at + had;
   if (size != had) memory.copy(at + size, after, lp + Listpack.bytes(lp) - after);
   Listpack.setBytes(lp, Listpack.bytes(lp) - had + size);

@@ -171,7 +171,7 @@ export function free(ptr: usize): void {
   const page = Page.of(ptr);
   const record = Page.record(page);
   if (load<u8>(record, KIND) == LARGE) {
-    assert(ptr == Page.start(page), "what is given back is inside of a block");
+    assert(ptr == Page.start(page), "free: the address is inside a large block");
     const length = load<u32>(record, FIRST);
     used -= (<u64>length) << PAGE_SHIFT;
     return giveRun(page, length);
@@ -203,12 +203,15 @@ export function free(ptr: usize): void {
 function markFreed(ptr: usize, record: usize): void {
   const size = load<u32>(CLASS_SIZE + ((<u32>load<u8>(record, CLASS)) << 2));
   const offset = (<u32>ptr) & (PAGE - 1);
-  assert(load<u8>(record, KIND) == SLAB && offset % size == 0, "what is given back is no block");
+  assert(
+    load<u8>(record, KIND) == SLAB && offset % size == 0,
+    "free: the address is not the start of a block",
+  );
   assert(
     offset < load<u32>(record, BUMP) && load<u16>(record, USED) != 0,
-    "what is given back was never taken",
+    "free: the block was never allocated",
   );
-  assert(size < 16 || load<u64>(ptr, 8) != FREED_MARK, "what is given back was given back before");
+  assert(size < 16 || load<u64>(ptr, 8) != FREED_MARK, "free: the block was already freed");
   memory.fill(ptr, FREED, min(size, MARKED));
   if (size >= 16) store<u64>(ptr, FREED_MARK, 8);
 }
@@ -217,7 +220,7 @@ function markFreed(ptr: usize, record: usize): void {
 function checkFreed(ptr: usize, size: u32): void {
   const end = ptr + min(size, MARKED);
   for (let at = ptr + 16; at + 4 <= end; at += 4)
-    assert(load<u32>(at) == FREED_WORD, "somebody has written into a block that was given back");
+    assert(load<u32>(at) == FREED_WORD, "a block was written to after it was freed");
 }
 
 /** Returns the size of a block: the requested size rounded up to its size class. */

@@ -52,7 +52,7 @@ export abstract class Entry {
   }
   /** Sets the value's length, which must fit the entry (see `canHoldValue`). */
   @inline static setValueLength(entry: usize, length: u32): void {
-    assert(hasRoomFor(entry, length), "a value longer than its entry");
+    assert(hasRoomFor(entry, length), "the new value length does not fit the entry");
     if (Entry.isWide(entry)) store<u32>(entry, length, 8);
     else store<u16>(entry, <u16>length, 6);
   }
