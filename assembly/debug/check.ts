@@ -1,8 +1,11 @@
-// What is checked, and when. The host calls these after what may have changed values: after a command, the keys its
-// arguments may name; after work in the background, some keys in turn; now and then the whole heap. Requests and bytes of
-// RDB form are the host's, which logs them or reads them once more: it has them summed up before, too.
+// Entry points of the debug engine's consistency checks.
 //
-// Nothing here may disturb the engine: it allocates nothing and changes no entry.
+// After a command, the host checks the keys that its arguments may name. After background work, it checks a
+// rotating subset of the keys. The whole heap is checked periodically. Requests and RDB input are checksummed
+// before and after each call, because the host may still propagate or reread them and the engine must not
+// modify them.
+//
+// The checks must not affect the engine: they never allocate or modify an entry.
 import { ALL_DATABASES, SLOT_COUNT } from "../abi";
 import { Args } from "../wire/args";
 import { Bucket, EXPIRING_TAG, bucketAt, bucketOf } from "../table/bucket";
@@ -16,25 +19,27 @@ import { TableRecord } from "../table/record";
 import { checkHeap } from "./checkheap";
 import { checkEntry, noteLimits } from "./checkvalue";
 
-/** So many arguments of a request are looked at. */
+/** Maximum number of request arguments to check. */
 const ARGUMENTS: u32 = 16;
-/** Checks between two of the whole heap. */
+/** Number of checks between two checks of the whole heap. */
 const HEAP_EVERY: u32 = 2048;
-/** Slots that are looked at in one round of `checkSome`, and keys of each. */
+/** Slots checked per call of `checkSome`, and keys checked per slot. */
 const SLOTS: u32 = 256;
 const KEYS: u32 = 64;
 
 let checks: u32 = 0;
 let cursor: u32 = 0;
-/** The checksum of what the engine is given to read. */
+/** Checksum of the current request or input buffer before the engine read it. */
 let given: u64 = 0;
 
-/** Takes note of the request at hand, before it runs. */
+/** Saves the checksum of the current request. Called before the command runs. */
 export function noteRequest(): void {
   given = sumOfRequest();
 }
 
-/** Checks what the arguments of the request at hand name, if they are keys of the selected database. */
+/**
+ * Asserts that the request is unmodified, and checks each argument that names a key in the selected database.
+ */
 export function checkRequest(): void {
   assert(sumOfRequest() == given, "a command has written into its request");
   noteLimits();
@@ -50,7 +55,9 @@ function sumOfRequest(): u64 {
   return sum;
 }
 
-/** Takes note of bytes that are to be read, and checks that they have only been read. */
+/**
+ * Saves the checksum of an input buffer, so that `checkBytes` can assert that the buffer was not modified.
+ */
 export function noteBytes(ptr: usize, length: u32): void {
   given = crc64(0, ptr, length);
 }
@@ -59,7 +66,7 @@ export function checkBytes(ptr: usize, length: u32): void {
   assert(crc64(0, ptr, length) == given, "bytes have been written into that were to be read");
 }
 
-/** Checks one key of the selected database, if it is there. */
+/** Checks one key in the selected database, if it exists. */
 export function checkKey(key: usize, length: u32): void {
   noteLimits();
   checkNamed(key, length);
@@ -80,7 +87,7 @@ function checkNamed(key: usize, length: u32): void {
   }
 }
 
-/** Checks an entry and that it stands where its key is looked for. */
+/** Checks an entry, its slot and its bucket tag. */
 function checkPlace(entry: usize, slot: u32, hash: u64, tag: u8): void {
   assert(slotOf(Entry.key(entry), Entry.keyLength(entry)) == slot, "a key stands in another's slot");
   assert((tag & 0x7f) == Bucket.tagOf(hash), "a key's tag is not of its hash");
@@ -88,7 +95,7 @@ function checkPlace(entry: usize, slot: u32, hash: u64, tag: u8): void {
   checkEntry(entry);
 }
 
-/** Checks some slots of one database, the next ones with each call. */
+/** Checks a range of slots of one database. Each call continues where the previous call stopped. */
 export function checkSome(): void {
   noteLimits();
   const slots = <u32>SLOT_COUNT;
@@ -105,7 +112,7 @@ export function checkSome(): void {
   if (++checks % HEAP_EVERY == 0) checkHeap();
 }
 
-/** Checks everything there is: slow where there is much. */
+/** Checks all keys and the heap. Slow for a large data set. */
 export function checkAll(): void {
   noteLimits();
   for (let index: u32 = 0; index < <u32>ALL_DATABASES; index++) {
@@ -123,7 +130,7 @@ export function checkAll(): void {
   checkHeap();
 }
 
-/** Checks up to `limit` keys of a slot; returns how many it has. */
+/** Checks about `limit` keys of a slot. Returns the slot's total key count. */
 function checkSlot(db: usize, slot: u32, limit: u32): u32 {
   const record = Database.slot(db, slot);
   const count = TableRecord.count(record);

@@ -1,11 +1,11 @@
-// The allocator's own bookkeeping: slabs with their free blocks, runs of pages, and whether an address is a block's.
+// Consistency checks for the allocator: slabs and their free lists, runs of pages, and block addresses.
 import { BUMP, CLASS, CLASS_ROOM, CLASS_SIZE, CLASS_SLAB, USED } from "../heap/heap";
 import { FIRST, FREE, KIND, LARGE, NEXT, PAGE, PREV, Page, SLAB, freePageCount } from "../heap/pages";
 
-/** Slabs and runs of pages that are looked at: more would take too long. */
+/** Maximum number of slabs and page runs to check, to limit the time taken. */
 const MOST_LOOKS: u32 = 16384;
 
-/** Asserts that a block in use, or one that was given back, begins at an address. */
+/** Asserts that `ptr` is the start of a heap block, which may be allocated or freed. */
 export function assertBlock(ptr: usize): void {
   const page = Page.of(ptr);
   assert(page >= Page.first() && page < Page.end(), "an address outside of the heap");
@@ -20,7 +20,7 @@ export function assertBlock(ptr: usize): void {
   assert(offset % size == 0 && offset < load<u32>(record, BUMP), "an address inside of a small block");
 }
 
-/** Checks every page, or the first ones where there are many. */
+/** Checks the heap's pages, up to MAX_CHECKED_SPANS slabs and runs. */
 export function checkHeap(): void {
   let free: u32 = 0;
   let looks: u32 = 0;

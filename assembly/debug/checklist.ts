@@ -1,4 +1,5 @@
-// Quicklists: the chain of nodes both ways, each node's block, gaps and listpack, packed ones as they are when expanded.
+// Consistency checks for quicklists: node links in both directions, counts, and each node's block and
+// listpack. Compressed nodes are decompressed and checked too.
 import { LISTPACK_EMPTY, Listpack } from "../formats/listpack";
 import { Node } from "../quicklist/node";
 import { lzfDecompress } from "../base/lzf";
@@ -7,7 +8,7 @@ import { sizeOf } from "../heap/heap";
 import { assertBlock } from "./checkheap";
 import { checkListpack } from "./checklistpack";
 
-/** The longest listpack that is packed. */
+/** Maximum uncompressed size in bytes of a compressed node. */
 const PACKED_MOST: u32 = 65536;
 const EXPANDED: usize = memory.data(65536);
 
@@ -30,7 +31,7 @@ export function checkQuicklist(list: usize): void {
   assert(Quicklist.count(list) == elements && elements != 0, "the count of a list is wrong");
 }
 
-/** Checks a node's listpack; returns how many elements it has. */
+/** Checks a node's listpack and returns its number of elements. */
 function checkNode(node: usize): u32 {
   const block = Node.block(node);
   const bytes = Node.bytes(node);

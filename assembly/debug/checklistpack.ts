@@ -1,13 +1,16 @@
-// Listpacks: every element with its backlen, walked both ways, and the counts and the end.
+// Consistency checks for listpacks: every element and its backlen in both directions, the element count and
+// the terminator.
 import { LISTPACK_EMPTY, LISTPACK_HEAD, Listpack } from "../formats/listpack";
 import { isListpack } from "../formats/listpackcheck";
 import { elementLength, elementPtr, readElement, textLength } from "../formats/listpackelement";
 import { compare } from "../base/bytes";
 
-/** Elements up to which pairs are compared with each other. */
+/**
+ * Listpacks with up to this many elements are also checked for duplicate fields, which takes quadratic time.
+ */
 const FEW: u32 = 64;
 
-/** Checks a listpack of at most `room` bytes; returns how many elements it has. */
+/** Checks a listpack in a buffer of `capacity` bytes and returns its number of elements. */
 export function checkListpack(lp: usize, room: u32): u32 {
   const bytes = Listpack.bytes(lp);
   assert(bytes >= LISTPACK_EMPTY && bytes <= room, "a listpack is longer than its room");
@@ -17,7 +20,10 @@ export function checkListpack(lp: usize, room: u32): u32 {
   return count;
 }
 
-/** Checks a listpack of pairs, none of whose first halves is there twice; returns how many pairs. */
+/**
+ * Checks a listpack of field-value or member-score pairs, including that fields are unique. Returns the
+ * number of pairs.
+ */
 export function checkPairs(lp: usize, room: u32, longest: u32, isScored: bool): u32 {
   const count = checkListpack(lp, room);
   assert((count & 1) == 0, "a listpack of pairs has half a pair");
@@ -35,7 +41,10 @@ export function checkPairs(lp: usize, room: u32, longest: u32, isScored: bool): 
   return count >> 1;
 }
 
-/** Whether two elements are of the same form and bytes. What spells an integer is always kept as one. */
+/**
+ * Returns true if two elements are equal. Integers are always integer-encoded, so an integer never equals a
+ * string.
+ */
 function isSame(a: usize, b: usize): bool {
   if (readElement(a)) return compare(a, <u32>(Listpack.next(a) - a), b, <u32>(Listpack.next(b) - b)) == 0;
   const ptr = elementPtr;

@@ -1,4 +1,6 @@
-// Streams: the trees of IDs with their order, counts and weights, each listpack of entries, and what is pending in groups.
+// Consistency checks for streams: the order and counts of the ID trees, each listpack of entries, and the
+// pending entries lists of consumer groups. The "weight" of an index cell is the number of live entries that
+// it covers.
 import { beginAll, nextEntry } from "../entrylog/cursor";
 import { EntryPack, isEntryPack } from "../entrylog/entrypack";
 import { ID_BYTES, INNER_CELL, IdCell, IdNode, IdTree, endCell, findId, nextCell } from "../entrylog/idtree";
@@ -35,7 +37,7 @@ export function checkStream(stream: usize): void {
   for (let i: u32 = 0; i < Names.count(groups); i++) checkGroup(Names.at(groups, i));
 }
 
-/** Checks a tree: its IDs in order, its count; the weights of its cells are in `weight`. */
+/** Checks the ID order and the count of a tree, and stores the sum of its weights in `weight`. */
 function checkIds(tree: usize): void {
   seen = 0;
   weight = 0;

@@ -1,4 +1,5 @@
-// The hashtables of big collections: every item in the bucket of its hash, under its tag, once, and lines without gaps.
+// Consistency checks for the hash tables of large collections: every item is unique, is in the right bucket
+// and has the right tag, and bucket lines have no gaps.
 import { Bucket, LANES, bucketAt, bucketOf } from "../table/bucket";
 import { hashOf } from "../base/siphash";
 import { sizeOf } from "../heap/heap";
@@ -7,8 +8,9 @@ import { TableRecord } from "../table/record";
 import { assertBlock } from "./checkheap";
 
 /**
- * @param payload bytes behind each key
- * @param hasValues whether it is a value of its own length instead: of a hash
+ * Checks a table and all of its items.
+ * @param payload fixed number of bytes after each item's key
+ * @param hasValues true for a hash, whose items have a variable-length value instead
  */
 export function checkTable(record: usize, payload: u32, hasValues: bool): void {
   let count: u32 = 0;

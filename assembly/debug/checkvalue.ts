@@ -1,5 +1,6 @@
-// Whether an entry and its value are what their encoding says: that every block is one and long enough, that counts,
-// links, sizes and orders are right, and that a small encoding is no larger than any setting so far allowed.
+// Consistency checks for a keyspace entry and its value. Verifies that blocks are valid and large enough,
+// that counts, links, sizes and ordering are correct, and that a compact encoding does not exceed the highest
+// limit ever configured.
 import {
   EMBSTR_LIMIT,
   ENCODING_EMBSTR,
@@ -37,21 +38,24 @@ import { checkScores, checkSortedPairs } from "./checkzset";
 import { checkStream } from "./checkstream";
 import { checkTable } from "./checktable";
 
-/** Elements up to which a value is walked every time; of larger ones, how many are for each check. */
+/**
+ * Values with up to SMALL elements are fully checked every time. Each check of a larger value earns
+ * CREDIT_PER_CHECK, and the value is fully checked once the credit reaches its element count.
+ */
 const SMALL: u32 = 128;
 const SHARE: u32 = 64;
 
-/** Elements that checks so far have saved up for the walk of a large value. */
+/** Accumulated credit for a full check of a large value, in elements. */
 let saved: u32 = 0;
 
-/** The highest the settings have been: what came to be under them may live on. */
+/** The highest encoding limits configured so far. Values created under a higher limit may still exist. */
 let hashEntries: u32 = 0;
 let hashValue: u32 = 0;
 let setIntegers: u32 = 0;
 let zsetEntries: u32 = 0;
 let zsetValue: u32 = 0;
 
-/** Takes note of the settings in force. */
+/** Updates the highest limits from the current configuration. */
 export function noteLimits(): void {
   hashEntries = max(hashEntries, load<u32>(STATE_HASH_MAX_ENTRIES));
   hashValue = max(hashValue, load<u32>(STATE_HASH_MAX_VALUE));
@@ -60,7 +64,7 @@ export function noteLimits(): void {
   zsetValue = max(zsetValue, load<u32>(STATE_ZSET_MAX_VALUE));
 }
 
-/** Whether a value of so many elements is to be walked now. */
+/** Returns true if a value with `count` elements should be fully checked now. */
 function isDue(count: u32): bool {
   if (count <= SMALL) return true;
   saved += SHARE;
@@ -153,7 +157,10 @@ function checkStreamEntry(entry: usize): void {
   if (isDue(<u32>Stream.length(Entry.value(entry)))) checkStream(Entry.value(entry));
 }
 
-/** Checks the table of a collection. `payload`: bytes behind each key; 0 = none, or of a hash its value. */
+/**
+ * Checks a collection's hash table. `payload` is the fixed number of bytes after each item's key: 8 for a
+ * sorted set, otherwise 0.
+ */
 function checkMembers(entry: usize, recordBytes: u32, payload: u32): void {
   const record = Entry.value(entry);
   assert(Entry.valueLength(entry) == recordBytes, "the record of a table has another length");

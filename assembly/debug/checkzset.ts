@@ -1,4 +1,5 @@
-// Sorted sets: pairs in order, and the tree with its counts and first cells.
+// Consistency checks for sorted sets: the order of a listpack, and the order, counts and search keys of the
+// B+tree.
 import { compare } from "../base/bytes";
 import { Item } from "../table/item";
 import { Listpack } from "../formats/listpack";
@@ -7,10 +8,13 @@ import { INNER_CHILDREN, Inner, LEAF_CELLS, Leaf, Tree } from "../tree/node";
 import { Pack, comparePacked, packedScore } from "../zset/pack";
 import { assertBlock } from "./checkheap";
 
-/** A member's bytes while it is compared with the next, whose reading may overwrite an integer's digits. */
+/**
+ * Copy of the previous member. Reading the next member may overwrite the scratch buffer of an integer-encoded
+ * member.
+ */
 const BEFORE: usize = memory.data(32);
 
-/** Checks that the pairs of a listpack are in order. */
+/** Checks that the pairs of a listpack are sorted by score, then by member. */
 export function checkSortedPairs(lp: usize): void {
   const end = Listpack.end(lp);
   for (let at = Listpack.first(lp), next = Pack.next(at); next < end; at = next, next = Pack.next(at)) {
@@ -33,7 +37,7 @@ let lastScore: f64 = 0;
 let lastItem: usize = 0;
 let lastLeaf: usize = 0;
 
-/** Checks a tree of `count` cells. */
+/** Checks a B+tree that should have `count` members. */
 export function checkScores(tree: usize, count: u32): void {
   lastItem = 0;
   lastLeaf = 0;
@@ -41,7 +45,7 @@ export function checkScores(tree: usize, count: u32): void {
   assert(Leaf.next(lastLeaf) == 0, "the last leaf has one behind it");
 }
 
-/** Checks a node and all below it, from left to right; returns how many cells that are. */
+/** Checks a subtree from left to right and returns its number of members. */
 function checkNode(node: usize, level: u32): u32 {
   assertBlock(node);
   if (level == 0) return checkLeaf(node);

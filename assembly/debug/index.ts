@@ -1,4 +1,5 @@
-// The debug engine: all of the engine with its assertions on, and checks of what it holds. The release build has
-// neither: `assert` leaves nothing behind there, and nothing outside this folder imports it.
+// Entry point of the debug engine: the whole engine with assertions enabled, plus consistency checks of its
+// data structures. The release build has neither: it compiles assertions out, and no code outside this folder
+// imports the checks.
 export * from "../index";
 export { checkAll, checkBytes, checkKey, checkRequest, checkSome, noteBytes, noteRequest } from "./check";

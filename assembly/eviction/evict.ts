@@ -1,5 +1,5 @@
-// Eviction: deleting keys so that memory stays below its ceiling, the least worth keeping first, as far as a few samples
-// tell. What a key is worth is told by the policy: when it was used last, how often, when it expires, or nothing.
+// Evicts keys to keep memory usage below `maxmemory`. As in Redis, the choice is approximate: a few keys are
+// sampled, and the best candidate under the policy (LRU, LFU, TTL or random) is deleted.
 import { DATABASE_COUNT, EVENT_EVICTED, EVICT_NONE, EVICT_RANDOM, STATE_DB } from "../abi";
 import { Bucket, bucketOf } from "../table/bucket";
 import { Cell } from "../table/chain";
@@ -17,16 +17,17 @@ import { isPinned, pinCount } from "../keyspace/pins";
 import { removeAt } from "../keyspace/slottable";
 import { TableRecord } from "../table/record";
 
-/** Blocks of deleted things given back at a time before the next key is looked for. */
+/** Number of lazily freed blocks to release per step. */
 const RELEASE_STEP: u32 = 64;
 
-/** The database the last random key was taken from. */
+/** Database of the last random eviction. */
 let turn: u32 = 0;
 
 /**
- * Evicts keys until at most `ceiling` bytes are in use, in up to `steps` steps: what went already counts once its
- * memory is given back, which comes first. Each key is told as an event.
- * @returns false = memory is above the ceiling and nothing was found that may go
+ * Frees memory until at most `ceiling` bytes are in use, for up to `steps` steps. Pending lazy frees are
+ * completed before any key is evicted, because deleted values still count as used memory. Each eviction is
+ * recorded as a key event.
+ * @returns false if memory is above the ceiling and no evictable key was found
  */
 export function evict(ceiling: f64, steps: u32): bool {
   const selected = load<u32>(STATE_DB);
@@ -44,7 +45,7 @@ function evictOne(): bool {
   return evictionRule == EVICT_RANDOM ? evictAny() : evictBest();
 }
 
-/** The databases take turns. */
+/** Evicts a random key, visiting the databases round-robin. */
 function evictAny(): bool {
   for (let tries: u32 = 0; tries < <u32>DATABASE_COUNT; tries++) {
     turn = (turn + 1) % <u32>DATABASE_COUNT;
@@ -67,7 +68,7 @@ function evictBest(): bool {
   return some && evictTaken();
 }
 
-/** Evicts the best candidate that is still one. */
+/** Evicts the best candidate in the pool that is still eligible. */
 function evictTaken(): bool {
   for (let candidate = takeCandidate(); candidate != 0; candidate = takeCandidate()) {
     if (evictCandidate(candidate)) return true;
@@ -75,7 +76,10 @@ function evictTaken(): bool {
   return false;
 }
 
-/** Evicts a candidate; false = it is gone, does not expire any more, has been used since, or would free nothing yet. */
+/**
+ * Evicts a candidate. Returns false if the key was deleted or accessed since it was sampled, has no expiry
+ * under a volatile policy, or is pinned (so that deleting it would not free memory yet).
+ */
 function evictCandidate(candidate: usize): bool {
   const index = Candidate.database(candidate);
   const slot = Candidate.slot(candidate);

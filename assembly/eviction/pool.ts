@@ -1,10 +1,10 @@
-// The best keys to evict seen so far: looking at a few keys each time and keeping the best of all that were looked at
-// comes near to knowing the best of all keys. (Redis's pool of candidates.)
+// The eviction pool, as in Redis: the 16 best eviction candidates sampled so far. Keeping candidates between
+// samples approximates choosing the best of all keys.
 //
-//   candidate (24 bytes): | score f64 | hash u64 | slot u32 | database u32 |     by score, the best last
+//   candidate (24 bytes): | score f64 | hash u64 | slot u32 | database u32 |    sorted by score, best last
 //
-// A key is known by its hash alone. It may be gone when its turn comes; two keys of one hash are so rare that taking the
-// one for the other does not matter.
+// A candidate identifies its key only by hash, and the key may no longer exist when the candidate is used.
+// Hash collisions are rare enough that evicting the wrong key does not matter.
 
 const ROOM: u32 = 16;
 const SIZE: u32 = 24;
@@ -27,13 +27,13 @@ export abstract class Candidate {
   }
 }
 
-/** Adds a candidate if it is better than the worst, or there is room. */
+/** Adds a candidate if the pool has space or the candidate is better than the pool's worst. */
 export function offerCandidate(score: f64, hash: u64, slot: u32, database: u32): void {
   let place = count;
   while (place > 0 && Candidate.score(POOL + (place - 1) * SIZE) >= score) place--;
   if (count == ROOM) {
     if (place == 0) return;
-    // The worst gives way.
+    // Drop the worst candidate.
     place--;
     memory.copy(POOL, POOL + SIZE, place * SIZE);
   } else {
@@ -47,17 +47,20 @@ export function offerCandidate(score: f64, hash: u64, slot: u32, database: u32):
   store<u32>(at, database, 20);
 }
 
-/** Whether a key that scores so would be taken in. */
+/** Returns true if a key with this score would be added to the pool. */
 export function isCandidate(score: f64): bool {
   return count < ROOM || score > Candidate.score(POOL);
 }
 
-/** Takes the best candidate out, good until the next call; 0 = there is none. */
+/**
+ * Removes and returns the best candidate, or 0 if the pool is empty. The result is valid until the pool
+ * changes.
+ */
 export function takeCandidate(): usize {
   return count == 0 ? 0 : POOL + --count * SIZE;
 }
 
-/** Forgets all: what scores mean has changed. */
+/** Empties the pool, for example because the policy has changed and the scores are no longer comparable. */
 export function forgetCandidates(): void {
   count = 0;
 }

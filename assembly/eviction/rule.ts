@@ -1,18 +1,18 @@
-// What eviction goes by: which keys may go, and what one is worth.
+// The eviction policy (maxmemory-policy): which keys are eligible and how they are ranked.
 import { EVICT_LFU, EVICT_NONE, EVICT_RANDOM, EVICT_TTL, LFU_LIMIT, STATE_ACCESS_CLOCK } from "../abi";
 import { Database } from "../keyspace/database";
 import { Entry } from "../table/entry";
 import { forgetCandidates } from "./pool";
 import { frequencyOf } from "../table/frequency";
 
-/** Which key goes first, an EVICT_ constant. */
+/** The ranking of keys, an EVICT_ constant. */
 export let evictionRule: u32 = EVICT_NONE;
-/** Whether only those that expire may go. */
+/** True if only keys with an expiry may be evicted (the volatile-* policies). */
 export let isVolatile: bool = false;
-/** How many keys are looked at before one goes. */
+/** Number of keys sampled per database for each eviction (maxmemory-samples). */
 export let samples: u32 = 5;
 
-/** Sets what `evict` goes by. @param count maxmemory-samples */
+/** Sets the eviction policy. `which` is an EVICT_ constant and `count` is maxmemory-samples. */
 export function setEviction(which: u32, onlyVolatile: bool, count: u32): void {
   evictionRule = which;
   isVolatile = onlyVolatile;
@@ -20,12 +20,12 @@ export function setEviction(which: u32, onlyVolatile: bool, count: u32): void {
   forgetCandidates();
 }
 
-/** How many keys of a database may go. */
+/** Returns the number of keys in a database that are eligible for eviction. */
 export function candidatesIn(db: usize): u32 {
   return isVolatile ? Database.expiring(db) : Database.keys(db);
 }
 
-/** The higher, the less a key is worth keeping. */
+/** Returns a key's eviction score. Keys with higher scores are evicted first. */
 export function scoreOf(entry: usize): f64 {
   if (evictionRule == EVICT_RANDOM) return 0;
   if (evictionRule == EVICT_TTL) return -Entry.expireAt(entry);

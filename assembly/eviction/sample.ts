@@ -1,5 +1,6 @@
-// The keys eviction looks at: a run of neighbours that begins at a random key, so that each key is seen equally often
-// whether its slot holds millions or it alone. Neighbours have nothing in common but bits of their hashes.
+// Samples keys for eviction. A sample is a run of consecutive keys in hash table order that starts at a
+// random key, so every key is equally likely to be sampled, regardless of how many keys share its slot.
+// Adjacent keys are unrelated apart from some bits of their hashes.
 import { SLOT_COUNT } from "../abi";
 import { BUCKET_ENTRIES, Bucket, bucketAt } from "../table/bucket";
 import { chainLength } from "../table/chain";
@@ -12,20 +13,28 @@ import { isVolatile, scoreOf } from "./rule";
 import { hashOf } from "../base/siphash";
 import { TableRecord } from "../table/record";
 
-/** Buckets and slots a run goes over at most: keys that expire can be few among many. */
+/** Maximum number of buckets and slots that one run visits. Keys with an expiry may be rare. */
 const PATIENCE: u32 = 256;
-/** Runs begun before a sampling gives up. */
+/** Maximum number of runs per sample, if the runs find no key. */
 const RUNS: u32 = 4;
-/** A chain is accepted as a run's beginning as often as it holds keys, out of so many. */
+/**
+ * Rejection sampling: a bucket with n keys is accepted as the start of a run with probability n /
+ * SAMPLE_RANGE.
+ */
 const DRAWS: u32 = 32;
 
-/** Where the run at hand is. */
+/** Position of the current run. */
 let slot: u32 = 0;
 let bucket: u32 = 0;
-/** A run that saw no key at all is gone on with when its slot is drawn again. */
+/**
+ * Slot in which the last run found no key, or SLOT_COUNT. If this slot is picked again, that run is
+ * continued.
+ */
 let missed: u32 = SLOT_COUNT;
 
-/** Offers `count` random keys of a database that has such keys, or fewer, to the pool. */
+/**
+ * Offers up to `count` random keys of a database to the eviction pool. The database must have eligible keys.
+ */
 export function sampleKeys(index: u32, count: u32): void {
   let seen: u32 = 0;
   for (let run: u32 = 0; run < RUNS && seen == 0; run++) seen = sampleRun(index, count);
@@ -53,7 +62,7 @@ function sampleRun(index: u32, count: u32): u32 {
   return seen;
 }
 
-/** Chooses a key for a run to begin at, each with the same chance; returns which of its chain it is. */
+/** Sets `slot` and `bucket` to those of a uniformly random key. Returns the key's index in its bucket. */
 function begin(db: usize): u32 {
   slot = drawSlot(db);
   const record = Database.slot(db, slot);
@@ -67,14 +76,17 @@ function begin(db: usize): u32 {
   return length > DRAWS ? below(length) : chance;
 }
 
-/** As `begin`, for keys that expire: of a slot that holds some, any bucket. */
+/** Like `begin`, for volatile policies: picks a random bucket in a slot that has keys with an expiry. */
 function beginExpiring(db: usize): u32 {
   slot = drawExpiringSlot(db);
   if (slot != missed) bucket = below(TableRecord.buckets(Database.slot(db, slot)));
   return 0;
 }
 
-/** Offers keys of a chain but for its first `skip`; returns how many. */
+/**
+ * Offers up to `limit` eligible keys of a bucket to the pool, skipping the first `skip`. Returns the number
+ * offered.
+ */
 function offerChain(first: usize, skip: u32, limit: u32, database: u32): u32 {
   let seen: u32 = 0;
   let from = skip;

@@ -1,7 +1,8 @@
-// Lists, sets and sorted sets as a row of elements, for the host: copies, one behind the other in a block, so that it
-// does not matter how they are kept; and a list made of such a block.
+// Transfers collection elements between the engine and the host, for SORT. The elements of a list, set or
+// sorted set are copied into one buffer, whose format is independent of the value's encoding. `setList`
+// creates a list from such a buffer.
 //
-//   | length u32 | bytes | up to 3 unused | length u32 | ...
+//   | length u32 | bytes | padding to 4 bytes | length u32 | ...
 import {
   ENCODING_INTSET,
   ENCODING_LISTPACK,
@@ -41,16 +42,17 @@ let block: usize = 0;
 let length: u32 = 0;
 
 /**
- * Looks at a key for SORT, before which a small sorted set becomes a big one, as it does in Redis.
- * @returns TYPE_ constant, the number of elements in STATE_RESULT_NUMBER; or REFUSED_WRONG_TYPE of what cannot be sorted
+ * Looks up a key for SORT and stores its element count in STATE_RESULT_NUMBER. As in Redis, a
+ * listpack-encoded sorted set is converted to the large encoding.
+ * @returns the key's TYPE_ constant, or REFUSED_WRONG_TYPE if the type cannot be sorted
  */
 export function collectionOf(key: usize, keyLength: u32): i32 {
   const entry = lookupRead(slotOf(key, keyLength), key, keyLength);
   const type = entry == 0 ? <u32>TYPE_NONE : Entry.type(entry);
   if (type == TYPE_STRING || type == TYPE_HASH || type == TYPE_STREAM) return REFUSED_WRONG_TYPE;
   store<f64>(STATE_RESULT_NUMBER, entry == 0 ? 0 : <f64>countElements(entry));
-  // One that stays as it is, for want of memory, is read as well. So is a long one: a read must not move a value that may be
-  // being written in steps.
+  // The conversion is optional: the listpack can still be read if memory is full. A large listpack is not
+  // converted, because a read must not move a value that may be in the middle of incremental serialisation.
   const isListpack = type == TYPE_ZSET && Entry.encoding(entry) == ENCODING_LISTPACK;
   if (isListpack && Entry.valueLength(entry) <= WHOLE_TEXT) unpack(entry);
   return <i32>type;
@@ -69,8 +71,8 @@ function countElements(entry: usize): u32 {
 }
 
 /**
- * Copies `count` elements of a collection from number `from` on, all there; their block is the result. `freeElements`
- * must follow.
+ * Copies `count` elements, starting at index `from`, into a buffer and stores its address in
+ * STATE_RESULT_PTR. The range must be in bounds. The caller must call `freeElements` afterwards.
  * @returns 0 or a REFUSED_ code
  */
 export function listElements(key: usize, keyLength: u32, from: u32, count: u32): i32 {
@@ -91,7 +93,7 @@ export function freeElements(): void {
 function copyElements(entry: usize, from: u32, count: u32): bool {
   beginElements(entry);
   for (let left = from; left > 0; left--) {
-    // A walk that ends too early had no memory to go on.
+    // The iteration ends early only when it runs out of memory.
     if (!nextElement()) return false;
   }
   for (let left = count; left > 0; left--) {
@@ -116,9 +118,9 @@ function add(ptr: usize, size: u32): bool {
 }
 
 /**
- * Sets a key to a list, whatever it held.
- * @param elements a block as above
- * @param bytes all of it, one element at least
+ * Sets a key to a list, overwriting a value of any type.
+ * @param elements a buffer in the format above, with at least one element
+ * @param bytes size of the buffer
  * @returns 1 or a REFUSED_ code
  */
 export function setList(key: usize, keyLength: u32, elements: usize, bytes: u32): i32 {
@@ -129,7 +131,7 @@ export function setList(key: usize, keyLength: u32, elements: usize, bytes: u32)
     removeFound(slot);
     find(slot, key, keyLength);
   }
-  const wanted = isThere ? Events.unhearAppearing() : 0; // what is overwritten is not new
+  const wanted = isThere ? Events.unhearAppearing() : 0; // an overwritten key does not count as new
   const isCreated = createList(slot, key, keyLength, bytes);
   if (isThere) Events.hear(wanted);
   if (!isCreated) return REFUSED_OUT_OF_MEMORY;

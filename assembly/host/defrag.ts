@@ -1,8 +1,10 @@
-// Emptying sparse slabs: a walk over all that databases hold, which moves each block that stands in a quarantined slab
-// (heap/quarantine.ts) and tells whoever pointed to it. A pass goes over everything once, in steps between requests.
+// Active defragmentation. A pass visits every key and value, moves each block that is in a quarantined slab
+// (a sparsely used page; see heap/quarantine.ts), and updates the pointers to it. The pass runs in small
+// steps between requests.
 //
-// Where a step ends is told by numbers: a slot, a bucket, and inside of a big value how far the walk came. What is
-// inserted or deleted meanwhile may be missed, as may what a growing table moves behind the walk: the next pass sees it.
+// The cursor between steps consists of a database, a slot, a bucket and a position within a large value.
+// Insertions, deletions and table resizes during a pass can cause blocks to be missed; the next pass handles
+// them.
 import { ALL_DATABASES, SLOT_COUNT } from "../abi";
 import { relocate } from "../heap/sparse";
 import { Bucket, bucketAt } from "../table/bucket";
@@ -16,7 +18,7 @@ import { TableRecord } from "../table/record";
 let database: u32 = 0;
 let slot: u32 = 0;
 let bucket: u32 = 0;
-/** The entry whose value the walk is in, 0 = none, and how far it came there. */
+/** The entry whose value is partly defragmented (0 if none), and the cursor within that value. */
 let inside: usize = 0;
 let reached: u32 = 0;
 
@@ -28,9 +30,9 @@ export function beginDefrag(): void {
 }
 
 /**
- * Goes on with a pass.
- * @param budget elements to look at, about
- * @returns false = the pass has seen everything
+ * Runs one step of the current pass.
+ * @param budget approximate number of elements to visit
+ * @returns false when the pass is complete
  */
 export function defrag(budget: u32): bool {
   Effort.left = budget;
@@ -63,9 +65,10 @@ function walkSlot(db: usize): void {
   bucket = 0;
 }
 
-/** Walks over the entries of a chain; false = the step ends inside of one of them. */
+/** Defragments the entries of one bucket. Returns false if the budget ran out in the middle of a value. */
 function walkEntries(first: usize): bool {
-  // The entry the last step ended in may be gone: then the chain is walked from its beginning.
+  // If the entry where the last step stopped is no longer in this bucket, start from the bucket's first
+  // entry.
   if (inside != 0 && !isInChain(first, inside)) inside = 0;
   for (let line = first; line != 0; line = relocatedLine(line)) {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {

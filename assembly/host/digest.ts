@@ -1,8 +1,8 @@
-// What a key or a whole data set holds, in 20 bytes that are redis-server's own (DEBUG DIGEST, DEBUG DIGEST-VALUE): two
-// servers that hold the same tell the same, whatever order and encoding they keep it in.
+// DEBUG DIGEST and DEBUG DIGEST-VALUE: 20-byte digests of the data set or of one value, identical to Redis's.
+// Servers with the same data return the same digest, regardless of encoding and iteration order.
 //
-//   mixed:  digest = SHA-1(digest xor SHA-1(bytes))        what follows another thing
-//   added:  digest = digest xor SHA-1(bytes)               what has no order: members, keys
+//   mix:  digest = SHA-1(digest xor SHA-1(bytes))    for ordered data
+//   add:  digest = digest xor SHA-1(bytes)           for unordered data, such as keys and set members
 import {
   ARRIVING_DATABASE,
   DATABASE_COUNT,
@@ -33,7 +33,7 @@ import { find } from "../keyspace/slottable";
 import { TableRecord } from "../table/record";
 
 const BYTES: u32 = 20;
-/** Of the data set, of the key at hand, of its element at hand, and of a piece of bytes. */
+/** Digest buffers for the data set, the current key, the current element and the current byte string. */
 const ALL: usize = memory.data(20, 8);
 const KEY: usize = memory.data(20, 8);
 const ELEMENT: usize = memory.data(20, 8);
@@ -44,7 +44,7 @@ const ID: usize = memory.data(48);
 /** "!!expire!!" */
 const EXPIRES: usize = memory.data<u8>([33, 33, 101, 120, 112, 105, 114, 101, 33, 33]);
 
-/** Numbers Redis has for its types, in the order of ours. */
+/** Maps a TYPE_ constant to Redis's object type number. */
 abstract class RedisType {
   static of(type: u32): u32 {
     if (type == TYPE_STRING) return 0;
@@ -71,7 +71,7 @@ function mixNumber(digest: usize, value: u32): void {
   mix(digest, NUMBER, 4);
 }
 
-/** The value of an entry, with its type and whether it expires. */
+/** Mixes in an entry's type, its value and whether it has an expiry. */
 function mixValue(digest: usize, entry: usize): void {
   const type = Entry.type(entry);
   mixNumber(digest, RedisType.of(type));
@@ -91,7 +91,7 @@ function mixElement(digest: usize, type: u32): void {
   add(digest, ELEMENT, BYTES);
 }
 
-/** The entries of a stream in their order, each with its ID, whose parts a dot divides here. */
+/** Mixes in a stream's entries in order. Each ID is formatted as "ms.seq", with a dot. */
 function mixEntries(digest: usize, stream: usize): void {
   for (beginAll(stream); nextEntry();) {
     let length = renderUnsigned(Found.ms, ID);
@@ -110,8 +110,9 @@ function mixEntries(digest: usize, stream: usize): void {
 }
 
 /**
- * Leaves the digest of a key's value in STATE_RESULT_PTR and _LENGTH; zeros where there is no such key. One whose time
- * has come counts while it is there: two nodes that hold it hold the same.
+ * Stores the digest of a key's value in STATE_RESULT_PTR and STATE_RESULT_LENGTH, or zeros if the key does
+ * not exist. An expired key counts until it is deleted, so two nodes that both still store it return the same
+ * digest.
  */
 export function digestKey(key: usize, length: u32): void {
   memory.fill(KEY, 0, BYTES);
@@ -121,8 +122,9 @@ export function digestKey(key: usize, length: u32): void {
 }
 
 /**
- * Leaves the digest of all keys of all databases, which do not expire meanwhile, in STATE_RESULT_PTR and _LENGTH. Keys of slots
- * on their way here, and of those that have left, count as those of database 0: a redis-server that follows this node has them there.
+ * Stores the digest of all databases in STATE_RESULT_PTR and STATE_RESULT_LENGTH, without expiring any key.
+ * Keys in the staging databases of slot migration count as part of database 0, because a Redis replica of
+ * this node stores them there.
  */
 export function digestAll(): void {
   memory.fill(ALL, 0, BYTES);

@@ -1,5 +1,5 @@
-// The listpacks a key's value is made of, for whoever looks for a fault or for memory: the elements of a small hash or
-// sorted set one by one, and the nodes of a list. The host asks for one after the other, and nothing else runs in between.
+// Listpack introspection for debugging and memory analysis: reports the elements of a listpack-encoded value
+// and the nodes of a list. The host requests them one at a time, and no command may run between those calls.
 import {
   ENCODING_LISTPACK,
   STATE_RESULT_LENGTH,
@@ -15,13 +15,16 @@ import { Node } from "../quicklist/node";
 import { Quicklist } from "../quicklist/quicklist";
 import { Entry } from "../table/entry";
 
-/** | next node, 0 = the last | elements | bytes | bytes compressed, 0 = plain | */
+/**
+ * Result of `listNode`, u32 each: | next node or 0 | element count | bytes | compressed bytes, or 0 if
+ * uncompressed |
+ */
 const NODE: usize = memory.data(16);
 
 /**
- * The element that begins `offset` bytes into the listpack of a key, 0 = the first. Its text is the result, and where the
- * next one begins in STATE_RESULT_NUMBER.
- * @returns where it begins; 0 = there is none, or the value is no listpack
+ * Reads the element at byte `offset` of a key's listpack (0 for the first element). Stores its text in
+ * STATE_RESULT_PTR and STATE_RESULT_LENGTH, and the next element's offset in STATE_RESULT_NUMBER.
+ * @returns the element's offset, or 0 at the end or if the value is not a listpack
  */
 export function listpackElement(key: usize, length: u32, offset: u32): u32 {
   const entry = find(slotOf(key, length), key, length);
@@ -36,9 +39,9 @@ export function listpackElement(key: usize, length: u32, offset: u32): u32 {
 }
 
 /**
- * Leaves the words of NODE of a list's node as the result.
- * @param node 0 = the first, or what the words of another said is next
- * @returns false = the key holds no list
+ * Fills NODE with the statistics of one list node and returns it by reference.
+ * @param node 0 for the first node, or the "next node" value from the previous call
+ * @returns false if the key is not a list
  */
 export function listNode(key: usize, length: u32, node: u32): bool {
   const entry = find(slotOf(key, length), key, length);

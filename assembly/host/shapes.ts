@@ -1,4 +1,5 @@
-// What the heap and the hashtables look like, for whoever looks for a fault or for memory: numbers, which the host prints.
+// Heap and hash table statistics for debugging and memory analysis. The results are u32 arrays, which the
+// host formats.
 import {
   STATE_RESULT_LENGTH,
   STATE_RESULT_PTR,
@@ -20,11 +21,11 @@ import { Entry, isString } from "../table/entry";
 import { TableRecord } from "../table/record";
 
 const WORD: u32 = 4;
-/** Four words of each size class, of which there are 128 at most. */
+/** Result of `heapStats`: four summary words, then four words for each of up to 128 size classes. */
 const HEAP: usize = memory.data(2064);
 const CLASS_WORDS: u32 = 4;
 const TABLES: usize = memory.data(32);
-/** The last word of TABLES counts chains of so many lines and longer ones. */
+/** The last word of TABLES counts buckets with this many cache lines or more. */
 const LONG_CHAIN: u32 = 4;
 
 function add(at: usize, n: u32): void {
@@ -32,8 +33,9 @@ function add(at: usize, n: u32): void {
 }
 
 /**
- * Leaves words in STATE_RESULT_PTR and _LENGTH: pages of large blocks, how many of those there are, free pages, runs of
- * them; then of each size class its bytes, its slabs, the blocks they hold and the blocks they have room for.
+ * Stores an array of u32 in STATE_RESULT_PTR and STATE_RESULT_LENGTH:
+ * - pages in large blocks, number of large blocks, free pages, number of free runs;
+ * - then for each size class: block size, slabs, used blocks, total capacity in blocks.
  */
 export function heapShape(): void {
   const length = CLASS_WORDS * WORD * (classes + 1);
@@ -61,8 +63,9 @@ function classAt(index: u32): usize {
 }
 
 /**
- * Leaves words in STATE_RESULT_PTR and _LENGTH: tables that hold anything, their elements and buckets, the most elements
- * of a bucket, and buckets by their lines: 1, 2, 3 and more.
+ * Stores an array of u32 in STATE_RESULT_PTR and STATE_RESULT_LENGTH: non-empty tables, elements, buckets,
+ * the largest number of elements in one bucket, and the numbers of buckets with 1, 2, 3, and 4 or more cache
+ * lines.
  */
 export function databaseShape(index: u32): void {
   memory.fill(TABLES, 0, 32);
@@ -72,14 +75,20 @@ export function databaseShape(index: u32): void {
   publish(TABLES, 32);
 }
 
-/** Bytes a string can grow by where it lies; -1 = the key holds none, or an integer. */
+/**
+ * Returns the number of bytes by which a string can grow in place, or -1 if the key is not a string or is
+ * integer-encoded.
+ */
 export function stringRoom(key: usize, length: u32): i32 {
   const entry = find(slotOf(key, length), key, length);
   if (entry == 0 || !isString(entry) || Entry.encoding(entry) == ENCODING_INT) return -1;
   return sizeOf(entry) - Entry.headLength(entry) - length - Entry.valueLength(entry);
 }
 
-/** As `databaseShape` of the table a key's value is; false = it is none, or there is no such key. */
+/**
+ * Like `databaseTableStats`, for the hash table of one value. Returns false if the key is missing or has no
+ * hash table.
+ */
 export function valueShape(key: usize, length: u32): bool {
   memory.fill(TABLES, 0, 32);
   const entry = find(slotOf(key, length), key, length);

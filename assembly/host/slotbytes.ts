@@ -1,5 +1,5 @@
-// Bytes of memory that the keys of a slot take. Nobody keeps count of them, which every write would pay for: they are
-// added up when somebody asks, some buckets at a time.
+// Estimates the memory usage of a hash slot on demand, a few buckets per call. A running total per slot would
+// slow down every write.
 import { STATE_RESULT_NUMBER } from "../abi";
 import { sizeOf } from "../heap/heap";
 import { Database } from "../keyspace/database";
@@ -7,12 +7,13 @@ import { bytesBeyond } from "../kinds/kind";
 import { Bucket, LINE, bucketAt } from "../table/bucket";
 import { TableRecord } from "../table/record";
 
-/** Elements of a big value that are looked at, as for MEMORY USAGE; the rest is taken to be like them. */
+/** Number of elements of a large value to measure before extrapolating, as in MEMORY USAGE. */
 const SAMPLES: u32 = 5;
 
 /**
- * Bytes of the keys in up to `limit` buckets of a slot, with their values and the buckets themselves.
- * @param from the first of them; what a call leaves in STATE_RESULT_NUMBER goes on from there, 0 = that was all
+ * Returns the bytes used by up to `limit` buckets of a slot, including their keys and values. Stores the
+ * index of the next bucket in STATE_RESULT_NUMBER, or 0 after the last bucket.
+ * @param from index of the first bucket
  */
 export function slotBytes(database: u32, slot: u32, from: u32, limit: u32): f64 {
   const record = Database.slot(Database.at(database), slot);

@@ -1,4 +1,4 @@
-// Commands of one key of any type: what it is and when it expires.
+// Generic key commands: TYPE, TTL, PTTL, EXPIRETIME, PEXPIRETIME, PERSIST and DBSIZE.
 import {
   EVENT_PERSIST,
   REFUSED_OUT_OF_MEMORY,
@@ -29,7 +29,7 @@ export function dbsize(): i32 {
 export function type(): i32 {
   if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupCounted(Args.slot(), Args.ptr(1), Args.length(1));
-  // The reply's line, as little-endian words.
+  // Write the type name directly. The constants are ASCII text packed into little-endian words.
   let end = Reply.end();
   const kind = entry == 0 ? 0 : Entry.type(entry);
   store<u8>(end++, 0x2b);
@@ -83,7 +83,10 @@ export function persist(): i32 {
   return 1;
 }
 
-/** Milliseconds or rounded seconds until a key expires, counted from `fromMs`; -1 = never, -2 = no such key. */
+/**
+ * Replies with the key's expiry time minus `fromMs`, in milliseconds or rounded seconds. Replies -1 if the
+ * key has no expiry and -2 if it does not exist.
+ */
 function replyExpiry(fromMs: f64, inSeconds: bool): i32 {
   if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupCounted(Args.slot(), Args.ptr(1), Args.length(1));

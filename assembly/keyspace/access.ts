@@ -1,5 +1,7 @@
-// What handlers in TypeScript do with single keys of the selected database. Keys and values come as (ptr, length) and
-// may lie anywhere but in the arena; results by reference are left in STATE_RESULT_PTR and _LENGTH.
+// Single-key operations on the selected database, exported for the TypeScript command handlers.
+//
+// Keys and values are passed as (ptr, length) and must not point into the reply buffer. Results returned by
+// reference are stored in STATE_RESULT_PTR and STATE_RESULT_LENGTH.
 import {
   HOW_PEEK,
   HOW_COUNTED,
@@ -24,7 +26,7 @@ import { bytesBeyond } from "../kinds/kind";
 import { DIGITS, storePlain, storeString } from "./stringvalue";
 import { find, foundHash, insert, removeFound, replaceFound, reshapeFound, unlinkFound } from "./slottable";
 
-/** `how` is one of abi.ts's HOW_ constants. */
+/** Returns a key's entry, or 0 if the key does not exist. `mode` is a LOOKUP_ constant from abi.ts. */
 export function look(key: usize, length: u32, how: u32): usize {
   const slot = slotOf(key, length);
   if (how == HOW_READ) return lookupRead(slot, key, length);
@@ -32,19 +34,22 @@ export function look(key: usize, length: u32, how: u32): usize {
   return how == HOW_COUNTED ? lookupInspected(slot, key, length) : lookup(slot, key, length);
 }
 
-/** A TYPE_ constant. */
+/** Returns the key's TYPE_ constant, or TYPE_NONE if the key does not exist. */
 export function typeOf(key: usize, length: u32, how: u32): u32 {
   const entry = look(key, length, how);
   return entry == 0 ? TYPE_NONE : Entry.type(entry);
 }
 
-/** TYPE_ constant + 8 * ENCODING_ constant; 0 = no such key. */
+/** Returns the key's TYPE_ constant + 8 * its ENCODING_ constant, or 0 if the key does not exist. */
 export function shapeOf(key: usize, length: u32, how: u32): u32 {
   const entry = look(key, length, how);
   return entry == 0 ? 0 : Entry.type(entry) | (Entry.encoding(entry) << 3);
 }
 
-/** 1 = the result is the string's bytes (an integer's in a scratch), 0 = no such key, or a REFUSED_ code. */
+/**
+ * Returns a string value by reference. An integer-encoded value is formatted into a scratch buffer.
+ * @returns 1 on success, 0 if the key does not exist, or a REFUSED_ code
+ */
 export function stringOf(key: usize, length: u32, how: u32): i32 {
   const entry = look(key, length, how);
   if (entry == 0) return 0;
@@ -55,9 +60,9 @@ export function stringOf(key: usize, length: u32, how: u32): i32 {
 }
 
 /**
- * Sets a key to a string, whatever it held.
- * @param expireAtMs 0 = never, -1 = as it was
- * @param isPlain what looks like an integer is kept as text all the same
+ * Sets a key to a string, overwriting a value of any type.
+ * @param expireAtMs 0 for no expiry, -1 to keep the current expiry
+ * @param isPlain true to store the value as text even if it is an integer
  * @returns 1 or a REFUSED_ code
  */
 export function setString(
@@ -83,14 +88,18 @@ export function deleteKey(key: usize, length: u32): bool {
   return true;
 }
 
-/** When a key expires in unix milliseconds; 0 = never, -1 = no such key. */
+/**
+ * Returns the expiry time in Unix milliseconds, 0 if the key has no expiry, or -1 if the key does not exist.
+ */
 export function expireAtOf(key: usize, length: u32, how: u32): f64 {
   const entry = look(key, length, how);
   if (entry == 0) return -1;
   return Entry.expires(entry) ? Entry.expireAt(entry) : 0;
 }
 
-/** 1 = set, 0 = no such key, or a REFUSED_ code. `atMs` 0 takes the expiry away. */
+/**
+ * Sets a key's expiry time; `atMs` 0 removes it. Returns 1, 0 if the key does not exist, or a REFUSED_ code.
+ */
 export function setExpiry(key: usize, length: u32, atMs: f64): i32 {
   const slot = slotOf(key, length);
   const entry = lookupWrite(slot, key, length);
@@ -98,7 +107,7 @@ export function setExpiry(key: usize, length: u32, atMs: f64): i32 {
   return changeExpiry(slot, entry, atMs) ? 1 : REFUSED_OUT_OF_MEMORY;
 }
 
-/** Changes when an entry that was just found expires; false = no memory. */
+/** Sets the expiry time of the entry found by the last lookup. Returns false if out of memory. */
 export function changeExpiry(slot: u32, entry: usize, atMs: f64): bool {
   if (Entry.expires(entry) == (atMs != 0)) {
     if (atMs != 0) Entry.setExpireAt(entry, atMs);
@@ -110,7 +119,10 @@ export function changeExpiry(slot: u32, entry: usize, atMs: f64): bool {
   return true;
 }
 
-/** A copy of an entry's block, under another key or with another expiry. What the value points to has two owners. */
+/**
+ * Makes a shallow copy of an entry with a different key or expiry. Data outside the entry is shared with the
+ * original.
+ */
 function reshape(entry: usize, key: usize, keyLength: u32, expireAtMs: f64): usize {
   const length = Entry.valueLength(entry);
   const encoding = Entry.encoding(entry);
@@ -122,14 +134,15 @@ function reshape(entry: usize, key: usize, keyLength: u32, expireAtMs: f64): usi
 }
 
 /**
- * Gives a key's entry, value and expiry, another key, whatever that held. The value moves, however big it is.
- * @returns 1 = done, 0 = no such key, or a REFUSED_ code
+ * Renames a key, keeping its expiry and overwriting the destination. Data stored outside the entry is not
+ * copied.
+ * @returns 1 on success, 0 if the key does not exist, or a REFUSED_ code
  */
 export function renameKey(from: usize, fromLength: u32, to: usize, toLength: u32): i32 {
   return relocate(from, fromLength, load<u32>(STATE_DB), to, toLength);
 }
 
-/** As `renameKey`: the key stays, the database changes. */
+/** Like `renameKey`, but moves the key to another database under the same name. */
 export function moveKey(key: usize, length: u32, database: u32): i32 {
   return relocate(key, length, database, key, length);
 }
@@ -151,7 +164,10 @@ function relocate(from: usize, fromLength: u32, database: u32, to: usize, toLeng
   return 1;
 }
 
-/** Copies a key with its expiry to another, maybe in another database. As `renameKey`; the source stays. */
+/**
+ * Copies a key and its expiry to `to` in `database`, overwriting the destination. Returns the same codes as
+ * `renameKey`.
+ */
 export function copyKey(from: usize, fromLength: u32, database: u32, to: usize, toLength: u32): i32 {
   const entry = look(from, fromLength, HOW_TRACELESS);
   if (entry == 0) return 0;
@@ -162,10 +178,13 @@ export function copyKey(from: usize, fromLength: u32, database: u32, to: usize, 
   return REFUSED_OUT_OF_MEMORY;
 }
 
-/** Whether the last `placeIn` put an entry in another's place. */
+/** True if the last `placeIn` overwrote an existing key. */
 let hasReplaced: bool = false;
 
-/** Puts an entry into a database under its own key, whatever that held. False = no memory, nothing changed. */
+/**
+ * Stores an entry in a database, overwriting any key of the same name. Returns false and changes nothing if
+ * out of memory.
+ */
 export function placeIn(database: u32, entry: usize): bool {
   const selected = load<u32>(STATE_DB);
   store<u32>(STATE_DB, database);
@@ -180,7 +199,7 @@ export function placeIn(database: u32, entry: usize): bool {
   return done;
 }
 
-/** As `placeIn`, told as if what was there had been deleted first. */
+/** Like `placeIn`, but emits the key creation events even when it overwrites a key. */
 export function placeAnew(database: u32, entry: usize): bool {
   if (!placeIn(database, entry)) return false;
   if (!hasReplaced) return true;
@@ -191,20 +210,21 @@ export function placeAnew(database: u32, entry: usize): bool {
   return true;
 }
 
-/** The 24-bit access clock of a key; -1 = no such key. */
+/** Returns a key's 24-bit access clock (LRU time or LFU counter), or -1 if the key does not exist. */
 export function clockOf(key: usize, length: u32, how: u32): i32 {
   const entry = look(key, length, how);
   return entry == 0 ? -1 : <i32>Entry.clock(entry);
 }
 
-/** The count of uses of a key with the access clock `clock` as it is now, where clocks count. */
+/** Returns the current LFU counter for an access clock. Only meaningful under an LFU policy. */
 export function frequencyNow(clock: u32): u32 {
   return frequencyOf(clock);
 }
 
 /**
- * Bytes a key takes with its share of the tables; 0 = no such key.
- * @param samples so many elements of a big value are looked at, and the rest taken to be like them; 0 = all
+ * Returns the memory usage of a key in bytes, including its share of the hash table, or 0 if the key does not
+ * exist.
+ * @param samples number of elements of a large value to measure before extrapolating; 0 measures all
  */
 export function memoryOf(key: usize, length: u32, samples: u32): f64 {
   const entry = look(key, length, HOW_TRACELESS);

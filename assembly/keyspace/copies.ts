@@ -1,9 +1,13 @@
-// Copies of whole values, for COPY: the bytes of small ones, and of big ones every item by itself.
+// Deep-copies values for the COPY command. Inline values are copied as bytes; larger values are copied piece
+// by piece.
 import { Entry, createEntry } from "../table/entry";
 import { copyRecord, isSmall } from "../kinds/kind";
 import { dispose } from "./lazyfree";
 
-/** A copy of an entry under another key, no key leads to yet; 0 = no memory. */
+/**
+ * Returns a deep copy of an entry under another key name, not yet inserted into a database, or 0 if out of
+ * memory.
+ */
 export function copyOf(entry: usize, key: usize, keyLength: u32): usize {
   const length = Entry.valueLength(entry);
   const encoding = Entry.encoding(entry);

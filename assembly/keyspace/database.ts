@@ -1,18 +1,20 @@
-// The databases: what each knows of its 16384 slots, and its totals.
+// Per-database state: one hash table for each of the 16384 hash slots, and key counts.
 //
 //   database record (1088 bytes, static)
 //   | directory u32 | keys u32 | expiring u32 | unused u32 | averageTtlMs f64 | unused 40 |
-//   | keys in 128 blocks of slots, u32 each | keys that expire in them |
+//   | keys per block: 128 x u32 | keys with an expiry per block: 128 x u32 |
 //
-//   directory: a table's record (table/record.ts) per slot; its spare word counts the keys that expire
+// The directory is an array with one hash table header (table/record.ts) per slot. A header's `spare` word
+// counts the slot's keys that have an expiry. The directory is allocated when the first key is inserted.
 //
-// The directory is made when the first key of a database is; block n counts the keys of slots 128 n to 128 n + 127.
+// A block is a range of 128 slots: block n covers slots 128n to 128n + 127. Scans and random sampling use the
+// block counts to skip whole ranges.
 import { DATABASE_COUNT, SLOT_COUNT, STATE_DB } from "../abi";
 import { alloc } from "../heap/heap";
 import { TableRecord } from "../table/record";
 
 const RECORD: u32 = 1088;
-/** One for each of ALL_DATABASES. */
+/** ALL_DATABASES records of RECORD bytes each. */
 const RECORDS: usize = memory.data(19584);
 const BLOCKS: usize = 64;
 const EXPIRING_BLOCKS: usize = 576;
@@ -46,13 +48,13 @@ export abstract class Database {
   @inline static blockExpiring(db: usize, block: u32): u32 {
     return load<u32>(db + EXPIRING_BLOCKS + (block << 2));
   }
-  /** The record of a slot; 0 when the database never held a key. */
+  /** Returns the hash table header of a slot, or 0 if the database has no directory. */
   @inline static slot(db: usize, slot: u32): usize {
     assert(slot < <u32>SLOT_COUNT, "no such slot");
     const directory = Database.directory(db);
     return directory == 0 ? 0 : directory + (slot << 4);
   }
-  /** n keys more (or fewer) in a slot. */
+  /** Adds `n` (which may be negative) to the key counts of a slot, its block and the database. */
   @inline static count(db: usize, slot: u32, n: i32): void {
     store<u32>(db, load<u32>(db, 4) + n, 4);
     const block = db + BLOCKS + ((slot >> 7) << 2);
@@ -60,7 +62,7 @@ export abstract class Database {
     const record = Database.slot(db, slot);
     TableRecord.setCount(record, TableRecord.count(record) + n);
   }
-  /** n keys more (or fewer) with an expiry in a slot. */
+  /** Like `count`, for the counts of keys with an expiry. */
   @inline static countExpiring(db: usize, slot: u32, n: i32): void {
     store<u32>(db, load<u32>(db, 8) + n, 8);
     const block = db + EXPIRING_BLOCKS + ((slot >> 7) << 2);
@@ -76,7 +78,9 @@ export abstract class Slot {
   }
 }
 
-/** The record of a slot, the directory made if need be; 0 = no memory. */
+/**
+ * Returns the hash table header of a slot, allocating the directory if needed. Returns 0 if out of memory.
+ */
 export function slotForInsert(db: usize, slot: u32): usize {
   if (Database.directory(db) == 0) {
     const directory = alloc(SLOT_COUNT << 4);
@@ -87,14 +91,16 @@ export function slotForInsert(db: usize, slot: u32): usize {
   return Database.slot(db, slot);
 }
 
-/** Takes all slots away from a database at once; returns their directory, 0 = it never held a key. */
+/**
+ * Resets a database to empty and returns its old directory (0 if it had none), which the caller must free.
+ */
 export function detachDirectory(db: usize): usize {
   const directory = Database.directory(db);
   memory.fill(db, 0, RECORD);
   return directory;
 }
 
-/** Makes a slot empty, whatever it held; returns how many keys that were. */
+/** Resets a slot to empty without freeing its table. Returns the number of keys that it had. */
 export function detachSlot(db: usize, slot: u32): u32 {
   const record = Database.slot(db, slot);
   const keys = TableRecord.count(record);
@@ -105,7 +111,7 @@ export function detachSlot(db: usize, slot: u32): u32 {
   return keys;
 }
 
-/** SWAPDB: all that a database is stands in its record. */
+/** Implements SWAPDB by exchanging two database records, which contain all per-database state. */
 export function swapDatabases(a: u32, b: u32): void {
   if (a >= <u32>DATABASE_COUNT || b >= <u32>DATABASE_COUNT || a == b) return;
   memory.copy(SWAP, Database.at(a), RECORD);
@@ -113,17 +119,17 @@ export function swapDatabases(a: u32, b: u32): void {
   memory.copy(Database.at(b), SWAP, RECORD);
 }
 
-/** Number of keys of a database. */
+/** Returns the number of keys in a database. */
 export function databaseKeys(index: u32): u32 {
   return Database.keys(Database.at(index));
 }
 
-/** Number of keys of a database that have an expiry. */
+/** Returns the number of keys with an expiry in a database. */
 export function databaseExpiring(index: u32): u32 {
   return Database.expiring(Database.at(index));
 }
 
-/** An estimate of the mean time to live of keys with an expiry, milliseconds. */
+/** Returns the estimated average TTL in milliseconds of a database's keys that have an expiry. */
 export function databaseAverageTtl(index: u32): f64 {
   return Database.averageTtl(Database.at(index));
 }

@@ -1,10 +1,10 @@
-// Draws a slot of a database, the more likely the more keys it holds: a number below the count of keys picks a block of
-// slots, then a slot, by adding up their counts.
+// Picks a random hash slot of a database, weighted by its number of keys. A random key index is mapped first
+// to a block of 128 slots and then to a slot, by subtracting their key counts.
 import { below } from "../base/random";
 import { Database, Slot } from "./database";
 import { TableRecord } from "../table/record";
 
-/** A slot of a database that has keys. */
+/** Returns a random slot. The database must not be empty. */
 export function drawSlot(db: usize): u32 {
   let rest = below(Database.keys(db));
   let block: u32 = 0;
@@ -15,7 +15,7 @@ export function drawSlot(db: usize): u32 {
   return slot;
 }
 
-/** As `drawSlot`, of keys that expire; the database must have some. */
+/** Like `drawSlot`, weighted by keys with an expiry. The database must have at least one such key. */
 export function drawExpiringSlot(db: usize): u32 {
   let rest = below(Database.expiring(db));
   let block: u32 = 0;

@@ -1,10 +1,12 @@
-// What happened to keys, gathered while a command runs and taken by the host afterwards: keys that expired (replicas and
-// the log must be told a DEL), and, when somebody wants them, keyspace notifications and keys that clients wait for.
+// Buffer of key events, filled while a command runs and read by the host afterwards. Expired and evicted keys
+// are always recorded, because the host must propagate a DEL for them. Other events, such as keyspace
+// notifications and wake-ups of blocked clients, are recorded only if the host has enabled their class.
 //
-//   record: | kind u16 | database u16 | length u32 | answered u32 | slot u32 | key bytes | up to 3 unused bytes |
+//   event: | kind u16 | database u16 | length u32 | replyOffset u32 | slot u32 | key bytes | padding to 4
+//   bytes |
 //
-// `answered` is how much of its reply the command had written, in bytes from the start of the arena: whoever makes a
-// change and is told of it reads both in the order in which they were made.
+// `replyOffset` is the length of the reply buffer when the event occurred. It allows a client that is
+// notified of its own change to receive replies and notifications in the original order.
 import {
   CLASS_MODIFIED,
   CLASS_NEW,
@@ -27,7 +29,10 @@ import { slotOf } from "../base/crc16";
 import { Entry } from "../table/entry";
 import { alloc, free, resize, sizeOf } from "../heap/heap";
 
-/** The list is there from the start, so that a death or two can be recorded when memory is full. */
+/**
+ * The buffer is allocated at startup, so that some expirations and evictions can be recorded even when memory
+ * is full.
+ */
 const FIRST_ROOM: u32 = 4096;
 const KEPT_ROOM: u32 = 65536;
 const HEAD: u32 = 16;
@@ -44,28 +49,31 @@ const MODIFIED: u32 = 1 << (CLASS_MODIFIED >> 8);
 
 export abstract class Events {
   /**
-   * A key of the selected database has changed; `kind` is an EVENT_ constant. Told to those who want its class, and to
-   * those who wait for changes of keys: every command that changes a key says so here.
+   * Reports that a key in the selected database was modified. `kind` is an EVENT_ constant. The event is
+   * recorded if its class or CLASS_MODIFIED is enabled. Every command that modifies a key must call this.
    */
   @inline static changed(kind: u32, key: usize, length: u32): void {
     if ((load<u32>(STATE_EVENTS_WANTED) & ((1 << (kind >> 8)) | MODIFIED)) != 0) record(kind, key, length);
   }
-  /** Something that is no change has happened to a key. */
+  /** Records an event that is not a modification, if its class is enabled. */
   @inline static tell(kind: u32, key: usize, length: u32): void {
     if ((load<u32>(STATE_EVENTS_WANTED) & (1 << (kind >> 8))) != 0) record(kind, key, length);
   }
   /**
-   * An entry has come to be under a key that had none. One that takes another's place is not told, as Redis has it: who
-   * waits for a list is not served when ZRANGESTORE or SORT writes over what was there.
+   * Reports that a key was created. As in Redis, overwriting a key does not count: a blocked client is not
+   * served when ZRANGESTORE or SORT replaces an existing value.
    */
   @inline static appeared(entry: usize): void {
     if ((load<u32>(STATE_EVENTS_WANTED) & APPEARED) != 0) tellAppeared(entry);
   }
-  /** An entry is about to leave its key. Who waits for a stream is told when there is none any more. */
+  /**
+   * Reports that a value is being deleted or overwritten. Clients blocked on a stream must learn that it is
+   * gone.
+   */
   @inline static leaves(entry: usize): void {
     if (Entry.type(entry) == TYPE_STREAM) tellReady(entry);
   }
-  /** From here on what appears is not told; returns what `hear` takes to go back to how it was. */
+  /** Disables key creation events. Returns the previous mask, to be passed to `restoreWanted`. */
   @inline static unhearAppearing(): u32 {
     const wanted = load<u32>(STATE_EVENTS_WANTED);
     store<u32>(STATE_EVENTS_WANTED, wanted & ~APPEARED);
@@ -87,7 +95,7 @@ function tellReady(entry: usize): void {
     Events.tell(EVENT_READY + type, Entry.key(entry), Entry.keyLength(entry));
 }
 
-/** Notes an event; false = no memory for it. */
+/** Appends an event to the buffer. Returns false if out of memory. */
 export function record(kind: u32, key: usize, length: u32): bool {
   const size = (HEAD + length + 3) & ~3;
   if (listLength + size > sizeOf(list)) {
@@ -106,7 +114,10 @@ export function record(kind: u32, key: usize, length: u32): bool {
   return true;
 }
 
-/** Returns the records since `clearEvents`, by reference. */
+/**
+ * Stores the address and size of the events recorded since `clearEvents` in STATE_RESULT_PTR and
+ * STATE_RESULT_LENGTH.
+ */
 export function takeEvents(): void {
   store<u32>(STATE_RESULT_PTR, <u32>list);
   store<u32>(STATE_RESULT_LENGTH, listLength);

@@ -1,8 +1,8 @@
-// The sweep that finds expired keys nobody asks for.
+// Active expiry: finds and deletes expired keys that no client accesses.
 //
-// It goes round and round over the databases' bucket lines, a little at each call, and remembers where it stopped. The
-// tags tell which entries have an expiry, and counts tell slots and databases without any, so only entries that can
-// have expired are looked at.
+// The sweep cycles through the hash buckets of all databases, does a bounded amount of work per call, and
+// resumes where it stopped. It reads only keys that have an expiry: bucket tags mark those keys, and counters
+// identify slots and databases that have none.
 import { DATABASE_COUNT, SLOT_COUNT, STATE_DB, STATE_NOW_MS, STATE_RESULT_NUMBER } from "../abi";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Cell, removedLine } from "../table/chain";
@@ -14,11 +14,11 @@ import { dispose } from "./lazyfree";
 import { removeAt } from "./slottable";
 import { TableRecord } from "../table/record";
 
-/** What it costs to see that a slot has nothing, in parts of a bucket line looked at. */
+/** Budget cost of checking a slot, where visiting one bucket line costs 1. */
 const SLOT_COST: f64 = 0.0625;
-/** What it costs to delete a key and to tell it. */
+/** Budget cost of deleting a key and recording its event. */
 const DEATH_COST: f64 = 10;
-/** How much the latest sample of times to live counts in their mean. */
+/** Weight of the latest sample in the moving average of TTLs. */
 const SAMPLE_WEIGHT: f64 = 0.1;
 
 let database: u32 = 0;
@@ -31,10 +31,10 @@ let ttlSum: f64 = 0;
 let ttlCount: f64 = 0;
 
 /**
- * Sweeps on for about `budget` bucket lines, about one round at most; the host repeats while it has time and there is
- * much to do, and does not call this where expired keys are to be kept. STATE_RESULT_NUMBER says how many entries with
- * an expiry were looked at.
- * @returns how many keys expired
+ * Continues the sweep for about `budget` bucket lines, and at most about one full cycle. The host calls it
+ * repeatedly while it has time and many keys are expiring, and never while expired keys must be kept. Sets
+ * STATE_RESULT_NUMBER to the number of keys examined.
+ * @returns the number of keys deleted
  */
 export function expireCycle(budget: f64): i32 {
   const selected = load<u32>(STATE_DB);
@@ -59,7 +59,7 @@ export function expireCycle(budget: f64): i32 {
   return expired;
 }
 
-/** Sweeps what is left of the slot at hand within `left` lines; returns the cost. */
+/** Continues sweeping the current slot until the budget `left` is used up. Returns the cost. */
 function sweepSlot(db: usize, left: f64): f64 {
   const record = Database.slot(db, slot);
   let cost: f64 = SLOT_COST;
@@ -102,7 +102,7 @@ function sweepChain(db: usize, first: usize): f64 {
         expired++;
         cost += DEATH_COST;
         if (removedLine && isLast) return cost;
-        // The chain's last entry has taken this place: look at it again.
+        // The chain's last entry has moved into this position, so examine the position again.
         lanes = Bucket.expiring(line) & (-1 << index);
       } else {
         if (restMs >= 0) {

@@ -1,6 +1,7 @@
-// Deletes expired keys when a command looks them up; the sweep of expirecycle.ts finds the others.
+// Key lookups with lazy expiry: an expired key is deleted when a command accesses it. expirecycle.ts deletes
+// the others.
 //
-// Each deletion is an event: replicas and the log must be told a DEL.
+// Each deletion is recorded as an event, so that the host propagates a DEL to replicas and the AOF.
 import {
   EVENT_EXPIRED,
   EVENT_KEYMISS,
@@ -19,7 +20,10 @@ export function hasExpired(entry: usize): bool {
   return Entry.expires(entry) && Entry.expireAt(entry) < load<f64>(STATE_NOW_MS);
 }
 
-/** The living entry of a key, 0 = none. One whose time has come is deleted on the way. */
+/**
+ * Returns a key's entry, or 0 if the key is missing or expired. Deletes an expired key if STATE_KEEP_EXPIRED
+ * allows it.
+ */
 export function lookup(slot: u32, key: usize, length: u32): usize {
   const entry = find(slot, key, length);
   if (entry == 0 || !hasExpired(entry)) return entry;
@@ -28,28 +32,34 @@ export function lookup(slot: u32, key: usize, length: u32): usize {
   return 0;
 }
 
-/** As `lookup` for a command that deletes the key whatever it holds: one that is only hidden is found too. */
+/**
+ * Like `lookup`, for commands that delete the key. Also returns a key that has expired but is being kept, as
+ * on a replica.
+ */
 export function lookupDoomed(slot: u32, key: usize, length: u32): usize {
   const entry = find(slot, key, length);
   return entry != 0 && hasExpired(entry) && removeExpired(slot, entry) ? 0 : entry;
 }
 
-/** Deletes the expired entry just found, unless it is to be kept. */
+/**
+ * Deletes the expired entry that was just found, unless expired keys must be kept. Returns true if it was
+ * deleted.
+ */
 function removeExpired(slot: u32, entry: usize): bool {
-  // Without memory for its record it is only hidden; a later look or sweep deletes it.
+  // If there is no memory for the event, keep the key. A later lookup or sweep deletes it.
   if (load<u32>(STATE_KEEP_EXPIRED) != EXPIRED_DELETED || !recordExpired(entry)) return false;
   removeFound(slot);
   return true;
 }
 
-/** As `lookup`, but a key whose time has come is left where it is. */
+/** Like `lookup`, but never deletes an expired key. */
 export function lookupPeek(slot: u32, key: usize, length: u32): usize {
   const entry = find(slot, key, length);
   const isHidden = entry != 0 && hasExpired(entry) && load<u32>(STATE_KEEP_EXPIRED) != EXPIRED_ALIVE;
   return isHidden ? 0 : entry;
 }
 
-/** As `lookup` for a command that looks at a key from outside: it counts as a hit or a miss, which is no event. */
+/** Like `lookup`, and counts a keyspace hit or miss. Emits no `keymiss` event. */
 export function lookupInspected(slot: u32, key: usize, length: u32): usize {
   const entry = lookup(slot, key, length);
   const counter = entry == 0 ? STATE_MISSES : STATE_HITS;
@@ -57,21 +67,24 @@ export function lookupInspected(slot: u32, key: usize, length: u32): usize {
   return entry;
 }
 
-/** As `lookupInspected` for a command that reads: a miss is an event. */
+/** Like `lookupInspected`, and emits a `keymiss` event on a miss. */
 export function lookupCounted(slot: u32, key: usize, length: u32): usize {
   const entry = lookupInspected(slot, key, length);
   if (entry == 0) Events.tell(EVENT_KEYMISS, key, length);
   return entry;
 }
 
-/** As `lookupCounted` for a command that uses the value: its access clock is set as well. */
+/** Like `lookupCounted`, and updates the key's LRU/LFU access clock. For commands that read the value. */
 export function lookupRead(slot: u32, key: usize, length: u32): usize {
   const entry = lookupCounted(slot, key, length);
   if (entry != 0) Entry.touch(entry);
   return entry;
 }
 
-/** As `lookup` for a command that is about to change the key: what a replica hides is deleted for good. */
+/**
+ * Like `lookup`, for commands that modify the key. Updates the access clock, and deletes an expired key even
+ * on a replica.
+ */
 export function lookupWrite(slot: u32, key: usize, length: u32): usize {
   const entry = find(slot, key, length);
   if (entry == 0) return 0;
@@ -84,7 +97,7 @@ export function lookupWrite(slot: u32, key: usize, length: u32): usize {
   return entry;
 }
 
-/** Notes that a key of the selected database is deleted because its time has come; false = no memory for that. */
+/** Records an `expired` event for a key in the selected database. Returns false if out of memory. */
 export function recordExpired(entry: usize): bool {
   return record(EVENT_EXPIRED, Entry.key(entry), Entry.keyLength(entry));
 }

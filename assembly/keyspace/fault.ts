@@ -1,4 +1,5 @@
-// Faults of the engine: one made on purpose, to see what becomes of it; and a look at a key when one has happened.
+// Crash-testing support: triggers a WebAssembly trap on purpose, and inspects a key for the crash report
+// after a trap.
 import { FAULT_ACCESS } from "../abi";
 import { Bucket, bucketOf } from "../table/bucket";
 import { Cell } from "../table/chain";
@@ -8,19 +9,26 @@ import { Entry } from "../table/entry";
 import { hashOf } from "../base/siphash";
 import { TableRecord } from "../table/record";
 
-/** The last word linear memory could have: eight bytes further there is never any. */
+/**
+ * Address of the last word of the 32-bit address space. A load at an offset of 8 from here is always out of
+ * bounds.
+ */
 const BEYOND: usize = 0xfffffffc;
-/** Lines of a bucket looked at: a chain that is longer than this leads in a circle. */
+/**
+ * Maximum number of lines to follow in a bucket. A longer chain is assumed to be a cycle caused by
+ * corruption.
+ */
 const MOST_LINES: u32 = 64;
 
-/** Never returns: it touches memory that is not there, or comes to a place that cannot be reached. */
+/** Always traps, with an out-of-bounds read (FAULT_ACCESS) or an `unreachable` instruction. */
 export function fault(kind: u32): u32 {
   if (kind != FAULT_ACCESS) unreachable();
   return load<u32>(BEYOND, 8);
 }
 
 /**
- * What `shapeOf` says of a key, from a keyspace that may be damaged: it changes nothing and always ends, by a trap maybe.
+ * Returns a key's type and encoding like `typeAndEncodingOf`, from a keyspace that may be corrupt. It writes
+ * nothing and always terminates, but may trap.
  */
 export function inspect(slot: u32, key: usize, length: u32): u32 {
   const record = Database.slot(Database.selected(), slot);

@@ -4,17 +4,17 @@ import { Database } from "./database";
 import { retireDatabase, retireSlot } from "./lazyfree";
 import { TableRecord } from "../table/record";
 
-/** Drops all keys of a slot of the selected database; returns how many there were. */
+/** Deletes all keys of a slot in the selected database and returns their number. */
 export function flushSlot(slot: u32): u32 {
   return retireSlot(Database.selected(), slot);
 }
 
-/** Drops all keys of a database; returns how many there were. */
+/** Deletes all keys of a database and returns their number. */
 export function flushDatabase(index: u32): u32 {
   return retireDatabase(Database.at(index));
 }
 
-/** Number of keys of a slot of a database. */
+/** Returns the number of keys in a slot of a database. */
 export function slotKeys(database: u32, slot: u32): u32 {
   if (slot >= <u32>SLOT_COUNT) return 0;
   const record = Database.slot(Database.at(database), slot);

@@ -1,5 +1,5 @@
-// Keys handed to the host by reference: a block of (ptr, length, type) triples that grows. The references are good
-// until the next call that may change the keyspace.
+// Builds a list of keys to return to the host, as a growable array of (ptr, length, type) triples. The
+// pointers refer to the stored keys and are valid only until the next call that may modify the keyspace.
 import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { Entry } from "../table/entry";
 import { alloc, free, resize, sizeOf } from "../heap/heap";
@@ -17,7 +17,7 @@ export function beginList(): void {
   list = 0;
 }
 
-/** @param type shown in place of the entry's own; false = no memory */
+/** Appends an entry's key. `type` overrides the reported type. Returns false if out of memory. */
 export function addToList(entry: usize, type: u32 = Entry.type(entry)): bool {
   if (list == 0) {
     list = alloc(1024);
@@ -42,7 +42,9 @@ export abstract class List {
   }
 }
 
-/** Makes the list the result of the call at hand; returns its length in keys. */
+/**
+ * Stores the list's address and key count in STATE_RESULT_PTR and STATE_RESULT_LENGTH, and returns the count.
+ */
 export function endList(): i32 {
   store<u32>(STATE_RESULT_PTR, <u32>list);
   store<u32>(STATE_RESULT_LENGTH, count);

@@ -1,15 +1,17 @@
-// Frees large deleted values, slots and databases a little at a time (lazy freeing).
+// Lazy freeing: frees large deleted values, slots and databases incrementally.
 //
-// A deletion takes what it deletes out of the keyspace in one step and leaves it here; the host calls `releaseWaiting`
-// between requests, and the heap does so itself before it says that there is no room. Waiting costs no memory: the
-// links stand in what waits.
+// A deletion unlinks the data from the keyspace in one step and queues it here. The host calls
+// `releaseWaiting` between requests, and the allocator calls it before reporting out of memory. Queueing
+// never allocates, because the links are stored in the deleted data itself:
 //
-//   a node: | next u32 | kind u8 | unused u8 | length u16 | record, `length` bytes |
-//     a big value: its entry's block, key and header forgotten; kind = its type
-//     a slot: the first of its bucket lines, emptied before; the record is the slot's
-//   a database: its directory of slots (database.ts); the word of slot 0 that counted expiries is `next`, that of
-//   slot 1 is the slot reached
-//   parts that were trimmed off long streams: entrylog/idrelease.ts
+//   queue node: | next u32 | kind u8 | unused u8 | length u16 | header of the value or table, `length` bytes
+//   |
+//
+// - Large value: the node overwrites the key's entry. `kind` is the value's type.
+// - Slot: the node overwrites the table's first bucket, which is emptied first. `kind` is KEYS.
+// - Database: its slot directory (database.ts) goes on a separate list. The expiry counter of slot 0 is
+//   reused as the `next` pointer, and that of slot 1 as the next slot to free.
+// - Parts trimmed from long streams are queued by entrylog/idrelease.ts.
 import { SLOT_COUNT, TYPE_NONE } from "../abi";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Database, detachDirectory, detachSlot } from "./database";
@@ -21,12 +23,15 @@ import { keepPinned, pinCount } from "./pins";
 import { releaseChain, releaseElements } from "../table/release";
 import { TABLE_RECORD, TableRecord } from "../table/record";
 
-/** A value of at most so many elements (Redis's number) is given back at once. */
+/** Values with at most this many elements are freed immediately. Redis uses the same threshold. */
 const FEW: u32 = 64;
-/** A kind beside the types: a table of entries. */
+/** Node kind for a slot's table of keys. All other kinds are TYPE_ constants. */
 const KEYS: u32 = TYPE_NONE;
 const NODE_HEAD: usize = 8;
-/** The record being released, since its release may free the block it stands in; as long as the longest. */
+/**
+ * Working copy of the header being freed, because freeing may release the block that contains the original.
+ * Fits the largest header.
+ */
 const AT_HAND: usize = memory.data(96);
 
 const NEXT_DIRECTORY: usize = 12;
@@ -38,12 +43,12 @@ let isReleasing: bool = false;
 let waiting: u32 = 0;
 let released: f64 = 0;
 
-/** Gives back about `budget` blocks of what a record of any kind holds; true = it holds nothing any more. */
+/** Frees about `budget` blocks of a value or table. Returns true once it is fully freed. */
 function release(kind: u32, record: usize, budget: u32): bool {
   return kind == KEYS ? releaseKeys(record, budget) : releaseRecord(kind, record, budget);
 }
 
-/** Gives back an entry that nothing leads to any more, with all its value holds: at once when that is little. */
+/** Frees an unlinked entry and its value: immediately if the value is small, otherwise lazily. */
 export function dispose(entry: usize): void {
   if (pinCount != 0 && keepPinned(entry)) return;
   if (isSmall(entry)) free(entry);
@@ -61,7 +66,7 @@ function retire(entry: usize): void {
   waiting++;
 }
 
-/** Empties a slot of database `db`; returns how many keys there were. */
+/** Empties a slot of database `db` and queues its keys for freeing. Returns the number of keys. */
 export function retireSlot(db: usize, slot: u32): u32 {
   const record = Database.slot(db, slot);
   if (record == 0 || TableRecord.count(record) == 0) return 0;
@@ -74,7 +79,7 @@ export function retireSlot(db: usize, slot: u32): u32 {
   return keys;
 }
 
-/** Empties a database; returns how many keys there were. */
+/** Empties a database and queues its keys for freeing. Returns the number of keys. */
 export function retireDatabase(db: usize): u32 {
   const keys = Database.keys(db);
   const directory = detachDirectory(db);
@@ -86,12 +91,12 @@ export function retireDatabase(db: usize): u32 {
   return keys;
 }
 
-/** How many keys and values wait. */
+/** Returns the number of keys and values that are waiting to be freed. */
 export function waitingObjects(): u32 {
   return waiting;
 }
 
-/** How many have waited and are given back. */
+/** Returns the number of keys and values that have been freed lazily. */
 export function releasedObjects(): f64 {
   return released;
 }
@@ -100,12 +105,12 @@ export function forgetReleased(): void {
   released = 0;
 }
 
-/** Whether anything is still to be given back, be it but empty tables. */
+/** Returns true if anything is queued for freeing, including empty tables. */
 export function isWaiting(): bool {
   return nodes != 0 || directories != 0 || hasLeftParts();
 }
 
-/** Gives back about `budget` blocks of what waits; false = nothing waits (any more). */
+/** Frees about `budget` queued blocks. Returns true if more remain. */
 export function releaseWaiting(budget: u32): bool {
   if (isReleasing) return false;
   isReleasing = true;
@@ -124,7 +129,7 @@ function push(node: usize, kind: u32, record: usize, length: u32): void {
   nodes = node;
 }
 
-/** Returns what is left of the budget, about. */
+/** Frees part or all of the first queue node. Returns the approximate remaining budget. */
 function releaseNode(budget: i32): i32 {
   const node = nodes;
   const kind = <u32>load<u8>(node, 4);

@@ -1,14 +1,16 @@
-// What HSCAN, SSCAN and ZSCAN have in common: the cursor, MATCH and COUNT, and the walk over a hashtable in steps.
+// Shared implementation of HSCAN, SSCAN and ZSCAN: argument parsing, the reply, and the incremental scan of a
+// hash table.
 //
 //   key cursor [MATCH pattern] [COUNT count]        reply: | next cursor | elements |
 //
-// The cursor is a family of the table (table/families.ts); small encodings are shown whole at once. What fits the pattern is
-// written as it is met: COUNT bounds the work, not the outcome. The order of checks: cursor, type, options.
+// The cursor identifies a group of buckets (table/scangroups.ts). Listpacks and intsets are returned whole in
+// one call. COUNT limits the elements visited, not the matches returned. The cursor is validated first, then
+// the key's type, then the options. Usage:
 //
 //   const refused = beginScan(TYPE_SET);
 //   if (refused < 0 || Scan.entry() == 0) return refused;
-//   if (…hashtable) return scanTable(record);
-//   … if (Scan.fits(ptr, length) && !Scan.show(ptr, length)) return Scan.fail(); …
+//   if (… hash table encoding …) return scanTable(record);
+//   … if (Scan.matches(ptr, length) && !Scan.append(ptr, length)) return Scan.fail(); …
 //   return endScan(0);
 import {
   REFUSED_CURSOR,
@@ -32,7 +34,10 @@ import { Item } from "../table/item";
 import { LINE_ROOM, Reply, replyArray, replyBulk, replyBulkInteger } from "../wire/reply";
 
 const FIRST_COUNT: i64 = 10;
-/** Families looked at per element asked for, at most: a sparse table must not hold up everybody else. */
+/**
+ * Limit on bucket groups visited per requested element, so that scanning a sparse table cannot block other
+ * clients.
+ */
 const PATIENCE: i64 = 10;
 const STAR: u8 = 42;
 const SCORE: usize = memory.data(40);
@@ -48,29 +53,32 @@ let shown: u32 = 0;
 let isComplete: bool = true;
 
 export abstract class Scan {
-  /** The entry that is scanned, of the type asked for; 0 = there is none, and that is replied already. */
+  /**
+   * Returns the entry being scanned, or 0 if the key does not exist, in which case the reply is already
+   * written.
+   */
   @inline static entry(): usize {
     return entry;
   }
-  /** Whether a member or field is to be shown. */
+  /** Returns true if a member or field matches the MATCH pattern, or if there is no pattern. */
   @inline static fits(ptr: usize, length: u32): bool {
     return pattern == 0 || matchesGlob(pattern, patternLength, ptr, length);
   }
-  /** Writes one element of the reply; false = no memory. */
+  /** Appends one element to the reply. Returns false if out of memory. */
   static show(ptr: usize, length: u32): bool {
     if (!Reply.reserve(length + LINE_ROOM)) return false;
     replyBulk(ptr, length);
     shown++;
     return true;
   }
-  /** Takes back what was written; to be returned. */
+  /** Discards the partial reply and returns the out-of-memory code for the command to return. */
   static fail(): i32 {
     Reply.truncate(start);
     return REFUSED_OUT_OF_MEMORY;
   }
 }
 
-/** Reads the request and begins the reply; returns 0 or a REFUSED_ code. */
+/** Parses the arguments, looks up the key and starts the reply. Returns 0 or a REFUSED_ code. */
 export function beginScan(type: u32): i32 {
   if (!readCursor(Args.ptr(2), Args.length(2))) return REFUSED_CURSOR;
   entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
@@ -84,7 +92,7 @@ export function beginScan(type: u32): i32 {
   return entry == 0 ? endScan(0) : 0;
 }
 
-/** Ends the reply with the cursor to go on with. */
+/** Completes the reply with `next` as the new cursor. */
 export function endScan(next: u32): i32 {
   const end = Reply.written();
   Reply.truncate(start);
@@ -95,7 +103,7 @@ export function endScan(next: u32): i32 {
   return 0;
 }
 
-/** One step over the items of a hashtable, from the cursor on. */
+/** Scans part of a hash table, starting at the request's cursor, and completes the reply. */
 export function scanTable(record: usize): i32 {
   const type = Entry.type(entry);
   let patience = count > i64.MAX_VALUE / PATIENCE ? i64.MAX_VALUE : count * PATIENCE;
@@ -111,7 +119,7 @@ export function scanTable(record: usize): i32 {
   return isComplete ? endScan(family) : Scan.fail();
 }
 
-/** Shows the items of a chain; clears `isComplete` when there is no memory. */
+/** Appends the matching items of one bucket to the reply. Clears `isComplete` if out of memory. */
 function showChain(first: usize, type: u32): void {
   for (let line = first; line != 0; line = Bucket.next(line)) {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
@@ -146,7 +154,7 @@ function readOptions(): i32 {
   return 0;
 }
 
-/** Reads a cursor as C's strtoul does, up to a zero byte; false = it is none. */
+/** Parses a cursor like C's strtoul, stopping at a NUL byte. Returns false if it is not a valid number. */
 function readCursor(ptr: usize, length: u32): bool {
   const end = ptr + length;
   let at = ptr;

@@ -1,13 +1,15 @@
-// Slots that pass from one database to another in one step each, however many keys they hold: what moves is the record of the slot's
-// table. So keys of slots that arrive from another node come into sight, and those of slots that have left go out of it.
+// Moves all keys of a hash slot between databases in constant time, by moving the header of the slot's hash
+// table. Atomic slot migration uses this to move imported keys from a staging database into the live
+// database, and to move exported keys out of it.
 import { ALL_DATABASES, REFUSED_OUT_OF_MEMORY, SLOT_COUNT } from "../abi";
 import { Database, slotForInsert } from "./database";
 import { retireDatabase, retireSlot } from "./lazyfree";
 import { TableRecord } from "../table/record";
 
 /**
- * Moves the keys of a slot into another database, where nothing is left of what that held of it.
- * @returns 0, or REFUSED_OUT_OF_MEMORY and nothing has changed: never while the other database holds a key
+ * Moves a slot's keys to another database, deleting any keys that the destination had in that slot.
+ * @returns 0, or REFUSED_OUT_OF_MEMORY with nothing changed. Cannot fail if the destination database has any
+ * key.
  */
 export function moveSlot(slot: u32, fromDatabase: u32, toDatabase: u32): i32 {
   assert(slot < <u32>SLOT_COUNT && fromDatabase < <u32>ALL_DATABASES && toDatabase < <u32>ALL_DATABASES);
@@ -27,13 +29,13 @@ export function moveSlot(slot: u32, fromDatabase: u32, toDatabase: u32): i32 {
   Database.countExpiring(from, slot, -expiring);
   Database.count(to, slot, keys);
   Database.countExpiring(to, slot, expiring);
-  // The table that is empty may have a bucket all the same: the two change places.
+  // The empty destination table may still own a bucket, so swap the two tables instead of overwriting one.
   const root = TableRecord.root(record);
   const buckets = TableRecord.buckets(record);
   TableRecord.setRoot(record, TableRecord.root(moved));
   TableRecord.setBuckets(record, TableRecord.buckets(moved));
   TableRecord.setRoot(moved, root);
   TableRecord.setBuckets(moved, buckets);
-  if (Database.keys(from) == 0) retireDatabase(from); // its directory is not needed for a while
+  if (Database.keys(from) == 0) retireDatabase(from); // free the unused slot directory
   return 0;
 }

@@ -1,17 +1,17 @@
-// Entries that are being written out in steps. One that is deleted meanwhile is out of reach at once, but stays whole until
-// it is written.
+// Pins keyspace entries while they are being serialised incrementally. Deleting a pinned key removes it from
+// the keyspace immediately, but its memory stays intact until the last pin is released.
 //
-//   pin: | entry u32, 0 = the pin is free | deleted u32 |
+//   pin: | entry u32, 0 = unused | deleted u32 |
 
 const MOST: u32 = 16;
 const PIN: u32 = 8;
 const PINS: usize = memory.data(128);
 const END: usize = PINS + MOST * PIN;
 
-/** How many entries are pinned; one that several write counts as often. */
+/** Number of pins in use. An entry that is pinned twice counts twice. */
 export let pinCount: u32 = 0;
 
-/** Pins an entry that is not deleted; false = there is no pin left. */
+/** Pins an entry, which must not have been deleted. Returns false if all pins are in use. */
 export function pin(entry: usize): bool {
   for (let at = PINS; at < END; at += PIN) {
     if (load<u32>(at) != 0) continue;
@@ -23,7 +23,10 @@ export function pin(entry: usize): bool {
   return false;
 }
 
-/** Takes one pin away; true = the entry was deleted, and is the caller's to give back. */
+/**
+ * Releases one pin. Returns true if this was the last pin of a deleted entry, which the caller must then
+ * free.
+ */
 export function unpin(entry: usize): bool {
   let found: usize = 0;
   let others: u32 = 0;
@@ -43,7 +46,10 @@ export function isPinned(entry: usize): bool {
   return false;
 }
 
-/** An entry is deleted; true = it is pinned, and given back when it is not any more. */
+/**
+ * Marks an entry's pins as deleted. Returns true if the entry is pinned and must not be freed until it is
+ * unpinned.
+ */
 export function keepPinned(entry: usize): bool {
   let isKept = false;
   for (let at = PINS; at < END; at += PIN) {

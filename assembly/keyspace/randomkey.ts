@@ -1,6 +1,6 @@
-// RANDOMKEY: every key with the same chance, found without a list of keys.
+// RANDOMKEY: picks a uniformly random key without building a list of keys.
 //
-// drawslot.ts picks the slot, table/draw.ts the key in the slot's table.
+// drawslot.ts picks the slot, and table/draw.ts picks a key in that slot's table.
 import { EXPIRED_DELETED, STATE_KEEP_EXPIRED, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { Cell } from "../table/chain";
 import { stir } from "../base/random";
@@ -13,13 +13,16 @@ import { shrink } from "../table/growth";
 import { dispose } from "./lazyfree";
 import { removeAt } from "./slottable";
 
-/** Expired keys met before a replica, which may not delete them, shows one. */
+/** A replica cannot delete expired keys, so it returns an expired key after this many attempts. */
 const TRIES: u32 = 100;
 
-/** The slot the last drawn key is in. */
+/** Slot of the last key picked. */
 let slot: u32 = 0;
 
-/** Leaves a random living key of the selected database as the result; false = there is none. */
+/**
+ * Stores a random unexpired key of the selected database in STATE_RESULT_PTR and STATE_RESULT_LENGTH. Returns
+ * false if there is none.
+ */
 export function randomKey(seed: f64): bool {
   stir(reinterpret<u64>(seed));
   const db = Database.selected();
@@ -44,7 +47,7 @@ function removeDrawn(db: usize, cell: usize): void {
   shrink(Database.slot(db, slot));
 }
 
-/** The cell of a random key, living or not. */
+/** Returns the address of the table's pointer to a random key, which may be expired. */
 function drawKey(db: usize): usize {
   slot = drawSlot(db);
   return draw(Database.slot(db, slot));

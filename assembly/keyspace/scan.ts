@@ -1,9 +1,9 @@
-// SCAN: a walk in small steps over a database that changes between them, which never misses a key that is there all
-// along. (It may show one twice.)
+// SCAN: iterates over a database incrementally. Every key that exists for the whole scan is returned, even if
+// the database changes between calls. A key may be returned twice.
 //
-//   cursor = place * 16384 + slot, below 2^53; 0 begins and ends
+//   cursor = group * 16384 + slot    (below 2^53; 0 starts and ends a scan)
 //
-// Slots are walked in order; `place` is the family (table/families.ts) to go on with in the slot's table.
+// Slots are scanned in order. `group` is the position within the slot's hash table (see table/scangroups.ts).
 import {
   EXPIRED_ALIVE,
   REFUSED_OUT_OF_MEMORY,
@@ -19,17 +19,21 @@ import { firstOfFamily, nextFamily, secondOfFamily } from "../table/families";
 import { List, addToList, beginList, endList } from "./keylist";
 import { TableRecord } from "../table/record";
 
-/** Buckets looked at per key asked for, at most: a sparse table must not hold up everybody else. */
+/**
+ * Limit on bucket lines visited per requested key, so that scanning a sparse table cannot block other
+ * clients.
+ */
 const PATIENCE: u32 = 10;
 
 let visited: u32 = 0;
-/** Expired keys are listed too, as of TYPE_NONE. */
+/** True if expired keys are also listed, with type TYPE_NONE. */
 let listsExpired: bool = false;
 
 /**
- * Lists keys from (slot, place) on until about `budget` are found; leaves the next cursor in STATE_RESULT_NUMBER.
- * @param withExpired those whose time has come are listed as well, as of TYPE_NONE: nothing is deleted here
- * @returns how many keys are listed, or a REFUSED_ code
+ * Lists about `budget` keys (see keylist.ts), starting at the cursor (`slot`, `group`). Stores the next
+ * cursor in STATE_RESULT_NUMBER. Never deletes keys.
+ * @param withExpired true to also list expired keys, with type TYPE_NONE
+ * @returns the number of keys listed, or a REFUSED_ code
  */
 export function scan(slot: u32, place: u32, budget: u32, withExpired: bool): i32 {
   beginList();
@@ -64,7 +68,7 @@ export function scan(slot: u32, place: u32, budget: u32, withExpired: bool): i32
   return endList();
 }
 
-/** Lists up to `limit` keys of a slot, expired or not. */
+/** Lists up to `limit` keys of a slot, including expired keys. */
 export function listSlot(slot: u32, limit: u32): i32 {
   beginList();
   const record = Database.slot(Database.selected(), slot);

@@ -1,4 +1,5 @@
-// The hashtable of one slot: finding, adding and taking out entries. table/bucket.ts has the layout, table/growth.ts the rest.
+// Finds, inserts and removes keys in the hash table of one hash slot. table/bucket.ts defines the layout, and
+// table/growth.ts resizes the table.
 import { Bucket, EXPIRING_TAG, TAGS, bucketOf } from "../table/bucket";
 import { firstBucket } from "../table/bucketroom";
 import { Cell, Chain, appendToChain, takeFromChain } from "../table/chain";
@@ -12,11 +13,17 @@ import { free } from "../heap/heap";
 import { dispose } from "./lazyfree";
 import { TableRecord } from "../table/record";
 
-/** What `find` saw: the hash, and where the entry stands. */
+/**
+ * Saved by `find` for the operation that follows: the key's hash, and the address of the table's pointer to
+ * the entry.
+ */
 export let foundHash: u64 = 0;
 let foundCell: usize = 0;
 
-/** The entry of a key in a slot of the selected database, expired or not; 0 = none. Sets what `found…` say. */
+/**
+ * Returns a key's entry in the selected database, even if expired, or 0 if not found. Sets `foundHash` and
+ * `foundCell`.
+ */
 export function find(slot: u32, key: usize, length: u32): usize {
   const hash = hashOf(key, length);
   foundHash = hash;
@@ -29,7 +36,10 @@ export function find(slot: u32, key: usize, length: u32): usize {
   return Cell.element(cell);
 }
 
-/** Adds an entry whose key has `hash` and is not in the slot. False = no memory, nothing changed. */
+/**
+ * Inserts an entry whose key is not yet in the slot. `hash` is the key's hash. Returns false and changes
+ * nothing if out of memory.
+ */
 export function insert(slot: u32, entry: usize, hash: u64): bool {
   const db = Database.selected();
   const record = slotForInsert(db, slot);
@@ -45,13 +55,16 @@ export function insert(slot: u32, entry: usize, hash: u64): bool {
   return true;
 }
 
-/** Puts `entry` where `find` has just found its predecessor, which is disposed of. */
+/** Replaces the entry that `find` just found with `entry`, and frees the old entry and its value. */
 export function replaceFound(slot: u32, entry: usize): void {
   Events.leaves(Cell.element(foundCell));
   dispose(exchangeFound(slot, entry));
 }
 
-/** As `replaceFound`, but what the predecessor held is `entry`'s now: of it only the block goes. */
+/**
+ * Like `replaceFound`, but frees only the old entry's own block: `entry` has taken over the value's external
+ * data.
+ */
 export function reshapeFound(slot: u32, entry: usize): void {
   free(exchangeFound(slot, entry));
 }
@@ -63,12 +76,12 @@ function exchangeFound(slot: u32, entry: usize): usize {
   return old;
 }
 
-/** Whether this is the entry `find` has just found, still in its place. */
+/** Returns true if `entry` is at the position saved by the last successful `find`. */
 export function isFound(entry: usize): bool {
   return Cell.element(foundCell) == entry;
 }
 
-/** Notes that the entry `find` has just found has moved. */
+/** Updates the table after the entry that `find` just found has moved to the address `entry`. */
 export function movedFound(entry: usize): void {
   Cell.setElement(foundCell, entry);
 }
@@ -80,12 +93,12 @@ function setExpiring(slot: u32, before: bool, after: bool): void {
   store<u8>(at, load<u8>(at, TAGS) ^ EXPIRING_TAG, TAGS);
 }
 
-/** Takes the entry `find` has just found out of its slot and disposes of it. */
+/** Removes and frees the entry that `find` just found. */
 export function removeFound(slot: u32): void {
   dispose(unlinkFound(slot));
 }
 
-/** Takes the entry `find` has just found out of its slot; it is the caller's. */
+/** Removes and returns the entry that `find` just found. The caller takes ownership. */
 export function unlinkFound(slot: u32): usize {
   const db = Database.selected();
   const record = Database.slot(db, slot);
@@ -95,8 +108,8 @@ export function unlinkFound(slot: u32): usize {
 }
 
 /**
- * Takes an entry out of a chain that begins at `first`, where the chain's last then stands. The table does not shrink:
- * whoever walks the chain goes on, and calls `shrink` when done.
+ * Removes and returns the entry in `cell` of the bucket `first`. The bucket's last entry fills the gap. The
+ * table is not shrunk, so the caller can continue iterating and must call `shrink` afterwards.
  */
 export function removeAt(db: usize, slot: u32, first: usize, cell: usize): usize {
   const entry = takeFromChain(first, cell);

@@ -1,4 +1,4 @@
-// How string values are stored: shared by every command that writes one.
+// Stores and grows string values. Shared by all commands that write strings.
 import { EMBSTR_LIMIT, ENCODING_EMBSTR, ENCODING_INT, ENCODING_RAW, STATE_LFU, TYPE_STRING } from "../abi";
 import { Bytes } from "../base/bytes";
 import { Entry, createEntry, entrySize, hasRoomFor, stringBytes, stringLength } from "../table/entry";
@@ -8,19 +8,22 @@ import { dispose } from "./lazyfree";
 import { foundHash, insert, isFound, movedFound, replaceFound } from "./slottable";
 import { createValue } from "./value";
 
-/** An expiry argument that means: as it was. */
+/** Value of `expireAtMs` that keeps the key's current expiry. */
 export const KEEP_EXPIRY: f64 = -1;
 
 const INTEGER: usize = memory.data(8);
 export const DIGITS: usize = memory.data(24);
-/** A growing string is given as much room again as it has, from here on this much or an eighth of it. */
+/**
+ * A growing string doubles its capacity below this size. Larger strings grow by this size or by an eighth,
+ * whichever is more.
+ */
 const AHEAD: u32 = 1048576;
 
 /**
- * Stores a string in the shape it is kept in: as an integer where it spells one.
- * @param entry what `find` has just found for the key, 0 = nothing; of any type
- * @param expireAtMs 0 = never, or KEEP_EXPIRY
- * @returns false = no memory, nothing changed
+ * Stores a string value, using the integer encoding if the value is a canonical integer.
+ * @param entry the key's current entry (of any type) from the last `find`, or 0 if the key does not exist
+ * @param expireAtMs 0 for no expiry, or KEEP_EXPIRY
+ * @returns false if out of memory, in which case nothing is changed
  */
 export function storeString(
   slot: u32,
@@ -35,7 +38,7 @@ export function storeString(
   return storePlain(slot, key, keyLength, entry, value, length, expireAtMs);
 }
 
-/** As `storeString`, but what looks like an integer stays text. */
+/** Like `storeString`, but never uses the integer encoding. */
 export function storePlain(
   slot: u32,
   key: usize,
@@ -95,7 +98,10 @@ export function storeEncoded(
   return false;
 }
 
-/** Whether a new value can be written over the old one without wasting its block. */
+/**
+ * Returns true if the new value can overwrite the old one in place: same header format and same allocation
+ * size.
+ */
 function isSameShape(entry: usize, keyLength: u32, length: u32, expires: bool): bool {
   if (Entry.type(entry) != TYPE_STRING || Entry.expires(entry) != expires) return false;
   const size = entrySize(keyLength, length, expires);
@@ -103,7 +109,10 @@ function isSameShape(entry: usize, keyLength: u32, length: u32, expires: bool): 
   return Entry.isWide(entry) == wide && roundUp(size) == sizeOf(entry);
 }
 
-/** A string of zero bytes under a key that was just looked up and is not there; 0 = no memory. */
+/**
+ * Creates a zero-filled string for a key that the last lookup did not find. Returns the entry, or 0 if out of
+ * memory.
+ */
 export function createZeros(slot: u32, key: usize, keyLength: u32, length: u32): usize {
   const entry = createValue(slot, key, keyLength, TYPE_STRING, ENCODING_RAW, length, length);
   if (entry != 0) memory.fill(Entry.value(entry), 0, length);
@@ -111,8 +120,9 @@ export function createZeros(slot: u32, key: usize, keyLength: u32, length: u32):
 }
 
 /**
- * Makes a string that was just found raw and at least `length` bytes long, new bytes zero, with room to grow on.
- * @returns the entry, which may have moved; 0 = no memory, nothing changed
+ * Converts the string found by the last lookup to the raw encoding and zero-pads it to at least `length`
+ * bytes. If it must be reallocated, it gets spare capacity for further growth.
+ * @returns the entry, which may have moved, or 0 if out of memory (nothing is changed)
  */
 export function extendString(slot: u32, entry: usize, length: u32): Place {
   const had = stringLength(entry);
@@ -129,12 +139,12 @@ export function extendString(slot: u32, entry: usize, length: u32): Place {
   return moved != 0 ? moved : moveString(slot, entry, had, total, total);
 }
 
-/** `room` bytes for a string of `had` that becomes `total` long. */
+/** Reallocates a string with `capacity` bytes and zero-pads it from `oldLength` to `total` bytes. */
 function moveString(slot: u32, entry: usize, had: u32, total: u32, room: u32): Place {
   const keyLength = Entry.keyLength(entry);
   const expires = Entry.expires(entry);
   if (Entry.encoding(entry) != ENCODING_INT && Entry.isWide(entry)) {
-    // The form stays, so the block may grow where it stands.
+    // The header format stays the same, so the block may be able to grow in place.
     assert(isFound(entry), "another entry was looked up since");
     const used = Entry.headLength(entry) + keyLength;
     const moved = resize(entry, used + had, used + room);

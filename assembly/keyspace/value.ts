@@ -1,15 +1,15 @@
-// How an entry's value comes to be, grows, shrinks and changes its encoding.
+// Creates, resizes and re-encodes the value stored in a keyspace entry.
 //
-// "Just found" means: the last look-up (`find`, `lookup…`) was for this very key. Whoever has looked up another key or
-// inserted one since, looks up again first.
+// These functions use the table position saved by the most recent lookup (`find` or `lookup…`), which must
+// have been for the same key. After looking up or inserting another key, the caller must repeat the lookup.
 import { Entry, createEntry, entrySize, hasRoomFor } from "../table/entry";
 import { Place, free, roundUp, sizeOf } from "../heap/heap";
 import { foundHash, insert, isFound, movedFound } from "./slottable";
 
 /**
- * Adds a key that was just looked up and is not there.
- * @param room bytes to keep for the value, at least `length`; the value's bytes are for the caller to write
- * @returns the entry, 0 = no memory
+ * Creates a key that the last lookup did not find. The caller writes the value bytes.
+ * @param capacity bytes to allocate for the value, at least `length`
+ * @returns the entry, or 0 if out of memory
  */
 export function createValue(
   slot: u32,
@@ -29,8 +29,9 @@ export function createValue(
 }
 
 /**
- * Gives the value of an entry just found another length; what it held is kept as far as it fits.
- * @returns the entry, which may have moved; 0 = no memory, nothing changed (never when it gets shorter)
+ * Changes the length of the value found by the last lookup, preserving as much of its contents as fits.
+ * @returns the entry, which may have moved, or 0 if out of memory (nothing is changed). Shrinking never
+ * fails.
  */
 export function resizeValue(entry: usize, length: u32): Place {
   const had = Entry.valueLength(entry);
@@ -49,16 +50,16 @@ export function resizeValue(entry: usize, length: u32): Place {
 }
 
 /**
- * Gives an entry just found a value of another encoding, whose bytes are for the caller to write. The old value's
- * bytes are gone; what they pointed to is the caller's.
- * @returns the entry, which has moved; 0 = no memory, nothing changed
+ * Replaces the value found by the last lookup with an uninitialised value of another encoding. The old value
+ * bytes are freed; the caller remains responsible for any data that they pointed to.
+ * @returns the new entry, or 0 if out of memory (nothing is changed)
  */
 export function replaceValue(entry: usize, encoding: u32, length: u32): Place {
   const fresh = cloneHead(entry, encoding, length);
   return fresh == 0 ? 0 : moveTo(entry, fresh);
 }
 
-/** Whether a shorter value would leave more than a quarter of the block empty. */
+/** Returns true if shortening the value to `length` would leave more than a quarter of the block unused. */
 function isWasteful(entry: usize, length: u32): bool {
   const size = entrySize(Entry.keyLength(entry), length, Entry.expires(entry));
   return roundUp(size) < (sizeOf(entry) >> 2) * 3;

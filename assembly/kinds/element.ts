@@ -1,12 +1,15 @@
-// The element a walk over a collection has come to (see `beginElements` in kind.ts).
+// The current element of an iteration over a collection (see `beginElements` in kind.ts).
 
 export abstract class Element {
-  /** A list's element, a member, a field. Digits of an integer stand there until the next element. */
+  /**
+   * The list element, set member or hash field. An integer's text is valid only until the next element is
+   * read.
+   */
   static text: usize = 0;
   static textLength: u32 = 0;
-  /** Of a hash: the field's value. */
+  /** The field's value, for a hash. */
   static value: usize = 0;
   static valueLength: u32 = 0;
-  /** Of a sorted set. */
+  /** The member's score, for a sorted set. */
   static score: f64 = 0;
 }

@@ -1,4 +1,5 @@
-// A stream: listpacks of entries under a tree of their IDs, and its consumer groups.
+// Frees, copies, measures and defragments stream values (see kind.ts). A stream consists of listpacks of
+// entries, a tree that indexes them by ID, and consumer groups.
 import { copyGroups } from "../entrylog/groupcopy";
 import { releaseGroups } from "../entrylog/groups";
 import { copyIds, idBytes, relocatePath } from "../entrylog/idcopy";
@@ -9,7 +10,7 @@ import { Consumer, GROUP_BYTES, Group, STREAM_BYTES, Stream } from "../entrylog/
 import { Effort, NODE_COST, RELOCATED } from "./relocation";
 
 export abstract class Entries {
-  /** Whether a stream holds at most so many blocks, about. */
+  /** Returns true if the stream has at most `limit` listpacks and no consumer groups. */
   static isFew(stream: usize, limit: u32): bool {
     return IdTree.count(Stream.index(stream)) <= limit && Names.count(Stream.groups(stream)) == 0;
   }
@@ -21,7 +22,7 @@ export abstract class Entries {
 
   static copy(from: usize, to: usize): bool {
     memory.copy(to, from, STREAM_BYTES);
-    // What cannot be copied must not be given back as if it were the copy's.
+    // Clear the copied pointers, so that freeing a failed copy does not free the original's data.
     IdTree.setRoot(Stream.index(to), 0, 0);
     store<u64>(Stream.groups(to), 0);
     return copyIds(Stream.index(from), Stream.index(to)) && copyGroups(from, to);
@@ -40,7 +41,10 @@ export abstract class Entries {
     return bytes;
   }
 
-  /** Goes on behind the first `from` leaves of the index. What groups hold stays where it is: pending IDs tell whose they are. */
+  /**
+   * Defragments the index, skipping its first `from` leaves. Consumer groups are not moved, because pending
+   * entries point to their consumers.
+   */
   static relocate(stream: usize, from: u32): u32 {
     const index = Stream.index(stream);
     let leaves: u32 = 0;

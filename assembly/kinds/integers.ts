@@ -1,4 +1,4 @@
-// An intset: a small set of integers.
+// Iterates over an intset-encoded set (see kind.ts).
 import { render } from "../base/integers";
 import { Intset } from "../formats/intset";
 import { Element } from "./element";

@@ -1,15 +1,16 @@
-// How the elements of a collection are walked over, and how what a value holds outside of its entry is given back, copied,
-// counted and moved, by kind. Each kind has a file of its own, and its line in each function here.
+// Generic operations on collection values: iterate, free, copy, measure and defragment. Each function
+// dispatches on the value's type and encoding to one of these files:
 //
-//   in the entry:    packed.ts    a listpack: a small hash or sorted set, a list of one node
-//                    integers.ts  an intset: a small set of integers
-//   with a record:   members.ts   a hash or a set
-//                    scored.ts    a sorted set
-//                    nodes.ts     a list of several nodes
-//                    entries.ts   a stream, of any size; its elements are entries, which have a walk of their own
+//   inline    listpack.ts   a small hash, a small sorted set or a single-node list
+//             intset.ts     a small set of integers
+//   external  hashtable.ts  a large hash or set
+//             zset.ts       a large sorted set
+//             quicklist.ts  a list with several nodes
+//             stream.ts     a stream of any size (stream entries have their own iterator)
 //
-// The first two are small, as strings are: nothing stands outside of their entry. What the entry of any other holds is a
-// record with a count of its elements, where table/record.ts has it.
+// An inline value, like a string, is stored entirely in its key's entry. For an external value, the entry
+// contains only a header, called its record. Except for streams, the record has the element count at the
+// offset defined in table/record.ts.
 import { ENCODING_LISTPACK, ENCODING_RECORD, TYPE_LIST, TYPE_STREAM, TYPE_ZSET } from "../abi";
 import { Entry } from "../table/entry";
 import { TableRecord } from "../table/record";
@@ -20,17 +21,17 @@ import { Nodes } from "./nodes";
 import { Packed } from "./packed";
 import { Scored } from "./scored";
 
-/** What the walk at hand goes over. */
+/** Type and encoding of the value being iterated. */
 let type: u32 = 0;
 let encoding: u32 = 0;
 
 /**
- * Begins a walk over a collection that does not change meanwhile:
+ * Starts iterating over a collection, which must not change during the iteration:
  *
  *   for (beginElements(entry); nextElement(); ) … Element.text, Element.textLength …
  *
- * A list and a listpack come in their order, a sorted set from the lowest score up, hashtables in no order. One walk goes on
- * at a time.
+ * Lists and listpacks are iterated in stored order, sorted sets by ascending score, and hash tables in no
+ * particular order. Only one iteration can be active at a time.
  */
 export function beginElements(entry: usize): void {
   const value = Entry.value(entry);
@@ -43,7 +44,7 @@ export function beginElements(entry: usize): void {
   else Members.begin(value);
 }
 
-/** Goes to the next element; false = that was all. */
+/** Loads the next element into `Element`. Returns false at the end. */
 export function nextElement(): bool {
   if (encoding == ENCODING_LISTPACK) return Packed.next(type);
   if (encoding != ENCODING_RECORD) return Integers.next();
@@ -52,19 +53,19 @@ export function nextElement(): bool {
   return Members.next(type);
 }
 
-/** Whether all of a value stands in its entry. */
+/** Returns true if the whole value is stored in its entry. */
 export function isSmall(entry: usize): bool {
   return Entry.encoding(entry) != ENCODING_RECORD;
 }
 
-/** Whether the record of a value of a type holds so little that it can be given back at once. */
+/** Returns true if an external value is small enough to free synchronously. */
 export function isFew(kept: u32, record: usize, limit: u32): bool {
   return kept == TYPE_STREAM ? Entries.isFew(record, limit) : TableRecord.count(record) <= limit;
 }
 
 /**
- * Gives back about `budget` blocks of what the record of a value of a type holds; true = it holds nothing any more.
- * Nothing may be allocated on the way: this also runs when memory is full.
+ * Frees about `budget` blocks of an external value, and returns true once it is fully freed. Must not
+ * allocate, because it also runs when memory is full.
  */
 export function releaseRecord(kept: u32, record: usize, budget: u32): bool {
   if (kept == TYPE_LIST) return Nodes.release(record, budget);
@@ -73,7 +74,10 @@ export function releaseRecord(kept: u32, record: usize, budget: u32): bool {
   return Members.release(record, budget);
 }
 
-/** Copies all that the record of an entry holds to `to`, a record of zeros. False = no memory, and part of it is there. */
+/**
+ * Deep-copies an external value into the zeroed record `to`. Returns false if out of memory, leaving a
+ * partial copy for the caller to free.
+ */
 export function copyRecord(entry: usize, to: usize): bool {
   const kept = Entry.type(entry);
   const record = Entry.value(entry);
@@ -84,8 +88,8 @@ export function copyRecord(entry: usize, to: usize): bool {
 }
 
 /**
- * Bytes of a value that stand outside its entry.
- * @param samples so many elements are looked at, and the rest taken to be like them; 0 = all
+ * Estimates the bytes that a value uses outside its entry.
+ * @param samples number of elements to measure before extrapolating; 0 measures all
  */
 export function bytesBeyond(entry: usize, samples: u32): f64 {
   if (isSmall(entry)) return 0;
@@ -98,9 +102,10 @@ export function bytesBeyond(entry: usize, samples: u32): f64 {
 }
 
 /**
- * Moves blocks of a value that stand in slabs that are to be emptied, for as long as `Effort` lasts.
- * @param from what this returned last; 0 = the value is begun
- * @returns RELOCATED = all of it is done
+ * Moves an external value's blocks out of slabs that defragmentation is emptying, until `DefragBudget` is
+ * used up.
+ * @param from the cursor returned by the previous call, or 0 to start
+ * @returns the cursor to resume at, or RELOCATED when finished
  */
 export function relocateRecord(entry: usize, from: u32): u32 {
   const kept = Entry.type(entry);

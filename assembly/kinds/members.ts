@@ -1,4 +1,4 @@
-// A hashtable of items: a hash or a set that has outgrown its small form.
+// Iterates, frees, copies, measures and defragments hash-table-encoded hashes and sets (see kind.ts).
 import { TYPE_HASH, TYPE_ZSET } from "../abi";
 import { alloc, free } from "../heap/heap";
 import { copyAway } from "../heap/sparse";
@@ -12,7 +12,7 @@ import { movedItem } from "../tree/move";
 import { Element } from "./element";
 import { Effort, RELOCATED, relocateRoom, relocatedLine } from "./relocation";
 
-/** The table that is walked over, and the place of its next item; 0 = there is none. */
+/** The table being iterated, and the position of its next item (0 at the end). */
 let walked: usize = 0;
 let place: u64 = 0;
 
@@ -54,7 +54,7 @@ export abstract class Members {
   }
 }
 
-/** The copy of an item, now in the table `to`; 0 = no memory. */
+/** Copies an item into the table `to`. Returns the copy, or 0 if out of memory. */
 export function copyItem(item: usize, to: usize, type: u32): usize {
   const length = Item.keyLength(item);
   let payload: u32 = 0;
@@ -74,7 +74,11 @@ export function copyItem(item: usize, to: usize, type: u32): usize {
   return 0;
 }
 
-/** Moves items from bucket `from` on. @param tree what else points to them, 0 = nothing */
+/**
+ * Defragments a table's buckets and items, starting at bucket `from`. Returns the next bucket, or RELOCATED
+ * when finished.
+ * @param tree a sorted set's tree, whose item pointers must also be updated, or 0
+ */
 export function relocateItems(record: usize, from: u32, tree: usize): u32 {
   for (let index = from; index < TableRecord.buckets(record); index++) {
     if (Effort.left <= 0) return index;
@@ -87,7 +91,7 @@ export function relocateItems(record: usize, from: u32, tree: usize): u32 {
         const moved = copyAway(item);
         if (moved == 0) continue;
         Cell.setElement(cell, moved);
-        // The tree compares with the item where it stood, so that goes last.
+        // Searching the tree still reads the old item, so free it afterwards.
         if (tree != 0) movedItem(tree, moved);
         free(item);
       }

@@ -1,4 +1,4 @@
-// A chain of listpacks, those inside packed: a list that has outgrown one node.
+// Iterates, frees, copies, measures and defragments quicklist-encoded lists (see kind.ts).
 import { Listpack } from "../formats/listpack";
 import { Node, twinOf } from "../quicklist/node";
 import { readNode } from "../quicklist/packing";
@@ -6,11 +6,14 @@ import { Quicklist, linkNode, listBytes, relocateNodes, releaseQuicklist } from 
 import { readPacked } from "./packed";
 import { Effort, NODE_COST, RELOCATED } from "./relocation";
 
-/** The node the next element of a walk is in, 0 = there is none, and where it stands there. */
+/** Iterator state: the node that contains the next element (0 at the end), and that element's address. */
 let node: usize = 0;
 let at: usize = 0;
 
-/** Goes to a node, 0 = there is none. What is packed is read through an expansion; without memory for it the list ends there. */
+/**
+ * Moves the iterator to the start of node `next` (0 ends it). The iteration ends early if there is no memory
+ * to decompress the node.
+ */
 function enter(next: usize): void {
   const lp: usize = next == 0 ? 0 : readNode(next);
   node = lp == 0 ? 0 : next;
@@ -33,7 +36,7 @@ export abstract class Nodes {
     return releaseQuicklist(record, budget);
   }
 
-  /** Copies packed nodes as they are. */
+  /** Copies all nodes without decompressing them. */
   static copy(from: usize, to: usize): bool {
     for (let next = Quicklist.head(from); next != 0; next = Node.next(next)) {
       const twin = twinOf(next);

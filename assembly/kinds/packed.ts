@@ -1,4 +1,4 @@
-// A listpack: a small hash or sorted set, and each node of a list.
+// Iterates over a listpack-encoded value: a small hash, a small sorted set or a list node (see kind.ts).
 import { TYPE_HASH, TYPE_ZSET } from "../abi";
 import { parseDouble, parsedDouble } from "../base/double";
 import { render } from "../base/integers";
@@ -8,7 +8,7 @@ import { Element } from "./element";
 
 const DIGITS: usize = memory.data(24);
 
-/** Where the next element stands. */
+/** Address of the next element. */
 let at: usize = 0;
 
 export abstract class Packed {
@@ -29,7 +29,7 @@ export abstract class Packed {
   }
 }
 
-/** Makes an element of a listpack the one at hand. @returns where the next one stands */
+/** Loads a listpack element into `Element.text`. Returns the address of the next element. */
 export function readPacked(element: usize): usize {
   if (readElement(element)) {
     Element.text = DIGITS;

@@ -1,19 +1,22 @@
-// How much a step that moves blocks may still do, and the buckets of a table on the way: keys and members stand in the same.
+// Shared helpers for active defragmentation: the work budget of one step, and the relocation of hash table
+// buckets (for both the keyspace and collections).
 import { relocate } from "../heap/sparse";
 import { Bucket, NEXT, SEGMENT, SEGMENTED, SEGMENT_SHIFT } from "../table/bucket";
 import { TableRecord } from "../table/record";
 
-/** All of a value is done. */
+/** Cursor value that means that a value is fully defragmented. */
 export const RELOCATED: u32 = 0xffffffff;
-/** What it costs to look at a node of a list or a tree, in elements looked at. */
+/** Budget cost of visiting a list node or tree node, where visiting one element costs 1. */
 export const NODE_COST: u32 = 4;
 
 export abstract class Effort {
-  /** Elements that may still be looked at, about. */
+  /** Approximate number of elements that the current step may still visit. */
   static left: i32 = 0;
 }
 
-/** Moves the blocks the buckets of a table stand in: each at its first bucket. */
+/**
+ * Relocates the parts of a table's bucket storage (block, directory or segment) that start at bucket `index`.
+ */
 export function relocateRoom(record: usize, index: u32): void {
   const root = TableRecord.root(record);
   if ((root & SEGMENTED) == 0) {
@@ -30,7 +33,10 @@ export function relocateRoom(record: usize, index: u32): void {
   store<u32>(at, <u32>relocate(load<u32>(at)));
 }
 
-/** The line behind one of a bucket, moved if need be; 0 = it is the last. */
+/**
+ * Relocates the overflow line that follows `line`, if needed. Returns its address, or 0 if `line` is the
+ * bucket's last.
+ */
 export function relocatedLine(line: usize): usize {
   const next = Bucket.next(line);
   if (next == 0) return 0;

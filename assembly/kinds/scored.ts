@@ -1,5 +1,5 @@
-// A hashtable of members and the tree that has them in the order of their scores: a sorted set that has outgrown its small
-// form. The record of the tree stands behind that of the table.
+// Iterates, frees, copies, measures and defragments large sorted sets (see kind.ts). Such a set consists of a
+// hash table of members and a B+tree ordered by score. The tree's header directly follows the table's header.
 import { TYPE_ZSET } from "../abi";
 import { Item } from "../table/item";
 import { releaseMembers } from "../table/members";
@@ -13,10 +13,15 @@ import { Element } from "./element";
 import { Effort, NODE_COST, RELOCATED } from "./relocation";
 import { copyItem, relocateItems } from "./members";
 
-/** Set in how far a relocation came: it is in the tree, at this rank. No table has so many buckets, no set so many members. */
+/**
+ * Flag in the defragmentation cursor: the other bits are a rank in the tree, not a bucket index. Both are
+ * always below 2^31.
+ */
 const IN_TREE: u32 = 0x80000000;
 
-/** The leaf the next member of a walk is in, 0 = there is none, and its cell there. */
+/**
+ * Iterator state: the leaf that contains the next member (0 at the end), and the member's index in that leaf.
+ */
 let leafAt: usize = 0;
 let cellAt: u32 = 0;
 
@@ -29,7 +34,7 @@ export abstract class Scored {
     leafAt = foundLeaf;
   }
 
-  /** From the lowest score up. */
+  /** Loads the next member, in ascending score order. */
   static next(): bool {
     if (leafAt == 0) return false;
     const item = Leaf.item(leafAt, cellAt);
@@ -47,7 +52,7 @@ export abstract class Scored {
     return releaseTree(record + TABLE_RECORD, budget) && releaseMembers(record, budget);
   }
 
-  /** Copies in order: the tree fills from the left. */
+  /** Copies the members in order, so that each one is appended at the right end of the new tree. */
   static copy(from: usize, to: usize): bool {
     if (TableRecord.count(from) == 0) return true;
     seekRank(from + TABLE_RECORD, 0);
@@ -55,7 +60,7 @@ export abstract class Scored {
       for (let i: u32 = 0; i < Leaf.count(leaf); i++) {
         const item = copyItem(Leaf.item(leaf, i), to, TYPE_ZSET);
         if (item == 0) return false;
-        // What is in the table alone goes with it.
+        // If this fails, the item is only in the hash table and is freed with the table.
         if (!insertCell(to + TABLE_RECORD, Leaf.score(leaf, i), item)) return false;
       }
     }
@@ -66,7 +71,7 @@ export abstract class Scored {
     return memberBytes(record, samples) + treeBytes(record + TABLE_RECORD);
   }
 
-  /** The items first, then the nodes of the tree. */
+  /** Relocates the items first, then the tree nodes. */
   static relocate(record: usize, from: u32): u32 {
     const tree = record + TABLE_RECORD;
     let rank: u32 = 0;

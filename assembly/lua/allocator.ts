@@ -1,21 +1,27 @@
-// What Lua's interpreter has its memory from: a module of its own beside it, in the interpreter's memory. The malloc that
-// comes with the interpreter looks for room and joins what is freed, which took 7 % of the time of BullMQ's scripts. Lua tells
-// the size of what it frees, so small blocks need neither: each size has a list of those that are free. They stay in it.
+// Memory allocator for the Lua interpreter, compiled as a separate WebAssembly module that shares the
+// interpreter's memory.
+//
+// The interpreter's own malloc is comparatively slow, because it searches for space and coalesces freed
+// blocks. Lua passes the size of each block that it frees, so small blocks can use one simple free list per
+// size instead. Freed small blocks are never returned to malloc.
 import { free, malloc, realloc } from "./interpreter";
 
-/** The largest block that comes from a list; sizes go up by 16 bytes. */
+/** Maximum size in bytes of a block that uses the free lists. Size classes are 16 bytes apart. */
 const SMALL: usize = 512;
-/** How much is asked of malloc for small blocks at a time. */
+/** Bytes requested from malloc at a time for small blocks. */
 const CHUNK: usize = 32768;
 
-/** Of each size the first free block, whose first word is the address of the next. */
+/** Head of the free list for each size class. A free block's first word points to the next free block. */
 const lists: usize = malloc(SMALL / 4 + 4);
 memory.fill(lists, 0, SMALL / 4 + 4);
-/** What is left of the latest chunk. */
+/** Unused range of the most recent chunk. */
 let rest: usize = 0;
 let restEnd: usize = 0;
 
-/** As lua_newstate wants it: a block that has `size` bytes gets `wanted`; 0 = it was given back, or there is no room. */
+/**
+ * The lua_Alloc function for lua_newstate: resizes `block` from `size` to `wanted` bytes. Returns 0 if the
+ * block was freed (`wanted` is 0) or if out of memory.
+ */
 export function reallocate(_: usize, block: usize, size: usize, wanted: usize): usize {
   if (wanted == 0) {
     give(block, size);
@@ -24,7 +30,7 @@ export function reallocate(_: usize, block: usize, size: usize, wanted: usize): 
   if (block == 0) return take(wanted);
   if (size > SMALL && wanted > SMALL) return realloc(block, wanted);
   const place = take(wanted);
-  if (place == 0) return wanted <= size ? block : 0; // Lua counts on it that a block can shrink
+  if (place == 0) return wanted <= size ? block : 0; // Lua assumes that shrinking never fails
   memory.copy(place, block, min(size, wanted));
   give(block, size);
   return place;

@@ -1,9 +1,9 @@
-// Brings what a batch of requests is about to touch into the processor's caches.
+// Prefetches the keys of a batch of pipelined requests into the CPU cache.
 //
-// A key of a large keyspace is two waits for memory away: for its bucket line, and for the entry the line points to.
-// One request after the other, they are waited for one after the other. Here each wait is begun for all keys of a
-// pipeline before the next is, so that they pass at the same time; then the same for members of big tables
-// (members.ts). Nothing changes but the time it takes.
+// In a large keyspace, a lookup has two cache misses: one for the bucket and one for the entry. Running
+// requests one at a time serialises these misses. This code loads the buckets of all keys and then their
+// entries, so that the misses overlap. members.ts then does the same for members of large collections.
+// Prefetching affects only performance.
 import { slotOf } from "../base/crc16";
 import { Database } from "../keyspace/database";
 import { hashOf } from "../base/siphash";
@@ -12,22 +12,24 @@ import { bigTablesMet } from "../table/members";
 import { TableRecord } from "../table/record";
 import { prefetchMembers } from "./members";
 
-/** A keyspace of fewer keys is in the caches anyway. */
+/** A keyspace with fewer keys is assumed to fit in the CPU cache. */
 const FEW_KEYS: u32 = 32768;
-/** So many batches after one that met a big table, members are still prefetched. */
+/** Members are prefetched for this many batches after a lookup in a large collection. */
 const BATCHES_LIKE_IT: u32 = 16;
-/** Per key: | ptr u32 | length u32 |. */
+/** The keys to prefetch: | ptr u32 | length u32 | per key. */
 export const KEYS: usize = memory.data(128);
 const RECORDS: usize = memory.data(64);
 const HASHES: usize = memory.data(128);
 const LINES: usize = memory.data(64);
-/** What the tags say are the entries. */
+/**
+ * Per key, the first entry whose hash tag byte matches. It is probably, but not necessarily, the key's entry.
+ */
 const ENTRIES: usize = memory.data(64);
 
 let bigTablesSeen: u32 = 0;
 let batchesLeft: u32 = 0;
 
-/** Whether requests have lately looked members up in big tables; to be asked once per batch. */
+/** Returns true if recent requests looked up members in large collections. Call it once per batch. */
 function wantsMembers(): bool {
   if (bigTablesMet != bigTablesSeen) batchesLeft = BATCHES_LIKE_IT;
   else if (batchesLeft != 0) batchesLeft--;
@@ -35,16 +37,18 @@ function wantsMembers(): bool {
   return batchesLeft != 0;
 }
 
-/** Whether anything that requests on the selected database may touch is not in the caches; to be asked once per batch. */
+/**
+ * Returns true if requests on the selected database are likely to miss the CPU cache. Call it once per batch.
+ */
 export function isWorthPrefetching(): bool {
   const wants = wantsMembers();
   return wants || Database.keys(Database.selected()) >= FEW_KEYS;
 }
 
 /**
- * Prefetches what stands in the selected database under up to 16 keys, and the members in members.ts's `NAMED`. Best
- * called just before their requests run.
- * @returns a number without meaning, which keeps the reading from being optimised away
+ * Prefetches the entries of up to 16 keys in KEYS, and the members in `MEMBER_ARGS` (members.ts). Call it
+ * just before running the requests.
+ * @returns a meaningless value that keeps the compiler from removing the reads
  */
 export function prefetchKeys(count: u32): u32 {
   const directory: u32 = <u32>Database.directory(Database.selected());
@@ -77,13 +81,16 @@ function prefetchLines(count: u32): u32 {
     const entry: usize = matches == 0 ? <usize>0 : Bucket.entry(line, ctz(matches));
     store<u32>(ENTRIES + (i << 2), <u32>entry);
     if (entry != 0) seen ^= load<u32>(entry) ^ load<u8>(secondLine(entry));
-    // Without a match in this line, the next of the chain may be what is needed.
+    // No match in this line, so prefetch the bucket's next overflow line.
     else if (line != 0 && Bucket.next(line) != 0) seen ^= load<u32>(Bucket.next(line));
   }
   return seen;
 }
 
-/** An address in the next cache line of a block, or of the block when that line may lie beyond memory. */
+/**
+ * Returns an address in the block's next cache line, or the block itself if that line could be past the end
+ * of memory.
+ */
 function secondLine(block: usize): usize {
   return (block & 0xffff) < 0xffc0 ? block + 64 : block;
 }

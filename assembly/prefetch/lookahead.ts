@@ -1,21 +1,24 @@
-// Looks ahead in a pipeline: finds the first keys of the requests that come next and has them prefetched together, and the
-// arguments after them, which may be members.
+// Scans ahead in a pipeline of requests in order to prefetch their keys as a batch. It collects each
+// request's first key and the next two arguments, which may be collection members.
 //
-// This is a hint and nothing else. It reads requests only in their usual form, `*argc $length name $length key ...`,
-// and takes the argument after the name for a key, or the third where a script is called. Whatever looks otherwise ends
-// the look ahead; the decoder of the host, which decides what a request is, never hears of it.
+// This is only a performance hint and does not affect the host's request parser. It understands only the
+// usual RESP form, `*argc $length name $length key ...`, and assumes that the key is the first argument, or
+// the third for a script call. Any other input ends the scan.
 import { KEYS, isWorthPrefetching, prefetchKeys } from "./keys";
 import { NAMED } from "./members";
 
-/** Keys looked ahead for at most. */
+/** Maximum number of requests per batch. */
 const AHEAD: u32 = 16;
-/** Longer arguments end the look ahead. */
+/** A longer argument ends the scan. */
 const LONGEST: u32 = 65536;
 
-/** Where `number` stopped reading, behind the line's end. */
+/** Address just after the line that `readNumber` last parsed. */
 let after: usize = 0;
 
-/** The number after the type byte at `at`, whose line must end before `end`; -1 = this is no such line. */
+/**
+ * Parses a RESP header line that starts with the byte `type` and ends before `end`. Returns its number, or
+ * u32.MAX_VALUE if the line is invalid or incomplete, or the number is too large.
+ */
 function number(at: usize, end: usize, type: u32): u32 {
   if (at >= end || load<u8>(at) != type) return u32.MAX_VALUE;
   let value: u32 = 0;
@@ -31,19 +34,28 @@ function number(at: usize, end: usize, type: u32): u32 {
   return u32.MAX_VALUE;
 }
 
-/** Notes where an argument stands; address 0 when not all of it has come. */
+/**
+ * Stores an argument's address and length at `at`. The address is 0 if the argument has not been fully
+ * received.
+ */
 function note(at: usize, ptr: usize, length: u32, end: usize): void {
   store<u32>(at, ptr + length > end ? 0 : <u32>ptr);
   store<u32>(at, length, 4);
 }
 
-/** Whether a request of this name has its first key behind a script and a number: EVAL, EVALSHA, FCALL and their kind. */
+/**
+ * Returns true if the command name starts like EVAL or FCALL, whose first key follows the script and
+ * `numkeys`.
+ */
 function callsScript(name: usize): bool {
   const start = load<u16>(name) | 0x2020;
   return start == 0x7665 || start == 0x6366; // "ev", "fc"
 }
 
-/** Notes key and members of request number `index`, which begins at `at`; returns where it ends, 0 = it has no key. */
+/**
+ * Saves the key and possible members of request number `index`, which starts at `at`. Returns the end of the
+ * request, or 0 if it has no key.
+ */
 function read(index: u32, at: usize, end: usize): usize {
   const argc = number(at, end, 0x2a);
   if (argc - 2 > 1024) return 0;
@@ -65,15 +77,15 @@ function read(index: u32, at: usize, end: usize): usize {
   return load<u32>(key) == 0 ? 0 : next;
 }
 
-/** Where `lookAhead` leaves what was read, or it would be optimised away. */
+/** `lookAhead` stores the prefetch result here, so that the compiler does not remove the reads. */
 const READ: usize = memory.data(8);
 
 /**
- * Prefetches the keys of up to 16 requests of a pipeline.
- * @param from where a request begins
- * @param end behind the last byte received
- * @returns where the first request begins that was not looked at, `end` when none of them is worth it; `from` when it
- *   found no two keys to prefetch
+ * Prefetches the keys of up to 16 pipelined requests.
+ * @param from start of a request
+ * @param end end of the received data
+ * @returns the start of the first request that was not scanned; `end` if prefetching is not worthwhile;
+ * `from` if fewer than two keys were found
  */
 export function lookAhead(from: usize, end: usize): usize {
   if (!isWorthPrefetching()) return end;

@@ -1,9 +1,10 @@
-// Brings the members that a batch of requests, or one request, names into the processor's caches, once their keys are
-// there.
+// Prefetches members of large hashes, sets and sorted sets into the CPU cache, for a batch of requests or for
+// the arguments of one request. For a batch, keys.ts has already prefetched the keys.
 //
-// A member of a big table is two more waits for memory away, for its line and its item, and as with keys (keys.ts) each
-// wait is begun for all requests before the next. Which argument is a member nobody knows here: it is taken to be the
-// first after the key, and of a sorted set the second where there is one, as in ZADD. A wrong guess costs some time.
+// A member lookup in a large table has two more cache misses: one for the bucket and one for the item. As in
+// keys.ts, each stage runs for all members before the next stage, so that the misses overlap. For a batch,
+// the member is guessed: it is the first argument after the key, or for a sorted set the second if there is
+// one (as in ZADD). A wrong guess only wastes a little time.
 import { ENCODING_RECORD, TYPE_LIST, TYPE_ZSET } from "../abi";
 import { Args } from "../wire/args";
 import { Bucket, bucketOf } from "../table/bucket";
@@ -11,18 +12,21 @@ import { Entry } from "../table/entry";
 import { hashOf } from "../base/siphash";
 import { isBigTable } from "../table/members";
 
-/** Per request: | address u32, length u32 | of the first argument after the key, then of the second; 0 = there is none. */
+/**
+ * Per request, | address u32 | length u32 | of each of the two arguments after the key. Address 0 means
+ * absent.
+ */
 export const NAMED: usize = memory.data(256);
 const HASHES: usize = memory.data(128);
 const LINES: usize = memory.data(64);
-/** Where `prefetchArguments` leaves what was read, or it would be optimised away. */
+/** `prefetchArguments` stores its result here, so that the compiler does not remove the reads. */
 const READ: usize = memory.data(8);
 const BATCH: u32 = 16;
 
 /**
- * Prefetches up to 16 members.
- * @param entries address of each request's entry u32, 0 = none; they need not be what the requests mean
- * @returns a number without meaning, which keeps the reading from being optimised away
+ * Prefetches one member for each of up to 16 requests.
+ * @param entries u32 array with each request's probable keyspace entry, or 0. A wrong entry is harmless.
+ * @returns a meaningless value that keeps the compiler from removing the reads
  */
 export function prefetchMembers(entries: usize, count: u32): u32 {
   let seen: u32 = 0;
@@ -35,9 +39,12 @@ export function prefetchMembers(entries: usize, count: u32): u32 {
   return seen ^ readItems(count);
 }
 
-/** Arguments that a command is about to look up in the table of one key. */
+/** Prefetching for commands that look up many members of one key. */
 export abstract class Members {
-  /** At every 16th of the members that arguments `from`, `from + step` … name, `index` now, prefetches it and those after it. */
+  /**
+   * Call this for each member argument `index` = `from`, `from + step`, … On every 16th call, it prefetches
+   * the next 16 members if the key's table is large.
+   */
   @inline static prefetch(entry: usize, from: u32, index: u32, step: u32): void {
     if (
       (index - from) % (BATCH * step) == 0 &&
@@ -65,7 +72,7 @@ function readLine(i: u32, record: usize, member: usize, length: u32): u32 {
   return load<u32>(line);
 }
 
-/** Reads what the first `count` lines hold under their tags. */
+/** Loads the items with matching tags from the first `count` buckets in LINES. */
 function readItems(count: u32): u32 {
   let seen: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
@@ -80,14 +87,17 @@ function hasBigTable(entry: usize): bool {
   return isBigTable(Entry.value(entry));
 }
 
-/** Where the address of the member stands that a request looks for in an entry's table; 0 = in none worth prefetching. */
+/**
+ * Returns a pointer to the (address, length) pair of the request's probable member, or 0 if there is nothing
+ * worth prefetching.
+ */
 function memberOf(entry: usize, named: usize): usize {
   if (!hasBigTable(entry)) return 0;
   const at = Entry.type(entry) == TYPE_ZSET && load<u32>(named, 8) != 0 ? named + 8 : named;
   return load<u32>(at) == 0 ? 0 : at;
 }
 
-/** Reads the items a line has under a tag; without any, the next of the chain may be what is needed. */
+/** Loads the items in a bucket line whose tag matches. If none matches, loads the next overflow line. */
 function readMatches(line: usize, tag: u8): u32 {
   let matches = Bucket.matches(line, tag);
   if (matches == 0) return Bucket.next(line) == 0 ? 0 : load<u32>(Bucket.next(line));

@@ -1,21 +1,24 @@
-// Packed nodes of lists that were read last, as they are when plain: whoever reads some elements of a node is likely to
-// read the next ones too.
+// Cache of the decompressed listpacks of the four most recently read compressed quicklist nodes. A client
+// that reads some elements of a node is likely to read the following elements too.
 //
-//   | node u32 | block u32 |      node 0 = none, and no block
+//   cache entry: | node u32 | listpack buffer u32 |    both 0 if unused
 //
-// An expansion goes with its node: of lists that are deleted nothing is kept.
+// A cache entry is freed together with its node, so a deleted list leaves nothing behind.
 import { alloc, free, sizeOf } from "../heap/heap";
 
 const EXPANSIONS: u32 = 4;
 const expansions: usize = memory.data(32);
 let turn: u32 = 0;
 
-/** The listpack of a packed node, good until three other nodes have been read; 0 = it is not expanded. */
+/**
+ * Returns a node's cached listpack, or 0 if it is not cached. The listpack stays valid while up to three
+ * other nodes are read.
+ */
 export function expansionOf(node: usize): usize {
   for (let i: u32 = 0; i < EXPANSIONS; i++) {
     const expansion = expansions + (i << 3);
     if (load<u32>(expansion) != <u32>node) continue;
-    // Whoever reads on from here still holds elements of it: it is the last whose turn comes.
+    // The caller may still hold pointers into this listpack, so make it the last entry to be replaced.
     turn = (i + 1) & (EXPANSIONS - 1);
     return load<u32>(expansion, 4);
   }
@@ -23,8 +26,8 @@ export function expansionOf(node: usize): usize {
 }
 
 /**
- * Notes that a packed node is expanded, in place of the node whose turn it is.
- * @returns where its listpack, of so many bytes, is to be written; 0 = no memory
+ * Assigns the next cache entry to `node`, replacing the entry's previous node.
+ * @returns a buffer of at least `bytes` for the caller to decompress into, or 0 if out of memory
  */
 export function expansionFor(node: usize, bytes: u32): usize {
   const expansion = expansions + (turn << 3);
@@ -40,7 +43,9 @@ export function expansionFor(node: usize, bytes: u32): usize {
   return block;
 }
 
-/** Gives the expansion of a packed node back that is going, moving, or made plain. */
+/**
+ * Frees a node's cache entry. Call this when a compressed node is freed, moved or permanently decompressed.
+ */
 export function forgetExpansion(node: usize): void {
   for (let i: u32 = 0; i < EXPANSIONS; i++) {
     const expansion = expansions + (i << 3);

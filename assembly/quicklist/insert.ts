@@ -1,5 +1,5 @@
-// Putting an element beside another, inside a list: into its node while that takes one more, else into a neighbour,
-// a new node, or one half of the node split in two, as Redis does it.
+// Inserts an element in the middle of a quicklist. As in Redis, the element goes into the target node if it
+// fits; otherwise into an adjacent node, a new node, or one half of the split target node.
 import { Place } from "../heap/heap";
 import { mayMerge, takesOne } from "./limit";
 import { Node, appendToNode, createNode, prependToNode, spliceNode } from "./node";
@@ -9,8 +9,9 @@ import { ELEMENT_OVERHEAD, elementSize, writeElement } from "../formats/listpack
 import { Quicklist, linkNode, removeNode } from "./quicklist";
 
 /**
- * Adds an element before or after the one at `offset` of a node's listpack, which is element `index` of the node.
- * @returns false = no memory, nothing changed that shows
+ * Inserts an element before or after the node's element number `index`, which is at byte `offset` of the
+ * node's listpack.
+ * @returns false if out of memory, in which case the list's contents are unchanged
  */
 export function insertBeside(
   list: usize,
@@ -52,7 +53,10 @@ function added(list: usize, done: bool): bool {
   return done;
 }
 
-/** Splits a full node where the element goes, gives it to the new half, and joins what may be joined around. */
+/**
+ * Splits a full node at the insertion point, adds the element to the new node, and merges neighbours where
+ * possible.
+ */
 function split(
   list: usize,
   node: usize,
@@ -69,7 +73,7 @@ function split(
   const count = after ? Node.count(node) - index - 1 : index;
   const fresh = createNode(LISTPACK_EMPTY + moved + length + ELEMENT_OVERHEAD, false);
   if (fresh == 0) return false;
-  // All of this fits the block just made, and what is taken out needs none.
+  // Neither splice can fail: the new node has enough capacity, and removing bytes needs no allocation.
   const size = elementSize(ptr, length);
   const to = spliceNode(fresh, LISTPACK_EMPTY - 1, 0, moved + size, <i32>count + 1);
   memory.copy(after ? to + size : to, from, moved);
@@ -81,7 +85,10 @@ function split(
   return true;
 }
 
-/** Joins the nodes around one, two by two, where both fit one: the outer neighbours first, then itself with each. */
+/**
+ * Merges adjacent nodes that fit in one node: first the pair on each side of `node`, then `node` with each
+ * neighbour.
+ */
 function mergeAround(list: usize, node: usize): void {
   const prev = Node.prev(node);
   if (prev != 0) merge(list, Node.prev(prev), prev);
@@ -91,7 +98,10 @@ function mergeAround(list: usize, node: usize): void {
   merge(list, kept, Node.next(kept));
 }
 
-/** Joins two neighbours if they may be; returns the node that has the elements of `right`. Without memory: no join. */
+/**
+ * Merges two adjacent nodes if the size limit and available memory allow it. Returns the node that now
+ * contains the elements of `right`.
+ */
 function merge(list: usize, left: usize, right: usize): Place {
   if (left == 0 || right == 0) return right;
   const count = Node.count(left) + Node.count(right);

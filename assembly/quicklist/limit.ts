@@ -1,44 +1,46 @@
-// How much goes into one node of a list: list-max-listpack-size, read as Redis reads it, so that a list has the same
-// nodes in both and DUMP gives the same bytes.
+// Size limits of a quicklist node. Interprets list-max-listpack-size exactly as Redis does, so that a list
+// has the same nodes as in Redis and DUMP returns the same bytes.
 //
-//   -1..-5   a node holds up to 4, 8, 16, 32 or 64 KiB
-//   n >= 0   a node holds up to n elements, and no more than 8 KiB unless it is a single one
+//   -1..-5   a node has up to 4, 8, 16, 32 or 64 KiB
+//   n >= 0   a node has up to n elements, and at most 8 KiB unless it has a single element
 import { STATE_LIST_LARGE, STATE_LIST_MAX_LISTPACK_SIZE } from "../abi";
 import { LISTPACK_EMPTY } from "../formats/listpack";
 
 const SAFE_BYTES: u32 = 8192;
 const MOST_ELEMENTS: i32 = 32767;
-/** What an element is taken to need beyond its bytes. */
+/** Estimated encoding overhead of an element in bytes. */
 const OVERHEAD: u32 = 8;
-/** What two listpacks lose when they become one, as Redis reckons. */
+/** Bytes saved by merging two listpacks, as Redis estimates it. */
 const MERGED: u32 = 11;
 
-/** Bytes a node is meant to reach. */
+/** Returns the size limit of a node in bytes. */
 export function nodeLimit(): u32 {
   const setting = load<i32>(STATE_LIST_MAX_LISTPACK_SIZE);
   return setting < 0 ? 2048 << (<u32>-max(setting, -5)) : SAFE_BYTES;
 }
 
-/** Room to give a new node at an end whose first element needs so many bytes. */
+/** Returns the initial capacity of a new head or tail node that needs at least `bytes`. */
 export function firstRoom(bytes: u32): u32 {
   return load<i32>(STATE_LIST_MAX_LISTPACK_SIZE) < 0 ? max(bytes, nodeLimit() >> 2) : bytes;
 }
 
-/** Whether a node of so many bytes and elements takes another one of `length` bytes. */
+/**
+ * Returns true if an element of `length` bytes may be added to a node with the given size and element count.
+ */
 export function takesOne(bytes: u32, count: u32, length: u32): bool {
   const large = load<u32>(STATE_LIST_LARGE);
   if (large != 0 && (length >= large || (count == 1 && isLarge(bytes, large)))) return false;
   return fits(<u64>bytes + length + OVERHEAD, count + 1);
 }
 
-/** Whether two nodes may become one. */
+/** Returns true if two nodes with the given sizes and combined element count may be merged. */
 export function mayMerge(bytes: u32, otherBytes: u32, count: u32): bool {
   const large = load<u32>(STATE_LIST_LARGE);
   if (large != 0 && (isLarge(bytes, large) || isLarge(otherBytes, large))) return false;
   return fits(<u64>bytes + otherBytes - MERGED, count);
 }
 
-/** Whether a node of so many bytes may hold an element that is to be alone in it. */
+/** Returns true if a node of this size could contain an element large enough to need a node of its own. */
 function isLarge(bytes: u32, large: u32): bool {
   return bytes > <u32>LISTPACK_EMPTY + large;
 }

@@ -1,13 +1,14 @@
-// A node of a list that outgrew its entry: some KiB of elements in one listpack.
+// A quicklist node: up to a few KiB of list elements in one listpack, optionally LZF-compressed.
 //
-//   node   | prev u32 | next u32 | count u32 | block u32 | listpack u32 | bytes u32 | packed u32 | room u32 |
+//   | prev u32 | next u32 | count u32 | block u32 | listpack u32 | bytes u32 | compressed u32 | capacity u32
+//   |
 //
-//   plain:   block = | gap | listpack | gap |     listpack = its address, room = the block's bytes
-//   packed:  block = the listpack compressed      listpack = 0, bytes = of it when expanded, packed = compressed
+//   uncompressed  block = | gap | listpack | gap |; listpack = its address; capacity = size of the block
+//   compressed    block = the LZF data; listpack = 0; bytes = uncompressed size; compressed = LZF size
 //
-// A plain listpack may have gaps on both sides: elements are added to and taken from either end without moving the
-// others. Nodes far from both ends are packed, which is what makes a long list small; they are read through expansions
-// that are kept a while, and unpacked when something in them changes.
+// The gaps allow pushing and popping at either end without moving the other elements. Nodes far from both
+// ends of a list are compressed to save memory. A compressed node is read through a small cache
+// (decompressioncache.ts) and is decompressed permanently when it is modified.
 import { relocate } from "../heap/sparse";
 import { Place, alloc, free, roundUp, sizeOf } from "../heap/heap";
 import { Quarantine } from "../heap/quarantine";
@@ -27,7 +28,10 @@ const ROOM: usize = 28;
 
 const SMALL_ROOM: u32 = 256;
 
-/** Nodes that were freed or moved so far, and wraps: while it stands still, the address of a node is good. */
+/**
+ * Incremented whenever a node is freed or moved (wraps around). A saved node address is valid while this is
+ * unchanged.
+ */
 export let nodesGone: u32 = 0;
 
 export abstract class Node {
@@ -43,42 +47,45 @@ export abstract class Node {
   @inline static setNext(node: usize, next: usize): void {
     store<u32>(node, <u32>next, NEXT);
   }
-  /** Number of elements. */
+  /** Returns the number of elements. */
   @inline static count(node: usize): u32 {
     return load<u32>(node, COUNT);
   }
   @inline static isPacked(node: usize): bool {
     return load<u32>(node, LISTPACK) == 0;
   }
-  /** The listpack of a plain node; 0 = packed. */
+  /** Returns the address of the listpack, or 0 if the node is compressed. */
   @inline static listpack(node: usize): usize {
     return load<u32>(node, LISTPACK);
   }
-  /** Bytes of the listpack when it is plain. */
+  /** Returns the uncompressed size of the listpack in bytes. */
   @inline static bytes(node: usize): u32 {
     return Node.isPacked(node) ? load<u32>(node, BYTES) : Listpack.bytes(Node.listpack(node));
   }
-  /** The block; of a packed node, the compressed listpack. */
+  /** Returns the heap block that contains the listpack or its compressed form. */
   @inline static block(node: usize): usize {
     return load<u32>(node, BLOCK);
   }
   @inline static packedBytes(node: usize): u32 {
     return load<u32>(node, PACKED);
   }
-  /** Bytes of the block before the listpack, and behind it. */
+  /** Returns the number of unused bytes before the listpack in its block. */
   @inline static gapBefore(node: usize): u32 {
     return load<u32>(node, LISTPACK) - load<u32>(node, BLOCK);
   }
   @inline static gapBehind(node: usize): u32 {
     return load<u32>(node, ROOM) - Node.gapBefore(node) - Listpack.bytes(Node.listpack(node));
   }
-  /** Bytes the node takes, all counted. */
+  /** Returns the memory usage of the node and its block in bytes. */
   static size(node: usize): u32 {
     return NODE_BYTES + sizeOf(load<u32>(node, BLOCK));
   }
 }
 
-/** A node with an empty listpack and room for `bytes` of one, on the side where it will grow; 0 = no memory. */
+/**
+ * Allocates an empty node with a capacity of at least `bytes`, with the free space on the side where the
+ * listpack will grow. Returns 0 if out of memory.
+ */
 export function createNode(bytes: u32, growsInFront: bool): usize {
   const block = alloc(bytes);
   if (block == 0) return 0;
@@ -94,7 +101,7 @@ export function createNode(bytes: u32, growsInFront: bool): usize {
   return node;
 }
 
-/** A node that holds a copy of a listpack; 0 = no memory. */
+/** Allocates a node with a copy of a listpack. Returns 0 if out of memory. */
 export function copyNode(lp: usize, count: u32): usize {
   const bytes = Listpack.bytes(lp);
   const node = createNode(bytes, false);
@@ -104,7 +111,10 @@ export function copyNode(lp: usize, count: u32): usize {
   return node;
 }
 
-/** A node like another, packed if that is; it is in no list yet. 0 = no memory. */
+/**
+ * Copies a node, keeping it compressed if it is. The caller links the copy into a list. Returns 0 if out of
+ * memory.
+ */
 export function twinOf(node: usize): usize {
   if (!Node.isPacked(node)) return copyNode(Node.listpack(node), Node.count(node));
   const bytes = Node.packedBytes(node);
@@ -127,7 +137,7 @@ export function freeNode(node: usize): void {
   free(node);
 }
 
-/** Moves a node and what it holds away from slabs that are to be emptied; returns where the node stands. */
+/** Moves a node and its block out of slabs that defragmentation is emptying. Returns the node's address. */
 export function relocateNode(node: usize): Place {
   const isPacked = Node.isPacked(node);
   const gap = isPacked ? 0 : Node.gapBefore(node);
@@ -141,7 +151,10 @@ export function relocateNode(node: usize): Place {
   return relocate(node);
 }
 
-/** Gives a node another block; `lp` = the listpack in it, 0 = it is packed. The old one is the caller's. */
+/**
+ * Replaces a node's block. `lp` is the listpack's address in the block, or 0 if compressed. The caller frees
+ * the old block.
+ */
 export function setBlock(node: usize, block: usize, lp: usize): void {
   store<u32>(node, <u32>block, BLOCK);
   store<u32>(node, <u32>lp, LISTPACK);
@@ -153,7 +166,7 @@ function setCount(node: usize, count: u32): void {
   Listpack.setCountWord(Node.listpack(node), count);
 }
 
-/** Adds an element behind the last; the node is plain. False = no memory, nothing changed. */
+/** Appends an element to an uncompressed node. Returns false and changes nothing if out of memory. */
 export function appendToNode(node: usize, ptr: usize, length: u32): bool {
   if (Node.gapBehind(node) >= length + ELEMENT_OVERHEAD) {
     const lp = Node.listpack(node);
@@ -169,7 +182,7 @@ export function appendToNode(node: usize, ptr: usize, length: u32): bool {
   return at != 0;
 }
 
-/** Adds an element before the first; the node is plain. False = no memory, nothing changed. */
+/** Prepends an element to an uncompressed node. Returns false and changes nothing if out of memory. */
 export function prependToNode(node: usize, ptr: usize, length: u32): bool {
   const at = spliceNode(node, LISTPACK_HEAD, 0, elementSize(ptr, length), 1);
   if (at != 0) writeElement(at, ptr, length);
@@ -177,9 +190,10 @@ export function prependToNode(node: usize, ptr: usize, length: u32): bool {
 }
 
 /**
- * Puts `size` bytes, not yet written, in the place of the `had` bytes at `offset` of a plain node's listpack, which
- * are whole elements; `more` = how many elements there will be more. What is on the shorter side moves.
- * @returns where they are; 0 = no memory, nothing changed (never when it gets shorter)
+ * Replaces the `oldSize` bytes of whole elements at `offset` in an uncompressed node's listpack with an
+ * uninitialised gap of `size` bytes. Moves whichever side of the listpack is shorter.
+ * @param countDelta change in the number of elements
+ * @returns the gap's address, or 0 if out of memory (nothing is changed). Shrinking never fails.
  */
 export function spliceNode(node: usize, offset: u32, had: u32, size: u32, more: i32): usize {
   const lp = Node.listpack(node);
@@ -201,7 +215,10 @@ export function spliceNode(node: usize, offset: u32, had: u32, size: u32, more: 
   return size < had ? shrinkBlock(node, offset) : to + offset;
 }
 
-/** Replaces bytes where there is room for it on the side that moves; returns the listpack. */
+/**
+ * Resizes the range in place; the side that moves must have enough free space. Returns the listpack's
+ * address.
+ */
 function makeGap(node: usize, offset: u32, had: u32, size: u32, isNearFront: bool): usize {
   const lp = Node.listpack(node);
   if (size == had) return lp;
@@ -215,7 +232,7 @@ function makeGap(node: usize, offset: u32, had: u32, size: u32, isNearFront: boo
   return to;
 }
 
-/** Moves the listpack to one end of its block, so that all the room is before it or behind it. */
+/** Moves the listpack to one end of its block, so that all free space is on the other side. */
 function slide(node: usize, toEnd: bool): void {
   const lp = Node.listpack(node);
   const bytes = Listpack.bytes(lp);
@@ -225,7 +242,7 @@ function slide(node: usize, toEnd: bool): void {
   store<u32>(node, <u32>to, LISTPACK);
 }
 
-/** Moves a few bytes, mostly a listpack's header, to where they may overlap themselves. */
+/** Copies bytes between ranges that may overlap, with a fast path for a listpack header. */
 function moveShort(to: usize, from: usize, length: u32): void {
   if (length != LISTPACK_HEAD) return memory.copy(to, from, length);
   const bytes = load<u32>(from);
@@ -234,7 +251,9 @@ function moveShort(to: usize, from: usize, length: u32): void {
   store<u16>(to, count, 4);
 }
 
-/** Gives the listpack a longer block, with the room where the next elements are likely to come. */
+/**
+ * Moves the listpack to a larger block and opens the gap, leaving the free space on the side that is growing.
+ */
 function moveListpack(node: usize, offset: u32, had: u32, size: u32, isNearFront: bool): usize {
   const lp = Node.listpack(node);
   const bytes = Listpack.bytes(lp);
@@ -250,12 +269,12 @@ function moveListpack(node: usize, offset: u32, had: u32, size: u32, isNearFront
   return to;
 }
 
-/** Room for a listpack of so many bytes that is going to grow: twice as much, up to what a node is meant to hold. */
+/** Returns the capacity for a growing listpack: twice its size, capped at the node size limit. */
 function roomFor(bytes: u32): u32 {
   return max(bytes, min(nodeLimit(), bytes * 2));
 }
 
-/** Gives back most of a block that has become a quarter full; returns the address of `offset` in the listpack. */
+/** Shrinks a block that is less than a quarter full. Returns the address of `offset` in the listpack. */
 function shrinkBlock(node: usize, offset: u32): usize {
   const room = load<u32>(node, ROOM);
   const bytes = Listpack.bytes(Node.listpack(node));
@@ -263,7 +282,10 @@ function shrinkBlock(node: usize, offset: u32): usize {
   return Node.listpack(node) + offset;
 }
 
-/** Gives a plain node a block of about `room` bytes if that is less than it has; nothing without memory. */
+/**
+ * Shrinks an uncompressed node's block to about `capacity` bytes. Does nothing if that saves no space or
+ * memory is full.
+ */
 export function fitBlock(node: usize, room: u32): void {
   if (roundUp(room) >= load<u32>(node, ROOM)) return;
   const block = alloc(room);

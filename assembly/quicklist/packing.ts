@@ -1,19 +1,24 @@
-// Nodes as they are far from both ends of a list: compressed, and expanded again to be read or changed.
+// LZF compression and decompression of quicklist nodes that are far from both ends of their list.
 //
-// Reading expands into blocks that are kept for a while (expansion.ts). A node that is changed is made plain for
-// good: whoever writes inside a list once does so again.
+// Reads decompress into a small cache (decompressioncache.ts). A write decompresses the node permanently,
+// because a client that modifies the middle of a list is likely to do so again.
 import { alloc, free } from "../heap/heap";
 import { expansionFor, expansionOf, forgetExpansion } from "./expansion";
 import { BYTES, Node, PACKED, fitBlock, setBlock } from "./node";
 import { Listpack } from "../formats/listpack";
 import { lzfCompress, lzfDecompress } from "../base/lzf";
 
-/** Listpacks beyond these are not packed: too little to save, too long a pause. */
+/**
+ * Size range of listpacks to compress. Smaller ones save too little, and larger ones would block for too
+ * long.
+ */
 const PACK_LEAST: u32 = 64;
 const PACK_MOST: u32 = 65536;
 const PACKING: usize = memory.data(49152);
 
-/** Compresses a plain node where that saves a quarter at least, and otherwise takes the gaps out of it. */
+/**
+ * Compresses a node if that saves at least a quarter of its size. Otherwise trims the node's unused capacity.
+ */
 export function packNode(node: usize): void {
   const lp = Node.listpack(node);
   const bytes = Listpack.bytes(lp);
@@ -28,7 +33,7 @@ export function packNode(node: usize): void {
   store<u32>(node, packed, PACKED);
 }
 
-/** Makes a node plain; false = no memory, nothing changed. */
+/** Decompresses a node permanently. Returns false and changes nothing if out of memory. */
 export function unpackNode(node: usize): bool {
   if (!Node.isPacked(node)) return true;
   const bytes = load<u32>(node, BYTES);
@@ -41,7 +46,10 @@ export function unpackNode(node: usize): bool {
   return true;
 }
 
-/** The listpack of a node for reading, good until three other nodes have been read; 0 = no memory. */
+/**
+ * Returns a node's listpack for reading, or 0 if out of memory. It stays valid while up to three other nodes
+ * are read.
+ */
 export function readNode(node: usize): usize {
   if (!Node.isPacked(node)) return Node.listpack(node);
   const expansion = expansionOf(node);

@@ -1,10 +1,11 @@
-// A list that outgrew its entry: a chain of nodes, with both ends and the counts in a record inside the entry.
+// Quicklist: the encoding of large lists, a doubly linked list of listpack nodes. Its header is stored as the
+// key's value:
 //
-//   record | head u32 | count of elements u32 | tail u32 | count of nodes u32 |
+//   | head u32 | element count u32 | tail u32 | node count u32 |
 //
-// Which node an element goes into, when a node is split and when two are joined is decided as Redis decides it: a list
-// that saw the same commands has the same nodes. Some nodes at both ends stay plain, so that what a queue does costs
-// no compression; one that is pushed further inside is packed.
+// Insertion, splitting and merging follow Redis's rules, so the same commands produce the same nodes. A few
+// nodes at each end stay uncompressed, so that queue operations need no compression. A node is compressed
+// when new nodes push it further inwards.
 import { STATE_LIST_COMPRESS_DEPTH } from "../abi";
 import { firstRoom, takesOne } from "./limit";
 import { Node, appendToNode, createNode, freeNode, prependToNode, relocateNode, spliceNode } from "./node";
@@ -13,10 +14,10 @@ import { LISTPACK_EMPTY, LISTPACK_HEAD, Listpack, seekElement, skipElements } fr
 import { ELEMENT_OVERHEAD } from "../formats/listpackelement";
 
 export const QUICKLIST_BYTES: u32 = 16;
-/** Nodes at each end that are never packed; list-compress-depth may ask for more. */
+/** Number of nodes at each end that are never compressed. list-compress-depth can raise it. */
 const PLAIN_NODES: u32 = 3;
 
-/** What `seekNode` found: a node, and the index of the sought element in it. */
+/** Result of `seekNode`: a node, and the element's index within that node. */
 export let soughtNode: usize = 0;
 export let soughtIndex: u32 = 0;
 
@@ -27,7 +28,7 @@ export abstract class Quicklist {
   @inline static tail(list: usize): usize {
     return load<u32>(list, 8);
   }
-  /** Number of elements; it stands where a hashtable's record has its own. */
+  /** Returns the number of elements. The field has the same offset as the count in a hash table's header. */
   @inline static count(list: usize): u32 {
     return load<u32>(list, 4);
   }
@@ -48,13 +49,13 @@ export abstract class Quicklist {
   }
 }
 
-/** Makes the QUICKLIST_BYTES at `list` a list without nodes. */
+/** Initialises an empty quicklist in the QUICKLIST_BYTES at `list`. */
 export function emptyQuicklist(list: usize): void {
   store<u64>(list, 0);
   store<u64>(list, 0, 8);
 }
 
-/** Puts a node, with its elements, before another; `next` 0 = at the end. */
+/** Inserts a node before `next`, or at the tail if `next` is 0, and updates the counts. */
 export function linkNode(list: usize, node: usize, next: usize): void {
   const prev = next == 0 ? Quicklist.tail(list) : Node.prev(next);
   Node.setPrev(node, prev);
@@ -67,7 +68,7 @@ export function linkNode(list: usize, node: usize, next: usize): void {
   Quicklist.addCount(list, <i32>Node.count(node));
 }
 
-/** Takes a node out, with its elements, and gives it back. */
+/** Unlinks and frees a node, including its elements. */
 export function removeNode(list: usize, node: usize): void {
   const prev = Node.prev(node);
   const next = Node.next(node);
@@ -80,7 +81,7 @@ export function removeNode(list: usize, node: usize): void {
   freeNode(node);
 }
 
-/** Gives back up to `budget` nodes from the list's head; true = all are gone. */
+/** Frees up to `budget` nodes from the head. Returns true once the list is empty. */
 export function releaseQuicklist(list: usize, budget: u32): bool {
   for (let left = budget; left > 0 && Quicklist.head(list) != 0; left--)
     removeNode(list, Quicklist.head(list));
@@ -88,8 +89,8 @@ export function releaseQuicklist(list: usize, budget: u32): bool {
 }
 
 /**
- * Moves up to `limit` nodes, from the one at `index` on, away from slabs that are to be emptied.
- * @returns the index to go on at; the number of nodes = all are done
+ * Moves up to `limit` nodes, starting at node number `index`, out of slabs that defragmentation is emptying.
+ * @returns the index to resume at, which equals the number of nodes when finished
  */
 export function relocateNodes(list: usize, index: u32, limit: u32): u32 {
   let node = Quicklist.head(list);
@@ -108,13 +109,13 @@ export function relocateNodes(list: usize, index: u32, limit: u32): u32 {
   return node == 0 ? Quicklist.nodes(list) : at;
 }
 
-/** Adds a node at the end, as a loader has read it. */
+/** Appends a complete node, when loading a list. */
 export function appendNode(list: usize, node: usize): void {
   linkNode(list, node, 0);
   packInside(list, false);
 }
 
-/** Adds an element at either end; false = no memory, nothing changed. */
+/** Pushes an element at the head or the tail. Returns false and changes nothing if out of memory. */
 export function pushQuicklist(list: usize, ptr: usize, length: u32, atFront: bool): bool {
   let node = atFront ? Quicklist.head(list) : Quicklist.tail(list);
   if (node == 0 || !takesOne(Node.bytes(node), Node.count(node), length)) {
@@ -131,7 +132,7 @@ export function pushQuicklist(list: usize, ptr: usize, length: u32, atFront: boo
   return true;
 }
 
-/** Packs the node that a new one at an end has pushed inside. */
+/** Compresses the node that a new head or tail node has pushed past the compression depth. */
 function packInside(list: usize, atFront: bool): void {
   const depth = max(PLAIN_NODES, load<u32>(STATE_LIST_COMPRESS_DEPTH));
   if (Quicklist.nodes(list) <= depth << 1) return;
@@ -140,7 +141,9 @@ function packInside(list: usize, atFront: bool): void {
   if (!Node.isPacked(node)) packNode(node);
 }
 
-/** Finds the node of the element `index`, which is below the count: from whichever end is nearer. */
+/**
+ * Finds the node that contains element `index`, searching from the nearer end. The index must be in range.
+ */
 export function seekNode(list: usize, index: u32): void {
   const count = Quicklist.count(list);
   let node: usize;
@@ -158,7 +161,10 @@ export function seekNode(list: usize, index: u32): void {
   soughtNode = node;
 }
 
-/** Makes the nodes plain that lose some of the elements of a range but not all; false = no memory. */
+/**
+ * Decompresses the nodes that a range covers only partly, so that `removeRange` cannot fail. Returns false if
+ * out of memory.
+ */
 export function prepareRange(list: usize, start: u32, count: u32): bool {
   seekNode(list, start);
   if ((soughtIndex > 0 || count < Node.count(soughtNode)) && !unpackNode(soughtNode)) return false;
@@ -166,7 +172,10 @@ export function prepareRange(list: usize, start: u32, count: u32): bool {
   return soughtIndex == Node.count(soughtNode) - 1 || unpackNode(soughtNode);
 }
 
-/** Takes out `count` elements from `start` on: at least one, all there, and `prepareRange` was asked. */
+/**
+ * Removes `count` elements starting at `start`. The range must be non-empty and in bounds. Call
+ * `prepareRange` first.
+ */
 export function removeRange(list: usize, start: u32, count: u32): void {
   seekNode(list, start);
   let node = soughtNode;
@@ -184,7 +193,7 @@ export function removeRange(list: usize, start: u32, count: u32): void {
   }
 }
 
-/** Takes some elements, not all, out of a plain node. */
+/** Removes some, but not all, elements of an uncompressed node. */
 function cutNode(list: usize, node: usize, index: u32, taken: u32): void {
   const lp = Node.listpack(node);
   const at = seekElement(lp, index, Node.count(node));
@@ -193,14 +202,14 @@ function cutNode(list: usize, node: usize, index: u32, taken: u32): void {
   Quicklist.addCount(list, -(<i32>taken));
 }
 
-/** Takes one element out of a plain node, which goes with its last. */
+/** Removes one element from an uncompressed node, and frees the node if it becomes empty. */
 export function removeElement(list: usize, node: usize, offset: u32, bytes: u32): void {
   if (Node.count(node) == 1) return removeNode(list, node);
   assert(spliceNode(node, offset, bytes, 0, -1) != 0);
   Quicklist.addCount(list, -1);
 }
 
-/** Takes the first or the last element out; the node at that end is plain. */
+/** Removes the first or last element. The node at that end must be uncompressed. */
 export function popQuicklist(list: usize, atFront: bool): void {
   const node = atFront ? Quicklist.head(list) : Quicklist.tail(list);
   const lp = Node.listpack(node);
@@ -211,8 +220,8 @@ export function popQuicklist(list: usize, atFront: bool): void {
 }
 
 /**
- * Bytes the nodes of a list take.
- * @param samples so many nodes at least are looked at, and the rest taken to be like them; 0 = all
+ * Estimates the memory usage in bytes of a list's nodes.
+ * @param samples number of nodes to measure before extrapolating; 0 measures all
  */
 export function listBytes(list: usize, samples: u32): f64 {
   let bytes: f64 = 0;

@@ -1,4 +1,4 @@
-// INCR and its kin: integers kept as such, in place.
+// INCR, DECR, INCRBY and DECRBY. Integer-encoded values are updated in place.
 import {
   ENCODING_INT,
   EVENT_INCRBY,
@@ -34,7 +34,7 @@ export function incrby(): i32 {
 /** DECRBY key decrement */
 export function decrby(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
-  // The lowest number has no opposite.
+  // -2^63 cannot be negated.
   return parsed == i64.MIN_VALUE ? REFUSED_DECREMENT_OVERFLOW : add(-parsed);
 }
 

@@ -1,4 +1,5 @@
-// Commands that take any number of keys. Each key's slot is computed here: the host knows that of the first alone.
+// Multi-key commands: MGET, MSET, MSETNX, DEL, UNLINK, EXISTS and TOUCH. The host passes only the first key's
+// hash slot, so the other slots are computed here.
 import { EVENT_DEL, EVENT_SET, REFUSED_ARITY, REFUSED_OUT_OF_MEMORY } from "../abi";
 import { Args } from "../wire/args";
 import { slotOf } from "../base/crc16";
@@ -11,7 +12,7 @@ import { LINE_ROOM, Reply, replyArray, replyInteger, replyNull, replyOk } from "
 import { replyString, storeArg } from "./strings";
 import { removeFound } from "../keyspace/slottable";
 
-/** What a new key may cost beside its entry: a further line and its part of a growing table. */
+/** Bytes to allow per new key in addition to its entry, for an overflow bucket line and for table growth. */
 export const TABLE_SHARE: f64 = 256;
 const LARGE: u32 = 32768;
 
@@ -83,7 +84,7 @@ export function exists(): i32 {
   return 0;
 }
 
-/** TOUCH key …: counts even for a client that said CLIENT NO-TOUCH. */
+/** TOUCH key …: updates the access clock even if the client has enabled CLIENT NO-TOUCH. */
 export function touch(): i32 {
   if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
   let found: i64 = 0;
@@ -98,7 +99,10 @@ export function touch(): i32 {
   return 0;
 }
 
-/** Whether all pairs of the request can be stored, seen before the first is. */
+/**
+ * Checks the argument count and that all pairs fit in memory, so that the command cannot fail halfway.
+ * Returns 0 or a REFUSED_ code.
+ */
 function checkPairs(): i32 {
   if ((Args.count() & 1) == 0) return REFUSED_ARITY;
   if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
@@ -110,7 +114,7 @@ function checkPairs(): i32 {
     else small += size;
     small += TABLE_SHARE;
   }
-  // The first key of a database needs its directory of slots, pages side by side.
+  // Allocate the database's slot directory now if it has none, because the directory needs contiguous pages.
   if (slotForInsert(Database.selected(), Args.slot()) == 0) return REFUSED_OUT_OF_MEMORY;
   return hasRoom(small, large) ? 0 : REFUSED_OUT_OF_MEMORY;
 }

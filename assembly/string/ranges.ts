@@ -1,4 +1,4 @@
-// The commands of parts of a string value.
+// Commands on part of a string value: APPEND, SETRANGE and GETRANGE.
 import {
   EVENT_APPEND,
   EVENT_SETRANGE,

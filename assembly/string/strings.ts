@@ -1,7 +1,8 @@
-// GET, SET and the other commands of one whole string value.
+// GET, SET, SETNX and STRLEN.
 //
-// Every command here reads the argv table, writes its reply into the arena and returns how many changes it made, or a
-// REFUSED_ code before the first.
+// Like all engine commands, these read their arguments from the argv table and write their reply to the reply
+// buffer. They return the number of changes made, or a negative REFUSED_ code if they fail before changing
+// anything (see abi.ts).
 import { EVENT_SET, REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../abi";
 import { Args } from "../wire/args";
 import { isString, stringBytes, stringLength } from "../table/entry";
@@ -48,7 +49,10 @@ export function strlen(): i32 {
   return 0;
 }
 
-/** Stores argument `key + 1` under argument `key`, without expiry. */
+/**
+ * Stores argument `key + 1` as the value of the key in argument `key`, without an expiry. Returns false if
+ * out of memory.
+ */
 export function storeArg(slot: u32, key: u32, entry: usize): bool {
   return storeString(
     slot,
@@ -61,7 +65,7 @@ export function storeArg(slot: u32, key: u32, entry: usize): bool {
   );
 }
 
-/** Replies a string's bytes, null where there is none. */
+/** Replies with a string value, or with null if `entry` is 0. Returns 0 or a REFUSED_ code. */
 export function replyString(entry: usize): i32 {
   if (entry == 0) {
     if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
