@@ -63,7 +63,7 @@ export function noteBytes(ptr: usize, length: u32): void {
 }
 
 export function checkBytes(ptr: usize, length: u32): void {
-  assert(crc64(0, ptr, length) == given, "bytes have been written into that were to be read");
+  assert(crc64(0, ptr, length) == given, "the engine modified a read-only input buffer");
 }
 
 /** Checks one key in the selected database, if it exists. */
@@ -89,9 +89,12 @@ function checkNamed(key: usize, length: u32): void {
 
 /** Checks an entry, its slot and its bucket tag. */
 function checkPlace(entry: usize, slot: u32, hash: u64, tag: u8): void {
-  assert(slotOf(Entry.key(entry), Entry.keyLength(entry)) == slot, "a key stands in another's slot");
-  assert((tag & 0x7f) == Bucket.tagOf(hash), "a key's tag is not of its hash");
-  assert(((tag & EXPIRING_TAG) != 0) == Entry.expires(entry), "a key's tag does not say whether it expires");
+  assert(slotOf(Entry.key(entry), Entry.keyLength(entry)) == slot, "a key is stored in the wrong slot");
+  assert((tag & 0x7f) == Bucket.tagOf(hash), "a key's tag does not match its hash");
+  assert(
+    ((tag & EXPIRING_TAG) != 0) == Entry.expires(entry),
+    "the expiry bit in a key's tag does not match its entry",
+  );
   checkEntry(entry);
 }
 
@@ -124,8 +127,8 @@ export function checkAll(): void {
       keys += checkSlot(db, slot, u32.MAX_VALUE);
       expiring += TableRecord.spare(Database.slot(db, slot));
     }
-    assert(keys == Database.keys(db), "the count of a database's keys is wrong");
-    assert(expiring == Database.expiring(db), "the count of a database's keys that expire is wrong");
+    assert(keys == Database.keys(db), "a database's key count is wrong");
+    assert(expiring == Database.expiring(db), "a database's count of keys with an expiry is wrong");
   }
   checkHeap();
 }
@@ -143,7 +146,7 @@ function checkSlot(db: usize, slot: u32, limit: u32): u32 {
         const index = <u32>ctz(taken);
         const entry = Bucket.entry(line, index);
         const hash = hashOf(Entry.key(entry), Entry.keyLength(entry));
-        assert(bucketOf(record, hash) == first, "a key stands in another's bucket");
+        assert(bucketOf(record, hash) == first, "a key is stored in the wrong bucket");
         checkPlace(entry, slot, hash, Bucket.tag(line, index));
         expiring += u32(Entry.expires(entry));
         seen++;
@@ -151,8 +154,8 @@ function checkSlot(db: usize, slot: u32, limit: u32): u32 {
     }
   }
   if (seen < limit) {
-    assert(seen == count, "the count of a slot's keys is wrong");
-    assert(expiring == TableRecord.spare(record), "the count of a slot's keys that expire is wrong");
+    assert(seen == count, "a slot's key count is wrong");
+    assert(expiring == TableRecord.spare(record), "a slot's count of keys with an expiry is wrong");
   }
   return count;
 }

@@ -8,16 +8,19 @@ const MOST_LOOKS: u32 = 16384;
 /** Asserts that `ptr` is the start of a heap block, which may be allocated or freed. */
 export function assertBlock(ptr: usize): void {
   const page = Page.of(ptr);
-  assert(page >= Page.first() && page < Page.end(), "an address outside of the heap");
+  assert(page >= Page.first() && page < Page.end(), "a pointer is outside the heap");
   const record = Page.record(page);
   const offset = <u32>(ptr - Page.start(page));
   if (load<u8>(record, KIND) == LARGE) {
-    assert(offset == 0, "an address inside of a large block");
+    assert(offset == 0, "a pointer is in the middle of a large block");
     return;
   }
-  assert(load<u8>(record, KIND) == SLAB, "an address in a page that holds no blocks");
+  assert(load<u8>(record, KIND) == SLAB, "a pointer is in a page that contains no blocks");
   const size = load<u32>(CLASS_SIZE + ((<u32>load<u8>(record, CLASS)) << 2));
-  assert(offset % size == 0 && offset < load<u32>(record, BUMP), "an address inside of a small block");
+  assert(
+    offset % size == 0 && offset < load<u32>(record, BUMP),
+    "a pointer is not the start of a block in its slab",
+  );
 }
 
 /** Checks the heap's pages, up to MAX_CHECKED_SPANS slabs and runs. */
@@ -33,38 +36,44 @@ export function checkHeap(): void {
       continue;
     }
     const length = load<u32>(record, FIRST);
-    assert(length != 0 && page + length <= Page.end(), "a run of pages of no length");
+    assert(
+      length != 0 && page + length <= Page.end(),
+      "a page run is empty or extends past the end of memory",
+    );
     if (kind == FREE) {
       free += length;
       const last = Page.record(page + length - 1);
       assert(
         load<u8>(last, KIND) == FREE && load<u32>(last, FIRST) == length,
-        "the ends of a free run differ",
+        "the first and last page of a free run disagree",
       );
     } else {
-      assert(kind == LARGE, "a page of no kind");
+      assert(kind == LARGE, "a page has an invalid kind");
     }
   }
-  assert(free == freePageCount(), "the count of free pages is wrong");
+  assert(free == freePageCount(), "the free page count is wrong");
 }
 
 function checkSlab(page: u32, record: usize): void {
   const index = (<u32>load<u8>(record, CLASS)) << 2;
   const size = load<u32>(CLASS_SIZE + index);
   const bump = load<u32>(record, BUMP);
-  assert(bump % size == 0 && bump <= PAGE, "a slab's unused room begins inside of a block");
+  assert(bump % size == 0 && bump <= PAGE, "a slab's bump offset is not on a block boundary within the page");
   const made = bump / size;
   let given: u32 = 0;
   for (let block: usize = load<u32>(record, FIRST); block != 0; block = load<u32>(block)) {
     const offset = <u32>(block - Page.start(page));
-    assert(Page.of(block) == page && offset % size == 0 && offset < bump, "a free block that is none");
+    assert(
+      Page.of(block) == page && offset % size == 0 && offset < bump,
+      "a slab's free list contains an invalid address",
+    );
     given++;
-    assert(given <= made, "free blocks in a circle");
+    assert(given <= made, "a slab's free list contains a cycle");
   }
   const used = <u32>load<u16>(record, USED);
-  assert(used == made - given, "the count of a slab's blocks is wrong");
+  assert(used == made - given, "a slab's count of used blocks is wrong");
   const isListed =
     load<u32>(CLASS_SLAB + index) == page || load<u32>(record, PREV) != 0 || load<u32>(record, NEXT) != 0;
   const isFull = used == load<u32>(CLASS_ROOM + index);
-  assert(isFull != isListed, "a slab with room is in no list, or a full one is in one");
+  assert(isFull != isListed, "a slab with free space is not in its class's list, or a full slab is");
 }

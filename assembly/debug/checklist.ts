@@ -19,16 +19,16 @@ export function checkQuicklist(list: usize): void {
   for (let node = Quicklist.head(list); node != 0; node = Node.next(node)) {
     assertBlock(node);
     assertBlock(Node.block(node));
-    assert(Node.prev(node) == before, "a node does not lead back to the one before");
-    assert(Node.count(node) != 0, "a node without elements");
-    assert(checkNode(node) == Node.count(node), "the count of a node is wrong");
+    assert(Node.prev(node) == before, "a quicklist node's prev pointer is wrong");
+    assert(Node.count(node) != 0, "a quicklist node is empty");
+    assert(checkNode(node) == Node.count(node), "a quicklist node's element count is wrong");
     elements += Node.count(node);
     nodes++;
     before = node;
   }
-  assert(Quicklist.tail(list) == before, "the last node of a list is not its tail");
-  assert(Quicklist.nodes(list) == nodes, "the count of a list's nodes is wrong");
-  assert(Quicklist.count(list) == elements && elements != 0, "the count of a list is wrong");
+  assert(Quicklist.tail(list) == before, "a quicklist's tail pointer is not its last node");
+  assert(Quicklist.nodes(list) == nodes, "a quicklist's node count is wrong");
+  assert(Quicklist.count(list) == elements && elements != 0, "a quicklist's element count is wrong or zero");
 }
 
 /** Checks a node's listpack and returns its number of elements. */
@@ -37,13 +37,16 @@ function checkNode(node: usize): u32 {
   const bytes = Node.bytes(node);
   if (!Node.isPacked(node)) {
     const lp = Node.listpack(node);
-    assert(lp >= block && lp + bytes <= block + sizeOf(block), "a listpack goes beyond its block");
+    assert(lp >= block && lp + bytes <= block + sizeOf(block), "a listpack extends beyond its block");
     const word = Listpack.countWord(lp);
-    assert(word == min<u32>(Node.count(node), 65535), "a listpack counts otherwise than its node");
+    assert(word == min<u32>(Node.count(node), 65535), "a listpack's element count differs from its node's");
     return checkListpack(lp, sizeOf(block) - Node.gapBefore(node));
   }
   const packed = Node.packedBytes(node);
-  assert(bytes >= LISTPACK_EMPTY && bytes <= PACKED_MOST && packed <= sizeOf(block), "a packed node's sizes");
-  assert(lzfDecompress(block, packed, EXPANDED, bytes), "a packed node does not expand");
+  assert(
+    bytes >= LISTPACK_EMPTY && bytes <= PACKED_MOST && packed <= sizeOf(block),
+    "a compressed node has invalid sizes",
+  );
+  assert(lzfDecompress(block, packed, EXPANDED, bytes), "a compressed node cannot be decompressed");
   return checkListpack(EXPANDED, bytes);
 }

@@ -13,7 +13,7 @@ const FEW: u32 = 64;
 /** Checks a listpack in a buffer of `capacity` bytes and returns its number of elements. */
 export function checkListpack(lp: usize, room: u32): u32 {
   const bytes = Listpack.bytes(lp);
-  assert(bytes >= LISTPACK_EMPTY && bytes <= room, "a listpack is longer than its room");
+  assert(bytes >= LISTPACK_EMPTY && bytes <= room, "a listpack's size is invalid or exceeds its buffer");
   assert(isListpack(lp, bytes), "a listpack is damaged");
   let count: u32 = 0;
   for (let at = Listpack.end(lp); at > lp + LISTPACK_HEAD; at = Listpack.previous(at)) count++;
@@ -26,16 +26,16 @@ export function checkListpack(lp: usize, room: u32): u32 {
  */
 export function checkPairs(lp: usize, room: u32, longest: u32, isScored: bool): u32 {
   const count = checkListpack(lp, room);
-  assert((count & 1) == 0, "a listpack of pairs has half a pair");
+  assert((count & 1) == 0, "a listpack of pairs has an odd number of elements");
   const end = Listpack.end(lp);
   for (let at = Listpack.first(lp); at < end;) {
-    assert(textLength(at) <= longest, "an element of a listpack is too long");
+    assert(textLength(at) <= longest, "a field or member in a listpack is too long");
     const second = Listpack.next(at);
-    assert(isScored || textLength(second) <= longest, "an element of a listpack is too long");
+    assert(isScored || textLength(second) <= longest, "a hash value in a listpack is too long");
     const next = Listpack.next(second);
     if (count <= FEW)
       for (let other = next; other < end; other = Listpack.next(Listpack.next(other)))
-        assert(!isSame(at, other), "a listpack has a field twice");
+        assert(!isSame(at, other), "a listpack has a duplicate field");
     at = next;
   }
   return count >> 1;

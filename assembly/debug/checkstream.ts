@@ -20,19 +20,28 @@ let weight: u32 = 0;
 export function checkStream(stream: usize): void {
   const index = Stream.index(stream);
   checkIds(index);
-  assert(Stream.length(stream) == <u64>weight, "a stream has another length than its listpacks");
+  assert(Stream.length(stream) == <u64>weight, "a stream's length differs from the total in its index");
   checkNames(Stream.groups(stream));
   for (let cell = endCell(index, true); cell != 0; cell = nextCell(index)) {
     const lp = <usize>load<u32>(cell, ID_BYTES);
     assertBlock(lp);
-    assert(checkListpack(lp, sizeOf(lp)) != 0, "a listpack of entries has no end");
-    assert(Listpack.bytes(lp) < sizeOf(lp), "a listpack of entries has no room for its counts to grow");
-    assert(isEntryPack(lp, IdCell.ms(cell), IdCell.seq(cell)), "a listpack of entries is damaged");
-    assert(EntryPack.live(lp) == <i64>IdCell.weight(cell), "a listpack has another count than the index");
+    assert(checkListpack(lp, sizeOf(lp)) != 0, "a stream listpack is empty");
+    assert(
+      Listpack.bytes(lp) < sizeOf(lp),
+      "a stream listpack has no spare capacity for its counters to grow",
+    );
+    assert(isEntryPack(lp, IdCell.ms(cell), IdCell.seq(cell)), "a stream listpack is corrupt");
+    assert(
+      EntryPack.live(lp) == <i64>IdCell.weight(cell),
+      "a stream listpack's entry count differs from the index",
+    );
   }
   let entries: u64 = 0;
   for (beginAll(stream); nextEntry();) entries++;
-  assert(entries == Stream.length(stream) || Stream.isMixed(stream), "a walk over a stream misses entries");
+  assert(
+    entries == Stream.length(stream) || Stream.isMixed(stream),
+    "iterating a stream does not return as many entries as its length",
+  );
   const groups = Stream.groups(stream);
   for (let i: u32 = 0; i < Names.count(groups); i++) checkGroup(Names.at(groups, i));
 }
@@ -43,25 +52,28 @@ function checkIds(tree: usize): void {
   weight = 0;
   if (IdTree.root(tree) != 0)
     weight = checkNode(IdTree.root(tree), IdTree.height(tree), IdTree.cellBytes(tree));
-  assert(seen == IdTree.count(tree), "the count of a tree of IDs is wrong");
+  assert(seen == IdTree.count(tree), "an ID tree's count is wrong");
 }
 
 function checkNode(node: usize, height: u32, size: u32): u32 {
   assertBlock(node);
   const count = IdNode.count(node);
-  assert(count != 0 && count <= IdNode.room(node), "a node of too few or too many IDs");
+  assert(count != 0 && count <= IdNode.room(node), "an ID tree node is empty or exceeds its capacity");
   let sum: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
     const cell = IdNode.cell(node, i, height == 0 ? size : INNER_CELL);
     if (height != 0) {
       const below = checkNode(IdNode.child(node, i), height - 1, size);
       if (size == INNER_CELL)
-        assert(below == IdCell.weight(cell), "a child weighs otherwise than its parent says");
+        assert(below == IdCell.weight(cell), "an ID tree node's weight differs from the value in its parent");
       sum += below;
       continue;
     }
-    assert(seen == 0 || IdCell.isBefore(cell, lastMs, lastSeq) == false, "IDs are out of order");
-    assert(seen == 0 || !IdCell.is(cell, lastMs, lastSeq), "an ID is in a tree twice");
+    assert(
+      seen == 0 || IdCell.isBefore(cell, lastMs, lastSeq) == false,
+      "the IDs in a tree are out of order",
+    );
+    assert(seen == 0 || !IdCell.is(cell, lastMs, lastSeq), "an ID tree has a duplicate ID");
     lastMs = IdCell.ms(cell);
     lastSeq = IdCell.seq(cell);
     seen++;
@@ -80,12 +92,12 @@ function checkNames(names: usize): void {
     if (i == 0) continue;
     const before = Names.at(names, i - 1);
     const order = compare(Name.ptr(before), Name.length(before), Name.ptr(block), Name.length(block));
-    assert(order < 0, "names are out of order");
+    assert(order < 0, "group or consumer names are out of order");
   }
 }
 
 function assertNone(row: usize): void {
-  assert(row == 0, "a row without names");
+  assert(row == 0, "an empty name list still has an allocated array");
 }
 
 function checkGroup(group: usize): void {
@@ -99,13 +111,13 @@ function checkGroup(group: usize): void {
     checkIds(own);
     owned += IdTree.count(own);
   }
-  assert(owned == IdTree.count(pending), "what is pending in a group is not what is its consumers'");
+  assert(owned == IdTree.count(pending), "a group's pending count differs from the total of its consumers");
   for (let cell = endCell(pending, true); cell != 0; cell = nextCell(pending)) {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);
     assert(
       findId(Consumer.pending(Pending.consumer(cell)), ms, seq) != 0,
-      "a pending ID is not its consumer's",
+      "a group's pending ID is missing from its consumer's pending list",
     );
     findId(pending, ms, seq);
   }

@@ -19,9 +19,9 @@ export function checkTable(record: usize, payload: u32, hasValues: bool): void {
     for (let line = first; line != 0; line = Bucket.next(line)) {
       if (line != first) assertBlock(line);
       const taken = Bucket.taken(line);
-      assert((taken & (taken + 1)) == 0, "a line has a gap");
-      assert(Bucket.next(line) == 0 || taken == LANES, "a line that is not full has one behind it");
-      assert(line == first || taken != 0, "a line without elements");
+      assert((taken & (taken + 1)) == 0, "a bucket line has a gap");
+      assert(Bucket.next(line) == 0 || taken == LANES, "a bucket line that is not full has an overflow line");
+      assert(line == first || taken != 0, "an overflow line is empty");
       for (let left = taken; left != 0; left &= left - 1) {
         const index = <u32>ctz(left);
         checkItem(record, first, Bucket.entry(line, index), Bucket.tag(line, index), payload, hasValues);
@@ -29,7 +29,7 @@ export function checkTable(record: usize, payload: u32, hasValues: bool): void {
       }
     }
   }
-  assert(count == TableRecord.count(record), "the count of a table is wrong");
+  assert(count == TableRecord.count(record), "a hash table's element count is wrong");
 }
 
 function checkItem(record: usize, first: usize, item: usize, tag: u8, payload: u32, hasValues: bool): void {
@@ -37,13 +37,13 @@ function checkItem(record: usize, first: usize, item: usize, tag: u8, payload: u
   const length = Item.keyLength(item);
   let bytes = payload;
   if (hasValues) bytes = Length.size(Item.valueLength(item)) + Item.valueLength(item);
-  assert(<u64>itemSize(length, bytes) <= <u64>sizeOf(item), "an item is longer than its block");
+  assert(<u64>itemSize(length, bytes) <= <u64>sizeOf(item), "an item extends beyond its block");
   const hash = hashOf(Item.key(item), length);
-  assert(bucketOf(record, hash) == first, "an item stands in another's bucket");
-  assert(Bucket.tagOf(hash) == tag, "an item's tag is not of its hash");
+  assert(bucketOf(record, hash) == first, "an item is stored in the wrong bucket");
+  assert(Bucket.tagOf(hash) == tag, "an item's tag does not match its hash");
   let seen: u32 = 0;
   for (let line = first; line != 0; line = Bucket.next(line))
     for (let same = Bucket.matches(line, tag); same != 0; same &= same - 1)
       seen += u32(Item.hasKey(Bucket.entry(line, ctz(same)), Item.key(item), length));
-  assert(seen == 1, "a member is in its table twice");
+  assert(seen == 1, "a hash table has a duplicate member");
 }

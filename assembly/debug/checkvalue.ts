@@ -77,10 +77,11 @@ export function checkEntry(entry: usize): void {
   assertBlock(entry);
   const length = Entry.valueLength(entry);
   const size = entrySize(Entry.keyLength(entry), length, Entry.expires(entry));
-  assert(size <= sizeOf(entry), "an entry is longer than its block");
+  assert(size <= sizeOf(entry), "an entry extends beyond its block");
   const end = Entry.value(entry) + length;
-  assert(end <= entry + sizeOf(entry), "a value goes beyond its entry");
-  if (Entry.expires(entry)) assert(Entry.expireAt(entry) != 0, "an expiry is none");
+  assert(end <= entry + sizeOf(entry), "a value extends beyond its entry's block");
+  if (Entry.expires(entry))
+    assert(Entry.expireAt(entry) != 0, "an entry has the expiry flag but an expiry time of 0");
   const type = Entry.type(entry);
   if (type == TYPE_STRING) checkString(entry);
   else if (type == TYPE_LIST) checkList(entry);
@@ -88,16 +89,17 @@ export function checkEntry(entry: usize): void {
   else if (type == TYPE_HASH) checkHash(entry);
   else if (type == TYPE_ZSET) checkZset(entry);
   else if (type == TYPE_STREAM) checkStreamEntry(entry);
-  else assert(false, "an entry of no type");
+  else assert(false, "an entry has an invalid type");
 }
 
 function checkString(entry: usize): void {
   const encoding = Entry.encoding(entry);
   const length = Entry.valueLength(entry);
-  if (encoding == ENCODING_INT) return assertThat(length == 8, "an integer is not 8 bytes long");
+  if (encoding == ENCODING_INT)
+    return assertThat(length == 8, "an integer-encoded string is not 8 bytes long");
   if (encoding == ENCODING_EMBSTR)
-    return assertThat(length <= <u32>EMBSTR_LIMIT, "an embedded string is too long");
-  assert(encoding == ENCODING_RAW, "a string of another type's encoding");
+    return assertThat(length <= <u32>EMBSTR_LIMIT, "an embstr-encoded string is too long");
+  assert(encoding == ENCODING_RAW, "a string has an invalid encoding");
   assert(length <= <u32>LARGEST_STRING, "a string is too long");
 }
 
@@ -105,11 +107,11 @@ function checkList(entry: usize): void {
   const value = Entry.value(entry);
   const length = Entry.valueLength(entry);
   if (Entry.encoding(entry) == ENCODING_LISTPACK) {
-    assert(length <= INLINE_MOST, "a listpack in an entry is too long");
-    return assertThat(checkListpack(value, length) != 0, "a list without elements");
+    assert(length <= INLINE_MOST, "a listpack-encoded list is too large");
+    return assertThat(checkListpack(value, length) != 0, "a list is empty");
   }
-  assert(Entry.encoding(entry) == ENCODING_RECORD, "a list of another type's encoding");
-  assert(length == QUICKLIST_BYTES, "the record of a quicklist has another length");
+  assert(Entry.encoding(entry) == ENCODING_RECORD, "a list has an invalid encoding");
+  assert(length == QUICKLIST_BYTES, "a quicklist header has the wrong size");
   if (isDue(TableRecord.count(value))) checkQuicklist(value);
 }
 
@@ -117,15 +119,18 @@ function checkSet(entry: usize): void {
   const value = Entry.value(entry);
   if (Entry.encoding(entry) == ENCODING_INTSET) {
     const count = Intset.count(value);
-    assert(count != 0 && count <= setIntegers, "an intset of too few or too many");
+    assert(count != 0 && count <= setIntegers, "an intset is empty or exceeds set-max-intset-entries");
     const width = Intset.width(value);
-    assert(width == 2 || width == 4 || width == 8, "an intset of no width");
-    assert(Entry.valueLength(entry) >= INTSET_HEAD + count * width, "an intset is longer than its value");
+    assert(width == 2 || width == 4 || width == 8, "an intset has an invalid integer width");
+    assert(
+      Entry.valueLength(entry) >= INTSET_HEAD + count * width,
+      "an intset extends beyond its entry's value",
+    );
     for (let i: u32 = 1; i < count; i++)
       assert(Intset.at(value, i - 1) < Intset.at(value, i), "an intset is not in order");
     return;
   }
-  assert(Entry.encoding(entry) == ENCODING_RECORD, "a set of another type's encoding");
+  assert(Entry.encoding(entry) == ENCODING_RECORD, "a set has an invalid encoding");
   checkMembers(entry, TABLE_RECORD, 0);
 }
 
@@ -133,9 +138,12 @@ function checkHash(entry: usize): void {
   const value = Entry.value(entry);
   if (Entry.encoding(entry) == ENCODING_LISTPACK) {
     const count = checkPairs(value, Entry.valueLength(entry), max(hashValue, longestInHash), false);
-    return assertThat(count != 0 && count <= hashEntries, "a small hash of too few or too many fields");
+    return assertThat(
+      count != 0 && count <= hashEntries,
+      "a listpack-encoded hash is empty or has too many fields",
+    );
   }
-  assert(Entry.encoding(entry) == ENCODING_RECORD, "a hash of another type's encoding");
+  assert(Entry.encoding(entry) == ENCODING_RECORD, "a hash has an invalid encoding");
   checkMembers(entry, TABLE_RECORD, 0);
 }
 
@@ -143,17 +151,20 @@ function checkZset(entry: usize): void {
   const value = Entry.value(entry);
   if (Entry.encoding(entry) == ENCODING_LISTPACK) {
     const count = checkPairs(value, Entry.valueLength(entry), max(zsetValue, longestMember), true);
-    assert(count != 0 && count <= zsetEntries, "a small sorted set of too few or too many members");
+    assert(
+      count != 0 && count <= zsetEntries,
+      "a listpack-encoded sorted set is empty or has too many members",
+    );
     return checkSortedPairs(value);
   }
-  assert(Entry.encoding(entry) == ENCODING_RECORD, "a sorted set of another type's encoding");
+  assert(Entry.encoding(entry) == ENCODING_RECORD, "a sorted set has an invalid encoding");
   checkMembers(entry, ZSET_RECORD, 8);
   if (isDue(TableRecord.count(value))) checkScores(Zset.tree(value), TableRecord.count(value));
 }
 
 function checkStreamEntry(entry: usize): void {
-  assert(Entry.encoding(entry) == ENCODING_RECORD, "a stream of another type's encoding");
-  assert(Entry.valueLength(entry) == STREAM_BYTES, "the record of a stream has another length");
+  assert(Entry.encoding(entry) == ENCODING_RECORD, "a stream has an invalid encoding");
+  assert(Entry.valueLength(entry) == STREAM_BYTES, "a stream header has the wrong size");
   if (isDue(<u32>Stream.length(Entry.value(entry)))) checkStream(Entry.value(entry));
 }
 
@@ -163,9 +174,9 @@ function checkStreamEntry(entry: usize): void {
  */
 function checkMembers(entry: usize, recordBytes: u32, payload: u32): void {
   const record = Entry.value(entry);
-  assert(Entry.valueLength(entry) == recordBytes, "the record of a table has another length");
+  assert(Entry.valueLength(entry) == recordBytes, "a hash table header has the wrong size");
   const count = TableRecord.count(record);
-  assert(count != 0, "a collection without members");
+  assert(count != 0, "a collection is empty");
   if (isDue(count)) checkTable(record, payload, Entry.type(entry) == TYPE_HASH);
 }
 

@@ -20,7 +20,7 @@ export function checkSortedPairs(lp: usize): void {
   for (let at = Listpack.first(lp), next = Pack.next(at); next < end; at = next, next = Pack.next(at)) {
     const score = packedScore(at);
     const following = packedScore(next);
-    assert(score <= following, "a small sorted set is not in order of scores");
+    assert(score <= following, "a listpack-encoded sorted set is not in order of scores");
     if (score != following) continue;
     readText(at);
     let ptr = elementPtr;
@@ -29,7 +29,7 @@ export function checkSortedPairs(lp: usize): void {
       memory.copy(BEFORE, ptr, length);
       ptr = BEFORE;
     }
-    assert(comparePacked(next, ptr, length) > 0, "a small sorted set is not in order of members");
+    assert(comparePacked(next, ptr, length) > 0, "a listpack-encoded sorted set is not in order of members");
   }
 }
 
@@ -41,8 +41,8 @@ let lastLeaf: usize = 0;
 export function checkScores(tree: usize, count: u32): void {
   lastItem = 0;
   lastLeaf = 0;
-  assert(checkNode(Tree.root(tree), Tree.height(tree)) == count, "the count of a tree is wrong");
-  assert(Leaf.next(lastLeaf) == 0, "the last leaf has one behind it");
+  assert(checkNode(Tree.root(tree), Tree.height(tree)) == count, "a sorted set tree's member count is wrong");
+  assert(Leaf.next(lastLeaf) == 0, "the last leaf of a tree has a next pointer");
 }
 
 /** Checks a subtree from left to right and returns its number of members. */
@@ -50,18 +50,21 @@ function checkNode(node: usize, level: u32): u32 {
   assertBlock(node);
   if (level == 0) return checkLeaf(node);
   const children = Inner.count(node);
-  assert(children != 0 && children <= INNER_CHILDREN, "an inner node of too few or too many children");
+  assert(children != 0 && children <= INNER_CHILDREN, "an inner node is empty or has too many children");
   let sum: u32 = 0;
   for (let i: u32 = 0; i < children; i++) {
     let leaf = Inner.child(node, i);
     for (let left = level - 1; left > 0; left--) leaf = Inner.child(leaf, 0);
-    assert(Inner.item(node, i) == Leaf.item(leaf, 0), "an inner node has another first item than its leaf");
+    assert(
+      Inner.item(node, i) == Leaf.item(leaf, 0),
+      "an inner node's first item differs from its subtree's",
+    );
     assert(
       Inner.score(node, i) == Leaf.score(leaf, 0),
-      "an inner node has another first score than its leaf",
+      "an inner node's first score differs from its subtree's",
     );
     const cells = checkNode(Inner.child(node, i), level - 1);
-    assert(cells == Inner.cells(node, i), "an inner node counts a child's cells otherwise");
+    assert(cells == Inner.cells(node, i), "an inner node's member count for a child is wrong");
     sum += cells;
   }
   return sum;
@@ -69,15 +72,15 @@ function checkNode(node: usize, level: u32): u32 {
 
 function checkLeaf(leaf: usize): u32 {
   const count = Leaf.count(leaf);
-  assert(count != 0 && count <= LEAF_CELLS, "a leaf of too few or too many cells");
-  assert(Leaf.previous(leaf) == lastLeaf, "a leaf does not lead back to the one before");
+  assert(count != 0 && count <= LEAF_CELLS, "a leaf is empty or has too many members");
+  assert(Leaf.previous(leaf) == lastLeaf, "a leaf's previous pointer is wrong");
   lastLeaf = leaf;
   for (let i: u32 = 0; i < count; i++) {
     const item = Leaf.item(leaf, i);
     const score = Leaf.score(leaf, i);
     assertBlock(item);
-    assert(score == Item.score(item), "a cell has another score than its item");
-    assert(lastItem == 0 || isBefore(lastScore, lastItem, score, item), "a sorted set is not in order");
+    assert(score == Item.score(item), "a score in the tree differs from its item's score");
+    assert(lastItem == 0 || isBefore(lastScore, lastItem, score, item), "a sorted set tree is out of order");
     lastScore = score;
     lastItem = item;
   }

@@ -50,7 +50,7 @@ export abstract class Database {
   }
   /** Returns the hash table header of a slot, or 0 if the database has no directory. */
   @inline static slot(db: usize, slot: u32): usize {
-    assert(slot < <u32>SLOT_COUNT, "no such slot");
+    assert(slot < <u32>SLOT_COUNT, "slot number out of range");
     const directory = Database.directory(db);
     return directory == 0 ? 0 : directory + (slot << 4);
   }

@@ -35,7 +35,7 @@ export function unpin(entry: usize): bool {
     if (found == 0) found = at;
     else others++;
   }
-  assert(found != 0, "an entry without a pin");
+  assert(found != 0, "unpin: the entry is not pinned");
   store<u32>(found, 0);
   pinCount--;
   return others == 0 && load<u32>(found, 4) != 0;

@@ -145,7 +145,7 @@ function moveString(slot: u32, entry: usize, had: u32, total: u32, room: u32): P
   const expires = Entry.expires(entry);
   if (Entry.encoding(entry) != ENCODING_INT && Entry.isWide(entry)) {
     // The header format stays the same, so the block may be able to grow in place.
-    assert(isFound(entry), "another entry was looked up since");
+    assert(isFound(entry), "the entry is not the result of the most recent lookup");
     const used = Entry.headLength(entry) + keyLength;
     const moved = resize(entry, used + had, used + room);
     if (moved == 0) return 0;
@@ -161,7 +161,7 @@ function moveString(slot: u32, entry: usize, had: u32, total: u32, room: u32): P
   memory.copy(Entry.value(fresh), stringBytes(entry, DIGITS), had);
   memory.fill(Entry.value(fresh) + had, 0, total - had);
   Entry.inherit(fresh, entry);
-  assert(isFound(entry), "another entry was looked up since");
+  assert(isFound(entry), "the entry is not the result of the most recent lookup");
   replaceFound(slot, fresh);
   return fresh;
 }

@@ -75,7 +75,7 @@ function cloneHead(entry: usize, encoding: u32, length: u32): usize {
 }
 
 function moveTo(entry: usize, fresh: usize): Place {
-  assert(isFound(entry), "another entry was looked up since");
+  assert(isFound(entry), "the entry is not the result of the most recent lookup");
   movedFound(fresh);
   free(entry);
   return fresh;
