@@ -1,7 +1,9 @@
-// Who is down. Suspicion (PFAIL) is one node's own: no word within the node timeout. Failure (FAIL) is agreed: a
-// majority of the masters that own slots suspect it within a window. The agreement is weak, since the reports are
-// gathered over time and by each node for itself; its purpose is only that a failed master's replica finds most
-// voters of the same mind. Safety comes from the votes and epochs, not from here.
+// Failure detection. A node marks a peer PFAIL on its own, when the peer is silent for the node timeout. It
+// marks the peer FAIL when a majority of the masters report the failure within a time window.
+//
+// This agreement is weak, because each node collects the reports separately and over time. Its only purpose
+// is that most voters agree about the failure when a replica requests their votes. Safety comes from votes
+// and epochs.
 import { FLAG_FAIL, FLAG_PFAIL, type NodeId } from "./bus/message.ts";
 import { cancelDelayedFail, spreadFail } from "./gossip/fail-broadcast.ts";
 import {
@@ -17,22 +19,30 @@ import {
 } from "./node.ts";
 import type { Turn } from "./turn.ts";
 
-/** Reports count for this many node timeouts; so long, too, a failed master with slots must be back to be cleared. */
+/**
+ * In node timeouts: how long a failure report is valid, and how long a master with slots stays FAIL at least.
+ */
 const WINDOW_IN_TIMEOUTS = 2;
 
-/** What waited for a process that stood still is read so soon. A master that is down is found so without it, somewhat later. */
+/**
+ * Time needed to read the messages that queued up during a process stall. In this period a replica ignores
+ * FAIL messages about its master. It still detects a real failure, slightly later.
+ */
 const OLD_NEWS_MS = 1000;
 
 function windowMs(turn: Turn): number {
   return turn.state.options.nodeTimeoutMs * WINDOW_IN_TIMEOUTS;
 }
 
-/** Masters needed to agree on a failure, or to go on serving: more than half of the masters that own slots. */
+/**
+ * Returns the number of masters needed to agree on a failure or to keep serving: a majority of the masters
+ * that own slots.
+ */
 export function quorum(turn: Turn): number {
   return Math.floor(turn.state.size / 2) + 1;
 }
 
-/** A master says it cannot reach this node. */
+/** Records a master's report that the node is unreachable. */
 export function addFailureReport(turn: Turn, node: ClusterNode, reporter: ClusterNode): void {
   const reports = (node.reports ??= new Map());
   const isNew = !reports.has(reporter.id);
@@ -50,7 +60,7 @@ export function countFailureReports(turn: Turn, node: ClusterNode): number {
   return countFailureReportsOf(node, turn.state.options.nodeTimeoutMs, turn.nowMs);
 }
 
-/** Reports within the window; older ones are dropped. */
+/** Drops the node's expired failure reports and returns the number that remain. */
 export function countFailureReportsOf(node: ClusterNode, nodeTimeoutMs: number, nowMs: number): number {
   if (node.reports === undefined) return 0;
   const oldestMs = nowMs - nodeTimeoutMs * WINDOW_IN_TIMEOUTS;
@@ -58,7 +68,9 @@ export function countFailureReportsOf(node: ClusterNode, nodeTimeoutMs: number, 
   return node.reports.size;
 }
 
-/** No word from a node for longer than the timeout, though it was asked. */
+/**
+ * Marks a node PFAIL if a PING is outstanding and nothing has been received for longer than the node timeout.
+ */
 export function suspectIfSilent(turn: Turn, node: ClusterNode): void {
   const { nowMs } = turn;
   if (node.pingSentAtMs === 0 || isSuspectedOrFailed(node)) return;
@@ -67,9 +79,11 @@ export function suspectIfSilent(turn: Turn, node: ClusterNode): void {
 }
 
 /**
- * A node's port refuses connections: its process has ended. With cluster-fast-fail that is as good as silence, if
- * 1. it has been heard since we started; before that it may only be starting too,
- * 2. a replica with its data can take its place; otherwise it is better back soon, and FAIL would outlast that.
+ * Called when a node's port refuses a connection, which means that its process has exited. With
+ * cluster-fast-fail, marks the node PFAIL immediately if:
+ * 1. it has sent data since this process started (otherwise it may still be starting), and
+ * 2. a replica with data can replace it (otherwise a quick restart is the best outcome, and FAIL would
+ *    prolong the outage).
  */
 export function suspectIfDead(turn: Turn, node: ClusterNode): void {
   const { state } = turn;
@@ -83,37 +97,41 @@ function suspect(turn: Turn, node: ClusterNode): void {
   addFlags(node, FLAG_PFAIL);
   turn.log("debug", `*** NODE ${node.id} possibly failing`);
   turn.noteTopology();
-  turn.notes.announce = true; // reports decide, so they should not wait for the next heartbeat
+  turn.notes.announce = true; // send the failure report now instead of with the next heartbeat
   failIfAgreed(turn, node);
 }
 
-/** Turns our suspicion into FAIL when enough masters share it, and sees to it that everybody is told. */
+/** Changes PFAIL to FAIL if enough masters report the failure, and arranges the FAIL broadcast. */
 export function failIfAgreed(turn: Turn, node: ClusterNode): void {
   const { state } = turn;
   if (!isSuspected(node) || hasFailed(node)) return;
   const needed = quorum(turn) - (isMaster(state.myself) ? 1 : 0);
-  // This is asked at each report, and counting goes through all of them: it waits until there may be enough.
+  // This runs for every report and counting is O(n), so check the map's size first.
   if ((node.reports?.size ?? 0) < needed || countFailureReports(turn, node) < needed) return;
   turn.log("notice", `Marking node ${node.id} as failing (quorum reached).`);
   markFailed(turn, node);
   spreadFail(turn, node);
 }
 
-/** Somebody saw the quorum. */
+/** Handles a FAIL message. */
 export function hearFail(turn: Turn, sender: ClusterNode, failing: NodeId): void {
   cancelDelayedFail(turn, sender, failing);
   const node = turn.state.nodes.get(failing);
   if (node === undefined || node === turn.state.myself || hasFailed(node)) return;
-  // A replica that wants its master's place may have stood still, or be cut off: it is not believed by those who hear that master.
+  // Ignore a replica's FAIL about its own master if that master was seen recently. The replica may have
+  // stalled or be cut off.
   if (sender.masterId === failing && isHeard(turn, node)) return;
-  // A replica that has just stood still hears what was said meanwhile: its master may have been back for long.
+  // After a stall, a replica reads old messages. Its master may have recovered long ago.
   const isOldNews = turn.nowMs - turn.state.wokeAtMs < OLD_NEWS_MS;
   if (isOldNews && turn.state.masterOf(turn.state.myself) === node) return;
   turn.log("notice", `FAIL message received from ${sender.id} about ${failing}`);
   markFailed(turn, node);
 }
 
-/** A node that is up answers somebody, us or whoever tells us, each half timeout, and the answer takes its time. */
+/**
+ * Returns true if the node was seen alive recently, directly or through gossip. A live node replies at least
+ * every half node timeout, and the extra quarter allows for latency.
+ */
 function isHeard({ nowMs, state }: Turn, { dataReceivedAtMs, pongReceivedAtMs }: ClusterNode): boolean {
   return nowMs - Math.max(dataReceivedAtMs, pongReceivedAtMs) < state.options.nodeTimeoutMs * 0.75;
 }
@@ -126,7 +144,7 @@ function markFailed(turn: Turn, node: ClusterNode): void {
   turn.noteTopology();
 }
 
-/** It answered our PING. */
+/** Called when a node replies to a PING. Clears PFAIL, or clears FAIL if that is allowed. */
 export function trustAgain(turn: Turn, node: ClusterNode): void {
   if (isSuspected(node)) {
     dropFlags(node, FLAG_PFAIL);
@@ -141,8 +159,9 @@ export function trustAgain(turn: Turn, node: ClusterNode): void {
 }
 
 /**
- * 1. What nobody would take over comes back at once: replicas and masters without slots.
- * 2. A master with slots waits the window out: while FAIL stands, an election for its slots may be under way.
+ * Returns true if a reachable node's FAIL flag may be cleared:
+ * 1. Immediately for replicas and masters without slots, which are never failed over.
+ * 2. Only after the window for a master with slots, because an election for its slots may be in progress.
  */
 function mayClearFailure(turn: Turn, node: ClusterNode): boolean {
   if (isReplica(node) || node.slotCount === 0) return true;

@@ -1,11 +1,14 @@
-// cluster_state: whether this node serves requests at all.
+// Computes cluster_state (ok or fail), which decides whether this node serves requests.
 import { awaitsRivals } from "./failover/heirs/withholding.ts";
 import { hasFailed, isInHandshake, isMaster, isSuspectedOrFailed } from "./node.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { quorum } from "./failure.ts";
 import type { Turn } from "./turn.ts";
 
-/** How long a restarted master holds back at most, so that the others can say who took its slots meanwhile. */
+/**
+ * Maximum time that a restarted master waits before serving, so that it can learn whether another node has
+ * taken its slots.
+ */
 export const RESTART_DELAY_MS = 2000;
 const REJOIN_MIN_MS = 500;
 const REJOIN_MAX_MS = 5000;
@@ -14,7 +17,9 @@ export class Health {
   #minorityAtMs = -REJOIN_MAX_MS;
   #holding: boolean;
 
-  /** @param restarted this node came back as a master with slots: what it remembers may be out of date */
+  /**
+   * @param restarted true if this node restarted as a master with slots, so its saved state may be outdated
+   */
   constructor(
     private startedAtMs: number,
     restarted: boolean,
@@ -23,9 +28,9 @@ export class Health {
   }
 
   /**
-   * This process stood still for longer than the others wait (it was stopped, or its machine slept): a master may have
-   * been replaced meanwhile, and holds back as after a restart. All links are made anew, for what waits in the old
-   * ones is from before.
+   * Called after a long load, or after the process stalled for longer than the node timeout (it was stopped,
+   * or its host was suspended). A master may have been replaced meanwhile, so it waits for its peers as after
+   * a restart. It also reconnects all links, because the data buffered in them is outdated.
    */
   wake(turn: Turn): void {
     const { state } = turn;
@@ -41,7 +46,10 @@ export class Health {
     }
   }
 
-  /** Works cluster_state out anew. @returns true = look again at the next tick */
+  /**
+   * Recomputes cluster_state.
+   * @returns true if it must be recomputed at the next tick
+   */
   update(turn: Turn): boolean {
     const { state, nowMs } = turn;
     const reachable = countMasters(turn);
@@ -55,7 +63,7 @@ export class Health {
       return true;
     }
     const hasQuorum = reachable >= quorum(turn);
-    // Where no master owns a slot there is no majority to have left.
+    // If no master owns a slot, this node cannot be in a minority partition.
     if (!hasQuorum && state.size > 0) this.#minorityAtMs = nowMs;
     const ok = hasQuorum && (!state.options.requireFullCoverage || isCovered(turn));
     const rejoinMs = Math.min(REJOIN_MAX_MS, Math.max(REJOIN_MIN_MS, state.options.nodeTimeoutMs));
@@ -70,9 +78,9 @@ export class Health {
   }
 
   /**
-   * A master that comes back must not take writes for slots it lost. It holds back
-   * 1. until every node it knows has answered since, for then the new owner has spoken, or
-   * 2. for RESTART_DELAY_MS, when some do not answer.
+   * Returns true while a restarted master must not serve, because it may have lost its slots. The wait ends
+   * when every known node that has not failed has replied (a new owner would be among them), or after
+   * RESTART_DELAY_MS.
    */
   #holdsBack(turn: Turn): boolean {
     if (!this.#holding) return false;
@@ -86,7 +94,10 @@ export class Health {
   }
 }
 
-/** Counts the masters with slots into `size`. @returns how many of them can be reached */
+/**
+ * Sets `state.size` to the number of masters that own slots.
+ * @returns how many of them are reachable
+ */
 function countMasters(turn: Turn): number {
   const { state } = turn;
   let size = 0;
@@ -100,7 +111,7 @@ function countMasters(turn: Turn): number {
   return reachable;
 }
 
-/** Every slot has an owner that has not failed; suspicion alone does not count. */
+/** Returns true if every slot has an owner that is not marked FAIL. PFAIL does not count as a failure. */
 function isCovered(turn: Turn): boolean {
   const { state } = turn;
   if (state.slots.assigned < SLOT_COUNT) return false;

@@ -1,14 +1,18 @@
-// Ids and addresses of nodes, interned: equal ones are one string in the process. Each heartbeat looks up and compares a dozen of
-// them. Two copies of a text are compared character by character, in memory that has long left the processor's caches.
+// String interning for node ids and addresses. Each heartbeat looks up and compares about a dozen of them.
+// Interned strings compare by reference, whereas two copies are compared character by character, usually with
+// CPU cache misses.
 
-/** Twice the ids and addresses of the largest cluster (see state.ts). A peer may make up more: then all are forgotten. */
+/**
+ * Twice the number of ids and addresses in the largest cluster (see state.ts). If a peer sends more, the
+ * table is cleared.
+ */
 const MOST_TEXTS = 16_384;
 
 const texts = new Map<string, string>();
 
 /**
- * A string that is equal to `text`, and mostly the same one as the last time.
- * @param text a short one: it is kept
+ * Returns a string equal to `text`, normally the same instance as on earlier calls.
+ * @param text must be short, because the table retains it
  */
 export function intern(text: string): string {
   const known = texts.get(text);

@@ -1,6 +1,6 @@
-// What is an IP address in text, and what is a name.
+// Checks whether a string is a literal IP address.
 
-/** An IPv4 or IPv6 address; a host name is none. */
+/** Returns true for an IPv4 or IPv6 address, and false for anything else, including a hostname. */
 export function isIpAddress(text: string): boolean {
   if (!text.includes(":")) return isIpv4(text);
   const halves = text.split("::");

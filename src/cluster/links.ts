@@ -1,6 +1,7 @@
-// Links of the bus. With a redis-server a node has two TCP connections, each made by the side that sends its PINGs on it. Two nodes of ours
-// share one, and each sends its PINGs there. Where both have connected, the link of the one with the smaller id stays: the other
-// speaks on it as soon as it is spoken to on it, and closes its own, whose last words still arrive.
+// Opens, shares and replaces cluster bus links. A node has two TCP connections with a redis-server, and each
+// side sends its PINGs on the connection that it opened. Two slotmesh nodes share one connection. If both
+// have connected, the connection opened by the node with the smaller id is kept. The other node switches to
+// it when the first packet arrives, and closes its own connection after delivering the data already sent.
 import { type BodyType, FLAG_MEET, type Header } from "./bus/message.ts";
 import { suspectIfDead } from "./failure.ts";
 import { isInHandshake, dropFlags, type ClusterNode } from "./node.ts";
@@ -8,12 +9,13 @@ import { ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import type { Link } from "./state.ts";
 import type { Turn } from "./turn.ts";
 
-/** How long a node waits for the connection of another before it connects itself. */
+/** How long a node waits for a new peer to connect before it connects itself. */
 const GIVE_WAY_MS = 200;
 
 /**
- * Links to a node that we may have only just heard of, or that is as new as we are. It has then heard of us as well, most likely,
- * and may have connected already. Of two, the one with the smaller id connects at once, and the other waits for that.
+ * Connects to a node, or waits for that node to connect. If the node has just become known or both nodes are
+ * starting, it is probably connecting too. To avoid a duplicate connection, the node with the smaller id
+ * connects immediately and the other waits.
  */
 export function connectInTurn(turn: Turn, node: ClusterNode): void {
   if (node.linkCreatedAtMs !== 0) return turn.openLink(node);
@@ -23,7 +25,7 @@ export function connectInTurn(turn: Turn, node: ClusterNode): void {
   if (!isNew || node.id > turn.state.myself.id) turn.openLink(node);
 }
 
-/** Our link is up: speak at once. */
+/** Sends the first PING or MEET when an outbound link comes up. */
 export function greet(turn: Turn, id: number, localIp: string): void {
   const { state } = turn;
   const link = state.links.get(id);
@@ -36,10 +38,16 @@ export function greet(turn: Turn, id: number, localIp: string): void {
   ping(turn, node, type);
 }
 
-/** One that broke sooner may break again at once: it is made anew at the next tick, as is one that could not be made. */
+/**
+ * A link that broke sooner than this after it was opened may break again, so it is reopened only at the next
+ * tick, like a failed connection attempt.
+ */
 const LASTING_MS = 1000;
 
-/** A link is gone. One that has lasted is made anew at once: so the node shows whether it is still there. */
+/**
+ * Handles a closed link. A link that was stable is reopened immediately, to find out quickly whether the node
+ * is still up.
+ */
 export function loseLink(turn: Turn, id: number, isRefused = false): void {
   const { state } = turn;
   const link = state.links.get(id);
@@ -54,24 +62,28 @@ export function loseLink(turn: Turn, id: number, isRefused = false): void {
     if (hasLasted) turn.openLink(node);
     if (isRefused) suspectIfDead(turn, node);
   } else if (link.isShareable) {
-    // The node has given it up for ours. What it said there is older than what it says on ours, but may have been read later.
+    // The peer closed its link in favor of this node's. Its packets there are older but may have been read
+    // later, so request its current state.
     ping(turn, node);
   }
   if (node.inbound === id) node.inbound = undefined;
 }
 
 /**
- * A known node spoke. A link that it made is its own from now on, and an older one is closed. If it pings on ours, that leads both ways.
+ * Called for each packet from a known node. Records the link as the sender's inbound link, and closes an
+ * older inbound link. An outbound link also serves as the inbound link if it is shareable or the sender pings
+ * on it.
  */
 export function claimInbound(turn: Turn, link: Link, sender: ClusterNode, type: BodyType): void {
   if (!link.inbound && link.id === sender.link && (type === "ping" || link.isShareable)) {
     sender.inbound ??= link.id;
-    if (type === "ping") dropFlags(sender, FLAG_MEET); // who pings us knows us
+    if (type === "ping") dropFlags(sender, FLAG_MEET); // a PING proves that the peer knows this node
   }
   if (!link.inbound || link.node === sender) return;
   if (link.node !== undefined && link.node.inbound === link.id) link.node.inbound = undefined;
   const { inbound } = sender;
-  // One that we made is ours to give up: what comes on the other may be older.
+  // Close only a link that the peer opened (negative id). Keep this node's own link: the packets on the new
+  // link may be older.
   if (inbound !== undefined && inbound !== link.id && inbound < 0) turn.dropInbound(sender);
   // The peer has received our MEET, so new links start with PING. Its own handshake may still be in progress.
   dropFlags(sender, FLAG_MEET);
@@ -79,22 +91,23 @@ export function claimInbound(turn: Turn, link: Link, sender: ClusterNode, type: 
   sender.inbound = link.id;
   if (link.isShareable && (!sender.linkUp || sender.id < turn.state.myself.id))
     useInbound(turn, sender, link);
-  else turn.openLink(sender); // if we have waited for it to come first
+  else turn.openLink(sender); // in case this node was waiting for the peer to connect first
 }
 
-/** From now on we speak to a node on the link that it made, and give up our own. */
+/** Switches to the link that the peer opened, and closes this node's own link to it. */
 export function useInbound(turn: Turn, node: ClusterNode, link: Link): void {
   turn.dropLink(node, true);
   node.link = link.id;
   node.linkUp = true;
   node.linkCreatedAtMs = turn.nowMs;
-  // It has just spoken, which is enough, unless one of us has much to learn.
+  // Skip the PING if the peer has just sent a packet and is known from nodes.conf. With a new peer, both
+  // sides need the gossip.
   const isRemembered = node.knownSinceMs === 0;
   const hasSpoken = node.pingSentAtMs === 0 && link.heardAtMs === turn.nowMs;
   if (!isRemembered || !hasSpoken) ping(turn, node);
 }
 
-/** Where a sender is: what it announces, or else where its packet came from. */
+/** Returns the sender's announced address. Without an announced IP, uses the link's remote IP. */
 export function senderAddress(
   link: Link,
   header: Header,

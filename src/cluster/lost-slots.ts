@@ -1,20 +1,23 @@
-// Slots that another node's claim took from this one while it held keys of them. The keys must go: whoever asks for them
-// is sent to the new owner, and they would be old when the slot comes back. But not at once. `redis-cli --cluster fix`
-// makes a node the owner of a slot first, and opens the slot at the others, to fetch their keys, after that; what the
-// new owner says on the bus may come in between. So the keys stay for a moment, and for good where the slot was opened,
-// given back or made nobody's meanwhile.
+// Delayed deletion of the keys in slots that another node's claim has taken from this node. The keys must be
+// deleted: clients are redirected to the new owner, and the keys would be stale if the slot came back.
+//
+// The delay is for `redis-cli --cluster fix`. It first assigns a slot to one node, and then opens the slot on
+// the other nodes to fetch their keys. The new owner's claim may arrive over the bus between these two steps.
+// The deletion is canceled if the slot becomes importing, returns to this node or becomes unassigned during
+// the delay.
 import { isMaster } from "./node.ts";
 import type { Turn } from "./turn.ts";
 
 /**
- * What an operator's tool needs from one step of a fix to the next, and more. Counted in ticks, for a node that stood
- * still has yet to hear what the tool said meanwhile.
+ * The delay, comfortably longer than the time between two steps of a fix. It is counted in ticks because a
+ * stalled node has not yet read the commands sent during the stall.
  */
 const KEEP_TICKS = 20;
 
 /**
- * An heir has slots of ours: we were away, though our clock may not tell, as when a whole machine was suspended. What others have got
- * from the heir since, and claim in these moments, they have newer copies of too.
+ * Records that a promoted replica has taken slots from this master. The master was therefore offline, even if
+ * its clock shows no gap (a suspended host). For the next KEEP_TICKS, any other claimant is also assumed to
+ * have newer data, migrated from the promoted replica.
  */
 export function noteReplaced({ state }: Turn): void {
   state.replacedTicks = KEEP_TICKS;
@@ -25,14 +28,14 @@ export function noteLost(turn: Turn, lost: readonly number[]): void {
 }
 
 /**
- * Replica: it has caught up with a master that lost this slot. Keys that remain after the master had time to delete them are keys that
- * the master keeps (see stale-keys.ts).
+ * Replica: called once it has caught up with a master that lost this slot. If keys remain after the master
+ * has had time to delete them, the master is keeping them and they are not stale (see stale-keys.ts).
  */
 export function watchRemainingKeys({ state, keyspace }: Turn, slot: number): void {
   if (keyspace.countKeysInSlot(slot) > 0) state.lostSlots.set(slot, 2 * KEEP_TICKS);
 }
 
-/** At every tick: deletes what is left of slots lost long enough ago. */
+/** Called at every tick. Deletes the remaining keys of lost slots whose delay has expired. */
 export function deleteLostKeys(turn: Turn): void {
   const { lostSlots, slots, myself } = turn.state;
   if (turn.state.replacedTicks > 0) turn.state.replacedTicks--;

@@ -1,4 +1,4 @@
-// This node's own role: whom it follows, and becoming a master again.
+// Changes this node's own role: becoming a replica, switching to another master, and promotion to master.
 import { forEachSlot, slotRanges, slotsIn } from "./bus/slot-bitmap.ts";
 import { withdraw } from "./failover/heirs/standing.ts";
 import { releaseWinner } from "./failover/heirs/withholding.ts";
@@ -10,22 +10,23 @@ import { isBeingReplaced, successorOf } from "./failover/successor.ts";
 import type { Turn } from "./turn.ts";
 
 /**
- * Makes this node the replica of a master; slots it held and slots being moved are let go. The others are to hear of them
- * from whoever took them: one that first hears that their owner is a replica takes them for nobody's, and answers its
- * clients that the cluster is down.
- * @param isHeir it took over from our master, or from us: our data is an earlier state of its own
+ * Makes this node a replica of `master`, and drops its slots and open migrations. The announcement is delayed
+ * so that the new owner's claim arrives first. Otherwise a peer would see the slots as unassigned and reply
+ * CLUSTERDOWN to its clients.
+ * @param isPromotedReplica true if `master` took over from this node or its master, so the local data is an
+ * earlier state of its data
  */
 export function becomeReplicaOf(turn: Turn, master: ClusterNode, isHeir = false): void {
   const { state } = turn;
-  endManual(turn); // a master that yielded has done so
+  endManual(turn); // resumes writes if this master was paused for a manual failover
   withdraw(turn);
   releaseWinner(turn, master.id);
   state.recovery = undefined;
-  state.election = { phase: "idle" }; // votes were for another master's place
+  state.election = { phase: "idle" }; // any votes were for replacing the previous master
   state.askedSiblingsAtMs = 0;
   const seat = state.mastersSeat(state.myself);
   const formerSlots = seat === undefined ? [] : slotsIn(slotRanges(seat.slots));
-  // This node's imports are in its data until a full sync replaces it.
+  // The keys that this node imported stay in its data until a full sync replaces them.
   for (const slot of state.slots.importing.keys()) state.slots.replicatedImports.add(slot);
   state.turnIntoReplica(state.myself, master.id);
   state.slots.migrating.clear();
@@ -37,8 +38,9 @@ export function becomeReplicaOf(turn: Turn, master: ClusterNode, isHeir = false)
   forEachSlot(master.slots, (slot) => void state.slots.unmarkGiven(slot));
   suspectDepartedKeys(turn);
   markDeparted(turn, formerSlots);
-  // What we have is another master's, and no reason to take this one's place before its own has come.
-  // So it is where our stream names holders without the heir: the old master went on after it was replaced.
+  // Data from another master must not qualify this replica for a failover before its first sync. The same
+  // applies if the stream's in-sync replicas exclude the promoted replica: the old master then kept writing
+  // after it was replaced.
   const sharesHistory = isHeir && state.replication.acked?.holders.includes(master.id) !== false;
   if (!sharesHistory) state.replication = NOTHING_REPLICATED;
   turn.followed = undefined;
@@ -48,7 +50,10 @@ export function becomeReplicaOf(turn: Turn, master: ClusterNode, isHeir = false)
   turn.notes.announceLater = true;
 }
 
-/** Has replication follow our master where it is now, as soon as its address is known. */
+/**
+ * Starts replicating from this node's master once its address is known, and again whenever the address
+ * changes.
+ */
 export function followMaster(turn: Turn, sharesHistory = true): void {
   const { state } = turn;
   const { myself } = state;
@@ -60,7 +65,7 @@ export function followMaster(turn: Turn, sharesHistory = true): void {
   turn.do({ type: "replicateFrom", node: master.id, ip: master.ip, port: master.port, sharesHistory });
 }
 
-/** Makes this node a master: of what slots, the caller knows. */
+/** Makes this node a master. The caller assigns its slots. */
 export function becomeMaster(turn: Turn): void {
   const { state } = turn;
   if (!state.turnIntoMaster(state.myself)) return;
@@ -74,18 +79,21 @@ export function becomeMaster(turn: Turn): void {
 }
 
 /**
- * When our master became a replica itself, we follow whom it follows: replicas do not chain.
- * @param isHeir as in `becomeReplicaOf`
+ * If this node's master has become a replica, switches to that node's master. A cluster does not chain
+ * replicas.
+ * @param isPromotedReplica see `becomeReplicaOf`
  */
 export function followMastersMaster(turn: Turn, isHeir = false): void {
   const { state } = turn;
   const master = isMaster(state.myself) ? undefined : state.masterOf(state.myself);
   if (master === undefined || isMaster(master)) return;
-  // A master that was replaced may have joined another shard: Redis follows the node that takes its last slot.
+  // Prefer the shard's successor. A replaced redis-server replicates the node that took its last slot, which
+  // may be in another shard.
   const successor = isBeingReplaced(state) ? successorOf(state) : undefined;
   const grandmaster = successor ?? state.masterOf(master);
   if (grandmaster === undefined || grandmaster === state.myself || !isMaster(grandmaster)) return;
-  // An old packet: it has just taken that one's place, and will say so once more.
+  // The role came from an outdated packet. The master has just replaced this failed node and will announce
+  // that again.
   if (hasFailed(grandmaster) && grandmaster.slotCount === 0) return;
   turn.log("notice", `My master ${master.id} is a replica now. Replicating ${grandmaster.id}.`);
   becomeReplicaOf(turn, grandmaster, isHeir || state.heirs.get(master.id) === grandmaster.id);

@@ -1,12 +1,13 @@
-// Where a request belongs, by the slots of its keys. Most are answered by one look at `RouteTable.serveHere`; `route`
-// is for the rest: it knows redirections, open slots and a cluster that is down.
+// Decides, from the slot of a request's keys, whether to serve, redirect or reject the request. One lookup in
+// `RouteTable.serveHere` settles most requests. `route` handles the rest: redirections, migrating and
+// importing slots, and a cluster that is down.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { SlotBitmap } from "./bus/message.ts";
 import { isMaster, isReplica, type ClusterNode } from "./node.ts";
 import { emptyBitmap, forEachSlotBeyond, hasSlot } from "./bus/slot-bitmap.ts";
 import type { ClusterState } from "./state.ts";
 
-/** The part of the cluster's state that routes a request. */
+/** The part of the cluster state that routing reads. */
 export interface RoutingState extends Pick<ClusterState, "solo" | "ok" | "options" | "myself" | "nodes"> {
   readonly slots: Pick<ClusterState["slots"], "owner" | "migrating" | "importing"> & {
     readonly leaving: { has(slot: number): boolean };
@@ -28,25 +29,27 @@ export function copyRoutingState({ solo, ok, options, myself, nodes, slots }: Ro
   };
 }
 
-/** What routing has to know of a request. */
+/** The properties of a request that affect routing. */
 export interface RouteRequest {
   /** Slot of the first key. */
   readonly slot: number;
-  /** Another key is in another slot. */
+  /** True if another key is in a different slot. */
   readonly crossSlot: boolean;
-  /** There are at least two different keys. */
+  /** True if there are at least two different keys. */
   readonly multipleKeys: boolean;
-  /** It writes; for EXEC, when any queued command does. */
+  /** True if the command writes. For EXEC, true if any queued command writes. */
   readonly write: boolean;
-  /** The client sent ASKING just before, or the command implies it (RESTORE-ASKING). */
+  /** True if the client sent ASKING just before, or the command implies it (RESTORE-ASKING). */
   readonly asking: boolean;
-  /** The client sent READONLY. */
+  /** True if the client sent READONLY. */
   readonly readonly: boolean;
-  /** MIGRATE, which moves keys of open slots and so is never redirected while one is open. */
+  /** True for MIGRATE, which is never redirected while its slot is migrating or importing. */
   readonly migrate: boolean;
-  /** SSUBSCRIBE, SUNSUBSCRIBE, SPUBLISH. */
+  /** True for SSUBSCRIBE, SUNSUBSCRIBE and SPUBLISH. */
   readonly shardPubsub: boolean;
-  /** How many of its keys are in the keyspace, and how many are not; asked for only in an open slot. */
+  /**
+   * Counts the request's keys that exist and that are missing. Called only for a migrating or importing slot.
+   */
   countKeys(): { readonly present: number; readonly missing: number };
 }
 
@@ -54,10 +57,10 @@ export type Verdict =
   | { readonly type: "here" }
   | { readonly type: "moved" | "ask"; readonly slot: number; readonly host: string; readonly port: number }
   | { readonly type: "tryAgain" | "crossSlot" | "unbound" | "down" | "downForWrites" }
-  /** The slot changes hands at this moment: the request waits, and is routed anew. */
+  /** The slot is in an ownership transfer. The request is postponed and routed again later. */
   | { readonly type: "held" };
 
-/** What is known at once. */
+/** A verdict that can be acted on immediately. */
 export type Settled = Exclude<Verdict, { type: "held" }>;
 
 const HERE: Settled = { type: "here" };
@@ -82,11 +85,14 @@ function reasonDown(state: RoutingState, request: RouteRequest): Verdict | undef
 }
 
 /**
- * A slot that moves.
- * 1. MIGRATE acts on what is here.
- * 2. We hand it over: serve what is still all here, send on what is all gone; keys in both places must wait.
- * 3. We take it over: only whoever was sent on by the other side, and only if all of several keys have arrived.
- * @returns undefined = as if the slot were settled
+ * Routes a request for a slot that is being migrated. An ownership transfer postpones every request. In a
+ * key-by-key migration:
+ * 1. MIGRATE always runs locally.
+ * 2. The source serves the request if all keys are present, replies ASK if none is, and TRYAGAIN if only some
+ *    are.
+ * 3. The target serves the request only after ASKING, and a multi-key request only if all its keys have
+ *    arrived.
+ * @returns undefined to route the request as for a stable slot
  */
 function routeOpen(state: RoutingState, owner: ClusterNode, request: RouteRequest): Verdict | undefined {
   const { migrating, importing } = state.slots;
@@ -108,7 +114,10 @@ function routeOpen(state: RoutingState, owner: ClusterNode, request: RouteReques
   return HERE;
 }
 
-/** Whether a request of one key of this slot is served here after ASKING; what is served in another way is not told. */
+/**
+ * Returns true if this node is importing the slot and serves a single-key request after ASKING. Returns false
+ * for a slot that it owns.
+ */
 export function servesAsking({ ok, slots, myself }: RoutingState, slot: number): boolean {
   if (!ok || !slots.importing.has(slot)) return false;
   const owner = slots.owner(slot);
@@ -121,21 +130,27 @@ function routeSettled(state: RoutingState, owner: ClusterNode, request: RouteReq
   return mayRead && copies(state, owner) ? HERE : redirect(state, "moved", request.slot, owner);
 }
 
-/** Whether this node is a replica of that one. */
+/** Returns true if this node is a replica of the given node. */
 function copies({ myself }: RoutingState, { id }: ClusterNode): boolean {
   return isReplica(myself) && myself.masterId === id;
 }
 
-/** What routing has to know of a client that waits for a key. */
+/** The properties of a blocked client's request that affect routing. */
 export interface WaitingRequest {
   readonly slot: number;
-  /** Another key of its request is in another slot: it came while the node was alone. */
+  /**
+   * True if the keys are in different slots. Possible only if the client blocked while the node was in solo
+   * mode.
+   */
   readonly crossSlot: boolean;
-  /** It said READONLY, and waits to read. */
+  /** True if the client sent READONLY and the blocked command only reads. */
   readonly mayRead: boolean;
 }
 
-/** Where whoever waits for a key belongs: here as long as it may still come to be here. */
+/**
+ * Routes a blocked client after a topology change. The client stays blocked as long as its key can still
+ * appear on this node.
+ */
 export function routeWaiting(state: ClusterState, { slot, crossSlot, mayRead }: WaitingRequest): Settled {
   if (state.solo) return HERE;
   if (crossSlot) return { type: "crossSlot" };
@@ -150,7 +165,7 @@ function redirect(state: RoutingState, type: "moved" | "ask", slot: number, node
   return { type, slot, host: preferredEndpoint(state, node) ?? "", port: node.port };
 }
 
-/** What clients are told to connect to; undefined = where they reach the node they are talking to. */
+/** Returns the host that clients should connect to. Undefined means the host of their current connection. */
 export function preferredEndpoint(state: RoutingState, node: ClusterNode): string | undefined {
   const hostname = node === state.myself ? state.options.hostname : node.hostname;
   switch (state.options.preferredEndpoint) {
@@ -173,7 +188,7 @@ const REFUSALS = {
   downForWrites: "CLUSTERDOWN The cluster is down and only accepts read commands",
 } as const;
 
-/** The error a client gets; undefined = run it here. */
+/** Returns the error reply for a verdict, or undefined if the request runs locally. */
 export function refusalText(verdict: Settled): string | undefined {
   switch (verdict.type) {
     case "here":
@@ -186,16 +201,18 @@ export function refusalText(verdict: Settled): string | undefined {
   }
 }
 
-/** The hot path's view: for each slot, may any request be run here without asking `route`? */
+/**
+ * Lookup table for the hot path: for each slot, whether any request can run locally without calling `route`.
+ */
 export class RouteTable {
-  /** 1 = serve here. Always this same array. */
+  /** One entry per slot: 1 = serve locally. The array is updated in place. */
   readonly serveHere = new Uint8Array(SLOT_COUNT);
-  /** Slots the table showed as served, those being handed over by and by among them. */
+  /** The slots served at the last refresh, including migrating slots. */
   readonly #served = emptyBitmap();
-  /** Slots it shows as not served because they are being handed over by and by. */
+  /** The migrating slots at the last refresh, whose entries are 0 so that `route` is called. */
   #open: readonly number[] = [];
 
-  /** Costs what changed since it was called last: slots move one by one. */
+  /** Updates only the entries that changed since the last call, because slots often move one at a time. */
   refresh(state: ClusterState): void {
     const { serveHere } = this;
     const served = servedSlots(state);

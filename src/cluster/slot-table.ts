@@ -1,4 +1,5 @@
-// Who owns which slot. One table of node ordinals for all 16384 slots, and each node's own set kept in step with it.
+// Slot ownership and migration state. One array maps each of the 16384 slots to its owner's ordinal, and each
+// node's slot bitmap is kept consistent with it.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { FLAG_MYSELF, type NodeId, type SlotBitmap } from "./bus/message.ts";
 import type { ClusterNode } from "./node.ts";
@@ -16,22 +17,22 @@ import { SlotMap, SlotSet } from "./bus/slot-map.ts";
 
 const UNOWNED = 0;
 
-/** The node's own set, to be changed. */
+/** Returns the node's bitmap for modification, copying it first if it is shared. */
 function ownSlots(node: ClusterNode): SlotBitmap {
   if (node.areSlotsShared) node.slots = node.slots.slice();
   node.areSlotsShared = false;
   return node.slots;
 }
 
-/** The node's set as it is now, which later changes do not reach. */
+/** Returns the node's bitmap as an immutable snapshot. A later change copies it first. */
 export function shareSlots(node: ClusterNode): SlotBitmap {
   node.areSlotsShared = true;
   return node.slots;
 }
 
-/** Has a node's set be another bitmap that says the same and that nobody changes. */
+/** Replaces the node's bitmap with an equal, immutable one. */
 export function adoptSlots(node: ClusterNode, same: SlotBitmap): void {
-  if (same.byteOffset !== 0) return; // part of a whole frame, which would be kept too
+  if (same.byteOffset !== 0) return; // a view would keep its whole frame in memory
   node.slots = same;
   node.areSlotsShared = true;
 }
@@ -41,32 +42,41 @@ export class SlotTable {
   readonly #byOrdinal: (ClusterNode | undefined)[] = [];
   readonly #free: number[] = [];
   #assigned = 0;
-  /** Rises with every change of ownership, and never falls. */
+  /** Incremented on every change of ownership, and never rolled back. */
   #version = 0;
-  /** Slots whose owner, as far as we know it, does not claim them any more. */
+  /** Slots whose known owner no longer claims them. */
   readonly #disowned = emptyBitmap();
-  /** Slots of this node's that it hands over, and to whom. */
+  /** Slots in the MIGRATING state, each with its target. */
   readonly migrating = new Map<number, NodeId>();
-  /** Slots this node takes over, and from whom. */
+  /** Slots in the IMPORTING state, each with its source. */
   readonly importing = new Map<number, NodeId>();
-  /** Slots of this node's that another takes whole at this moment: nobody is served them (see requests/handover.ts). */
+  /**
+   * This node's slots that are frozen for an ownership transfer, each with its target. They are not served
+   * (see requests/ownership-transfer.ts).
+   */
   readonly leaving = new SlotMap<NodeId>();
 
-  /** Slots that left this node's shard, with no key imported since: keys of theirs in a file are stale (see stale-keys.ts). */
+  /**
+   * Slots that have left this node's shard, with no key imported since. Their keys in an older file are stale
+   * (see stale-keys.ts).
+   */
   readonly given = new SlotSet();
-  /** Given slots that may have stale keys in memory. On a replica, the value is the offset at which the master had lost the slot. */
+  /**
+   * Departed slots that may have stale keys in memory. On a replica, the value is an offset at which the
+   * master had already lost the slot.
+   */
   readonly unverified = new Map<number, number>();
   /** Replica: slots into which the stream imported keys, until the master is seen to own them. */
   readonly replicatedImports = new SlotSet();
   /** Replica: the replication offset of the last imported key. */
   lastImportOffset = 0;
 
-  /** Number of slots somebody owns. */
+  /** Number of slots that have an owner. */
   get assigned(): number {
     return this.#assigned;
   }
 
-  /** The ordinal for a node about to be made; `enroll` it afterwards. */
+  /** Returns a free ordinal for a new node. Call `register` once the node exists. */
   takeOrdinal(): number {
     return this.#free.pop() ?? Math.max(1, this.#byOrdinal.length);
   }
@@ -75,7 +85,7 @@ export class SlotTable {
     this.#byOrdinal[node.ordinal] = node;
   }
 
-  /** Takes all slots from a node and forgets it. */
+  /** Unassigns all slots of a node and frees its ordinal. */
   dismiss(node: ClusterNode): void {
     this.clear(node);
     this.#byOrdinal[node.ordinal] = undefined;
@@ -87,7 +97,7 @@ export class SlotTable {
     return ordinal === UNOWNED ? undefined : this.#byOrdinal[ordinal];
   }
 
-  /** Gives a slot to a node, whoever had it. */
+  /** Assigns a slot to a node, replacing any previous owner. */
   assign(slot: number, node: ClusterNode): void {
     if (this.#owners[slot] === node.ordinal) return;
     this.unassign(slot);
@@ -99,7 +109,7 @@ export class SlotTable {
     this.#assigned++;
   }
 
-  /** Gives a run of slots to a node while the table is being made, when hardly any has an owner yet. */
+  /** Assigns a range of slots. Optimized for loading nodes.conf, when almost all slots are unassigned. */
   assignRun({ start, end }: SlotRange, node: ClusterNode): void {
     const owners = this.#owners;
     const slots = ownSlots(node);
@@ -130,9 +140,10 @@ export class SlotTable {
   }
 
   /**
-   * Its owner says it does not have the slot. It stays where it is until somebody claims it, for an owner that is
-   * wrong costs a redirection, and none at all stops the cluster; but any claim beats the owner's now, and we do not
-   * speak for the owner.
+   * Records that the slot's owner no longer claims it. The slot stays assigned until another node claims it,
+   * because a wrong owner only costs a redirection, while an unassigned slot takes the cluster down. Any
+   * claim now wins the slot, and this node no longer defends the old owner's claim with UPDATE messages or
+   * denied votes.
    */
   disown(slot: number): void {
     addSlot(this.#disowned, slot);
@@ -146,51 +157,60 @@ export class SlotTable {
     return hasSlot(this.#disowned, slot);
   }
 
-  /** A copy of the slots of a node's that it claims itself, as far as we know. */
+  /** Returns a new bitmap with the node's slots, excluding disowned slots. */
   claimedBy(node: ClusterNode): SlotBitmap {
     const claimed = emptyBitmap();
     forEachSlotBeyond(node.slots, this.#disowned, (slot) => addSlot(claimed, slot));
     return claimed;
   }
 
-  /** Its owner claims it, as it should. */
+  /** Clears the slot's disowned mark. */
   confirm(slot: number): void {
     removeSlot(this.#disowned, slot);
   }
 
-  /** Its owner claims these slots, as far as they are its own. */
+  /** Clears the disowned mark of the claimed slots that are assigned to `owner`. */
   confirmAll(owner: ClusterNode, claimed: SlotBitmap): void {
     removeShared(this.#disowned, owner.slots, claimed);
   }
 
-  /** The keys of this slot are no longer considered stale. @returns whether they were */
+  /**
+   * Stops treating the slot's keys as stale.
+   * @returns true if the slot was marked as departed
+   */
   unmarkGiven(slot: number): boolean {
     if (!this.given.delete(slot)) return false;
     this.unverified.delete(slot);
     return true;
   }
 
-  /** Forgets which slots left the shard and which are returning. */
+  /** Clears the records of departed slots and replicated imports. */
   clearHistory(): void {
     this.given.clear();
     this.unverified.clear();
     this.replicatedImports.clear();
   }
 
-  /** Neither handed over nor taken over. */
+  /** Clears the slot's MIGRATING and IMPORTING states. */
   close(slot: number): void {
     this.migrating.delete(slot);
     this.importing.delete(slot);
   }
 
-  /** Takes all slots from a node. @returns how many there were */
+  /**
+   * Unassigns all slots of a node.
+   * @returns the number of slots that it owned
+   */
   clear(node: ClusterNode): number {
     const count = node.slotCount;
     if (count > 0) forEachSlot(node.slots, (slot) => this.unassign(slot));
     return count;
   }
 
-  /** @returns puts the table back as it is now; the nodes' own sets are the caller's affair */
+  /**
+   * Returns a function that restores the table to its current state. The caller must restore the nodes' own
+   * bitmaps.
+   */
   remember(): () => void {
     const owners = this.#owners.slice();
     const byOrdinal = [...this.#byOrdinal];

@@ -1,5 +1,6 @@
-// Feeds the cluster machine from its links and carries out what it wants done, in order. What concerns the rest of the
-// node (replication, the keyspace, clients) is handed on through `BusHandlers`.
+// The cluster bus driver. It turns link activity into events for the cluster state machine and executes the
+// resulting effects in order. Effects on the rest of the node (replication, keyspace, clients) are passed to
+// `BusHandlers`.
 import type { ClusterEffect, ClusterEvent } from "../events.ts";
 import { isAboutInterest } from "./compact/frame.ts";
 import { FRAME_LIMIT, type FrameDecoder, STRANGERS_FRAME_LIMIT } from "./frames.ts";
@@ -11,31 +12,34 @@ import type { ReplicationFacts } from "../state.ts";
 import { Strangers } from "./strangers.ts";
 import type { BusConnection, BusConnectionUser, Transport } from "./transport.ts";
 
-/** Milliseconds between two ticks of the machine. */
+/** Interval between two ticks of the state machine. */
 export const TICK_MS = 100;
-/** Publications of a turn gathered for a link; what is more goes out, and is held to the link's limit, at once. */
+/**
+ * Pub/Sub frames are batched per link up to this size. A larger batch is flushed, and checked against the
+ * send limit, immediately.
+ */
 const GATHERED_BYTES = 65_536;
 
 const concernsPublications = ({ body }: BusMessage): boolean =>
   body.type === "publish" || body.type === "publishShard" || isAboutInterest(body);
 
-/** Effects that are not the bus's own business. */
+/** The effects that the bus passes on to the rest of the node. */
 export type NodeEffect = Exclude<ClusterEffect, { type: "persist" | "send" | "connect" | "disconnect" }>;
 
 export interface BusHandlers {
   /**
    * Saves nodes.conf.
-   * @param when on disk now; now, so that it outlives this process; soon
-   * @returns why it could not; undefined = it did, or will try
+   * @param when "now": write and fsync; "briefly": write without waiting for fsync; "soon": may be deferred
+   * @returns the error, or undefined if the save succeeded or was deferred
    */
   save(when: "now" | "briefly" | "soon"): string | undefined;
   carryOut(effect: NodeEffect): void;
 }
 
-/** One connection of the bus. */
+/** One cluster bus connection with its codec and its batch of outgoing frames. */
 class BusLink implements BusConnectionUser {
   readonly codec: LinkCodec;
-  /** Frames that wait for the end of the turn, at the latest. */
+  /** Batched frames, flushed at the end of the event-loop iteration at the latest. */
   readonly unsent: Uint8Array[] = [];
   unsentBytes = 0;
 
@@ -51,7 +55,7 @@ class BusLink implements BusConnectionUser {
     return this.codec.frames;
   }
 
-  /** Bytes on their way to the socket. */
+  /** Bytes not yet written to the socket. */
   get waitingBytes(): number {
     return this.unsentBytes + this.connection.queuedBytes;
   }
@@ -61,7 +65,7 @@ class BusLink implements BusConnectionUser {
     let count = 0;
     frames.add(chunk);
     for (;;) {
-      // Whom the link leads to may be known since the last message.
+      // The previous message may have identified the peer, which raises the limit.
       frames.frameLimit = bus.leadsToKnown(link) ? FRAME_LIMIT : STRANGERS_FRAME_LIMIT;
       const next = codec.next();
       if (next === undefined) break;
@@ -83,27 +87,27 @@ class BusLink implements BusConnectionUser {
 }
 
 export class ClusterBus {
-  /** cluster-link-sendbuf-limit: a link with more than this waiting is closed, bytes; 0 = any amount may wait. */
+  /** cluster-link-sendbuf-limit: a link with more queued bytes than this is closed; 0 = no limit. */
   sendLimitBytes = 0;
-  /** Links closed for that. */
+  /** Number of links closed for exceeding the send limit. */
   linksOverLimit = 0;
-  /** Messages of this type are taken for lost: DEBUG DROP-CLUSTER-PACKET-FILTER. */
+  /** Incoming messages of this type are dropped (DEBUG DROP-CLUSTER-PACKET-FILTER). */
   dropped: BodyType | undefined;
 
   readonly codec: SharedCodec;
   #isStopped = false;
   readonly #links = new Map<LinkId, BusLink>();
-  /** Inbound links on which no node we know has spoken. */
+  /** Inbound links on which no known node has sent a packet. */
   readonly #strangers = new Strangers<BusLink>();
-  /** Outbound links being made; deleted when the machine gives one up meanwhile. */
+  /** Outbound links that are connecting. An id is removed if the state machine disconnects it meanwhile. */
   readonly #connecting = new Set<LinkId>();
   readonly #waiting: ClusterEvent[] = [];
   #feeding = false;
   #lastInbound = 0;
-  /** Links with frames that wait. */
+  /** Links with batched frames. */
   #speaking: BusLink[] = [];
 
-  /** @param speaksCompact false = a node that knows Redis's format alone */
+  /** @param supportsCompact false to use only Redis's packet format */
   constructor(
     readonly machine: ClusterMachine,
     private readonly transport: Transport,
@@ -113,23 +117,26 @@ export class ClusterBus {
     this.codec = new SharedCodec(speaksCompact);
   }
 
-  /** Time has passed: to be called each TICK_MS. @param facts how replication stands, unless that is told apart */
+  /**
+   * Runs one tick. Call it every TICK_MS.
+   * @param facts the current replication status, unless the caller sends it as a separate event
+   */
   tick(facts?: ReplicationFacts): void {
     this.#closeOverfull();
     this.feed(facts === undefined ? { type: "tick" } : { type: "tick", facts });
   }
 
-  /** Closes a link, as a broken network would. */
+  /** Closes a link, as a network failure would. */
   closeLink(link: LinkId): void {
     this.#links.get(link)?.connection.close();
   }
 
-  /** Closes all links, for the machine to have them made anew. */
+  /** Closes all links, so that the state machine reconnects. */
   renewLinks(): void {
     for (const link of this.#links.values()) link.connection.close();
   }
 
-  /** Closes all links, for good: the machine hears of nothing any more, and so makes none anew. */
+  /** Closes all links permanently. The state machine receives no more events, so it does not reconnect. */
   stop(): void {
     this.#isStopped = true;
     this.#connecting.clear();
@@ -138,7 +145,9 @@ export class ClusterBus {
     this.#links.clear();
   }
 
-  /** Gives the machine an event; one that arises while another is carried out waits for its turn. */
+  /**
+   * Passes an event to the state machine. An event that occurs while effects are being executed is queued.
+   */
   feed(event: ClusterEvent): void {
     if (this.#isStopped) return;
     this.#waiting.push(event);
@@ -146,9 +155,9 @@ export class ClusterBus {
   }
 
   /**
-   * Carries out what an event fed or a request asked elsewhere led to, and then whatever that led to: all effects of
-   * one step come before those of the next, or a vote could be on the wire before it is on disk.
-   * @returns why these effects could not be saved, and so were not carried out; undefined = they were
+   * Executes the effects of a step, then processes the queued events. All effects of one step run before
+   * those of the next. Otherwise a vote could be sent before it is on disk.
+   * @returns the error if nodes.conf could not be saved, in which case the effects were not executed
    */
   perform(effects: readonly ClusterEffect[]): string | undefined {
     if (this.#feeding) return this.#carryOut(effects);
@@ -165,7 +174,10 @@ export class ClusterBus {
     return fault;
   }
 
-  /** @returns why the effects hang in the air; what the machine makes of that is carried out instead of them */
+  /**
+   * Executes effects in order. If the save fails, executes the effects of the `saveFailed` event instead and
+   * returns the error.
+   */
   #carryOut(effects: readonly ClusterEffect[]): string | undefined {
     for (const effect of effects) {
       switch (effect.type) {
@@ -194,13 +206,16 @@ export class ClusterBus {
     return undefined;
   }
 
-  /** Whether a link is one of a node that is known by its id. */
+  /** Returns true if the link belongs to a known node that has completed its handshake. */
   leadsToKnown(link: LinkId): boolean {
     const node = this.machine.state.links.get(link)?.node;
     return node !== undefined && !isInHandshake(node);
   }
 
-  /** One to each node that shares it with us, and two to any other, open or not: they must find room whenever they are made. */
+  /**
+   * Number of connections to reserve capacity for, open or not: one per peer with a shared link, and two per
+   * other peer.
+   */
   get connectionCount(): number {
     let count = 0;
     for (const { link, inbound } of this.machine.state.peers())
@@ -208,19 +223,19 @@ export class ClusterBus {
     return count;
   }
 
-  /** Bytes waiting on all links for their sockets. */
+  /** Total unsent bytes on all links. */
   get waitingBytes(): number {
     let bytes = 0;
     for (const link of this.#links.values()) bytes += link.waitingBytes;
     return bytes;
   }
 
-  /** Bytes waiting on a link for its socket. */
+  /** Returns the unsent bytes on a link. */
   queuedBytes(link: LinkId): number {
     return this.#links.get(link)?.waitingBytes ?? 0;
   }
 
-  /** Something came in on a link. */
+  /** Called after a link has received data. Enforces the buffer limit for unknown peers. */
   wasHeard(link: BusLink): void {
     if (!this.#strangers.has(link)) return;
     if (this.machine.state.links.get(link.id)?.node !== undefined) this.#strangers.delete(link);
@@ -233,7 +248,10 @@ export class ClusterBus {
     this.feed({ type: "unlinked", link: link.id });
   }
 
-  /** Another node, or anybody, has connected. @returns who is to be told what happens on the connection */
+  /**
+   * Registers an inbound connection, whose peer is still unknown.
+   * @returns the listener for the connection's events
+   */
   accept(connection: BusConnection): BusConnectionUser {
     const link = new BusLink(--this.#lastInbound, connection, this);
     this.#links.set(link.id, link);
@@ -247,7 +265,7 @@ export class ClusterBus {
   #connect(id: LinkId, ip: string, port: number): void {
     const node = this.machine.state.links.get(id)?.node;
     if (this.transport.isFull && node !== undefined && isInHandshake(node))
-      return this.feed({ type: "unlinked", link: id }); // whoever that is can wait
+      return this.feed({ type: "unlinked", link: id }); // no connection is available, and the handshake will be retried
     this.#connecting.add(id);
     this.transport.connect(ip, port, (connection, isRefused) => this.#connected(id, connection, isRefused));
   }
@@ -274,9 +292,10 @@ export class ClusterBus {
   }
 
   /**
-   * Publications, and what is said about them, wait for the end of the turn: each link is told all of a pipeline at once. What the cluster is told of
-   * itself does not: an operator's OK must not leave before it, or a node that dies between the two has promised a slot
-   * that nobody else has heard of.
+   * Sends a message. Pub/Sub messages are batched until the end of the event-loop iteration, so that a whole
+   * pipeline is written to each link at once. All other messages are flushed immediately, ahead of the reply
+   * to the command that caused them. Otherwise a node could confirm a slot change and crash before any peer
+   * had been notified.
    */
   #send(id: LinkId, message: BusMessage): void {
     const link = this.#links.get(id);
@@ -300,7 +319,10 @@ export class ClusterBus {
     }
   };
 
-  /** Bytes the turn held back, or a limit that was lowered, show only now. */
+  /**
+   * Closes links that are over the send limit. This catches output that was queued after the last flush, and
+   * a limit that was lowered.
+   */
   #closeOverfull(): void {
     if (this.sendLimitBytes === 0) return;
     for (const link of this.#links.values()) this.#closeIfOverfull(link);

@@ -1,9 +1,9 @@
-// The binary protocol of Redis 7's cluster bus: messages to bytes, bytes to messages. All integers are big-endian.
-// Offsets and sizes stand in layout.ts, and nowhere else.
+// Encodes and decodes messages in the binary format of the Redis 7 cluster bus. All integers are big-endian.
+// All offsets and sizes are defined in layout.ts.
 //
-// A stream is a run of frames (frames.ts): 4 bytes "RCmb", the length of the whole frame, then the rest. A frame of a known
-// type must have exactly the length its contents call for; a frame that does not is the sender's fault and ends the
-// link. Frames of unknown types are passed on as such, so that newer nodes may speak to us.
+// The stream is a sequence of frames (frames.ts). Each starts with the 4 bytes "RCmb" and its total length. A
+// frame of a known type must have exactly the length that its contents require, or the link is closed. A
+// frame of an unknown type is decoded as `unknown`, for compatibility with newer nodes.
 import {
   EXTENSION,
   EXTENSION_COMPACT,
@@ -58,7 +58,7 @@ function codeOf(body: Body): number {
   return body.type === "unknown" ? body.code : (TYPES as readonly BodyType[]).indexOf(body.type);
 }
 
-/** The header encoded last: what a node tells all others at one moment has the same. */
+/** Cache of the last encoded header. The messages of one broadcast share a header. */
 let lastHeader: { readonly header: Header; readonly bytes: Uint8Array } | undefined;
 
 function encodeHeader(header: Header): Uint8Array {
@@ -150,7 +150,7 @@ function writeHeartbeat(
     view.setUint16(at + GOSSIP.otherPort, entry.otherPort);
     at += GOSSIP.bytes;
   }
-  // Set even when none follows: it tells the receiver that we know of extensions at all.
+  // Set the flag even without extensions, to signal that this node supports them.
   bytes[LAYOUT.messageFlags] = (bytes[LAYOUT.messageFlags] ?? 0) | MESSAGE_HAS_EXTENSIONS;
   const { hostname, forgotten = [], readsCompact } = extensions;
   const count = (hostname === undefined ? 0 : 1) + forgotten.length + (readsCompact ? 1 : 0);
@@ -199,18 +199,18 @@ function dataLength(body: Body): number {
   }
 }
 
-/** An extension's whole length: its head, the text with a terminating zero, padded to 8 bytes. */
+/** Returns the length of a hostname extension: its header and the NUL-terminated text, padded to 8 bytes. */
 function hostnameLength(hostname: string): number {
   return EXTENSION.head + ((Math.min(hostname.length, HOSTNAME_MAX) + 1 + 7) & ~7);
 }
 
-/** A count that a number holds exactly, in 64 bits. */
+/** Writes a non-negative safe integer as 64 bits. */
 function writeCount(view: DataView, at: number, count: number): void {
   view.setUint32(at, Math.floor(count / TWO_TO_32));
   view.setUint32(at + 4, count >>> 0);
 }
 
-/** Writes ASCII, at most `room` characters; what follows stays zero. */
+/** Writes at most `maxLength` ASCII characters. The rest of the field stays zero. */
 function writeText(bytes: Uint8Array, at: number, text: string, room: number): void {
   const length = Math.min(text.length, room);
   for (let i = 0; i < length; i++) bytes[at + i] = text.charCodeAt(i);
@@ -218,7 +218,7 @@ function writeText(bytes: Uint8Array, at: number, text: string, room: number): v
 
 // --- Decoding -------------------------------------------------------------------------------------------------
 
-/** Why bytes are no message of this protocol. */
+/** A decoding error, with the reason. */
 export interface Malformed {
   readonly malformed: string;
 }
@@ -322,7 +322,10 @@ function readHeartbeat(frame: Uint8Array, view: DataView, type: "ping" | "pong" 
   return extensions === undefined ? wrongLength(type, frame) : { type, gossip, extensions };
 }
 
-/** Extensions must fill the frame to its last byte; types we do not know are stepped over. */
+/**
+ * Reads the extensions, skipping unknown types. Returns undefined unless they end exactly at the end of the
+ * frame.
+ */
 function readExtensions(
   frame: Uint8Array,
   view: DataView,
@@ -393,13 +396,15 @@ function readUpdate(frame: Uint8Array, view: DataView): Body | Malformed {
   return { type: "update", configEpoch, node, slots };
 }
 
-/** A 64-bit count that a number holds exactly, or undefined. */
+/** Reads an unsigned 64-bit integer. Returns undefined if it is not a safe integer. */
 function readCount(view: DataView, at: number): number | undefined {
   const value = view.getUint32(at) * TWO_TO_32 + view.getUint32(at + 4);
   return Number.isSafeInteger(value) ? value : undefined;
 }
 
-/** 40 hex digits, or null when the field holds anything else (zeros = no node). */
+/**
+ * Reads a node id of 40 hex digits. Returns null for anything else, including the zeros that mean no node.
+ */
 function readId(frame: Uint8Array, at: number): NodeId | null {
   for (let i = 0; i < ID_BYTES; i++) {
     const code = frame[at + i] ?? 0;
@@ -409,7 +414,10 @@ function readId(frame: Uint8Array, at: number): NodeId | null {
   return byteText(frame, at, at + ID_BYTES);
 }
 
-/** One character per byte, up to the first zero. What of it is believed is decided in door.ts. */
+/**
+ * Reads one character per byte, up to the first NUL. The text is validated later (see
+ * ../packet-validation.ts).
+ */
 function readText(frame: Uint8Array, at: number, room: number): string {
   let length = 0;
   while (length < room && (frame[at + length] ?? 0) !== 0) length++;

@@ -1,5 +1,6 @@
-// A link's bytes, cut into frames. What a link may hold is bounded by what has come and by whom it leads to, never by
-// what a frame says of itself.
+// Splits the byte stream of a cluster bus link into frames and decodes them. Memory is allocated only for
+// bytes that have arrived, never for a frame's declared length. The maximum frame size depends on whether the
+// peer is a known node.
 import { decodeFrame, type Malformed } from "./codec.ts";
 import { COMPACT_FRAME_LIMIT, COMPACT_HEAD_BYTES, COMPACT_MARK, readUint } from "./compact/frame.ts";
 import type { CompactReader } from "./compact/reader.ts";
@@ -8,23 +9,26 @@ import type { BusMessage } from "./message.ts";
 import { PendingBytes } from "./pending-bytes.ts";
 import { SIGNED_MARK } from "./signed/connection.ts";
 
-/** The longest frame of a node we know: a publication of 512 MB and its channel, with room for the header. */
+/** Maximum frame size from a known node: enough for a 512 MB Pub/Sub message with its channel and header. */
 export const FRAME_LIMIT = 1 << 30;
-/** The longest of anybody else, who has nothing to send but heartbeats: the gossip of thousands of nodes. */
+/**
+ * Maximum frame size from an unknown peer, which only needs to send heartbeats: enough for gossip about
+ * thousands of nodes.
+ */
 export const STRANGERS_FRAME_LIMIT = 1 << 20;
 
-/** All extensions of a heartbeat together, and frames of types we do not know, are shorter than this. */
+/** Size limit for all extensions of a heartbeat together, and for the body of a frame of an unknown type. */
 const SPARE_BYTES = 1 << 20;
-/** Add every chunk as it comes and take the messages it completes; what is not yet whole is kept. */
+/** Incremental frame decoder. Call `add` for each chunk, then `next` until it returns undefined. */
 export class FrameDecoder {
-  /** Frames longer than this end the link, bytes. */
+  /** Maximum frame size in bytes. A longer frame is malformed. */
   frameLimit = FRAME_LIMIT;
   /** Set once the peer may send compact frames too. */
   compact: CompactReader | undefined;
   readonly #pending = new PendingBytes();
   #broken: Malformed | undefined;
 
-  /** Bytes kept for a frame that is not whole. */
+  /** Buffered bytes of an incomplete frame. */
   get pendingBytes(): number {
     return this.#pending.length;
   }
@@ -34,8 +38,8 @@ export class FrameDecoder {
   }
 
   /**
-   * The next message; undefined = it has not come whole. Once this reports `malformed` it does so for ever: the link is
-   * to be closed. Throws nothing.
+   * Returns the next message, or undefined if it has not fully arrived. Never throws. After one `malformed`
+   * result, every call returns that result, and the link must be closed.
    */
   next(): BusMessage | Malformed | undefined {
     const next = this.#next();
@@ -64,7 +68,7 @@ export class FrameDecoder {
     return this.#take(COMPACT_HEAD_BYTES + length, reader.read(bytes, from, from + length));
   }
 
-  /** A frame of this length was read. */
+  /** Consumes a decoded frame of this length, or records its decoding error. */
   #take(length: number, decoded: BusMessage | Malformed): BusMessage | Malformed {
     if ("malformed" in decoded) return this.#break(decoded);
     this.#pending.skip(length);
@@ -79,11 +83,11 @@ export class FrameDecoder {
 }
 
 /**
- * The length of a frame as it says itself. One no frame of its type can have is not believed: nobody waits for what would
- * be refused when it is whole.
- * @param bytes what has come of the frame, and perhaps of the next
- * @param limit frames longer than this are refused, bytes
- * @returns undefined = too little has come to tell
+ * Returns a frame's declared length. A length that is impossible for the frame's type is rejected
+ * immediately, without waiting for the rest of the frame.
+ * @param bytes the received bytes, starting at the frame
+ * @param limit maximum frame size in bytes
+ * @returns undefined if too few bytes have arrived
  */
 function frameLength(bytes: Uint8Array, limit: number): number | Malformed | undefined {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -1,28 +1,29 @@
-// What clients of a node are subscribed to, in as few bytes as it takes to tell others. A node that is sent too much drops it,
-// one that is sent too little loses messages: so this may say yes where it is no, and never no where it is yes.
+// A compact summary of a node's Pub/Sub subscriptions (its *interest*), which peers use to decide which
+// messages to forward. It consists of a Bloom filter of channels and a list of pattern prefixes. A false
+// positive only costs an unneeded message, but a false negative would lose one and must never occur.
 import { Buffer } from "node:buffer";
 
 const [SMALLEST_TABLE, LARGEST_TABLE] = [64, 65_536];
 const BITS_PER_CHANNEL = 16;
-/** More channels are too much to tell. */
+/** With more channels than this, no summary is built and the node receives every message. */
 const MOST_CHANNELS = 16_384;
 const MOST_PREFIXES = 64;
 const PREFIX_BYTES = 64;
 const EVERYTHING = new Uint8Array(0);
-/** What a pattern may go on with after what stands for itself. */
+/** The glob characters that end a pattern's literal prefix. */
 const WILDCARDS = new Set(Buffer.from("*?[\\"));
 
 export interface Interest {
-  /** Two bits for each channel, at places that follow from its name; as long as a power of two, bytes. */
+  /** Bloom filter with two bits per channel. Its length in bytes is a power of two. */
   readonly table: Uint8Array;
-  /** How patterns begin, up to their first wildcard: a channel that begins otherwise fits none. */
+  /** The literal prefix of each pattern. A channel that starts with none of them matches no pattern. */
   readonly prefixes: readonly Uint8Array[];
 }
 
-/** What stands for one subscription: a channel's hash, or how a pattern begins. */
+/** Identifies one subscription: a channel's hash or a pattern's literal prefix. */
 export type Mark = number | Uint8Array;
 
-/** A sharded channel and another of the same name are two. */
+/** Returns a channel's hash. A shard channel and a regular channel of the same name hash differently. */
 export function markOfChannel(channel: Uint8Array, isSharded: boolean): number {
   let hash = isSharded ? 0x811c9dc5 : 0x01000193; // FNV-1a
   for (const byte of channel) hash = Math.imul(hash ^ byte, 0x01000193);
@@ -35,8 +36,9 @@ export function markOfPattern(pattern: Uint8Array): Uint8Array {
 }
 
 /**
- * @param channelCount how many of the marks are channels'
- * @returns undefined = there is too much to tell
+ * Builds the summary of a set of subscriptions.
+ * @param channelCount how many of the keys are channel hashes
+ * @returns undefined if there are too many channels
  */
 export function interestIn(channelCount: number, marks: Iterable<Mark>): Interest | undefined {
   if (channelCount > MOST_CHANNELS) return undefined;
@@ -50,11 +52,11 @@ export function interestIn(channelCount: number, marks: Iterable<Mark>): Interes
   return interest;
 }
 
-/** Whether a peer may have meant it as one. */
+/** Returns true if the bytes have a valid length for a Bloom filter. */
 export const isTable = ({ length }: Uint8Array): boolean =>
   length >= SMALLEST_TABLE && length <= LARGEST_TABLE && (length & (length - 1)) === 0;
 
-/** The same, and one subscription more. */
+/** Returns a summary that also covers this subscription. The original is not modified. */
 export function withMark(interest: Interest, mark: Mark): Interest {
   if (covers(interest, mark)) return interest;
   const { table, prefixes } = interest;
@@ -69,7 +71,10 @@ function note(table: Uint8Array, hash: number): void {
   for (const bit of bitsOf(table, hash)) table[bit >> 3]! |= 1 << (bit & 7);
 }
 
-/** Whether what a mark stands for, or a channel whose bytes these are, may be among it. */
+/**
+ * Returns true if the summary may include the key. Pass a channel's name to test it against the pattern
+ * prefixes.
+ */
 export function covers({ table, prefixes }: Interest, mark: Mark): boolean {
   if (typeof mark === "number")
     return bitsOf(table, mark).every((bit) => (table[bit >> 3]! & (1 << (bit & 7))) !== 0);

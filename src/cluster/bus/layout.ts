@@ -1,4 +1,5 @@
-// Where things stand in the packets of Redis 7's cluster bus, asserted there by static_assert in cluster.h.
+// Byte offsets, sizes and type codes of Redis 7 cluster bus packets. Redis fixes the header offsets with
+// static_assert in cluster.h.
 import type { BodyType } from "./message.ts";
 import { BITMAP_BYTES } from "./slot-bitmap.ts";
 
@@ -67,10 +68,13 @@ export const MESSAGE_PAUSED = 1;
 export const MESSAGE_FORCE_ACK = 2;
 export const MESSAGE_HAS_EXTENSIONS = 4;
 export const EXTENSION_HOSTNAME = 0;
-/** A node's id, and for how many seconds it stays forgotten. */
+/** Extension with the id of a forgotten node and its remaining time on the blacklist, in seconds. */
 export const EXTENSION_FORGOTTEN = 2;
 export const FORGOTTEN = { id: 8, forSec: 48, bytes: 56 } as const;
-/** Of ours, and far from those of Redis and Valkey, which step over it: the sender reads compact frames. No contents. */
+/**
+ * slotmesh extension without a payload: the sender can read compact frames. The code is far from those of
+ * Redis and Valkey, which skip it.
+ */
 export const EXTENSION_COMPACT = 0x736d;
-/** Longest host name Redis accepts, without its terminating zero. */
+/** Maximum hostname length that Redis accepts, excluding the terminating NUL. */
 export const HOSTNAME_MAX = 255;

@@ -1,6 +1,7 @@
-// Which format a link speaks. All begin with Redis's. Whoever made the link says in its first heartbeat, by an extension
-// that others step over, that it reads compact frames; a peer that does too answers in them, which says the same of it. So
-// nobody writes what is not understood, and each new link finds out anew who is there.
+// Negotiates the format of a cluster bus link: Redis's format or compact frames (see compact/frame.ts). Every
+// link starts in Redis's format. The node that opened the link offers compact frames in an extension of its
+// first heartbeat, which redis-server skips. A peer that supports them accepts by replying in compact frames.
+// Each new link negotiates again, so a node never sends a format that its peer cannot read.
 import { encodeMessage, type Malformed } from "./codec.ts";
 import { isAboutInterest } from "./compact/frame.ts";
 import { Profiles } from "./compact/profiles.ts";
@@ -11,17 +12,17 @@ import type { BusMessage } from "./message.ts";
 
 const NOTHING = new Uint8Array(0);
 
-/** What the links of one node have in common. */
+/** Codec state shared by all links of one node. */
 export class SharedCodec {
   readonly told = new Profiles();
   readonly heard = new Profiles();
-  /** The frame encoded last: a broadcast hands the same message to every link. */
+  /** Cache of the last encoded frame, because a broadcast passes the same message to every link. */
   #encoded: { readonly message: BusMessage; readonly frame: Uint8Array } | undefined;
 
-  /** @param speaksCompact false = Redis's format is all this node knows */
+  /** @param supportsCompact false to use only Redis's format */
   constructor(readonly speaksCompact: boolean) {}
 
-  /** A message in Redis's format. */
+  /** Encodes a message in Redis's format. */
   encode(message: BusMessage): Uint8Array {
     if (this.#encoded?.message !== message) this.#encoded = { message, frame: encodeMessage(message) };
     return this.#encoded.frame;
@@ -33,26 +34,27 @@ export class LinkCodec {
   #writer: CompactWriter | undefined;
   #peerReads = false;
 
-  /** @param isOurs we made the link */
+  /** @param isOutbound true if this node opened the link */
   constructor(
     readonly shared: SharedCodec,
     private readonly isOurs: boolean,
   ) {}
 
-  /** The next message that has come whole; see `FrameDecoder.next`. */
+  /** Returns the next complete message; see `FrameDecoder.next`. */
   next(): BusMessage | Malformed | undefined {
     const next = this.frames.next();
     if (next === undefined || !("body" in next) || !("gossip" in next.body)) return next;
     const { readsCompact, ...extensions } = next.body.extensions;
     if (readsCompact !== true) return next;
     this.#peerReads = this.shared.speaksCompact;
-    return this.#peerReads ? next : { ...next, body: { ...next.body, extensions } }; // an offer that means nothing here
+    return this.#peerReads ? next : { ...next, body: { ...next.body, extensions } }; // strip an offer that this node does not support
   }
 
   /**
-   * To be called for each message in the order they are sent.
-   * @param isKnown whom the link leads to is known; a stranger is told nothing that both would have to remember
-   * @returns nothing when the peer does not know this type
+   * Encodes a message. Must be called in the order in which messages are sent.
+   * @param isKnown true if the peer is a known node; compact frames need per-link state, so unknown peers do
+   * not get them
+   * @returns an empty array if the link's format does not support the message type
    */
   encode(message: BusMessage, isKnown: boolean): Uint8Array {
     if (this.#writer === undefined && isKnown && (this.#peerReads || this.frames.compact?.hasRead)) {
@@ -63,7 +65,10 @@ export class LinkCodec {
     return this.#writer?.write(message) ?? this.#offer(message) ?? this.shared.encode(message);
   }
 
-  /** The first heartbeat on a link of ours, with the offer. */
+  /**
+   * Encodes the first heartbeat on an outbound link with the offer of compact frames. Returns undefined for
+   * any other message.
+   */
   #offer(message: BusMessage): Uint8Array | undefined {
     const { header, body } = message;
     if (!this.isOurs || !this.shared.speaksCompact || this.frames.compact !== undefined) return undefined;

@@ -1,17 +1,20 @@
-// What travels on the cluster bus, free of any encoding. A codec turns these into bytes and back; the machine reads
-// and writes nothing else. Messages are shared between receivers: nobody changes one after it is made.
+// Cluster bus message types, independent of any encoding. The state machine uses only these types, and the
+// codecs convert them to and from bytes. Messages are shared between receivers and must not be modified.
 import type { Interest, Mark } from "./interest.ts";
 
 /** 40 lower-case hex digits. */
 export type NodeId = string;
 
-/** A TCP connection of the bus: positive ids are ours outbound (drawn by the machine), negative inbound (the shell's). */
+/**
+ * Identifies a bus connection. Outbound ids are positive and assigned by the state machine. Inbound ids are
+ * negative and assigned by the bus.
+ */
 export type LinkId = number;
 
 /** A bit set over all slots: slot n is bit n & 7 of byte n >> 3; 2048 bytes. */
 export type SlotBitmap = Uint8Array;
 
-// Flags of a node, as gossip carries them.
+// Node flags, with the values used on the wire.
 export const FLAG_MASTER = 1;
 export const FLAG_REPLICA = 2;
 export const FLAG_PFAIL = 4;
@@ -19,15 +22,18 @@ export const FLAG_FAIL = 8;
 export const FLAG_MYSELF = 16;
 /** The node is known by address only: its real id comes with its first PONG. */
 export const FLAG_HANDSHAKE = 32;
-/** Somebody else answers at the address we knew; a PING from the node itself mends that. */
+/** A different node replies at this node's last known address. Cleared when a new address is learned. */
 export const FLAG_NOADDR = 64;
-/** We introduced ourselves, and it has not linked to us yet: what opens a link to it is a MEET. */
+/**
+ * The node has not yet shown that it knows the local node, so each new link to it starts with MEET instead of
+ * PING.
+ */
 export const FLAG_MEET = 128;
-/** A master that has, or had, replicas: spare replicas of others may move to it. */
+/** A master that has, or had, replicas. Only such a master is a target for replica migration. */
 export const FLAG_MIGRATE_TO = 256;
 export const FLAG_NOFAILOVER = 512;
 
-/** What every message says of its sender. A replica speaks with its master's slots and configEpoch. */
+/** The sender's state, included in every message. A replica sends its master's slots and configEpoch. */
 export interface Header {
   readonly sender: NodeId;
   readonly master: NodeId | null;
@@ -36,7 +42,7 @@ export interface Header {
   readonly configEpoch: number;
   /** Replication offset, bytes. */
   readonly offset: number;
-  /** Announced address; empty = take the one the packet came from. */
+  /** Announced IP address; empty = use the packet's source address. */
   readonly ip: string;
   readonly port: number;
   /** TLS port, or the plain one when `port` is the TLS one; 0 = none. */
@@ -44,9 +50,9 @@ export interface Header {
   readonly busPort: number;
   readonly flags: number;
   readonly clusterOk: boolean;
-  /** The master stands still for a manual failover, its offset is final. */
+  /** True if the master has paused writes for a manual failover, so `offset` is final. */
   readonly paused: boolean;
-  /** Voters are to answer although the master has not failed (manual failover). */
+  /** True if voters should vote although the master has not failed (manual failover). */
   readonly forceAck: boolean;
 }
 
@@ -61,27 +67,29 @@ export interface GossipEntry {
   readonly flags: number;
 }
 
-/** An operator has had the sender forget a node, and it is to stay forgotten for so long. */
+/** A node removed by CLUSTER FORGET, with its remaining time on the blacklist. */
 export interface Forgotten {
   readonly id: NodeId;
   readonly forSec: number;
 }
 
-/** What follows the gossip of a heartbeat. Absent hostname = the sender has none. */
+/**
+ * The extensions that follow a heartbeat's gossip section. An absent hostname means that the sender has none.
+ */
 export interface Extensions {
   readonly hostname?: string;
-  /** Since Redis 7.2; older ones step over it. */
+  /** Supported since Redis 7.2; older versions skip it. */
   readonly forgotten?: readonly Forgotten[];
-  /** The sender reads compact frames on this link; absent = as far as this message says, it does not. */
+  /** True if the sender can read compact frames on this link. */
   readonly readsCompact?: true;
 }
 
-/** Between nodes of ours, on the link on which publications go: which of them are wanted (see publications.ts). */
+/** Messages with which slotmesh nodes exchange their Pub/Sub subscriptions (see pubsub.ts). */
 export type InterestBody =
-  /** What are your clients subscribed to? With the moment it is asked, by the clock of who asks. */
+  /** Requests the peer's subscriptions. `askedAtMs` is the requester's time, and the reply echoes it. */
   | { readonly type: "interestAsked"; readonly askedAtMs: number }
   | { readonly type: "interestTold"; readonly askedAtMs: number; readonly interest: Interest }
-  /** A subscription has been added to what was told. */
+  /** Adds one subscription to the last reply. */
   | { readonly type: "interestAdded"; readonly number: number; readonly mark: Mark }
   | { readonly type: "interestHeard"; readonly number: number };
 
@@ -107,7 +115,7 @@ export type Body =
       readonly kind: number;
       readonly payload: Uint8Array;
     }
-  /** A type this version does not know: counted as life of its link, otherwise ignored. */
+  /** A type that this version does not know. It shows that the link is alive and is otherwise ignored. */
   | { readonly type: "unknown"; readonly code: number };
 
 export type BodyType = Body["type"];

@@ -1,22 +1,25 @@
-// Bytes that came in and are not read yet. Most chunks hold whole messages and are read where they lie: only what is left of the last
-// message is copied, to wait for the rest of it.
+// Receive buffer for a cluster bus connection. Most chunks contain whole messages and are parsed in place.
+// Only an incomplete last message is copied, to wait for its remaining bytes.
 import { plainBytes } from "../../resp/copies.ts";
 
 const NOTHING = new Uint8Array(0);
 
 export class PendingBytes {
-  /** Those that wait are [start, end) of these. */
+  /** The unread bytes are [start, end) of this array. */
   bytes: Uint8Array = NOTHING;
   start = 0;
   end = 0;
-  /** The memory is ours: more may be written behind what waits. */
+  /** True if `bytes` was allocated here, so that more data may be appended in place. */
   #isOwn = false;
 
   get length(): number {
     return this.end - this.start;
   }
 
-  /** @param chunk must stay as it is until `keep` is called */
+  /**
+   * Appends a chunk.
+   * @param chunk must not be modified until `keep` is called
+   */
   add(chunk: Uint8Array): void {
     if (this.length === 0) {
       this.#isOwn = false;
@@ -30,12 +33,18 @@ export class PendingBytes {
     this.end += chunk.length;
   }
 
-  /** The rest has yet to come: what waits for it is copied out of the chunk, which may be part of something far longer. */
+  /**
+   * Copies the unread bytes out of the caller's chunk, which may be a view into a much larger buffer. Call it
+   * before waiting for more data.
+   */
   keep(): void {
     if (!this.#isOwn && this.length > 0) this.#makeRoom(0);
   }
 
-  /** The next bytes as a view, which holds until more are added; undefined = they have not all come. */
+  /**
+   * Consumes `count` bytes and returns a view that is valid until the next `add`. Returns undefined if too
+   * few bytes have arrived.
+   */
   take(count: number): Uint8Array | undefined {
     if (this.length < count) {
       this.keep();
@@ -46,7 +55,7 @@ export class PendingBytes {
     return taken;
   }
 
-  /** So many of them are read. */
+  /** Consumes `count` bytes. */
   skip(count: number): void {
     this.start += count;
     if (this.start >= this.end) this.clear();

@@ -1,43 +1,55 @@
-// Publications go to nodes that have subscribers for them. A redis-server sends each to everybody, and so does a node of ours until it
-// knows better; a redis-server among its peers never tells it.
+// Forwards Pub/Sub messages over the cluster bus, only to nodes that may have subscribers. Like redis-server,
+// a node sends every message to every peer by default. A busy publisher asks each peer for a summary of its
+// subscriptions (interest.ts) and then filters by it. A redis-server peer never provides one, so it gets
+// every message.
 //
-//   publisher                        subscriber
-//   interestAsked  ───────────────▶  once there have been some publications
-//                  ◀───────────────  interestTold: what clients are subscribed to there. It holds for HOLDS_MS from the question on
-//                  ◀───────────────  interestAdded: a client has subscribed to something else
-//   interestHeard  ───────────────▶  now the client is told that it has
+//   publisher                          subscriber
+//   interestRequest ───────────────▶   sent after enough Pub/Sub traffic
+//                   ◀───────────────   interestReply: the summary, a lease valid for LEASE_MS from the request
+//                   ◀───────────────   interestAdded: a client has made a new subscription
+//   interestAck     ───────────────▶   the subscription is now confirmed to the client
 //
-// Whoever was told that it is subscribed may have somebody else publish anywhere, and is to get that: with Redis it does. So the
-// confirmation waits until all who go by an older answer have heard, which takes one way there and back. One that stands
-// still cannot keep it waiting for long, since answers end by themselves; and what is known of a link ends with it.
+// As in Redis, a client whose subscription is confirmed must receive every later message published on any
+// node. So the confirmation waits until all peers with a lease have acknowledged the subscription, which
+// takes one round trip. A stalled peer cannot delay it for long, because leases expire. A lease also ends
+// when its link closes.
 import type { BusMessage, InterestBody } from "./message.ts";
 import { covers, type Interest, type Mark, markOfChannel, withMark } from "./interest.ts";
 import type { Link } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
-/** How long an answer holds, from the moment it was asked for. */
+/** How long the publisher may use a summary, counted from its request. */
 const HOLDS_MS = 1000;
-/** Where publications go on, the next answer is there before this one ends. */
+/** While publishing continues, the lease is renewed at this interval, before it expires. */
 const ASK_AGAIN_MS = HOLDS_MS / 2;
-/** After so many ticks an answer of ours has ended: the first may follow it at once. */
+/**
+ * Lease duration on the subscriber's side, in ticks. It must outlast LEASE_MS even if the first tick comes
+ * immediately.
+ */
 const HOLDS_TICKS = 12;
-/** A question and its answer must be worth it: bytes published since the last one, and what each publication counts beside its own. */
+/**
+ * A summary is requested only after this many bytes were published since the last request. Each message
+ * counts as its payload plus PUBLICATION_BYTES.
+ */
 const ASK_BYTES = 4096;
 const PUBLICATION_BYTES = 256;
 
-/** What a link's other end wants, as far as it was asked. */
+/** Publisher's state for one link: the last request and the peer's subscription summary. */
 export interface Wanted {
   askedAtMs: number;
-  /** Of what was published since. */
+  /** Bytes published since the last request. */
   bytes: number;
   answer: { readonly interest: Interest; readonly askedAtMs: number } | undefined;
 }
 
-/** What a link's other end goes by. */
+/** Subscriber's state for one link: the summary that the peer is filtering by. */
 export interface Told {
   readonly interest: Interest;
   ticksLeft: number;
-  /** Of the subscriptions added since: the last it was told of, and the last it has heard of. */
+  /**
+   * Sequence numbers of subscriptions added since the summary: the last one sent to the peer, and the last
+   * one it acknowledged.
+   */
   addedNumber: number;
   heardNumber: number;
 }
@@ -50,12 +62,15 @@ export interface Publication {
 
 // --- The publisher --------------------------------------------------------------------------------------------
 
-/** To the nodes that may have subscribers; for a sharded channel, to those that hold its slot with us. */
+/**
+ * Sends a Pub/Sub message to the nodes that may have subscribers. A shard channel's message goes only to
+ * nodes in this shard.
+ */
 export function publish(turn: Turn, { shard, channel, payload }: Publication): void {
   const { state } = turn;
   const seat = state.mastersSeat(state.myself);
   const hash = markOfChannel(channel, shard);
-  const nowMs = turn.clock.outer(turn.nowMs); // which a process that stood still finds advanced
+  const nowMs = turn.clock.outer(turn.nowMs); // use wall-clock time, so that leases also expire during a process stall
   let message: BusMessage | undefined;
   for (const node of state.peers()) {
     const link = node.linkUp ? state.links.get(node.link!) : undefined;
@@ -80,13 +95,19 @@ export function publish(turn: Turn, { shard, channel, payload }: Publication): v
   }
 }
 
-/** Whether so little time has passed. A clock that was set back says nothing about that. */
+/**
+ * Returns true if less than `ms` has passed since `fromMs`. Returns false if the clock was set back before
+ * `fromMs`.
+ */
 const isWithin = (ms: number, fromMs: number, nowMs: number): boolean =>
   nowMs >= fromMs && nowMs < fromMs + ms;
 
 // --- The subscriber -------------------------------------------------------------------------------------------
 
-/** A client has subscribed to what nobody here was subscribed to. */
+/**
+ * Called when a channel or pattern gets its first local subscriber. Notifies the peers whose summary does not
+ * cover it.
+ */
 export function addSubscription(turn: Turn, mark: Mark): void {
   const { state } = turn;
   const number = ++state.lastSubscription;
@@ -98,7 +119,7 @@ export function addSubscription(turn: Turn, mark: Mark): void {
   noteKnown(turn);
 }
 
-/** Answers of ours end. */
+/** Called at every tick. Expires the leases that this node has granted. */
 export function endAnswers(turn: Turn): void {
   const { state } = turn;
   if (state.answerTicksLeft > 0) {
@@ -109,7 +130,7 @@ export function endAnswers(turn: Turn): void {
   noteKnown(turn);
 }
 
-/** Which subscriptions are known to all who go by what they were told. */
+/** Advances `knownSubscription` to the latest subscription that all peers with a lease have acknowledged. */
 function noteKnown(turn: Turn): void {
   const { state } = turn;
   let known = state.lastSubscription;
@@ -143,7 +164,10 @@ export function hearInterest(turn: Turn, link: Link, body: InterestBody): void {
   }
 }
 
-/** Whoever asks and does not hear gets no answer: it could keep our clients waiting for ever. */
+/**
+ * Replies with the subscription summary, which starts a new lease. A peer with unacknowledged subscriptions
+ * gets no reply, because it could otherwise delay their confirmation forever.
+ */
 function tellInterest(turn: Turn, link: Link, askedAtMs: number): void {
   const { lastSubscription } = turn.state;
   const { told } = link;

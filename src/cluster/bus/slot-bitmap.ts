@@ -1,5 +1,5 @@
-// Sets of slots as bits. Slot n is bit n & 7 of byte n >> 3, the order the bus uses. What compares two sets does so by
-// words of 32 slots: sets that differ at all mostly differ in one slot.
+// Slot bitmaps and slot ranges. Slot n is bit n & 7 of byte n >> 3, as on the cluster bus. Comparisons work
+// on 32-bit words, because two bitmaps usually differ in at most one slot.
 import { Buffer } from "node:buffer";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "./message.ts";
@@ -7,7 +7,9 @@ import type { SlotBitmap } from "./message.ts";
 export const BITMAP_BYTES = SLOT_COUNT >> 3;
 const WORDS = BITMAP_BYTES >> 2;
 
-/** The set by words, for comparing bit with bit; a copy where a packet holds it at an odd place. */
+/**
+ * Returns the bitmap as 32-bit words. Copies it if it is not 4-byte aligned, as can happen inside a packet.
+ */
 function wordsOf(bitmap: SlotBitmap): Uint32Array {
   const whole = (bitmap.byteOffset & 3) === 0 ? bitmap : bitmap.slice();
   return new Uint32Array(whole.buffer, whole.byteOffset, WORDS);
@@ -31,14 +33,14 @@ export function removeSlot(bitmap: SlotBitmap, slot: number): void {
 
 export const bitmapsEqual = (a: SlotBitmap, b: SlotBitmap): boolean => Buffer.compare(a, b) === 0;
 
-/** Whether all slots of `part` are in `whole`. */
+/** Returns true if all slots of `part` are in `whole`. */
 export function isSubset(part: SlotBitmap, whole: SlotBitmap): boolean {
   const [some, others] = [wordsOf(part), wordsOf(whole)];
   for (let i = 0; i < WORDS; i++) if (((some[i] ?? 0) & ~(others[i] ?? 0)) !== 0) return false;
   return true;
 }
 
-/** Number of slots in the set. */
+/** Returns the number of slots in the set. */
 export function countSlots(bitmap: SlotBitmap): number {
   const words = wordsOf(bitmap);
   let count = 0;
@@ -49,7 +51,10 @@ export function countSlots(bitmap: SlotBitmap): number {
   return count;
 }
 
-/** Sums neighbours: bits to pairs, pairs to nibbles, nibbles to bytes, and the four bytes with one multiplication. */
+/**
+ * Population count: sums the bits in pairs, nibbles and bytes, then adds the four bytes with one
+ * multiplication.
+ */
 function countBits(word: number): number {
   const pairs = word - ((word >>> 1) & 0x5555_5555);
   const nibbles = (pairs & 0x3333_3333) + ((pairs >>> 2) & 0x3333_3333);
@@ -88,7 +93,7 @@ export function forEachSlotBeyond(
   }
 }
 
-/** Takes from the set the slots that are in both of two others. */
+/** Removes from `bitmap` the slots that are in both `a` and `b`. */
 export function removeShared(bitmap: SlotBitmap, a: SlotBitmap, b: SlotBitmap): void {
   const [words, some, others] = [wordsOf(bitmap), wordsOf(a), wordsOf(b)];
   for (let i = 0; i < WORDS; i++) {
@@ -97,7 +102,7 @@ export function removeShared(bitmap: SlotBitmap, a: SlotBitmap, b: SlotBitmap): 
   }
 }
 
-/** An inclusive run of slots. */
+/** An inclusive range of slots. */
 export interface SlotRange {
   readonly start: number;
   readonly end: number;
@@ -107,7 +112,7 @@ export function addRanges(bitmap: SlotBitmap, ranges: readonly SlotRange[]): voi
   for (const { start, end } of ranges) for (let slot = start; slot <= end; slot++) addSlot(bitmap, slot);
 }
 
-/** The first slot of these ranges that is in the set. */
+/** Returns the first slot of these ranges that is in the set. */
 export function firstShared(bitmap: SlotBitmap, ranges: readonly SlotRange[]): number | undefined {
   for (const { start, end } of ranges) {
     for (let slot = start; slot <= end; slot++) if (hasSlot(bitmap, slot)) return slot;
@@ -125,15 +130,15 @@ export function bitmapOf(slots: readonly number[]): SlotBitmap {
   return bitmap;
 }
 
-/** The runs that slots in any order make. */
+/** Converts slots in any order to sorted ranges. */
 export const rangesOf = (slots: readonly number[]): SlotRange[] => slotRanges(bitmapOf(slots));
 
-/** First and last slot of each run, as requests name them. */
+/** Flattens ranges to command arguments: start, end, start, end and so on. */
 export function rangeWords(ranges: readonly SlotRange[]): number[] {
   return ranges.flatMap(({ start, end }) => [start, end]);
 }
 
-/** `0-5460`, or `7` for a run of one. */
+/** Formats a range as `0-5460`, or as `7` for a single slot. */
 export function rangeText({ start, end }: SlotRange): string {
   return start === end ? `${start}` : `${start}-${end}`;
 }
@@ -141,10 +146,10 @@ export function rangeText({ start, end }: SlotRange): string {
 export function slotRanges(bitmap: SlotBitmap): SlotRange[] {
   const ranges: SlotRange[] = [];
   const words = wordsOf(bitmap);
-  let start = -1; // of the run at hand; -1 = none
+  let start = -1; // start of the current range; -1 = none
   for (let i = 0; i < WORDS; i++) {
     const bits = words[i] ?? 0;
-    if (bits === (start < 0 ? 0 : 0xffff_ffff)) continue; // 32 more of the same
+    if (bits === (start < 0 ? 0 : 0xffff_ffff)) continue; // no range starts or ends in this word
     for (let bit = 0; bit < 32; bit++) {
       const isIn = (bits & (1 << bit)) !== 0;
       if (isIn === start >= 0) continue;

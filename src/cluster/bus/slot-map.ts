@@ -1,10 +1,10 @@
-// Sets of slots, and a value for each slot of a set, as bits. Slots change hands by the thousand at one moment, while clients wait
-// for them: a Set or a Map would take several times as long for each.
+// Bitmap-backed Set and Map for slot numbers. An ownership transfer changes thousands of slots while clients
+// wait, and the built-in Set and Map are several times slower per slot.
 import type { SlotBitmap } from "./message.ts";
 import { addSlot, emptyBitmap, forEachSlot, hasSlot, removeSlot } from "./slot-bitmap.ts";
 
 export class SlotSet {
-  /** To be read only. */
+  /** The underlying bitmap. Callers must not modify it. */
   readonly bits = emptyBitmap();
   #size = 0;
 
@@ -22,7 +22,7 @@ export class SlotSet {
     this.#size++;
   }
 
-  /** @returns whether it was there */
+  /** Returns true if the slot was in the set. */
   delete(slot: number): boolean {
     if (!this.has(slot)) return false;
     removeSlot(this.bits, slot);
@@ -44,7 +44,7 @@ export class SlotSet {
     return first;
   }
 
-  /** The slots as they are now, ascending. */
+  /** Iterates over a snapshot of the slots, in ascending order. */
   [Symbol.iterator](): Iterator<number> {
     const slots: number[] = [];
     forEachSlot(this.bits, (slot) => void slots.push(slot));
@@ -52,7 +52,7 @@ export class SlotSet {
   }
 }
 
-/** A Map by slot, for a few values that many slots share. */
+/** A map keyed by slot, optimized for a few distinct values that many slots share. */
 export class SlotMap<V> {
   readonly #all = new SlotSet();
   readonly #sets = new Map<V, SlotSet>();
@@ -61,12 +61,12 @@ export class SlotMap<V> {
     return this.#all.size;
   }
 
-  /** The slots that have a value, to be read only. */
+  /** Bitmap of the slots that have a value. Callers must not modify it. */
   get bits(): SlotBitmap {
     return this.#all.bits;
   }
 
-  /** The slots of each value. */
+  /** The set of slots for each value. */
   get sets(): ReadonlyMap<V, SlotSet> {
     return this.#sets;
   }
@@ -88,7 +88,7 @@ export class SlotMap<V> {
     this.#all.add(slot);
   }
 
-  /** @returns whether it had a value */
+  /** Returns true if the slot had a value. */
   delete(slot: number): boolean {
     if (!this.#all.delete(slot)) return false;
     for (const [value, set] of this.#sets) if (set.delete(slot) && set.size === 0) this.#sets.delete(value);
@@ -104,7 +104,7 @@ export class SlotMap<V> {
     return this.#all;
   }
 
-  /** The slots as they are now, ascending. */
+  /** Iterates over a snapshot of the entries, in ascending slot order. */
   [Symbol.iterator](): Iterator<readonly [slot: number, value: V]> {
     return Array.from(this.#all, (slot) => [slot, this.get(slot)!] as const)[Symbol.iterator]();
   }

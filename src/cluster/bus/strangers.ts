@@ -1,10 +1,14 @@
-// Who connects to the bus is a stranger until a node we know has spoken on the connection, and may be anybody. Strangers
-// are few and hold little: the oldest goes when another comes, so that a node that introduces itself has its turn.
+// Limits the inbound cluster bus connections of unknown peers. A connection is untrusted until a known node
+// sends a packet on it, so both the number of such connections and their buffers are capped. At the limit,
+// the oldest connection is evicted, so that a new node can always send its MEET.
 
-/** What a stranger may have us keep: of a message that has not come whole, and of replies it does not read, bytes. */
+/**
+ * Limit for each of an unknown peer's buffers: its incomplete incoming message, and the replies that it has
+ * not read.
+ */
 const KEPT_BYTES = 131_072;
 
-/** A connection of the bus. */
+/** The buffer sizes of a cluster bus connection. */
 export interface StrangerLink {
   readonly frames: { readonly pendingBytes: number };
   readonly connection: { readonly queuedBytes: number };
@@ -17,7 +21,11 @@ export class Strangers<L extends StrangerLink> {
     return this.#links.size;
   }
 
-  /** @param most how many there may be @returns those that must go for it */
+  /**
+   * Adds a link.
+   * @param limit maximum number of links
+   * @returns the oldest links over the limit, which the caller must close
+   */
   add(link: L, most: number): readonly L[] {
     this.#links.add(link);
     return [...this.#links].slice(0, Math.max(0, this.#links.size - most));
@@ -27,12 +35,12 @@ export class Strangers<L extends StrangerLink> {
     return this.#links.has(link);
   }
 
-  /** It is known now, or gone. */
+  /** Removes a link that has closed or whose peer is now known. */
   delete(link: L): void {
     this.#links.delete(link);
   }
 
-  /** Whether it is a stranger that wants more kept than one may. */
+  /** Returns true if the link belongs to an unknown peer and exceeds the buffer limit. */
   isGreedy(link: L): boolean {
     const { frames, connection } = link;
     return this.#links.has(link) && Math.max(frames.pendingBytes, connection.queuedBytes) > KEPT_BYTES;

@@ -1,42 +1,49 @@
-// What the bus needs of the outside world: connections to other nodes, and time. A server has sockets for it, a simulation
-// virtual ones; the bus is the same.
+// The network and clock interface of the cluster bus. The server implements it with sockets and the simulator
+// with a virtual network, so both run the same bus code.
 
 /** One end of a connection between two nodes. */
 export interface BusConnection {
   readonly localAddress: string;
   readonly remoteAddress: string;
-  /** Bytes handed over that are still here. */
+  /** Bytes passed to `send` that are still queued locally. */
   readonly queuedBytes: number;
   readonly isClosed: boolean;
-  /** Who is told what happens on it. */
+  /** The listener for this connection's events. */
   user: BusConnectionUser | undefined;
   send(bytes: Uint8Array): void;
   close(): void;
-  /** Closes once all that was sent has arrived. */
+  /** Closes the connection after delivering all data already sent. */
   finish(): void;
 }
 
 export interface BusConnectionUser {
   received(chunk: Uint8Array): void;
-  /** For connections that are signed: the peer is not who it should be. Nothing more comes in, and the connection is to be closed. */
+  /**
+   * Signed connections only: called when authentication fails. No more data is delivered, and the listener
+   * must close the connection.
+   */
   refused?(reason: string): void;
-  /** Called once, whoever closed. */
+  /** Called once when the connection closes, whichever side closed it. */
   closed(): void;
 }
 
 export interface Transport {
-  /** Unix milliseconds. */
+  /** Returns Unix time in milliseconds. */
   nowMs(): number;
-  /** Runs something once what runs now is done. */
+  /** Runs a callback as soon as the currently running code has finished. */
   soon(run: () => void): void;
-  /** @param done told once, later; undefined = there is no connection; `isRefused` = nobody listens there */
+  /**
+   * Opens a connection.
+   * @param done called once, asynchronously, with the connection or with undefined on failure; `isRefused` is
+   * true if the connection was refused
+   */
   connect(
     ip: string,
     port: number,
     done: (connection: BusConnection | undefined, isRefused?: boolean) => void,
   ): void;
-  /** No further connection can be had. */
+  /** True if no more connections can be opened. */
   readonly isFull: boolean;
-  /** How many connections may be those of nodes that have not introduced themselves. */
+  /** Maximum number of inbound connections from unknown peers. */
   readonly mostStrangers: number;
 }

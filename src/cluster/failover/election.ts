@@ -1,8 +1,11 @@
-// How a replica takes its failed master's place: it asks the masters that own slots for their votes under a fresh
-// epoch, and wins with more than half. A master votes once per epoch, and remembers its vote on disk before it speaks
-// it; so no epoch has two winners, whatever is lost, delayed or restarted. The exception is Redis's too: a master that was just replaced
-// and does not know it votes beside its successor. If a partition then halves the other voters exactly, each half has a majority, and
-// the two winners get epochs of their own when they meet (claims.ts).
+// Failover elections, for both the candidate and the voter. A replica of a failed master requests votes under
+// a new epoch from the masters that own slots, and wins with a majority. A master votes once per epoch and
+// saves its vote to disk before sending it. An epoch therefore has at most one winner, despite lost messages,
+// delays and restarts.
+//
+// Redis has the same exception: a master that was just replaced and does not know it can vote in addition to
+// its successor. If a partition then splits the other voters exactly in half, each half has a majority. The
+// two winners get distinct epochs when they reconnect (../claims.ts).
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { hasNextEpoch } from "../door.ts";
 import { broadcastPong } from "../gossip/heartbeats.ts";
@@ -28,23 +31,26 @@ import { type ClusterState, isForeign } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
 /**
- * Redis's delays: before a replica of redis-server asks for votes it waits for half a second, in which FAIL reaches the
- * voters, up to as much again by chance, and a second for each replica that has more of the master's data.
+ * Redis's election delays. A redis-server replica waits 500 ms for FAIL to reach the voters, a random time of
+ * up to 500 ms more, and one second for each replica with a greater offset.
  */
 const FIXED_DELAY_MS = 500;
 const RANK_DELAY_MS = 1000;
-/** Replicas of ours that stand at the same time ask one after another, this far apart at most. */
+/** Maximum interval by which simultaneous slotmesh candidates stagger their vote requests. */
 const TURN_MAX_MS = 500;
 const TURNS_IN_TIMEOUT = 30;
-/** Where votes went to others, the next epoch is asked for within this. */
+/** Maximum random delay before retrying in a new epoch after a split vote. */
 const MOST_BACKOFF_MS = 300;
-/** A manual failover that has to wait for it is still in time. */
+/**
+ * Maximum time for which a vote for a slot transfer blocks elections in the source's shard. Shorter than the
+ * manual failover timeout, so a blocked manual failover can still complete.
+ */
 const HANDOVER_MS = 4000;
 const SPREAD_MS = 1000;
 
 // --- The candidate --------------------------------------------------------------------------------------------
 
-/** Brings the election forward; called after every event, for each may be what it waits for. */
+/** Advances this replica's election. Called after every event, because any event may unblock it. */
 export function driveElection(turn: Turn): void {
   const { state } = turn;
   const { myself } = state;
@@ -70,26 +76,29 @@ export function driveElection(turn: Turn): void {
       if (turn.nowMs >= election.untilMs || manual) scheduleElection(turn, master, manual);
       return;
     case "delayed": {
-      // One of those was replaced: siblings that waited for it with us still go one after another, and from now on.
+      // A master ranked ahead has been replaced. Restart the delay, so that siblings that waited for it stay
+      // staggered.
       const isNext = mastersAhead(state, master) < election.mastersAhead;
       if (isNext) beginToWait(turn, master);
       return awaitTurn(turn, master, isNext ? turn.nowMs : election.sinceMs, manual);
     }
     case "voting":
-      // Its master has taken slots meanwhile, with an epoch of its own; or too many votes went to others.
+      // Retry in a new epoch if the master's configEpoch has reached this one (it imported slots meanwhile),
+      // or if the vote was split.
       if (master.configEpoch >= election.epoch || turn.nowMs >= election.againAtMs) {
         if (hasEveryWrite(turn)) requestVotes(turn, master, manual);
       } else if (turn.nowMs > election.endAtMs) {
         turn.log("notice", `Failover election of epoch ${election.epoch} expired.`);
         state.election = { phase: "resting", untilMs: election.endAtMs + restMs(turn, master) };
       } else if (turn.nowMs - election.askedAtMs < ASK_EVERY_MS) return;
-      // Another has won it, or a later one was voted for. Those who voted there are free to vote in the next.
+      // Retry if another node has won this epoch or a later epoch has started. Its voters can vote again in
+      // the next epoch.
       else if (isTaken(state, election.epoch) || isPast(turn, election.epoch)) {
         if (hasEveryWrite(turn)) requestVotes(turn, master, manual);
       } else if (
         state.currentEpoch === election.epoch &&
-        election.againAtMs === Infinity && // the epoch is not lost
-        turn.nowMs < election.endAtMs - ASK_EVERY_MS // later a vote might come too late, and bind its voter for nothing
+        election.againAtMs === Infinity && // this epoch can still be won
+        turn.nowMs < election.endAtMs - ASK_EVERY_MS // a later vote could arrive after the deadline and bind the voter for nothing
       ) {
         state.election = { ...election, askedAtMs: turn.nowMs };
         askVoters(turn, master, manual, election.votes);
@@ -101,33 +110,38 @@ export function driveElection(turn: Turn): void {
 }
 
 /**
- * How long a candidate rests after an election that nobody won. Voters that stayed with a sibling are free again by then, and the first
- * to ask has them; two that ask together halve them again. So the one that goes first has a head start, and chance parts the others.
+ * Returns the delay after an expired election. By then, voters that preferred a sibling are free again and
+ * vote for the first candidate to ask. Simultaneous requests would split the vote again, so the best-ranked
+ * candidate gets a head start and jitter separates the others.
  */
 function restMs(turn: Turn, master: ClusterNode): number {
   const chance = turn.state.random();
   return turn.state.options.nodeTimeoutMs * (delayOf(turn, master) === 0 ? chance / 4 : 0.5 + chance);
 }
 
-/** Whether nobody votes in this epoch any more. */
+/** Returns true if the cluster has moved past this epoch, so that it is better to retry in a new one. */
 const isPast = (turn: Turn, epoch: number): boolean =>
   turn.state.currentEpoch > epoch && !hasForeignVoter(turn);
 
-/** A redis-server that has voted for us in one epoch would not do so again soon in another. */
+/**
+ * Returns true if a voter is a redis-server. After one vote, it would not vote for this shard again soon,
+ * even in a new epoch.
+ */
 const hasForeignVoter = (turn: Turn): boolean => votersOf(turn).some((node) => isForeign(turn.state, node));
 
-/** Whether another master has this epoch. */
+/** Returns true if a known node has this epoch as its configEpoch. */
 function isTaken({ nodes }: ClusterState, epoch: number): boolean {
   for (const { configEpoch } of nodes.values()) if (configEpoch === epoch) return true;
   return false;
 }
 
 /**
- * Why this replica does not stand for election though it has cause to, if it does not.
- * 1. It could not save the epoch it would ask for votes under.
- * 2. It was configured not to.
- * 3. It may lack writes that were acknowledged, and an operator has not had it wait until it has everything.
- * 4. Its data is too old: the link to the master was down for long before the master failed, or never up.
+ * Returns the reason why this replica must not start an election, or undefined if it may:
+ * 1. It cannot save a new epoch.
+ * 2. It may lack acknowledged writes. This check is skipped if it has caught up in a manual failover.
+ * 3. It is configured not to fail over (automatic failover only).
+ * 4. Its data is too old: the link to the master was down for too long before the failure, or was never up
+ *    (automatic failover only).
  */
 function reasonToStay(turn: Turn, manual: boolean): string | undefined {
   const { options, replication, saveFault } = turn.state;
@@ -144,7 +158,10 @@ function reasonToStay(turn: Turn, manual: boolean): string | undefined {
   return "it has not heard its master for too long; start the master again, or accept losing its newer writes with CLUSTER FAILOVER FORCE";
 }
 
-/** The master stood still until this replica had caught up, and no copy is taking the place of that. */
+/**
+ * Returns true if a manual failover has established that this replica has all the data, and no full sync is
+ * replacing that data.
+ */
 const hasAll = ({ state: { manual, replication } }: Turn): boolean =>
   manual.phase === "ready" && manual.hasAll && replication.isLoadingCopy !== true;
 
@@ -153,7 +170,7 @@ function scheduleElection(turn: Turn, master: ClusterNode, manual: boolean): voi
   beginToWait(turn, master);
   const delayMs = manual ? 0 : Math.ceil(delayOf(turn, master));
   turn.log("notice", `Start of election delayed for ${delayMs} milliseconds.`);
-  // Siblings learn our offset, and rank themselves by it.
+  // Send this replica's offset to its siblings, so that they can compute their rank.
   broadcastPong(turn, state.replicasOf(master));
   awaitTurn(turn, master, nowMs, manual);
 }
@@ -170,14 +187,16 @@ function mastersAhead(state: ClusterState, master: ClusterNode): number {
 }
 
 /**
- * How long others go first.
- * 1. A sibling with more of the master's data, if it is well: as long as a redis-server would wait. One of ours asks at once as a
- *    rule; but it may be late, or take turns itself, and whoever overtakes it costs the shard writes.
- *    A replica that has never synchronized waits for every sibling, whatever the offsets are: its own may be 0 like a master's that
- *    loaded its keys from disk, or belong to another history.
- * 2. One with more data that does not answer, or with as much and a smaller id: a short turn, lest two ask at once. So, too, one
- *    that has not said how much it has since the master fell silent.
- * 3. Replicas of other failed masters: a voter has one vote an epoch, and two that ask under the same one halve them.
+ * Returns how long this replica waits so that other candidates go first:
+ * 1. For each healthy sibling with a greater offset, as long as a redis-server would wait. A slotmesh sibling
+ *    normally starts immediately, but it may be delayed, and overtaking it would lose writes. A replica that
+ *    has never synced waits for every healthy sibling regardless of offsets. Its own offset may belong to
+ *    another history, or be 0 like that of a master that loaded its keys from disk.
+ * 2. One short stagger step, to avoid simultaneous requests, for each sibling that has a greater offset but
+ *    is unreachable, has the same offset and a smaller id, or has not reported its offset since the master
+ *    went silent.
+ * 3. One stagger step for each other failed master with a smaller id. A voter has one vote per epoch, so two
+ *    candidates in the same epoch would split the votes.
  */
 function delayOf({ state }: Turn, master: ClusterNode): number {
   const { myself, options, replication } = state;
@@ -188,7 +207,7 @@ function delayOf({ state }: Turn, master: ClusterNode): number {
     if (node.masterId !== master.id || isBarredFromFailover(node)) continue;
     const leadBytes = node.replicationOffset - replication.offset;
     const isUnheard = node.replicationOffsetAtMs < master.pingSentAtMs;
-    // Twice the rank: this replica's offset may make the sibling wait one rank as well.
+    // Count two ranks, because this replica's offset may make the sibling wait one rank as well.
     if (lacksData && !isSuspectedOrFailed(node)) rank += 2;
     else if (leadBytes > 0 && !isSuspectedOrFailed(node)) rank++;
     else if (leadBytes > 0 || isUnheard || (leadBytes === 0 && node.id < myself.id)) turns++;
@@ -198,11 +217,11 @@ function delayOf({ state }: Turn, master: ClusterNode): number {
 }
 
 /**
- * Whether a sibling has yet to say how much it has of our master's data, which has been silent for half the timeout: should
- * the master be replaced, that decides who goes first.
+ * Returns true if the node is a sibling that has not reported its offset since the master had been silent for
+ * half the node timeout. The offsets decide the order of candidates if the master fails.
  */
 export function owesOffset({ state, nowMs }: Turn, node: ClusterNode): boolean {
-  if (node.masterId === null || node.masterId !== state.myself.masterId) return false; // asked of all peers
+  if (node.masterId === null || node.masterId !== state.myself.masterId) return false; // called for every peer, so check this first
   const master = state.masterOf(node);
   if (master === undefined || master.pingSentAtMs === 0) return false;
   const quietAtMs = master.pingSentAtMs + state.options.nodeTimeoutMs / 2;
@@ -210,8 +229,8 @@ export function owesOffset({ state, nowMs }: Turn, node: ClusterNode): boolean {
 }
 
 function awaitTurn(turn: Turn, master: ClusterNode, sinceMs: number, manual: boolean): void {
-  if (votersOf(turn).length < votesNeeded(turn)) return; // nobody could elect it
-  if (!hasEveryWrite(turn)) return; // siblings are being asked
+  if (votersOf(turn).length < votesNeeded(turn)) return; // too few reachable voters to win
+  if (!hasEveryWrite(turn)) return; // waiting for the siblings' statuses
   if (manual || turn.nowMs - sinceMs >= delayOf(turn, master)) requestVotes(turn, master, manual);
 }
 
@@ -234,12 +253,13 @@ function requestVotes(turn: Turn, master: ClusterNode, manual: boolean): void {
   askVoters(turn, master, manual, votes);
 }
 
-/** Masters that own slots have votes. */
+/** Returns true for a master that owns slots. Only these nodes vote. */
 export const isVoter = (node: ClusterNode): boolean => isMaster(node) && node.slotCount > 0;
 
 /**
- * More than half of the voters, those included that we have yet to hear of. A master that says it follows its replica has no slots any
- * more, and that replica has none until we hear it. If we counted neither, a minority could elect us.
+ * Returns the size of a majority of the voters, counting masters that are not yet known as such. After a
+ * failover, this node may see the old master as a replica before it sees the promoted replica's claim. If
+ * neither were counted, a minority could win an election.
  */
 export function votesNeeded({ state }: Turn): number {
   const unheard =
@@ -247,7 +267,10 @@ export function votesNeeded({ state }: Turn): number {
   return Math.floor((state.size + unheard) / 2) + 1;
 }
 
-/** Whether a node has the smallest id of replicas that follow each other in a ring, as far as we know: one of them is a master by now. */
+/**
+ * Returns true if the node has the smallest id in a cycle of replicas that appear to replicate each other.
+ * One node of such a cycle has in fact been promoted.
+ */
 function leadsRing(state: ClusterState, first: ClusterNode): boolean {
   let node = state.masterOf(first);
   for (let left = state.nodes.size; left > 0 && node !== undefined && node.id > first.id; left--)
@@ -255,7 +278,7 @@ function leadsRing(state: ClusterState, first: ClusterNode): boolean {
   return node === first;
 }
 
-/** Those that can be reached. */
+/** Returns the other voters whose link is up. */
 export function votersOf({ state }: Turn): ClusterNode[] {
   return state.peers().filter((node) => isVoter(node) && node.linkUp);
 }
@@ -264,7 +287,7 @@ function askVoters(turn: Turn, master: ClusterNode, manual: boolean, votes: Read
   for (const voter of votersOf(turn)) {
     const { id, link } = voter;
     if (link === undefined || votes.has(id)) continue;
-    // On the same link, so each voter knows of the failure before it is asked, whoever told us.
+    // Send FAIL first on the same link, so that the voter knows of the failure before it sees the request.
     if (hasFailed(master)) turn.send(link, { type: "fail", node: master.id });
     if (turn.state.options.writeAcks > 0) sendToPeer(turn, voter, "vouch");
     turn.send(link, { type: "authRequest" }, { forceAck: manual });
@@ -272,15 +295,17 @@ function askVoters(turn: Turn, master: ClusterNode, manual: boolean, votes: Read
 }
 
 /**
- * This process stood still for so long, which its clock leaves out. Votes that were given meanwhile are as old as they are: the master may
- * have come back since.
+ * Subtracts a process stall, which the steady clock skips, from the election's remaining time. Votes sent
+ * during the stall may be outdated, because the master may have recovered since.
  */
 export function ageElection({ state }: Turn, sleptMs: number): void {
   const { election } = state;
   if (election.phase === "voting") state.election = { ...election, endAtMs: election.endAtMs - sleptMs };
 }
 
-/** A vote. It counts when it comes from a master with slots and was given at our epoch or later. */
+/**
+ * Handles a vote. It counts if it comes from a master with slots and its epoch is at least the election's.
+ */
 export function hearAuthAck(turn: Turn, sender: ClusterNode, header: Header): void {
   const { election } = turn.state;
   if (election.phase !== "voting" || turn.nowMs > election.endAtMs) return;
@@ -292,19 +317,23 @@ export function hearAuthAck(turn: Turn, sender: ClusterNode, header: Header): vo
   takeOver(turn, election.epoch);
 }
 
-/** A voter of ours has voted for another in this epoch. Once too few are left, a fresh one is asked for. */
+/**
+ * Handles a slotmesh voter's notice that its vote for this epoch is spent. Schedules a retry in a new epoch
+ * once a majority is impossible.
+ */
 export function hearElectionDenied(turn: Turn, sender: ClusterNode, epoch: number): void {
   const { state } = turn;
   const { election } = state;
   if (election.phase !== "voting" || election.epoch !== epoch) return;
-  if (election.votes.has(sender.id)) return; // it was asked twice
-  // It was asked twice and has answered twice. Who has said nothing all that time is not waited for.
+  if (election.votes.has(sender.id)) return; // the denial answers a repeated request
+  // A second denial means that a full retry interval has passed. Stop waiting for voters that have not
+  // replied.
   if (election.denials.has(sender.id) && !hasForeignVoter(turn))
     for (const { id } of votersOf(turn)) if (!election.votes.has(id)) election.denials.add(id);
   election.denials.add(sender.id);
   const master = state.masterOf(state.myself);
   if (master === undefined || canStillWin(turn, election.denials)) return;
-  // Siblings go one after another again: each voter stays with the one it has voted for, for a while.
+  // Stagger the siblings again, because each voter keeps preferring the candidate that it voted for.
   const waitMs = hasFailed(master) ? delayOf(turn, master) : backoffMs(turn);
   state.election = { ...election, againAtMs: turn.nowMs + waitMs };
 }
@@ -313,10 +342,13 @@ export const canStillWin = (turn: Turn, denials: ReadonlySet<NodeId>): boolean =
   votersOf(turn).filter(({ id }) => !denials.has(id)).length + (isVoter(turn.state.myself) ? 1 : 0) >=
   votesNeeded(turn);
 
-/** Two that halve the votes do not ask again at the same time. */
+/** Returns a random delay, so that two candidates that split the vote do not retry at the same time. */
 export const backoffMs = ({ state }: Turn): number => state.random() * MOST_BACKOFF_MS;
 
-/** Makes this replica a master with its master's slots, under an epoch it won or made up for itself. */
+/**
+ * Promotes this replica and takes over its master's slots, under an epoch that it won or chose without a vote
+ * (TAKEOVER).
+ */
 export function takeOver(turn: Turn, configEpoch: number): void {
   const { state } = turn;
   const { myself } = state;
@@ -324,9 +356,9 @@ export function takeOver(turn: Turn, configEpoch: number): void {
   if (old === undefined) return;
   turn.promise();
   if (configEpoch > myself.configEpoch) myself.configEpoch = configEpoch;
-  // Its master may have voted in this epoch, and nobody's slots have two votes.
+  // The old master may have voted in this epoch. Its slots must not get a second vote.
   state.lastVoteEpoch = state.currentEpoch;
-  state.askedSiblingsAtMs = 0; // those who were asked go on to acknowledge nothing to the old master
+  state.askedSiblingsAtMs = 0; // skip the withdrawal, so that the siblings stay fenced from the old master
   const claimed = old.slots.slice();
   becomeMaster(turn);
   forEachSlot(claimed, (slot) => state.slots.assign(slot, myself));
@@ -348,7 +380,7 @@ export function hearAuthRequest(turn: Turn, sender: ClusterNode, header: Header)
     noteWaiting(turn, sender);
     return denySpent(turn, sender, header);
   }
-  if (sender.link === undefined || !sender.linkUp) return; // the vote could not be sent: keep it
+  if (sender.link === undefined || !sender.linkUp) return; // do not spend a vote that cannot be sent
   turn.promise();
   const master = state.masterOf(sender);
   if (master !== undefined) {
@@ -361,9 +393,9 @@ export function hearAuthRequest(turn: Turn, sender: ClusterNode, header: Header)
 }
 
 /**
- * Why this master refuses its vote to a replica, if it does.
- * @returns a reason for the log, never sent; undefined = vote granted. Throws nothing.
- * Source: Redis Cluster specification, "Replica election and promotion".
+ * Returns the reason to deny a replica's vote request, or undefined to grant it. The reason is only logged.
+ * Checks 1 to 4 are in `reasonNotToVote`. See "Replica election and promotion" in the Redis Cluster
+ * specification.
  */
 function reasonToRefuse(turn: Turn, sender: ClusterNode, header: Header): string | undefined {
   const { state } = turn;
@@ -371,18 +403,19 @@ function reasonToRefuse(turn: Turn, sender: ClusterNode, header: Header): string
   const reason = reasonToKeepVote(turn, header, master === state.myself);
   if (reason !== undefined) return reason;
   if (master === state.myself && doOthersGoFirst(turn)) return "the replica of another master goes first";
-  // 5. Only the replica of a failed master stands, unless an operator wants it.
+  // 5. The sender must be a replica of a failed master, unless the failover is manual.
   if (isMaster(sender)) return "it is a master node";
   if (master === undefined) return "I don't know its master";
   if (!hasFailed(master) && !header.forceAck) return "its master is up";
-  // 6. It could not win against its master's own claim, which has an epoch of its own making.
+  // 6. The epoch must be greater than the master's configEpoch, or the candidate's claim would not beat the
+  //    master's.
   if (header.currentEpoch <= master.configEpoch) return "its master has reached that epoch";
-  // 7. It must have every write that was acknowledged, where that is promised.
+  // 7. With cluster-write-acks, the candidate must have every acknowledged write.
   if (state.options.writeAcks > 0 && sender.vouchedEpoch !== header.currentEpoch)
     return "it does not say that it has every acknowledged write";
-  // 8. Another node may be taking some of the slots.
+  // 8. No other node may be taking slots from the master in an atomic migration.
   if (master.takers.some((taker) => mayTake(turn, taker))) return "slots of its master are changing hands";
-  // 9. A winner needs time to spread the word before another stands for the same slots.
+  // 9. A winner needs time to announce itself before a sibling gets a vote for the same slots.
   const chosen = favourite(turn, master);
   if (chosen === undefined) return undefined;
   master.votedFor = reconsider(turn, chosen, sender);
@@ -391,7 +424,10 @@ function reasonToRefuse(turn: Turn, sender: ClusterNode, header: Header): string
     : "can't vote about this master so soon again";
 }
 
-/** Whether our vote for a replica of our own binds us still: it may have our slots, and votes for them then. */
+/**
+ * Returns true if this master recently voted for its own replica. That replica may now own the slots, and the
+ * vote that goes with them.
+ */
 const isVoteWithOurs = ({ state, nowMs }: Turn): boolean =>
   state.myself.votedAtMs !== 0 && nowMs - state.myself.votedAtMs < MANUAL_LIMIT_MS;
 
@@ -401,8 +437,10 @@ function noteWaiting(turn: Turn, candidate: ClusterNode): void {
 }
 
 /**
- * Masters that all want to be replaced would each vote for their own replica for ever, and none would win. So one that has done so once
- * lets those of masters with smaller ids have the next turn, if they still ask.
+ * Returns true if this master should deny its own replica a vote, to prevent a livelock. If all masters fail
+ * over manually at once, each votes only for its own replica and no candidate wins. So a master that has
+ * voted for its replica once gives priority to the replicas of masters with smaller ids, as long as they keep
+ * asking.
  */
 function doOthersGoFirst({ state, nowMs }: Turn): boolean {
   const { id, votedAtMs } = state.myself;
@@ -418,15 +456,19 @@ function doOthersGoFirst({ state, nowMs }: Turn): boolean {
     );
 }
 
-/** Which replica of a master we have voted for lately. It may ask again, in a later epoch; the others have their turn after a while. */
+/**
+ * Returns the replica of this master that this node voted for recently. That replica may get another vote in
+ * a later epoch. Its siblings must wait for two node timeouts.
+ */
 function favourite({ state, nowMs }: Turn, { votedFor }: ClusterNode): Favourite | undefined {
   const isLately = votedFor !== undefined && nowMs - votedFor.sinceMs < state.options.nodeTimeoutMs * 2;
   return isLately ? votedFor : undefined;
 }
 
 /**
- * Whom our next vote goes to, now that this candidate asks. Voters that each stay with another sibling would elect nobody: so one that
- * asks again, and has not won, gives way to the sibling that goes first of those that asked in vain meanwhile.
+ * Returns the preferred candidate after a new vote request. If each voter kept preferring a different
+ * sibling, none would win. So when the preferred candidate asks again without having won, the preference
+ * passes to the best-ranked sibling that outranks it and was denied meanwhile.
  */
 function reconsider(turn: Turn, chosen: Favourite, candidate: ClusterNode): Favourite {
   const { id, sinceMs, rival = id } = chosen;
@@ -440,50 +482,61 @@ const goesBefore = (one: ClusterNode, other: ClusterNode): boolean =>
   one.replicationOffset > other.replicationOffset ||
   (one.replicationOffset === other.replicationOffset && one.id < other.id);
 
-/** Notes our vote for another node to take slots of this one. */
+/** Records this node's vote for node `id` to take slots from `sourceNode`. */
 export function noteTaker(turn: Turn, giver: ClusterNode, id: NodeId, epoch: number): void {
   const others = giver.takers.filter((taker) => mayTake(turn, taker));
   giver.takers = [...others, { id, epoch, votedAtMs: turn.nowMs }];
 }
 
 /**
- * Whether a node that we have voted for may still take the slots, or has taken them and was not heard. A replica that stood for them
- * would claim them too. Once the node has that epoch, or a greater one, its slots are known with it.
+ * Returns true if a target that this node voted for may still take the slots, or may have taken them without
+ * this node knowing. A promoted replica of the source would claim the same slots. Once the target's
+ * configEpoch reaches the reserved epoch, its slots are known.
  */
 function mayTake({ state, nowMs }: Turn, { id, epoch, votedAtMs }: Taker): boolean {
   const configEpoch = state.nodes.get(id)?.configEpoch ?? 0;
   return configEpoch < epoch && nowMs - votedAtMs < handoverMs(state);
 }
 
-/** How long the votes for such an epoch keep replicas from being elected, where nobody says how it went. */
+/**
+ * Returns how long a vote for a slot transfer blocks elections in the source's shard if the outcome stays
+ * unknown.
+ */
 const handoverMs = ({ options }: ClusterState): number => Math.min(HANDOVER_MS, options.nodeTimeoutMs);
 
-/** How long the epoch may be used, on however slow a machine; the rest is for the word to spread. */
+/**
+ * Returns how long a reserved epoch may be used. The rest of the transfer window is left for the new claim to
+ * propagate.
+ */
 export function usableMs(state: ClusterState): number {
   const wholeMs = handoverMs(state);
   return Math.max(wholeMs / 2, wholeMs - SPREAD_MS);
 }
 
-/** Whoever asks for a vote that is given already need not wait for it. */
+/**
+ * Sends `deny` if this node can no longer vote in the requested epoch, so that the sender does not wait for
+ * the vote.
+ */
 export function denySpent(turn: Turn, sender: ClusterNode, { currentEpoch }: Header): void {
   if (currentEpoch <= turn.state.lastVoteEpoch || currentEpoch < turn.state.currentEpoch)
     sendToPeer(turn, sender, "deny", String(currentEpoch));
 }
 
 /**
- * Why this master has no vote to give for an epoch, whoever asks for it under whatever claims, if it has none.
- * @param isForOurs it is for a replica of its own
+ * Returns the reason why this master cannot vote in the header's epoch, or undefined if it can. These checks
+ * apply to both elections and epoch reservations.
+ * @param isForOwnReplica true if the request comes from this master's own replica
  */
 export function reasonToKeepVote(turn: Turn, header: Header, isForOurs: boolean): string | undefined {
   const { state } = turn;
-  // 1. The request is older than what we know.
+  // 1. The request's epoch must not be outdated.
   if (header.currentEpoch < state.currentEpoch) return `its epoch is older than ${state.currentEpoch}`;
   // 2. One vote per epoch.
   if (state.lastVoteEpoch >= state.currentEpoch) return `already voted for epoch ${state.currentEpoch}`;
   if (state.saveFault !== undefined) return `a vote cannot be saved (${state.saveFault})`;
-  // 3. Once its own replica may have its slots, that one votes for them.
+  // 3. A master whose replica may have taken over leaves the voting to that replica.
   if (!isForOurs && isVoteWithOurs(turn)) return "my own replica takes over";
-  // 4. Nobody who won a claimed slot since must be overruled.
+  // 4. No claimed slot may have an owner with a greater configEpoch.
   let refusal: string | undefined;
   forEachSlot(header.slots, (slot) => {
     const owner = state.slots.owner(slot);

@@ -1,34 +1,45 @@
-// A failover an operator asks for. The master stands still until the replica has all its data, so that nothing is
-// lost; then the replica is elected as if the master had failed, with voters told to answer all the same.
+// Manual failover (CLUSTER FAILOVER). The master pauses writes until the replica has caught up, so that no
+// data is lost. The replica then holds a normal election, with a flag that makes the masters vote although
+// its master has not failed.
 import type { Header, NodeId } from "../bus/message.ts";
 import { ping } from "../gossip/heartbeats.ts";
 import { isMaster, isReplica, type ClusterNode } from "../node.ts";
 import type { ClusterState } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
-/** How long a manual failover may take. */
+/** Timeout of a manual failover. */
 export const MANUAL_LIMIT_MS = 5000;
-/** The master holds writes for longer than that: until it has heard who its successor is. */
+/** The master pauses writes for longer than the failover timeout, so that it has time to learn the result. */
 const PAUSE_MS = MANUAL_LIMIT_MS * 2;
-/** A master that does not stand still by then may not have known that we are its replica: it became one a moment ago, or we did. */
+/**
+ * Retry interval of MFSTART. The master ignores the request if it does not yet know the sender as its
+ * replica, for example just after a role change.
+ */
 const ASK_EVERY_MS = 500;
 
 export function mayElectManually(state: ClusterState): boolean {
   return state.manual.phase === "ready";
 }
 
-/** Replica: its link to the master has not been up since this process started, or since it joined the shard. */
+/**
+ * Replica: returns true if the link to the master has not been up since this process started or joined the
+ * shard.
+ */
 export function hasNeverSynced({ replication }: ClusterState): boolean {
   return !replication.masterLinkUp && replication.masterLastSeenAtMs === 0;
 }
 
-/** Replica: begins, with the master's help. */
+/** Replica: starts a failover that is coordinated with the master. */
 export function startManual(turn: Turn): void {
   endManual(turn);
   askMaster(turn, turn.nowMs + MANUAL_LIMIT_MS);
 }
 
-/** Replica: begins without it. @param holders all that are left, where a master that was started anew knows that none has more than we */
+/**
+ * Replica: starts a failover without pausing the master.
+ * @param inSyncReplicas all remaining in-sync replicas, if a restarted master has confirmed that none has
+ * more data than this replica
+ */
 export function startForced(turn: Turn, holders?: readonly NodeId[]): void {
   endManual(turn);
   turn.state.manual = {
@@ -46,14 +57,14 @@ function askMaster(turn: Turn, endAtMs: number): void {
   if (master?.link !== undefined) turn.send(master.link, { type: "mfStart" });
 }
 
-/** Master: one of our replicas asks us to stand still. */
+/** Master: handles MFSTART, a replica's request to pause writes. */
 export function hearManualStart(turn: Turn, sender: ClusterNode): void {
   const { state, nowMs } = turn;
   if (!isMaster(state.myself) || state.masterOf(sender) !== state.myself || state.isLoading) return;
-  if (state.recovery !== undefined) return; // what we have is not all there is
+  if (state.recovery !== undefined) return; // a recovering master may lack acknowledged writes
   const { manual } = state;
   const isKnown = manual.phase === "yielding" && manual.replica === sender.id;
-  if (isKnown && manual.endAtMs - nowMs >= ASK_EVERY_MS / 2) return; // it asks again
+  if (isKnown && manual.endAtMs - nowMs >= ASK_EVERY_MS / 2) return; // a repeated request
   endManual(turn);
   state.manual = { phase: "yielding", replica: sender.id, endAtMs: nowMs + MANUAL_LIMIT_MS };
   turn.do({ type: "pauseWrites", untilMs: turn.clock.outer(nowMs + PAUSE_MS) });
@@ -61,8 +72,9 @@ export function hearManualStart(turn: Turn, sender: ClusterNode): void {
 }
 
 /**
- * Master: its successor can have all it has. While another node may be taking slots whole (see requests/handover.ts) that waits: the
- * successor would claim them too.
+ * Master: returns true if writes are paused and the replica may take over at the current offset. Returns
+ * false during an ownership transfer (see ../requests/ownership-transfer.ts), because the promoted replica
+ * would claim those slots too.
  */
 export function standsStill({ myself, manual, replication, slots }: Readonly<ClusterState>): boolean {
   return (
@@ -70,7 +82,10 @@ export function standsStill({ myself, manual, replication, slots }: Readonly<Clu
   );
 }
 
-/** Master: once the shell reports that writes are held, the successor hears our final offset, and again each tick. */
+/**
+ * Master: sends the final offset to the replica in a PING. Called when the server reports that writes are
+ * paused, and at every tick.
+ */
 export function pingSuccessor(turn: Turn): void {
   const { state } = turn;
   if (state.manual.phase !== "yielding" || !standsStill(state)) return;
@@ -78,7 +93,7 @@ export function pingSuccessor(turn: Turn): void {
   if (node !== undefined) ping(turn, node);
 }
 
-/** Replica: the master stands still, and its header says at which offset. */
+/** Replica: takes the final offset from a packet of the paused master. */
 export function hearPaused(turn: Turn, sender: ClusterNode, header: Header): void {
   const { state } = turn;
   const { manual } = state;
@@ -89,7 +104,10 @@ export function hearPaused(turn: Turn, sender: ClusterNode, header: Header): voi
   catchUp(turn);
 }
 
-/** Replica: all the master's data is here. Offsets are comparable only while the link is up: the master has accepted our history. */
+/**
+ * Replica: allows the election once it has reached the master's final offset. Offsets are comparable only
+ * while the link is up, which shows that both nodes share a replication history.
+ */
 export function catchUp(turn: Turn): void {
   const { state } = turn;
   const { manual } = state;
@@ -99,7 +117,7 @@ export function catchUp(turn: Turn): void {
   turn.log("notice", "All master replication stream processed, manual failover can start.");
 }
 
-/** At every tick. */
+/** Called at every tick. Times out the failover, or repeats MFSTART. */
 export function driveManual(turn: Turn): void {
   expireManual(turn);
   const { manual } = turn.state;
@@ -115,8 +133,9 @@ function expireManual(turn: Turn): void {
 }
 
 /**
- * Replica: this process stood still for so long, which its clock leaves out. Its master did not, and may have gone on with its
- * writes. (A master that stood still goes on waiting: it may have been replaced.)
+ * Replica: subtracts a process stall, which the steady clock skips, from the failover's remaining time. The
+ * master kept running and may have resumed writes. A stalled master keeps waiting instead, because it may
+ * have been replaced.
  */
 export function ageManual(turn: Turn, sleptMs: number): void {
   const { state } = turn;
@@ -124,10 +143,10 @@ export function ageManual(turn: Turn, sleptMs: number): void {
   if (manual.phase === "idle" || manual.phase === "yielding") return;
   state.manual = { ...manual, endAtMs: manual.endAtMs - sleptMs };
   expireManual(turn);
-  if (!mayElectManually(state)) state.election = { phase: "idle" }; // votes that were given then count no more
+  if (!mayElectManually(state)) state.election = { phase: "idle" }; // discard the votes of the expired failover
 }
 
-/** However it went: writes the master held go on. */
+/** Ends the manual failover, whatever its outcome. A master resumes writes. */
 export function endManual(turn: Turn): void {
   const { state } = turn;
   if (state.manual.phase === "yielding") turn.do({ type: "resumeWrites" });

@@ -1,19 +1,21 @@
-// Replica migration: a spare replica moves to a master that has lost all of its own.
+// Replica migration: a spare replica moves to an orphaned master, which is a master that has lost all its
+// replicas.
 import { FLAG_MIGRATE_TO } from "../bus/message.ts";
 import { hasFailed, isMaster, isReplica, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import { becomeReplicaOf } from "../roles.ts";
 import type { ClusterState } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
-/** How long a master must be without a replica before one moves to it. */
+/** How long a master must be orphaned before a replica migrates to it. */
 const ORPHAN_DELAY_MS = 5000;
 
 /**
- * Moves this replica to a master that lost all of its own, when
- * 1. the cluster is well and the configuration allows it,
- * 2. our master has the most working replicas, and keeps more than the migration barrier asks for,
- * 3. we have the smallest id among the working replicas of such masters, so that one moves and not all,
- * 4. no master counts on what its replicas hold (cluster-write-acks).
+ * Migrates this replica to an orphaned master if all of these conditions hold:
+ * 1. The cluster state is ok and cluster-allow-replica-migration is enabled.
+ * 2. This replica's master has the most working replicas, and more than cluster-migration-barrier.
+ * 3. This replica has the smallest id among the working replicas of such masters, so that only one replica
+ *    moves.
+ * 4. cluster-write-acks is 0. Otherwise the master relies on this replica's data.
  */
 export function moveToOrphan(turn: Turn): void {
   const { state, nowMs } = turn;
@@ -36,11 +38,13 @@ export function moveToOrphan(turn: Turn): void {
   becomeReplicaOf(turn, orphan);
 }
 
-/** Only a replica that has a sibling may move, so no other node looks for orphans. */
+/**
+ * Returns true for a replica with a sibling. Other nodes cannot migrate, so they skip the search for orphans.
+ */
 const hasSibling = (state: ClusterState): boolean =>
   isReplica(state.myself) && state.peers().some((node) => state.isOfOurShard(node));
 
-/** Working replicas of every master. */
+/** Returns the number of working replicas of each master. */
 function countWorkingReplicas(state: ClusterState): Map<ClusterNode, number> {
   const counts = new Map<ClusterNode, number>();
   for (const node of [state.myself, ...state.peers()]) {
@@ -50,7 +54,10 @@ function countWorkingReplicas(state: ClusterState): Map<ClusterNode, number> {
   return counts;
 }
 
-/** Keeps `orphanedAtMs`. @returns the first working master with slots that had replicas and has none */
+/**
+ * Updates `orphanedAtMs`.
+ * @returns the first working master with slots that once had replicas and now has none
+ */
 function noteOrphans({ state, nowMs }: Turn, counts: Map<ClusterNode, number>): ClusterNode | undefined {
   const isOrphan = (node: ClusterNode): boolean =>
     isMaster(node) &&

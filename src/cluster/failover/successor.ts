@@ -1,8 +1,9 @@
-// Which master a node replicates after its shard's master has lost its last slot.
+// Chooses the master to replicate after this shard's master has lost its last slot.
 //
-// A master that was drained follows the node that took the last slot, as in Redis. But a master that was replaced while it was away,
-// and any replica that missed the failover, must rejoin their own shard, which may have passed slots on since. Their claims arrive in
-// any order. The bus of Redis 7.0 carries no shard id, so the shard is identified by its members: the master and its replicas.
+// A master whose slots were all migrated away replicates the node that took the last slot, as in Redis. But a
+// master that was replaced while it was offline, and any replica that missed the failover, must rejoin their
+// own shard. That shard may have migrated slots to other nodes since, and the claims arrive in any order. The
+// Redis 7.0 bus carries no shard id, so the shard is identified by its members: the master and its replicas.
 import type { NodeId } from "../bus/message.ts";
 import { ping } from "../gossip/heartbeats.ts";
 import { RESTART_DELAY_MS } from "../health.ts";
@@ -14,10 +15,13 @@ import type { Turn } from "../turn.ts";
 /** A replaced master deletes the keys of lost slots after about 2 s (../lost-slots.ts). Before that, its data set is complete. */
 const COMPLETE_DATA_MS = 1500;
 
-/** What a node has learned about the replacement of its shard's master. Immutable, because a step may be undone (../picture.ts). */
+/**
+ * What this node has learned about the replacement of its shard's master. Immutable, because a step may be
+ * rolled back (../checkpoint.ts).
+ */
 export interface ShardChange {
   readonly sinceMs: number;
-  /** Former replicas of the master: they were promoted, or replicate another node. */
+  /** Former replicas of the master that have been promoted or now replicate another node. */
   readonly members: readonly NodeId[];
   /** The number of slots that each node took from the master. */
   readonly takers: ReadonlyMap<NodeId, number>;
@@ -33,16 +37,19 @@ export function recallSuccessor(id: NodeId, nowMs: number): ShardChange {
   return { sinceMs: nowMs - COMPLETE_DATA_MS, members: [id], takers: new Map([[id, 1]]) };
 }
 
-/** The former member of the shard that took slots from its master. */
+/** Returns the former replica in this shard that took slots from its master. */
 export function promotedMember({ shardChange }: Readonly<ClusterState>): NodeId | undefined {
   return shardChange?.members.findLast((id) => shardChange.takers.has(id));
 }
 
-/** Whether slots of the shard's master were taken without its cooperation. */
+/** Returns true if slots were taken from the shard's master without its cooperation. */
 export const isBeingReplaced = ({ shardChange }: ClusterState): boolean =>
   shardChange !== undefined && shardChange.takers.size > 0;
 
-/** The current role of a node that was a replica in this shard has been applied. */
+/**
+ * Called after applying the current role of a node that was a replica in this shard. Records whether it has
+ * left the old master, and stops waiting for its reply.
+ */
 export function noteMemberRole(turn: Turn, node: ClusterNode): void {
   const { state } = turn;
   if (!state.isOfOurShard(node)) {
@@ -55,19 +62,22 @@ export function noteMemberRole(turn: Turn, node: ClusterNode): void {
   state.shardChange = { ...change, pending: { ...change.pending, replicas } };
 }
 
-/** A node took `count` slots from the shard's master, which was away or has been replaced. */
+/** Records that a node took `count` slots from the shard's master, which was offline or has been replaced. */
 export function noteTakenSlots(turn: Turn, taker: ClusterNode, count: number): void {
   const { state, nowMs } = turn;
   const change = changeOf(turn);
   const isFirst = change.takers.size === 0;
   const takers = new Map(change.takers).set(taker.id, (change.takers.get(taker.id) ?? 0) + count);
   state.shardChange = { ...change, takers, sinceMs: isFirst ? nowMs : change.sinceMs };
-  // Other masters may own the remaining slots. Their answers arrive sooner than their next heartbeats.
+  // Other masters may own the remaining slots. Ping them instead of waiting for their next heartbeats.
   const hasSlotsLeft = (state.mastersSeat(state.myself)?.slotCount ?? 0) > 0;
   if (isFirst && hasSlotsLeft) for (const node of state.peers()) ping(turn, node);
 }
 
-/** The shard's master has lost its last slot. Follows its successor now, or once the shard's replicas have reported their roles. */
+/**
+ * Called when the shard's master has lost its last slot. Replicates its successor now, or once the shard's
+ * replicas have reported their roles.
+ */
 export function rejoinShard(turn: Turn): void {
   const { state, nowMs } = turn;
   const replicas = state.peers().filter((node) => state.isOfOurShard(node) && !hasFailed(node));
@@ -86,7 +96,7 @@ export function followSuccessor(turn: Turn): void {
   const isPromoted = successor !== undefined && change.members.includes(successor.id);
   if (!isPromoted && change.pending.replicas.length > 0 && nowMs < change.pending.untilMs) return;
   state.shardChange = undefined;
-  if ((state.mastersSeat(state.myself)?.slotCount ?? 0) > 0) return; // it was assigned slots meanwhile
+  if ((state.mastersSeat(state.myself)?.slotCount ?? 0) > 0) return; // the shard's master was assigned slots meanwhile
   const master = successor ?? largestTaker(state, change);
   if (master === undefined) return;
   const tookNothingElse = master.slotCount <= (change.takers.get(master.id) ?? 0);
@@ -96,7 +106,10 @@ export function followSuccessor(turn: Turn): void {
   becomeReplicaOf(turn, master, isPromoted && change.takers.has(master.id) && isComplete);
 }
 
-/** The shard's current master: a promoted member, or else a node that took slots and that a member replicates. */
+/**
+ * Returns the shard's current master: a promoted member, or else a node that took slots and that a member
+ * replicates.
+ */
 export function successorOf(state: ClusterState): ClusterNode | undefined {
   const change = state.shardChange;
   if (change === undefined) return undefined;
@@ -120,7 +133,10 @@ function mostSlotsTaken(nodes: readonly ClusterNode[], { takers }: ShardChange):
     .toSorted((a, b) => taken(b) - taken(a) || b.configEpoch - a.configEpoch)[0];
 }
 
-/** At every tick. A master that still serves slots long after the change heads a shard of its own. */
+/**
+ * Called at every tick. Discards the record if the master still serves slots two node timeouts after the
+ * change, because it then remains a separate shard.
+ */
 export function ageShardChange(turn: Turn): void {
   const { state, nowMs } = turn;
   followSuccessor(turn);

@@ -1,36 +1,51 @@
-// Who broadcasts that a node has failed. Suspicions are told to all at once, so all see the quorum in the same moment. If each
-// then sent FAIL to each, one death would cost a thousand nodes a million messages, and a third of their masters a hundred million.
-// So nodes have a rank: the first few broadcast at once, and the others wait, and do so only if they have heard no broadcast.
-// A node that was away at that time is told when it shows that it does not know.
+// Limits how many nodes broadcast a FAIL message. PFAIL is announced immediately, so all nodes reach the
+// quorum at about the same time. If every node then broadcast FAIL, one failure in a 1000-node cluster would
+// cost a million messages, and the failure of a third of the masters a hundred million.
+//
+// So the nodes are ranked. The first few broadcast immediately. The others wait, and broadcast only if they
+// have not received a FAIL message meanwhile. A node that missed the broadcast is sent failure reports when
+// its gossip shows only PFAIL.
 import type { NodeId } from "../bus/message.ts";
 import { hasFailed, isMaster, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import type { Turn } from "../turn.ts";
 import { addNews } from "./heartbeats.ts";
 
-/** So many broadcast at once: some of them may not see the quorum, or not reach everybody. */
+/**
+ * Number of nodes that broadcast immediately. Several are needed, because some may not reach the quorum or
+ * all peers.
+ */
 export const FIRST_RANKS = 8;
-/** Ranks up to 16 wait this long, up to 32 twice as long, up to 64 three times: 0.7 s for the last of a thousand. */
+/**
+ * Ranks up to 16 wait this long, up to 32 twice as long, up to 64 three times as long, and so on: 0.7 s for
+ * rank 1000.
+ */
 const WAIT_STEP_MS = 100;
-/** After so long all broadcasts of a failure have arrived. */
+/** Time after which all broadcasts of a failure are assumed to have arrived. */
 const SPREAD_MS = 1000;
 
-/** We have seen the quorum for a node's failure: all are to hear of it, from us or from another. */
+/** Broadcasts FAIL for a node, immediately or after a delay that depends on this node's rank. */
 export function spreadFail(turn: Turn, node: ClusterNode): void {
   const fail = { type: "fail", node: node.id } as const;
   const steps = Math.ceil(Math.log2(rankFor(turn, node.id) / FIRST_RANKS));
   if (steps <= 0) return turn.broadcast(fail);
   turn.state.delayedFails.set(node.id, turn.nowMs + steps * WAIT_STEP_MS);
-  // A broadcast that reaches us may not reach its replicas. If they still hear their master, only FAIL makes them stand for election.
+  // Notify the failed node's replicas now, because another node's broadcast may not reach them. If they can
+  // still reach their master, only a FAIL message starts their election.
   for (const { link, linkUp } of turn.state.replicasOf(node))
     if (link !== undefined && linkUp) turn.send(link, fail);
 }
 
-/** Another node has sent us FAIL, so ours is not needed. A replica of the failed node may have sent it to the voters alone. */
+/**
+ * Cancels the delayed broadcast because another node has sent FAIL. A FAIL from a replica of the failed node
+ * does not count, since it may have gone to the voters only.
+ */
 export function cancelDelayedFail({ state }: Turn, sender: ClusterNode, failed: NodeId): void {
   if (sender.masterId !== failed) state.delayedFails.delete(failed);
 }
 
-/** Broadcasts the failures whose wait is over, unless the node was heard meanwhile. */
+/**
+ * Sends the delayed broadcasts that are due, unless the failed node has sent data since it was marked FAIL.
+ */
 export function sendDelayedFails(turn: Turn): void {
   const { nodes, delayedFails } = turn.state;
   for (const [id, dueAtMs] of delayedFails) {
@@ -43,8 +58,9 @@ export function sendDelayedFails(turn: Turn): void {
 }
 
 /**
- * A peer merely suspects a node that has failed: it has missed the broadcast. It needs the reports of most masters, and gossip drawn
- * at random would take minutes to bring them in a large cluster. So each master that still waits for the node sends its own.
+ * Called when a peer gossips only PFAIL for a node. If the node failed a while ago, the peer has missed the
+ * broadcast and needs reports from a majority of the masters. Random gossip would take minutes to deliver
+ * them in a large cluster, so each master that still cannot reach the node sends its report directly.
  */
 export function confirmSuspicion(turn: Turn, peer: ClusterNode, node: ClusterNode): void {
   const { state, nowMs } = turn;
@@ -53,8 +69,8 @@ export function confirmSuspicion(turn: Turn, peer: ClusterNode, node: ClusterNod
 }
 
 /**
- * Our rank, from 1, among the nodes that are well. Their ids form a ring, and counting begins behind the failed node: so other
- * nodes go first for each failure.
+ * Returns this node's rank, from 1, among the healthy nodes. The ids are ordered in a ring that starts after
+ * the failed node, so different nodes go first for each failure.
  */
 function rankFor({ state }: Turn, failed: NodeId): number {
   const ours = state.myself.id;

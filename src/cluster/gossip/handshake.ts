@@ -33,8 +33,8 @@ const MAX_EXPECTED_PEERS = 1024;
 const timeoutMs = ({ state }: Turn): number => Math.max(state.options.nodeTimeoutMs, MIN_TIMEOUT_MS);
 
 /**
- * CLUSTER MEET. A handshake with the same address that is in progress is not restarted.
- * @returns false when too many nodes are known
+ * Handles CLUSTER MEET. A handshake in progress with the same address is not restarted.
+ * @returns false if the limit on known nodes has been reached
  */
 export function introduceOurselves(turn: Turn, ip: string, port: number, busPort: number): boolean {
   return startHandshake(turn, { ip, port, otherPort: 0, busPort }, FLAG_MEET);
@@ -100,7 +100,7 @@ export function tendHandshake(turn: Turn, node: ClusterNode): void {
   turn.openLink(node);
 }
 
-/** The peer replied on `link` with an id that is new to this node. */
+/** Completes a handshake after the peer has replied on `link` with an id that is new to this node. */
 export function completeHandshake(
   turn: Turn,
   node: ClusterNode,

@@ -1,4 +1,5 @@
-// What is learned from what a known node says of others.
+// Applies the gossip section and the extensions of a known node's heartbeat: failure reports, new nodes,
+// address changes, forgotten nodes and the hostname.
 import {
   FLAG_FAIL,
   FLAG_MASTER,
@@ -31,14 +32,17 @@ import {
 import { BLACKLIST_MS } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
-/** How many peers one who merely heard of a node tells. */
+/** Number of peers to which a node learned through gossip is forwarded. */
 const RUMOUR_FANOUT = 8;
-/** Whoever came to know a node within this time of its being forgotten was told by somebody who had not heard of that. */
+/**
+ * Time allowed for a CLUSTER FORGET to propagate. A node learned within this time after the FORGET is assumed
+ * to come from outdated gossip.
+ */
 export const FORGET_SPREADS_MS = 2000;
-/** A gossiped time may be this far ahead of our clock. */
+/** A gossiped timestamp may be this far ahead of the local clock. */
 const CLOCK_SLACK_MS = 500;
 
-/** Takes in what a known node says of others. */
+/** Applies a gossip section. */
 export function hearGossip(turn: Turn, sender: ClusterNode, gossip: readonly GossipEntry[]): void {
   for (const entry of gossip) {
     sender.untold?.delete(entry.id);
@@ -53,19 +57,19 @@ function hearOfKnown(turn: Turn, sender: ClusterNode, node: ClusterNode, entry: 
   const saysFailing = (entry.flags & (FLAG_PFAIL | FLAG_FAIL)) !== 0;
   if (saysFailing) {
     if (isMaster(sender)) addFailureReport(turn, node, sender);
-    suspectIfSilent(turn, node); // for us too its time may be up, and the next tick is a while off
+    suspectIfSilent(turn, node); // check the local timeout now instead of at the next tick
     failIfAgreed(turn, node);
     if (!hasFailed(entry)) confirmSuspicion(turn, sender, node);
   } else if (isMaster(sender)) dropFailureReport(turn, node, sender);
-  // 1. Its last PONG to somebody else spares us a PING, if nobody doubts it and no PING of ours waits. Whom we doubt ourselves only
-  //    an answer of its own can clear.
+  // Adopt the gossiped PONG time, which saves a PING, if the node has no failure reports and no PING is
+  // outstanding. Only the node's own reply can clear a local PFAIL or FAIL.
   const isTrusted = !saysFailing && !isSuspectedOrFailed(node) && node.pingSentAtMs === 0;
   if (isTrusted && countFailureReports(turn, node) === 0) {
     const pongAtMs = entry.pongReceivedAtSec * 1000;
     if (pongAtMs <= nowMs + CLOCK_SLACK_MS && pongAtMs > node.pongReceivedAtMs)
       node.pongReceivedAtMs = pongAtMs;
   }
-  // 2. An address is taken from gossip only while we cannot reach the node and the sender can.
+  // Adopt a gossiped address only if this node cannot reach the node and the sender can.
   const moved = node.ip !== entry.ip || node.port !== entry.port || node.busPort !== entry.busPort;
   if (
     isSuspectedOrFailed(node) &&
@@ -83,12 +87,15 @@ function hearOfKnown(turn: Turn, sender: ClusterNode, node: ClusterNode, entry: 
   }
 }
 
-/** Whether an entry says where its node is. It may be hearsay of a peer that believes anything. */
+/**
+ * Returns true if the entry has a valid address. The sender may be relaying an address that it never
+ * validated.
+ */
 function isReachable({ ip, port, busPort }: GossipEntry): boolean {
   return ip !== "" && isAddress(ip) && port !== 0 && busPort !== 0;
 }
 
-/** A node we did not know: trusted by its id, because the one who tells is known. */
+/** Adds an unknown node from a gossip entry. No handshake is needed, because the sender is trusted. */
 function learnOf(turn: Turn, sender: ClusterNode, entry: GossipEntry): void {
   const { state, nowMs } = turn;
   if ((entry.flags & FLAG_NOADDR) !== 0 || !isReachable(entry) || !state.hasRoom) return;
@@ -106,10 +113,11 @@ function learnOf(turn: Turn, sender: ClusterNode, entry: GossipEntry): void {
 }
 
 /**
- * An operator had the sender forget a node. It is forgotten here too, unless
- * 1. it is our master, which we cannot do without,
- * 2. it has been met again since,
- * 3. it serves slots and is well: a slip of the operator's would cost the cluster its data. Gossip brings it back to the sender.
+ * Applies a CLUSTER FORGET that was run on another node, unless the forgotten node:
+ * 1. is this node's master,
+ * 2. has been met again since, or
+ * 3. owns slots and has not failed. An operator's mistake would otherwise cost the cluster that node's data.
+ *    Gossip later restores the node at the sender.
  */
 function hearForgotten(turn: Turn, { id, forSec }: Forgotten): void {
   const { state, nowMs } = turn;
@@ -124,7 +132,10 @@ function hearForgotten(turn: Turn, { id, forSec }: Forgotten): void {
   state.forget(id, nowMs, forMs);
 }
 
-/** The name clients may be given instead of the address; absent = it has none any more. */
+/**
+ * Applies a heartbeat's extensions: forgotten nodes and the sender's hostname. An absent hostname clears the
+ * stored one.
+ */
 export function hearExtensions(turn: Turn, sender: ClusterNode, extensions: Extensions): void {
   for (const one of extensions.forgotten ?? []) hearForgotten(turn, one);
   const hostname = extensions.hostname ?? "";

@@ -1,28 +1,29 @@
-// Heartbeats: what a PING, PONG or MEET tells of other nodes.
+// Sends heartbeats (PING, PONG and MEET) and selects the nodes for their gossip section.
 //
-// Besides Redis's gossip (a few random nodes per packet, everybody under suspicion always) there is *news*: a node
-// somebody has just come to know. Whoever met it in person tells all at once; whoever heard of it passes it on to a
-// few at the next tick (hearsay.ts), so that chains of introductions close too. Each peer is told of each node at most once
-// by each other, so what is sent is bounded by what changed.
+// As in Redis, a gossip section covers a tenth of all nodes, plus every PFAIL node. Only three of the entries
+// are random. The others are the nodes that replied most recently: a fresh PONG time saves the receiver its
+// own PING, which avoids about a quarter of all heartbeats.
 //
-// A heartbeat tells of a tenth of all nodes, as Redis's does. Only three of them are drawn at random; the others are those that have
-// answered us last. To hear of a fresh answer spares the receiver a PING, and a quarter of all heartbeats are saved so.
+// A gossip section also carries *news*: nodes that have just become known. A node that completes a handshake
+// notifies all its peers immediately. A node that learns of a new node through gossip forwards it to a few
+// peers at the next tick (gossip-section.ts), so that chains of MEETs also converge. Each node sends each
+// piece of news to each peer at most once, so the traffic is bounded by the number of changes.
 import { FLAG_MEET, type Extensions, type GossipEntry, type Header, type NodeId } from "../bus/message.ts";
 import { hasNoAddress, isInHandshake, isSuspected, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import type { ClusterState, Link } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
-/** Gossip entries that are drawn at random, at least. */
+/** Minimum number of random entries in a gossip section. */
 const RANDOM_ENTRIES = 3;
-/** Gossip entries a newcomer gets in one packet. */
+/** Number of gossip entries in the first large section that a new node is sent. */
 const WELCOME_ENTRIES = 64;
-/** For how long a node counts as a newcomer. */
+/** How long a node counts as new. */
 const NEWCOMER_MS = 2000;
 
 /**
  * Sends a heartbeat.
- * @param to the node the link leads to, when it is known; it is told its news
- * @param header for several that go out at once
+ * @param to the node at the other end of the link, if known; its pending news is included
+ * @param header a prebuilt header, shared by heartbeats that are sent together
  */
 export function sendHeartbeat(
   turn: Turn,
@@ -44,7 +45,10 @@ export function sendHeartbeat(
   turn.sendMessage(link.id, { header, body: { type, gossip, extensions } });
 }
 
-/** Speaks to a node on our link to it, if there is one. A PING that waits for its answer goes on waiting: it may show a failure. */
+/**
+ * Sends a PING or MEET to a node if its link is up. An outstanding PING keeps its send time, so that failure
+ * detection is not delayed.
+ */
 export function ping(turn: Turn, node: ClusterNode, type: "ping" | "meet" = "ping"): void {
   const link = node.link === undefined ? undefined : turn.state.links.get(node.link);
   if (link === undefined || !node.linkUp) return;
@@ -54,8 +58,9 @@ export function ping(turn: Turn, node: ClusterNode, type: "ping" | "meet" = "pin
 }
 
 /**
- * A newcomer is told of many nodes, once on each link; no node is one that we remember from our last run. A PING leaves that to the
- * answer: the first of a link is in Redis's long format.
+ * Returns true if this heartbeat should carry `WELCOME_ENTRIES` gossip entries, and records that on the link.
+ * An unknown peer always gets them, and a new node once per link. Nodes loaded from nodes.conf are not new. A
+ * PING to a known node never carries them, because the first PING on a link uses Redis's larger format.
  */
 function isToWelcome(turn: Turn, link: Link, type: string, to: ClusterNode | undefined): boolean {
   if (to === undefined) return true;
@@ -79,12 +84,13 @@ function selectGossip(turn: Turn, to: ClusterNode | undefined, atLeast: number):
     choose(to.untold);
     to.untold = undefined;
   }
-  // Who has just started knows of others only what it had saved.
+  // A node that has just started has only its saved state, which is not worth gossiping.
   const usual = turn.isStarting ? 0 : usualEntries(state);
   const wanted = chosen.size + Math.min(all.length - 2, Math.max(usual, atLeast));
   if (usual > 0) choose(state.lastAnswered);
   const start = Math.floor(state.random() * all.length);
-  // A newcomer gets a whole round; otherwise random picks, so that nobody is favoured for standing beside another.
+  // For a new node, scan the list from a random start. Otherwise sample at random, so that a node's position
+  // in the list does not matter.
   for (let i = 0; i < (atLeast > 0 ? all.length : wanted * 3) && chosen.size < wanted; i++) {
     const index = atLeast > 0 ? (start + i) % all.length : Math.floor(state.random() * all.length);
     const node = all[index];
@@ -92,7 +98,7 @@ function selectGossip(turn: Turn, to: ClusterNode | undefined, atLeast: number):
     if (isSuspected(node) || (!node.linkUp && node.slotCount === 0 && atLeast === 0)) continue;
     chosen.add(node);
   }
-  // Those under suspicion everybody is told of.
+  // Always include the PFAIL nodes.
   turn.suspects ??= all.filter((node) => isSuspected(node) && isWorthTelling(node));
   for (const node of turn.suspects) chosen.add(node);
   return Array.from(chosen, toEntry);
@@ -101,7 +107,7 @@ function selectGossip(turn: Turn, to: ClusterNode | undefined, atLeast: number):
 const usualEntries = ({ nodes }: ClusterState): number =>
   Math.max(RANDOM_ENTRIES, Math.floor(nodes.size / 10));
 
-/** A node has answered us: our next heartbeats tell of it. */
+/** Records that a node has replied, so that the next heartbeats gossip about it. */
 export function noteAnswer({ state }: Turn, { id }: ClusterNode): void {
   const { lastAnswered } = state;
   lastAnswered.push(id);
@@ -109,11 +115,14 @@ export function noteAnswer({ state }: Turn, { id }: ClusterNode): void {
 }
 
 function isWorthTelling(node: ClusterNode): boolean {
-  if (hasNoAddress(node)) return isSuspectedOrFailed(node); // it is a report
+  if (hasNoAddress(node)) return isSuspectedOrFailed(node); // still needed as a failure report
   return !isInHandshake(node) && node.port !== 0 && node.ip !== "";
 }
 
-/** The same object for as long as it says the same: a node that joins hundreds tells each of them of dozens. */
+/**
+ * Returns a node's gossip entry. The object is cached while its values are unchanged, because a node that
+ * joins a large cluster sends dozens of entries to each of hundreds of peers.
+ */
 function toEntry(node: ClusterNode): GossipEntry {
   const { id, ip, port, otherPort, busPort, gossiped: last } = node;
   const flags = node.flags & ~FLAG_MEET;
@@ -134,7 +143,7 @@ function toEntry(node: ClusterNode): GossipEntry {
   return (node.gossiped = { id, pingSentAtSec, pongReceivedAtSec, ip, port, otherPort, busPort, flags });
 }
 
-/** Tells nodes how we stand, everybody by default: an unasked PONG on each link. */
+/** Sends an unsolicited PONG with this node's current state to the given nodes. Default: all peers. */
 export function broadcastPong(turn: Turn, among?: Iterable<ClusterNode>): void {
   let header: Header | undefined;
   for (const node of among ?? turn.state.peers()) {
@@ -148,7 +157,9 @@ export function broadcastPong(turn: Turn, among?: Iterable<ClusterNode>): void {
 
 // --- News -----------------------------------------------------------------------------------------------------
 
-/** Has a peer hear of a node as soon as its link is up. */
+/**
+ * Queues `node` for the next gossip section sent to `peer`, which goes out as soon as the peer's link is up.
+ */
 export function addNews({ state }: Turn, peer: ClusterNode, node: ClusterNode): void {
   (peer.untold ??= new Set()).add(node.id);
   state.peersDueAtMs = 0;
@@ -156,7 +167,10 @@ export function addNews({ state }: Turn, peer: ClusterNode, node: ClusterNode): 
 
 export const hasNews = ({ untold }: ClusterNode): boolean => untold !== undefined && untold.size > 0;
 
-/** We spoke with this node ourselves: everybody hears of it, and it of everybody. */
+/**
+ * Called after a handshake. Queues the new node as news for every peer, and every peer as news for the new
+ * node.
+ */
 export function introduce(turn: Turn, newcomer: ClusterNode): void {
   for (const node of turn.state.peers()) {
     if (node === newcomer) continue;
@@ -166,7 +180,10 @@ export function introduce(turn: Turn, newcomer: ClusterNode): void {
   turn.notes.news = true;
 }
 
-/** Sends a PONG to linked peers that have news to hear; those beyond the allowance wait for the next tick. */
+/**
+ * Sends a PONG to the connected peers that have pending news. Peers beyond the PONG budget wait for the next
+ * tick.
+ */
 export function tellNews(turn: Turn): void {
   const eager: ClusterNode[] = [];
   for (const node of turn.state.peers())

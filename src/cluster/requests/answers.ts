@@ -1,4 +1,5 @@
-// Requests of operators: everything that can refuse one is checked before its first change. The texts are Redis's.
+// Handlers for the requests that change the cluster, mostly CLUSTER subcommands. Each handler validates the
+// request before its first change. Error texts match Redis's where Redis has the same error.
 import { endWithholding } from "../failover/heirs/withholding.ts";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { holdsImported } from "../claims.ts";
@@ -24,12 +25,13 @@ export function answerRequest(turn: Turn, request: ClusterRequest): Answer {
     return OK;
   }
   if (request.type === "meet") return meet(turn, request);
-  // What the target of a move has said holds, whether it can be saved or not.
+  // These requests, from atomic slot migration, are handled even if nodes.conf cannot be saved: the target's
+  // outcome is final either way.
   if (request.type === "giveSlots") return giveSlots(turn, request);
   if (request.type === "reserveEpoch") return reserveEpoch(turn, request.slots, request.from);
   if (request.type === "forgoEpoch") return forgoEpoch(turn, request.slots, request.from);
   if (request.type === "releaseSlots" && !request.isDoubtful) return releaseSlots(turn, request);
-  // An error means that nothing was changed: should the change not get on disk, it is taken back.
+  // An error reply must mean that nothing changed, so take a checkpoint to roll back to if the save fails.
   const { saveFault } = turn.state;
   if (saveFault !== undefined) return unsaved(saveFault);
   if (request.type !== "setSlot" || turn.state.solo) turn.beginVenture();
@@ -79,8 +81,9 @@ function answerChange(
 }
 
 /**
- * Others hear of it by and by, with the next heartbeats. `redis-cli --cluster fix` changes one node after another, and
- * what one of them announced at once would cost those that are not told yet the keys of the slot.
+ * Saves a change without announcing it, so peers learn of it from the regular heartbeats. `redis-cli
+ * --cluster fix` updates one node after another, and an immediate announcement would make the nodes not yet
+ * updated delete their keys in the slot.
  */
 function changed(turn: Turn): void {
   turn.saveNow();
@@ -88,8 +91,9 @@ function changed(turn: Turn): void {
 }
 
 /**
- * The same of slots, which do not wait for the disk: some thousand may move in a row, and the tool's next step is for
- * another node, to which a heartbeat would tell it first. What crashes with the machine they come to agree on.
+ * Like `saveChange`, but without fsync, for slot changes. Thousands of slots may move in a row, and a slow
+ * reply would let a heartbeat reach the next node before the tool's next command. The cluster converges again
+ * if a power failure loses the change.
  */
 function changedSlots(turn: Turn): void {
   turn.saveBriefly();
@@ -105,7 +109,8 @@ function meet(turn: Turn, { ip, port, busPort }: Request<"meet">): Answer {
 function forget(turn: Turn, id: string): Answer {
   const { state } = turn;
   const node = state.nodes.get(id);
-  // The others hear of it too, and the tool that asks all of them comes later.
+  // FORGET propagates over the bus, so it may arrive before the command from a tool that runs it on every
+  // node.
   if (node === undefined && state.isBlacklisted(id, turn.nowMs)) return OK;
   if (node === undefined) return refuse(`Unknown node ${shown(id)}`);
   if (node === state.myself) return refuse("I tried hard but I can't forget myself...");
@@ -131,7 +136,7 @@ function replicate(turn: Turn, id: string): Answer {
   endSolo(turn);
   endWithholding(turn);
   becomeReplicaOf(turn, node);
-  // Nobody has taken slots from it that others have yet to hear of.
+  // Announce immediately: this node lost no slots, so there is no other claim to wait for.
   turn.notes.announceLater = false;
   turn.notes.announce = true;
   return OK;
@@ -190,12 +195,12 @@ function changeSlots(turn: Turn, request: Request<"addSlots" | "delSlots">): Ans
     }
   }
   if (request.refusal !== undefined) return request.refusal;
-  // redis-server takes them: a replica owns slots then, as nobody else sees it.
+  // redis-server accepts this, which leaves a replica with slots that no other node recognizes.
   if (adding && isReplica(state.myself)) return refuse("Please use ADDSLOTS only with masters.");
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     if (isChosen[slot] === 0) continue;
     state.slots.unassign(slot);
-    // Added or deleted, there is nobody left to import it from.
+    // Whether the slot is added or deleted, there is no source left to import it from.
     state.slots.importing.delete(slot);
     if (adding) state.slots.assign(slot, state.myself);
   }
@@ -211,7 +216,10 @@ function flushSlots(turn: Turn): Answer {
   return OK;
 }
 
-/** Moves to the greatest epoch without asking anybody: safe only where no other node claims what we do. */
+/**
+ * Takes a new greatest configEpoch without a vote. Safe only if no other node claims this node's slots.
+ * @returns false if this node already has the greatest epoch, or no epoch is left
+ */
 function bumpWithoutConsensus(turn: Turn): boolean {
   const { state } = turn;
   const { myself } = state;
@@ -246,7 +254,7 @@ function setConfigEpoch(turn: Turn, epoch: number): Answer {
   return OK;
 }
 
-// --- Open slots -----------------------------------------------------------------------------------------------
+// --- CLUSTER SETSLOT ---------------------------------------------------------------------------------------
 
 function setSlot(turn: Turn, request: Request<"setSlot">): Answer {
   const { state } = turn;
@@ -272,7 +280,7 @@ function setSlot(turn: Turn, request: Request<"setSlot">): Answer {
       request satisfies never;
   }
   endSolo(turn);
-  changedSlots(turn); // an epoch that closing one takes, and a role, are on disk as always
+  changedSlots(turn); // a new epoch or role, if any, has already requested an fsync
   return OK;
 }
 
@@ -289,7 +297,7 @@ function openSlot(turn: Turn, slot: number, to: "migrating" | "importing", id: s
   return undefined;
 }
 
-/** Ends a slot's move: it belongs to this node now. */
+/** Handles SETSLOT NODE: assigns the slot to node `id`, which ends its migration. */
 function closeSlot(turn: Turn, slot: number, id: string): Answer | undefined {
   const { state, keyspace } = turn;
   const { slots, myself } = state;
@@ -305,7 +313,7 @@ function closeSlot(turn: Turn, slot: number, id: string): Answer | undefined {
   }
   if (keys === 0 || node !== myself) slots.migrating.delete(slot);
   slots.assign(slot, node);
-  // Keys in a slot of another's are never out of sight, as they are not after a restart.
+  // Keys remain in another node's slot. Set it to importing, as at a restart, so that the keys can be found.
   if (node !== myself && keys > 0 && !slots.importing.has(slot) && !slots.unverified.has(slot))
     openImport(turn, slot, id);
   if (wasOurs) markDeparted(turn, [slot]);
@@ -314,14 +322,17 @@ function closeSlot(turn: Turn, slot: number, id: string): Answer | undefined {
   return undefined;
 }
 
-/** The fresh epoch makes our claim beat the former owner's everywhere, at once. */
+/** Completes an import. The new epoch makes this node's claim beat the former owner's on every node. */
 function takeImported(turn: Turn, slot: number): void {
   bumpWithoutConsensus(turn);
   turn.state.slots.importing.delete(slot);
   turn.notes.announce = true;
 }
 
-/** A master left without slots serves the one that got the last of them, unless it is importing others and has keys. */
+/**
+ * Makes a master that has lost its last slot a replica of the slot's new owner, unless it has keys in
+ * importing slots.
+ */
 function followIfSlotless(turn: Turn, node: ClusterNode): void {
   const { state } = turn;
   if (state.myself.slotCount > 0 || !state.options.allowReplicaMigration || holdsImported(turn)) return;
@@ -333,7 +344,7 @@ function followIfSlotless(turn: Turn, node: ClusterNode): void {
   becomeReplicaOf(turn, node);
 }
 
-// --- Failover and publications --------------------------------------------------------------------------------
+// --- CLUSTER FAILOVER --------------------------------------------------------------------------------------
 
 function failover(turn: Turn, how: "normal" | "force" | "takeover"): Answer {
   const { state } = turn;

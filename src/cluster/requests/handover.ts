@@ -1,15 +1,20 @@
-// Slots that change hands whole, many in one step, once the node that takes them has all their keys.
+// The ownership transfer that ends an atomic slot migration. Once the target has all the keys, all the slots
+// change owner in one step.
 //
-//   source                                          target
-//                                            <---   reserve: a majority of the masters votes for an epoch
-//   hold: nobody is served these slots       --->
-//                                                   take: they are its own, with that epoch; saved, then announced
-//   give: it has them, we have nothing       <---
+//   source                                             target
+//                                               <---   reserve: a majority of the masters votes for an epoch
+//   freeze: postpone requests for the slots     --->
+//                                                      take: own the slots under that epoch; save, then
+//                                                      announce
+//   give: the target has taken the slots        <---
 //   or release: it has not, and never will
 //
-// In between, the source cannot know. It serves nobody until it is told: by the target, by anybody on the bus, or by the
-// target's failure. Should it take the slots back in the end, it has the masters vote for a greater epoch first: a target that had
-// taken them after all, and told nobody, has lost them when it comes back; and one whose replica has them is not overruled.
+// After freezing, the source cannot know who owns the slots. It does not serve them until it learns the
+// outcome from the target, from the bus or from the target's failure.
+//
+// To take the slots back from a failed target, the source first has the masters vote for a greater epoch. A
+// target that took the slots without announcing it then loses them when it returns. If the target's promoted
+// replica has the slots, the source does not override it.
 import type { NodeId } from "../bus/message.ts";
 import { addSlot } from "../bus/slot-bitmap.ts";
 import { takeClaim } from "../claims.ts";
@@ -22,15 +27,15 @@ import type { Turn } from "../turn.ts";
 
 type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
 
-/** Such a node may have been replaced, or the other end may have, and nobody could say so. */
+/** A node that is cut off cannot know whether it, or the other side of the migration, has been replaced. */
 const CUT_OFF = "The node is cut off from the cluster";
 
 const FAILOVER = "A failover is under way";
 const ABSURD_EPOCH = "The epoch is far beyond ours";
-/** The epoch cannot be used any more: the target needs another. */
+/** The reserved epoch is no longer usable. The target must reserve another. */
 const SPENT: Refusal = { error: "EPOCH" };
 
-/** Why these slots of ours cannot go to that node whole; undefined = they can. */
+/** Returns the error that prevents exporting these slots to node `id`, or undefined if there is none. */
 export function refusalToHandOver(
   state: Readonly<ClusterState>,
   moved: readonly number[],
@@ -60,8 +65,9 @@ function refusalToHold(
 }
 
 /**
- * The source serves nobody these slots from now on. One that does not know whether the target has them, for it was started anew or has
- * taken its master's place, holds them whatever the target is by now, and before it has heard the others.
+ * Source: stops serving the slots until the transfer's outcome is known. A request without an epoch comes
+ * from a restarted source or a promoted replica that does not know whether the target took the slots. It
+ * freezes them regardless of the target's state, even before this node is up to date.
  */
 export function holdSlots(turn: Turn, { slots, node, epoch }: Request<"holdSlots">): Answer {
   const { state } = turn;
@@ -75,14 +81,14 @@ export function holdSlots(turn: Turn, { slots, node, epoch }: Request<"holdSlots
     state.epochSetAside = Math.min(state.epochSetAside, epoch);
   }
   for (const slot of slots) state.slots.leaving.set(slot, node);
-  turn.saveBriefly(); // one that is killed and comes back must not serve them either
+  turn.saveBriefly(); // a source that is killed and restarts must not serve the slots either
   turn.noteTopology();
   return OK;
 }
 
 /**
- * The source keeps them.
- * @param request `isDoubtful`: the target may have taken them, and has failed since
+ * Source: keeps the slots and serves them again.
+ * @param request `isInDoubt` is true if the target may have taken the slots before it failed
  */
 export function releaseSlots(turn: Turn, { slots, isDoubtful }: Request<"releaseSlots">): Answer {
   const { state } = turn;
@@ -102,7 +108,7 @@ export function releaseSlots(turn: Turn, { slots, isDoubtful }: Request<"release
   return OK;
 }
 
-/** Why this node cannot take these slots from that one; undefined = it can. */
+/** Returns the error that prevents importing these slots from `source`, or undefined if there is none. */
 export function refusalToTake(
   { nodes, slots, myself, manual, isLoading, current }: Readonly<ClusterState>,
   moved: readonly number[],
@@ -113,7 +119,7 @@ export function refusalToTake(
   if (isLoading) return refuse("Target node is loading its data");
   if (!current) return refuse(CUT_OFF);
   if (manual.phase !== "idle") return refuse(FAILOVER);
-  if (giver !== undefined && hasFailed(giver)) return refuse("Source node has failed"); // its replica is to have them
+  if (giver !== undefined && hasFailed(giver)) return refuse("Source node has failed"); // its replica will take over the slots
   for (const slot of moved) {
     if (slots.owner(slot)?.id !== source)
       return refuse(`Slot ${slot} is not its source's, as the target knows it`);
@@ -122,14 +128,14 @@ export function refusalToTake(
   return undefined;
 }
 
-/** The target takes them, if their owner is still the one that gives them. */
+/** Target: takes ownership of the slots, if the source still owns them. */
 export function takeSlots(turn: Turn, { slots, source, epoch }: Request<"takeSlots">): Answer {
   const { state } = turn;
   const refusal = refusalToTake(state, slots, source);
   if (refusal !== undefined) return refusal;
-  // We have taken other slots meanwhile, or too much time.
+  // The reservation has expired, or this node has taken a later epoch for other slots.
   if (!isReserved(turn, epoch)) return SPENT;
-  // The source gives them up once it hears of it: a machine that fails after that must know what it has.
+  // The source deletes its keys once it learns of this, so the new ownership must survive a power failure.
   turn.promise();
   useEpoch(turn, epoch);
   for (const slot of slots) {
@@ -140,14 +146,15 @@ export function takeSlots(turn: Turn, { slots, source, epoch }: Request<"takeSlo
   return OK;
 }
 
-/** The source is told by the target that it has them. */
+/** Source: applies the target's confirmation that it has taken the slots. */
 export function giveSlots(turn: Turn, { slots, node: id, epoch }: Request<"giveSlots">): Answer {
   const { state } = turn;
   const node = state.nodes.get(id);
   const given = slots.filter((slot) => state.slots.leaving.get(slot) === id);
-  if (node === undefined || given.length === 0) return OK; // the bus was faster
+  if (node === undefined || given.length === 0) return OK; // the target's claim has already arrived over the bus
   if (epoch > highestBelieved(state)) return refuse(ABSURD_EPOCH);
-  // Of the target's epoch and its other slots it tells everybody itself: it may be handing some over at this moment.
+  // Add only the transferred slots. The target announces its own epoch and other slots, some of which it may
+  // be exporting right now.
   const claimed = state.slots.claimedBy(node);
   for (const slot of given) addSlot(claimed, slot);
   takeClaim(turn, node, epoch, claimed, false);
@@ -155,8 +162,9 @@ export function giveSlots(turn: Turn, { slots, node: id, epoch }: Request<"giveS
 }
 
 /**
- * What a target says to a source that does not know whether it has taken these slots; those it has not taken it never will.
- * @returns undefined = they are a third node's by now, as the source will hear from that one
+ * Target: returns the reply to a source that asks whether these slots were taken: `TAKEN epoch`, or `NEVER`
+ * if they were not and never will be.
+ * @returns undefined if a third node owns them by now; the source will learn that from the owner
  */
 export function outcomeOf(
   state: Readonly<ClusterState>,
@@ -170,17 +178,17 @@ export function outcomeOf(
   return isSources ? "NEVER" : undefined;
 }
 
-/** What becomes of slots the source holds back, as far as the cluster can tell. */
+/** The status of slots that the source has frozen, according to this node's view of the cluster. */
 export type Fate =
-  /** Another node has them. */
+  /** Another node owns the slots. */
   | "given"
-  /** The target is alive, and has to be asked. */
+  /** The target is alive and must be asked. */
   | "open"
-  /** The target has failed or is forgotten: it will not take them. */
+  /** The target has failed or was forgotten, so it will not take the slots. */
   | "abandoned"
-  /** We are cut off ourselves. */
+  /** The target appears to be gone, but this node is cut off and cannot be sure. */
   | "unknown"
-  /** We are no master any more: they are not ours to give or to keep. */
+  /** This node is no longer the master of the slots, so there is nothing for it to decide. */
   | "moot";
 
 export function fateOf(
@@ -198,7 +206,7 @@ export function fateOf(
   return current ? "abandoned" : "unknown";
 }
 
-/** One that was reserved becomes this node's own. Others are told at once. */
+/** Makes a reserved epoch this node's configEpoch and announces it immediately. */
 function useEpoch(turn: Turn, epoch: number): void {
   const { state } = turn;
   state.reservations.delete(epoch);

@@ -1,6 +1,7 @@
-// Code that runs for the first time takes several times as long as later on, and the steps by which slots change hands whole run
-// once in a while, with clients waiting. So each end of a move goes through its own steps beforehand, on a machine of its own: it
-// knows what this node's does, has no links, and nobody carries out what it wants done.
+// Dry run of an ownership transfer, to warm up the JavaScript engine. Code is several times slower on its
+// first run, and a transfer runs rarely but with clients waiting. So each side of an atomic slot migration
+// first runs its requests on a copy of the state machine. The copy has no links, and its effects are
+// discarded.
 import { RESTART_DELAY_MS } from "../health.ts";
 import { createMachine } from "../machine.ts";
 import { formatNodesConf, parseNodesConf } from "../nodes-conf.ts";
@@ -10,7 +11,9 @@ import type { Answer, ClusterRequest } from "./request.ts";
 
 type TakeSlots = Extract<ClusterRequest, { type: "takeSlots" }>;
 
-/** Answers requests as they would be answered now, one after the other. Nothing comes of it. */
+/**
+ * Runs the requests in order on a copy of the state and returns their replies. The real state is not changed.
+ */
 export function rehearse(
   state: Readonly<ClusterState>,
   requests: readonly ClusterRequest[],
@@ -19,14 +22,14 @@ export function rehearse(
   const saved = parseNodesConf(formatNodesConf(state as ClusterState));
   const keyspace = { countKeysInSlot: () => 0, isEmpty: () => true };
   const machine = createMachine(saved, () => 0, state.options, keyspace, nowMs - RESTART_DELAY_MS);
-  machine.step({ type: "tick" }, nowMs); // a master that comes back answers after that time
+  machine.step({ type: "tick" }, nowMs); // ends the wait of a restarted master
   return requests.map((request) => {
     if (request.type === "takeSlots") grant(machine.state, request, nowMs);
     return machine.ask(request, nowMs).answer;
   });
 }
 
-/** As if the masters had voted. */
+/** Adds a granted reservation, as if the masters had voted for it. */
 function grant(
   { reservations }: Readonly<ClusterState>,
   { slots, source, epoch }: TakeSlots,

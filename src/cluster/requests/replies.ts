@@ -1,4 +1,5 @@
-// What the reading subcommands of CLUSTER tell, as data; how it looks on the wire is the command's affair.
+// Builds the replies of the read-only CLUSTER subcommands as plain data. The command handlers encode them as
+// RESP.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { type Field, renderFields } from "../../resp/info-fields.ts";
 import { describeNode } from "../nodes-conf.ts";
@@ -12,7 +13,7 @@ import type { ClusterState, MessageCounts } from "../state.ts";
 
 type State = Readonly<ClusterState>;
 
-/** Names of message types in CLUSTER INFO, in its order. */
+/** Names of the message types in CLUSTER INFO, in output order. */
 const TYPE_NAMES = [
   ["ping", "ping"],
   ["pong", "pong"],
@@ -28,8 +29,8 @@ const TYPE_NAMES = [
 ] as const satisfies readonly (readonly [BodyType, string])[];
 
 /**
- * CLUSTER INFO, each line ended by CRLF.
- * @param linksOverLimit how many links were closed for holding too much unsent data
+ * Returns the CLUSTER INFO text, with CRLF after each line.
+ * @param linksOverLimit number of links closed for exceeding cluster-link-sendbuf-limit
  */
 export const describeInfo = (state: State, linksOverLimit: number): string =>
   renderFields(clusterInfoFields(state, linksOverLimit));
@@ -55,7 +56,7 @@ export function clusterInfoFields(state: State, linksOverLimit: number): readonl
   ];
 }
 
-/** Redis has no such line, so it is there only when there is something to tell. */
+/** Omits a zero count. Used for the fields that Redis does not have. */
 const lineIfAny = (name: string, count = 0): Field[] => (count === 0 ? [] : [[name, count]]);
 
 function countSlots(state: State): { ok: number; suspected: number; failed: number } {
@@ -81,15 +82,15 @@ function messageLines(counts: MessageCounts, direction: "sent" | "received"): Fi
 // --- SLOTS and SHARDS -----------------------------------------------------------------------------------------
 
 export interface Endpoint {
-  /** undefined = null: clients keep the address they used. */
+  /** Undefined is sent as null, which means that clients keep the host they connected to. */
   readonly host: string | undefined;
   readonly port: number;
   readonly id: NodeId;
-  /** What else is known of where it is: `ip`, `hostname`. */
+  /** The node's other addresses: `ip` and `hostname`. */
   readonly metadata: readonly (readonly [name: string, value: string])[];
 }
 
-/** One entry of CLUSTER SLOTS: a run of slots, and who serves it, the master first. */
+/** One entry of CLUSTER SLOTS: a slot range and the nodes that serve it, master first. */
 export interface SlotEntry extends SlotRange {
   readonly nodes: readonly Endpoint[];
 }
@@ -105,7 +106,7 @@ export function listSlots(state: State): SlotEntry[] {
   return entries.toSorted((a, b) => a.start - b.start);
 }
 
-/** Slots from `start` to `end` that this node's shard serves. */
+/** Returns the slots from `start` to `end`, inclusive, that this node's shard serves. */
 export function shardSlots(state: State, start: number, end: number): number[] {
   const master = state.mastersSeat(state.myself);
   const slots: number[] = [];
@@ -114,7 +115,7 @@ export function shardSlots(state: State, start: number, end: number): number[] {
   return slots;
 }
 
-/** The master and those of its replicas that can serve. */
+/** Returns the master and its replicas that have data and have not failed. */
 function serversOf(state: State, master: ClusterNode): ClusterNode[] {
   const replicas = state.replicasOf(master);
   return [master, ...replicas.filter((node) => !hasFailed(node) && offsetOf(state, node) > 0)];
@@ -138,9 +139,9 @@ export interface ShardNode {
   /** 0 = none. */
   readonly otherPort: number;
   readonly ip: string;
-  /** undefined = null. */
+  /** Undefined is sent as null. */
   readonly endpoint: string | undefined;
-  /** Empty = not told. */
+  /** Empty if the node announces no hostname. */
   readonly hostname: string;
   readonly role: "master" | "replica";
   readonly replicationOffset: number;
@@ -183,14 +184,14 @@ function shardNode(state: State, node: ClusterNode): ShardNode {
 // --- LINKS, REPLICAS, COUNT-FAILURE-REPORTS -------------------------------------------------------------------
 
 export interface LinkEntry {
-  /** By which the shell finds its buffers. */
+  /** The id with which the server looks up the link's buffers. */
   readonly link: LinkId;
   readonly direction: "to" | "from";
   readonly node: NodeId;
   readonly createdAtMs: number;
 }
 
-/** Links to and from known nodes; one that leads both ways is told of twice. */
+/** Returns the links to and from known nodes. A shared link is listed once for each direction. */
 export function listLinks(state: State): LinkEntry[] {
   const entries: LinkEntry[] = [];
   for (const node of state.nodes.values()) {
@@ -207,7 +208,7 @@ export function listLinks(state: State): LinkEntry[] {
   return entries;
 }
 
-/** CLUSTER REPLICAS: a line of CLUSTER NODES for each. */
+/** Returns the CLUSTER REPLICAS reply: one CLUSTER NODES line per replica. */
 export function listReplicas(state: State, id: string): string[] | Refusal {
   const node = state.nodes.get(id);
   if (node === undefined) return refuse(`Unknown node ${shown(id)}`);

@@ -1,5 +1,5 @@
-// What an operator asks of the cluster: the subcommands of CLUSTER that change something, as data, and how they are
-// read from a client's arguments.
+// The requests that the cluster state machine accepts, and the parser that builds them from the arguments of
+// CLUSTER subcommands that change the cluster.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import * as errors from "../../resp/errors.ts";
 import { EPOCH_LEAP } from "../door.ts";
@@ -15,7 +15,7 @@ export type ClusterRequest =
   | {
       readonly type: "addSlots" | "delSlots";
       readonly ranges: readonly SlotRange[];
-      /** What is behind these ranges cannot be read; said only when nothing is wrong with the ranges before it. */
+      /** Parse error in the arguments after `ranges`. Returned only if `ranges` itself causes no error. */
       readonly refusal?: Answer;
     }
   | { readonly type: "flushSlots" | "bumpEpoch" | "saveConfig" }
@@ -27,18 +27,27 @@ export type ClusterRequest =
       readonly node: NodeId;
     }
   | { readonly type: "setSlot"; readonly slot: number; readonly to: "stable" }
-  /** What follows cannot be read; said only to a master, for a replica refuses all of it. */
+  /**
+   * SETSLOT with invalid arguments. Only a master returns this error, because a replica rejects SETSLOT
+   * first.
+   */
   | { readonly type: "setSlot"; readonly to: "unreadable"; readonly refusal: Refusal }
   | { readonly type: "failover"; readonly how: "normal" | "force" | "takeover" }
-  /** Slots that change hands whole: see handover.ts. No operator asks for these. `from` has the slots, and this node wants them. */
+  /**
+   * This and the next five requests are internal to atomic slot migration (see ownership-transfer.ts). This
+   * one reserves an epoch to take `slots` from the node `from`.
+   */
   | { readonly type: "reserveEpoch"; readonly slots: readonly number[]; readonly from: NodeId }
-  /** It does not want them any more. */
+  /** Cancels the reservations for these slots. */
   | { readonly type: "forgoEpoch"; readonly slots: readonly number[]; readonly from: NodeId }
   | {
       readonly type: "holdSlots";
       readonly slots: readonly number[];
       readonly node: NodeId;
-      /** The one the target has for them; undefined = this node, or its master, held them before, and the target may have them. */
+      /**
+       * The target's reserved epoch. Undefined if this node or its former master froze the slots earlier, and
+       * the target may have taken them.
+       */
       readonly epoch?: number;
     }
   | { readonly type: "releaseSlots"; readonly slots: readonly number[]; readonly isDoubtful: boolean }
@@ -54,7 +63,7 @@ export type ClusterRequest =
       readonly node: NodeId;
       readonly epoch: number;
     }
-  /** A publication of our own, for the other nodes' subscribers. */
+  /** A locally published Pub/Sub message, to be forwarded to other nodes. */
   | {
       readonly type: "publish";
       readonly shard: boolean;
@@ -62,7 +71,7 @@ export type ClusterRequest =
       readonly payload: Uint8Array;
     };
 
-/** What the client is told: a simple string, or an error with its code. */
+/** The reply to a request: a simple string, or an error that starts with its code. */
 export type Answer = { readonly status: string } | Refusal;
 
 export interface Refusal {
@@ -75,12 +84,12 @@ export function refuse(text: string): Refusal {
   return { error: `ERR ${text}` };
 }
 
-/** A change that nodes.conf could not be saved with, and so was not made. */
+/** Returns the error for a change that was rejected or rolled back because nodes.conf could not be saved. */
 export function unsaved(reason: string): Refusal {
   return refuse(`error saving the cluster node config: ${reason}`);
 }
 
-/** A client's word as an error quotes it: redis-server prints it as C does, up to a zero. */
+/** Truncates an argument at its first NUL for use in an error, as redis-server's C string formatting does. */
 export function shown(word: string | undefined): string {
   return (word ?? "").split("\0", 1)[0]!;
 }
@@ -99,7 +108,7 @@ const wrongForm = (subcommand: string): Refusal => ({
   error: errors.wrongForm("CLUSTER", subcommand).message,
 });
 
-/** Subcommands whose arity the command table leaves open upwards. */
+/** Maximum argument counts of the subcommands for which the command table has only a minimum. */
 const MOST_ARGS: ReadonlyMap<string, number> = new Map([
   ["meet", 3],
   ["reset", 1],
@@ -107,10 +116,11 @@ const MOST_ARGS: ReadonlyMap<string, number> = new Map([
 ]);
 
 /**
- * Reads a changing subcommand of CLUSTER. Arity as the command table states it is checked before.
- * @param typed the subcommand in any case; one error quotes it
- * @param args what follows the subcommand
- * @returns the request; or the error to answer, as Redis words it; undefined = not a subcommand of this kind
+ * Parses a CLUSTER subcommand that changes the cluster. The caller has already checked the arity from the
+ * command table.
+ * @param typed the subcommand as the client sent it, which one error quotes
+ * @param args the arguments after the subcommand
+ * @returns the request, Redis's error for invalid arguments, or undefined for any other subcommand
  */
 export function parseRequest(typed: string, args: readonly string[]): ClusterRequest | Refusal | undefined {
   const subcommand = typed.toLowerCase();
@@ -151,7 +161,7 @@ export function isRefusal(value: ClusterRequest | Refusal): value is Refusal {
   return !("type" in value);
 }
 
-/** A 64-bit integer as Redis reads one: no sign but a minus, no leading zeros, no blanks. */
+/** Parses a 64-bit integer as Redis does: no plus sign, leading zeros or whitespace. */
 export function parseInteger(text: string): number | undefined {
   if (!/^(0|-?[1-9]\d{0,18})$/.test(text)) return undefined;
   const value = BigInt(text);
@@ -192,7 +202,10 @@ function parseSlots(type: "addSlots" | "delSlots", args: readonly string[]): Clu
   return { type, ranges };
 }
 
-/** Pairs of first and last slot. One that cannot be read ends the list: what is wrong with those before comes first. */
+/**
+ * Parses start and end slot pairs up to the first invalid pair. Its error is deferred, because errors in
+ * earlier ranges take precedence.
+ */
 function parseRanges(type: "addSlots" | "delSlots", args: readonly string[]): ClusterRequest {
   const ranges: SlotRange[] = [];
   for (let i = 0; i < args.length; i += 2) {

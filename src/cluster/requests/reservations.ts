@@ -1,13 +1,17 @@
-// Epochs under which slots change hands whole (see handover.ts). The node that takes slots claims them, and all it had
-// before, under an epoch of its own. Were a replica elected under the same one, both would own the slots of that replica's master,
-// and their ids would decide whose writes are lost. So a majority of the masters votes for such an epoch, out of the votes that
-// elections take: each master has one for each epoch. That is done while the slots are served as ever. A node that is cut off gets
-// no epoch, and so no slot.
+// Reserves the epoch for an ownership transfer (see ownership-transfer.ts) by a vote of the masters.
 //
-// Until they hear that the slots have moved the voters elect no replica of the node that had them, for a moment: it would claim them
-// too, with a greater epoch. The new owner has to use its epoch some time before that is over, or says that it does not want it any more.
+// The target claims the migrated slots, and all its other slots, under a new configEpoch. If a replica won an
+// election in the same epoch, both nodes could claim the same slots, and their ids would decide which one
+// loses its writes. So a majority of the masters must vote for the epoch, using the same single vote per
+// epoch as in elections. The slots are served normally during the vote. A node that is cut off gets no epoch
+// and therefore no slots.
 //
-// redis-server votes for replicas alone. Where too few masters are ours the epoch is taken without a vote, as `SETSLOT NODE` takes it.
+// For a short window after voting, or until they learn that the slots have moved, the voters elect no replica
+// of the source. That replica would claim the same slots with a greater epoch. The target must use its epoch
+// well before the window ends, or cancel the reservation.
+//
+// redis-server votes only in elections. If the slotmesh masters cannot form a majority, the epoch is taken
+// without a vote, as in `SETSLOT NODE`.
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import type { Header, NodeId, SlotBitmap } from "../bus/message.ts";
 import { BITMAP_BYTES, bitmapOf, bitmapsEqual, forEachSlot } from "../bus/slot-bitmap.ts";
@@ -30,43 +34,47 @@ import { OK, refuse, type Answer } from "./request.ts";
 import { type ClusterState, isForeign } from "../state.ts";
 import type { Turn } from "../turn.ts";
 
-/** An epoch of this node's, which it may use once a majority has voted for it. */
+/** An epoch that this node has requested, and may use once a majority has voted for it. */
 export interface Reservation {
   readonly slots: SlotBitmap;
-  /** Who has the slots, or may have them. */
+  /** The node that owns the slots, or may have taken them. */
   readonly from: NodeId;
   readonly votes: Set<NodeId>;
-  /** Their votes in this epoch went to others. */
+  /** Voters that have already voted for another node in this epoch. */
   readonly denials: Set<NodeId>;
   readonly askedAtMs: number;
-  /** When a fresh epoch is asked for. */
+  /** When to retry in a new epoch. */
   againAtMs: number;
   isGranted: boolean;
 }
 
-/** Elections are over by then, if they can be won. */
+/** Time within which a winnable election is expected to finish. */
 const ELECTION_MS = 2000;
 const ID_LENGTH = 40;
-/** Of the time in which an epoch can be used, what may pass until the source has it. */
+/** Fraction of a reservation's lifetime during which its epoch may still be offered to the source. */
 const ANSWERED_WITHIN = 0.75;
-/** The same until votes that have not come may be lost: others are asked for, and those that come first count. */
+/**
+ * Fraction of a reservation's lifetime after which missing votes are presumed lost and another epoch is
+ * requested. The first epoch to be granted is used.
+ */
 const ASKED_AGAIN_AFTER = 0.5;
 
 const WAITING = refuse("The masters have not voted yet");
 
-/** The greatest epoch this node knows of. */
+/** Returns the greatest epoch that this node knows of. */
 export function greatestEpoch({ currentEpoch, nodes }: Readonly<ClusterState>): number {
   let greatest = currentEpoch;
   for (const node of nodes.values()) greatest = Math.max(greatest, node.configEpoch);
   return greatest;
 }
 
-// --- The node that wants an epoch -------------------------------------------------------------------------------
+// --- The requester -----------------------------------------------------------------------------------------
 
 /**
- * Answers with an epoch that is this node's alone, once there is one; until then it is to be asked again, best after an `epochReserved`.
- * @param moved slots that it takes, or takes back
- * @param from who has them, or may have them
+ * Returns a granted epoch, or starts a vote and returns an error. The caller retries after an error, ideally
+ * on the `epochReserved` effect.
+ * @param moved the slots that this node wants to take, or take back
+ * @param from the node that owns them, or may have taken them
  */
 export function reserveEpoch(turn: Turn, moved: readonly number[], from: NodeId): Answer {
   const { state, nowMs } = turn;
@@ -80,7 +88,7 @@ export function reserveEpoch(turn: Turn, moved: readonly number[], from: NodeId)
     const ageMs = nowMs - askedAtMs;
     if (epoch <= myself.configEpoch || ageMs > limitMs) reservations.delete(epoch);
     else if (epoch > least && giver === from && bitmapsEqual(others, slots)) {
-      // The rest is for the source, to have the slots taken.
+      // Leave the rest of the lifetime for the source to freeze the slots and complete the transfer.
       if (isGranted && ageMs < limitMs * ANSWERED_WITHIN) return { status: String(epoch) };
       if (!isGranted && nowMs < againAtMs) isAsked = true;
     }
@@ -107,7 +115,7 @@ export function reserveEpoch(turn: Turn, moved: readonly number[], from: NodeId)
   return WAITING;
 }
 
-/** This node does not take these slots after all: replicas of the node that has them can be elected again. */
+/** Cancels the reservations for these slots, so that replicas of their owner can be elected again. */
 export function forgoEpoch(turn: Turn, moved: readonly number[], from: NodeId): Answer {
   const slots = bitmapOf(moved);
   for (const [epoch, { from: giver, slots: others }] of turn.state.reservations)
@@ -122,7 +130,10 @@ function forgo(turn: Turn, epoch: number): void {
   for (const voter of votersOf(turn)) sendToPeer(turn, voter, "forgo", String(epoch));
 }
 
-/** A replica of a failed master needs the same votes, and its clients wait. */
+/**
+ * Returns true if a failover election is likely to be in progress. It needs the same votes and has priority,
+ * because its clients are waiting.
+ */
 function isElectionDue({ state, nowMs }: Turn): boolean {
   const isDue = ({ failedAtMs, heirAskedAtMs }: ClusterNode): boolean =>
     nowMs - Math.max(failedAtMs, heirAskedAtMs) < ELECTION_MS;
@@ -131,8 +142,9 @@ function isElectionDue({ state, nowMs }: Turn): boolean {
 }
 
 /**
- * A replica asks for votes. Where its master has failed, and we are about to take slots back from that one, it goes first: it knows
- * whose they are. Otherwise each of us could keep votes from the other for good.
+ * Called for each election vote request. If the candidate's master has failed, cancels this node's pending
+ * reservations to take slots back from that master. The candidate has priority because it knows who owns the
+ * slots. Otherwise the two nodes could split the votes forever.
  */
 export function yieldToHeir(turn: Turn, sender: ClusterNode): void {
   const master = turn.state.masterOf(sender);
@@ -142,7 +154,7 @@ export function yieldToHeir(turn: Turn, sender: ClusterNode): void {
     if (from === master.id && !isGranted) forgo(turn, epoch);
 }
 
-/** Whether enough masters are ours, and have not failed, to give a majority of the votes. */
+/** Returns true if the slotmesh masters that have not failed can form a majority. */
 function canBeElected(turn: Turn): boolean {
   const { state } = turn;
   let mute = 0;
@@ -151,7 +163,7 @@ function canBeElected(turn: Turn): boolean {
   return state.size - mute >= quorum(turn);
 }
 
-/** Whether slots may be taken with this epoch. */
+/** Returns true if the epoch has been granted and is still usable. */
 export function isReserved({ state, nowMs }: Turn, epoch: number): boolean {
   const reservation = state.reservations.get(epoch);
   if (reservation?.isGranted !== true || epoch <= state.myself.configEpoch) return false;
@@ -170,7 +182,7 @@ export function hearGrant(turn: Turn, sender: ClusterNode, epoch: number): void 
 export function hearReservationDenied(turn: Turn, sender: ClusterNode, epoch: number): void {
   const reservation = turn.state.reservations.get(epoch);
   if (reservation === undefined || reservation.isGranted) return;
-  if (reservation.votes.has(sender.id)) return; // it was asked twice
+  if (reservation.votes.has(sender.id)) return; // the denial answers a repeated request
   reservation.denials.add(sender.id);
   if (!canStillWin(turn, reservation.denials)) reservation.againAtMs = turn.nowMs + backoffMs(turn);
 }
@@ -186,7 +198,7 @@ export function hearReserve(turn: Turn, sender: ClusterNode, header: Header, wan
     turn.log("verbose", `Epoch ${epoch} denied to ${sender.id}: ${refusal}`);
     return denySpent(turn, sender, header);
   }
-  if (!sender.linkUp) return; // the vote could not be sent: keep it
+  if (!sender.linkUp) return; // do not spend a vote that cannot be sent
   turn.promise();
   state.lastVoteEpoch = epoch;
   const from = state.nodes.get(wanted.slice(0, ID_LENGTH));
@@ -194,14 +206,14 @@ export function hearReserve(turn: Turn, sender: ClusterNode, header: Header, wan
   sendToPeer(turn, sender, "grant", String(epoch));
 }
 
-/** Why this master does not vote for another to take slots, if it does not; for the log. */
+/** Returns the reason to deny a reservation, for the log, or undefined to grant it. */
 function reasonToRefuse(turn: Turn, sender: ClusterNode, header: Header, wanted: string): string | undefined {
   const { state } = turn;
   if (!isMaster(sender)) return "it is a replica";
   const reason = reasonToKeepVote(turn, header, false);
   if (reason !== undefined) return reason;
   const from = state.nodes.get(wanted.slice(0, ID_LENGTH));
-  // A replica that has our vote may have won, and the slots with it: these two may not know yet.
+  // A replica that this node voted for may have replaced the sender or the source without their knowing.
   if ([sender, from].some((node) => node !== undefined && mayBeReplaced(turn, node)))
     return "a replica may have the slots";
   let refusal: string | undefined;
@@ -214,12 +226,18 @@ function reasonToRefuse(turn: Turn, sender: ClusterNode, header: Header, wanted:
   return refusal;
 }
 
-/** Whether this master voted for a replica of that one lately, and has not heard that it won. */
+/**
+ * Returns true if this node recently voted for a replica of the given master and has not yet seen that
+ * replica take the slots.
+ */
 function mayBeReplaced({ state, nowMs }: Turn, { votedAtMs, slotCount }: ClusterNode): boolean {
   return votedAtMs !== 0 && slotCount > 0 && nowMs - votedAtMs < state.options.nodeTimeoutMs * 2;
 }
 
-/** A node will not use an epoch that it may have had our vote for. */
+/**
+ * Handles a canceled reservation: removes its pending transfer, which unblocks elections in the source's
+ * shard.
+ */
 export function hearForgone({ state }: Turn, { id }: ClusterNode, epoch: number): void {
   const isOther = (taker: Taker): boolean => taker.id !== id || taker.epoch !== epoch;
   for (const node of state.nodes.values())

@@ -1,6 +1,6 @@
-// Requests to move slots as a whole, read and judged by what this node knows of its cluster: CLUSTER MIGRATESLOTS as Valkey 9 has
-// it, sent to the source, and CLUSTER MIGRATION IMPORT as Redis 8.4 has it, sent to the target. Each refuses in the words of its
-// server and in its order.
+// Parses and validates the commands that start an atomic slot migration: CLUSTER MIGRATESLOTS (Valkey 9, sent
+// to the source) and CLUSTER MIGRATION IMPORT (Redis 8.4, sent to the target). Each uses the error texts and
+// the order of checks of the server that it comes from.
 import type { NodeId, SlotBitmap } from "../bus/message.ts";
 import { addRanges, emptyBitmap, firstShared, slotRanges, type SlotRange } from "../bus/slot-bitmap.ts";
 import { type ClusterNode, isMaster } from "../node.ts";
@@ -20,7 +20,7 @@ import {
 
 type State = Pick<ClusterState, "myself" | "nodes" | "slots">;
 
-/** Slots of this node's, and who is to have them. */
+/** Slots of this node and the node to migrate them to. */
 export interface SlotMove {
   readonly ranges: readonly SlotRange[];
   readonly node: NodeId;
@@ -33,8 +33,8 @@ const isKeyword = (arg: string | undefined, keyword: string): boolean =>
   arg?.split("\0", 1)[0]?.toLowerCase() === keyword;
 
 /**
- * Reads `SLOTSRANGE start end [start end ...] NODE id [SLOTSRANGE ...]`.
- * @param leaving slots this node is sending already
+ * Parses `SLOTSRANGE start end [start end ...] NODE id [SLOTSRANGE ...]`.
+ * @param leaving the slots that this node is already exporting
  */
 export function parseMigrateSlots(
   args: readonly string[],
@@ -71,11 +71,11 @@ export function parseMigrateSlots(
 interface RangesOfOne {
   readonly ranges: readonly SlotRange[];
   readonly owner: ClusterNode;
-  /** Where the argument behind them stands. */
+  /** Index of the first argument after the ranges. */
   readonly end: number;
 }
 
-/** Pairs of first and last slot, up to the first argument in the place of a first one that is no number. */
+/** Parses start and end slot pairs, and stops at the first start argument that is not an integer. */
 function readRanges(args: readonly string[], from: number, { slots }: State): RangesOfOne | Refusal {
   const ranges: SlotRange[] = [];
   const chosen = emptyBitmap();
@@ -103,15 +103,15 @@ function readRanges(args: readonly string[], from: number, { slots }: State): Ra
     ranges.push(...range);
   }
   if (owner !== undefined) return { ranges, owner, end: at };
-  // Valkey says this of a slot that is no number as well, which leads nobody to it.
+  // Valkey also replies "No slot ranges specified" to a non-numeric slot, which is misleading.
   const isMissing = at === args.length || isKeyword(args[at], "node");
   return isMissing ? refuse("No slot ranges specified") : BAD_SLOT;
 }
 
 /**
- * Reads `start end [start end ...]`.
- * @param arriving slots this node is receiving already
- * @returns the slots in order, ranges that touch made one
+ * Parses `start end [start end ...]`.
+ * @param importing the slots that this node is already importing
+ * @returns the ranges in ascending order, with adjacent ranges merged
  */
 export function parseImport(
   args: readonly string[],

@@ -1,11 +1,15 @@
-// A compact frame is MessagePack: a byte string (0xc6, its length in 4 bytes), and in it one array of integers, texts
-// and byte strings. Redis's frames begin with an "R", so both kinds may follow each other on a link.
+// Constants and helpers for compact frames, the smaller cluster bus format that slotmesh nodes use between
+// themselves.
 //
-// Most frames are heartbeats of a sender of whom there is nothing new but perhaps its offset. Such a brief one holds no array: a byte below 0x80, which says what the
-// first two values of an array do, the offset if it is new (7 bytes), and the gossip. It is written and read by hand, in a fraction of the time.
+// A compact frame is a MessagePack byte string (0xc6 and a 4-byte length) that contains one array of
+// integers, strings and byte strings. Redis frames start with "R", so both formats can be mixed on one link.
 //
-// msgpackr understands far more than plain arrays: maps, errors, regular expressions, records whose readers it compiles. None of
-// it is for a peer to send, so a frame is looked through before msgpackr sees it.
+// Most frames are heartbeats in which nothing about the sender has changed except perhaps its offset. These
+// *brief* heartbeats contain no array: just one byte below 0x80 (type and header bits), the offset if it
+// changed (7 bytes), and the gossip. They are encoded and decoded by hand, which is several times faster.
+//
+// msgpackr also decodes maps, errors, regular expressions and records, for which it compiles code. A peer
+// must not be able to trigger that, so `isFlatArray` checks each frame before msgpackr sees it.
 
 import { TYPES } from "../layout.ts";
 import type { Body, BodyType, InterestBody } from "../message.ts";
@@ -17,7 +21,7 @@ const INTEREST_TYPES = [
   "interestHeard",
 ] as const satisfies readonly InterestBody["type"][];
 
-/** Types by their numbers: Redis's, and behind them those that only compact frames have. */
+/** Message types indexed by type code: Redis's types, then the types that exist only in compact frames. */
 export const COMPACT_TYPES = [...TYPES, ...INTEREST_TYPES] as const satisfies readonly BodyType[];
 
 export const isAboutInterest = (body: Body): body is InterestBody =>
@@ -25,11 +29,14 @@ export const isAboutInterest = (body: Body): body is InterestBody =>
 
 export const COMPACT_MARK = 0xc6;
 export const COMPACT_HEAD_BYTES = 5;
-/** Longer ones are refused; a heartbeat that tells of every node there can be has a quarter of it. */
+/**
+ * Longer frames are rejected. A heartbeat that gossips about the maximum number of nodes needs about a
+ * quarter of this.
+ */
 export const COMPACT_FRAME_LIMIT = 1 << 20;
 
-// What a frame says of its sender, in its second value. The first three are as they are, the others say which parts of the
-// header follow because they are not what they were in the frame before.
+// Header bits, the second value of a frame. The first three are the sender's state. Each NEW_ bit means that
+// a part of the header has changed since the previous frame and is included.
 export const CLUSTER_FAILS = 1;
 export const PAUSED = 2;
 export const FORCE_ACK = 4;
@@ -38,24 +45,32 @@ export const NEW_EPOCHS = 16;
 export const NEW_SLOTS = 32;
 export const NEW_PROFILE = 64;
 
-/** The first byte of a brief heartbeat is below this: its type, behind the four lowest bits of what a frame says of its sender. */
+/**
+ * The first byte of a brief heartbeat is below this value. Its high four bits are the type, and its low four
+ * bits are the lowest header bits.
+ */
 export const BRIEF_END = 0x80;
 export const BRIEF_TYPE_SHIFT = 4;
 export const OFFSET_BYTES = 7;
 
 const REFUSED = -128;
-/** By the first byte of a value, how many follow it; below zero, how many say how many more follow. */
+/**
+ * Payload size of a MessagePack value, indexed by its first byte. A negative entry -n means that an n-byte
+ * length follows.
+ */
 const BEHIND = new Int8Array(256).fill(REFUSED);
 BEHIND.fill(0, 0x00, 0x80).fill(0, 0xe0); // small integers
-for (let length = 0; length < 32; length++) BEHIND[0xa0 + length] = length; // short texts
+for (let length = 0; length < 32; length++) BEHIND[0xa0 + length] = length; // short strings
 for (const [token, behind] of [
   [0xc4, -1], [0xc5, -2], [0xc6, -4], // byte strings
   [0xcb, 8], // integers beyond 32 bits
   [0xcc, 1], [0xcd, 2], [0xce, 4], [0xd0, 1], [0xd1, 2], [0xd2, 4], // other integers
-  [0xd9, -1], // longer texts
+  [0xd9, -1], // longer strings
 ] as const) BEHIND[token] = behind; // prettier-ignore
 
-/** Whether [from, to) of bytes is one array of integers, texts and byte strings, and nothing else. */
+/**
+ * Returns true if bytes [from, to) are exactly one MessagePack array of integers, strings and byte strings.
+ */
 export function isPlain(bytes: Uint8Array, from: number, to: number): boolean {
   let at = from;
   const head = bytes[at++] ?? 0;
@@ -72,18 +87,21 @@ export function isPlain(bytes: Uint8Array, from: number, to: number): boolean {
   return left === 0 && at === to;
 }
 
-/** A big-endian integer; bytes that are not there count as 0. */
+/** Reads a big-endian unsigned integer. Bytes past the end count as 0. */
 export function readUint(bytes: Uint8Array, at: number, size: number): number {
   let value = 0;
   for (let i = at; i < at + size; i++) value = value * 256 + (bytes[i] ?? 0);
   return value;
 }
 
-/** Writes a big-endian integer. @returns the place behind it */
+/**
+ * Writes a big-endian unsigned integer.
+ * @returns the offset after it
+ */
 export function writeUint(bytes: Uint8Array, at: number, size: number, value: number): number {
   let left = value;
   for (let i = at + size - 1; i >= at; i--) {
-    bytes[i] = left; // its lowest 8 bits
+    bytes[i] = left; // stores the lowest 8 bits
     left = Math.floor(left / 256);
   }
   return at + size;

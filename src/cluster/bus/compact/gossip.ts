@@ -1,27 +1,28 @@
-// Gossip in a compact frame, for one direction of one link. A node whose profile was told, and that nobody worries about, is three
-// bytes: its number, and the seconds between its last PONG and the one told before it.
+// Encodes and decodes the gossip section of compact frames, for one direction of one link. A node's profile
+// (id, address and flags) is sent only when it changes. After that, an entry without an outstanding PING
+// usually takes three bytes: the node's number, and its PONG time relative to the previous entry's.
 //
-//   | number u16 | marks u8 | if LONG: pongReceivedAtSec u32, pingSentAtSec u32 | if NEW: profile |
+//   | number u16 | bits u8 | if LONG: pongReceivedAtSec u32, pingSentAtSec u32 | if NEW: profile |
 import type { GossipEntry } from "../message.ts";
 import type { GrowingBytes } from "../../../resp/growing-bytes.ts";
 import { readUint, writeUint } from "./frame.ts";
 import { MOST_PROFILES, type Profile, type Profiles } from "./profiles.ts";
 
-/** Its times stand in full behind the marks. */
+/** Set if both timestamps follow in full. */
 const LONG = 128;
-/** Its profile follows. */
+/** Set if the node's profile follows. */
 const NEW = 64;
-/** The other bits of the marks: seconds since the PONG told before, with zero in the middle. */
+/** The low six bits hold the seconds since the previous entry's PONG time, plus this bias. */
 const NEAR_SEC = 32;
 const MOST_ENTRY_BYTES = 128;
 
 export class GossipWriter {
-  /** By number, what was told of a node last. */
+  /** The last profile sent on this link, by node number. */
   readonly #told: (Profile | undefined)[] = [];
-  /** The PONG told of last. */
+  /** PONG time of the last entry written. */
   #pongAtSec = 0;
 
-  /** @param profiles those of all links of this node */
+  /** @param profiles the table shared by all links of this node */
   constructor(private readonly profiles: Profiles) {}
 
   write(gossip: readonly GossipEntry[], out: GrowingBytes): void {
@@ -56,14 +57,19 @@ export class GossipWriter {
 }
 
 export class GossipReader {
-  /** By the peer's numbers, what was heard of a node last. */
+  /** The last profile received on this link, by the peer's node number. */
   readonly #heard: (Profile | undefined)[] = [];
   #pongAtSec = 0;
 
-  /** @param profiles those of all links of this node: most peers say the same */
+  /**
+   * @param profiles the table shared by all links of this node, because most peers send identical profiles
+   */
   constructor(private readonly profiles: Profiles) {}
 
-  /** Reads [from, to) of bytes. Throws an Error when that is no gossip. */
+  /**
+   * Decodes bytes [from, to).
+   * @throws Error if they are not a valid gossip section
+   */
   read(bytes: Uint8Array, from: number, to: number): GossipEntry[] {
     const gossip: GossipEntry[] = [];
     const heard = this.#heard;

@@ -1,5 +1,6 @@
-// What gossip says of nodes and seldom changes, once for all links. A link keeps which profile of a node it has told, or
-// heard, last: one that has changed since is another object, so to compare them is to compare two references.
+// Table of node profiles for compact gossip, shared by all links. A profile is the part of a gossip entry
+// that rarely changes: id, address and flags. Profiles are immutable, so a link detects a change by comparing
+// a profile's reference with the last one it sent.
 import { Buffer } from "node:buffer";
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import { plainBytes } from "../../../resp/copies.ts";
@@ -9,9 +10,9 @@ import type { GossipEntry, NodeId } from "../message.ts";
 import { readUint, writeUint } from "./frame.ts";
 
 export interface Profile extends Omit<GossipEntry, "pingSentAtSec" | "pongReceivedAtSec"> {
-  /** Stands for the node in what we tell; below MOST_PROFILES. */
+  /** Identifies the node in outgoing gossip; less than MAX_PROFILES. */
   readonly number: number;
-  /** As it is told to a link for the first time. */
+  /** The encoded profile, sent when it is new to a link. */
   readonly packed: Uint8Array;
 }
 
@@ -19,19 +20,23 @@ type Facts = Omit<Profile, "number" | "packed">;
 
 export const idBytes = (id: NodeId): Uint8Array => plainBytes(Buffer.from(id, "hex"));
 
-/** Twice the nodes that are known at a time (see state.ts). */
+/** Twice the limit on known nodes (see ../../state.ts). */
 export const MOST_PROFILES = 8192;
 
 export class Profiles {
   readonly #known = new Map<NodeId, Profile>();
-  /** By the last four bytes of their ids: what is heard for the hundredth time need not be made into texts. */
+  /**
+   * Profiles by the last four bytes of their id, so that a repeated profile is found without decoding its
+   * strings.
+   */
   readonly #byIdEnd = new Map<number, Profile>();
 
-  /** The profile that says this of a node. */
+  /** Returns the profile with these fields, creating it if needed. */
   of(entry: Facts): Profile {
     const known = this.#known.get(entry.id);
     if (known !== undefined && saysTheSame(known, entry)) return known;
-    // Numbers are dealt anew: whatever they stood for on a link is another object.
+    // When the table is full, reuse the numbers. This is safe, because each link sees a new object and sends
+    // it again.
     if (known === undefined && this.#known.size === MOST_PROFILES) this.#known.clear();
     const { id, ip, port, otherPort, busPort, flags } = entry;
     const number = known?.number ?? this.#known.size;
@@ -42,7 +47,10 @@ export class Profiles {
     return profile;
   }
 
-  /** The profile that stands in [at, to) of bytes, as long as its packed form; undefined = there is none. */
+  /**
+   * Returns the profile encoded at the start of bytes [at, to), or undefined if it is invalid. Its size is
+   * `packed.length`.
+   */
   at(bytes: Uint8Array, at: number, to: number): Profile | undefined {
     const known = this.#byIdEnd.get(idEnd(bytes, at));
     if (known !== undefined && at + known.packed.length <= to && startsWith(bytes, at, known.packed))
@@ -67,7 +75,8 @@ function startsWith(bytes: Uint8Array, at: number, start: Uint8Array): boolean {
   return true;
 }
 
-//   | id, 20 bytes | port u16 | otherPort u16 | busPort u16 | flags u16 | length of the address u8 | address |
+// Encoded profile:
+//   | id, 20 bytes | port u16 | otherPort u16 | busPort u16 | flags u16 | address length u8 | address |
 const ID_BYTES = 20;
 const FIXED_BYTES = ID_BYTES + 9;
 
@@ -84,7 +93,7 @@ function packProfile({ id, ip, port, otherPort, busPort, flags }: Facts): Uint8A
   return bytes;
 }
 
-/** What a packed profile at the beginning of bytes says; undefined = there is none. */
+/** Decodes the profile at the start of `bytes`. Returns undefined if it is invalid. */
 function unpackProfile(bytes: Uint8Array): Facts | undefined {
   const end = FIXED_BYTES + (bytes[FIXED_BYTES - 1] ?? IP_BYTES);
   if (end > bytes.length || end >= FIXED_BYTES + IP_BYTES) return undefined;

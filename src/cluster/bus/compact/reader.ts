@@ -1,4 +1,5 @@
-// Compact frames as messages, for one direction of one link: the counterpart of writer.ts.
+// Decodes compact cluster bus frames (see frame.ts) into messages, for one direction of one link. writer.ts
+// is the encoder.
 import { Buffer } from "node:buffer";
 import { Unpackr } from "msgpackr/unpack";
 import type { Malformed } from "../codec.ts";
@@ -27,7 +28,10 @@ import { unpackSlots } from "./slots.ts";
 
 const unpackr = new Unpackr({ useRecords: false });
 
-/** The values of a frame, taken one after another. What is taken is what it is taken for, or an Error ends the reading. */
+/**
+ * Cursor over the values of a frame. Each method consumes one value, and throws if it has the wrong type or
+ * range.
+ */
 class Values {
   #at = 0;
 
@@ -58,7 +62,7 @@ class Values {
     throw new Error(`no text of up to ${most} characters`);
   }
 
-  /** A view into the link's buffer, which is used again. */
+  /** Returns a view into the link's buffer, which is reused. Copy it to keep it. */
   bytes(): Uint8Array {
     const value = this.values[this.#at++];
     if (value instanceof Uint8Array) return value;
@@ -76,12 +80,14 @@ class Values {
     return intern(bytes.toString("hex"));
   }
 
-  /** What stands for a subscription. */
+  /** Reads a subscription key: a channel hash or a pattern prefix. */
   mark(): Mark {
     return typeof this.values[this.#at] === "number" ? this.integer(0, 0xffff_ffff) : this.bytes().slice();
   }
 
-  /** Whether a 0 comes next, which stands where there is nothing to say; it is taken. */
+  /**
+   * Consumes the next value and returns true if it is 0, the placeholder for an absent or unchanged value.
+   */
   takeZero(): boolean {
     if (this.values[this.#at] !== 0) return false;
     this.#at++;
@@ -97,23 +103,26 @@ class Values {
 
 export class CompactReader {
   #header: Header | undefined;
-  /** Those of a frame that says the header is as it was. */
+  /** The header bits that a frame has if its header is unchanged. */
   #marks = 0;
   #extensions: Extensions = { readsCompact: true };
   readonly #gossip: GossipReader;
   #interest: Interest | undefined;
 
-  /** @param profiles those of all links of this node */
+  /** @param profiles the table shared by all links of this node */
   constructor(profiles: Profiles) {
     this.#gossip = new GossipReader(profiles);
   }
 
-  /** Whether the peer writes compact frames, and so reads them as well. */
+  /** True once a compact frame has been received, which shows that the peer can read them too. */
   get hasRead(): boolean {
     return this.#header !== undefined;
   }
 
-  /** Reads [from, to) of bytes. The link is to be closed once this says `malformed`. Throws nothing. */
+  /**
+   * Decodes the frame contents in bytes [from, to). Never throws. After a `malformed` result, the link must
+   * be closed.
+   */
   read(bytes: Uint8Array, from: number, to: number): BusMessage | Malformed {
     try {
       if (from < to && bytes[from]! < BRIEF_END) return this.#readBrief(bytes, from, to);

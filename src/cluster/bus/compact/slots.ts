@@ -1,4 +1,5 @@
-// A set of slots in a compact frame: first and last slot of each run, or the bitmap where that is smaller.
+// Encodes a set of slots for a compact frame: the first and last slot of each range, or the raw bitmap if
+// that is no larger.
 import { addRanges, BITMAP_BYTES, emptyBitmap, slotRanges } from "../slot-bitmap.ts";
 import type { SlotBitmap } from "../message.ts";
 import { readUint } from "./frame.ts";
@@ -6,7 +7,10 @@ import { SLOT_COUNT } from "../../../../assembly/abi.ts";
 
 const RANGE_BYTES = 4;
 
-/** What is told to one peer is told to all others too. A set that was told does not change any more. */
+/**
+ * Cache of encoded bitmaps, because all peers are sent the same slots. A bitmap is never modified after it
+ * has been sent.
+ */
 const packed = new WeakMap<SlotBitmap, Uint8Array>();
 
 export function packSlots(slots: SlotBitmap): Uint8Array {
@@ -27,11 +31,16 @@ function pack(slots: SlotBitmap): Uint8Array {
   return bytes;
 }
 
-/** Sets of one run, by its packed form: nodes that share a process hear the same of each other. */
+/**
+ * Cache of decoded single-range sets, by their encoding. Nodes that run in one process receive the same sets.
+ */
 const runs = new Map<number, SlotBitmap>();
 const MOST_RUNS = 256;
 
-/** @returns a set that nobody is to change; undefined = no set of slots */
+/**
+ * Decodes a set of slots.
+ * @returns a bitmap that must not be modified, or undefined if the bytes are invalid
+ */
 export function unpackSlots(bytes: Uint8Array): SlotBitmap | undefined {
   if (bytes.length !== RANGE_BYTES) return unpack(bytes);
   const run = readUint(bytes, 0, RANGE_BYTES);

@@ -1,5 +1,6 @@
-// Messages as compact frames, for one direction of one link. A link carries all bytes in order or ends, so what was
-// written once is known to the peer: a frame tells what has changed since the one before it.
+// Encodes messages as compact cluster bus frames (see frame.ts), for one direction of one link. A link
+// delivers all bytes in order or closes, so each frame includes only the header fields that changed since the
+// previous frame.
 import { Packr, RESERVE_START_SPACE } from "msgpackr/pack";
 import { plainBytes } from "../../../resp/copies.ts";
 import type { Interest } from "../interest.ts";
@@ -26,33 +27,33 @@ import { GossipWriter } from "./gossip.ts";
 import { idBytes, type Profiles } from "./profiles.ts";
 import { packSlots } from "./slots.ts";
 
-/** Longer publications gain nothing: what Redis's header adds to them is little. */
+/** Larger Pub/Sub messages use Redis's format, because its header overhead is then negligible. */
 const PUBLICATION_BYTES = 65_536;
 const EVERYTHING = NEW_OFFSET | NEW_EPOCHS | NEW_SLOTS | NEW_PROFILE;
 
 type Value = number | string | Uint8Array;
 
 const packr = new Packr({ useRecords: false });
-/** Where gossip is written: how long it becomes shows at its end. */
+/** Scratch buffer for gossip, whose length is known only after it has been encoded. */
 const scratch = new GrowingBytes();
 
-/** The publication written last: most links are sent the same bytes. */
+/** Cache of the last Pub/Sub frame, because most links are sent the same bytes. */
 let lastPublication: { readonly message: BusMessage; readonly frame: Uint8Array } | undefined;
 
 export class CompactWriter {
-  /** What was said of us last. */
+  /** The last header sent on this link. */
   #header: Header | undefined;
   #hostname = "";
   readonly #gossip: GossipWriter;
-  /** What was told of our subscribers last. */
+  /** The last subscription summary sent on this link. */
   #interest: Interest | undefined;
 
-  /** @param profiles those of all links of this node */
+  /** @param profiles the table shared by all links of this node */
   constructor(profiles: Profiles) {
     this.#gossip = new GossipWriter(profiles);
   }
 
-  /** @returns undefined = this message is for Redis's format */
+  /** Returns the frame, or undefined if the message must be sent in Redis's format. */
   write(message: BusMessage): Uint8Array | undefined {
     const { header, body } = message;
     if (!hasCompactForm(body)) return undefined;
@@ -88,7 +89,7 @@ export class CompactWriter {
     return toFrame(values);
   }
 
-  /** A 0 stands for what was told last. */
+  /** Appends a subscription summary, or 0 if it is the same as the last one sent. */
   #addInterest(values: Value[], askedAtMs: number, interest: Interest): void {
     values.push(askedAtMs);
     if (interest === this.#interest) values.push(0);
@@ -96,7 +97,7 @@ export class CompactWriter {
     this.#interest = interest;
   }
 
-  /** A heartbeat of which only the gossip, and perhaps the offset, is new. */
+  /** Encodes a brief heartbeat, for a header in which at most the offset and the state bits have changed. */
   #writeBrief(header: Header, { type, gossip }: Heartbeat, news: number): Uint8Array {
     scratch.end = COMPACT_HEAD_BYTES;
     scratch.bytes[scratch.end++] = (TYPES.indexOf(type) << BRIEF_TYPE_SHIFT) | stateOf(header) | news;
@@ -116,7 +117,7 @@ function hasCompactForm(body: Body): body is CompactBody {
   );
 }
 
-/** Which parts of a header are not as they were. */
+/** Returns the NEW_ bits for the parts of the header that differ. */
 function changes(old: Header, header: Header): number {
   if (old === header) return 0;
   let news = old.offset === header.offset ? 0 : NEW_OFFSET;
@@ -152,7 +153,7 @@ function headerValues(header: Header, hostname: string, news: number, body: Comp
 const toFrame = (values: readonly Value[]): Uint8Array =>
   withHead(plainBytes(packr.pack(values, RESERVE_START_SPACE + COMPACT_HEAD_BYTES)));
 
-/** Completes a frame whose head has room only. */
+/** Fills in the marker and the length in the space reserved at the start of the frame. */
 function withHead(frame: Uint8Array): Uint8Array {
   frame[0] = COMPACT_MARK;
   writeUint(frame, 1, 4, frame.length - COMPACT_HEAD_BYTES);

@@ -1,43 +1,48 @@
-// A connection of the bus whose ends share a secret (cluster-bus-secret). Each proves to the other that it knows it, without
-// saying it, and signs all it sends from then on. What comes in is handed on only if the peer signed it for this connection and
-// this place in it: nothing can be altered, left out, repeated, sent back or brought from another connection.
+// An authenticated cluster bus connection (cluster-bus-secret). Each side proves that it knows the shared
+// secret without sending it, and then signs everything that it sends. Incoming data is delivered only if it
+// was signed for this connection, direction and position. It therefore cannot be altered, dropped, replayed,
+// reflected or taken from another connection.
 //
-//   who connected                               who accepted
-//     mark, nonce                          ──▶
-//                                          ◀──    mark, nonce
-//     a proof of each secret it knows      ──▶
-//                                          ◀──    a proof of the first that both know
-//     pieces: length, signature, bytes     ◀─▶    pieces
+//   initiator                                   acceptor
+//     marker, nonce                        ──▶
+//                                          ◀──    marker, nonce
+//     a proof for each secret it knows     ──▶
+//                                          ◀──    a proof for the first secret that both know
+//     records: length, signature, bytes    ◀─▶    records
 //
-// Signatures are HMACs. A proof covers all that was said before it, both nonces among it, which are new for each connection, and whose
-// proof it is. Who connects proves first: a stranger who knocks is given nothing to try guesses on. The keys of the pieces, one for each
-// direction, come from the secret and all that was said. A piece's signature covers how many went before it.
+// Proofs and signatures are HMACs. A proof covers its sender's role and the handshake so far, including both
+// nonces, which are new for each connection. The initiator proves first, so an unauthenticated client gets
+// nothing to test guessed secrets against. Each direction has its own record key, derived from the secret and
+// the whole handshake. A record's signature also covers its sequence number.
 import { readUint } from "../compact/frame.ts";
 import { PendingBytes } from "../pending-bytes.ts";
 import type { BusConnection, BusConnectionUser } from "../transport.ts";
 
-/** What signing takes of the outside world. */
+/** The cryptographic primitives that a signed connection needs. */
 export interface Signer {
-  /** HMAC-SHA-256 of the parts, one behind the other. */
+  /** Returns the HMAC-SHA-256 of the concatenated parts. */
   sign(key: Uint8Array, ...parts: readonly Uint8Array[]): Uint8Array;
-  /** Whether two signatures of one length are alike; how long that takes does not tell where they differ. */
+  /** Compares two signatures of equal length in constant time. */
   isSame(a: Uint8Array, b: Uint8Array): boolean;
   randomBytes(count: number): Uint8Array;
 }
 
-/** How the bytes of a signed connection begin, which no frame does: "SMb1". */
+/** The first bytes of a signed connection, "SMb1". No unsigned frame starts with them. */
 export const SIGNED_MARK = 0x534d6231;
-/** A node knows one secret, or while it is being changed two. */
+/** A node has one secret, or two during a rotation. */
 export const MOST_SECRETS = 2;
 
 const MARK_BYTES = 4;
 const NONCE_BYTES = 16;
 const SIGNATURE_BYTES = 16;
 const LENGTH_BYTES = 2;
-/** A longer frame goes in several pieces: nothing much is kept of a peer before its signature is looked at. */
+/**
+ * A longer frame is split into several records. This limits how much is buffered before a signature is
+ * verified.
+ */
 const PIECE_BYTES = 0xffff;
 
-// What is signed with a secret begins with one of these, and with whether who connected signs it.
+// Domain separation: the first byte signed with a secret is one of these values, plus 1 for the initiator.
 const PROOF = 0;
 const KEY = 2;
 
@@ -45,7 +50,7 @@ const NOTHING: Uint8Array = new Uint8Array(0);
 
 interface Direction {
   key: Uint8Array;
-  /** Pieces signed so far. */
+  /** Number of records signed so far, which is the next sequence number. */
   count: number;
 }
 
@@ -53,18 +58,18 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   user: BusConnectionUser | undefined;
   #stage: "greeting" | "proof" | "pieces" | "over" = "greeting";
   readonly #came = new PendingBytes();
-  /** By either side until both had proved who they are, in this order. */
+  /** The handshake messages of both sides, in order. */
   readonly #said: Uint8Array[] = [];
-  /** What was sent before the peer had proved who it is. */
+  /** Outgoing data that is queued until the peer is authenticated. */
   #unsent: Uint8Array[] = [];
-  /** It ends once that has gone out. */
+  /** True if the connection must close once `#unsent` has been sent. */
   #isFinishing = false;
   readonly #out: Direction = { key: NOTHING, count: 0 };
   readonly #in: Direction = { key: NOTHING, count: 0 };
 
   /**
-   * @param isOurs we connected
-   * @param secrets all that are known here, the best first
+   * @param isInitiator true if this node opened the connection
+   * @param secrets this node's secrets, the preferred one first
    */
   constructor(
     private readonly connection: BusConnection,
@@ -117,7 +122,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   }
 
   closed(): void {
-    // Whoever refuses a connection does not say why.
+    // A peer that rejects the handshake closes the connection without giving a reason.
     if (this.isOurs && (this.#stage === "greeting" || this.#stage === "proof"))
       this.#refuse("it hung up when asked to prove that it knows the cluster-bus-secret");
     this.#stage = "over";
@@ -129,7 +134,10 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
     while (this.#read());
   }
 
-  /** Reads what comes next. @returns whether there may be more */
+  /**
+   * Processes the next handshake message or record.
+   * @returns true if more may be available
+   */
   #read(): boolean {
     switch (this.#stage) {
       case "greeting":
@@ -231,7 +239,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
 
   #refuse(reason: string): false {
     this.#stage = "over";
-    // The user of one that is finishing has already let go of it.
+    // After `finish`, the user no longer tracks the connection, so close it here.
     if (this.#isFinishing) this.close();
     else this.user?.refused?.(reason);
     return false;

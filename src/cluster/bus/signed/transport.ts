@@ -1,9 +1,10 @@
-// A transport whose connections are signed while this node has a secret, and as they are while it has none.
+// A transport wrapper that signs new cluster bus connections (see connection.ts) if cluster-bus-secret is
+// set, and leaves them unchanged otherwise.
 import type { BusConnection, BusConnectionUser, Transport } from "../transport.ts";
 import { SignedConnection, type Signer } from "./connection.ts";
 
 export class SignedTransport implements Transport {
-  /** For connections made from now on; none = they are not signed. */
+  /** The secrets for new connections; empty = no signing. */
   secrets: readonly Uint8Array[] = [];
 
   constructor(
@@ -35,8 +36,9 @@ export class SignedTransport implements Transport {
   }
 
   /**
-   * Somebody has connected.
-   * @param accept takes the connection as its user sees it @returns who is to be told what happens on the real one
+   * Wraps an inbound connection.
+   * @param accept receives the wrapped connection and returns its listener
+   * @returns the listener for the underlying connection
    */
   accept(
     connection: BusConnection,

@@ -1,5 +1,6 @@
-// What nodes of ours say to each other about acknowledged writes, and about epochs for slots that move whole. It travels as messages
-// of a module, which redis-server counts and passes over.
+// Cluster bus messages that only slotmesh nodes exchange, for failover with cluster-write-acks and for the
+// epoch reservations of atomic slot migration. They are sent as MODULE messages, which redis-server counts
+// and ignores.
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";
 import type { ClusterNode } from "../../node.ts";
@@ -10,29 +11,38 @@ export type ModuleMessage = Extract<Body, { type: "module" }>;
 
 const MODULE_ID = bytesOf("slotmesh");
 
-/** Questions to siblings, and requests for votes, are repeated so often: a link may have been down, at either end. */
+/** Retry interval for status requests and vote requests, which are lost if a link is down at either end. */
 export const ASK_EVERY_MS = 500;
 
 export const KINDS = {
-  /** `askedAtMs`: what do you have of our master's stream? */
+  /** Asks a replica for its replication status. Payload: `askedAtMs`, a token that the reply echoes. */
   ask: 1,
-  /** `askedAtMs replId epoch offset isHolder` */
+  /** Reply to `statusRequest`. Payload: `askedAtMs replId epoch offset isInSync`. */
   tell: 2,
-  /** I do not stand any more. */
+  /** The sender is no longer a candidate. */
   withdraw: 3,
-  /** To a voter, before the vote is asked for: I have every acknowledged write. */
+  /** Sent to a voter before a vote request: the candidate has every acknowledged write. */
   vouch: 4,
-  /** `id …`: a master that came back without its memory: take my place. If all replicas have answered it, these are the holders left. */
+  /**
+   * A restarted master asks a replica to take over. Payload: the ids of the remaining in-sync replicas if all
+   * replicas have replied, otherwise empty.
+   */
   succeed: 5,
-  /** `from slots`: a master asks for the sender's vote in its currentEpoch (see requests/reservations.ts). */
+  /**
+   * A master requests a vote to reserve its currentEpoch (see ../../requests/reservations.ts). Payload: the
+   * source's id, then the slot bitmap.
+   */
   reserve: 6,
-  /** `epoch`: it has the vote. */
+  /** Vote for a reservation. Payload: `epoch`. */
   grant: 7,
-  /** `epoch`: it has gone to another, whoever asked for it, and as what. */
+  /**
+   * The sender's vote for an epoch is already spent. Answers both election and reservation requests. Payload:
+   * `epoch`.
+   */
   deny: 8,
-  /** `epoch`: the sender does not want it any more. */
+  /** The sender no longer needs a reserved epoch. Payload: `epoch`. */
   forgo: 9,
-  /** `masterId`: you stood for this one's place; say `withdraw` if you did not take it. */
+  /** Asks a candidate to send `withdraw` if it did not replace the master. Payload: `masterId`. */
   inquire: 10,
 } as const;
 
@@ -48,19 +58,22 @@ export function sendToPeer(turn: Turn, node: ClusterNode, kind: keyof typeof KIN
   turn.send(node.link, body);
 }
 
-/** What a replica said it has of its master's stream. */
+/** A replica's report of how much of its master's replication stream it has. */
 export interface Holding {
   readonly replId: string;
-  /** The configEpoch of the master whose stream it is. */
+  /** The configEpoch of the master that produced the stream. */
   readonly epoch: number;
   readonly offset: number;
-  /** Whether it has all its master may have counted it for. */
+  /** True if the replica still has every write that its master may have counted it for. */
   readonly isHolder: boolean;
-  /** When it was asked. */
+  /** When the request was sent, by the requester's clock. */
   readonly askedAtMs: number;
 }
 
-/** Answers `ask`. @param acked what this replica has of the stream in question */
+/**
+ * Replies to a `statusRequest`.
+ * @param acked this replica's state in the stream that the request is about; undefined if it has none
+ */
 export function tell(turn: Turn, node: ClusterNode, question: string, acked: AckedWrites | undefined): void {
   const { offset } = turn.state.replication;
   const words = [question, acked?.replId ?? "-", acked?.epoch ?? 0, offset, acked?.isHolder === true ? 1 : 0];

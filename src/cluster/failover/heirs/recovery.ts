@@ -1,11 +1,14 @@
-// A master that was started anew before anybody took its place. What it had acknowledged was in its memory, and in that of its
-// replicas (cluster-write-acks). So it serves nobody and copies to nobody until each replica it knows has said what it holds
-// (a redis-server never does, and is no holder):
+// Recovery of a master that restarts, with cluster-write-acks, before any replica has replaced it.
+// Acknowledged writes may now exist only in its replicas' memory. So the master serves no client and starts
+// no sync until each known replica has reported its status. A redis-server replica never reports and is never
+// in sync, so it is not waited for.
 //
-// 1. One that holds all acknowledged writes takes its place. Of several it is the one with most of the stream; one that still has
-//    the stream of the master before, and waits for a copy, has less than any that has ours. Once all have answered nobody can have
-//    more, so it asks only those of its siblings that are holders still, lest one of them win too.
-// 2. If there is none they were all started anew. What is on its own disk is what there is, and it goes on.
+// 1. If any replica is still in sync, the master asks the one with the most data to take over. A replica that
+//    still has the previous master's stream ranks below any replica with this master's stream. If all
+//    replicas have replied, none can have more data, so the candidate only has to fence the remaining in-sync
+//    siblings to keep them from winning too.
+// 2. If no replica is in sync, all of them have restarted too. The master resumes with the data from its own
+//    disk.
 import type { NodeId } from "../../bus/message.ts";
 import { isMaster, type ClusterNode } from "../../node.ts";
 import { type ClusterState, isForeign } from "../../state.ts";
@@ -14,7 +17,7 @@ import { ask, type Holding, sendToPeer, tell } from "./messages.ts";
 
 export type Holdings = Map<NodeId, Holding>;
 
-/** Whether a node that starts may have acknowledged what it does not have any more. */
+/** Returns true if this node, at startup, may have lost writes that it acknowledged. */
 export function mustRecover(state: ClusterState): boolean {
   const { myself, options } = state;
   return options.writeAcks > 0 && isMaster(myself) && myself.slotCount > 0 && heirsOf(state).length > 0;
@@ -23,17 +26,17 @@ export function mustRecover(state: ClusterState): boolean {
 const heirsOf = (state: ClusterState): ClusterNode[] =>
   [...state.nodes.values()].filter((node) => state.mayInherit(node));
 
-/** At every tick. */
+/** Advances the recovery. Called at every tick. */
 export function recover(turn: Turn): void {
   const { state } = turn;
   const { recovery } = state;
   if (recovery === undefined) return;
   const heirs = heirsOf(state);
-  for (const heir of heirs) ask(turn, heir); // one that has answered may have been started anew since
+  for (const heir of heirs) ask(turn, heir); // ask all again, because a replica may have restarted since its reply
   const silent = heirs.filter((heir) => !recovery.has(heir.id) && !isForeign(state, heir));
   const holders = [...recovery].filter(([, { isHolder }]) => isHolder);
   if (holders.length === 0) return silent.length === 0 ? endRecovery(turn) : undefined;
-  if (silent.some(({ linkUp }) => linkUp)) return; // it may have more
+  if (silent.some(({ linkUp }) => linkUp)) return; // a connected replica that has not replied may have more data
   const [best] = holders.reduce((a, b) => (hasMore(b[1], a[1]) ? b : a));
   const heir = state.nodes.get(best);
   const ids = silent.length === 0 ? holders.map(([id]) => id) : [];
@@ -43,14 +46,18 @@ export function recover(turn: Turn): void {
 const hasMore = (a: Holding, b: Holding): boolean =>
   a.epoch === b.epoch ? a.offset > b.offset : a.epoch > b.epoch;
 
-/** Replica: a master that recovers asks what we hold. It asks again where we cannot say yet. */
+/**
+ * Replica: replies to a recovering master's status request. Sends nothing if the status is not known yet,
+ * because the master retries.
+ */
 export function answerMaster(turn: Turn, sender: ClusterNode, question: string): void {
   const { state } = turn;
   const { acked, isLoadingCopy, masterLinkUp } = state.replication;
   const master = state.masterOf(state.myself);
   if (master === undefined || isLoadingCopy === true) return;
   if (master === sender) return tell(turn, sender, question, acked);
-  // It asks the replicas of all masters without slots, for it may have replaced one of these. Ours may as well be new.
+  // The sender asks the replicas of every master without slots, because it may have replaced one of them. If
+  // this replica's master is simply a new, empty master, reply that there is no data from the sender.
   const mayBeReplaced = !masterLinkUp && acked?.holders.includes(sender.id) === true;
   if (isMaster(master) && master.slotCount === 0 && !mayBeReplaced) tell(turn, sender, question, undefined);
 }

@@ -1,18 +1,24 @@
-// Which replica may take its master's place where writes are acknowledged only once replicas have them (cluster-write-acks;
-// replication/holders.ts says who they are). It must have every write that was acknowledged, and nobody may add one meanwhile.
+// Decides whether a replica may run for election with cluster-write-acks, under which a write is acknowledged
+// only after `requiredAcks` of the master's in-sync replicas have it (see replication/holders.ts). A
+// candidate must have every acknowledged write, and the old master must be unable to acknowledge more.
 //
-// 1. Of R holders `copies` have each write. A candidate asks its siblings how much they have. It stands once it has as much as
-//    each of R - copies + 1, itself included: one of these has any given write, and the stream has no gaps.
-// 2. The candidate, and a sibling that answers, acknowledge nothing to the old master any more, who may be alive and merely cut
-//    off from the voters. So too few are left to complete a write, or to agree on other holders. They go on when the candidate
-//    says that it has given up (withholding.ts), never because time has passed: it may have won, and been cut off before anybody heard so.
-//    That holds for a manual failover too, whose master goes on after a while. It holds under the next master as well, for the
-//    candidate may win after that one, with what it was told before. So a winner that has answered others serves once they withdraw.
-// 3. A process that was started anew has lost what it had in memory: it neither stands nor answers until its master's stream
-//    names it again.
+// 1. With R in-sync replicas, any R - requiredAcks + 1 of them include one that has a given acknowledged
+//    write. The candidate asks its siblings for their offsets, and runs once it is at least as far as that
+//    many replicas, itself included. The stream has no gaps, so it then has every such write.
+// 2. The candidate and each sibling that replies are *fenced*: they stop sending acknowledgements to the old
+//    master, which may be alive and only cut off from the voters. Too few replicas are then left to
+//    acknowledge a write or a change of the in-sync set. A fence ends when the candidate withdraws
+//    (fencing.ts), never by timeout, because the candidate may have won and been cut off before announcing
+//    it.
+// 3. Fencing also applies to a manual failover, because the paused master resumes after a timeout. A fence
+//    stays in force under the next master too, because the candidate may still win later with the replies it
+//    already has. A winner that has replied to other candidates therefore serves only after they withdraw.
+// 4. A restarted replica has lost the data in its memory. It neither runs nor replies until its master's
+//    stream lists it as in sync again.
 //
-// If too few answer the shard stays down: until they are back, or an operator says CLUSTER FAILOVER TAKEOVER. If a candidate is gone
-// without a word, it takes no writes: until that one is back, or an operator says CLUSTER FORGET.
+// If too few siblings reply, the shard stays down until they return or an operator runs CLUSTER FAILOVER
+// TAKEOVER. If a candidate disappears without withdrawing, the shard accepts no writes until the candidate
+// returns or an operator runs CLUSTER FORGET.
 import type { NodeId } from "../../bus/message.ts";
 import { startForced } from "../manual-failover.ts";
 import { isMaster, isReplica, type ClusterNode } from "../../node.ts";
@@ -25,7 +31,10 @@ import { release, rivalsOf, withhold } from "./withholding.ts";
 
 // --- The candidate --------------------------------------------------------------------------------------------
 
-/** Why this replica must not stand, whatever others have. */
+/**
+ * Returns the reason why this replica must not run regardless of its siblings' offsets, or undefined if there
+ * is none.
+ */
 export function whyItMayLackWrites({ state }: Turn): string | undefined {
   const { options, replication } = state;
   if (replication.acked === undefined ? options.writeAcks === 0 : replication.acked.isHolder)
@@ -33,11 +42,15 @@ export function whyItMayLackWrites({ state }: Turn): string | undefined {
   return "it may lack acknowledged writes; start the master again, or accept losing them with CLUSTER FAILOVER TAKEOVER";
 }
 
-/** Whether this replica is known to have every acknowledged write; as long as it is not, siblings are asked. */
+/**
+ * Returns true if this replica is known to have every acknowledged write. Also fences this replica and
+ * requests the siblings' statuses, at most once per ASK_EVERY_MS.
+ */
 export function hasEveryWrite(turn: Turn): boolean {
   const { state, nowMs } = turn;
   const { acked, offset } = state.replication;
-  // Without names of holders nobody can be asked. A master that stands still for a manual failover does not tell them.
+  // Without the list of in-sync replicas, no sibling can be asked. A master that is paused for a manual
+  // failover does not send the list.
   if (acked === undefined) return state.options.writeAcks === 0 || !hasSibling(state);
   const { each, some, someCount } = whomToAsk(state, acked);
   const answerOf = (id: NodeId): Holding | undefined => {
@@ -51,7 +64,9 @@ export function hasEveryWrite(turn: Turn): boolean {
   const hasOlderStream = (id: NodeId): boolean => {
     const told = answerOf(id);
     if (told === undefined || told.replId === acked.replId) return false;
-    // A master that has named no holders yet has taken no writes: its stream is the one before it, by another name. Only that master knows.
+    // A master that has not listed its in-sync replicas yet has accepted no writes, so its stream is the
+    // previous one under a new replId. Only that master can confirm this, so equal epochs count only after
+    // its recovery has compared the replicas.
     return told.epoch < acked.epoch || (told.epoch === acked.epoch && chosenAmong(state) !== undefined);
   };
   const isEnough =
@@ -68,11 +83,17 @@ export function hasEveryWrite(turn: Turn): boolean {
   return isEnough;
 }
 
-/** The holders that our master, back without its memory, has compared, and of which none has more than we; undefined = it has not. */
+/**
+ * Returns the in-sync replicas that a restarted master has compared, none of which has more data than this
+ * replica. Undefined if there was no such comparison.
+ */
 const chosenAmong = ({ manual }: ClusterState): readonly NodeId[] | undefined =>
   manual.phase === "ready" ? manual.holders : undefined;
 
-/** Siblings whose answers a candidate needs: of `each` all, of `some` so many. */
+/**
+ * The replies that a candidate needs: from all siblings in `each`, and from `someCount` of the siblings in
+ * `some`.
+ */
 interface Asked {
   readonly each: readonly NodeId[];
   readonly some: readonly NodeId[];
@@ -85,7 +106,8 @@ function whomToAsk(state: ClusterState, { holders, copies }: AckedWrites): Asked
   if (compared !== undefined) return { each: compared.filter(isOther), some: [], someCount: 0 };
   const siblings = holders.filter(isOther);
   const someCount = Math.max(1, holders.length - copies + 1) - (holders.length - siblings.length);
-  // Our master may have left out one that has taken its place, and has writes of its own acknowledged.
+  // Also ask competing candidates that are not listed as in sync. One of them may have replaced the master
+  // and acknowledged writes of its own.
   const each = rivalsOf(state).filter((id) => !siblings.includes(id));
   return { each, some: someCount > 0 ? siblings : [], someCount };
 }
@@ -93,7 +115,7 @@ function whomToAsk(state: ClusterState, { holders, copies }: AckedWrites): Asked
 const hasSibling = (state: ClusterState): boolean =>
   state.peers().some(({ masterId }) => masterId === state.myself.masterId);
 
-/** This replica does not stand any more: siblings need not wait for the end of its election. */
+/** Ends this replica's candidacy and notifies the siblings, so that they can release their fences. */
 export function withdraw(turn: Turn): void {
   const { state } = turn;
   if (state.askedSiblingsAtMs === 0) return;
@@ -105,21 +127,24 @@ export function withdraw(turn: Turn): void {
   }
 }
 
-/** A sibling that we once asked has not heard how it ended. If we took this master's place, our heartbeats tell it so. */
+/**
+ * Handles a fenced sibling's request for the outcome of this node's election. Replies `withdraw` if the
+ * election is over and the master was not replaced. If this node won, its heartbeats report that.
+ */
 export function hearInquire(turn: Turn, sender: ClusterNode, masterId: NodeId): void {
   const { election, nodes } = turn.state;
   const isUnreplaced = (nodes.get(masterId)?.slotCount ?? 0) > 0;
   if (election.phase !== "idle" || !isUnreplaced) return;
   withdraw(turn);
-  forgetStandings(turn); // what it has told us is void from now on
+  forgetStandings(turn); // the sibling is about to unfence, so its earlier status is invalid
   sendToPeer(turn, sender, "withdraw");
 }
 
-/** What siblings said does not hold any more: this process has withdrawn, or has stood still. */
+/** Discards the siblings' statuses and any vote in progress. Called after a withdrawal or a process stall. */
 export function forgetStandings({ state, nowMs }: Turn): void {
   if (state.replication.acked === undefined) return;
   state.standings.clear();
-  state.standingsSinceMs = nowMs; // some may be on their way
+  state.standingsSinceMs = nowMs; // also ignore replies that are still in flight
   state.askedSiblingsAtMs = 0;
   if (state.election.phase === "voting") state.election = { phase: "idle" };
 }
@@ -134,7 +159,7 @@ export function hearTell(turn: Turn, sender: ClusterNode, text: string): void {
   hearHolding(turn, sender, holding);
 }
 
-/** Our master has come back without its memory: we are to take its place. */
+/** Handles a restarted master's request that this replica take over (see recovery.ts). */
 export function hearSucceed(turn: Turn, sender: ClusterNode, text: string): void {
   const { state } = turn;
   if (state.masterOf(state.myself) !== sender || state.manual.phase !== "idle") return;
@@ -142,13 +167,16 @@ export function hearSucceed(turn: Turn, sender: ClusterNode, text: string): void
     startForced(turn, text === "" ? undefined : text.split(" "));
 }
 
-/** A sibling is told once nothing is acknowledged any more. */
+/**
+ * Handles a status request. For a sibling's request, this replica first fences itself, and `answerCandidates`
+ * replies once acknowledgements have stopped.
+ */
 export function hearAsk(turn: Turn, sender: ClusterNode, question: string): void {
   const { state } = turn;
   if (!isReplica(state.myself)) return;
   if (isMaster(sender)) return answerMaster(turn, sender, question);
   if (sender.masterId !== state.myself.masterId) return;
   if (state.replication.acked?.isHolder !== true || state.saveFault !== undefined) return;
-  turn.promise(); // a restart must not make it forget
+  turn.promise(); // the fence must survive a restart
   withhold(turn, sender.id, question);
 }

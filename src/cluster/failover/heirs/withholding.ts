@@ -1,5 +1,7 @@
-// A replica's promise to candidates for its master's place: it acknowledges nothing until each of them has withdrawn, is the master, or
-// is forgotten. The promise is saved before it is given. standing.ts says why elections need it.
+// Fencing for failover with cluster-write-acks. A replica that reports its offset to a failover candidate
+// stops sending acknowledgements to its master. It stays fenced until each such candidate has withdrawn, has
+// become the master or has been forgotten. The fence is saved to nodes.conf before the reply is sent.
+// eligibility.ts explains why elections need it.
 import type { NodeId } from "../../bus/message.ts";
 import { isMaster } from "../../node.ts";
 import { electionMs } from "../../options.ts";
@@ -7,7 +9,10 @@ import type { ClusterState, Withholding } from "../../state.ts";
 import type { Turn } from "../../turn.ts";
 import { ASK_EVERY_MS, sendToPeer, tell } from "./messages.ts";
 
-/** @param question of a candidate that is to be told how much there is */
+/**
+ * Fences this replica on behalf of a candidate.
+ * @param requestToken the token of the candidate's status request, if it needs a reply
+ */
 export function withhold(turn: Turn, candidate: NodeId, question?: string): void {
   const { state, nowMs } = turn;
   const candidates = new Map(state.withholding?.candidates).set(candidate, question);
@@ -24,7 +29,10 @@ export function release(turn: Turn, candidate: NodeId): void {
   else turn.state.withholding = { ...withholding, candidates };
 }
 
-/** Replication stands as the shell says. If it acknowledges nothing any more, our offset is what candidates may go by. */
+/**
+ * Called when the replication status changes. Replies to pending status requests once the server confirms
+ * that acknowledgements have stopped, because only then can candidates rely on the offset.
+ */
 export function answerCandidates(turn: Turn): void {
   const { nodes, replication, saveFault, withholding } = turn.state;
   if (withholding === undefined || replication.acked?.isWithheld !== true || saveFault !== undefined) return;
@@ -41,22 +49,25 @@ export function answerCandidates(turn: Turn): void {
 const withoutQuestions = (ids: readonly NodeId[]): Withholding["candidates"] =>
   new Map(ids.map((id) => [id, undefined]));
 
-/** The siblings that this replica has promised to acknowledge nothing. */
+/** Returns the other candidates for which this node is fenced. */
 export function rivalsOf({ myself, withholding }: ClusterState): NodeId[] {
   return [...(withholding?.candidates.keys() ?? [])].filter((id) => id !== myself.id);
 }
 
-/** The last run had promised it to these. */
+/** Restores the fence that was saved in nodes.conf. */
 export function withholdAgain({ state }: Turn, rivals: readonly NodeId[]): void {
   state.withholding = { candidates: withoutQuestions(rivals), inquireAtMs: 0, isOverdue: false };
 }
 
-/** At every tick. Once their elections must be over, candidates are asked how they ended: a word of theirs may have been lost. */
+/**
+ * Called at every tick. Once the candidates' elections must have ended, asks them for the outcome, because a
+ * `withdraw` may have been lost.
+ */
 export function inquire(turn: Turn): void {
   const { state, nowMs } = turn;
   const { myself, nodes, withholding } = state;
   if (withholding === undefined || nowMs <= withholding.inquireAtMs) return;
-  if (isMaster(myself) && myself.slotCount === 0) return endWithholding(turn); // it has been overruled
+  if (isMaster(myself) && myself.slotCount === 0) return endWithholding(turn); // another candidate has taken the slots
   state.withholding = { ...withholding, inquireAtMs: nowMs + ASK_EVERY_MS, isOverdue: true };
   if (state.election.phase === "idle") release(turn, myself.id);
   for (const id of rivalsOf(state)) {
@@ -74,7 +85,10 @@ export function inquire(turn: Turn): void {
   }
 }
 
-/** The shard has another master, which may be this node. Other candidates are still waited for, and soon asked. */
+/**
+ * Called when the shard has a new master, which may be this node. Releases the fence for the winner and for
+ * this node. The fence remains for other candidates, which are polled soon.
+ */
 export function releaseWinner(turn: Turn, winner: NodeId): void {
   const { state, nowMs } = turn;
   release(turn, winner);
@@ -83,11 +97,13 @@ export function releaseWinner(turn: Turn, winner: NodeId): void {
     state.withholding = { ...state.withholding, inquireAtMs: nowMs + ASK_EVERY_MS };
 }
 
-/** Whether this master may yet be overruled by a sibling that it answered while it was a replica. */
+/**
+ * Returns true if this master may still be replaced by a candidate that it replied to while it was a replica.
+ */
 export const awaitsRivals = ({ myself, withholding }: ClusterState): boolean =>
   withholding !== undefined && isMaster(myself);
 
-/** Nobody is waited for any more, or an operator has decided. */
+/** Removes the fence. Called when no candidate is left, or when an operator's command overrides it. */
 export function endWithholding(turn: Turn): void {
   if (turn.state.withholding === undefined) return;
   turn.state.withholding = undefined;
