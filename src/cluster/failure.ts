@@ -152,7 +152,7 @@ export function trustAgain(turn: Turn, node: ClusterNode): void {
     turn.noteTopology();
   } else if (hasFailed(node) && mayClearFailure(turn, node)) {
     dropFlags(node, FLAG_FAIL);
-    turn.log("notice", `Clear FAIL state for node ${node.id}: it is reachable again.`);
+    turn.log("notice", `Clear FAIL state for node ${node.id}: node is reachable again.`);
     turn.saveSoon();
     turn.noteTopology();
   }

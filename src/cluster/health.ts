@@ -58,7 +58,10 @@ export class Health {
       if (state.ok) {
         state.ok = false;
         turn.notes.routes = true;
-        turn.log("notice", "Cluster state changed: fail, until the other nodes have said how things stand");
+        turn.log(
+          "notice",
+          "Cluster state changed: fail (waiting for other nodes to confirm the cluster configuration)",
+        );
       }
       return true;
     }

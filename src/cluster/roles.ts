@@ -95,6 +95,9 @@ export function followMastersMaster(turn: Turn, isHeir = false): void {
   // The role came from an outdated packet. The master has just replaced this failed node and will announce
   // that again.
   if (hasFailed(grandmaster) && grandmaster.slotCount === 0) return;
-  turn.log("notice", `My master ${master.id} is a replica now. Replicating ${grandmaster.id}.`);
+  turn.log(
+    "notice",
+    `I'm a sub-replica! Reconfiguring myself as a replica of grandmaster ${grandmaster.id} (my master ${master.id} is now a replica)`,
+  );
   becomeReplicaOf(turn, grandmaster, isHeir || state.heirs.get(master.id) === grandmaster.id);
 }

@@ -331,7 +331,7 @@ export class ClusterBus {
   #closeIfOverfull(link: BusLink): void {
     if (this.sendLimitBytes === 0 || link.connection.queuedBytes <= this.sendLimitBytes) return;
     this.linksOverLimit++;
-    const text = `Closing a link of the cluster bus: ${link.connection.queuedBytes} bytes wait on it, more than its limit.`;
+    const text = `Freeing cluster link (${link.connection.queuedBytes} bytes queued) due to exceeding send buffer memory limit (cluster-link-sendbuf-limit).`;
     this.handlers.carryOut({ type: "log", level: "warning", text });
     link.connection.close();
   }

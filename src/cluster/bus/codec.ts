@@ -125,7 +125,7 @@ function writeBody(bytes: Uint8Array, view: DataView, body: Body): void {
     case "interestTold":
     case "interestAdded":
     case "interestHeard":
-      throw new Error(`${body.type} has no form in this protocol`);
+      throw new Error(`${body.type} cannot be encoded in the Redis cluster bus format`);
     default:
       body satisfies never;
   }
@@ -241,8 +241,8 @@ function readHeader(frame: Uint8Array, view: DataView): Header | Malformed {
   const offset = readCount(view, LAYOUT.offset);
   const sender = readId(frame, LAYOUT.sender);
   if (currentEpoch === undefined || configEpoch === undefined) return { malformed: "epoch out of range" };
-  if (offset === undefined) return { malformed: "offset out of range" };
-  if (sender === null) return { malformed: "sender is no node id" };
+  if (offset === undefined) return { malformed: "replication offset out of range" };
+  if (sender === null) return { malformed: "invalid sender id" };
   const messageFlags = frame[LAYOUT.messageFlags] ?? 0;
   return {
     sender,
@@ -278,7 +278,7 @@ function readBody(frame: Uint8Array, view: DataView): Body | Malformed {
     case "fail": {
       if (frame.length !== LAYOUT.data + FAIL.bytes) return wrongLength(type, frame);
       const node = readId(frame, LAYOUT.data + FAIL.node);
-      return node === null ? { malformed: "FAIL names no node" } : { type, node };
+      return node === null ? { malformed: "invalid node id in FAIL packet" } : { type, node };
     }
     case "update":
       return readUpdate(frame, view);
@@ -294,7 +294,9 @@ function readBody(frame: Uint8Array, view: DataView): Body | Malformed {
 }
 
 function wrongLength(type: BodyType, frame: Uint8Array): Malformed {
-  return { malformed: `a ${type} of ${frame.length} bytes does not fit its contents` };
+  return {
+    malformed: `invalid ${type} packet of length ${frame.length}: the length does not match its contents`,
+  };
 }
 
 function readHeartbeat(frame: Uint8Array, view: DataView, type: "ping" | "pong" | "meet"): Body | Malformed {
@@ -304,7 +306,7 @@ function readHeartbeat(frame: Uint8Array, view: DataView, type: "ping" | "pong" 
   const gossip: GossipEntry[] = [];
   for (let at = LAYOUT.data; at < gossipEnd; at += GOSSIP.bytes) {
     const id = readId(frame, at + GOSSIP.id);
-    if (id === null) return { malformed: "gossip entry names no node" };
+    if (id === null) return { malformed: "invalid node id in gossip entry" };
     gossip.push({
       id,
       pingSentAtSec: view.getUint32(at + GOSSIP.pingSent),
@@ -391,7 +393,7 @@ function readUpdate(frame: Uint8Array, view: DataView): Body | Malformed {
   const configEpoch = readCount(view, data + UPDATE.configEpoch);
   const node = readId(frame, data + UPDATE.node);
   if (configEpoch === undefined) return { malformed: "epoch out of range" };
-  if (node === null) return { malformed: "UPDATE names no node" };
+  if (node === null) return { malformed: "invalid node id in UPDATE packet" };
   const slots = frame.subarray(data + UPDATE.slots, data + UPDATE.slots + BITMAP_BYTES);
   return { type: "update", configEpoch, node, slots };
 }

@@ -63,7 +63,8 @@ export class FrameDecoder {
     const from = start + COMPACT_HEAD_BYTES;
     if (end < from) return undefined;
     const length = readUint(bytes, start + 1, 4);
-    if (length > COMPACT_FRAME_LIMIT) return this.#break({ malformed: `compact frame of ${length} bytes` });
+    if (length > COMPACT_FRAME_LIMIT)
+      return this.#break({ malformed: `compact frame of ${length} bytes exceeds the size limit` });
     if (end - from < length) return undefined;
     return this.#take(COMPACT_HEAD_BYTES + length, reader.read(bytes, from, from + length));
   }
@@ -93,13 +94,21 @@ function frameLength(bytes: Uint8Array, limit: number): number | Malformed | und
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (bytes.length < LAYOUT.length) return undefined;
   const signature = view.getUint32(LAYOUT.signature);
-  if (signature === SIGNED_MARK) return { malformed: "its cluster-bus-secret is missing here" };
-  if (signature !== SIGNATURE) return { malformed: "bad signature" };
+  if (signature === SIGNED_MARK)
+    return { malformed: "the peer uses a cluster-bus-secret, but none is configured on this node" };
+  if (signature !== SIGNATURE)
+    return { malformed: "Bad message length or signature received from Cluster bus: bad signature" };
   if (bytes.length < LAYOUT.currentEpoch) return undefined;
   const length = view.getUint32(LAYOUT.length);
-  if (length < LAYOUT.data) return { malformed: `frame of ${length} bytes is shorter than its header` };
+  if (length < LAYOUT.data)
+    return {
+      malformed: `Bad message length or signature received from Cluster bus: frame of ${length} bytes is shorter than its header`,
+    };
   const longest = Math.min(limit, longestFrame(view));
-  if (length > longest) return { malformed: `frame of ${length} bytes is beyond the limit of ${longest}` };
+  if (length > longest)
+    return {
+      malformed: `Bad message length or signature received from Cluster bus: frame of ${length} bytes exceeds the limit of ${longest}`,
+    };
   return length;
 }
 

@@ -88,7 +88,7 @@ export function driveElection(turn: Turn): void {
       if (master.configEpoch >= election.epoch || turn.nowMs >= election.againAtMs) {
         if (hasEveryWrite(turn)) requestVotes(turn, master, manual);
       } else if (turn.nowMs > election.endAtMs) {
-        turn.log("notice", `Failover election of epoch ${election.epoch} expired.`);
+        turn.log("notice", `Failover attempt expired for epoch ${election.epoch}.`);
         state.election = { phase: "resting", untilMs: election.endAtMs + restMs(turn, master) };
       } else if (turn.nowMs - election.askedAtMs < ASK_EVERY_MS) return;
       // Retry if another node has won this epoch or a later epoch has started. Its voters can vote again in
@@ -146,16 +146,17 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
 function reasonToStay(turn: Turn, manual: boolean): string | undefined {
   const { options, replication, saveFault } = turn.state;
   const lack = hasAll(turn) ? undefined : whyItMayLackWrites(turn);
-  if (saveFault !== undefined || !hasNextEpoch(turn.state.currentEpoch)) return "it can save no fresh epoch";
+  if (saveFault !== undefined || !hasNextEpoch(turn.state.currentEpoch))
+    return "a new epoch cannot be saved to the cluster configuration file";
   if (lack !== undefined) return lack;
   if (manual) return undefined;
-  if (options.noFailover) return "configured not to fail over";
+  if (options.noFailover) return "cluster-replica-no-failover is enabled";
   if (options.validityFactor === 0) return undefined;
   const sinceMs = replication.masterLinkUp ? turn.nowMs : replication.masterLastSeenAtMs;
   const ageMs = Math.max(0, turn.nowMs - sinceMs - options.nodeTimeoutMs);
   const limitMs = options.replicationPingPeriodSec * 1000 + options.nodeTimeoutMs * options.validityFactor;
   if (ageMs <= limitMs) return undefined;
-  return "it has not heard its master for too long; start the master again, or accept losing its newer writes with CLUSTER FAILOVER FORCE";
+  return "Disconnected from master for longer than allowed by cluster-replica-validity-factor; restart the master, or accept losing its newer writes with CLUSTER FAILOVER FORCE";
 }
 
 /**
@@ -402,26 +403,28 @@ function reasonToRefuse(turn: Turn, sender: ClusterNode, header: Header): string
   const master = state.masterOf(sender);
   const reason = reasonToKeepVote(turn, header, master === state.myself);
   if (reason !== undefined) return reason;
-  if (master === state.myself && doOthersGoFirst(turn)) return "the replica of another master goes first";
+  if (master === state.myself && doOthersGoFirst(turn)) return "a replica of another master has priority";
   // 5. The sender must be a replica of a failed master, unless the failover is manual.
   if (isMaster(sender)) return "it is a master node";
   if (master === undefined) return "I don't know its master";
   if (!hasFailed(master) && !header.forceAck) return "its master is up";
   // 6. The epoch must be greater than the master's configEpoch, or the candidate's claim would not beat the
   //    master's.
-  if (header.currentEpoch <= master.configEpoch) return "its master has reached that epoch";
+  if (header.currentEpoch <= master.configEpoch)
+    return "its master's configEpoch has already reached this epoch";
   // 7. With cluster-write-acks, the candidate must have every acknowledged write.
   if (state.options.writeAcks > 0 && sender.vouchedEpoch !== header.currentEpoch)
-    return "it does not say that it has every acknowledged write";
+    return "it has not confirmed that it has every acknowledged write (cluster-write-acks)";
   // 8. No other node may be taking slots from the master in an atomic migration.
-  if (master.takers.some((taker) => mayTake(turn, taker))) return "slots of its master are changing hands";
+  if (master.takers.some((taker) => mayTake(turn, taker)))
+    return "slots of its master are being transferred to another node";
   // 9. A winner needs time to announce itself before a sibling gets a vote for the same slots.
   const chosen = favourite(turn, master);
   if (chosen === undefined) return undefined;
   master.votedFor = reconsider(turn, chosen, sender);
   return chosen.id === sender.id && chosen.rival === undefined
     ? undefined
-    : "can't vote about this master so soon again";
+    : "can't vote about this master again so soon";
 }
 
 /**
@@ -530,19 +533,20 @@ export function denySpent(turn: Turn, sender: ClusterNode, { currentEpoch }: Hea
 export function reasonToKeepVote(turn: Turn, header: Header, isForOurs: boolean): string | undefined {
   const { state } = turn;
   // 1. The request's epoch must not be outdated.
-  if (header.currentEpoch < state.currentEpoch) return `its epoch is older than ${state.currentEpoch}`;
+  if (header.currentEpoch < state.currentEpoch)
+    return `reqEpoch (${header.currentEpoch}) < curEpoch(${state.currentEpoch})`;
   // 2. One vote per epoch.
   if (state.lastVoteEpoch >= state.currentEpoch) return `already voted for epoch ${state.currentEpoch}`;
-  if (state.saveFault !== undefined) return `a vote cannot be saved (${state.saveFault})`;
+  if (state.saveFault !== undefined) return `the vote cannot be saved (${state.saveFault})`;
   // 3. A master whose replica may have taken over leaves the voting to that replica.
-  if (!isForOurs && isVoteWithOurs(turn)) return "my own replica takes over";
+  if (!isForOurs && isVoteWithOurs(turn)) return "my own replica is taking over";
   // 4. No claimed slot may have an owner with a greater configEpoch.
   let refusal: string | undefined;
   forEachSlot(header.slots, (slot) => {
     const owner = state.slots.owner(slot);
     if (owner === undefined || owner.configEpoch <= header.configEpoch) return true;
     if (state.slots.isDisowned(slot)) return true;
-    refusal = `slot ${slot} epoch (${owner.configEpoch}) > reqConfigEpoch (${header.configEpoch})`;
+    refusal = `slot ${slot} epoch (${owner.configEpoch}) > reqEpoch (${header.configEpoch})`;
     return false;
   });
   return refusal;

@@ -127,7 +127,7 @@ function hearForgotten(turn: Turn, { id, forSec }: Forgotten): void {
   const forMs = Math.min(forSec * 1000, BLACKLIST_MS);
   const forgottenAtMs = nowMs + forMs - BLACKLIST_MS;
   if (node.knownSinceMs > forgottenAtMs + FORGET_SPREADS_MS) return;
-  turn.log("notice", `Node ${id} is forgotten, as an operator asked another node.`);
+  turn.log("notice", `Removing node ${id}: CLUSTER FORGET was run on another node.`);
   turn.removeNode(node);
   state.forget(id, nowMs, forMs);
 }

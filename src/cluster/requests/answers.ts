@@ -101,7 +101,7 @@ function changedSlots(turn: Turn): void {
 }
 
 function meet(turn: Turn, { ip, port, busPort }: Request<"meet">): Answer {
-  if (!introduceOurselves(turn, ip, port, busPort)) return refuse("Too many nodes are known already");
+  if (!introduceOurselves(turn, ip, port, busPort)) return refuse("Too many known nodes");
   endSolo(turn);
   return OK;
 }
@@ -338,7 +338,7 @@ function followIfSlotless(turn: Turn, node: ClusterNode): void {
   if (state.myself.slotCount > 0 || !state.options.allowReplicaMigration || holdsImported(turn)) return;
   turn.log(
     "notice",
-    `Lost my last slot during slot migration. Reconfiguring myself as a replica of ${node.id}`,
+    `Configuration change detected: lost my last slot during slot migration. Reconfiguring myself as a replica of ${node.id}`,
   );
   turn.beginVenture();
   becomeReplicaOf(turn, node);

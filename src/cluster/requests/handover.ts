@@ -30,8 +30,8 @@ type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly typ
 /** A node that is cut off cannot know whether it, or the other side of the migration, has been replaced. */
 const CUT_OFF = "The node is cut off from the cluster";
 
-const FAILOVER = "A failover is under way";
-const ABSURD_EPOCH = "The epoch is far beyond ours";
+const FAILOVER = "A failover is in progress";
+const ABSURD_EPOCH = "The epoch is too far ahead of this node's current epoch";
 /** The reserved epoch is no longer usable. The target must reserve another. */
 const SPENT: Refusal = { error: "EPOCH" };
 
@@ -59,7 +59,7 @@ function refusalToHold(
   for (const slot of moved) {
     if (slots.owner(slot) !== myself) return refuse(`Slot ${slot} is not served by this node`);
     if (slots.migrating.has(slot) || (slots.leaving.get(slot) ?? id) !== id)
-      return refuse(`Slot ${slot} is being migrated already`);
+      return refuse(`Slot ${slot} is already being migrated`);
   }
   return undefined;
 }
@@ -122,8 +122,8 @@ export function refusalToTake(
   if (giver !== undefined && hasFailed(giver)) return refuse("Source node has failed"); // its replica will take over the slots
   for (const slot of moved) {
     if (slots.owner(slot)?.id !== source)
-      return refuse(`Slot ${slot} is not its source's, as the target knows it`);
-    if (slots.importing.has(slot)) return refuse(`Slot ${slot} is being imported already`);
+      return refuse(`Slot ${slot} is not owned by the source node, according to the target node`);
+    if (slots.importing.has(slot)) return refuse(`Slot ${slot} is already being imported`);
   }
   return undefined;
 }

@@ -95,7 +95,8 @@ export function reserveEpoch(turn: Turn, moved: readonly number[], from: NodeId)
   }
   if (isAsked) return WAITING;
   const greatest = greatestEpoch(state);
-  if (state.saveFault !== undefined || !hasNextEpoch(greatest)) return refuse("No fresh epoch can be saved");
+  if (state.saveFault !== undefined || !hasNextEpoch(greatest))
+    return refuse("A new epoch cannot be saved to the cluster configuration file");
   if (mayBeReplaced(turn, myself) || isElectionDue(turn)) return WAITING;
   turn.promise();
   const epoch = greatest + 1;
@@ -215,12 +216,12 @@ function reasonToRefuse(turn: Turn, sender: ClusterNode, header: Header, wanted:
   const from = state.nodes.get(wanted.slice(0, ID_LENGTH));
   // A replica that this node voted for may have replaced the sender or the source without their knowing.
   if ([sender, from].some((node) => node !== undefined && mayBeReplaced(turn, node)))
-    return "a replica may have the slots";
+    return "a promoted replica may own the slots";
   let refusal: string | undefined;
   forEachSlot(bytesOf(wanted.slice(ID_LENGTH)), (slot) => {
     const owner = state.slots.owner(slot);
     if (owner === undefined || owner === sender || owner === from) return true;
-    refusal = `slot ${slot} is ${owner.id}'s`;
+    refusal = `slot ${slot} is owned by ${owner.id}`;
     return false;
   });
   return refusal;

@@ -86,20 +86,21 @@ export class GossipReader {
         pingSentAtSec = readUint(bytes, at + 4, 4);
         at += 8;
       }
-      if (pongReceivedAtSec < 0 || pongReceivedAtSec > 0xffff_ffff) throw new Error("a time that never was");
+      if (pongReceivedAtSec < 0 || pongReceivedAtSec > 0xffff_ffff)
+        throw new Error("a gossip timestamp out of range");
       heardAtSec = pongReceivedAtSec;
       if ((marks & NEW) !== 0) {
         const told = this.profiles.at(bytes, at, to);
-        if (told === undefined || number >= MOST_PROFILES) throw new Error("a profile that is none");
+        if (told === undefined || number >= MOST_PROFILES) throw new Error("an invalid node profile");
         heard[number] = told;
         at += told.packed.length;
       }
       const profile = heard[number];
-      if (profile === undefined) throw new Error("gossip of a node that was never told");
+      if (profile === undefined) throw new Error("a gossip entry for an undefined node number");
       const { id, ip, port, otherPort, busPort, flags } = profile;
       gossip.push({ id, pingSentAtSec, pongReceivedAtSec, ip, port, otherPort, busPort, flags });
     }
-    if (at !== to) throw new Error("half a node");
+    if (at !== to) throw new Error("a truncated gossip entry");
     this.#pongAtSec = heardAtSec;
     return gossip;
   }

@@ -45,7 +45,7 @@ class Values {
     const value = this.values[this.#at++];
     if (Number.isSafeInteger(value) && (value as number) >= least && (value as number) <= most)
       return value as number;
-    throw new Error(`no integer from ${least} to ${most}`);
+    throw new Error(`a value that is not an integer from ${least} to ${most}`);
   }
 
   count(): number {
@@ -59,14 +59,14 @@ class Values {
   text(most: number): string {
     const value = this.values[this.#at++];
     if (typeof value === "string" && value.length <= most) return value;
-    throw new Error(`no text of up to ${most} characters`);
+    throw new Error(`a value that is not a string of at most ${most} characters`);
   }
 
   /** Returns a view into the link's buffer, which is reused. Copy it to keep it. */
   bytes(): Uint8Array {
     const value = this.values[this.#at++];
     if (value instanceof Uint8Array) return value;
-    throw new Error("no bytes");
+    throw new Error("a value that is not a byte string");
   }
 
   buffer(): Buffer {
@@ -76,7 +76,7 @@ class Values {
 
   id(): NodeId {
     const bytes = this.buffer();
-    if (bytes.length !== ID_BYTES / 2) throw new Error("no node id");
+    if (bytes.length !== ID_BYTES / 2) throw new Error("an invalid node id");
     return intern(bytes.toString("hex"));
   }
 
@@ -96,7 +96,7 @@ class Values {
 
   slots(): SlotBitmap {
     const slots = unpackSlots(this.bytes().slice());
-    if (slots === undefined) throw new Error("no set of slots");
+    if (slots === undefined) throw new Error("an invalid slot set");
     return slots;
   }
 }
@@ -126,12 +126,13 @@ export class CompactReader {
   read(bytes: Uint8Array, from: number, to: number): BusMessage | Malformed {
     try {
       if (from < to && bytes[from]! < BRIEF_END) return this.#readBrief(bytes, from, to);
-      if (!isPlain(bytes, from, to)) throw new Error("no array of plain values");
+      if (!isPlain(bytes, from, to))
+        throw new Error("contents that are not an array of integers and strings");
       const values = new Values(unpackr.unpack(bytes, { start: from, end: to }));
       const type = COMPACT_TYPES[values.integer(0, COMPACT_TYPES.length - 1)]!;
       const header = this.#readHeader(values);
       const body = this.#readBody(values, type);
-      if (!values.isAtEnd) throw new Error("more than belongs to it");
+      if (!values.isAtEnd) throw new Error("unexpected trailing values");
       return { header, body };
     } catch (flaw) {
       return { malformed: `a compact frame with ${flaw instanceof Error ? flaw.message : "a flaw"}` };
@@ -141,15 +142,16 @@ export class CompactReader {
   #readBrief(bytes: Uint8Array, from: number, to: number): BusMessage {
     const first = bytes[from]!;
     const type = TYPES[first >> BRIEF_TYPE_SHIFT];
-    if (type !== "ping" && type !== "pong" && type !== "meet") throw new Error("no heartbeat");
+    if (type !== "ping" && type !== "pong" && type !== "meet")
+      throw new Error("a brief heartbeat of an invalid type");
     const marks = first & ((1 << BRIEF_TYPE_SHIFT) - 1);
     const hasOffset = (marks & NEW_OFFSET) !== 0;
     const gossipAt = from + 1 + (hasOffset ? OFFSET_BYTES : 0);
     const old = this.#header;
-    if (old === undefined || gossipAt > to) throw new Error("a header that was never told whole");
+    if (old === undefined || gossipAt > to) throw new Error("an incomplete header");
     if (marks !== this.#marks) {
       const offset = hasOffset ? readUint(bytes, from + 1, OFFSET_BYTES) : old.offset;
-      if (!Number.isSafeInteger(offset)) throw new Error("an offset beyond all numbers");
+      if (!Number.isSafeInteger(offset)) throw new Error("a replication offset out of range");
       this.#setHeader({ ...old, offset }, marks);
     }
     return { header: this.#header!, body: this.#heartbeat(type, bytes, gossipAt, to) };
@@ -188,7 +190,7 @@ export class CompactReader {
       currentEpoch === undefined ||
       configEpoch === undefined
     )
-      throw new Error("a header that was never told whole");
+      throw new Error("an incomplete header");
     const { sender, master, ip, port, otherPort, busPort, flags } = profile;
     const told = { slots, currentEpoch, configEpoch, offset };
     return this.#setHeader({ sender, master, ip, port, otherPort, busPort, flags, ...told }, marks);
@@ -239,7 +241,7 @@ export class CompactReader {
       case "interestHeard":
         return { type, number: values.count() };
       case "module":
-        throw new Error("a type that has no compact form");
+        throw new Error("a message type that has no compact form");
       default:
         return type satisfies never;
     }
@@ -248,12 +250,12 @@ export class CompactReader {
   #readInterest(values: Values): Interest {
     if (!values.takeZero()) {
       const table = values.bytes().slice();
-      if (!isTable(table)) throw new Error("no table of channels");
+      if (!isTable(table)) throw new Error("an invalid channel filter");
       const prefixes: Uint8Array[] = [];
       while (!values.isAtEnd) prefixes.push(values.bytes().slice());
       this.#interest = { table, prefixes };
     }
-    if (this.#interest === undefined) throw new Error("subscriptions that were never told");
+    if (this.#interest === undefined) throw new Error("a reference to subscriptions that were never sent");
     return this.#interest;
   }
 }

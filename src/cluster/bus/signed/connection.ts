@@ -124,7 +124,9 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   closed(): void {
     // A peer that rejects the handshake closes the connection without giving a reason.
     if (this.isOurs && (this.#stage === "greeting" || this.#stage === "proof"))
-      this.#refuse("it hung up when asked to prove that it knows the cluster-bus-secret");
+      this.#refuse(
+        "the peer closed the connection during authentication; check that both nodes have the same cluster-bus-secret",
+      );
     this.#stage = "over";
     this.user?.closed();
   }
@@ -169,7 +171,9 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
     const greeting = this.#came.take(MARK_BYTES + NONCE_BYTES);
     if (greeting === undefined) return false;
     if (readUint(greeting, 0, MARK_BYTES) !== SIGNED_MARK)
-      return this.#refuse("it does not sign what it says: a redis-server, or without a cluster-bus-secret");
+      return this.#refuse(
+        "the peer does not sign its messages: it is a redis-server or has no cluster-bus-secret",
+      );
     this.#said.push(greeting.slice());
     this.#stage = "proof";
     if (this.isOurs)
@@ -198,7 +202,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
         if (this.signer.isSame(proofs.subarray(at, at + SIGNATURE_BYTES), expected)) return true;
       return false;
     });
-    if (secret === undefined) return this.#refuse("it does not know this node's cluster-bus-secret");
+    if (secret === undefined) return this.#refuse("the peer does not know this node's cluster-bus-secret");
     this.#said.push(proofs.slice());
     if (!this.isOurs) this.#prove([secret]);
     this.#out.key = this.#derive(secret, KEY, this.isOurs);
@@ -220,7 +224,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
     const signature = bytes.subarray(start + LENGTH_BYTES, start + head);
     const piece = bytes.subarray(start + head, start + head + length);
     if (!this.signer.isSame(signature, this.#signPiece(this.#in, piece)))
-      return this.#refuse("something is not signed as it should be: altered, repeated or of somebody else");
+      return this.#refuse("invalid signature: the data was altered, replayed or sent by another party");
     this.#came.skip(head + length);
     this.user?.received(piece);
     return true;

@@ -39,7 +39,7 @@ export function whyItMayLackWrites({ state }: Turn): string | undefined {
   const { options, replication } = state;
   if (replication.acked === undefined ? options.writeAcks === 0 : replication.acked.isHolder)
     return undefined;
-  return "it may lack acknowledged writes; start the master again, or accept losing them with CLUSTER FAILOVER TAKEOVER";
+  return "this replica may lack acknowledged writes; restart the master, or accept losing them with CLUSTER FAILOVER TAKEOVER";
 }
 
 /**

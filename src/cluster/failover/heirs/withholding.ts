@@ -79,7 +79,7 @@ export function inquire(turn: Turn): void {
     if (!withholding.isOverdue)
       turn.log(
         "warning",
-        `Replica ${id} may have taken over: no write is acknowledged until it answers, or CLUSTER FORGET says it is gone for good.`,
+        `Replica ${id} may have taken over: no writes are acknowledged until it replies. If it is permanently gone, remove it with CLUSTER FORGET on all nodes.`,
       );
     sendToPeer(turn, node, "inquire", myself.masterId ?? myself.id);
   }
