@@ -1,12 +1,15 @@
-// The DUMP payload of one key in steps, for a value too big to be written while everybody waits.
+// Writes the DUMP payload of one key incrementally, for values that are too large to serialize without
+// stalling other clients.
 //
-// Between two steps anything may happen but a change of the value: its parts may be moved, snapshots and other payloads
-// may be written, and the key itself may go (it expires, is evicted, flushed). So nothing is kept but where the writing
-// stands (value.ts); the key is looked up again in each step, and what is there must have the same shape.
+// The value must not be modified between two steps, but anything else may happen: defragmentation may move
+// its blocks, snapshots and other dumps may run, and the key may expire or be evicted or flushed. Each step
+// therefore looks the key up again, checks that the value still has the same shape, and resumes from a saved
+// cursor (`WriteCursor` in value.ts).
 //
-//   dump (80 bytes and the key):
-//     | database u32 | slot u32 | key length u32 | begun u8 | compresses u8 | type u8 | encoding u8 |
-//     | value length u32 | elements u32 | buckets u32 | unused u32 | CRC-64 u64 | standing, 40 bytes | key bytes |
+//   dump state (80 bytes plus the key):
+//     | database u32 | slot u32 | key length u32 | started u8 | compression u8 | type u8 | encoding u8 |
+//     | value length u32 | elements u32 | buckets u32 | unused u32 | CRC-64 u64 | cursor, 40 bytes | key
+//     bytes |
 import {
   EXPIRED_ALIVE,
   REFUSED_OUT_OF_MEMORY,
@@ -39,7 +42,7 @@ import {
 } from "./write";
 import { TableRecord } from "../table/record";
 
-/** What is written at once, bytes about: a value that is longer is for steps. */
+/** Approximate payload size up to which a value is written in one call. */
 const SMALL_BYTES: u32 = 16384;
 
 const CRC: usize = 32;
@@ -47,9 +50,9 @@ const STANDING: usize = 40;
 const KEY: u32 = 80;
 
 /**
- * Writes the payload of an entry at once, unless it is long; looking is all that is done to it.
- * @returns RDB_DUMP_WHOLE: it is what was written (write.ts); RDB_DUMP_OPEN: it is for `rdbDumpBegin`; or
- * REFUSED_OUT_OF_MEMORY
+ * Writes the DUMP payload of an entry in one call if the value is small. Does not modify the entry.
+ * @returns RDB_DUMP_WHOLE if the payload is in the output buffer (write.ts); RDB_DUMP_OPEN if the value is
+ * too large and needs `rdbDumpBegin`; or REFUSED_OUT_OF_MEMORY
  */
 export function writeSmall(entry: usize): i32 {
   beginWriting(u32.MAX_VALUE);
@@ -64,15 +67,17 @@ export function writeSmall(entry: usize): i32 {
   return endPayload(0) ? RDB_DUMP_WHOLE : REFUSED_OUT_OF_MEMORY;
 }
 
-/** Writes the type and the value, or its beginning. */
+/** Writes the type byte and the value, or only the start of a large value. */
 function writeHead(entry: usize): bool {
   Out.byte(rdbTypeOf(entry));
   return writeValue(entry);
 }
 
 /**
- * Begins to write a key of the selected database; looking is all that is done to it.
- * @returns 1 = begun, the dump is in STATE_RESULT_PTR; 0 = there is no such key; REFUSED_OUT_OF_MEMORY
+ * Starts an incremental dump of a key in the selected database. Does not update the key's access time or
+ * delete it if it has expired.
+ * @returns 1 with the address of the dump state in STATE_RESULT_PTR, 0 if the key does not exist, or
+ * REFUSED_OUT_OF_MEMORY
  */
 export function rdbDumpBegin(slot: u32, key: usize, keyLength: u32): i32 {
   const database = load<u32>(STATE_DB);
@@ -91,7 +96,7 @@ export function rdbDumpBegin(slot: u32, key: usize, keyLength: u32): i32 {
   return 1;
 }
 
-/** The living entry of a key; 0 = none. */
+/** Returns a key's entry, or 0 if the key does not exist or has expired. Has no side effects. */
 function entryOf(database: u32, slot: u32, key: usize, length: u32): usize {
   const record = Database.slot(Database.at(database), slot);
   if (record == 0 || TableRecord.buckets(record) == 0) return 0;
@@ -101,7 +106,10 @@ function entryOf(database: u32, slot: u32, key: usize, length: u32): usize {
   return hasExpired(entry) && load<u32>(STATE_KEEP_EXPIRED) != EXPIRED_ALIVE ? 0 : entry;
 }
 
-/** What a value looks like from outside: while it is the same, the place where the writing stands is in it. */
+/**
+ * A value's type, encoding and sizes. If they are unchanged between steps, the saved cursor still points
+ * inside the value.
+ */
 abstract class Shape {
   static note(dump: usize, entry: usize): void {
     store<u8>(dump, <u8>Entry.type(entry), 14);
@@ -121,19 +129,20 @@ abstract class Shape {
   }
 }
 
-/** Of a value with a record, which counts them. */
+/** Returns the element count from the header of a large value, or 0 for a value stored inline. */
 function elementsOf(entry: usize): u32 {
   return isSmall(entry) ? 0 : TableRecord.count(Entry.value(entry));
 }
 
-/** Of a hashtable. */
+/** Returns the bucket count of a hashtable value, or 0 for a list or an inline value. */
 function bucketsOf(entry: usize): u32 {
   return isSmall(entry) || Entry.type(entry) == TYPE_LIST ? 0 : TableRecord.buckets(Entry.value(entry));
 }
 
 /**
- * Writes on.
- * @param enough bytes after which to stop; of a string that is being compressed so many bytes are read
+ * Writes the next piece of the payload, and returns it in STATE_RESULT_PTR and STATE_RESULT_LENGTH.
+ * @param budget the approximate number of bytes to write, or to read from a long string that is being
+ * compressed
  * @returns RDB_DUMP_OPEN, RDB_DUMP_WHOLE, RDB_DUMP_GONE or REFUSED_OUT_OF_MEMORY
  */
 export function rdbDumpMore(dump: usize, enough: u32): i32 {
@@ -162,7 +171,7 @@ function goOn(dump: usize, entry: usize, enough: u32): bool {
   return writeMore(enough);
 }
 
-/** Counts what was written into the checksum, and writes that at the end. */
+/** Adds the current piece to the running checksum. After the last piece, appends the payload's footer. */
 function sum(dump: usize, isOpen: bool): bool {
   const crc = load<u64>(dump, CRC);
   if (!isOpen) return endPayload(crc);
@@ -170,7 +179,7 @@ function sum(dump: usize, isOpen: bool): bool {
   return true;
 }
 
-/** Gives a dump up, or back when it is whole. */
+/** Frees the state of a finished or abandoned dump. */
 export function rdbDumpClose(dump: usize): void {
   const job = Standing.job(dump + STANDING);
   if (job != 0) free(job);

@@ -1,4 +1,6 @@
-// The elements of collections in their RDB form, one by one or many in one string, read into values under construction.
+// Decodes RDB-encoded elements into the value under construction (builder.ts). Depending on the RDB type, the
+// elements come one by one, or together in a single string (a "blob") such as a listpack, ziplist, zipmap or
+// intset.
 import {
   EMBSTR_LIMIT,
   ENCODING_EMBSTR,
@@ -71,7 +73,7 @@ import { TableRecord } from "../table/record";
 
 const INTEGER: usize = memory.data(8);
 
-/** Whether all of such a value is one string. */
+/** Returns true if a value of this RDB type is stored as a single string. */
 export function isBlob(type: u32): bool {
   switch (type) {
     case RDB_TYPE_STRING:
@@ -89,13 +91,16 @@ export function isBlob(type: u32): bool {
   }
 }
 
-/** What cannot be added makes the bytes wrong. */
+/** Passes a builder failure on to `Input`, as out of memory or as corrupt input. Returns `isAdded`. */
 function checked(isAdded: bool): bool {
   if (!isAdded) Input.refuse(buildProblem == REFUSED_OUT_OF_MEMORY);
   return isAdded;
 }
 
-/** Reads the next element into the value being built; false = bytes are missing or wrong. */
+/**
+ * Reads the next element and, if `isKept`, adds it to the value. Returns false if the input is incomplete or
+ * corrupt, or if out of memory.
+ */
 export function addElement(type: u32, isKept: bool): bool {
   if (type == RDB_TYPE_LIST_QUICKLIST || type == RDB_TYPE_LIST_QUICKLIST_2) return addListNode(type, isKept);
   if (!readString(0)) return false;
@@ -114,7 +119,7 @@ export function addElement(type: u32, isKept: bool): bool {
   return checked(nonsense());
 }
 
-/** Reads the next node of a list. A node's listpack is looked through even when it is not kept. */
+/** Reads the next quicklist node. Its listpack is validated even if the value is not kept. */
 function addListNode(type: u32, isKept: bool): bool {
   let form: u64 = RDB_NODE_PACKED;
   if (type == RDB_TYPE_LIST_QUICKLIST_2) {
@@ -130,7 +135,7 @@ function addListNode(type: u32, isKept: bool): bool {
   return checked(addNode(textPtr, textLength));
 }
 
-/** Reads the one string that holds all elements; as `addElement`. */
+/** Reads the single string that contains the whole value. The result is as for `addElement`. */
 export function takeBlob(type: u32): bool {
   return readString(0) && checked(takeText(type, textPtr, textLength));
 }
@@ -166,7 +171,7 @@ function takeString(ptr: usize, length: u32): bool {
   return fillBuilt(length <= <u32>EMBSTR_LIMIT ? ENCODING_EMBSTR : ENCODING_RAW, ptr, length);
 }
 
-/** A small set as later versions write it. */
+/** Loads a listpack-encoded set, which Redis 7.2 and later write. */
 function takeSetListpack(lp: usize, bytes: u32): bool {
   if (!isListpack(lp, bytes)) return nonsense();
   for (let at = Listpack.first(lp); !Listpack.isEnd(at); at = Listpack.next(at)) {
@@ -184,7 +189,7 @@ function takeZipmap(ptr: usize, bytes: u32): bool {
   return zipmapIsWhole || nonsense();
 }
 
-/** Elements of a list, or the pairs of a hash or a sorted set. */
+/** Loads a ziplist that contains list elements, or the pairs of a hash or sorted set. */
 function takeZiplist(ptr: usize, bytes: u32): bool {
   if (!beginZiplist(ptr, bytes)) return nonsense();
   if (Entry.type(built) == TYPE_LIST) {
@@ -205,9 +210,9 @@ function addPair(first: usize, length: u32, second: usize, secondLength: u32): b
   return parseDouble(second, secondLength) ? addScored(first, length, parsedDouble) : nonsense();
 }
 
-/** Whether the value being built is a collection without elements. */
+/** Returns true if the value under construction is an empty collection, which must not be stored. */
 export function isBuiltEmpty(): bool {
-  // A stream may have had entries, which its next ID goes by.
+  // An empty stream is valid: it still has its last ID and its groups.
   if (Entry.type(built) == TYPE_STRING || Entry.type(built) == TYPE_STREAM) return false;
   const value = Entry.value(built);
   const encoding = Entry.encoding(built);
@@ -216,7 +221,7 @@ export function isBuiltEmpty(): bool {
   return TableRecord.count(value) == 0;
 }
 
-/** Gives a value that is complete the encoding for its size. */
+/** Converts a completed value to the encoding that suits its size. */
 export function convertBuilt(): bool {
   if (Entry.type(built) == TYPE_HASH) return packHash();
   return Entry.type(built) != TYPE_ZSET || packScored();

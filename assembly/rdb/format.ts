@@ -1,11 +1,12 @@
-// The integers of Redis's RDB format. Untyped constants, so that both compilers read them.
+// Constants of Redis's RDB format, and the status codes of the engine's RDB functions. They have no type
+// annotations, so that both AssemblyScript and TypeScript can import this file.
 
-/** The version written in files and DUMP payloads. */
+/** The RDB version written to files and DUMP payloads. */
 export const RDB_VERSION = 10;
-/** The newest version files and replication payloads are read in. */
+/** The newest RDB version accepted in files and in a full sync. */
 export const RDB_NEWEST_READ = 12;
 
-// Opcodes: what may stand where a value type is expected.
+// Opcodes, which can appear in place of a value type.
 export const RDB_SLOT_INFO = 244;
 export const RDB_FUNCTION2 = 245;
 export const RDB_FUNCTION_PRE_GA = 246;
@@ -19,50 +20,56 @@ export const RDB_EXPIRE_SECONDS = 253;
 export const RDB_SELECTDB = 254;
 export const RDB_EOF = 255;
 
-// Types of values. Two stand for the same kind of value where Redis changed how it writes it.
+// Value types. A data type has several codes where Redis has changed its serialization.
 export const RDB_TYPE_STRING = 0;
-/** A count, then so many strings. */
+/** A count, followed by that many strings. */
 export const RDB_TYPE_LIST = 1;
 export const RDB_TYPE_SET = 2;
-/** A count, then members and their scores as text: a length byte and digits, or 253 nan, 254 inf, 255 -inf. */
+/**
+ * A count, then members with text scores. A score is a length byte and digits, or one byte: 253 NaN, 254
+ * +inf, 255 -inf.
+ */
 export const RDB_TYPE_ZSET = 3;
-/** A count, then fields and values. */
+/** A count, then alternating fields and values. */
 export const RDB_TYPE_HASH = 4;
-/** A count, then members and their scores as doubles, least significant byte first. */
+/** A count, then members with scores as little-endian doubles. */
 export const RDB_TYPE_ZSET_2 = 5;
-// One string that holds all: a zipmap, ziplist, intset or listpack.
+// A single string that contains the whole value: a zipmap, ziplist, intset or listpack.
 export const RDB_TYPE_HASH_ZIPMAP = 9;
 export const RDB_TYPE_LIST_ZIPLIST = 10;
 export const RDB_TYPE_SET_INTSET = 11;
 export const RDB_TYPE_ZSET_ZIPLIST = 12;
 export const RDB_TYPE_HASH_ZIPLIST = 13;
-/** A count, then so many ziplists. */
+/** A count, followed by that many ziplists. */
 export const RDB_TYPE_LIST_QUICKLIST = 14;
-/** A stream as versions 5 and 6 write it, without its first ID and what it counts. */
+/**
+ * A stream as Redis 5 and 6 write it: without the first ID, the greatest deleted ID, and the entries-added
+ * and entries-read counters.
+ */
 export const RDB_TYPE_STREAM = 15;
 export const RDB_TYPE_HASH_LISTPACK = 16;
 export const RDB_TYPE_ZSET_LISTPACK = 17;
-/** A count, then for each node what it is, RDB_NODE_PLAIN or RDB_NODE_PACKED, and a string. */
+/** A count, then for each node its container type (RDB_NODE_PLAIN or RDB_NODE_PACKED) and a string. */
 export const RDB_TYPE_LIST_QUICKLIST_2 = 18;
 export const RDB_TYPE_STREAM_2 = 19;
 export const RDB_TYPE_SET_LISTPACK = 20;
-/** As STREAM_2; a consumer also has when it was last active. */
+/** Like RDB_TYPE_STREAM_2, plus each consumer's last active time. */
 export const RDB_TYPE_STREAM_3 = 21;
 
-/** The string is one element. */
+/** The node's string is a single element. */
 export const RDB_NODE_PLAIN = 1;
-/** The string is a listpack. */
+/** The node's string is a listpack. */
 export const RDB_NODE_PACKED = 2;
 
-// A length's first byte: the top two bits say what follows.
+// Length encoding. The top two bits of the first byte select the form.
 /** 00: the low six bits are the length. */
 export const RDB_LENGTH_6 = 0;
-/** 01: 14 bits, the low six bits first. */
+/** 01: a 14-bit length. The low six bits are its high part, and the next byte is its low part. */
 export const RDB_LENGTH_14 = 1;
-/** 10: in its own byte, a 32-bit or 64-bit length follows, most significant byte first. */
+/** 10: these first bytes are followed by a big-endian 32-bit or 64-bit length. */
 export const RDB_LENGTH_32 = 0x80;
 export const RDB_LENGTH_64 = 0x81;
-/** 11: no length, a special encoding of the string; which one, the low six bits say. */
+/** 11: a specially encoded string instead of a length. The low six bits select the encoding. */
 export const RDB_ENCODED = 3;
 export const RDB_ENCODED_INT8 = 0;
 export const RDB_ENCODED_INT16 = 1;
@@ -72,39 +79,42 @@ export const RDB_ENCODED_LZF = 3;
 /** Strings up to this length are never compressed. */
 export const RDB_UNCOMPRESSED_LIMIT = 20;
 
-/** What ends a DUMP payload: the version u16, then the CRC-64 of all before that. */
+/**
+ * Size in bytes of a DUMP payload's footer: the RDB version (u16), then the CRC-64 of all preceding bytes.
+ */
 export const RDB_PAYLOAD_FOOTER = 10;
 export const RDB_PAYLOAD_CHECKSUM = 8;
 
-// Why a DUMP payload cannot be restored; apart from the REFUSED_ codes of abi.ts.
-/** Cut short, of a newer version, or its checksum is wrong. */
+// Errors from decoding a DUMP payload or an RDB value. The numbers do not overlap with the REFUSED_ codes in
+// abi.ts.
+/** The payload is too short, has a newer RDB version, or has a wrong checksum. */
 export const RDB_PAYLOAD_REJECTED = -101;
-/** The footer is right, what stands before it makes no sense. */
+/** The value's data is corrupt, even though the footer is valid. */
 export const RDB_PAYLOAD_DAMAGED = -102;
-/** A value of a type that is not held. */
+/** The value has an unsupported type (a module value). */
 export const RDB_PAYLOAD_OTHER_TYPE = -103;
 
-// How far a value is that comes in pieces.
-/** It goes on. */
+// Results of loading a value incrementally.
+/** The value is not complete yet. */
 export const RDB_VALUE_OPEN = 0;
 export const RDB_VALUE_WHOLE = 1;
-/** A collection without elements, which cannot be kept. */
+/** The value is an empty collection, which cannot be stored. */
 export const RDB_VALUE_EMPTY = 2;
-/** It is no long string. */
+/** The string is short enough for `rdbFeed`, so `rdbFeedText` did not load it. */
 export const RDB_VALUE_SHORT = 3;
 
-// How far a payload is that is written in steps.
-/** It goes on. */
+// Results of writing a DUMP payload incrementally.
+/** The payload is not complete yet. */
 export const RDB_DUMP_OPEN = 0;
 export const RDB_DUMP_WHOLE = 1;
-/** The key is not there any more. */
+/** The key no longer exists, or its value has changed. */
 export const RDB_DUMP_GONE = 2;
 
-// How far a slot is that is written in steps.
+// Results of writing a slot incrementally.
 export const RDB_SLOT_WHOLE = 0;
-/** There is more to be written. */
+/** More keys remain to be written. */
 export const RDB_SLOT_OPEN = 1;
-/** So there is, and the rest of a value comes first. */
+/** The step ended inside a value. The rest of that value must be the next output. */
 export const RDB_SLOT_INSIDE = 2;
-/** A key's value is too long to be written at once. */
+/** The key's value is too large to write in one call. */
 export const RDB_SLOT_LONG = 3;

@@ -1,4 +1,4 @@
-// Hashes as values under construction (builder.ts).
+// Builds a hash from its RDB elements. See builder.ts for the shared state and the error convention.
 import { ENCODING_RECORD, ENCODING_LISTPACK, STATE_HASH_MAX_ENTRIES } from "../abi";
 import { built, fillBuilt, noMemory, nonsense } from "./builder";
 import { appendText } from "./listpackbuilder";
@@ -10,7 +10,7 @@ import { Listpack, findElement } from "../formats/listpack";
 import { releaseMembers } from "../table/members";
 import { TABLE_RECORD } from "../table/record";
 
-/** Adds a field that is not there. */
+/** Adds a field. A duplicate field means that the input is corrupt. */
 export function addField(field: usize, fieldLength: u32, value: usize, length: u32): bool {
   if (Entry.encoding(built) == ENCODING_LISTPACK) {
     const lp = Entry.value(built);
@@ -27,7 +27,7 @@ function staysSmall(fieldLength: u32, length: u32): bool {
   return <u64>Entry.valueLength(built) + fieldLength + length <= <u64>LISTPACK_LIMIT;
 }
 
-/** Makes a listpack, which has no field twice, a hashtable. */
+/** Converts the listpack, which must not have duplicate fields, to a hashtable. */
 function spreadHash(): bool {
   const record = tableFrom(Entry.value(built));
   if (record == 0) return noMemory();
@@ -36,7 +36,7 @@ function spreadHash(): bool {
   return false;
 }
 
-/** Makes a listpack of more fields than such may have a hashtable. */
+/** Converts a loaded listpack to a hashtable if it has more than hash-max-listpack-entries fields. */
 export function packHash(): bool {
   if (Entry.encoding(built) != ENCODING_LISTPACK) return true;
   return countFields(built) <= load<u32>(STATE_HASH_MAX_ENTRIES) || spreadHash();

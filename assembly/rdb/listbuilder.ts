@@ -1,5 +1,7 @@
-// Lists as values under construction (builder.ts). Nodes stay as they come: they are those the list had where it was
-// written, and it will be written with the same ones again.
+// Builds a list from its RDB elements. See builder.ts for the shared state and the error convention.
+//
+// Quicklist nodes are kept as they arrive, without merging or splitting, so saving the list again produces
+// the same nodes.
 import { ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
 import { built, fillBuilt, noMemory, nonsense } from "./builder";
 import { appendText } from "./listpackbuilder";
@@ -11,7 +13,7 @@ import { elementSize } from "../formats/listpackelement";
 import { INLINE_MOST, takesInline } from "../list/value";
 import { QUICKLIST_BYTES, appendNode, emptyQuicklist, pushQuicklist } from "../quicklist/quicklist";
 
-/** The record of the quicklist that a listpack becomes. */
+/** Scratch space for the quicklist header while a listpack is being converted. */
 const RECORD: usize = memory.data(16);
 
 /** Appends an element. */
@@ -23,7 +25,7 @@ export function addToList(ptr: usize, length: u32): bool {
   return pushQuicklist(Entry.value(built), ptr, length, false) || noMemory();
 }
 
-/** Appends a node whose listpack comes from outside; one without elements is left out. */
+/** Validates an untrusted listpack and appends it as a node. An empty listpack is skipped. */
 export function addNode(lp: usize, bytes: u32): bool {
   if (!isListpack(lp, bytes)) return nonsense();
   if (Listpack.isEmpty(lp)) return true;
@@ -38,7 +40,7 @@ export function addNode(lp: usize, bytes: u32): bool {
   return true;
 }
 
-/** Makes the listpack the first node of a quicklist. */
+/** Converts the inline listpack to a quicklist with that listpack as its first node. */
 function spreadList(): bool {
   const lp = Entry.value(built);
   emptyQuicklist(RECORD);

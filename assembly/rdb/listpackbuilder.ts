@@ -1,5 +1,5 @@
-// Listpacks as values under construction (builder.ts), and what must be true of one from outside to be a hash or a sorted
-// set: its elements are pairs, and no field comes twice.
+// Builds listpack-encoded values from RDB data (see builder.ts). Also validates the untrusted listpack of a
+// hash or sorted set: it must consist of pairs, and must not contain a field or member twice.
 import { ENCODING_LISTPACK } from "../abi";
 import { addDistinct, beginDistinct, endDistinct } from "../heap/distinct";
 import { built, fillBuilt, growBuilt, noMemory, nonsense } from "./builder";
@@ -18,7 +18,10 @@ export function appendText(ptr: usize, length: u32): bool {
   return true;
 }
 
-/** Makes a listpack from outside the value; pairs: it is a hash or a sorted set. */
+/**
+ * Validates an untrusted listpack and makes a copy of it the value. `isPairs` is true for a hash or sorted
+ * set.
+ */
 export function takeListpack(lp: usize, bytes: u32, isPairs: bool): bool {
   if (!isListpack(lp, bytes)) return nonsense();
   return (!isPairs || isOfPairs(lp)) && fillBuilt(ENCODING_LISTPACK, lp, bytes);

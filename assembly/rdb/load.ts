@@ -1,11 +1,16 @@
-// A value of any type read from its RDB form, from pieces that may end anywhere and may be anything: RESTORE and a peer are
-// not trusted. It is built out of sight (builder.ts) and put in place when it is whole.
+// Incremental loader for an RDB-encoded value of any type. The input may be split at any byte, and it is
+// untrusted because it can come from RESTORE or from a peer. The value is built outside the keyspace
+// (builder.ts) and stored once it is complete.
 //
-//   a value on its way in (64 bytes): | built u32 | type u8 | kept u8 | counted u8 | unused u8 | left u64 | read u32 | written u32 |
-//                                     | of a stream, what comes next, 40 bytes |
-//     counted: `left` elements are still to come; before, their number is
+//   load state (64 bytes):
+//     | entry u32 | RDB type u8 | kept u8 | counted u8 | unused u8 | left u64 | read u32 | written u32 |
+//     | stream load state, 40 bytes (stream/builder.ts) |
 //
-// An element is read whole or not at all: when bytes are missing, the host brings more behind those it has.
+//     kept:     0 if the value is only validated
+//     counted:  0 until the element count has been read; `left` is then the number of remaining elements
+//
+// An element is consumed completely or not at all. If it is incomplete, the host must pass its bytes again,
+// followed by more.
 import {
   ENCODING_EMBSTR,
   ENCODING_INTSET,
@@ -70,7 +75,7 @@ import { WHOLE_TEXT } from "./text";
 const PLACE: u32 = 24;
 const VALUE_BYTES: u32 = PLACE + STREAM_PLACE;
 
-/** A value under construction. */
+/** Accessors for the load state. */
 export abstract class Value {
   @inline static built(value: usize): usize {
     return load<u32>(value);
@@ -87,7 +92,7 @@ export abstract class Value {
   @inline static isCounted(value: usize): bool {
     return load<u8>(value, 6) != 0;
   }
-  /** Of a long string: bytes of its compressed form that are read, and of its own that are written. */
+  /** Progress in a long string: compressed bytes read, and (`written`) uncompressed bytes written. */
   @inline static read(value: usize): u32 {
     return load<u32>(value, 16);
   }
@@ -101,14 +106,14 @@ export abstract class Value {
   @inline static left(value: usize): u64 {
     return load<u64>(value, 8);
   }
-  /** So many elements are still to come. */
+  /** Sets the number of remaining elements, and marks the count as read. */
   @inline static setLeft(value: usize, left: u64): void {
     store<u8>(value, 1, 6);
     store<u64>(value, left, 8);
   }
 }
 
-/** The TYPE_ constant of a value by its type in the file; 0 = it is of none that is held. */
+/** Maps an RDB type to a TYPE_ constant. Returns 0 for an unsupported type. */
 function typeOf(type: u32): u32 {
   switch (type) {
     case RDB_TYPE_STRING:
@@ -142,10 +147,10 @@ function typeOf(type: u32): u32 {
 }
 
 /**
- * Begins to read a value for `key`, left in STATE_RESULT_PTR.
- * @param expireAtMs 0 = never
- * @param isKept false: it is only looked through for faults, as far as that goes without keeping its elements
- * @returns 0 = done, RDB_PAYLOAD_DAMAGED, RDB_PAYLOAD_OTHER_TYPE or REFUSED_OUT_OF_MEMORY
+ * Starts loading a value for `key`. The address of the load state is returned in STATE_RESULT_PTR.
+ * @param expireAtMs expiry time, or 0 for none
+ * @param isKept false to only validate the value, as far as that is possible without storing its elements
+ * @returns 0 on success, RDB_PAYLOAD_DAMAGED, RDB_PAYLOAD_OTHER_TYPE or REFUSED_OUT_OF_MEMORY
  */
 export function rdbOpen(type: u32, key: usize, keyLength: u32, expireAtMs: f64, isKept: bool): i32 {
   const held = typeOf(type);
@@ -166,7 +171,7 @@ export function rdbOpen(type: u32, key: usize, keyLength: u32, expireAtMs: f64, 
   return 0;
 }
 
-/** Types Redis 7.0 has that are not held: modules' values. */
+/** Returns true for the RDB types of module values, which are valid in Redis 7.0 but not supported here. */
 function isForeign(type: u32): bool {
   return type == 6 || type == 7;
 }
@@ -195,9 +200,10 @@ function newBuilt(type: u32, key: usize, keyLength: u32, expireAtMs: f64): usize
 }
 
 /**
- * Reads on.
- * @returns RDB_VALUE_WHOLE, RDB_VALUE_EMPTY, or a refusal, after which the value is for `rdbClose`; or RDB_VALUE_OPEN:
- * the bytes from STATE_RESULT_LENGTH on are to be brought again, STATE_RESULT_NUMBER more at least behind them
+ * Passes the next input bytes to the loader. The number of bytes consumed is returned in STATE_RESULT_LENGTH.
+ * @returns RDB_VALUE_WHOLE; RDB_VALUE_EMPTY or an error code, after which the caller must call `rdbClose`; or
+ * RDB_VALUE_OPEN, after which the caller must pass the unconsumed bytes again, followed by at least
+ * STATE_RESULT_NUMBER more
  */
 export function rdbFeed(value: usize, ptr: usize, length: u32): i32 {
   Input.begin(ptr, length);
@@ -214,7 +220,10 @@ export function rdbFeed(value: usize, ptr: usize, length: u32): i32 {
   return outcome;
 }
 
-/** Reads the count or the next element; false = bytes are missing or wrong. */
+/**
+ * Reads the element count or the next element. Returns false if the input is incomplete or corrupt, or if out
+ * of memory.
+ */
 function readOn(value: usize): bool {
   if (Entry.type(Value.built(value)) == TYPE_STREAM) return readStreamOn(value);
   if (!Value.isCounted(value)) {
@@ -237,7 +246,9 @@ function readStreamOn(value: usize): bool {
   return true;
 }
 
-/** All is read: the value takes the encoding that befits its size. */
+/**
+ * Finishes a fully read value: converts it to the encoding that suits its size and releases spare capacity.
+ */
 function endOf(value: usize): i32 {
   if (!Value.isKept(value)) return RDB_VALUE_WHOLE;
   takeUp(Value.built(value));
@@ -248,7 +259,10 @@ function endOf(value: usize): i32 {
   return isSettled ? RDB_VALUE_WHOLE : buildProblem;
 }
 
-/** Takes up a string of `size` bytes, more than a short one has; false = no memory. */
+/**
+ * Resumes building a long string of `size` bytes, and allocates it on the first call. Returns false if out of
+ * memory.
+ */
 function takeUpText(value: usize, size: u32): bool {
   takeUp(Value.built(value));
   if (Entry.valueLength(built) == size) return true;
@@ -261,8 +275,9 @@ function takeUpText(value: usize, size: u32): bool {
 }
 
 /**
- * Takes the next bytes of a long string that is not compressed, of which no more than these need be there.
- * @param size of all of it
+ * Appends the next bytes of a long uncompressed string. The rest of the string does not have to be available
+ * yet.
+ * @param size the total length of the string
  * @returns RDB_VALUE_OPEN, RDB_VALUE_WHOLE or REFUSED_OUT_OF_MEMORY
  */
 export function rdbFeedBytes(value: usize, ptr: usize, length: u32, size: u32): i32 {
@@ -274,9 +289,10 @@ export function rdbFeedBytes(value: usize, ptr: usize, length: u32, size: u32): 
 }
 
 /**
- * Reads on in a value that is one long string, all of which is there.
- * @param budget bytes of it to write, about
- * @returns RDB_VALUE_OPEN, RDB_VALUE_WHOLE, RDB_VALUE_SHORT (it is for `rdbFeed`) or a refusal
+ * Copies or decompresses the next part of a long string. Its complete RDB encoding must be passed on every
+ * call.
+ * @param budget the approximate number of bytes to produce in this call
+ * @returns RDB_VALUE_OPEN, RDB_VALUE_WHOLE, RDB_VALUE_SHORT (use `rdbFeed` instead) or an error code
  */
 export function rdbFeedText(value: usize, ptr: usize, length: u32, budget: u32): i32 {
   Input.begin(ptr, length);
@@ -297,7 +313,10 @@ export function rdbFeedText(value: usize, ptr: usize, length: u32, budget: u32):
   return Value.written(value) == rawSize ? RDB_VALUE_WHOLE : RDB_VALUE_OPEN;
 }
 
-/** Puts a whole value under its key in a database, whatever that held; 1 or REFUSED_OUT_OF_MEMORY. */
+/**
+ * Stores a completed value under its key, replacing any existing value, and frees the load state. Returns 1
+ * or REFUSED_OUT_OF_MEMORY.
+ */
 export function rdbStore(value: usize, database: u32): i32 {
   const entry = Value.built(value);
   if (!ASC_NO_ASSERT) noteLoaded(entry);
@@ -307,7 +326,7 @@ export function rdbStore(value: usize, database: u32): i32 {
   return 1;
 }
 
-/** Gives a value up that is not stored. */
+/** Frees a value that was not stored, and its load state. */
 export function rdbClose(value: usize): void {
   dispose(Value.built(value));
   free(value);

@@ -1,16 +1,21 @@
-// What the debug engine has to know of values that were loaded; the release engine takes no note. How many elements a small
-// encoding has is held to the settings when it is loaded, how long they are is not: as in redis-server, a listpack that was
-// made under other settings stays one.
+// Tracks the longest elements of loaded listpacks, for the consistency checks of the debug engine. The
+// release engine does not run this code.
+//
+// As in redis-server, loading a listpack enforces the configured limit on the number of elements, but not the
+// limit on their length. The checks must therefore tolerate elements that were stored under other settings.
 import { ENCODING_LISTPACK, TYPE_HASH, TYPE_ZSET } from "../abi";
 import { Entry } from "../table/entry";
 import { Listpack } from "../formats/listpack";
 import { textLength } from "../formats/listpackelement";
 
-/** Bytes of the longest field or value of a small hash, and of the longest member of a small sorted set, loaded so far. */
+/**
+ * Maximum lengths loaded so far, in bytes: of a field or value in a listpack hash, and of a member in a
+ * listpack sorted set.
+ */
 export let longestInHash: u32 = 0;
 export let longestMember: u32 = 0;
 
-/** Takes note of a value that is about to be stored. */
+/** Updates the maximum lengths for a loaded value that is about to be stored. */
 export function noteLoaded(entry: usize): void {
   if (Entry.encoding(entry) != ENCODING_LISTPACK) return;
   const type = Entry.type(entry);
@@ -18,7 +23,7 @@ export function noteLoaded(entry: usize): void {
   else if (type == TYPE_ZSET) longestMember = max(longestMember, longestOfPairs(Entry.value(entry), true));
 }
 
-/** The longest element of a listpack of pairs; scores do not count. */
+/** Returns the length of the longest element in a listpack of pairs, ignoring scores. */
 function longestOfPairs(lp: usize, isScored: bool): u32 {
   let longest: u32 = 0;
   for (let at = Listpack.first(lp); at < Listpack.end(lp);) {

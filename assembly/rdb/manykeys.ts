@@ -1,6 +1,8 @@
-// Keys of an RDB file that lie whole in the bytes at hand, loaded in one call. Nearly all are such, and to hand them in one by
-// one takes the host as long as it takes to load them. What is out of the ordinary is left to the host, which finds out why:
-// an opcode other than an expiry, a value that is cut off, damaged, empty or of a type that is not held.
+// Fast path for RDB loading: loads a run of consecutive keys from an input buffer in one engine call. Passing
+// keys in one at a time would cost the host as much time as loading them.
+//
+// The run stops at anything unusual, which the host then handles: an opcode other than a millisecond expiry,
+// an expired key, or a value that is incomplete, corrupt, empty or of an unsupported type.
 import { STATE_DB, STATE_RESULT_LENGTH, STATE_RESULT_NUMBER, STATE_RESULT_PTR } from "../abi";
 import { setString } from "../keyspace/access";
 import { RDB_EXPIRE_MS, RDB_SLOT_INFO, RDB_TYPE_STRING, RDB_VALUE_WHOLE } from "./format";
@@ -8,9 +10,9 @@ import { rdbClose, rdbFeed, rdbOpen, rdbStore } from "./load";
 import { Input, readString, textLength, textPtr } from "./read";
 
 /**
- * Loads keys into the selected database; leaves their number in STATE_RESULT_NUMBER.
- * @param liveFromMs a key that expires before is left to the host
- * @returns bytes that are done with
+ * Loads keys into the selected database, and returns their number in STATE_RESULT_NUMBER.
+ * @param liveFromMs the run stops at a key that expires before this time
+ * @returns the number of bytes consumed
  */
 export function rdbLoadKeys(ptr: usize, length: u32, liveFromMs: f64): u32 {
   const end = ptr + length;
@@ -26,7 +28,10 @@ export function rdbLoadKeys(ptr: usize, length: u32, liveFromMs: f64): u32 {
   return <u32>(at - ptr);
 }
 
-/** @returns where the next key begins; 0 = this one is for the host, and nothing has changed */
+/**
+ * Loads one key. Returns the address after it, or 0, with nothing changed, if the host has to handle this
+ * key.
+ */
 function loadKey(from: usize, length: u32, liveFromMs: f64): usize {
   Input.begin(from, length);
   let type = <u32>load<u8>(Input.take(1));

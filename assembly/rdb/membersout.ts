@@ -1,4 +1,5 @@
-// The elements of a hashtable in RDB form: each member of a set, each field of a hash with its value.
+// Resumable RDB writer for the elements of a hashtable: the members of a set, or the fields and values of a
+// hash.
 import { BUCKET_ENTRIES, Bucket, bucketAt } from "../table/bucket";
 import { Cell } from "../table/chain";
 import { Item } from "../table/item";
@@ -6,11 +7,11 @@ import { Walk } from "../table/memberwalk";
 import { LongText, writeText } from "./text";
 import { Out } from "./write";
 
-/** The table, and the place of its next item; 0 = there is none. */
+/** The hashtable, and the iterator position of the next item to write (0 when done). */
 let record: usize = 0;
 let place: u64 = 0;
 let hasValues: bool = false;
-/** Of the field at hand, the name is written. */
+/** True if the current item's field has been written and its value is not finished. */
 let isInside: bool = false;
 
 export abstract class MembersOut {
@@ -25,7 +26,7 @@ export abstract class MembersOut {
     return place != 0;
   }
 
-  /** Writes on, as `writeMore` (value.ts). */
+  /** Continues writing. See `writeMore` in value.ts. */
   static more(enough: u32): bool {
     while (place != 0 && Out.length() < enough) {
       const item = Walk.item(place);
@@ -44,7 +45,10 @@ export abstract class MembersOut {
     return true;
   }
 
-  /** Notes where the writing stands: | inside u32 | bucket u32 | index in its chain u32 | */
+  /**
+   * Saves the position without addresses: | isInside u32 | bucket index u32 | index in the bucket's chain u32
+   * |
+   */
   static suspend(to: usize): void {
     const bucket = <u32>(place >> 32);
     store<u32>(to, <u32>isInside);
@@ -60,7 +64,7 @@ export abstract class MembersOut {
   }
 }
 
-/** How many elements of a chain stand before a cell. */
+/** Returns the index of the cell `at` in the bucket chain that starts at `first`. */
 function indexInChain(first: usize, at: usize): u32 {
   let before: u32 = 0;
   for (let line = first; line != Cell.line(at); line = Bucket.next(line)) before += BUCKET_ENTRIES;

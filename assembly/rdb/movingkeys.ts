@@ -1,11 +1,16 @@
-// Keys that move to another server: a copy of their names, from when they are asked for until the target has them. The
-// requests that carry them are written here, many in one call, and those that have arrived are deleted likewise.
+// The list of keys of one MIGRATE command. It keeps a copy of the key names until the target has replied. The
+// functions here write the RESTORE commands, many per call, and delete the keys that the target has accepted.
 //
-//   moving keys: | end u32 | next u32 | index u32 | mask u32 | key | key | … | up to 3 unused bytes | place u32 | place | …
-//                end, next = addresses: behind the last key, of the next to write
-//                index = address of the places, 0 = few keys, no places; mask = how many there are, less one
-//   place: the address of a key, at its name's hash or behind; of one named twice the first; 0 = free. Half are, at least
-//   key: | length u32 | fate u32, a FATE_ constant | key bytes | up to 3 unused bytes |
+//   key list:  | end u32 | next u32 | index u32 | mask u32 | key | key | … | index cell u32 | index cell u32 | …
+//   key:       | length u32 | fate u32 (its state, a FATE_ constant) | key bytes | padding to 4 bytes |
+//
+//     end:    address after the last key
+//     next:   address of the next key to write
+//     index:  address of the index cells, or 0 if the list is short enough for a linear search
+//     mask:   number of index cells minus 1
+//
+// The index is a hashtable with linear probing, at most half full. A cell contains the address of a key (the
+// first occurrence if the key is listed twice), or 0 if it is free.
 import {
   EVENT_DEL,
   FATE_GONE,
@@ -37,15 +42,21 @@ import { Out } from "./write";
 import { RECORD_HEAD, Record } from "../wire/record";
 import { removeFound } from "../keyspace/slottable";
 
-/** Bytes before the first key, and before the bytes of each. */
+/** Size in bytes of the list's header, and of each key's header. */
 const KEYS_HEAD: u32 = 16;
 const HEAD: u32 = 8;
-/** So few keys are looked through one by one. */
+/** Lists of at most this many keys have no index. */
 const FEW: u32 = 64;
-/** Keys, and bytes about, that are written before others have their turn. */
+/**
+ * Maximum number of keys, and approximate number of bytes, that one `packMoving` call writes before other
+ * clients can run.
+ */
 const STEP_KEYS: u32 = 256;
 const STEP_BYTES: u32 = 32768;
-/** What stands in a request beside key and payload: its name, a time to live, REPLACE. */
+/**
+ * Upper bound on the bytes of a RESTORE command other than the key and payload: RESP framing, command name,
+ * TTL and REPLACE.
+ */
 const WORDS: u32 = RECORD_HEAD * 6 + 48;
 
 abstract class Moving {
@@ -95,9 +106,10 @@ abstract class Key {
 }
 
 /**
- * Notes those of the request's arguments from `from` to `to` that are keys of the selected database, each looked at as a
- * read does. Left in STATE_RESULT_PTR, a block of the heap.
- * @returns how many there are, 0 = none, and no block; or REFUSED_OUT_OF_MEMORY
+ * Creates the key list from the request's arguments `from` (inclusive) to `to` (exclusive), skipping keys
+ * that do not exist in the selected database. Each lookup counts as a read. The list is a heap block whose
+ * address is returned in STATE_RESULT_PTR.
+ * @returns the number of keys (if 0, no list is created), or REFUSED_OUT_OF_MEMORY
  */
 export function noteMoving(from: u32, to: u32): i32 {
   const places = to - from > FEW ? placesFor(to - from) : 0;
@@ -138,7 +150,9 @@ function fillIndex(keys: usize, index: usize, places: u32): void {
   }
 }
 
-/** The place of the first key of this name, or the free one where it would stand. */
+/**
+ * Returns the index cell that points to the key with this name, or the free cell where it would be inserted.
+ */
 function placeOf(keys: usize, ptr: usize, length: u32): usize {
   const index = Moving.index(keys);
   const mask = Moving.mask(keys);
@@ -155,7 +169,7 @@ function isNamed(key: usize, ptr: usize, length: u32): bool {
   return Key.length(key) == length && memory.compare(Key.bytes(key), ptr, length) == 0;
 }
 
-/** The first key of this name; 0 = there is none. */
+/** Returns the first key in the list with this name, or 0 if there is none. */
 function findMoving(keys: usize, ptr: usize, length: u32): usize {
   if (Moving.index(keys) != 0) return load<u32>(placeOf(keys, ptr, length));
   const end = Moving.end(keys);
@@ -164,21 +178,22 @@ function findMoving(keys: usize, ptr: usize, length: u32): usize {
   return 0;
 }
 
-/** Whether a key is among them. */
+/** Returns true if the list contains the key. */
 export function isMoving(keys: usize, ptr: usize, length: u32): bool {
   return findMoving(keys, ptr, length) != 0;
 }
 
-/** They are written anew, from the first on. */
+/** Restarts writing at the first key. */
 export function rewindMoving(keys: usize): void {
   Moving.setNext(keys, Moving.first(keys));
 }
 
 /**
- * Writes on: the requests that carry the keys, into the record block. One that is not there any more is left out.
- * @param isAsking RESTORE-ASKING in place of RESTORE
- * @returns MOVING_ALL, MOVING_MORE, or MOVING_LONG: the next key's value is long, and the host's to write; or
- * REFUSED_OUT_OF_MEMORY. STATE_RESULT_NUMBER = how many requests were written
+ * Writes the RESTORE commands for the next batch of keys to the `Record` buffer, and returns their number in
+ * STATE_RESULT_NUMBER. Skips keys that no longer exist.
+ * @param isAsking true to use RESTORE-ASKING instead of RESTORE
+ * @returns MOVING_ALL, MOVING_MORE, MOVING_LONG (the next key's value is large, so the host must dump it
+ * incrementally) or REFUSED_OUT_OF_MEMORY
  */
 export function packMoving(keys: usize, isAsking: bool, replaces: bool): i32 {
   Record.begin();
@@ -209,7 +224,7 @@ export function packMoving(keys: usize, isAsking: bool, replaces: bool): i32 {
   return outcome;
 }
 
-/** Writes the request that carries a key and what was just written of its value. */
+/** Writes the RESTORE command for a key, using the payload in the RDB output buffer. */
 function carry(key: usize, entry: usize, isAsking: bool, replaces: bool): bool {
   if (!Record.reserve(WORDS + Key.length(key) + Out.length())) return false;
   beginRestore(key, entry, isAsking, replaces);
@@ -218,12 +233,15 @@ function carry(key: usize, entry: usize, isAsking: bool, replaces: bool): bool {
   return true;
 }
 
-/** Writes what of a request that carries a key stands before its payload. WORDS and the key's length are reserved before. */
+/**
+ * Writes the part of a RESTORE command before the payload. The caller must have reserved
+ * RESTORE_OVERHEAD_BYTES plus the key's length.
+ */
 function beginRestore(key: usize, entry: usize, isAsking: bool, replaces: bool): void {
   Record.request(replaces ? 5 : 4);
   Record.text(isAsking ? "RESTORE-ASKING" : "RESTORE");
   Record.bytes(Key.bytes(key), Key.length(key));
-  // What is left of its life; the target adds it to its own clock.
+  // Send the remaining TTL instead of an absolute time; the target adds it to its own clock.
   const expireAtMs: f64 = Entry.expires(entry) ? Entry.expireAt(entry) : 0;
   Record.integer(expireAtMs == 0 ? 0 : <i64>max(1, expireAtMs - load<f64>(STATE_NOW_MS)));
 }
@@ -232,7 +250,10 @@ function endRestore(replaces: bool): void {
   if (replaces) Record.text("REPLACE");
 }
 
-/** Leaves the next key's name in STATE_RESULT_PTR and _LENGTH. There is one: its value is long. */
+/**
+ * Returns the name of the next key in STATE_RESULT_PTR and STATE_RESULT_LENGTH. Call it only after
+ * MOVING_LONG.
+ */
 export function nextMoving(keys: usize): void {
   tellName(Moving.next(keys));
 }
@@ -243,10 +264,10 @@ function tellName(key: usize): void {
 }
 
 /**
- * Writes the request that carries the next key into the record block, but for its payload: that is long, and the host puts
- * it in. The key has been sent then.
- * @returns 1 = written, STATE_RESULT_NUMBER bytes of it stand before the payload; 0 = the key is not there any more; or
- * REFUSED_OUT_OF_MEMORY
+ * Writes the RESTORE command for the next key to the `Record` buffer, without its large payload, which the
+ * host inserts. Marks the key as sent.
+ * @returns 1, with the offset at which the payload belongs in STATE_RESULT_NUMBER; 0 if the key no longer
+ * exists; or REFUSED_OUT_OF_MEMORY
  */
 export function frameMoving(keys: usize, payloadBytes: u32, isAsking: bool, replaces: bool): i32 {
   Record.begin();
@@ -263,15 +284,15 @@ export function frameMoving(keys: usize, payloadBytes: u32, isAsking: bool, repl
   return 1;
 }
 
-/** Goes on behind the next key, sent or not. */
+/** Advances past the next key, whether or not it was sent. */
 export function passMoving(keys: usize): void {
   Moving.setNext(keys, Key.after(Moving.next(keys)));
 }
 
 /**
- * Walks the keys of one fate. The name is left in STATE_RESULT_PTR and _LENGTH.
- * @param key the one before; 0 = there is none yet
- * @returns the key behind it; 0 = there is none
+ * Iterates over the keys in the state `fate`. Returns each name in STATE_RESULT_PTR and STATE_RESULT_LENGTH.
+ * @param key the previous result, or 0 to start
+ * @returns the next matching key, or 0 at the end
  */
 export function walkMoving(keys: usize, key: usize, fate: u32): usize {
   const end = Moving.end(keys);
@@ -282,14 +303,14 @@ export function walkMoving(keys: usize, key: usize, fate: u32): usize {
   return at;
 }
 
-/** A key that was sent has not arrived. */
+/** Marks a sent key as not accepted by the target, so that it is not deleted. */
 export function keepMoving(key: usize): void {
   Key.setFate(key, FATE_KEPT);
 }
 
 /**
- * Deletes those that were sent, unless they are to be kept; returns how many there were.
- * @param answers how many of those sent were answered: no more are deleted
+ * Deletes the keys that were sent and not marked by `keepMoving`. Returns the number deleted.
+ * @param answers the number of sent keys that the target has replied to; at most this many are deleted
  */
 export function dropMoved(keys: usize, answers: i32): i32 {
   const end = Moving.end(keys);
@@ -300,7 +321,7 @@ export function dropMoved(keys: usize, answers: i32): i32 {
     if (left-- == 0) break;
     const slot = slotOf(Key.bytes(key), Key.length(key));
     if (lookup(slot, Key.bytes(key), Key.length(key)) != 0) removeFound(slot);
-    else if (!wasDropped(keys, key)) continue; // it has expired, or was evicted
+    else if (!wasDropped(keys, key)) continue; // the key has expired or was evicted
     Events.changed(EVENT_DEL, Key.bytes(key), Key.length(key));
     Key.setFate(key, FATE_GONE);
     count++;
@@ -308,7 +329,10 @@ export function dropMoved(keys: usize, answers: i32): i32 {
   return count;
 }
 
-/** Whether the key is named before as well: named twice it is deleted twice, as redis-server tells it. */
+/**
+ * Returns true if an earlier occurrence of this key in the list was deleted. As in redis-server, a key that
+ * is listed twice is reported as deleted twice.
+ */
 function wasDropped(keys: usize, key: usize): bool {
   const first = findMoving(keys, Key.bytes(key), Key.length(key));
   return first < key && Key.fate(first) == FATE_GONE;

@@ -1,5 +1,5 @@
-// The nodes of a list in RDB form, each a listpack or a single element. One that is packed is written as it is, where
-// strings are compressed at all.
+// Resumable RDB writer for the nodes of a quicklist. Each node is written as a listpack. If rdbcompression is
+// on, a node that is already LZF-compressed is copied without recompression.
 import { RDB_NODE_PACKED } from "./format";
 import { Node, nodesGone } from "../quicklist/node";
 import { readNode } from "../quicklist/packing";
@@ -7,10 +7,10 @@ import { Quicklist } from "../quicklist/quicklist";
 import { LongText, writeText } from "./text";
 import { Out, compresses, reserve, writeCompressed } from "./write";
 
-/** The next node, 0 = there is none, and how many are before it. */
+/** The next node to write (0 when done), and its index in the list. */
 let node: usize = 0;
 let index: u32 = 0;
-/** Its form is written. */
+/** True if the current node's container type byte has been written. */
 let isInside: bool = false;
 
 export abstract class NodesOut {
@@ -24,7 +24,7 @@ export abstract class NodesOut {
     return node != 0;
   }
 
-  /** Writes on, as `writeMore` (value.ts). */
+  /** Continues writing. See `writeMore` in value.ts. */
   static more(enough: u32): bool {
     while (node != 0 && Out.length() < enough) {
       if (!isInside) {
@@ -46,7 +46,12 @@ export abstract class NodesOut {
     return true;
   }
 
-  /** Notes where the writing stands: | inside u32 | node's index u32 | its address u32 | nodes gone u32 | */
+  /**
+   * Saves the position: | isInside u32 | node index u32 | node address u32 | `nodesGone` counter u32 |
+   *
+   * `resume` reuses the address only if the counter is unchanged, which means that no node has been moved or
+   * freed. Otherwise it finds the node by index.
+   */
   static suspend(to: usize): void {
     store<u32>(to, <u32>isInside);
     store<u32>(to, index, 4);
@@ -61,7 +66,7 @@ export abstract class NodesOut {
   }
 }
 
-/** The node at an index of the list, from whichever end is nearer. */
+/** Returns the node at index `at`, searching from the nearer end of the list. */
 function nodeAt(record: usize, at: u32): usize {
   const nodes = Quicklist.nodes(record);
   if (at < nodes >> 1) {

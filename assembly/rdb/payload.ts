@@ -1,6 +1,6 @@
-// DUMP payloads.
+// Writes and validates DUMP payloads, which have the same format as in Redis:
 //
-//   | type u8 | value | version u16 | CRC-64 of all before u64 |
+//   | RDB type u8 | value | RDB version u16 | CRC-64 of all preceding bytes u64 |
 import { REFUSED_OUT_OF_MEMORY, STATE_ANY_CHECKSUM } from "../abi";
 import { look } from "../keyspace/access";
 import { RDB_PAYLOAD_DAMAGED, RDB_PAYLOAD_FOOTER, RDB_PAYLOAD_REJECTED, RDB_VERSION } from "./format";
@@ -8,9 +8,10 @@ import { rdbTypeOf, writeMore, writeValue } from "./value";
 import { Out, beginWriting, endPayload, publishWritten, reserve } from "./write";
 
 /**
- * Writes the DUMP payload of a key of the selected database.
- * @param how one of abi.ts's HOW_ constants
- * @returns 1 = done, 0 = there is no such key, REFUSED_OUT_OF_MEMORY
+ * Writes the DUMP payload of a key in the selected database, and returns it in STATE_RESULT_PTR and
+ * STATE_RESULT_LENGTH.
+ * @param how the lookup mode, a HOW_ constant from abi.ts
+ * @returns 1 on success, 0 if the key does not exist, or REFUSED_OUT_OF_MEMORY
  */
 export function rdbDump(key: usize, keyLength: u32, how: u32): i32 {
   beginWriting(u32.MAX_VALUE);
@@ -24,9 +25,9 @@ export function rdbDump(key: usize, keyLength: u32, how: u32): i32 {
 }
 
 /**
- * Checks the frame of a DUMP payload.
- * @param crc the checksum of all but the last eight bytes
- * @returns the type of the value, which stands behind the first byte; RDB_PAYLOAD_REJECTED or RDB_PAYLOAD_DAMAGED
+ * Validates the footer (version and checksum) of a DUMP payload.
+ * @param crc the CRC-64 of the payload without its last eight bytes
+ * @returns the RDB type in the first byte, RDB_PAYLOAD_REJECTED or RDB_PAYLOAD_DAMAGED
  */
 export function rdbCheckPayload(ptr: usize, size: u32, crc: u64): i32 {
   if (size < <u32>RDB_PAYLOAD_FOOTER) return RDB_PAYLOAD_REJECTED;

@@ -1,8 +1,8 @@
-// Reading Redis's RDB form from bytes that may end anywhere: in the middle of a length, too.
+// Decodes RDB primitives (lengths, strings and doubles) from a buffer that may end at any byte.
 //
-// Each reading function is true when it read what it was asked for. Otherwise `Input.isDamaged()` tells whether the
-// bytes make no sense (or want more memory than there is: `Input.isOutOfMemory`); if not, they end too early, and
-// `Input.wanted()` bytes more would have let it go on.
+// Each `read…` function returns true on success. After a failure, `Input.isOutOfMemory()` and
+// `Input.isDamaged()` report an allocation failure and corrupt input; check them in that order. If neither is
+// set, the input is incomplete, and at least `Input.wanted()` more bytes are needed.
 import { LARGEST_STRING, REFUSED_OUT_OF_MEMORY, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { parseDouble, parsedDouble } from "../base/double";
 import { alloc, free, sizeOf } from "../heap/heap";
@@ -20,16 +20,19 @@ import {
   RDB_PAYLOAD_DAMAGED,
 } from "./format";
 
-/** A block of expanded text that has grown beyond this is not kept. */
+/** A decompression buffer larger than this many bytes is not reused for smaller strings. */
 const KEPT_ROOM: u32 = 1048576;
-/** No input of LZF gives more than 264 bytes for 3: a claimed size beyond that is a lie, and costs no memory. */
+/**
+ * Maximum LZF expansion ratio: 264 bytes from 3. A larger declared size is rejected before any memory is
+ * allocated.
+ */
 const BEST_RATIO: u64 = 88;
 
-/** What stands in place of the length of a double's text; one more is minus infinity. */
+/** Length bytes of a text double that stand for NaN and +infinity. 255 is -infinity. */
 const TEXT_NAN: u32 = 253;
 const TEXT_INFINITY: u32 = 254;
 
-/** The longest string that is believed: a claim beyond it is refused before its bytes are waited for. */
+/** Maximum length of a string. A larger declared length is rejected without waiting for the data. */
 const LONGEST: u64 = LARGEST_STRING;
 
 let at: usize = 0;
@@ -38,15 +41,18 @@ let wanted: u32 = 0;
 let isDamaged: bool = false;
 let isOutOfMemory: bool = false;
 
-/** Two texts can be read and looked at side by side, a field and its value: each has a block and digits of its own. */
+/**
+ * Two decompression buffers and two digit buffers, so that two strings (a field and its value) can be valid
+ * at the same time.
+ */
 const BLOCKS: usize = memory.data(8);
 const DIGITS: usize = memory.data(48);
-/** What `readString` read: in the input, or written out in the text's block or digits. */
+/** The result of `readString`. It points into the input, or into a decompression or digit buffer. */
 export let textPtr: usize = 0;
 export let textLength: u32 = 0;
-/** What `readDouble` and `readTextDouble` read. */
+/** The result of `readDouble` or `readTextDouble`. */
 export let doubleRead: f64 = 0;
-/** What `readLength` read. */
+/** The result of `readLength`. */
 export let lengthRead: u64 = 0;
 
 export abstract class Input {
@@ -69,12 +75,12 @@ export abstract class Input {
   @inline static isOutOfMemory(): bool {
     return isOutOfMemory;
   }
-  /** What was read is refused: it makes no sense, or there is no memory for it. */
+  /** Marks the input as failed: out of memory if `forMemory` is true, otherwise corrupt. */
   static refuse(forMemory: bool): void {
     isOutOfMemory = forMemory;
     isDamaged = true;
   }
-  /** The next `length` bytes are behind the reader afterwards; 0 = they are not there. */
+  /** Consumes the next `length` bytes and returns their address. Returns 0 if the input is too short. */
   static take(length: u32): usize {
     const left = <u32>(end - at);
     if (length > left) {
@@ -115,7 +121,10 @@ function readLengthFrom(first: u32): bool {
   return true;
 }
 
-/** Reads a length that counts bytes, and the bytes; 0 = not done. */
+/**
+ * Reads a length whose first byte is `first`, then consumes that many bytes. Returns their address, or 0 on
+ * failure.
+ */
 function takeCounted(first: u32): usize {
   if (!readLengthFrom(first)) return 0;
   if (lengthRead > LONGEST) {
@@ -127,7 +136,7 @@ function takeCounted(first: u32): usize {
 
 /**
  * Reads a string into `textPtr` and `textLength`.
- * @param which 0 or 1: the text of that number read before is gone
+ * @param which the buffer to use, 0 or 1; the string previously read into that buffer becomes invalid
  */
 export function readString(which: u32): bool {
   const head = Input.take(1);
@@ -159,11 +168,14 @@ function readCompressed(which: u32): bool {
   return ptr != 0 && expand(ptr, packedRead, sizeRead, which);
 }
 
-/** Of a compressed string: the bytes it is compressed to, and its length. */
+/** Compressed and uncompressed size of the string that `takePacked` read last. */
 let packedRead: u32 = 0;
 let sizeRead: u32 = 0;
 
-/** Reads the head of a compressed string and takes its bytes; 0 = not done. */
+/**
+ * Reads the header of an LZF string and consumes the compressed bytes. Returns their address, or 0 on
+ * failure.
+ */
 function takePacked(): usize {
   if (!readLength()) return 0;
   const packed = lengthRead;
@@ -178,12 +190,18 @@ function takePacked(): usize {
   return Input.take(<u32>packed);
 }
 
-/** What `readRaw` read: bytes as they stand there, `rawPacked` 0 = they are no compressed ones. */
+/**
+ * Results of `readRaw`: the address of the stored bytes, the compressed size (0 if not compressed), and the
+ * uncompressed size.
+ */
 export let rawPtr: usize = 0;
 export let rawPacked: u32 = 0;
 export let rawSize: u32 = 0;
 
-/** Reads a string without expanding it; one that is an integer has no bytes. */
+/**
+ * Reads a string without decompressing it. For an integer-encoded string, sets `rawSize` to 0 and does not
+ * consume the integer.
+ */
 export function readRaw(): bool {
   const head = Input.take(1);
   if (head == 0) return false;
@@ -220,14 +238,17 @@ function blockFor(which: u32, size: u32): usize {
   return fresh;
 }
 
-/** Reads a double into `doubleRead`. */
+/** Reads a binary double into `doubleRead`. */
 export function readDouble(): bool {
   const ptr = Input.take(8);
   if (ptr != 0) doubleRead = load<f64>(ptr);
   return ptr != 0;
 }
 
-/** Reads a double written as text behind its length, or as one byte that stands for what is no number. */
+/**
+ * Reads a text double into `doubleRead`: a length byte followed by digits, or a single byte for NaN or an
+ * infinity.
+ */
 export function readTextDouble(): bool {
   const head = Input.take(1);
   if (head == 0) return false;
@@ -244,8 +265,10 @@ export function readTextDouble(): bool {
 }
 
 /**
- * Expands an LZF string for the host, which finds it in STATE_RESULT_PTR and _LENGTH until the next call that reads.
- * @returns 0 = done, RDB_PAYLOAD_DAMAGED when it does not give `size` bytes, REFUSED_OUT_OF_MEMORY
+ * Decompresses an LZF string for the host. The result, in STATE_RESULT_PTR and STATE_RESULT_LENGTH, is valid
+ * until the next RDB read.
+ * @returns 0 on success, RDB_PAYLOAD_DAMAGED if the data does not decompress to `size` bytes, or
+ * REFUSED_OUT_OF_MEMORY
  */
 export function rdbExpand(ptr: usize, packed: u32, size: u32): i32 {
   Input.begin(ptr, packed);

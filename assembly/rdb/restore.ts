@@ -1,8 +1,10 @@
-// RESTORE and RESTORE-ASKING of payloads that are not long: the target of a slot's move runs one for each key.
+// Fast path for RESTORE and RESTORE-ASKING with small payloads. The target of a key-by-key slot migration
+// runs one such command per key.
 //
-// Here is the case in which nothing is wrong. Whatever else there may be (a key that is there or has expired, a damaged
-// payload, options that are rare, no memory) is left to the handler (commands/generic/dump.ts), which begins anew: so nothing
-// may have happened before it is.
+// Only the common, successful case is handled here. Everything else (an existing key without REPLACE, an
+// expired key, a corrupt payload, rare options, out of memory) returns LEFT_TO_HANDLER. The TypeScript
+// handler (src/commands/generic/dump.ts) then runs the command from the start, so nothing may be changed
+// before that return.
 import {
   EVENT_RESTORE,
   EXPIRED_ALIVE,
@@ -32,11 +34,17 @@ const TTL: u32 = 2;
 const PAYLOAD: u32 = 3;
 const OPTIONS: u32 = 4;
 
-/** Longest payload that is read here: calls of engine commands share their readings of the clock, long ones do not. */
+/**
+ * Maximum payload size for the fast path, in bytes. Engine commands share clock readings, which is acceptable
+ * only for short commands.
+ */
 const LONGEST: u32 = 65536;
-/** Times to live beyond this, milliseconds, are not all exact as doubles once the present is added. */
+/**
+ * Maximum TTL for the fast path, in milliseconds. With a larger TTL, the expiry time may not be exact as a
+ * double.
+ */
 const FAR: u64 = 1 << 52;
-/** "ABSTTL", the first letter in the lowest byte. */
+/** "ABSTTL" as a little-endian integer, for `Record.word`. */
 const ABSTTL: u64 = 0x4c5454534241;
 
 /** RESTORE key ttl payload [REPLACE] [ABSTTL] */
@@ -72,7 +80,10 @@ export function restore(): i32 {
   return RECORDED + 1;
 }
 
-/** The type of the value in the payload; negative = it is too long, or its frame is wrong. */
+/**
+ * Returns the RDB type of the payload, or a negative number if the payload is too large or its footer is
+ * invalid.
+ */
 function typeOfPayload(): i32 {
   const ptr = Args.ptr(PAYLOAD);
   const size = Args.length(PAYLOAD);
@@ -80,7 +91,10 @@ function typeOfPayload(): i32 {
   return rdbCheckPayload(ptr, size, crc64(0, ptr, size - RDB_PAYLOAD_CHECKSUM));
 }
 
-/** Reads a string and puts it under the key, which was just looked up and is not there; false = nothing has changed. */
+/**
+ * Decodes a string payload and stores it. The most recent key lookup must have been a miss for the key.
+ * Returns false, with nothing changed, on failure.
+ */
 function putString(expireAtMs: f64): bool {
   Input.begin(Args.ptr(PAYLOAD) + 1, Args.length(PAYLOAD) - 1 - RDB_PAYLOAD_FOOTER);
   return (
@@ -89,7 +103,10 @@ function putString(expireAtMs: f64): bool {
   );
 }
 
-/** Reads a value of any type and puts it under the key, whatever that holds; false = nothing has changed. */
+/**
+ * Decodes a payload of any type and stores it, replacing any existing value. Returns false, with nothing
+ * changed, on failure.
+ */
 function putValue(type: u32, expireAtMs: f64): bool {
   if (rdbOpen(type, Args.ptr(KEY), Args.length(KEY), expireAtMs, true) != 0) return false;
   const value = <usize>load<u32>(STATE_RESULT_PTR);
@@ -100,7 +117,7 @@ function putValue(type: u32, expireAtMs: f64): bool {
   return false;
 }
 
-/** Room for what `tell` tells. */
+/** Reserves space for `propagateAbsolute`. */
 function reserveRecord(count: u32): bool {
   Record.begin();
   let length: u32 = 2 * RECORD_HEAD;
@@ -108,7 +125,7 @@ function reserveRecord(count: u32): bool {
   return Record.reserve(length);
 }
 
-/** Replicas are told when the key expires, not how long it has to live. */
+/** Propagates the command with ABSTTL and the absolute expiry time in place of the relative TTL. */
 function tell(count: u32, expireAtMs: i64): void {
   Record.request(count + 1);
   Record.bytes(Args.ptr(0), Args.length(0));

@@ -1,4 +1,5 @@
-// The members of a sorted set in RDB form, each with its score, the highest first: it is fastest read in this order.
+// Resumable RDB writer for the members and scores of a large sorted set. Members are written from the highest
+// score down, the order that redis-server loads fastest.
 import { Item } from "../table/item";
 import { TABLE_RECORD } from "../table/record";
 import { Leaf } from "../tree/node";
@@ -6,13 +7,13 @@ import { foundCell, foundLeaf, seekRank } from "../tree/search";
 import { LongText, writeText } from "./text";
 import { Out, reserve } from "./write";
 
-/** How many members are left, the leaf at hand and how many of its cells. */
+/** The number of members left to write, the current tree leaf, and the number of its cells left to write. */
 let left: u32 = 0;
 let leaf: usize = 0;
 let cell: u32 = 0;
 
 export abstract class ScoredOut {
-  /** @param count how many members, from the lowest score up, are still to be written */
+  /** Positions the writer so that the `count` lowest-ranked members remain to be written. */
   static begin(record: usize, count: u32): void {
     left = count;
     if (count == 0) return;
@@ -25,7 +26,7 @@ export abstract class ScoredOut {
     return left != 0;
   }
 
-  /** Writes on, as `writeMore` (value.ts). */
+  /** Continues writing. See `writeMore` in value.ts. */
   static more(enough: u32): bool {
     while (left != 0 && Out.length() < enough) {
       if (cell == 0) {
@@ -42,7 +43,7 @@ export abstract class ScoredOut {
     return true;
   }
 
-  /** Notes where the writing stands: | members left u32 | */
+  /** Saves the position without addresses: | members left u32 | */
   static suspend(to: usize): void {
     store<u32>(to, left);
   }

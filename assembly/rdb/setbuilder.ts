@@ -1,4 +1,4 @@
-// Sets as values under construction (builder.ts).
+// Builds a set from its RDB elements. See builder.ts for the shared state and the error convention.
 import { ENCODING_RECORD, ENCODING_INTSET } from "../abi";
 import { built, fillBuilt, growBuilt, noMemory, nonsense, replaceBuilt, siblingOf } from "./builder";
 import { Entry } from "../table/entry";
@@ -17,7 +17,7 @@ import { Member } from "../set/member";
 import { buildFrom } from "../set/value";
 import { TABLE_RECORD } from "../table/record";
 
-/** Adds a member that is not there. */
+/** Adds a member. A duplicate member means that the input is corrupt. */
 export function addToSet(ptr: usize, length: u32): bool {
   Member.fromText(ptr, length);
   if (Entry.encoding(built) == ENCODING_INTSET) {
@@ -34,7 +34,7 @@ export function addToSet(ptr: usize, length: u32): bool {
   return added == 0 ? nonsense() : noMemory();
 }
 
-/** Adds the integer that was just looked for. */
+/** Inserts an integer at the index that `findInteger` has just determined for it. */
 function addInteger(value: i64): bool {
   const index = integerIndex;
   if (!growBuilt(bytesWith(Entry.value(built), value))) return false;
@@ -42,7 +42,7 @@ function addInteger(value: i64): bool {
   return true;
 }
 
-/** Makes an intset a hashtable. */
+/** Converts the intset to a hashtable. */
 function spreadSet(): bool {
   const fresh = siblingOf(built, ENCODING_RECORD, TABLE_RECORD, TABLE_RECORD);
   if (fresh == 0) return noMemory();
@@ -55,7 +55,10 @@ function spreadSet(): bool {
   return noMemory();
 }
 
-/** Makes an intset from outside the value. */
+/**
+ * Validates an untrusted intset and makes a copy of it the value. Converts it to a hashtable if it exceeds
+ * set-max-intset-entries.
+ */
 export function takeIntset(set: usize, bytes: u32): bool {
   if (bytes == INTSET_HEAD && Intset.count(set) == 0) return true;
   if (!isIntset(set, bytes)) return nonsense();

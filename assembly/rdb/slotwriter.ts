@@ -1,17 +1,19 @@
-// The entries of one slot in RDB form, written in steps: each as it was when the slot was begun, whatever happens between
-// them. A key that is about to change is written before it does, out of its turn; a value too long for that is written in
-// steps of its own, and must not change until it is whole.
+// Incremental point-in-time snapshot of one slot in RDB format. Every key is written as it was when the
+// writer was opened, even though commands run between the steps. To achieve this, a key that is about to
+// change is written first, ahead of the scan. If its value is too large for one call, it is written in
+// several steps and must not change until it is complete.
 //
-//   entry:  | EXPIRE_MS u8, unix milliseconds i64 | IDLE u8, seconds length | FREQ u8, count u8 | type u8 | key | value |
-//           (the first when it expires; one of the next two where the policy of eviction goes by it)
+//   RDB entry:  | EXPIRE_MS u8, Unix ms i64 | IDLE u8, seconds | FREQ u8, counter u8 | type u8 | key | value |
+//               (EXPIRE_MS only if the key has a TTL; IDLE or FREQ only under an LRU or LFU eviction policy)
 //
-// The walk goes by families (table/families.ts). How far it came is told by a *rank*: the low bits of a key's hash in
-// reverse. All keys below the rank are written, however the table has grown or shrunk. Keys from there on that are written
-// all the same, or have come to be since, are remembered by name until the walk has passed them.
+// The scan visits one bucket family at a time (table/families.ts), in reverse-binary order like SCAN. A key's
+// rank is the low 32 bits of its hash, reversed. All keys below the writer's rank are done, however the table
+// has grown or shrunk. Keys at or above that rank that must be skipped, because they were written early or
+// created later, are kept in the "early" set until the scan passes them.
 //
 //   writer (80 bytes):
-//     | database u32 | slot u32 | rank u64, 2^32 = all | early: a table of keys, 16 bytes |
-//     | entry whose value is being written u32, 0 = none | unused u32 | standing, 40 bytes |
+//     | database u32 | slot u32 | rank u64 (2^32 when done) | early set: hashtable header, 16 bytes |
+//     | entry being written u32 (0 if none) | unused u32 | cursor in its value, 40 bytes |
 import { EVICT_LFU, EVICT_LRU, REFUSED_OUT_OF_MEMORY, STATE_ACCESS_CLOCK } from "../abi";
 import { hashOf } from "../base/siphash";
 import { evictionRule } from "../eviction/rule";
@@ -47,17 +49,20 @@ const RANK: usize = 8;
 const EARLY: usize = 16;
 const ENTRY: usize = 32;
 const STANDING: usize = 40;
-/** The rank behind all keys. */
+/** A rank greater than that of any key: the scan is finished. */
 const ALL: u64 = 0x100000000;
 
-/** What stands before an entry's key. */
+/** Maximum number of bytes before the key in an RDB entry. */
 const ENTRY_HEAD: u32 = 16;
-/** Longest string a snapshot compresses: it does so between requests, and they weigh more than the bytes saved. */
+/**
+ * Longest string that a snapshot compresses, in bytes. Compression runs between requests, and their latency
+ * matters more than the bytes saved.
+ */
 const COMPRESS_LIMIT: u32 = 262144;
-/** A value that is not written with so many bytes is long. */
+/** A value counts as large if its RDB encoding does not fit in about this many bytes. */
 const SMALL_BYTES: u32 = 65536;
 
-/** The low bits of a hash in reverse, and back. */
+/** Reverses the order of 32 bits, which converts a hash to a rank and back. */
 function reversed(bits: u32): u32 {
   let x = bswap(bits);
   x = ((x & 0x0f0f0f0f) << 4) | ((x >> 4) & 0x0f0f0f0f);
@@ -65,12 +70,15 @@ function reversed(bits: u32): u32 {
   return ((x & 0x55555555) << 1) | ((x >> 1) & 0x55555555);
 }
 
-/** Keys that are written, or must not be, although the walk has yet to come to them. */
+/**
+ * The set of keys that the scan has not reached yet and must skip: keys that were written early, or that did
+ * not exist when the writer was opened.
+ */
 abstract class Early {
   @inline static has(writer: usize, key: usize, length: u32): bool {
     return countMembers(writer + EARLY) != 0 && findMember(writer + EARLY, key, length) != 0;
   }
-  /** False = no memory. */
+  /** Adds a key. Returns false if out of memory. */
   static add(writer: usize, key: usize, length: u32): bool {
     if (findMember(writer + EARLY, key, length) != 0) return true;
     const item = createItem(key, length, 0);
@@ -79,7 +87,7 @@ abstract class Early {
     free(item);
     return false;
   }
-  /** Forgets a key that the walk has come to; whether it was there. */
+  /** Removes a key that the scan has reached. Returns true if it was in the set. */
   static take(writer: usize, key: usize, length: u32): bool {
     if (!Early.has(writer, key, length)) return false;
     free(removeMember(writer + EARLY));
@@ -87,7 +95,7 @@ abstract class Early {
   }
 }
 
-/** Begins to write a slot; 0 = no memory. */
+/** Creates a writer for a slot. Returns its address, or 0 if out of memory. */
 export function rdbSlotOpen(database: u32, slot: u32): usize {
   const writer = alloc(SIZE);
   if (writer == 0) return 0;
@@ -98,10 +106,10 @@ export function rdbSlotOpen(database: u32, slot: u32): usize {
 }
 
 /**
- * Writes on. Expired entries are written as well: whoever reads them sees their expiry.
- * @param enough bytes after which to stop
- * @returns RDB_SLOT_WHOLE, RDB_SLOT_OPEN, RDB_SLOT_INSIDE: it stopped inside a value, and nothing else may come before
- * the rest of that; or REFUSED_OUT_OF_MEMORY
+ * Writes the next part of the slot. Expired keys are included, because the reader sees their expiry time.
+ * @param budget the approximate number of bytes after which to stop
+ * @returns RDB_SLOT_WHOLE, RDB_SLOT_OPEN, RDB_SLOT_INSIDE (stopped inside a value, whose rest must be the
+ * next output) or REFUSED_OUT_OF_MEMORY
  */
 export function rdbSlotMore(writer: usize, enough: u32): i32 {
   beginWriting(COMPRESS_LIMIT);
@@ -114,9 +122,9 @@ export function rdbSlotMore(writer: usize, enough: u32): i32 {
 }
 
 /**
- * A key is about to change: writes it if that is still to be done.
- * @returns RDB_SLOT_WHOLE: it may change, and what was written, if anything, is as good as any entry; RDB_SLOT_LONG: its
- * value is too long for that, or is being written; REFUSED_OUT_OF_MEMORY
+ * Must be called before a key changes. Writes the key now if the snapshot still needs it.
+ * @returns RDB_SLOT_WHOLE if the key may now change (the output is empty or one complete RDB entry);
+ * RDB_SLOT_LONG if its value is too large for one call or is being written; or REFUSED_OUT_OF_MEMORY
  */
 export function rdbSlotKey(writer: usize, key: usize, length: u32): i32 {
   beginWriting(COMPRESS_LIMIT);
@@ -143,8 +151,9 @@ export function rdbSlotKey(writer: usize, key: usize, length: u32): i32 {
 }
 
 /**
- * Begins to write a long value out of its turn, if that is still to be done. To be called while no other is being written.
- * @returns as `rdbSlotMore`
+ * Starts writing a large value ahead of the scan, if the snapshot still needs it. No other value may be
+ * partially written.
+ * @returns the same codes as `rdbSlotMore`
  */
 export function rdbSlotLong(writer: usize, key: usize, length: u32, enough: u32): i32 {
   beginWriting(COMPRESS_LIMIT);
@@ -153,17 +162,17 @@ export function rdbSlotLong(writer: usize, key: usize, length: u32, enough: u32)
   return endStep(writer, entry == 0 || writeLong(writer, entry, enough));
 }
 
-/** The writer's database has changed places with another one: its slot is found there now. */
+/** Points the writer at another database index, after its database has been swapped. */
 export function rdbSlotFollow(writer: usize, database: u32): void {
   store<u32>(writer, database);
 }
 
-/** Nothing more is to be written than the value at hand, if there is one. */
+/** Ends the scan early. Only the rest of a partially written value is still output. */
 export function rdbSlotEnd(writer: usize): void {
   store<u64>(writer, ALL, RANK);
 }
 
-/** Gives a writer back, whole or not. */
+/** Frees a finished or abandoned writer. */
 export function rdbSlotClose(writer: usize): void {
   const job = Standing.job(writer + STANDING);
   if (job != 0) free(job);
@@ -172,7 +181,7 @@ export function rdbSlotClose(writer: usize): void {
   free(writer);
 }
 
-/** Whether a value is begun and not whole. */
+/** Returns true if a value is partially written. */
 function isInside(): bool {
   return isWriting() || LongText.isOpen();
 }
@@ -184,7 +193,7 @@ function goOn(writer: usize, enough: u32): bool {
   return isWritten;
 }
 
-/** The value at hand is written, or given up. */
+/** Unpins the entry that was being written, and frees it if its key was deleted in the meantime. */
 function letGo(writer: usize): void {
   const entry = <usize>load<u32>(writer, ENTRY);
   store<u32>(writer, 0, ENTRY);
@@ -200,18 +209,18 @@ function endStep(writer: usize, isWritten: bool): i32 {
   return load<u64>(writer, RANK) == ALL ? RDB_SLOT_WHOLE : RDB_SLOT_OPEN;
 }
 
-/** The table of the slot; 0 = it holds nothing. */
+/** Returns the slot's hashtable, or 0 if the slot is empty. */
 function tableOf(writer: usize): usize {
   const record = Database.slot(Database.at(load<u32>(writer)), load<u32>(writer, 4));
   return record == 0 || TableRecord.buckets(record) == 0 ? 0 : record;
 }
 
-/** Whether the walk has passed a key. */
+/** Returns true if the scan has passed a key's rank. */
 function isPassed(writer: usize, key: usize, length: u32): bool {
   return <u64>reversed(<u32>hashOf(key, length)) < load<u64>(writer, RANK);
 }
 
-/** The entry of a key if it is there and is still to be written, otherwise 0. */
+/** Returns a key's entry if the key exists and still has to be written, otherwise 0. */
 function dueEntry(writer: usize, key: usize, length: u32): usize {
   const record = tableOf(writer);
   if (record == 0 || isPassed(writer, key, length) || Early.has(writer, key, length)) return 0;
@@ -224,7 +233,10 @@ function isBeingWritten(writer: usize, key: usize, length: u32): bool {
   return entry != 0 && Entry.hasKey(entry, key, length);
 }
 
-/** Writes the entries of the family that the rank is in, or one of its long values; false = no memory. */
+/**
+ * Writes the keys of the bucket family at the current rank and advances the rank. If the family has an
+ * unwritten large value, starts on only that value instead. Returns false if out of memory.
+ */
 function writeFamily(writer: usize, enough: u32): bool {
   const record = tableOf(writer);
   if (record == 0) {
@@ -238,7 +250,7 @@ function writeFamily(writer: usize, enough: u32): bool {
   const family = reversed(<u32>start);
   const first = firstOfFamily(record, family);
   const second = secondOfFamily(record, family);
-  // A table that has shrunk may have brought keys here that are written.
+  // If the table has shrunk, this family may contain keys that the scan has already passed.
   const isMixed = rank != start;
   let long = longIn(writer, first, isMixed);
   if (long == 0 && second != 0) long = longIn(writer, second, isMixed);
@@ -249,7 +261,10 @@ function writeFamily(writer: usize, enough: u32): bool {
   return true;
 }
 
-/** The first entry of a chain that is still to be written and is long; 0 = none. */
+/**
+ * Returns the first entry in a bucket chain that is unwritten and may be large (a long string or a value that
+ * is not stored inline), or 0 if there is none.
+ */
 function longIn(writer: usize, first: usize, isMixed: bool): usize {
   for (let line = first; line != 0; line = Bucket.next(line)) {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
@@ -263,7 +278,7 @@ function longIn(writer: usize, first: usize, isMixed: bool): usize {
   return 0;
 }
 
-/** Writes the entries of a chain that are still to be written. */
+/** Writes the unwritten entries of a bucket chain. */
 function writeChain(writer: usize, first: usize, isMixed: bool): bool {
   for (let line = first; line != 0; line = Bucket.next(line)) {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
@@ -277,7 +292,10 @@ function writeChain(writer: usize, first: usize, isMixed: bool): bool {
   return true;
 }
 
-/** Writes an entry, or its beginning: it stays as it is until the rest is written. */
+/**
+ * Starts writing a large entry, and pins it if it is not finished, so that deleting the key does not free it.
+ * If no pin is available, writes the whole value now.
+ */
 function writeLong(writer: usize, entry: usize, enough: u32): bool {
   if (!Early.add(writer, Entry.key(entry), Entry.keyLength(entry))) return false;
   if (!writeEntry(entry) || !writeMore(enough)) return false;

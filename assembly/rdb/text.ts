@@ -1,14 +1,19 @@
-// A long string written in steps, in the same bytes as `writeString` (write.ts) gives in one.
+// Writes a long string in RDB format over several steps. The output is identical to that of `writeString` in
+// write.ts.
 //
-// Between steps the string may move, so it is handed in anew each time. First it is compressed, into a block of its own:
-// how long that is stands before it. Then its head is written, then its bytes, compressed or as they are.
+// The string may move between steps, so the caller passes its address each time. The RDB header contains the
+// compressed size, so the string is first compressed into a separate block, the job. Then the header is
+// written, and finally the compressed or original bytes are copied.
 //
-//   job  | LzfSteps, 20 bytes | packed u32 | unused 40 | table, LZF_TABLE bytes | compressed bytes |
+//   job  | LzfSteps state, 20 bytes | compressed size u32 | 40 unused bytes | LZF table, LZF_TABLE bytes | compressed bytes |
 import { alloc, free } from "../heap/heap";
 import { LZF_OPEN, LZF_STEPS, LZF_TABLE, LzfSteps } from "../base/lzf";
 import { Out, isCompressed, reserve, writeCompressedHead, writeLength, writeString } from "./write";
 
-/** Longest string that is written at once, and read to be compressed at once. */
+/**
+ * Longest string that is written in one step, in bytes. Also the minimum amount that a step compresses or
+ * copies.
+ */
 export const WHOLE_TEXT: u32 = 65536;
 const HEAD: u32 = 64;
 const LARGEST: u64 = 0xf0000000;
@@ -17,16 +22,22 @@ const NOT_BEGUN: u32 = 0;
 const COMPRESSING: u32 = 1;
 const COPYING: u32 = 2;
 
-/** Whether strings are written in steps at all. */
+/** True if long strings are written in steps, false if every string is written in one call. */
 let isStepping: bool = false;
 let phase: u32 = NOT_BEGUN;
-/** While it is compressed and where its compressed bytes stand; 0 = none. */
+/**
+ * The job block, which exists while a string is being compressed and its compressed bytes are being copied.
+ * Otherwise 0.
+ */
 let job: usize = 0;
-/** Of what is copied: bytes that are written. */
+/** Number of bytes written so far in the COPYING phase. */
 let copied: u32 = 0;
 
 export abstract class LongText {
-  /** Whether the string handed to `writeText` last is not wholly written: the next call goes on with it. */
+  /**
+   * Returns true if the last string passed to `writeText` is unfinished. The next call must pass the same
+   * string.
+   */
   @inline static isOpen(): bool {
     return phase != NOT_BEGUN;
   }
@@ -39,14 +50,17 @@ export abstract class LongText {
   @inline static copied(): u32 {
     return copied;
   }
-  /** Long strings are written in steps from here on, the first of them going on where it stopped. */
+  /**
+   * Enables writing in steps, and restores the saved state of an unfinished string (all zeros if there is
+   * none).
+   */
   static resume(phaseThen: u32, jobThen: usize, copiedThen: u32): void {
     isStepping = true;
     phase = phaseThen;
     job = jobThen;
     copied = copiedThen;
   }
-  /** All strings are written at once again. */
+  /** Disables writing in steps and clears the state. The caller must already have saved or freed the job. */
   static suspend(): void {
     isStepping = false;
     phase = NOT_BEGUN;
@@ -54,7 +68,10 @@ export abstract class LongText {
   }
 }
 
-/** Writes a string, or as much of it as leaves about `enough` bytes in the block; false = no memory. */
+/**
+ * Writes a string. For a long string, performs one step, which fills the output buffer to about `budget`
+ * bytes. Returns false if out of memory.
+ */
 export function writeText(ptr: usize, size: u32, enough: u32): bool {
   if (!isStepping || size <= WHOLE_TEXT) return writeString(ptr, size);
   if (phase == NOT_BEGUN) return beginText(size);

@@ -1,11 +1,11 @@
-// Values written in their RDB form, big ones in pieces: as redis-server writes them, so that it takes them as its own and
-// small ones come out byte for byte alike.
+// Serializes a value of any type in RDB format; a large value is written in several steps. The encoding is
+// the one that redis-server uses, so redis-server can load it, and small values are byte-identical.
 //
-//   listpack, intset, text   one string: the value's own bytes
-//   list                     a count of nodes, then each                             nodesout.ts
-//   set, hash                a count, then each member, each field with its value    membersout.ts
-//   sorted set               a count, then each member with its score                scoredout.ts
-//   stream                   a count of listpacks, then each, and what else it has   stream/out.ts
+//   string, listpack, intset   one string with the value's bytes
+//   list                       node count, then the nodes                              nodesout.ts
+//   set, hash                  count, then the members, or the fields and values       membersout.ts
+//   sorted set                 count, then the members and scores                      scoredout.ts
+//   stream                     listpack count, the listpacks, metadata and groups      stream/out.ts
 import {
   ENCODING_INT,
   ENCODING_INTSET,
@@ -41,15 +41,18 @@ import { StreamOut } from "./stream/out";
 import { LongText, writeText } from "./text";
 import { Out, reserve, writeInteger, writeLength } from "./write";
 
-/** What is being written: nothing, a value that is one string, or else the elements of one, by its type. */
+/**
+ * The value in progress: NOTHING, TEXT for a value written as one string, or the TYPE_ constant of a large
+ * collection.
+ */
 let writing: u32 = 0;
 const NOTHING: u32 = TYPE_NONE;
 const TEXT: u32 = TYPE_STRING;
-/** Where the string stands, and its length. */
+/** Address and length of the string when `writing` is TEXT. */
 let text: usize = 0;
 let textLength: u32 = 0;
 
-/** The type of an entry's value in the file. */
+/** Returns the RDB type under which an entry's value is written. */
 export function rdbTypeOf(entry: usize): u32 {
   const held = Entry.encoding(entry);
   switch (Entry.type(entry)) {
@@ -68,7 +71,10 @@ export function rdbTypeOf(entry: usize): u32 {
   }
 }
 
-/** Writes a value, or its beginning: `writeMore` follows while `isWriting`. False = no memory. */
+/**
+ * Writes a value, or the start of a large one. The caller must then call `writeMore` while `isWriting`
+ * returns true. Returns false if out of memory.
+ */
 export function writeValue(entry: usize): bool {
   const value = Entry.value(entry);
   const type = Entry.type(entry);
@@ -91,14 +97,14 @@ export function writeValue(entry: usize): bool {
   return writeCount(countMembers(value));
 }
 
-/** Writes a value that is one string, as far as that goes at once. */
+/** Writes a value that is a single string, or the next step of it if it is long. */
 function writeWhole(enough: u32): bool {
   const isWritten = writeText(text, textLength, enough);
   writing = LongText.isOpen() ? TEXT : NOTHING;
   return isWritten;
 }
 
-/** A list of one node. */
+/** Writes the node count and container type of a list that consists of one inline listpack. */
 function writeNodeHead(): bool {
   if (!reserve(2)) return false;
   Out.byte(1);
@@ -112,7 +118,7 @@ function writeCount(count: u32): bool {
   return true;
 }
 
-/** Whether elements of the value begun last are still to be written. */
+/** Returns true if the value in progress is unfinished. */
 export function isWriting(): bool {
   if (writing == NOTHING) return false;
   if (writing == TEXT) return true;
@@ -121,7 +127,10 @@ export function isWriting(): bool {
   return writing == TYPE_ZSET ? ScoredOut.isOpen() : MembersOut.isOpen();
 }
 
-/** Writes elements until all are or `enough` bytes stand in the block, or part of a long string; false = no memory. */
+/**
+ * Continues the value in progress until it is finished, the output buffer contains at least `budget` bytes,
+ * or one step of a long string has run. Returns false if out of memory.
+ */
 export function writeMore(enough: u32): bool {
   if (writing == NOTHING) return true;
   if (writing == TEXT) return writeWhole(enough);
@@ -130,20 +139,20 @@ export function writeMore(enough: u32): bool {
   return writing == TYPE_ZSET ? ScoredOut.more(enough) : MembersOut.more(enough);
 }
 
-/** Nothing is left to be written: what was begun may change from here on. */
+/** Discards the state of the value in progress, so that the value may change again. */
 export function endWriting(): void {
   writing = NOTHING;
 }
 
-/** Bytes of a standing. */
+/** Size of a saved `WriteCursor` in bytes. */
 export const STANDING: u32 = 40;
 const PLACE: usize = 12;
 
 /**
- * Where the writing of a value stands, told without addresses, so that it can go on after the value and its parts were
- * moved; what must not happen meanwhile is a change of the value.
+ * The saved position in a partially written value. It stays valid if the value or its blocks are moved, but
+ * not if the value is modified.
  *
- *   | phase of the long text u32 | its job u32 | its bytes copied u32 | place of the kind, up to 28 bytes |
+ *   | long string phase u32 | its job u32 | its bytes copied u32 | type-specific position, up to 28 bytes |
  */
 export abstract class Standing {
   static save(to: usize): void {
@@ -160,12 +169,12 @@ export abstract class Standing {
     endWriting();
   }
 
-  /** The block of a long string that is being compressed; 0 = none. */
+  /** Returns the compression job (text.ts) owned by a saved cursor, or 0 if there is none. */
   @inline static job(standing: usize): usize {
     return load<u32>(standing, 4);
   }
 
-  /** Goes on with the value of an entry, which has elements left. */
+  /** Resumes writing the unfinished value of `entry` from a saved cursor. */
   static resume(from: usize, entry: usize): void {
     const value = Entry.value(entry);
     writing = Entry.encoding(entry) == ENCODING_RECORD ? Entry.type(entry) : TEXT;

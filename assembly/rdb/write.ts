@@ -1,8 +1,9 @@
-// Writing Redis's RDB form: what is written gathers in one block of the heap, which the host reads through
-// STATE_RESULT_PTR and _LENGTH before the next call that writes.
+// Encodes RDB primitives (lengths, integers and strings) into an output buffer on the heap. The host reads
+// the buffer through STATE_RESULT_PTR and STATE_RESULT_LENGTH, and must do so before the next call that
+// writes RDB data.
 //
-//   length:   1, 2 or 5 bytes, the top two bits of the first say which
-//   string:   | length | bytes |     or an encoded integer, or LZF, whichever Redis would choose
+//   length:   1, 2, 5 or 9 bytes; the first byte selects the form (format.ts)
+//   string:   | length | bytes |, an encoded integer, or LZF data, whichever Redis would choose
 import { STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { crc64 } from "../base/crc64";
 import { alloc, free, resize, sizeOf } from "../heap/heap";
@@ -22,21 +23,21 @@ import {
   RDB_VERSION,
 } from "./format";
 
-/** The most a head of a string takes: two lengths and a byte. */
+/** Upper bound on the size of a string's header: one byte and two lengths. */
 const HEAD_ROOM: u32 = 16;
 const FIRST_ROOM: u32 = 65536;
-/** A block that has grown beyond this is given back when it is next emptied. */
+/** A buffer that has grown beyond this many bytes is freed when it is next reset. */
 const KEPT_ROOM: u32 = 1048576;
-/** Longest string that spells an integer RDB has a form for: "-2147483648". */
+/** Longest string that can have an RDB integer encoding: "-2147483648". */
 const INTEGER_LIMIT: u32 = 11;
 const DIGITS: usize = memory.data(24);
 
 let block: usize = 0;
 let room: u32 = 0;
 let length: u32 = 0;
-/** Whether strings are compressed: rdbcompression. */
+/** True if strings are compressed (rdbcompression). */
 export let compresses: bool = true;
-/** Longest string that is compressed. */
+/** Longest string to compress, in bytes. */
 let compressUpTo: u32 = u32.MAX_VALUE;
 
 export function setRdbCompression(on: bool): void {
@@ -44,14 +45,14 @@ export function setRdbCompression(on: bool): void {
 }
 
 export abstract class Out {
-  /** Bytes written since `begin`. */
+  /** Returns the number of bytes written since `beginWriting`. */
   @inline static length(): u32 {
     return length;
   }
   @inline static ptr(): usize {
     return block;
   }
-  /** Reserved before, as for all that follow. */
+  /** Appends one byte. This method and those below require a preceding `reserve`. */
   @inline static byte(value: u32): void {
     store<u8>(block + length, <u8>value);
     length += 1;
@@ -74,12 +75,15 @@ export abstract class Out {
   }
 }
 
-/** Whether a string so long is compressed, if that saves anything. */
+/** Returns true if compression should be attempted for a string of this size. */
 export function isCompressed(size: u32): bool {
   return compresses && size > <u32>RDB_UNCOMPRESSED_LIMIT && size <= compressUpTo;
 }
 
-/** Forgets what was written. @param upTo longest string that is compressed from here on */
+/**
+ * Resets the output buffer.
+ * @param upTo the longest string to compress from now on, in bytes
+ */
 export function beginWriting(upTo: u32): void {
   length = 0;
   compressUpTo = upTo;
@@ -90,9 +94,9 @@ export function beginWriting(upTo: u32): void {
 }
 
 /**
- * Ends a payload with its version and its checksum.
- * @param crc of what was written before this block began
- * @returns false = no memory
+ * Appends the footer of a DUMP payload: the RDB version and the checksum.
+ * @param crc the checksum of the payload's earlier pieces, or 0 if there are none
+ * @returns false if out of memory
  */
 export function endPayload(crc: u64): bool {
   if (!reserve(RDB_PAYLOAD_FOOTER)) return false;
@@ -101,17 +105,17 @@ export function endPayload(crc: u64): bool {
   return true;
 }
 
-/** Hands what was written to the host. */
+/** Exposes the output buffer to the host in STATE_RESULT_PTR and STATE_RESULT_LENGTH. */
 export function publishWritten(): void {
   store<u32>(STATE_RESULT_PTR, <u32>block);
   store<u32>(STATE_RESULT_LENGTH, length);
 }
 
-/** Room for `more` bytes behind what was written; false = no memory. */
+/** Ensures that there is space for `more` additional bytes. Returns false if out of memory. */
 export function reserve(more: u32): bool {
   const need = <u64>length + more;
   if (need <= room) return true;
-  // By half as much again, so that many small elements do not move what is there for each of them.
+  // Grow by an extra 50%, so that many small writes do not each reallocate the buffer.
   return need <= 0xf0000000 && (growTo(<u32>min(need + (room >> 1), <u64>0xf0000000)) || growTo(<u32>need));
 }
 
@@ -124,7 +128,7 @@ function growTo(size: u32): bool {
   return true;
 }
 
-/** Reserved before: five bytes. */
+/** Writes a length. The caller must have reserved 5 bytes. */
 export function writeLength(value: u32): void {
   if (value < 64) {
     Out.byte(value);
@@ -138,14 +142,17 @@ export function writeLength(value: u32): void {
   }
 }
 
-/** As `writeLength` of 64 bits. Reserved before: nine bytes. */
+/** Like `writeLength`, for a 64-bit value. The caller must have reserved 9 bytes. */
 export function writeLong(value: u64): void {
   if (value <= <u64>u32.MAX_VALUE) return writeLength(<u32>value);
   Out.byte(RDB_LENGTH_64);
   Out.u64(bswap(value));
 }
 
-/** Writes an integer in the smallest form that RDB has for it, if there is one. Reserved before: HEAD_ROOM. */
+/**
+ * Writes an integer in the smallest RDB integer encoding. Returns false if it does not fit in 32 bits. The
+ * caller must have reserved HEAD_ROOM bytes.
+ */
 function writeEncoded(value: i64): bool {
   const at = block + length + 1;
   if (value >= -128 && value <= 127) {
@@ -166,7 +173,10 @@ function writeEncoded(value: i64): bool {
   return true;
 }
 
-/** Writes the digits of an integer; false = no memory. */
+/**
+ * Writes an integer as an RDB string, in an integer encoding if possible and otherwise as digits. Returns
+ * false if out of memory.
+ */
 export function writeInteger(value: i64): bool {
   if (!reserve(HEAD_ROOM + 24)) return false;
   if (writeEncoded(value)) return true;
@@ -177,7 +187,7 @@ export function writeInteger(value: i64): bool {
   return true;
 }
 
-/** Writes bytes as Redis would; false = no memory. */
+/** Writes a string in the encoding that Redis would choose. Returns false if out of memory. */
 export function writeString(ptr: usize, size: u32): bool {
   if (!reserve(HEAD_ROOM + size)) return false;
   if (size <= INTEGER_LIMIT && parse(ptr, size) && writeEncoded(parsed)) return true;
@@ -188,7 +198,7 @@ export function writeString(ptr: usize, size: u32): bool {
   return true;
 }
 
-/** Writes one string for the host; false = no memory. */
+/** Engine export: encodes one string and exposes it to the host. Returns false if out of memory. */
 export function rdbText(ptr: usize, size: u32): bool {
   beginWriting(u32.MAX_VALUE);
   if (!writeString(ptr, size)) return false;
@@ -196,7 +206,7 @@ export function rdbText(ptr: usize, size: u32): bool {
   return true;
 }
 
-/** Writes a string that is compressed already; false = no memory. */
+/** Writes a string that is already LZF-compressed. Returns false if out of memory. */
 export function writeCompressed(packed: usize, packedSize: u32, size: u32): bool {
   if (!reserve(HEAD_ROOM + packedSize)) return false;
   writeCompressedHead(packedSize, size);
@@ -205,16 +215,20 @@ export function writeCompressed(packed: usize, packedSize: u32, size: u32): bool
   return true;
 }
 
-/** Reserved before: HEAD_ROOM. */
+/** Writes the header of an LZF string. The caller must have reserved HEAD_ROOM bytes. */
 export function writeCompressedHead(packedSize: u32, size: u32): void {
   Out.byte((RDB_ENCODED << 6) | RDB_ENCODED_LZF);
   writeLength(packedSize);
   writeLength(size);
 }
 
-/** Writes the bytes compressed when that saves four at least; true = done. */
+/**
+ * Writes a string with LZF compression if that saves at least 4 bytes. Otherwise writes nothing and returns
+ * false.
+ */
 function compress(ptr: usize, size: u32): bool {
-  // Compressed first behind room for the longest head, then moved up to the head it really needs.
+  // The header's size depends on the compressed size, so compress after space for the longest header, then
+  // close the gap.
   const start = length;
   const packed = lzfCompress(ptr, size, block + start + HEAD_ROOM, size - 4);
   if (packed == 0) return false;

@@ -1,5 +1,7 @@
-// Sorted sets as values under construction (builder.ts): always as a table and a tree, whatever order members come in and
-// however many will follow. A small one becomes a listpack in the end, when it is known to be one.
+// Builds a sorted set from its RDB elements. See builder.ts for the shared state and the error convention.
+//
+// Members that arrive one by one, in any order, are collected in a hashtable plus a tree. The result is
+// converted to a listpack at the end if it is small enough.
 import { ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
 import { parseDouble } from "../base/double";
 import { built, fillBuilt, noMemory, nonsense, replaceBuilt, siblingOf } from "./builder";
@@ -16,18 +18,21 @@ import { addToRecord, fitsPack, recordFrom, releaseRecord } from "../zset/change
 import { Pack, comparePacked, packedScore } from "../zset/pack";
 import { packRecord, packedBytes } from "../zset/result";
 
-/** A member's text, while the next one is read. */
+/** Scratch copy of one member while the next one is read. */
 const TEXT: usize = memory.data(24);
 const LONGEST_INTEGER: u32 = 20;
 
-/** Adds a member that is not there. */
+/** Adds a member. A duplicate member or a NaN score means that the input is corrupt. */
 export function addScored(ptr: usize, length: u32, score: f64): bool {
   const record = Entry.value(built);
   if (score != score || findMember(record, ptr, length) != 0) return nonsense();
   return addToRecord(record, ptr, length, score) || noMemory();
 }
 
-/** Makes a listpack from outside the value: pairs of members and scores, in order. */
+/**
+ * Validates an untrusted listpack of member-score pairs, including their order, and makes a copy of it the
+ * value.
+ */
 export function takeScoredListpack(lp: usize, bytes: u32): bool {
   if (!takeListpack(lp, bytes, true)) return false;
   const own = Entry.value(built);
@@ -45,19 +50,19 @@ function isInOrder(lp: usize): bool {
   return true;
 }
 
-/** Whether the pair at `at` sorts behind another. */
+/** Returns true if the pair at `at` sorts after the pair at `before`. */
 function isBehind(at: usize, before: usize): bool {
   const score = packedScore(at);
   const other = packedScore(before);
   if (score != other) return score > other;
   readText(before);
-  // The digits of an integer do not outlast the next reading.
+  // The text of an integer element is in a scratch buffer that the next read overwrites, so copy it.
   const isShort = elementLength <= LONGEST_INTEGER;
   if (isShort) memory.copy(TEXT, elementPtr, elementLength);
   return comparePacked(at, isShort ? TEXT : elementPtr, elementLength) > 0;
 }
 
-/** Makes a listpack, which is in order and has no member twice, a table and a tree. */
+/** Converts the listpack, which must be sorted and free of duplicates, to a hashtable plus a tree. */
 function spreadScored(): bool {
   const record = recordFrom(Entry.value(built));
   if (record == 0) return noMemory();
@@ -66,7 +71,7 @@ function spreadScored(): bool {
   return false;
 }
 
-/** Makes a small sorted set a listpack. */
+/** Converts a completed sorted set to a listpack if it is within the configured limits. */
 export function packScored(): bool {
   if (Entry.encoding(built) != ENCODING_RECORD) return true;
   const record = Entry.value(built);

@@ -1,5 +1,6 @@
-// Streams as values under construction (builder.ts), read part by part as out.ts has them. Each part is read whole or not
-// at all; what is to come next is noted in the value on its way in (load.ts).
+// Incremental loader for an RDB-encoded stream; out.ts describes the format. It is a state machine that reads
+// one part at a time into the value under construction (../builder.ts). A part is consumed completely or not
+// at all. The machine's state is stored in the load state of ../load.ts.
 import { IdTree, addWeight, findId, isIdBefore } from "../../entrylog/idtree";
 import { insertId } from "../../entrylog/idchange";
 import {
@@ -23,7 +24,10 @@ import { built } from "../builder";
 import { RDB_TYPE_STREAM, RDB_TYPE_STREAM_3 } from "../format";
 import { Input, lengthRead, readLength, readString, textLength, textPtr } from "../read";
 
-/** What comes next: a count of listpacks, one of them; the rest of the stream; a group, … */
+/**
+ * The next part to read, in order: listpack count, a listpack, stream metadata, group header, a pending ID of
+ * the group, consumer count, consumer header, a pending ID of the consumer.
+ */
 const PACKS: u32 = 0;
 const PACK: u32 = 1;
 const HEAD: u32 = 2;
@@ -35,10 +39,11 @@ const OWN: u32 = 7;
 const DONE: u32 = 8;
 
 /**
- * The part of a value on its way in (load.ts) that is for streams, 40 bytes:
+ * Size in bytes of the stream load state:
  *
- *   | next part u32 | groups left u32 | of what comes next, left u64 | consumers left u32 | group u32 | consumer u32 |
- *   | pending IDs that are no consumer's yet u32 | unused u64 |
+ *   | next part u32 | groups left u32 | listpacks or IDs left u64 | consumers left u32 | group u32 | consumer
+ *   u32 |
+ *   | pending IDs without a consumer so far u32 | unused u64 |
  */
 export const STREAM_PLACE: u32 = 40;
 
@@ -87,7 +92,7 @@ abstract class Place {
   }
 }
 
-/** Whether nothing is to come any more. */
+/** Returns true if the stream has been read completely. */
 export function isStreamWhole(place: usize): bool {
   return Place.part(place) == DONE;
 }
@@ -102,12 +107,12 @@ function noMemory(): bool {
   return false;
 }
 
-/** Reads a number into `lengthRead` that is to count what comes. */
+/** Reads a count into `lengthRead`. A count that does not fit in 32 bits is corrupt. */
 function readCount(): bool {
   return readLength() && (lengthRead <= <u64>u32.MAX_VALUE || damaged());
 }
 
-/** The ID read last by `readRawId` and `readLongId`. */
+/** The ID that `readRawId` or `readLongId` read last. */
 let ms: u64 = 0;
 let seq: u64 = 0;
 
@@ -128,8 +133,9 @@ function readLongId(): bool {
 }
 
 /**
- * Reads the next part of the stream being built; false = bytes are missing or wrong.
- * @param isKept false: it is only looked through
+ * Reads the next part of the stream. Returns false if the input is incomplete or corrupt, or if out of
+ * memory.
+ * @param isKept false to only validate the part
  */
 export function readStreamPart(place: usize, type: u32, isKept: bool): bool {
   const stream = Entry.value(built);
@@ -162,7 +168,7 @@ export function readStreamPart(place: usize, type: u32, isKept: bool): bool {
   }
 }
 
-/** One of several has been read; `next` comes behind the last. */
+/** Counts one repeated part as read. After the last one, continues with the part `next`. */
 function passOne(place: usize, next: u32): bool {
   const left = Place.left(place) - 1;
   Place.setLeft(place, left);
@@ -202,7 +208,8 @@ function readPack(stream: usize, isKept: bool): bool {
 const FACTS: usize = memory.data(64);
 
 function readHead(place: usize, stream: usize, type: u32, isKept: bool): bool {
-  // length, last ID; first ID, greatest ID deleted, entries added
+  // The fields are the length and last ID, followed in newer formats by the first ID, the greatest deleted ID
+  // and entries added. An ID is two fields.
   const facts = type == RDB_TYPE_STREAM ? 3 : 8;
   for (let i = 0; i < facts; i++) {
     if (!readLength()) return false;
@@ -306,7 +313,7 @@ function endConsumer(place: usize): bool {
 }
 
 function endGroup(place: usize): bool {
-  // Each pending ID is some consumer's.
+  // Every pending ID of the group must belong to a consumer.
   if (Place.unowned(place) != 0) return damaged();
   const left = Place.groups(place) - 1;
   Place.setGroups(place, left);

@@ -1,11 +1,15 @@
-// A stream in RDB form: its listpacks under their first IDs, what it knows of itself, then its consumer groups.
+// Resumable RDB writer for a stream. It writes the listpacks, then the stream's metadata, then the consumer
+// groups:
 //
-//   stream:   how many listpacks, each | ID, a string of 16 bytes | listpack |
-//             length, last ID, first ID, greatest ID deleted, entries ever added; how many groups, each
-//   group:    name, last ID, entries read, how many IDs are pending, each | ID | delivered at i64 | deliveries |
-//             how many consumers, each | name | seen at i64 | how many IDs are its, each | ID |
+//   stream:    listpack count, then for each: | master ID as a 16-byte string | listpack |
+//              length, last ID, first ID, greatest deleted ID, entries added
+//              group count, then each group
+//   group:     name, last delivered ID, entries read
+//              pending count, then for each: | raw ID | delivery time i64 | delivery count |
+//              consumer count, then each consumer
+//   consumer:  name, seen time i64, pending count, then for each: | raw ID |
 //
-// IDs of 16 bytes have their highest byte first; all others are two lengths.
+// Master IDs and raw IDs are 16 bytes, big-endian. All other IDs are written as two RDB lengths.
 import { IdCell, IdTree, endCell, findId, nextCell, seekBehind, seekId } from "../../entrylog/idtree";
 import { Name, Names } from "../../entrylog/names";
 import { Consumer, Group, Pending, Stream } from "../../entrylog/stream";
@@ -13,7 +17,10 @@ import { Listpack } from "../../formats/listpack";
 import { LongText, writeText } from "../text";
 import { Out, reserve, writeLong, writeString } from "../write";
 
-/** What is written next: the ID of a listpack, the listpack; the head of a group, what is pending there; of a consumer likewise. */
+/**
+ * The next part to write: a listpack's master ID, the listpack, a group header, a pending ID of the group, a
+ * consumer header, or a pending ID of the consumer.
+ */
 const PACK_ID: u32 = 0;
 const PACK: u32 = 1;
 const GROUP: u32 = 2;
@@ -23,20 +30,20 @@ const OWN: u32 = 5;
 const DONE: u32 = 6;
 
 const ID: usize = memory.data(16);
-/** The most a head takes beside a name. */
+/** Maximum size in bytes of a part, excluding its name or listpack. */
 const HEAD_ROOM: u32 = 96;
 
 let stream: usize = 0;
 let phase: u32 = DONE;
-/** The group at hand and its consumer, by their places. */
+/** Indexes of the current group and consumer. */
 let group: u32 = 0;
 let consumer: u32 = 0;
-/** The ID of the listpack at hand, or of what is pending. */
+/** The master ID of the current listpack, or the current pending ID. */
 let ms: u64 = 0;
 let seq: u64 = 0;
 
 export abstract class StreamOut {
-  /** Writes how many listpacks there are; false = no memory. */
+  /** Starts writing a stream with its listpack count. Returns false if out of memory. */
   static begin(record: usize): bool {
     stream = record;
     group = 0;
@@ -55,7 +62,7 @@ export abstract class StreamOut {
     return phase != DONE;
   }
 
-  /** Writes on, as `writeMore` (value.ts). */
+  /** Continues writing. See `writeMore` in ../value.ts. */
   static more(enough: u32): bool {
     while (phase != DONE && Out.length() < enough) {
       if (!writePart(enough)) return false;
@@ -64,7 +71,10 @@ export abstract class StreamOut {
     return true;
   }
 
-  /** Notes where the writing stands: | group u32 | consumer u32 | phase u32 | milliseconds u64 | sequence u64 | */
+  /**
+   * Saves the position without addresses: | group u32 | consumer u32 | phase u32 | milliseconds u64 |
+   * sequence u64 |
+   */
   static suspend(to: usize): void {
     store<u32>(to, group);
     store<u32>(to, consumer, 4);
@@ -128,7 +138,7 @@ function writePack(enough: u32): bool {
   return true;
 }
 
-/** Writes what stands between the listpacks and the groups. */
+/** Writes the stream's metadata and the group count, which follow the listpacks. */
 function endPacks(): bool {
   if (!reserve(HEAD_ROOM)) return false;
   writeLong(Stream.length(stream));
