@@ -29,6 +29,8 @@ export function nodesNamed(text: string, nodes: readonly RunningNode[]): readonl
   return text.split(",").map((word) => {
     const node = nodes.find(({ port }) => String(port) === word);
     if (node !== undefined) return node;
-    throw new Error(`'${word}' is no node of this cluster: it has ${nodes.map(portOf).join(", ")}`);
+    throw new Error(
+      `'${word}' is not a node of this cluster, whose ports are ${nodes.map(portOf).join(", ")}`,
+    );
   });
 }

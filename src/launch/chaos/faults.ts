@@ -71,7 +71,7 @@ export class Faults {
         return JSON.stringify({ ports: nodes.map(portOf), nodeTimeoutMs } satisfies Shape);
       }
       case "heal":
-        if (args.length > 0) throw new Error("heal undoes all faults: say nothing behind it");
+        if (args.length > 0) throw new Error("heal takes no arguments: it undoes all faults");
         return await this.#heal();
       case "kill":
         return await this.#each(args, UP, (node) => this.#end(node, "SIGKILL"));
@@ -94,9 +94,7 @@ export class Faults {
       case "drop":
         return this.network.drop(args);
       default:
-        throw new Error(
-          `there is no fault called '${fault}'${suggestion(fault, Object.keys(COMMANDS.chaos.words))}`,
-        );
+        throw new Error(`unknown fault '${fault}'${suggestion(fault, Object.keys(COMMANDS.chaos.words))}`);
     }
   }
 
@@ -109,7 +107,7 @@ export class Faults {
     wanted: readonly RunningNode["state"][],
     work: (node: RunningNode) => string | Promise<string>,
   ): Promise<string> {
-    if (args.length === 0) throw new Error("say the port of a node");
+    if (args.length === 0) throw new Error("specify the port of a node");
     const nodes = new Set(args.flatMap((ports) => nodesNamed(ports, this.cluster.nodes)));
     for (const node of nodes) this.#require(node, ...wanted);
     const told = await Promise.all([...nodes].map(async (node) => `${node.port} ${await work(node)}`));
@@ -125,13 +123,13 @@ export class Faults {
   #pause(node: RunningNode): string {
     node.state = "paused";
     node.child.signal("SIGSTOP");
-    return "stands still until it is resumed";
+    return "is paused";
   }
 
   #resume(node: RunningNode): string {
     node.state = "running";
     node.child.signal("SIGCONT");
-    return "goes on";
+    return "was resumed";
   }
 
   #require({ port, state }: RunningNode, ...wanted: readonly RunningNode["state"][]): void {
@@ -144,14 +142,14 @@ export class Faults {
     child.signal(signal);
     child.signal("SIGCONT"); // a paused process cannot handle SIGTERM
     await this.#untilEnded(node);
-    return `${signal === "SIGKILL" ? "was killed" : "has ended"}, and stays down until it is restarted`;
+    return `${signal === "SIGKILL" ? "was killed" : "was shut down"}, and stays down until it is restarted`;
   }
 
   async #untilEnded(node: RunningNode): Promise<void> {
     if ((await Promise.race([node.child.ended, pause(END_MS)])) === undefined) {
       node.state = "running";
       throw new Error(
-        `node ${node.port} has not ended: it saves its data, or cannot. Its log: ${node.logPath}`,
+        `node ${node.port} has not exited: it is still saving its data, or cannot save it. Its log: ${node.logPath}`,
       );
     }
   }
@@ -159,7 +157,7 @@ export class Faults {
   async #restart(node: RunningNode): Promise<string> {
     if (node.state === "running" || node.state === "paused") await this.#end(node, "SIGTERM");
     const { role, loadedKeys, unmaintainedSnapshot } = await this.#start(node);
-    const running = `runs as process ${node.child.pid}`;
+    const running = `was restarted as process ${node.child.pid}`;
     if (role !== "master" || loadedKeys > 0 || unmaintainedSnapshot === undefined) return running;
     return `${running}, without its keys: persistence is off. Its replicas lose theirs too if it stays master. Use --keep-data to keep them`;
   }
@@ -174,7 +172,7 @@ export class Faults {
     // Without persistence, nothing updates the snapshot, so a later restart would load stale keys from it.
     if (unmaintainedSnapshot !== undefined && before.unmaintainedSnapshot?.exists === false)
       remove(unmaintainedSnapshot.path);
-    return `runs as process ${node.child.pid}, with its keys`;
+    return `was restarted as process ${node.child.pid}, with its keys`;
   }
 
   async #saveAndStop(node: RunningNode): Promise<void> {
@@ -209,13 +207,13 @@ export class Faults {
       const deadlineMs = nowMs() + FAILOVER_MS;
       while (parseView(await link.text("CLUSTER", "NODES")).myself.masterId !== undefined) {
         if (nowMs() > deadlineMs)
-          throw new Error(`node ${node.port} could not take over: see ${node.logPath}`);
+          throw new Error(`the failover to node ${node.port} failed: see ${node.logPath}`);
         await pause(LOOK_EVERY_MS);
       }
     } finally {
       link.close();
     }
-    return "has taken its master's place";
+    return "was promoted to master";
   }
 
   /** Rejects if the node cannot start a manual failover. The error suggests the command to run instead. */
@@ -251,12 +249,12 @@ export class Faults {
     await Promise.all(
       ended.map(async (node) => {
         const why = await this.cluster.untilReplaced(node.port);
-        if (why !== undefined) throw new Error(`node ${node.port} is not started again, as ${why}`);
+        if (why !== undefined) throw new Error(`node ${node.port} is not restarted, because ${why}`);
         await this.cluster.start(node);
         this.#require(node, "running");
       }),
     );
     await this.cluster.untilWhole();
-    return "the cluster is whole";
+    return "the cluster is healthy";
   }
 }

@@ -16,27 +16,27 @@ export class NetworkFaults {
   partition(args: readonly string[]): string {
     const groups = args.map((ports) => this.#portsNamed(ports));
     const named = groups.flat();
-    if (named.length === 0) throw new Error("say the nodes of each part: 8001,8004 8002");
-    if (new Set(named).size < named.length) throw new Error("a node is in one part only");
+    if (named.length === 0) throw new Error("list the nodes of each group, as in: partition 8001,8004 8002");
+    if (new Set(named).size < named.length) throw new Error("a node can be in only one group");
     const others = this.nodes.map(portOf).filter((port) => !named.includes(port));
     this.#spread({ type: "partition", groups });
     const parts = [...groups, ...(others.length > 0 ? [others] : [])];
-    return `${parts.map((part) => part.join(", ")).join(" | ")}: nothing gets from one part to another`;
+    return `${parts.map((part) => part.join(", ")).join(" | ")}: these groups cannot reach each other`;
   }
 
   delay([from = "", to = "", ms = "", ...more]: readonly string[]): string {
     if (!/^\d{1,9}$/.test(ms) || more.length > 0)
-      throw new Error("say who sends, who receives, and milliseconds: 8001 8002 50");
+      throw new Error("specify senders, receivers and milliseconds, as in: delay 8001 8002 50");
     this.#spread({ type: "delay", from: this.#portsNamed(from), to: this.#portsNamed(to), ms: Number(ms) });
-    return `what ${from} sends ${to} arrives ${ms} ms later`;
+    return `traffic from ${from} to ${to} is delayed by ${ms} ms`;
   }
 
   drop([text = "", ...more]: readonly string[]): string {
     const rate = text === "" ? NaN : Number(text);
     if (!(rate >= 0 && rate < 1) || more.length > 0)
-      throw new Error("say which share is lost among all nodes, from 0 to less than 1: 0.01");
+      throw new Error("specify a loss rate from 0 to less than 1, as in: drop 0.01");
     this.#spread({ type: "drop", rate });
-    return `${rate} of what nodes send each other is lost, and sent again`;
+    return `a fraction of ${rate} of the traffic between nodes is dropped and retransmitted`;
   }
 
   heal(): void {
