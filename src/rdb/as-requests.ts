@@ -177,11 +177,11 @@ class Gathered implements RdbValue {
    * Switches to the replacement. The collected bytes end at an element boundary, so the replacement consumes
    * all of them.
    */
-  #lengthen(long: RdbValue): void {
+  #lengthen(replacement: RdbValue): void {
     this.value.abandon();
-    this.value = long;
+    this.value = replacement;
     this.#isLong = true;
-    for (const piece of this.#pieces.splice(0)) long.feed(piece);
+    for (const piece of this.#pieces.splice(0)) replacement.feed(piece);
   }
 
   abandon(): void {

@@ -46,14 +46,14 @@ export class PayloadReader {
       if (byte !== LF) {
         this.#head.push(byte);
         if (this.#head.length > HEAD_LIMIT)
-          return problem("Bad protocol from MASTER: the header line of the RDB payload is too long");
+          return failure("Bad protocol from MASTER: the header line of the RDB payload is too long");
         continue;
       }
       const line = String.fromCharCode(...this.#head).replace(/\r$/, "");
       this.#head = [];
       if (line === "") continue;
       const wrong = this.#begin(line);
-      if (wrong !== undefined) return problem(wrong);
+      if (wrong !== undefined) return failure(wrong);
       return this.take(bytes.subarray(i + 1));
     }
     return { pieces: [], ended: false, rest: NOTHING };
@@ -101,6 +101,6 @@ export class PayloadReader {
   }
 }
 
-function problem(text: string): PayloadPart {
+function failure(text: string): PayloadPart {
   return { pieces: [], ended: false, rest: NOTHING, problem: text };
 }
