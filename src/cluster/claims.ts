@@ -188,8 +188,8 @@ function settleLoss(turn: Turn, loss: Loss): void {
   const { state } = turn;
   const { myself } = state;
   const { claimant, isHeir, isWholeClaim, isLast, lost, handedOver, withKeys } = loss;
-  // A promoted replica has newer data for the slots it takes. Do not demote this master yet: it may have been
-  // assigned other slots that the replica never learned about.
+  // A promoted replica has newer data for the slots it takes. This node stays a master if it also owns slots that the
+  // replica never learned about.
   const isReplaced = isHeir || (isLast && isWholeClaim);
   if (isHeir && isMaster(myself)) noteReplaced(turn);
   const wasAway = isMaster(myself) ? !state.current : !state.replication.masterLinkUp;
