@@ -135,7 +135,7 @@ export class CompactReader {
       if (!values.isAtEnd) throw new Error("unexpected trailing values");
       return { header, body };
     } catch (flaw) {
-      return { malformed: `a compact frame with ${flaw instanceof Error ? flaw.message : "a flaw"}` };
+      return { malformed: `a compact frame with ${flaw instanceof Error ? flaw.message : "invalid data"}` };
     }
   }
 
