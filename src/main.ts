@@ -12,8 +12,9 @@ import { lacksPackages, setUpAndRerun } from "./launch/engine-build.ts";
 import { toUnicode } from "./resp/byte-text.ts";
 import { hasFlag, readArguments } from "./server/config/arguments.ts";
 import { FatalConfigError } from "./server/config/lines.ts";
-import { AROUND, configure, describeFatal, type Mode } from "./server/config/start.ts";
+import { AROUND, describeFatal, type Mode } from "./server/config/start.ts";
 import { StartError } from "./server/config/start-error.ts";
+import { configureOrLogError, logAndRethrow } from "./server/node/startup-errors.ts";
 import { VERSION } from "./server/node/version.ts";
 
 /** Matches the program name `redis-server` or `redis-sentinel`, with or without a directory. */
@@ -65,14 +66,14 @@ async function start(
 ): Promise<string | undefined> {
   let input = "";
   const readInput = (): string => (input = handed ?? readStandardInput());
-  const config = configure(args, { ...AROUND, readStandardInput: readInput }, mode, undefined, program);
+  const config = configureOrLogError(args, { ...AROUND, readStandardInput: readInput }, mode, program);
   if (config.flag("daemonize") && !isDaemon && serviceManager(config.value("supervised")) === undefined) {
     const { runDaemon } = await import("./launch/daemon.ts");
-    return (await runDaemon(config, command, args, input)) ?? exit(0);
+    return (await runDaemon(config, command, args, input).catch(logAndRethrow(config))) ?? exit(0);
   }
   const { engine = "release" } = readArguments(args);
   const { runNode } = await import("./launch/node-process.ts");
-  await runNode(config, engine, isDaemon ? reportStart : undefined);
+  await runNode(config, engine, isDaemon ? reportStart : undefined).catch(logAndRethrow(config));
   return undefined;
 }
 
