@@ -37,7 +37,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
     limitClients();
     let seen = versionOf(file);
     await proxy.apply(poolsOf(file, port));
-    log.notice(`slotmesh ${VERSION}, ${runtime}, proxy, pid ${processId}`);
+    log.notice(`slotmesh ${VERSION}, ${runtime}, proxy, PID: ${processId}`);
     if (!isWorker) {
       tell(proxy, log);
       workers.start(Math.max(...proxy.pools.map(({ settings }) => settings.workerCount)) - 1);
@@ -59,7 +59,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
   }
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     onSignal(signal, () => {
-      log.warn(`Received ${signal}, shutting down.`);
+      log.warn(`Received ${signal} scheduling shutdown...`);
       workers.stop();
       proxy.stop();
       exit(0);
