@@ -98,7 +98,7 @@ export const NOTHING_REPLICATED: ReplicationFacts = {
 
 /**
  * The cluster-write-acks state that a replica has read from its master's replication stream (see
- * replication/holders.ts).
+ * replication/in-sync-replicas.ts).
  */
 export interface AckedWrites {
   /** Replication id that the offsets refer to. */

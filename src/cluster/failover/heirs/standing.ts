@@ -1,5 +1,5 @@
 // Decides whether a replica may run for election with cluster-write-acks, under which a write is acknowledged
-// only after `requiredAcks` of the master's in-sync replicas have it (see replication/holders.ts). A
+// only after `requiredAcks` of the master's in-sync replicas have it (see replication/in-sync-replicas.ts). A
 // candidate must have every acknowledged write, and the old master must be unable to acknowledge more.
 //
 // 1. With R in-sync replicas, any R - requiredAcks + 1 of them include one that has a given acknowledged
