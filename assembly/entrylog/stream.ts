@@ -7,7 +7,7 @@
 //     | last ID, 16 bytes | first ID, 16 bytes | greatest ID deleted by XDEL, 16 bytes | entries added u64 |
 //
 //     index:      maps the first ID of each listpack to its address and its number of live entries
-//     unordered:  set once XSETID has lowered the last ID; an entry may then follow a deleted entry with a greater ID
+//     unordered:  an entry may follow a deleted entry with a greater ID (XSETID can lower the last ID)
 //
 //   group (64 bytes plus the name):
 //     | name length u32 | name offset u32 | last delivered ID, 16 bytes | entries read i64 (-1 if unknown) |
@@ -17,8 +17,8 @@
 //     PEL cell:   | ID | delivery time i64 (Unix ms) | delivery count u64 | consumer u32 |
 //
 //   consumer (32 bytes plus the name):
-//     | name length u32 | name offset u32 | seen time i64 (Unix ms) | PEL: ID tree, 12 bytes | clone u32 |
-//     name |
+//     | name length u32 | name offset u32 | seen time i64 (Unix ms) |
+//     | PEL: ID tree, 12 bytes | clone u32 | name |
 //
 //     clone:      address of this consumer's copy; valid only while the group is being copied
 import { IdTree } from "./idtree";

@@ -8,8 +8,8 @@
 //
 //   dump state (80 bytes plus the key):
 //     | database u32 | slot u32 | key length u32 | started u8 | compression u8 | type u8 | encoding u8 |
-//     | value length u32 | elements u32 | buckets u32 | unused u32 | CRC-64 u64 | cursor, 40 bytes | key
-//     bytes |
+//     | value length u32 | elements u32 | buckets u32 | unused u32 | CRC-64 u64 |
+//     | cursor, 40 bytes | key bytes |
 import {
   EXPIRED_ALIVE,
   REFUSED_OUT_OF_MEMORY,

@@ -2,7 +2,7 @@
 // functions here write the RESTORE commands, many per call, and delete the keys that the target has accepted.
 //
 //   key list:  | end u32 | next u32 | index u32 | mask u32 | key | key | … | index cell u32 | index cell u32 | …
-//   key:       | length u32 | fate u32 (its state, a FATE_ constant) | key bytes | padding to 4 bytes |
+//   key:       | length u32 | status u32 (a MIGRATE_ constant) | key bytes | padding to 4 bytes |
 //
 //     end:    address after the last key
 //     next:   address of the next key to write
@@ -290,7 +290,7 @@ export function passMoving(keys: usize): void {
 }
 
 /**
- * Iterates over the keys in the state `fate`. Returns each name in STATE_RESULT_PTR and STATE_RESULT_LENGTH.
+ * Iterates over the keys that have the given status. Returns each name in STATE_RESULT_PTR and STATE_RESULT_LENGTH.
  * @param key the previous result, or 0 to start
  * @returns the next matching key, or 0 at the end
  */

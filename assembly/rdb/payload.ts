@@ -10,7 +10,7 @@ import { Out, beginWriting, endPayload, publishWritten, reserve } from "./write"
 /**
  * Writes the DUMP payload of a key in the selected database, and returns it in STATE_RESULT_PTR and
  * STATE_RESULT_LENGTH.
- * @param how the lookup mode, a HOW_ constant from abi.ts
+ * @param how the lookup mode, a LOOKUP_ constant from abi.ts
  * @returns 1 on success, 0 if the key does not exist, or REFUSED_OUT_OF_MEMORY
  */
 export function rdbDump(key: usize, keyLength: u32, how: u32): i32 {

@@ -35,8 +35,8 @@ const PAYLOAD: u32 = 3;
 const OPTIONS: u32 = 4;
 
 /**
- * Maximum payload size for the fast path, in bytes. Engine commands share clock readings, which is acceptable
- * only for short commands.
+ * Maximum payload size for the fast path, in bytes. Consecutive calls of an engine command are timed
+ * together, so a potentially slow call must run in the handler, where it is timed on its own.
  */
 const LONGEST: u32 = 65536;
 /**

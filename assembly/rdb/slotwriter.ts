@@ -6,7 +6,7 @@
 //   RDB entry:  | EXPIRE_MS u8, Unix ms i64 | IDLE u8, seconds | FREQ u8, counter u8 | type u8 | key | value |
 //               (EXPIRE_MS only if the key has a TTL; IDLE or FREQ only under an LRU or LFU eviction policy)
 //
-// The scan visits one bucket family at a time (table/families.ts), in reverse-binary order like SCAN. A key's
+// The writer scans one group of buckets at a time (table/families.ts), in the same order as SCAN. A key's
 // rank is the low 32 bits of its hash, reversed. All keys below the writer's rank are done, however the table
 // has grown or shrunk. Keys at or above that rank that must be skipped, because they were written early or
 // created later, are kept in the "early" set until the scan passes them.
@@ -234,7 +234,7 @@ function isBeingWritten(writer: usize, key: usize, length: u32): bool {
 }
 
 /**
- * Writes the keys of the bucket family at the current rank and advances the rank. If the family has an
+ * Writes the keys of the scan group at the current rank and advances the rank. If the group has an
  * unwritten large value, starts on only that value instead. Returns false if out of memory.
  */
 function writeFamily(writer: usize, enough: u32): bool {
@@ -250,7 +250,7 @@ function writeFamily(writer: usize, enough: u32): bool {
   const family = reversed(<u32>start);
   const first = firstOfFamily(record, family);
   const second = secondOfFamily(record, family);
-  // If the table has shrunk, this family may contain keys that the scan has already passed.
+  // If the table has shrunk, this scan group may contain keys that the scan has already passed.
   const isMixed = rank != start;
   let long = longIn(writer, first, isMixed);
   if (long == 0 && second != 0) long = longIn(writer, second, isMixed);

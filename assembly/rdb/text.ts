@@ -5,7 +5,8 @@
 // compressed size, so the string is first compressed into a separate block, the job. Then the header is
 // written, and finally the compressed or original bytes are copied.
 //
-//   job  | LzfSteps state, 20 bytes | compressed size u32 | 40 unused bytes | LZF table, LZF_TABLE bytes | compressed bytes |
+//   job  | LzfSteps state, 20 bytes | compressed size u32 | 40 unused bytes |
+//        | LZF table, LZF_TABLE bytes | compressed bytes |
 import { alloc, free } from "../heap/heap";
 import { LZF_OPEN, LZF_STEPS, LZF_TABLE, LzfSteps } from "../base/lzf";
 import { Out, isCompressed, reserve, writeCompressedHead, writeLength, writeString } from "./write";

@@ -1,8 +1,8 @@
 // Iterates over the members of a set in either encoding. Each step sets the current member (member.ts). The
 // set must not change during the iteration.
 //
-//   for (let position = SetWalk.first(entry); position != 0; position = SetWalk.next(entry, position)) …
-//   Member.ptr() …
+//   for (let position = SetWalk.first(entry); position != 0; position = SetWalk.next(entry, position))
+//     … Member.ptr() …
 //
 // For a hashtable, the position is that of table/memberwalk.ts. For an intset, it is the index plus 1.
 import { Entry } from "../table/entry";

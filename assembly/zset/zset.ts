@@ -2,8 +2,7 @@
 //
 //   ENCODING_LISTPACK   a listpack of member-score pairs (pack.ts)
 //   ENCODING_RECORD     | hashtable header, 16 bytes | tree header, 8 bytes |
-//                       The hashtable (table/members.ts) finds an item by member; the item's payload is the
-//                       score.
+//                       The hashtable (table/members.ts) maps each member to an item with its score.
 //                       The tree (tree/tree.ts) keeps the same items in sort order.
 //
 // `Zset.open` selects the sorted set on which the other functions operate. All ranges are converted to ranks,

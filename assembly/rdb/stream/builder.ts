@@ -41,9 +41,8 @@ const DONE: u32 = 8;
 /**
  * Size in bytes of the stream load state:
  *
- *   | next part u32 | groups left u32 | listpacks or IDs left u64 | consumers left u32 | group u32 | consumer
- *   u32 |
- *   | pending IDs without a consumer so far u32 | unused u64 |
+ *   | next part u32 | groups left u32 | listpacks or IDs left u64 | consumers left u32 |
+ *   | group u32 | consumer u32 | pending IDs without a consumer so far u32 | unused u64 |
  */
 export const STREAM_PLACE: u32 = 40;
 
