@@ -1,11 +1,10 @@
-// The source side of an atomic slot migration, as a state machine without I/O. It decides which `CLUSTER
-// SYNCSLOTS` requests to send to the target and handles the replies. The server owns the connection, the keys
-// and the clock, and passes in the results of the cluster state machine.
+// The source side of an atomic slot migration, as a state machine without I/O. It decides which
+// `CLUSTER SYNCSLOTS` requests to send to the target and handles the replies. The server owns the connection,
+// the keys and the clock, and passes in the results of the cluster state machine.
 //
 //   connecting -> asking -> copying -> following -> holding -> taking -> done
 //                                       ^---- epoch is stale ---'  |
-//                                                                  '- no reply -> doubting -> done, or rolled
-//                                                                  back
+//                                                                  '- no reply -> doubting -> done or failed
 //
 //   asking     BEGIN was sent
 //   copying    a snapshot of the slots is being sent

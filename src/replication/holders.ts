@@ -3,26 +3,21 @@
 // `requiredAcks` in-sync replicas have it.
 //
 // 1. Among R in-sync replicas, any R - requiredAcks + 1 include at least one that has a given committed
-//    write. A candidate whose
-//    offset is the highest in a group of that size (itself included) therefore has every committed write.
+//    write. A candidate whose offset is the highest in a group of that size (itself included) therefore has
+//    every committed write.
 // 2. This requires all nodes to agree on the set. The master announces it in the replication stream, as a
-//    control record that
-//    has no effect on redis-server:
+//    control record that has no effect on redis-server:
 //
 //      ECHO slotmesh:holders requiredAcks epoch id/session id/session …
 //
 //    A replica that has not received the record still uses the previous set. Later writes are therefore
-//    committed only after
-//    `requiredAcks` members of the previous set have the record too. From then on, a replica without the
-//    record cannot have
-//    the highest offset among R - requiredAcks + 1 members of the previous set.
-// 3. A restarted process has lost its in-memory data, so each process picks a random session ID at startup. A
-//    replica is in
-//    sync once the stream lists its current session: by then it has everything that the master had when it
-//    connected.
+//    committed only after `requiredAcks` members of the previous set have the record too. From then on, a
+//    replica without the record cannot have the highest offset among R - requiredAcks + 1 of those members.
+// 3. A restarted process has lost its in-memory data, so each process picks a random session ID at startup.
+//    A replica is in sync once the stream lists its current session: by then it has everything that the
+//    master had when the replica connected.
 // 4. The RDB of a full sync includes the last record before the snapshot. An in-sync replica that needs a
-//    full sync therefore
-//    stays in the set, even if its master fails in the meantime.
+//    full sync therefore stays in the set, even if its master fails in the meantime.
 import { REMARK } from "../log/record-stream.ts";
 
 export interface Holders {
