@@ -92,7 +92,7 @@ const RETRY_MS = 100;
  */
 export function foreignRefusal(reason: string, end: "Source" | "Target"): string | undefined {
   if (!reason.startsWith("ERR unknown subcommand")) return undefined;
-  const what = end === "Source" ? "give" : "take";
+  const what = end === "Source" ? "export" : "import";
   return `${end} node does not support atomic slot migration and cannot ${what} the slots; migrate them key by key with redis-cli --cluster reshard`;
 }
 
