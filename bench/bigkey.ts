@@ -1,5 +1,6 @@
-// What do clients of other keys notice, at either end, while a slot with one hash of a gigabyte moves? The hash goes there and
-// back: between two moves nothing else happens, and what the same clients wait then is what the moves are held against.
+// Benchmark: latency for other clients, on the source and the target, during the atomic migration of a slot
+// with one 1 GiB hash. The slot migrates back and forth. The baseline is the latency in the idle period
+// before each migration.
 import { fileURLToPath } from "node:url";
 import { Client } from "../test/support/client.ts";
 import { Scope } from "../test/support/cleanup.ts";
@@ -14,13 +15,13 @@ import { type Findings, median, type Options, type Table, times } from "./report
 const BYTES = 2 ** 30;
 const QUICK = 20;
 const IDLE_MS = 4000;
-/** The source deletes what has left it within that time. */
+/** Time allowed for the source to delete the migrated keys. */
 const DELETION_MS = 1000;
-/** Nothing in it repeats, or snapshots would send next to nothing. */
+/** Random text for field values. Repetitive values would compress to almost nothing in the snapshot. */
 const NOISE = Buffer.from(crypto.getRandomValues(new Uint8Array(49_152)))
   .toString("base64")
   .repeat(8);
-/** What a field and its value take, names included. */
+/** Size of one field, name plus value, in the two variants of the benchmark. */
 const SMALL_BYTES = 256;
 const LARGE_BYTES = 262_144;
 
@@ -50,7 +51,7 @@ class Prober {
     return prober;
   }
 
-  /** The waits since this was asked last, of each server. */
+  /** Returns each server's latencies since the previous call. */
   async waits(): Promise<readonly Waits[]> {
     this.child.stdin.write("\n");
     await this.child.stdin.flush();
@@ -71,7 +72,7 @@ class Prober {
 interface End {
   readonly idle: Waits;
   readonly moving: Waits;
-  /** Of one core. */
+  /** CPU usage during the migration, as a fraction of one core. */
   readonly share: number;
 }
 
@@ -85,7 +86,7 @@ async function moves(fieldBytes: number, bytes: number, rounds: number): Promise
   try {
     const masters = await Masters.start(scope, startOurs);
     const [slot] = masters.slotsToMove(1, 1);
-    // A master that gives its last slot away becomes a replica.
+    // Give the target a second slot, because a master that loses its last slot becomes a replica.
     await moveWhole(masters.nodes[0]!, [slot! + 1], masters.nodes[3]!.id);
     const key = `{${tagsFor([slot!])[0]}}`;
     const count = Math.floor(bytes / fieldBytes);
@@ -174,8 +175,8 @@ async function measure(fieldBytes: number, { isQuick, rounds }: Options): Promis
   return { tables: [table], figures };
 }
 
-/** Millions of fields. */
+/** Runs the benchmark with millions of small fields. */
 export const run = (options: Options): Promise<Findings> => measure(SMALL_BYTES, options);
 
-/** Few fields, with large values. */
+/** Runs the benchmark with a few thousand large fields. */
 export const runLarge = (options: Options): Promise<Findings> => measure(LARGE_BYTES, options);

@@ -1,4 +1,4 @@
-// The benchmarks by name: what each measures, what it needs, and roughly how long it takes.
+// The table of benchmarks: name, topic, required programs and estimated duration.
 import { run as bigkey, runLarge as bigfields } from "./bigkey.ts";
 import { run as bus } from "./cluster/bus.ts";
 import { run as crowd } from "./cluster/crowd.ts";
@@ -140,7 +140,7 @@ export const CASES: Readonly<Record<string, Case>> = {
   heap: { run: heap, seconds: 30, topic: "JavaScript heap growth", needs: ["redis-benchmark"] },
 };
 
-/** What `bun bench` runs without a name. `wire` and `failover` take fewer samples here. */
+/** The benchmarks that `bun bench` runs by default. `wire` and `failover` take fewer samples here. */
 export const HEADLINE: Readonly<Record<string, Case>> = {
   crc16: CASES["crc16"]!,
   start: CASES["start"]!,
@@ -149,7 +149,7 @@ export const HEADLINE: Readonly<Record<string, Case>> = {
   failover: { ...CASES["failover"]!, run: (options) => failover(options, 1), seconds: 40 },
 };
 
-/** Resolves the names of the command line. Throws an Error for an unknown name. */
+/** Looks up the benchmarks named on the command line. Throws an Error for an unknown name. */
 export function selectCases(names: readonly string[]): readonly (readonly [name: string, found: Case])[] {
   if (names.length === 0) return Object.entries(HEADLINE);
   return names.flatMap((name) => {

@@ -1,5 +1,7 @@
-// The most any server in this runtime could serve: it counts requests and answers +OK to each, and knows nothing else.
-// Run as a process of its own: bun bench/ceiling.ts <port>
+// A minimal server that replies +OK to every request without parsing it. Its throughput is the upper bound
+// for any server in this runtime.
+//
+// Usage: bun bench/ceiling.ts <port>
 
 const STAR = 42;
 const OK = Buffer.from("+OK\r\n");
@@ -7,7 +9,7 @@ const MANY = 100_000;
 const replies = Buffer.alloc(OK.length * MANY, OK);
 
 interface State {
-  /** Replies the socket has not taken yet. */
+  /** Reply bytes that the socket has not accepted yet. */
   waiting: Buffer;
 }
 
@@ -16,7 +18,9 @@ function send(socket: Bun.Socket<State>, bytes: Buffer): void {
   socket.data.waiting = taken < bytes.length ? Buffer.from(bytes.subarray(taken)) : Buffer.alloc(0);
 }
 
-/** Requests in a chunk: redis-benchmark sends no star but the one that begins a request. */
+/**
+ * Counts the requests in a chunk. In redis-benchmark's traffic, `*` occurs only at the start of a request.
+ */
 function countRequests(chunk: Buffer): number {
   let count = 0;
   for (let at = chunk.indexOf(STAR); at >= 0; at = chunk.indexOf(STAR, at + 1)) count++;

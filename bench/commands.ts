@@ -1,5 +1,5 @@
-// How many requests a second for the commands of collections, and for those that compute something of whole strings, beside
-// redis-server?
+// Benchmarks: throughput of collection commands (`bun bench commands`) and of bitmap and HyperLogLog commands
+// (`bun bench bits`), compared with redis-server.
 import { Scope } from "../test/support/cleanup.ts";
 import type { Argument } from "../test/support/resp.ts";
 import { feed } from "./feed.ts";
@@ -10,22 +10,28 @@ const RANGE = 1_000_000;
 
 interface Case {
   readonly name: string;
-  /** What redis-benchmark is told after its settings, run after run: `-t` and one of its own tests, or a command. */
+  /** The trailing redis-benchmark arguments for each run: `-t` with a built-in test, or a command. */
   readonly loads: readonly (readonly string[])[];
-  /** How the line of each report begins. */
+  /** For each run, the prefix of its line in redis-benchmark's report. */
   readonly tests: readonly string[];
-  /** Requests at pipeline 1; five times as many at 16. */
+  /** Number of requests without pipelining. Pipelined runs send five times as many. */
   readonly requests: number;
   readonly pipelines: readonly number[];
-  /** Random numbers are of as many as there are requests, and not of RANGE: what the first load has added. */
+  /**
+   * True if `__rand_int__` ranges over the request count instead of `RANGE`, to match the entries that the
+   * first run added.
+   */
   readonly drawsOfAdded?: boolean;
-  /** A request that comes before each run on an empty server. */
+  /** A request sent to the empty server before each round. */
   readonly before?: readonly Argument[];
-  /** What must be there before; on an empty server otherwise. */
+  /** Requests that create the test data. Default: each round starts with an empty server. */
   readonly data?: () => Iterable<readonly Argument[]>;
 }
 
-/** redis-benchmark's own tests, each after those that fill what it empties. */
+/**
+ * Creates a case from redis-benchmark's built-in tests. List a test that adds elements before one that
+ * removes them.
+ */
 function own(tests: string): Case {
   return {
     name: tests,
@@ -51,7 +57,7 @@ function* pushes(): Generator<Argument[]> {
   for (let i = 0; i < 10_000; i++) yield ["RPUSH", "list", `element:${String(i).padStart(10, "0")}`];
 }
 
-/** Scores in another order than members, neither in that of insertion. */
+/** Fills a sorted set so that score order, member order and insertion order all differ. */
 function* scores(): Generator<Argument[]> {
   for (let i = 0; i < RANGE; i++) yield ["ZADD", "zset", (i * 7919) % RANGE, member((i * 104_729) % RANGE)];
 }
@@ -60,7 +66,7 @@ function* fields(): Generator<Argument[]> {
   for (let i = 0; i < 50; i++) yield ["HSET", "hash", `field:${i}`, `value:${i * 1000}`];
 }
 
-/** Two sets of 10 000, half of each in common, and one of 1000. */
+/** Creates two sets of 10 000 members that overlap by half, and one set of 1000 members. */
 function* sets(): Generator<Argument[]> {
   for (let i = 0; i < 10_000; i++) yield ["SADD", "{s}a", member(i)];
   for (let i = 0; i < 10_000; i++) yield ["SADD", "{s}b", member(i + 5000)];
@@ -84,7 +90,7 @@ const CASES: readonly Case[] = [
     before: ["XGROUP", "CREATE", "stream", "group", "0", "MKSTREAM"],
     drawsOfAdded: true,
   },
-  // redis-benchmark's own draws keys of all slots.
+  // The built-in MSET test uses keys from different slots, which cluster mode rejects.
   { ...own("mset"), loads: [["MSET", ...Array.from({ length: 10 }, () => ["{k}:__rand_int__", "xxx"]).flat()]] },
   ...[100, 300, 500, 600].map((count) =>
     read(`LRANGE_${count}`, ["LRANGE", "list", "0", String(count - 1)], 10_000, pushes),
@@ -99,20 +105,23 @@ const CASES: readonly Case[] = [
 
 const BITS_BYTES = 1_048_576;
 
-/** Two strings of a megabyte, with bits of both kinds everywhere. */
+/** Creates two 1 MiB strings with an even mix of set and clear bits. */
 function* bitmaps(): Generator<Argument[]> {
   for (const [key, step] of [["{b}a", 7919], ["{b}b", 104_729]] as const)
     yield ["SET", key, Buffer.from(Uint32Array.from({ length: BITS_BYTES / 4 }, (_, i) => (i + 1) * step * 40_503).buffer)];
 } // prettier-ignore
 
-/** Two HyperLogLogs of a hundred thousand elements, and two of a few hundred, which are sparse. */
+/** Creates two dense HyperLogLogs of 100 000 elements and two sparse ones of 400. */
 function* hyperLogLogs(): Generator<Argument[]> {
   for (const [key, count] of [["a", 100_000], ["b", 100_000], ["c", 400], ["d", 400]] as const)
     for (let i = 0; i < count; i += 100)
       yield ["PFADD", `{p}${key}`, ...Array.from({ length: 100 }, (_, n) => `${key}${i + n}`)];
 } // prettier-ignore
 
-/** So many requests that the first thousand, for which the engine is still being compiled, do not count for much. */
+/**
+ * The request counts are high enough that JIT compilation during the first thousand requests has little
+ * effect.
+ */
 const WHOLE_STRINGS: readonly Case[] = [
   read("BITCOUNT of 1 MB", ["BITCOUNT", "{b}a"], 4_000, bitmaps),
   read("BITOP AND 2 x 1 MB", ["BITOP", "AND", "{b}to", "{b}a", "{b}b"], 5_000, bitmaps),
@@ -150,7 +159,7 @@ async function measureCases(title: string, cases: readonly Case[], options: Opti
   return present(title, [...rows.values()], rounds);
 }
 
-/** Servers take turns in every round: a slow minute of the machine hits both alike. */
+/** Runs one case. The servers alternate within each round, so that background noise affects both equally. */
 async function runCase(
   found: Case,
   targets: readonly Target[],

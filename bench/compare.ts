@@ -1,4 +1,4 @@
-// Two saved runs side by side: `bun bench compare before after`, each a file that `--json` wrote.
+// `bun bench compare BEFORE AFTER`: compares two result files written by `--json`.
 import { readFileSync } from "node:fs";
 import { compact, ratio, type Findings, type Surroundings, type Table } from "./report.ts";
 
@@ -6,7 +6,7 @@ export interface Saved extends Surroundings {
   readonly results: Readonly<Record<string, Findings>>;
 }
 
-/** Throws what the disk or JSON.parse say, with the file's name. */
+/** Reads a result file. Throws an Error that names the file if it cannot be read or parsed. */
 export function readSaved(file: string): Saved {
   try {
     return JSON.parse(readFileSync(file, "utf8")) as Saved;
@@ -17,7 +17,7 @@ export function readSaved(file: string): Saved {
   }
 }
 
-/** A table for each bench both runs have, with the figures both have. */
+/** Returns one table for each benchmark in both runs, with the figures that both runs contain. */
 export function compareRuns(before: Saved, after: Saved): Table[] {
   return Object.entries(before.results).flatMap(([name, { figures }]) => {
     const later = after.results[name]?.figures;

@@ -1,4 +1,4 @@
-// Is hashing a key to its slot cheaper in WASM, call included, than in TypeScript?
+// Benchmark: CRC16 of a key in WebAssembly, including the call overhead, compared with TypeScript.
 import { Memory } from "../src/engine/memory.ts";
 import { type MicroCase, merge, runMicro } from "./micro.ts";
 import type { Findings, Options } from "./report.ts";
@@ -11,7 +11,7 @@ const TABLE = Uint16Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-/** The usual form: one table, one byte at a time. */
+/** Computes CRC16 with the standard algorithm: one table lookup per byte. */
 function crc16(bytes: Uint8Array, from: number, to: number): number {
   let crc = 0;
   for (let i = from; i < to; i++) crc = ((crc << 8) & 0xffff) ^ TABLE[((crc >> 8) ^ bytes[i]!) & 0xff]!;

@@ -1,4 +1,4 @@
-// What does it cost to find the arguments of a request where they lie?
+// Benchmark: decoding RESP requests in place, compared with creating a Buffer for each argument.
 import { Decoder, REQUEST, type RequestMemory } from "../src/resp/decoder.ts";
 import { encodeRequest } from "../test/support/resp.ts";
 import { merge, runMicro } from "./micro.ts";
@@ -8,7 +8,9 @@ const REQUESTS = 1000;
 const ARGUMENTS = 1024;
 const DOLLAR = 36;
 
-/** Memory as the server's request arena is laid out: the bytes, and an argument table beside them. */
+/**
+ * Copies the bytes into memory laid out like the server's request arena: the input, then the argument table.
+ */
 function lay(bytes: Buffer): RequestMemory {
   const argv = Math.ceil(bytes.length / 8) * 2;
   const buffer = new ArrayBuffer(argv * 4 + ARGUMENTS * 8);
@@ -29,7 +31,7 @@ function decodeAll(decoder: Decoder, memory: RequestMemory, end: number): number
   return found;
 }
 
-/** The plain way, for comparison: each argument becomes a Buffer of its own. */
+/** The baseline decoder, which creates a Buffer for each argument. Returns the number of requests. */
 function decodeIntoBuffers(bytes: Buffer): number {
   let found = 0;
   for (let at = 0; at < bytes.length; found++) {

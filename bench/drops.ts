@@ -1,5 +1,6 @@
-// How long does anybody wait when much goes at once? Millions of elements behind one key unlinked, overwritten, expired;
-// millions of keys of one hash tag read, written, expired and flushed.
+// Benchmark: worst-case latency while large amounts of data are deleted. It unlinks, overwrites, expires or
+// trims collections with millions of elements. It then writes, reads, expires and flushes millions of keys
+// that share one hash tag.
 import { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
 import type { Argument } from "../test/support/resp.ts";
@@ -11,7 +12,7 @@ import { chosen, type Findings, type Options } from "./report.ts";
 const ELEMENTS = 10_000_000;
 const PER_REQUEST = 100;
 const VALUE = "v".repeat(16);
-/** A while after what was done, in which memory is given back. */
+/** The measurement continues this long after each command, to include freeing memory in the background. */
 const AFTER_MS = 3000;
 
 const numbers = (from: number): number[] => Array.from({ length: PER_REQUEST }, (_, i) => from + i);

@@ -1,4 +1,4 @@
-// How much memory does an element of a collection cost the process, all counted?
+// Benchmark: resident memory per collection element, compared with redis-server.
 import { Scope } from "../test/support/cleanup.ts";
 import type { Argument } from "../test/support/resp.ts";
 import { feed } from "./feed.ts";
@@ -15,14 +15,14 @@ interface Shape {
 
 const padded = (i: number, width: number): string => String(i).padStart(width, "0");
 
-/** One request an element, drawn from a function of its number. */
+/** Returns a generator function that yields `make(i)` for each element index. */
 function each(make: (i: number) => readonly Argument[]): Requests {
   return function* (count) {
     for (let i = 0; i < count; i++) yield make(i);
   };
 }
 
-/** Text without a pattern: sixteen hexadecimal digits. */
+/** Returns 16 pseudo-random hexadecimal digits, which compress poorly. */
 const scattered = (i: number): string => Bun.hash(String(i)).toString(16).padStart(16, "0");
 
 const smallHash = (i: number): Argument[] => [
@@ -44,7 +44,7 @@ const SHAPES: readonly Shape[] = [
   { name: "100 000 hashes of 10 fields", elements: 1e5, requests: each(smallHash) },
 ]; // prettier-ignore
 
-/** Elements added and dropped again before the first reading, so that what serving itself takes is not counted. */
+/** Elements added and flushed before the baseline reading, so that one-time allocations are not counted. */
 const WARM_ELEMENTS = 1000;
 const WARM_ROUNDS = 50;
 

@@ -1,5 +1,6 @@
-// Does eviction keep what is used? Keys of which a tenth is used again and again, then as many new ones as memory has no
-// room for: the share of the used keys that is still there afterwards.
+// Benchmark: how well each eviction policy keeps frequently used keys. It accesses a tenth of the keys
+// repeatedly, sets `maxmemory` to the current usage and writes more keys. The result is the fraction of the
+// hot keys that remain.
 import { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
 import type { Argument } from "../test/support/resp.ts";
@@ -10,9 +11,12 @@ import type { Findings, Options } from "./report.ts";
 const POLICIES = ["allkeys-lru", "allkeys-lfu", "volatile-lru", "volatile-lfu", "volatile-ttl"] as const;
 type Policy = (typeof POLICIES)[number];
 
-/** One key in so many is used. */
+/** One key in every `HOT` is a hot key. */
 const HOT = 10;
-/** Rounds of reading the used keys, with this long in between: the clock of LRU counts seconds. */
+/**
+ * Number of passes over the hot keys. The passes are over a second apart, because the LRU clock counts
+ * seconds.
+ */
 const ROUNDS = 3;
 const REST_MS = 1100;
 const VALUE = "v".repeat(64);
@@ -20,7 +24,7 @@ const DAY_SECONDS = 86_400;
 
 const keyOf = (i: number): string => `key:${String(i).padStart(9, "0")}`;
 
-/** Used keys expire last, as far as they expire at all. */
+/** Returns the SET request for a key. Under the volatile policies, hot keys get the longest TTL. */
 function setOf(i: number, policy: Policy): readonly Argument[] {
   if (policy.startsWith("allkeys")) return ["SET", keyOf(i), VALUE];
   return ["SET", keyOf(i), VALUE, "EX", i % HOT === 0 ? 10 * DAY_SECONDS : DAY_SECONDS + (i % 1000)];
@@ -30,7 +34,7 @@ function* sets(from: number, to: number, policy: Policy): Generator<readonly Arg
   for (let i = from; i < to; i++) yield setOf(i, policy);
 }
 
-/** EXISTS would not count as a use; TOUCH answers with one line. */
+/** Accesses each hot key. TOUCH counts as an access, unlike EXISTS, and has a one-line reply. */
 function* uses(keys: number): Generator<readonly Argument[]> {
   for (let i = 0; i < keys; i += HOT) yield ["TOUCH", keyOf(i)];
 }
@@ -58,7 +62,7 @@ async function keptBy(target: Target, policy: Policy, keys: number): Promise<Kep
     const used = await infoField(target.port, "memory", "used_memory");
     const before = await infoField(target.port, "stats", "evicted_keys");
     await client.ok("CONFIG", "SET", "maxmemory", used);
-    // New keys that are not used, for all unused ones and many of the new to go.
+    // Write enough new keys to evict all cold keys and many of the new keys.
     await feed(target.port, sets(keys, Math.floor(keys * 2.5), policy));
     const evicted = (await infoField(target.port, "stats", "evicted_keys")) - before;
     await client.ok("CONFIG", "SET", "maxmemory", 0);

@@ -1,5 +1,5 @@
-// Do keys go when their time has come? A million keys expire one after the other: how many that are dead are still there,
-// and how long a client waits at worst meanwhile.
+// Benchmark: active expiry. While a million keys expire over 30 seconds, it measures the fraction of stored
+// keys that have already expired, and the latency of PING.
 import { Scope } from "../test/support/cleanup.ts";
 import { Random } from "../test/support/random.ts";
 import type { Argument } from "../test/support/resp.ts";
@@ -9,14 +9,16 @@ import { waitsDuring } from "./probe.ts";
 import type { Findings, Options } from "./report.ts";
 
 const KEYS = 1_000_000;
-/** Between the first death and the last. */
+/** Time between the first and the last expiry. */
 const SPAN_MS = 30_000;
 const LOOK_MS = 250;
 const HOUR_MS = 3_600_000;
 const VALUE = "v".repeat(32);
 
 interface Found {
-  /** The largest share of the keys held that were dead, while at least a tenth of all were alive. */
+  /**
+   * Peak fraction of the stored keys that had expired. Sampling stops when only a tenth of the keys are live.
+   */
   readonly share: number;
   readonly worstMs: number;
   readonly p999Ms: number;
@@ -29,7 +31,8 @@ async function measure(target: Target, keys: number, spanMs: number): Promise<Fo
     for (const [i, afterMs] of deaths.entries())
       yield ["SET", `key:${i}`, VALUE, "PXAT", Math.floor(firstMs + afterMs)];
   }
-  // Written twice, so that it is known how long that takes: no key may die before all are there.
+  // The first pass measures how long writing takes, so that the second pass can set TTLs that expire only
+  // after it ends.
   const startMs = Date.now();
   await feed(target.port, writes(startMs + HOUR_MS));
   const firstMs = Date.now() + 2 * (Date.now() - startMs) + 1000;

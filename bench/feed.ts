@@ -1,4 +1,5 @@
-// Fills servers fast: requests that answer with one line or one bulk string of a line, sent in batches, their replies counted and not parsed.
+// Bulk-loads a server with pipelined batches of requests. Replies are counted, not parsed, so each reply must
+// be a single line or a non-null bulk string without line breaks.
 import { connect, type Socket } from "node:net";
 import { type Argument, encodeRequest } from "../test/support/resp.ts";
 
@@ -7,7 +8,7 @@ const NEWLINE = 10;
 const MINUS = 45;
 const DOLLAR = 36;
 
-/** Sends all requests; throws when one is answered with an error. */
+/** Sends all requests and waits for their replies. Throws on an error reply. */
 export async function feed(port: number, requests: Iterable<readonly Argument[]>): Promise<void> {
   const socket = connect({ port, host: "127.0.0.1" });
   const lines = new LineCounter(socket);
@@ -28,7 +29,7 @@ export async function feed(port: number, requests: Iterable<readonly Argument[]>
 class LineCounter {
   #awaited = 0;
   #atStart = true;
-  /** The line at hand is the head of a bulk string: its text follows. */
+  /** True if the current line is a bulk string's length header, so the reply continues on the next line. */
   #isHead = false;
   #done: () => void = () => {};
   #failed: (error: Error) => void = () => {};

@@ -1,17 +1,18 @@
-// Does the JavaScript heap grow with requests? Ten million SETs and GETs, the heap read in between.
+// Benchmark: checks whether the JavaScript heap grows with the number of requests. It samples the heap during
+// ten million SET and GET requests.
 import { Scope } from "../test/support/cleanup.ts";
 import { fill, infoField, ourTarget, runBenchmark } from "./load.ts";
 import type { Findings, Options } from "./report.ts";
 
 const STEPS = 20;
-/** How often the request counter is looked at while the load runs. */
+/** Interval for polling the request counter while the load runs. */
 const LOOK_MS = 20;
 
 interface Sample {
   readonly requests: number;
-  /** Alive after the last collection. */
+  /** Live bytes after the last garbage collection. */
   readonly used: number;
-  /** Of the heap's blocks, what has died since the last collection included. */
+  /** Total size of the heap's blocks in bytes, including garbage that has not been collected yet. */
   readonly total: number;
 }
 
@@ -22,7 +23,8 @@ export async function run({ isQuick }: Options): Promise<Findings> {
   try {
     const target = await ourTarget(scope);
     await fill(target, keys);
-    // The same fifty connections from beginning to end of each half: what is seen is owed to requests alone.
+    // Each run keeps the same 50 connections open, so any growth comes from requests and not from
+    // connections.
     const load = { pipeline: 16, requests, keys };
     const set = runBenchmark(target, { command: "set", ...load });
     const samples = await sampleWhile(target.port, set, (requests * 2) / STEPS);
@@ -34,7 +36,7 @@ export async function run({ isQuick }: Options): Promise<Findings> {
   }
 }
 
-/** A sample every `every` requests until the load is done. */
+/** Takes a sample every `every` requests until the load finishes. */
 async function sampleWhile(port: number, running: Promise<unknown>, every: number): Promise<Sample[]> {
   const samples: Sample[] = [];
   const load = { isRunning: true };
@@ -54,7 +56,9 @@ async function sampleWhile(port: number, running: Promise<unknown>, every: numbe
   return samples;
 }
 
-/** The first quarter is left out: by then everything has been compiled and run. */
+/**
+ * Builds the report. The growth figure ignores the first quarter of the samples, which includes JIT warm-up.
+ */
 function present(samples: readonly Sample[]): Findings {
   const settled = samples.slice(samples.length >> 2);
   const half = settled.length >> 1;

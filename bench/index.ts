@@ -1,13 +1,13 @@
-// The bench command.
+// Entry point of `bun bench`.
 //   bun bench                       the headline comparison with redis-server
 //   bun bench --list                names and durations
 //   bun bench all                   every benchmark
 //   bun bench wire memory           the named benchmarks
 //   bun bench wire --rounds 5       interleaved rounds; default: 3
-//   bun bench commands --only xadd  of commands, bits, elements and drops just the rows with this in their names
-//   bun bench --quick               a tenth of the work, to see that it runs
-//   bun bench --json figures.json   where the figures go; default: .bench/latest.json
-//   bun bench compare a.json b.json two such files side by side
+//   bun bench commands --only xadd  only rows whose name contains the text (commands, bits, elements, drops, scripts)
+//   bun bench --quick               a small fraction of the work, as a smoke test
+//   bun bench --json figures.json   the result file; default: .bench/latest.json
+//   bun bench compare a.json b.json compares two result files
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { fileURLToPath } from "node:url";

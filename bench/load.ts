@@ -1,4 +1,5 @@
-// Load on servers in processes of their own: redis-benchmark, filling a keyspace, and reading a process's memory.
+// Helpers for benchmarks of server processes: start a server, run redis-benchmark, fill the keyspace, and
+// read a process's CPU time and memory.
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { Scope } from "../test/support/cleanup.ts";
@@ -22,14 +23,16 @@ function targetOf(name: string, server: Server): Target {
   return { name, port: server.port, pid: server.child.pid };
 }
 
-/** redis-server in cluster mode, owning all slots, saving nothing unless told. */
+/**
+ * Starts redis-server in cluster mode with all slots assigned. Persistence is off unless `flags` enables it.
+ */
 export async function redisTarget(scope: Scope, flags: Flags = {}): Promise<Target> {
   const server = await startRedis(scope, { "cluster-enabled": "yes", ...flags });
   await ownAllSlots(server);
   return targetOf("redis-server", server);
 }
 
-/** Ours in cluster mode, owning all slots. */
+/** Starts slotmesh in cluster mode with all slots assigned. */
 export async function ourTarget(
   scope: Scope,
   runtime: Runtime = "bun",
@@ -60,11 +63,11 @@ export interface Measured {
   readonly rate: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Microseconds of processor time the server took for a request, the system's work for it included. */
+  /** Server CPU time per request in microseconds, user plus system. */
   readonly processorUs: number;
 }
 
-/** The redis-benchmark command line of a load, without the port. */
+/** Returns the redis-benchmark command line for a load, without the port. */
 export function benchmarkArgs({ command, pipeline, requests, keys }: Load): string[] {
   const settings = { t: command, P: pipeline, n: requests, r: keys, c: 50, d: VALUE_BYTES };
   return [
@@ -79,9 +82,9 @@ export function runBenchmark(target: Target, load: Load): Promise<Measured> {
 }
 
 /**
- * Runs one test of redis-benchmark on a server.
- * @param args its command line with `-n` and `--csv`, without the port
- * @param test how its line of the report begins, whatever the case
+ * Runs one redis-benchmark test against a server.
+ * @param args the command line, with `-n` and `--csv` and without the port
+ * @param test the prefix of the test's line in the report, case-insensitive
  */
 export async function measure(
   { port, pid }: Target,
@@ -103,7 +106,7 @@ export async function measure(
   return { rate, p50Ms, p99Ms, processorUs };
 }
 
-/** Sets the keys redis-benchmark draws from, 16 bytes each, to values of 64 bytes of their own. */
+/** Sets the 16-byte keys that redis-benchmark uses to distinct 64-byte values. */
 export function fill({ port }: Target, keys: number): Promise<void> {
   return feed(port, sets(keys));
 }
@@ -120,16 +123,16 @@ function valueOf(i: number): string {
   return `value ${i} `.padEnd(VALUE_BYTES, "v");
 }
 
-/** Clock ticks of /proc a second. */
+/** Clock ticks per second in /proc/PID/stat. */
 const TICKS = 100;
-/** Milliseconds of processor time a process has had, of its own and of the system for it. */
+/** Returns a process's CPU time in milliseconds, user plus system. */
 export function processorMs(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return ((Number(fields[11]) + Number(fields[12])) * 1000) / TICKS;
 }
 
-/** Resident memory of a process in bytes, as the kernel counts it. */
+/** Returns a process's resident memory (VmRSS) in bytes. */
 export function residentBytes(pid: number): number {
   const kib = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
   if (kib === undefined) throw new Error(`process ${pid} tells no VmRSS`);
@@ -137,10 +140,13 @@ export function residentBytes(pid: number): number {
 }
 
 const STEADY_BYTES = 256 * 1024;
-/** Readings in a row, a quarter second apart, that must agree. What was garbage is given back a second later, at rest. */
+/**
+ * Number of consecutive readings, 250 ms apart, that must agree. An idle server releases freed memory after
+ * about a second.
+ */
 const STEADY_READINGS = 10;
 
-/** Resident memory once it has stopped moving for some seconds. */
+/** Waits until a process's resident memory is stable and returns it in bytes. */
 export async function steadyBytes(pid: number): Promise<number> {
   let readings: number[] = [];
   await eventually(

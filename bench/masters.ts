@@ -1,5 +1,5 @@
-// Four masters of a kind, all slots with the first three, and redis-cli that moves a share of them to the fourth: what
-// every bench of moving slots begins with.
+// The cluster that all slot migration benchmarks start from: four masters, either all slotmesh or all
+// redis-server. The first three own all slots, and the fourth is the migration target.
 import type { Scope } from "../test/support/cleanup.ts";
 import { type NodeLine, untilAgreed, untilOk } from "../test/support/cluster.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
@@ -21,7 +21,7 @@ export class Masters {
     readonly nodes: readonly NodeLine[],
   ) {}
 
-  /** They save nothing but nodes.conf. */
+  /** Starts the masters and forms the cluster. The nodes persist only nodes.conf. */
   static async start(scope: Scope, start: Start): Promise<Masters> {
     const ports = await freePorts(4);
     const servers = await Promise.all(
@@ -52,7 +52,7 @@ export class Masters {
     return this.servers.map(({ port }) => port);
   }
 
-  /** Keys with values of so many bytes, the same number in each of the slots. */
+  /** Writes `keysPerSlot` string keys to each of the slots. */
   async fill(slots: readonly number[], keysPerSlot: number, valueBytes: number): Promise<void> {
     const tags = tagsFor(slots);
     const owned = this.nodes.map((node) => ownedBy(node));
@@ -62,11 +62,12 @@ export class Masters {
     }
   }
 
-  /** The first slots of the first so many masters, in the shares redis-cli takes from them. */
+  /** Returns the slots that redis-cli would take from the first `sources` masters to move `count` slots. */
   slotsToMove(count: number, sources = 3): readonly number[] {
     const owned = this.nodes.slice(0, sources).map(({ slots }) => slots.map(rangeOf));
     const total = owned.flat().reduce((sum, [from, to]) => sum + to - from + 1, 0);
-    // More than each gives, by one at most: redis-cli rounds the first share up and the others down.
+    // May include one extra slot per master: redis-cli rounds the first master's share up and the other
+    // shares down.
     return owned.flatMap((ranges) => {
       const size = ranges.reduce((sum, [from, to]) => sum + to - from + 1, 0);
       const share = Math.ceil((count / total) * size);
@@ -76,7 +77,7 @@ export class Masters {
     });
   }
 
-  /** `redis-cli --cluster reshard` from the first so many masters to the fourth. */
+  /** Runs `redis-cli --cluster reshard` from the first `sources` masters to the fourth. */
   async move(slots: number, pipeline: number, sources = 3): Promise<void> {
     const from = this.nodes.slice(0, sources).map(({ id }) => id);
     const flags = { from: from.join(","), to: this.nodes[3]!.id, slots, pipeline };

@@ -1,18 +1,18 @@
-// How much memory does a key cost the process, all counted?
+// Benchmark: resident memory per string key, compared with redis-server.
 import { Scope } from "../test/support/cleanup.ts";
 import { fill, keysHeld, ourTarget, redisTarget, steadyBytes, type Target, VALUE_BYTES } from "./load.ts";
 import { type Findings, type Options, ratio } from "./report.ts";
 
 const KEY_BYTES = 16;
-/** Keys set again and again before the first reading, so that what serving itself takes is not counted as keys. */
+/** Keys written repeatedly before the baseline reading, so that one-time allocations are not counted. */
 const WARM_KEYS = 1000;
 const WARM_ROUNDS = 100;
 
 interface Cost {
   readonly name: string;
-  /** Growth of resident memory per key. */
+  /** Growth of resident memory per key, in bytes. */
   readonly bytes: number;
-  /** Resident memory of the whole process with all keys. */
+  /** Total resident memory with all keys loaded, in bytes. */
   readonly whole: number;
 }
 

@@ -1,4 +1,4 @@
-// Runs small functions side by side with tinybench and makes a table of it.
+// Runs microbenchmarks with tinybench and formats the results as a table.
 import { Bench } from "tinybench";
 import { compact, type Findings, type Options, ratio } from "./report.ts";
 
@@ -10,11 +10,11 @@ export interface Contender {
 export interface MicroCase {
   readonly title: string;
   readonly note: string;
-  /** Operations in one call of a contender. */
+  /** Number of operations in one call of a contender's `run`. */
   readonly operations: number;
-  /** What an operation is: key, request. */
+  /** The name of one operation, such as "key" or "request". */
   readonly unit: string;
-  /** The first is what the others are held against. */
+  /** The implementations to compare. The first is the baseline. */
   readonly contenders: readonly Contender[];
 }
 
@@ -31,7 +31,7 @@ export async function runMicro(micro: MicroCase, { isQuick }: Options): Promise<
   await bench.run();
   const rates = bench.tasks.map(({ name, result }) => {
     if (!("latency" in result)) throw new Error(`${name} gave no figures`);
-    // The median leaves out what the collector and other processes did in between.
+    // The median excludes pauses caused by garbage collection and other processes.
     return { name, rate: (micro.operations * 1000) / result.latency.p50 };
   });
   const base = rates[0]?.rate ?? 1;

@@ -1,5 +1,5 @@
-// How fast do slots move as a whole, beside redis-server whose keys redis-cli moves one by one; what memory does that take;
-// and what do clients notice meanwhile?
+// Benchmark: atomic slot migration in slotmesh, compared with key-by-key migration of redis-server by
+// redis-cli. It measures speed, extra memory on the source, and the latency and errors that clients see.
 import { readFileSync, writeFileSync } from "node:fs";
 import { Client } from "../test/support/client.ts";
 import { Scope } from "../test/support/cleanup.ts";
@@ -19,9 +19,9 @@ import { compact, type Findings, median, type Options, pairedRatio, type Table, 
 const SLOTS = 4000;
 const KEYS_PER_SLOT = 250;
 const VALUE_BYTES = 200;
-/** Keys in each slot that moves under load; the load's own come on top. */
+/** Number of fields in the large hash that `longHash` migrates. */
 const ELEMENTS = 1_000_000;
-/** A smaller move is over before anything could be seen. */
+/** `--quick` divides the work by this factor. A smaller migration would finish too soon to measure. */
 const QUICK = 20;
 
 const MOVERS = [
@@ -30,13 +30,19 @@ const MOVERS = [
 ] as const;
 type Mover = (typeof MOVERS)[number];
 
-/** As redis-cli does it unless it is told otherwise. @returns how long requests were held, milliseconds, where that is known */
+/**
+ * Migrates key by key, with redis-cli's default pipeline of 10. Returns no pause times, because redis-cli
+ * does not report any.
+ */
 async function byKeys(masters: Masters, slots: number, sources = 3): Promise<readonly number[]> {
   await masters.move(slots, 10, sources);
   return [];
 }
 
-/** One master after the other, some slots at a time, as `slotmesh rebalance` does. */
+/**
+ * Migrates atomically, one source master at a time and in batches of slots, like `slotmesh rebalance`.
+ * Returns each batch's pause in milliseconds.
+ */
 async function asWhole(masters: Masters, slots: number, sources = 3): Promise<readonly number[]> {
   const moving = masters.slotsToMove(slots, sources);
   const target = masters.nodes[3]!.id;
@@ -53,13 +59,13 @@ async function asWhole(masters: Masters, slots: number, sources = 3): Promise<re
 interface Move {
   readonly seconds: number;
   readonly keys: number;
-  /** Processor microseconds a key, both ends together. */
+  /** CPU time of all nodes per key, in microseconds. */
   readonly processorUs: number;
-  /** What the source took beyond what it had before, at most, as a share of its data. */
+  /** Peak additional memory on the source, as a fraction of its data size. */
   readonly extra: number;
 }
 
-/** The most memory a process has had since this was called. */
+/** Resets a process's peak resident memory and returns a function that reads the new peak in bytes. */
 function watchPeak(pid: number): () => number {
   writeFileSync(`/proc/${pid}/clear_refs`, "5");
   return () => Number(/VmHWM:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) * 1024;
@@ -186,7 +192,10 @@ async function underLoad(
   };
 }
 
-/** The longest waits of clients of other keys at both ends while a slot with one long hash moves. */
+/**
+ * Migrates a slot with one large hash. Returns the duration and the worst PING latency (ms) on the source and
+ * the target.
+ */
 async function moveValue(
   { start, move }: Mover,
   elements: number,
@@ -256,7 +265,10 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
   return { tables, figures };
 }
 
-/** How long slots are served to nobody when they change hands: that part alone, a few seconds a round. */
+/**
+ * Runs only the migration under load, which measures the pause during the ownership transfer. A round takes a
+ * few seconds.
+ */
 export async function runHandover({ isQuick, rounds }: Options): Promise<Findings> {
   const figures: Record<string, number> = {};
   const tables = [await underLoad(isQuick ? SLOTS / QUICK : SLOTS, rounds, figures, MOVERS.slice(1))];

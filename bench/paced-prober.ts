@@ -1,7 +1,12 @@
-// A process of its own that sends PING to servers each millisecond, whether the last one is answered or not: a stop of 50 ms is
-// 50 long waits. `bun paced-prober.ts PORT PID [PORT PID]...` says `ready`; for each line it reads it prints the waits since the last
-// one, of each server: 99.9th percentile and longest, and the most that the server's event loop worked during one of them. The rest
-// of a wait is spent in line for a processor, by the server or by this process: it is one for all, to need little of them itself.
+// An open-loop latency probe that runs as a child process. It sends PING to each server every millisecond
+// without waiting for replies, so a 50 ms stall produces 50 slow samples.
+//
+// Usage: bun paced-prober.ts PORT PID [PORT PID]...
+//
+// It prints `ready`. For each line on standard input it then prints, per server and since the previous line:
+// the p99.9 latency, the maximum latency, and the most CPU time that the server's event loop used during one
+// PING. The rest of a latency is time that the server or the probe waited for a CPU. One process probes all
+// servers, to keep its own CPU usage low.
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 
@@ -36,12 +41,12 @@ class Probe {
       this.#waits.push({ ms: nowMs - ping.sentMs, workMs: nowWorkedMs - ping.workedMs });
   }
 
-  /** Milliseconds of processor time of the thread that runs the server's event loop. */
+  /** Returns the CPU time of the server's event-loop thread in milliseconds. */
   #workedMs(): number {
     return Number(readFileSync(`/proc/${this.pid}/task/${this.pid}/schedstat`, "latin1").split(" ")[0]) / 1e6;
   }
 
-  /** Those since this was asked last. */
+  /** Returns the latency statistics since the previous call. */
   waits(): { p999Ms: number | undefined; worstMs: number | undefined; workMs: number } {
     const sorted = Float64Array.from(this.#waits, ({ ms }) => ms).toSorted();
     const p999Ms = sorted[Math.floor(sorted.length * 0.999)];

@@ -1,4 +1,4 @@
-// How long do requests wait at worst, while millions of keys of all types are read, written and expire?
+// Benchmark: tail latency while millions of keys of mixed types are read, written and expired.
 import { connect, type Socket } from "node:net";
 import { Scope } from "../test/support/cleanup.ts";
 import { Random } from "../test/support/random.ts";
@@ -10,15 +10,15 @@ import { compact, type Findings, median, type Options, ratio } from "./report.ts
 const KEYS = 5_000_000;
 const CONNECTIONS = 20;
 const LOAD_MS = 60_000;
-/** Elements of a collection, and their range. */
+/** Each write to a collection adds `ELEMENTS` random elements out of `RANGE` possible values. */
 const ELEMENTS = 5;
 const RANGE = 20;
-/** Keys with an expiry, a share of all, live up to this long. */
+/** Fraction of the string writes that set a TTL. TTLs are at most `LIFE_MS`. */
 const EXPIRING = 0.2;
 const LIFE_MS = 120_000;
 
 type Kind = "string" | "list" | "hash" | "set" | "zset";
-/** By key number, so that a key always has the same type. */
+/** Indexed by key number, so that a key always has the same type. */
 const KINDS: readonly Kind[] = [
   "string",
   "string",
@@ -36,7 +36,7 @@ const kindOf = (i: number): Kind => KINDS[i % KINDS.length]!;
 const keyOf = (i: number): string => `${kindOf(i)}:${String(i).padStart(9, "0")}`;
 const numbers = (random: Random): number[] => Array.from({ length: ELEMENTS }, () => random.below(RANGE));
 
-/** What writes the key of a number anew, always as the same type. */
+/** Returns a request that writes random content to key number `i`. */
 export function write(i: number, random: Random, expiring = EXPIRING): readonly Argument[] {
   const key = keyOf(i);
   switch (kindOf(i)) {
@@ -91,7 +91,7 @@ function* everything(keys: number): Generator<readonly Argument[]> {
   for (let i = 0; i < keys; i++) yield write(i, random);
 }
 
-/** Sends one request at a time until the time is over; tells how long each took, in milliseconds. */
+/** Sends random requests one at a time until `untilMs`. Returns their latencies in milliseconds. */
 function exchange(port: number, seed: number, keys: number, untilMs: number): Promise<number[]> {
   const random = new Random(seed);
   const reader = new ReplyReader();

@@ -1,4 +1,4 @@
-// What does it cost to keep data on disk, beside redis-server?
+// Benchmark: the cost of RDB and AOF persistence, compared with redis-server.
 import type { Findings, Options } from "./report.ts";
 import { appending } from "./persistence/appending.ts";
 import { dumps } from "./persistence/dumps.ts";

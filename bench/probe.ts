@@ -1,4 +1,4 @@
-// The longest wait of a client that asks a server something small, over and over, while something else is done to it.
+// Measures a server's PING latency while a benchmark runs other work against it.
 import { fileURLToPath } from "node:url";
 
 export interface Waits {
@@ -7,7 +7,10 @@ export interface Waits {
   readonly count: number;
 }
 
-/** Asks PING, from a process of its own, until `work` is done. */
+/**
+ * Sends PING in a loop from a child process (prober.ts) until `work` finishes. Returns the latency
+ * statistics.
+ */
 export async function waitsDuring(port: number, work: () => Promise<unknown>): Promise<Waits> {
   const file = fileURLToPath(new URL("prober.ts", import.meta.url));
   const prober = Bun.spawn([process.execPath, file, String(port)], { stdin: "pipe", stdout: "pipe" });

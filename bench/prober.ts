@@ -1,5 +1,10 @@
-// A process of its own that asks a server PING over and over, so that what the bench does itself delays nothing it times.
-// `bun prober.ts PORT` says `ready`, goes on until its input ends, and prints its waits: worst, 99.9th percentile, count.
+// A latency probe that sends PING in a loop, one request at a time. It runs as a child process, so that the
+// benchmark's own work does not delay it.
+//
+// Usage: bun prober.ts PORT
+//
+// It prints `ready` and runs until standard input closes. It then prints the maximum latency, the p99.9
+// latency and the number of samples as JSON.
 import { connect } from "node:net";
 
 const waits: number[] = [];
@@ -16,7 +21,7 @@ socket.on("connect", () => {
   process.stdout.write("ready\n");
   send();
 });
-// The reply is so short that it never comes in parts.
+// The reply is short enough to arrive in one chunk.
 socket.on("data", () => {
   waits.push(performance.now() - sentMs);
   if (!isDone) return send();

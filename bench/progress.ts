@@ -1,5 +1,5 @@
-// Progress lines on standard error while a benchmark runs. A worker prints them, because some benchmarks block the main
-// thread for minutes.
+// Prints progress lines to standard error while a benchmark runs. A worker thread prints them, because some
+// benchmarks block the main thread for minutes.
 import { writeSync } from "node:fs";
 import { isMainThread, parentPort, Worker } from "node:worker_threads";
 

@@ -1,4 +1,5 @@
-// What does our proxy cost beside Twemproxy, before the same three servers? And what do clients notice when a master dies?
+// Benchmark: the slotmesh proxy compared with Twemproxy (nutcracker), in front of the same three servers. It
+// also measures the effect of a master failover on the proxy's clients.
 import { Scope } from "../test/support/cleanup.ts";
 import type { Client } from "../test/support/client.ts";
 import { startNutcracker } from "../test/support/nutcracker.ts";
@@ -71,7 +72,7 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
     };
     await feed(ours.port, keys());
     const cells = LOADS.map(() => targets.map((): Measured[] => []));
-    for (const load of LOADS) await runLoad(targets[1]!, load, isQuick); // a proxy runs for weeks: it has warmed up
+    for (const load of LOADS) await runLoad(targets[1]!, load, isQuick); // JIT warm-up
     for (let round = 0; round < rounds; round++) {
       for (const [i, load] of LOADS.entries()) {
         for (const [j, target] of targets.entries()) cells[i]![j]!.push(await runLoad(target, load, isQuick));
@@ -85,9 +86,12 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
   }
 }
 
-/** Writes every millisecond: were it to write without a break, its longest wait would be one for a processor. */
+/**
+ * A client that sends one SET per millisecond. Without the pause, its worst latency would only measure CPU
+ * contention.
+ */
 class Writer {
-  /** When a write was answered last, and the longest that one took. */
+  /** Time of the last successful write, from `performance.now()`. */
   lastMs = 0;
   longestMs = 0;
   failed = 0;
@@ -116,7 +120,10 @@ class Writer {
   }
 }
 
-/** Milliseconds from +switch-master to the next write through the proxy, and what clients of another shard notice. */
+/**
+ * Kills one shard's master. Returns the milliseconds from +switch-master to the next successful write through
+ * the proxy, and the worst latency and the number of errors on the other shard.
+ */
 async function failOver(): Promise<{
   backMs: number;
   otherMs: number;
@@ -146,7 +153,7 @@ async function failOver(): Promise<{
     const [hit, spared] = await Promise.all(keys.map(async (key) => new Writer(await proxy.connect(), key)));
     const control = new Writer(await other![0]!.connect(), keys[1]!);
     await Bun.sleep(500);
-    spared!.longestMs = control.longestMs = 0; // what was slow before it had warmed up
+    spared!.longestMs = control.longestMs = 0; // discard the warm-up latencies
     process.kill(pair![0]!.child.pid, "SIGKILL");
     await listener.read();
     const switchedMs = performance.now();
@@ -188,7 +195,7 @@ function present(cells: readonly (readonly (readonly Measured[])[])[], rounds: n
     const [theirs = [], ours = [], direct = []] = cells[i]!;
     const of = (runs: readonly Measured[], field: keyof Measured): number[] =>
       runs.map((each) => each[field]);
-    // Twice the requests for the same processor time is 2x.
+    // A ratio of 2 means twice as many requests for the same CPU time.
     const ratio = pairedRatio(of(theirs, "processorUs"), of(ours, "processorUs"));
     figures[`${name}: requests per processor second against nutcracker's`] = ratio;
     const mid = (runs: readonly Measured[], field: keyof Measured): string =>

@@ -1,5 +1,6 @@
-// Does memory that held what is deleted come back? Keys of mixed types are written, a random nine tenths of them deleted,
-// and as much written again in other sizes: the memory of the process beside that of one that only did the last.
+// Benchmark: reuse of memory after deletions (fragmentation). It writes keys of mixed types, deletes a random
+// 90% and refills the server with values of other sizes. It compares the resident memory with that of a new
+// server that holds an equivalent dataset.
 import { Scope } from "../test/support/cleanup.ts";
 import { Random } from "../test/support/random.ts";
 import type { Argument } from "../test/support/resp.ts";
@@ -10,11 +11,14 @@ import { type Findings, type Options, ratio } from "./report.ts";
 
 const KEYS = 5_000_000;
 const KEPT = 10;
-/** How long memory may take to come back. */
+/** Maximum time to wait for resident memory to stop falling. */
 const PATIENCE_MS = 120_000;
 const STILL_BYTES = 4 * 2 ** 20;
 
-/** @param stretch how much longer values are than at first */
+/**
+ * Returns a request that writes a key of a random type.
+ * @param stretch factor applied to the maximum value length
+ */
 function write(key: string, random: Random, stretch: number): readonly Argument[] {
   const text = (most: number): string => "v".repeat(random.between(8, Math.floor(most * stretch)));
   const kind = random.below(20);
@@ -30,7 +34,7 @@ function* writes(name: string, keys: number, seed: number, stretch: number): Gen
   for (let i = 0; i < keys; i++) yield write(`${name}${i}`, random, stretch);
 }
 
-/** Deletes nine of ten keys of what `writes` made. */
+/** Yields DEL for a random 90% of the keys that `writes` creates with the same arguments. */
 function* deletions(
   name: string,
   keys: number,
@@ -45,7 +49,7 @@ function* deletions(
   }
 }
 
-/** Resident memory once it has not fallen for some seconds. */
+/** Waits until resident memory has not fallen for 5 seconds and returns it in bytes. */
 async function settledBytes(target: Target): Promise<number> {
   let least = Infinity;
   let sinceMs = performance.now();
@@ -92,7 +96,7 @@ async function measure(start: (scope: Scope) => Promise<Target>, keys: number): 
     return { full, deleted, again };
   });
   const fresh = await within(async (target) => {
-    // The tenth that is kept, and the rest.
+    // Write the equivalent of the surviving 10%, then the refill.
     await feed(target.port, writes("a", Math.floor(keys / KEPT), 1, 1));
     await feed(target.port, writes("b", later, 3, 1.6));
     return settledBytes(target);

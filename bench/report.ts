@@ -1,31 +1,34 @@
-// What every bench prints and writes: the machine, the versions, the command line, and tables of figures.
+// Result types, statistics and output formatting shared by all benchmarks.
 import { execFileSync } from "node:child_process";
 import { cpus, totalmem, type as systemName, release } from "node:os";
 import { readFileSync } from "node:fs";
 
 export interface Table {
   readonly title: string;
-  /** Reads the figures for those who were not there: what was measured and how. */
+  /** A description of what was measured and how, printed below the table. */
   readonly note: string;
   readonly columns: readonly string[];
   readonly rows: readonly (readonly (string | number)[])[];
 }
 
-/** What a case found: tables for people, figures by name for programs. */
+/** A benchmark's results: tables to print, and named figures for `bun bench compare`. */
 export interface Findings {
   readonly tables: readonly Table[];
   readonly figures: Readonly<Record<string, number>>;
 }
 
 export interface Options {
-  /** A tenth of the work: shows that a bench runs, not how fast anything is. */
+  /** True for a smoke test with a small fraction of the work. Its figures are not meaningful. */
   readonly isQuick: boolean;
   readonly rounds: number;
-  /** Leaves out the rows without this text in their names, where a bench has rows that stand alone; "" = none. */
+  /**
+   * Runs only the rows whose name contains this text, in benchmarks with independent rows. "" selects all
+   * rows.
+   */
   readonly only: string;
 }
 
-/** Those of a bench's rows that were asked for. */
+/** Returns the rows that `--only` selects. */
 export function chosen<Row extends { readonly name: string }>(
   rows: readonly Row[],
   { only }: Options,
@@ -64,7 +67,7 @@ export function printSurroundings({ machine, versions, commandLine, date }: Surr
   console.log(`${commandLine}\n${machine}\n${named.join(", ")}, ${date}`);
 }
 
-/** A table in columns: the first to the left, figures to the right. */
+/** Prints a table with the first column left-aligned and the other columns right-aligned. */
 export function printTable({ title, note, columns, rows }: Table): void {
   const cells = [columns, ...rows.map((row) => row.map(String))];
   const widths = columns.map((_, i) => Math.max(...cells.map((row) => String(row[i] ?? "").length)));
@@ -84,14 +87,14 @@ export function median(values: readonly number[]): number {
 }
 
 /**
- * The median of what each run makes of the run beside it: the machine's slow minutes, which hit both, cancel out, as they
- * would not between medians taken apart.
+ * Returns the median of the ratios `values[i] / bases[i]`. Each pair was measured back to back, so background
+ * noise cancels out better than in a ratio of two medians.
  */
 export function pairedRatio(values: readonly number[], bases: readonly number[]): number {
   return median(values.map((value, i) => value / bases[i]!));
 }
 
-/** 1234567 as 1,235 k; 85.2 as 85.2. */
+/** Formats a number for a table: 1234567 as "1,235 k", 85.2 as "85.2". */
 export function compact(value: number): string {
   if (value >= 100_000) return `${Math.round(value / 1000).toLocaleString("en")} k`;
   return value >= 1000 ? Math.round(value).toLocaleString("en") : value.toPrecision(3);

@@ -1,5 +1,6 @@
-// How fast do slots with keys move from three masters to a fourth, driven by redis-cli; what do clients notice meanwhile;
-// and how long does one huge value hold everybody else?
+// Benchmark: key-by-key resharding from three masters to a fourth with redis-cli, for slotmesh and
+// redis-server. It measures the overhead per slot, the speed, the latency and errors that clients see, and
+// how long one huge value stalls other clients.
 import { Scope } from "../test/support/cleanup.ts";
 import { ClusterLoad, type Report } from "../test/support/cluster-load.ts";
 import { Client } from "../test/support/client.ts";
@@ -16,19 +17,21 @@ import { type StepCosts, stepCosts, STEPS } from "./slot-steps.ts";
 const SLOTS = 4000;
 const KEYS_PER_SLOT = 250;
 const VALUE_BYTES = 200;
-/** --cluster-pipeline: redis-cli's own, and one at which its round trips weigh less. */
+/**
+ * Values for --cluster-pipeline: redis-cli's default, and a larger value at which round trips matter less.
+ */
 const PIPELINES = [10, 100] as const;
-/** Keys in each slot that moves under load; the load's own come on top. */
+/** Keys written to each slot before the migration under load. The load adds its own keys. */
 const LOADED_KEYS_PER_SLOT = 50;
 const ELEMENTS = 1_000_000;
 const STEP_SLOTS = 1000;
-/** A smaller move is over before anything could be seen. */
+/** `--quick` divides the work by this factor. A smaller migration would finish too soon to measure. */
 const QUICK = 20;
 
 interface Move {
   readonly seconds: number;
   readonly keys: number;
-  /** Processor microseconds a key: the three sources together, and the target. */
+  /** CPU time per key in microseconds, summed over the three sources. */
   readonly sourceUs: number;
   readonly targetUs: number;
 }
@@ -171,7 +174,7 @@ interface Holdup {
   readonly targetMs: number;
 }
 
-/** The longest waits of clients of other keys at both ends while one value moves. */
+/** Migrates one large value. Returns the duration and the worst PING latency on the source and the target. */
 async function moveValue(start: Start, value: Value, elements: number): Promise<Holdup> {
   const scope = new Scope();
   try {

@@ -1,4 +1,4 @@
-// What does each runtime make of the same server: requests, processor time, and how soon it is ready?
+// Benchmark: throughput, CPU time and startup time of the server under Bun, Deno and Node.
 import { execFileSync } from "node:child_process";
 import { Scope } from "../test/support/cleanup.ts";
 import { manyClusters } from "../test/support/many-clusters.ts";
@@ -8,7 +8,9 @@ import { fill, type Load, ourTarget, redisTarget, runBenchmark, type Target } fr
 import { compact, type Findings, median, type Options, pairedRatio, type Table, times } from "./report.ts";
 
 const REQUESTS: Readonly<Record<number, number>> = { 1: 200_000, 16: 1_500_000 };
-/** In-process clusters of a round: the first compiles what the others use. */
+/**
+ * Number of in-process clusters started per round. The first includes compilation and is reported separately.
+ */
 const CLUSTERS = 5;
 
 interface Cell {

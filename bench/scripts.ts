@@ -1,5 +1,5 @@
-// What do scripts cost, beside redis-server: a short one, many calls of commands, plain arithmetic, and the jobs of a queue
-// that lives on scripts (BullMQ)?
+// Benchmark: Lua scripts, compared with redis-server. The cases are a short script, a script with many
+// `redis.call`s, pure arithmetic, and BullMQ, a job queue that is built on scripts.
 import { Queue, Worker } from "bullmq";
 import { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
@@ -9,26 +9,32 @@ import { chosen, compact, type Findings, median, type Options, pairedRatio, time
 
 const KEYS = 100_000;
 /**
- * Runs of each server that are not counted, for a server runs for weeks. Ours compiles what it runs ever better during the first
- * 20 000 jobs; what the first run costs is shown by itself.
+ * Number of warm-up runs per server, excluded from the medians. The JIT compiler keeps optimizing slotmesh
+ * during the first 20 000 jobs. The first run is reported separately.
  */
 const WARM_RUNS = 5;
 
 interface Figures {
   readonly rate: number;
-  /** Microseconds of processor time of the server. */
+  /** Server CPU time per operation, in microseconds. */
   readonly processorUs: number;
 }
 
 interface Case {
   readonly name: string;
-  /** One figure for each line of the table. @param less divides the work */
+  /**
+   * Runs the case and returns the figures for each of its table rows.
+   * @param less divisor for the amount of work
+   */
   readonly run: (target: Target, less: number) => Promise<readonly Figures[]>;
-  /** What tells its lines apart. */
+  /** Row name suffixes, for a case with several rows. */
   readonly parts?: readonly string[];
 }
 
-/** @param clients redis-benchmark's, each with one request on the way unless there is a pipeline */
+/**
+ * Creates a case that runs a script with EVALSHA.
+ * @param clients number of redis-benchmark connections
+ */
 function script(name: string, code: string, requests: number, clients: number, pipeline = 1): Case {
   const benchmark: Case["run"] = async (target, less) => {
     const sha = await load(target, code);
@@ -64,10 +70,10 @@ const CASES: readonly Case[] = [
 ];
 
 const JOBS = 5000;
-/** Jobs that are being added, and processed, at a time. */
+/** Number of jobs that are added or processed concurrently. */
 const CONCURRENCY = 100;
 
-/** Adds jobs one by one, many at a time, and then has a worker process them. The client is this process. */
+/** Adds the jobs to a BullMQ queue and then processes them. The queue and the worker run in this process. */
 async function runQueue({ port, pid }: Target, less: number): Promise<readonly Figures[]> {
   const jobs = Math.ceil(JOBS / less);
   await feed(port, [["FLUSHALL"]]);
@@ -110,7 +116,7 @@ export async function run(options: Options): Promise<Findings> {
     const warmRuns = options.isQuick ? 1 : WARM_RUNS;
     for (const found of chosen(CASES, options)) {
       for (const target of targets) await fill(target, KEYS);
-      // Servers take turns: a slow minute of the machine hits both alike.
+      // The servers alternate, so that background noise affects both equally.
       for (let round = 0; round < warmRuns + options.rounds; round++) {
         for (const [i, target] of targets.entries()) {
           for (const [part, figures] of (await found.run(target, less)).entries()) {

@@ -1,19 +1,22 @@
-// How long is there no master, when sentinels of ours watch a pair of servers and when real ones do?
+// Benchmark: Sentinel failover time for a master with one replica, with slotmesh sentinels and with
+// redis-sentinel.
 import { Scope } from "../test/support/cleanup.ts";
 import { type Make, startReplicated, watch } from "../test/support/sentinels.ts";
 import { type Findings, median, type Options, ratio } from "./report.ts";
 
 const DOWN_AFTER_MS = 1000;
-/** Rounds for each of the usual three. */
+/** Number of failovers for each of the `--rounds`. */
 const ROUNDS_TIMES = 7;
-/** What runs as sentinels, and as the servers they watch. */
+/** The combinations of sentinel and monitored server to measure. */
 const SETS: readonly (readonly [name: string, sentinels: Make, servers: Make])[] = [
   ["redis-sentinel over redis-server", "redis", "redis"],
   ["slotmesh over redis-server", "slotmesh", "redis"],
   ["slotmesh over slotmesh", "slotmesh", "slotmesh"],
 ];
 
-/** Milliseconds from `kill -9` of the master until the first and the last sentinel say that another server is. */
+/**
+ * Kills the master. Returns the milliseconds until the first and the last sentinel publish +switch-master.
+ */
 async function failOver(sentinels: Make, servers: Make): Promise<readonly [first: number, last: number]> {
   const scope = new Scope();
   try {
@@ -23,7 +26,7 @@ async function failOver(sentinels: Make, servers: Make): Promise<readonly [first
     });
     const clients = await Promise.all(watchers.map((watcher) => watcher.connect()));
     for (const client of clients) await client.ask("SUBSCRIBE", "+switch-master");
-    // At another moment between two PINGs each time.
+    // Kill at a random point between two PINGs.
     await Bun.sleep(Math.random() * 1000);
     const killedAtMs = performance.now();
     process.kill(pair[0]!.child.pid, "SIGKILL");

@@ -1,5 +1,5 @@
-// What redis-cli does for each slot it moves, beside moving keys: SETSLOT at both ends and at every other master, and
-// GETKEYSINSLOT. The slots are empty here, so that nothing else is timed.
+// Measures the fixed cost per slot of a redis-cli reshard: CLUSTER SETSLOT on the source, the target and the
+// other masters, and CLUSTER GETKEYSINSLOT. The slots are empty, so no time is spent on keys.
 import { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
 import type { Argument } from "../test/support/resp.ts";
@@ -17,13 +17,13 @@ export const STEPS = [
 ] as const;
 
 export interface StepCosts {
-  /** Median microseconds from request to reply, in the order of STEPS. */
+  /** Median latency of each of `STEPS`, in microseconds. */
   readonly microseconds: readonly number[];
-  /** Microseconds of processor time for a whole slot: source, target, one of the others. */
+  /** CPU time per slot in microseconds: on the source, on the target and on one other master. */
   readonly processor: readonly number[];
 }
 
-/** Moves empty slots from the first master to the fourth, request by request, as redis-cli does. */
+/** Moves empty slots from the first master to the fourth, with the same requests as redis-cli. */
 export async function stepCosts(start: Start, slots: number): Promise<StepCosts> {
   const scope = new Scope();
   try {

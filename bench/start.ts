@@ -1,4 +1,4 @@
-// How long until it serves: a node, a cluster of processes, a cluster inside the caller's process?
+// Benchmark: startup time of a single server, a multi-process cluster and an in-process cluster.
 import { type ClusterOptions, startCluster } from "../src/embed/index.ts";
 import { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
@@ -13,7 +13,7 @@ const PATIENCE_MS = 30_000;
 const SHAPE = { masters: 3, replicas: 1 };
 const NODES = SHAPE.masters * (1 + SHAPE.replicas);
 
-/** From the start of the process to its first PONG. */
+/** Starts a server process and waits for its first PONG. */
 async function server(scope: Scope): Promise<void> {
   const port = await freePort();
   spawn(scope, [process.execPath, MAIN, "server", "--port", String(port), "--dir", tempDir(scope)]);
@@ -26,7 +26,7 @@ async function server(scope: Scope): Promise<void> {
   await eventually(answers, PATIENCE_MS, "PONG");
 }
 
-/** From the start of the supervisor to the table of nodes, which it prints when all are in step. */
+/** Runs `slotmesh cluster` and waits for its node table, which it prints when the cluster is ready. */
 async function cluster(scope: Scope): Promise<void> {
   const first = await freePortRun(NODES);
   const shape = Object.entries(SHAPE).flatMap(([flag, value]) => [`--${flag}`, String(value)]);

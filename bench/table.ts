@@ -1,11 +1,12 @@
-// What does a look-up cost in the engine's slot tables, beside a JavaScript Map of as many keys?
+// Benchmark: GET and SET in the WebAssembly engine's per-slot hash tables, compared with a JavaScript Map of
+// the same size.
 import { STATE_ARGC, STATE_ARGV, STATE_SLOT } from "../assembly/abi.ts";
 import { bindCommand, engine } from "../src/engine/exports.ts";
 import { Memory } from "../src/engine/memory.ts";
 import { merge, runMicro } from "./micro.ts";
 import type { Findings, Options } from "./report.ts";
 
-/** Keys touched in one call. */
+/** Number of keys accessed in one timed call. */
 const SAMPLE = 1000;
 const KEY_BYTES = 16;
 const VALUE_BYTES = 64;
@@ -21,7 +22,10 @@ function keyOf(i: number): string {
   return `key:${String(i).padStart(KEY_BYTES - 4, "0")}`;
 }
 
-/** Requests as the server runs them: argument table filled, slot computed, reply written to the arena. */
+/**
+ * Fills the engine. Each operation works as in the server: it fills the argument table, computes the slot and
+ * writes a reply.
+ */
 function fillEngine(count: number): Filled {
   const memory = new Memory({ seed: [1, 2, 3, 4] });
   memory.nowMs = 1;
@@ -61,7 +65,7 @@ function fillEngine(count: number): Filled {
   return filled;
 }
 
-/** The Map at its best: keys are strings already, values are shared. */
+/** Fills a Map for its best case: the keys are already strings and all keys share one value. */
 function fillMap(count: number): Filled {
   const map = new Map<string, string>();
   const keys = Array.from({ length: count }, (_, i) => keyOf(i));
@@ -70,7 +74,7 @@ function fillMap(count: number): Filled {
   return { get: (i) => map.get(keys[i]!), set: (i) => map.set(keys[i]!, value) };
 }
 
-/** The Map behind a socket: a key arrives as bytes and must become a string, a value must be copied to be kept. */
+/** Fills a Map as a server would use it: each key is decoded from bytes and each value is copied. */
 function fillMapFromBytes(count: number): Filled {
   const map = new Map<string, Buffer>();
   const bytes = Buffer.concat(Array.from({ length: count }, (_, i) => Buffer.from(keyOf(i))));
@@ -97,7 +101,7 @@ export async function run(options: Options): Promise<Findings> {
     const contenders = stores.map(([name, store]) => ({
       name,
       run: () => {
-        // A stride that is prime to the count visits all keys, far from one another.
+        // A large stride that is coprime to the count visits every key and avoids cache locality.
         let found = 0;
         for (let i = 0; i < SAMPLE; i++) {
           at = (at + 618_041) % count;

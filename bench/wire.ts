@@ -1,4 +1,5 @@
-// How many requests a second, beside redis-server and beside a server that only counts?
+// Benchmark: SET and GET throughput, compared with redis-server and with a minimal server that only counts
+// requests (ceiling.ts).
 import { Scope } from "../test/support/cleanup.ts";
 import {
   benchmarkArgs,
@@ -42,7 +43,10 @@ export async function run({ isQuick, rounds }: Options, share = 1): Promise<Find
   }
 }
 
-/** Servers take turns within every load, loads within every round: a slow minute of the machine hits all alike. */
+/**
+ * Runs every load on every server in each round. Interleaving makes background noise affect all servers
+ * equally.
+ */
 async function measure(
   loads: readonly Load[],
   targets: readonly Target[],

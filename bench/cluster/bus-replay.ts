@@ -1,4 +1,5 @@
-// The part of `bun bench bus` that is measured: what one node said, written and read in both formats.
+// The child process of `bun bench bus`. It encodes and decodes one node's recorded bus messages, in Redis's
+// frame format and in slotmesh's compact format, and measures bytes and CPU time.
 import { encodeMessage } from "../../src/cluster/bus/codec.ts";
 import { Profiles } from "../../src/cluster/bus/compact/profiles.ts";
 import { CompactReader } from "../../src/cluster/bus/compact/reader.ts";
@@ -9,11 +10,13 @@ import type { BusMessage } from "../../src/cluster/bus/message.ts";
 export interface Said {
   readonly link: number;
   readonly message: BusMessage;
-  /** As a link that is new says it: nobody knows yet what the peer reads. */
+  /**
+   * True if the message must use Redis's format, because the link is new and the peer's formats are unknown.
+   */
   readonly inRedisFormat: boolean;
 }
 
-/** What is said in a stretch of virtual time. */
+/** The messages sent during one phase of the simulation. */
 export interface Stretch {
   readonly name: string;
   readonly said: readonly Said[];
@@ -25,13 +28,13 @@ export interface Cost {
 }
 
 export interface Order {
-  /** What links have heard before the first stretch. */
+  /** Messages that fill the compact format's per-link state before the first phase. They are not measured. */
   readonly before: readonly Said[];
   readonly stretches: readonly Stretch[];
   readonly runs: number;
 }
 
-/** Of each stretch: in Redis's format, and in ours. */
+/** The cost of each phase in each format. */
 export type Costs = readonly [redis: readonly Cost[], compact: readonly Cost[]];
 
 interface Ends {
@@ -39,13 +42,15 @@ interface Ends {
   readonly reader: FrameDecoder;
 }
 
-/** What this process has had of the processors, whoever else runs on them. */
+/**
+ * Returns the CPU time of this process in microseconds. Unlike wall time, it excludes other processes' work.
+ */
 function processorUs(): number {
   const { user, system } = process.cpuUsage();
   return user + system;
 }
 
-/** Has one format carry all that was said; what links have told stays told from one stretch to the next. */
+/** Encodes and decodes messages in one format. Per-link codec state persists from one phase to the next. */
 class Carrier {
   readonly #told = new Profiles();
   readonly #heard = new Profiles();
@@ -73,7 +78,7 @@ class Carrier {
     return frame ?? this.#encode(message);
   }
 
-  /** As a bus does: a broadcast is encoded once. */
+  /** Encodes a message in Redis's format. Like the real bus, it encodes a broadcast only once. */
   #encode(message: BusMessage): Uint8Array {
     if (this.#last?.message !== message) this.#last = { message, frame: encodeMessage(message) };
     return this.#last.frame;
@@ -90,7 +95,7 @@ class Carrier {
   }
 }
 
-/** The first stretch is gone through beforehand as well, as one of many that are alike. */
+/** Returns the cost of each phase. The first phase also runs once beforehand, to reach a steady state. */
 function costs({ before, stretches }: Order, isCompact: boolean): readonly Cost[] {
   const carrier = new Carrier(isCompact);
   if (isCompact) carrier.carry(before);

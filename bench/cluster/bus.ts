@@ -1,5 +1,7 @@
-// What does it cost a node to stay in touch? A cluster is simulated, what one of its nodes says is noted message by message,
-// and both formats of the bus then write and read all of it. A node hears as much as it says.
+// Benchmark: bytes and CPU time that one node spends on the cluster bus. It simulates a cluster, records
+// every message that one node sends, and replays the messages through Redis's frame format and slotmesh's
+// compact format. A node receives about as much as it sends, so the replay both encodes and decodes each
+// message.
 import { fileURLToPath } from "node:url";
 import type { GossipEntry, Header, NodeId } from "../../src/cluster/bus/message.ts";
 import { isInHandshake } from "../../src/cluster/node.ts";
@@ -10,12 +12,12 @@ import { compact, type Findings, median, type Options, type Table, times } from 
 
 const SIZES = [6, 100, 300];
 const NODE_TIMEOUT_MS = 15_000;
-/** A failure takes longer than the node timeout to be seen, and the new master a moment to be known. */
+/** Length of each phase. It must cover the node timeout and the failover that follows. */
 const SECONDS = 20;
-/** How often all is written and read in a round; with more nodes there is more of it. */
+/** Returns the number of replays per round. Larger clusters have more messages and need fewer replays. */
 const repeatsFor = (size: number): number => Math.ceil(5000 / Math.max(size, 100));
 
-/** Lets a cluster live for a while, one thing after another, and notes what its first node says. */
+/** Records the first node's messages in three phases: idle, a node joins, a master fails. */
 function record(size: number, seconds: number): Omit<Order, "runs"> {
   const cluster = acquainted(size, NODE_TIMEOUT_MS);
   const [speaker, victim] = cluster.nodes as [Node, Node];
@@ -25,7 +27,7 @@ function record(size: number, seconds: number): Omit<Order, "runs"> {
   let said: Said[] = [];
   speaker.listener = (link, message, isOffer) => {
     const node = state.links.get(link)?.node;
-    // As link-codec.ts has it: strangers are told nothing that both would have to remember.
+    // As in link-codec.ts, messages to unknown peers use Redis's format, which needs no per-link state.
     said.push({ link, message, inRedisFormat: isOffer || node === undefined || isInHandshake(node) });
     header = message.header;
     if ("gossip" in message.body) for (const entry of message.body.gossip) everybody.set(entry.id, entry);
@@ -37,7 +39,7 @@ function record(size: number, seconds: number): Omit<Order, "runs"> {
   };
   const links = [...speaker.ends.keys()];
   const idle = stretch("idle");
-  // A link that has been up for long has told something of everybody.
+  // Model long-lived links, which have already carried a gossip entry for every node.
   const body = { type: "pong", gossip: [...everybody.values()], extensions: {} } as const;
   const before = links.map((link) => ({ link, message: { header: header!, body }, inRedisFormat: false }));
   const { ip } = cluster.start();
@@ -48,7 +50,9 @@ function record(size: number, seconds: number): Omit<Order, "runs"> {
   return { before, stretches: [idle, joining, stretch("a master fails")] };
 }
 
-/** Has both formats carry it all, over and over, in a process that is as empty as a node's is of other nodes. */
+/**
+ * Replays the messages in a child process, so that the simulated cluster's heap does not affect the timing.
+ */
 async function replay(order: Order): Promise<readonly Costs[]> {
   const { promise, resolve, reject } = Promise.withResolvers<readonly Costs[]>();
   const replayer = Bun.spawn([process.execPath, fileURLToPath(new URL("bus-replay.ts", import.meta.url))], {

@@ -1,4 +1,5 @@
-// The process that `bun bench crowd` measures: so many masters with a replica each, until it is told to end.
+// The child process that `bun bench crowd` measures. It starts an in-process cluster with one replica per
+// master and runs until SIGTERM. The argument is the number of masters.
 import { startCluster } from "../../src/embed/index.ts";
 
 const startedAtMs = performance.now();

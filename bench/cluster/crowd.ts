@@ -1,5 +1,5 @@
-// What do many nodes in one process cost, on real sockets: how soon are they ready, how many files do they hold open, and how much of
-// a processor do they take while nobody asks them for anything? Each cluster has a fresh process, as the first of a test run has.
+// Benchmark: startup time, open files and idle CPU usage of many nodes in one process, on real sockets. Each
+// cluster runs in a new process, like the first cluster of a test run.
 import { readdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { Scope } from "../../test/support/cleanup.ts";
@@ -10,12 +10,12 @@ import { type Findings, median, type Options } from "../report.ts";
 const SIZES = [60, 100];
 const HOST = fileURLToPath(new URL("crowd-host.ts", import.meta.url));
 const PATIENCE_MS = 60_000;
-/** In the first such stretch links tell each other of every node, and the runtime compiles what is done at rest. */
+/** Length of each of the two CPU measurements. The first includes the initial gossip and JIT compilation. */
 const STRETCH_MS = 60_000;
 
 const COLUMNS = ["ready, ms", "open files", "% of a core at first", "% of a core at rest"] as const;
 
-/** @returns a figure for each of the columns */
+/** Starts a cluster of `size` nodes and returns one figure for each of `COLUMNS`. */
 async function measure(size: number, stretchMs: number): Promise<readonly number[]> {
   const scope = new Scope();
   try {

@@ -1,5 +1,5 @@
-// How long can nobody write to a shard whose master is killed, in a cluster of ours and in one of redis-servers, and what
-// is that time spent on? The logs say when each step was taken.
+// Benchmark: the time for which a shard rejects writes after its master is killed, for slotmesh and
+// redis-server. Log timestamps split that time into the steps of the failover.
 import { Scope } from "../../test/support/cleanup.ts";
 import { Client } from "../../test/support/client.ts";
 import { ClusterLoad } from "../../test/support/cluster-load.ts";
@@ -24,16 +24,16 @@ const FLAGS = {
   "cluster-node-timeout": NODE_TIMEOUT_MS,
   "repl-diskless-sync-delay": 0,
   "repl-ping-replica-period": 1,
-  loglevel: "debug", // which tells when a node comes under suspicion
+  loglevel: "debug", // PFAIL is logged at this level
 };
 const SETS: readonly (readonly [name: string, start: Start, flags: Flags])[] = [
   ...KINDS.map(([name, start]) => [name, start, FLAGS] as const),
   ["slotmesh, cluster-fast-fail yes", startOurs, { ...FLAGS, "cluster-fast-fail": "yes" }],
 ];
-/** Requests a second of each of the load's clients. */
+/** Requests per second from each client of the background load. */
 const LOAD_RATE = 200;
 
-/** What happens on the way to the next write, and what the log of whoever does it says then. */
+/** The steps of a failover, each with the text that a node logs at that step. */
 const STEPS = [
   ["PFAIL", "possibly failing"],
   ["FAIL", "as failing (quorum reached)"],
@@ -41,7 +41,7 @@ const STEPS = [
   ["promoted", "Failover election won"],
 ] as const;
 
-/** When the first of the servers logged a line with this text since, unix milliseconds. */
+/** Returns the Unix time at which any of the servers first logged `text`, at or after `sinceMs`. */
 function loggedAtMs(servers: readonly Server[], text: string, sinceMs: number): number {
   const times = servers.flatMap(({ child }) =>
     child.output
@@ -83,7 +83,10 @@ class Shards {
     return nodes;
   }
 
-  /** Kills a master, and starts it again afterwards. @returns milliseconds until each step, and until the first write */
+  /**
+   * Kills a master, waits for the failover and restarts the killed node.
+   * @returns milliseconds from the kill to each of `STEPS` and to the first successful write
+   */
   async failOver(round: number): Promise<readonly number[]> {
     const nodes = await this.#untilWhole();
     const masters = nodes.filter(isMaster);
@@ -93,7 +96,7 @@ class Shards {
     const client = await Client.open(heir.port);
     const index = this.#servers.findIndex(({ port }) => port === master.port);
     const { port, dir, child } = this.#servers[index]!;
-    // At another moment between two PINGs each time.
+    // Kill at a random point between two PINGs.
     await Bun.sleep(Math.random() * 1000);
     const killedAtMs = Date.now();
     child.kill("SIGKILL");

@@ -1,5 +1,6 @@
-// A cluster of up to a thousand nodes in one process, for figures: its machines run as they do in a server, but hand each other
-// messages as they are, for a million pairs of nodes have no room for what a link keeps. Nothing is lost here, and nobody writes.
+// A lightweight simulator for benchmarks of up to 1000 cluster nodes in one process. It runs the production
+// cluster state machines in virtual time. Messages pass between nodes as objects, because codec state for a
+// million links would not fit in memory. There is no packet loss and there are no client writes.
 import { CompactWriter } from "../../src/cluster/bus/compact/writer.ts";
 import { Profiles } from "../../src/cluster/bus/compact/profiles.ts";
 import { encodeMessage } from "../../src/cluster/bus/codec.ts";
@@ -16,14 +17,17 @@ import { EventQueue } from "../../test/sim/event-queue.ts";
 
 const SLOT_COUNT = 16_384;
 const START_MS = 1_700_000_000_000;
-/** One way. */
+/** One-way network delay. */
 const DELAY_MS = 1;
-/** Nodes that know each other at the start connect over so long a time: what is on its way at any moment has to fit into memory. */
+/** Initial connections are spread over this period, so that the messages in flight fit in memory. */
 const BOOT_MS = 5000;
-/** After that no node is a newcomer to any other, and all have settled down. */
+/** Time after startup until no node treats another node as new and the traffic is steady. */
 const SETTLING_MS = 15_000;
 
-/** How many nodes clusters are to have: SLOTMESH_NODES in place of what is usual. Time and memory grow with its square. */
+/**
+ * Returns the cluster size in SLOTMESH_NODES if it is set, otherwise the given sizes. Run time and memory
+ * grow with the square of the size.
+ */
 export function sizesOr(usual: readonly number[]): readonly number[] {
   const wanted = process.env["SLOTMESH_NODES"];
   return wanted === undefined ? usual : [Number(wanted)];
@@ -31,21 +35,27 @@ export function sizesOr(usual: readonly number[]): readonly number[] {
 
 const ipOf = (index: number): string => `10.0.${index >> 8}.${index & 255}`;
 
-/** One end of a connection, by the id its node has for it. */
+/** One end of a connection. `link` is the ID under which `node` knows the connection. */
 interface End {
   readonly node: Node;
   readonly link: LinkId;
   peer: End | undefined;
-  /** We made it, and have yet to say that we read compact frames, as a codec does with the first heartbeat. */
+  /**
+   * True until an outbound link has offered the compact format. Like the real codec, it does so in its first
+   * heartbeat.
+   */
   owesOffer: boolean;
-  /** What was said at this moment travels together: a master's failure has everybody say much at once. */
+  /** Messages sent at the same virtual time, delivered as one event. A master failure causes large bursts. */
   said: { readonly atMs: number; readonly messages: BusMessage[] } | undefined;
 }
 
-/** Told of what a node says. @param isOffer it is said in Redis's format, since nobody knows yet what the other end reads */
+/**
+ * Called for each message that a node sends.
+ * @param isOffer true if the message offers the compact format, and therefore uses Redis's format itself
+ */
 type Listener = (link: LinkId, message: BusMessage, isOffer: boolean) => void;
 
-/** Counts what one node says, in the frames it would send. */
+/** Counts the bytes that one node would send on the wire. */
 class Meter {
   bytes = 0;
   readonly #profiles = new Profiles();
@@ -81,7 +91,7 @@ export class LargeCluster {
   readonly #meter = new Meter();
   readonly #random = new Random(1);
 
-  /** @param confOf what the nodes.conf of each says; empty = it has yet to meet anybody */
+  /** @param confOf returns the nodes.conf text of a node; an empty string starts a node without peers */
   constructor(
     count: number,
     private readonly nodeTimeoutMs: number,
@@ -111,7 +121,7 @@ export class LargeCluster {
     return this.nodes.filter((node) => node.isRunning);
   }
 
-  /** Bytes a node has sent; of all nodes the first is looked at. */
+  /** Total bytes sent by the first node. Other nodes are not measured. */
   get bytesOfOne(): number {
     return this.#meter.bytes;
   }
@@ -123,7 +133,7 @@ export class LargeCluster {
     this.#drain(node);
   }
 
-  /** All meet the first, in the same instant. */
+  /** Sends CLUSTER MEET from all other nodes to the first node, at the same virtual time. */
   meet(): void {
     const [{ ip }, ...others] = this.nodes as [Node, ...Node[]];
     const { port, busPort } = DEFAULT_OPTIONS;
@@ -140,7 +150,7 @@ export class LargeCluster {
     this.nowMs = endMs;
   }
 
-  /** @returns after how many milliseconds it was so */
+  /** Runs until the condition is true and returns the elapsed virtual milliseconds. Throws on timeout. */
   runUntil(holds: () => boolean, withinMs: number): number {
     const startMs = this.nowMs;
     while (!holds()) {
@@ -150,7 +160,7 @@ export class LargeCluster {
     return this.nowMs - startMs;
   }
 
-  /** Ends a process: its connections close, and its port refuses others. */
+  /** Kills a node: its connections close and new connections to it are refused. */
   kill(node: Node): void {
     node.isRunning = false;
     for (const end of node.ends.values()) this.#close(end);
@@ -158,7 +168,9 @@ export class LargeCluster {
       if (replica.following === node.machine.state.myself.id) this.#tell(replica, false);
   }
 
-  /** Everybody knows everybody who runs, and every slot is served. */
+  /**
+   * Returns true if every running node knows all nodes, has no pending handshake and sees all slots served.
+   */
   isWhole(): boolean {
     const { running } = this;
     return running.every(({ machine: { state } }) => {
@@ -191,7 +203,7 @@ export class LargeCluster {
     this.#drain(node);
   }
 
-  /** All effects of one step come before those of the next. */
+  /** Processes the node's queued events. All effects of one step execute before the next step starts. */
   #drain(node: Node): void {
     if (node.isBusy) return;
     node.isBusy = true;
@@ -214,7 +226,7 @@ export class LargeCluster {
     }
   }
 
-  /** How a replica's link to its master stands. */
+  /** Reports the state of the replication link to a replica's state machine. */
   #tell(node: Node, masterLinkUp: boolean): void {
     const masterLastSeenAtMs = START_MS + this.nowMs;
     this.#feed(node, {
@@ -270,7 +282,7 @@ export class LargeCluster {
     });
   }
 
-  /** The other end learns of it behind all that was sent. */
+  /** Closes a connection. The other end sees the close after all messages already sent. */
   #close({ node, link, peer }: End): void {
     node.ends.delete(link);
     if (peer === undefined) return;
@@ -280,7 +292,9 @@ export class LargeCluster {
   }
 }
 
-/** Strangers, half of them masters with their share of the slots, that have yet to meet. */
+/**
+ * Creates a cluster whose nodes have not met yet. The slots are divided among the first half of the nodes.
+ */
 export function strangers(count: number, nodeTimeoutMs: number): LargeCluster {
   const cluster = new LargeCluster(count, nodeTimeoutMs);
   const masters = count / 2;
@@ -289,13 +303,14 @@ export function strangers(count: number, nodeTimeoutMs: number): LargeCluster {
     const end = Math.round(((i + 1) * SLOT_COUNT) / masters) - 1;
     cluster.ask(cluster.nodes[i]!, { type: "addSlots", ranges: [{ start, end }] });
   }
-  // As redis-cli does: otherwise each has to find an epoch of its own.
+  // Assign distinct config epochs, as redis-cli does. Otherwise the nodes would have to resolve epoch
+  // collisions.
   for (const [i, node] of cluster.nodes.entries())
     cluster.ask(node, { type: "setConfigEpoch", epoch: i + 1 });
   return cluster;
 }
 
-/** Half masters, half their replicas, who agreed long ago. */
+/** Creates a cluster that has already converged: half masters, half replicas. */
 export function acquainted(count: number, nodeTimeoutMs: number): LargeCluster {
   const masters = count / 2;
   const idOf = (index: number): string => (index + 1).toString(16).padStart(40, "0");

@@ -1,20 +1,25 @@
-// How a large cluster gets on, in virtual time: how soon all of its nodes agree once they have met, what they say to stay in touch,
-// and how soon every slot is served again when some of its masters die in the same moment.
+// Benchmark: large simulated clusters, in virtual time. It measures the time to converge after CLUSTER MEET,
+// the idle bus traffic, and the time to recover when several masters fail at once.
 import { hasFailed } from "../../src/cluster/node.ts";
 import { type LargeCluster, sizesOr, strangers } from "./large-cluster.ts";
 import { compact, type Findings, type Options } from "../report.ts";
 
-/** Of 300 nodes a minute or two; a thousand are for SLOTMESH_NODES to ask for. */
+/**
+ * Default cluster sizes. 300 nodes take a minute or two. Set SLOTMESH_NODES for another size, such as 1000.
+ */
 const SIZES = [6, 30, 100, 300];
 const NODE_TIMEOUT_MS = 15_000;
 const IDLE_MS = 10_000;
 const LONGEST_MS = 300_000;
-/** Percent of the masters that die, one strike after another. SLOTMESH_STRIKES names others. */
+/** Percentage of the masters killed in each successive round. SLOTMESH_STRIKES overrides the list. */
 const STRIKES = (process.env["SLOTMESH_STRIKES"] ?? "1,10,33").split(",").map(Number);
 
 const seconds = (ms: number): string => (ms / 1000).toFixed(1);
 
-/** Kills so many masters whose replicas live. @returns until all nodes know, and until every slot is served, ms */
+/**
+ * Kills `count` masters that have a running replica.
+ * @returns milliseconds until all nodes have marked them as FAIL, and until every slot is served again
+ */
 function strike(cluster: LargeCluster, count: number): { detected: number; recovered: number } {
   const masters = cluster.masters();
   const followed = new Set(cluster.running.map(({ following }) => following));

@@ -1,5 +1,5 @@
-// What does it cost that a write is answered only once a replica has it? A master with one replica, and the same load with
-// `cluster-write-acks` 0 and 1.
+// Benchmark: the cost of delaying the reply to a write until a replica has acknowledged it. The same load
+// runs against a master with one replica, with `cluster-write-acks` set to 0 and to 1.
 import { Scope } from "../../test/support/cleanup.ts";
 import { Client } from "../../test/support/client.ts";
 import { untilAgreed, untilReplicating } from "../../test/support/cluster.ts";
@@ -58,7 +58,7 @@ async function replicated(scope: Scope): Promise<Target> {
   return master;
 }
 
-/** With and without take turns, so that a slow minute of the machine hits both. */
+/** Runs the load with each setting in turn, so that background noise affects both equally. */
 async function measure(
   master: Target,
   load: Load,

@@ -1,4 +1,4 @@
-// What does an append-only file cost, by its policy, and how long does a rewrite take?
+// AOF benchmarks: SET throughput with `appendfsync always` and `everysec`, and the duration of a rewrite.
 import { Scope } from "../../test/support/cleanup.ts";
 import { Client } from "../../test/support/client.ts";
 import { eventually } from "../../test/support/eventually.ts";
@@ -8,7 +8,7 @@ import { compact, type Findings, median, type Options, pairedRatio, times } from
 const POLICIES = ["always", "everysec"] as const;
 const REQUESTS: Readonly<Record<number, number>> = { 1: 100_000, 16: 1_000_000 };
 const KEYS = 1_000_000;
-/** Keys set beforehand: code that has run little is slow. */
+/** Number of keys written first, to warm up the JIT compiler. */
 const WARM_UP = 200_000;
 
 type Policy = (typeof POLICIES)[number];
@@ -53,7 +53,7 @@ export async function appending({ isQuick, rounds }: Options): Promise<Findings>
   return { tables: [load, await rewrites(KEYS * share, rounds, figures)], figures };
 }
 
-/** redis-server and ours, each with an append-only file. */
+/** Starts redis-server and slotmesh with AOF enabled, runs `work` and stops both servers. */
 async function withPair(policy: Policy, work: (pair: readonly Target[]) => Promise<void>): Promise<void> {
   const scope = new Scope();
   const flags = { appendonly: "yes", appendfsync: policy, "auto-aof-rewrite-percentage": 0 };
@@ -64,7 +64,7 @@ async function withPair(policy: Policy, work: (pair: readonly Target[]) => Promi
   }
 }
 
-/** The two take turns, so that a slow minute of the machine hits both. */
+/** Runs the load on each server in turn, so that background noise affects both equally. */
 async function measure(load: Load, pair: readonly Target[], rounds: number): Promise<readonly [Cell, Cell]> {
   const cells = pair.map((): Cell => ({ rates: [], processorUs: [] }));
   for (let round = 0; round < rounds; round++)

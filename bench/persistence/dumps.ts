@@ -1,4 +1,5 @@
-// dump.rdb: how fast is it written and loaded, and what do others notice while it is written in the background?
+// RDB benchmarks: the time to save and load dump.rdb, and the latency and extra memory during BGSAVE and
+// loading.
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
@@ -18,11 +19,11 @@ import { type Findings, median, type Options, pairedRatio, ratio, times } from "
 const KEYS = 5_000_000;
 const PATIENCE_MS = 300_000;
 const SAMPLE_MS = 50;
-/** Keys written anew at a time while a save is under way, and before. */
+/** Number of keys per batch of the write load, which runs before and during BGSAVE. */
 const WRITES = 100;
-/** How long the same clients are measured without a save. */
+/** Duration of the baseline measurement before BGSAVE. */
 const IDLE_MS = 5000;
-/** So long after a load nothing of it is left but the data. */
+/** Time after loading until the server has released its temporary memory. */
 const SETTLED_MS = 3000;
 
 interface Subject {
@@ -39,22 +40,22 @@ const SUBJECTS: readonly Subject[] = [
 const ALONE = { "cluster-enabled": "no" };
 
 interface Costs {
-  /** SAVE, which holds everybody. */
+  /** Duration of SAVE, which blocks all clients. */
   readonly saveSeconds: number;
   readonly loadSeconds: number;
-  /** Memory at most while it loads, beside what it takes a moment later. */
+  /** Peak memory during loading, minus the memory in use `SETTLED_MS` later. */
   readonly loadExtraBytes: number;
-  /** Of a client that asks PING while it loads, and is mostly told that it does. */
+  /** p99.9 latency of PING during loading. Most replies are LOADING errors. */
   readonly loadP999Ms: number;
-  /** How long it takes with that client. */
+  /** Duration of loading while a client sends PING. */
   readonly askedLoadSeconds: number;
   readonly backgroundSeconds: number;
-  /** Of a client that asks PING while others write, before BGSAVE. */
+  /** p99.9 latency of PING under the write load, before BGSAVE. */
   readonly idleP999Ms: number;
-  /** The same during BGSAVE. */
+  /** p99.9 latency of PING under the write load, during BGSAVE. */
   readonly p999Ms: number;
   readonly worstMs: number;
-  /** Memory at most during BGSAVE, beside the most before, while the same client wrote. */
+  /** Peak memory during BGSAVE, minus the peak before it under the same write load. */
   readonly extraBytes: number;
   readonly fileBytes: number;
 }
@@ -116,7 +117,7 @@ async function saveInBackground({ port, child }: Server, keys: number): Promise<
   };
 }
 
-/** Requests that write some keys anew, so that the data stay as large as they are. */
+/** Yields requests that delete and recreate random keys, which keeps the dataset's size constant. */
 function* rewritten(random: Random, keys: number): Generator<readonly Argument[]> {
   for (let i = 0; i < WRITES; i++) {
     const request = write(random.below(keys), random, 0);
@@ -125,7 +126,7 @@ function* rewritten(random: Random, keys: number): Generator<readonly Argument[]
   }
 }
 
-/** What the work gives, and the most memory a process and its children took meanwhile. */
+/** Runs `work`. Returns its result and the peak memory of the process and its children, in bytes. */
 async function peakDuring<T>(pid: number, work: () => Promise<T>): Promise<readonly [T, number]> {
   let most = memoryOf(pid);
   const sampler = setInterval(() => (most = Math.max(most, memoryOf(pid))), SAMPLE_MS);
@@ -136,21 +137,24 @@ async function peakDuring<T>(pid: number, work: () => Promise<T>): Promise<reado
   }
 }
 
-/** Memory of a process and its children but for files, what they share counted once. Linux only. */
+/**
+ * Returns the anonymous memory of a process and its children in bytes, counting shared pages once. Linux
+ * only.
+ */
 function memoryOf(pid: number): number {
   try {
     const own = /^Pss_Anon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, "utf8"))?.[1];
     const children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ").filter(Boolean);
     return children.reduce((sum, child) => sum + memoryOf(Number(child)), Number(own ?? 0) * 1024);
   } catch {
-    return 0; // it has just ended
+    return 0; // the process has just exited
   }
 }
 
 const LOADED = /DB loaded from disk: ([\d.]+) seconds/;
 const loadSecondsOf = ({ output }: Child): number => Number(LOADED.exec(output)?.[1]);
 
-/** A new process that loads the file in a directory. */
+/** Starts a server process that loads the dump.rdb in `dir`. */
 function startLoading(scope: Scope, command: readonly string[], dir: string, port: number): Child {
   const flags = { port, dir, save: "", ...ALONE };
   const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, String(value)]);
@@ -171,7 +175,9 @@ async function load(
   return { loadSeconds: loadSecondsOf(child), loadExtraBytes };
 }
 
-/** The same once more, with a client: it would take some of the time of the first. */
+/**
+ * Loads the file while a client sends PING. This is a separate run because the client slows the load down.
+ */
 async function loadWhileAsked(
   scope: Scope,
   command: readonly string[],
@@ -179,7 +185,7 @@ async function loadWhileAsked(
 ): Promise<Pick<Costs, "loadP999Ms" | "askedLoadSeconds">> {
   const port = await freePort();
   const child = startLoading(scope, command, dir, port);
-  await child.waitForOutput(/Loading RDB produced by/, PATIENCE_MS); // its port is open
+  await child.waitForOutput(/Loading RDB produced by/, PATIENCE_MS); // the port is open by now
   const { p999Ms } = await waitsDuring(port, () => child.waitForOutput(LOADED, PATIENCE_MS));
   return { loadP999Ms: p999Ms, askedLoadSeconds: loadSecondsOf(child) };
 }
