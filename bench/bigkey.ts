@@ -62,7 +62,7 @@ class Prober {
     let text = "";
     while (!text.endsWith("\n")) {
       const { done, value } = await this.#output.read();
-      if (done) throw new Error(`the prober ended: ${text}`);
+      if (done) throw new Error(`the prober exited: ${text}`);
       text += Buffer.from(value).toString();
     }
     return text;
@@ -129,7 +129,8 @@ async function expectFields(port: number, key: string, count: number): Promise<v
   const client = await Client.open(port);
   const found = await client.ask("HLEN", key);
   client.close();
-  if (found !== count) throw new Error(`the hash is not what it was: ${JSON.stringify(found)}`);
+  if (found !== count)
+    throw new Error(`the hash has the wrong length after the migrations: ${JSON.stringify(found)}`);
 }
 
 function* fields(key: string, count: number, bytes: number): Generator<readonly string[]> {

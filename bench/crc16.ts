@@ -36,7 +36,7 @@ function slotCase(length: number): MicroCase {
     for (let i = 0; i < KEYS; i++) sum += wasm.crc16(ptr + i * length, length);
     return sum;
   };
-  if (inScript() !== inWasm()) throw new Error("the two do not agree on CRC16");
+  if (inScript() !== inWasm()) throw new Error("TypeScript and WebAssembly computed different CRC16 values");
   return {
     title: `CRC16 of ${length}-byte keys`,
     note: "one call per key; slot = CRC16 of the key, the scan for a hash tag included",

@@ -40,7 +40,7 @@ function decodeIntoBuffers(bytes: Buffer): number {
     const args: Buffer[] = [];
     at = eol + 2;
     for (let i = 0; i < count; i++) {
-      if (bytes[at] !== DOLLAR) throw new Error("not a bulk");
+      if (bytes[at] !== DOLLAR) throw new Error("expected a bulk string");
       eol = bytes.indexOf("\r\n", at, "latin1");
       const length = Number(bytes.toString("latin1", at + 1, eol));
       args.push(bytes.subarray(eol + 2, eol + 2 + length));

@@ -68,7 +68,7 @@ async function keptBy(target: Target, policy: Policy, keys: number): Promise<Kep
     await client.ok("CONFIG", "SET", "maxmemory", 0);
     const held = await keysHeld(target.port);
     if (evicted === 0 || held === 0)
-      throw new Error(`${target.name} evicted ${evicted} keys and holds ${held}`);
+      throw new Error(`${target.name} evicted ${evicted} keys and has ${held} left; both must be above 0`);
     const misses = await infoField(target.port, "stats", "keyspace_misses");
     await feed(target.port, looks(keys));
     const gone = (await infoField(target.port, "stats", "keyspace_misses")) - misses;

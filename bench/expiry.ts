@@ -37,7 +37,7 @@ async function measure(target: Target, keys: number, spanMs: number): Promise<Fo
   await feed(target.port, writes(startMs + HOUR_MS));
   const firstMs = Date.now() + 2 * (Date.now() - startMs) + 1000;
   await feed(target.port, writes(firstMs));
-  if (Date.now() > firstMs) throw new Error("keys died before all were written");
+  if (Date.now() > firstMs) throw new Error("keys expired before all keys were written");
   deaths.sort();
   let share = 0;
   const waits = await waitsDuring(target.port, async () => {

@@ -101,7 +101,7 @@ export async function measure(
   const numbers = line?.slice(line.indexOf('",')).match(/\d+(\.\d+)?/g) ?? [];
   const [rate, , , p50Ms, , p99Ms] = numbers.map(Number);
   if (ended.code !== 0 || rate === undefined || p50Ms === undefined || p99Ms === undefined || !(rate > 0)) {
-    throw new Error(`redis-benchmark gave no figures for ${test}:\n${ended.output}`);
+    throw new Error(`redis-benchmark reported no result for ${test}:\n${ended.output}`);
   }
   return { rate, p50Ms, p99Ms, processorUs };
 }
@@ -135,7 +135,7 @@ export function processorMs(pid: number): number {
 /** Returns a process's resident memory (VmRSS) in bytes. */
 export function residentBytes(pid: number): number {
   const kib = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
-  if (kib === undefined) throw new Error(`process ${pid} tells no VmRSS`);
+  if (kib === undefined) throw new Error(`/proc/${pid}/status has no VmRSS`);
   return Number(kib) * 1024;
 }
 
@@ -158,7 +158,7 @@ export async function steadyBytes(pid: number): Promise<number> {
       );
     },
     30_000,
-    "memory stands still",
+    "resident memory is stable",
   );
   return readings.at(-1) ?? 0;
 }

@@ -22,7 +22,7 @@ async function costOf(target: Target, keys: number): Promise<Cost> {
   await fill(target, keys);
   const after = await steadyBytes(target.pid);
   const held = await keysHeld(target.port);
-  if (held !== keys) throw new Error(`${target.name} holds ${held} keys, not ${keys}`);
+  if (held !== keys) throw new Error(`${target.name} has ${held} keys, expected ${keys}`);
   return { name: target.name, bytes: (after - before) / (keys - WARM_KEYS), whole: after };
 }
 

@@ -30,7 +30,7 @@ export async function runMicro(micro: MicroCase, { isQuick }: Options): Promise<
   for (const { name, run } of micro.contenders) bench.add(name, run);
   await bench.run();
   const rates = bench.tasks.map(({ name, result }) => {
-    if (!("latency" in result)) throw new Error(`${name} gave no figures`);
+    if (!("latency" in result)) throw new Error(`${name} produced no result`);
     // The median excludes pauses caused by garbage collection and other processes.
     return { name, rate: (micro.operations * 1000) / result.latency.p50 };
   });

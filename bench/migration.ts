@@ -220,7 +220,8 @@ async function moveValue(
     const client = await Client.open(masters.target.port);
     const found = await client.ask("HLEN", key);
     client.close();
-    if (found !== elements) throw new Error(`the hash did not arrive: ${JSON.stringify(found)}`);
+    if (found !== elements)
+      throw new Error(`the hash has the wrong length on the target: ${JSON.stringify(found)}`);
     return [seconds, worstMs, targetMs];
   } finally {
     await scope.close();

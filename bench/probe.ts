@@ -17,7 +17,7 @@ export async function waitsDuring(port: number, work: () => Promise<unknown>): P
   try {
     const output = prober.stdout.getReader();
     const first = Buffer.from((await output.read()).value ?? []).toString();
-    if (first !== "ready\n") throw new Error(`the prober did not begin: ${first}`);
+    if (first !== "ready\n") throw new Error(`the prober did not start: ${first}`);
     await work();
     await prober.stdin.end();
     const parts: Uint8Array[] = [];

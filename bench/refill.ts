@@ -64,7 +64,7 @@ async function settledBytes(target: Target): Promise<number> {
       return performance.now() - sinceMs > 5000;
     },
     PATIENCE_MS,
-    "memory stands still",
+    "resident memory has stopped falling",
   );
   return residentBytes(target.pid);
 }

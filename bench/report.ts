@@ -82,7 +82,7 @@ export function median(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b);
   const middle = sorted.length >> 1;
   const [low, high] = [sorted[middle - 1], sorted[middle]];
-  if (high === undefined) throw new Error("no values");
+  if (high === undefined) throw new Error("median of an empty list");
   return sorted.length % 2 === 1 || low === undefined ? high : (low + high) / 2;
 }
 

@@ -196,7 +196,7 @@ async function moveValue(start: Start, value: Value, elements: number): Promise<
     const client = await Client.open(masters.target.port);
     const found = await client.ask("EXISTS", `{${tag}}`);
     client.close();
-    if (found !== 1) throw new Error(`the ${value.name} did not arrive: ${JSON.stringify(found)}`);
+    if (found !== 1) throw new Error(`the ${value.name} is missing on the target: ${JSON.stringify(found)}`);
     return { seconds, sourceMs, targetMs };
   } finally {
     await scope.close();

@@ -35,9 +35,10 @@ async function cluster(scope: Scope): Promise<void> {
   const last = String(first + NODES - 1);
   const isTold = (): boolean =>
     (child.output.match(/\breplica\b/g)?.length ?? 0) >= SHAPE.masters && child.output.includes(last);
-  await eventually(isTold, PATIENCE_MS, "the table of nodes");
+  await eventually(isTold, PATIENCE_MS, "the node table");
   const checked = await redisCli(["--cluster", "check", `127.0.0.1:${first}`]);
-  if (!checked.includes("[OK] All 16384 slots covered.")) throw new Error(`told too early:\n${checked}`);
+  if (!checked.includes("[OK] All 16384 slots covered."))
+    throw new Error(`the node table was printed before the cluster was ready:\n${checked}`);
 }
 
 const embedded =

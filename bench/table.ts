@@ -61,7 +61,7 @@ function fillEngine(count: number): Filled {
       return set();
     },
   };
-  for (let i = 0; i < count; i++) if (filled.set(i) < 0) throw new Error("the engine refused a SET");
+  for (let i = 0; i < count; i++) if (filled.set(i) < 0) throw new Error("SET failed in the engine");
   return filled;
 }
 

@@ -58,7 +58,7 @@ async function replay(order: Order): Promise<readonly Costs[]> {
   const replayer = Bun.spawn([process.execPath, fileURLToPath(new URL("bus-replay.ts", import.meta.url))], {
     serialization: "advanced",
     ipc: (message) => resolve(message as readonly Costs[]),
-    onExit: (_, code) => reject(new Error(`the replay ended with ${code}`)),
+    onExit: (_, code) => reject(new Error(`the replay process exited with code ${code}`)),
   });
   replayer.send(order);
   try {

@@ -154,7 +154,8 @@ export class LargeCluster {
   runUntil(holds: () => boolean, withinMs: number): number {
     const startMs = this.nowMs;
     while (!holds()) {
-      if (this.nowMs - startMs > withinMs) throw new Error(`not within ${withinMs} ms: ${holds.toString()}`);
+      if (this.nowMs - startMs > withinMs)
+        throw new Error(`condition not met within ${withinMs} ms: ${holds.toString()}`);
       this.run(TICK_MS / 2);
     }
     return this.nowMs - startMs;

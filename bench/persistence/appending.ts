@@ -109,7 +109,7 @@ async function rewriteSeconds({ port }: Target): Promise<number> {
     await client.reply("BGREWRITEAOF");
     const isDone = async (): Promise<boolean> =>
       (await infoField(port, "persistence", "aof_rewrite_in_progress")) === 0;
-    await eventually(isDone, 120_000, "the rewrite is done");
+    await eventually(isDone, 120_000, "the AOF rewrite has finished");
     return (performance.now() - startMs) / 1000;
   } finally {
     client.close();

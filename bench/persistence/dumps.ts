@@ -73,7 +73,7 @@ async function costsOf({ command, start }: Subject, keys: number): Promise<Costs
     const client = await server.connect();
     const startedAtMs = performance.now();
     client.write("SAVE\r\n");
-    await eventually(() => client.received.includes("OK"), PATIENCE_MS, "the file is written");
+    await eventually(() => client.received.includes("OK"), PATIENCE_MS, "SAVE has finished");
     const saveSeconds = (performance.now() - startedAtMs) / 1000;
     const fileBytes = statSync(join(server.dir, "dump.rdb")).size;
     const background = await saveInBackground(server, keys);
