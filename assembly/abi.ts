@@ -72,25 +72,18 @@ export const STATE_STREAM_MAX_ENTRIES = 240;
 export const STATE_NO_TOUCH = 244;
 /** u32: non-zero to accept DUMP payloads without verifying their checksum. */
 export const STATE_ANY_CHECKSUM = 248;
-/**
- * u32: for tests, the size in bytes from which a list element gets a quicklist node of its own. 0 disables
- * it.
- */
+/** u32, for tests: list elements of at least this many bytes get their own quicklist node. 0 = off. */
 export const STATE_LIST_LARGE = 252;
 /** u32: proto-max-bulk-len, the size in bytes up to which a command such as APPEND may grow a string. */
 export const STATE_STRING_MAX = 256;
 
-// --- Return value of an engine command
-// -----------------------------------------------------------------------
+// --- Return value of an engine command ---------------------------------------------------------------------
 // n >= 0: success. The reply is in the arena and n is the number of changes (0 = nothing to propagate).
 //   If the RECORDED bit is set, the host propagates the commands at STATE_RECORD_PTR instead of the request.
 // n < 0: a REFUSED_ code. The command failed before its first change and wrote no reply.
 //   The host writes the error reply.
 export const RECORDED = 0x40000000;
-/**
- * Not an error: the engine's fast path did nothing, and the command's TypeScript handler must run the
- * request.
- */
+/** Not an error: the engine did nothing, and the command's TypeScript handler must run the request. */
 export const LEFT_TO_HANDLER = -100;
 // Errors of any command.
 export const REFUSED_WRONG_TYPE = -1;
@@ -234,7 +227,7 @@ export const REFUSED_NO_GROUP_TO_READ = -168;
 export const REFUSED_CLAIM_OPTION = -169;
 export const REFUSED_AUTOCLAIM_ROOM = -170;
 
-// --- Sizes ----------------------------------------------------------------------------------------------------
+// --- Sizes -------------------------------------------------------------------------------------------------
 export const SLOT_COUNT = 16384;
 /** Slot value for a request without a key. */
 export const NO_SLOT = 16384;
@@ -254,7 +247,7 @@ export const STRING_LIMIT = 536870912;
  */
 export const LARGEST_STRING = 0xe0000000;
 
-// --- Types and encodings of entries ---------------------------------------------------------------------------
+// --- Types and encodings of entries ------------------------------------------------------------------------
 export const TYPE_NONE = 0;
 export const TYPE_STRING = 1;
 export const TYPE_LIST = 2;
@@ -295,7 +288,7 @@ export const EXPIRED_HIDDEN = 1;
  */
 export const EXPIRED_ALIVE = 2;
 
-// --- Eviction -------------------------------------------------------------------------------------------------
+// --- Eviction ----------------------------------------------------------------------------------------------
 /** Initial LFU counter of a new key (LFU_INIT_VAL). */
 export const LFU_FIRST = 5;
 /** Maximum of the LFU counter. */
@@ -308,8 +301,7 @@ export const EVICT_RANDOM = 3;
 /** No eviction. */
 export const EVICT_NONE = 4;
 
-// --- Key events
-// ----------------------------------------------------------------------------------------------
+// --- Key events --------------------------------------------------------------------------------------------
 // The second-lowest byte of an event code is its class. The host selects classes with STATE_EVENTS_WANTED.
 // Most classes match those of notify-keyspace-events; CLASS_READY and CLASS_MODIFIED are internal.
 // src/engine/events.ts has the notification names.

@@ -15,10 +15,7 @@ import { Node } from "../quicklist/node";
 import { Quicklist } from "../quicklist/quicklist";
 import { Entry } from "../table/entry";
 
-/**
- * Result of `listNode`, u32 each: | next node or 0 | element count | bytes | compressed bytes, or 0 if
- * uncompressed |
- */
+/** Result of `listNode`, u32 each: | next node or 0 | element count | bytes | compressed bytes or 0 | */
 const NODE: usize = memory.data(16);
 
 /**

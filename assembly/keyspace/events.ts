@@ -2,8 +2,7 @@
 // are always recorded, because the host must propagate a DEL for them. Other events, such as keyspace
 // notifications and wake-ups of blocked clients, are recorded only if the host has enabled their class.
 //
-//   event: | kind u16 | database u16 | length u32 | replyOffset u32 | slot u32 | key bytes | padding to 4
-//   bytes |
+//   | kind u16 | database u16 | length u32 | replyOffset u32 | slot u32 | key bytes | padding to 4 bytes |
 //
 // `replyOffset` is the length of the reply buffer when the event occurred. It allows a client that is
 // notified of its own change to receive replies and notifications in the original order.

@@ -4,8 +4,7 @@
 // `releaseWaiting` between requests, and the allocator calls it before reporting out of memory. Queueing
 // never allocates, because the links are stored in the deleted data itself:
 //
-//   queue node: | next u32 | kind u8 | unused u8 | length u16 | header of the value or table, `length` bytes
-//   |
+//   queue node: | next u32 | kind u8 | unused u8 | length u16 | value or table header, `length` bytes |
 //
 // - Large value: the node overwrites the key's entry. `kind` is the value's type.
 // - Slot: the node overwrites the table's first bucket, which is emptied first. `kind` is KEYS.

@@ -12,10 +12,7 @@ import { Entry } from "../table/entry";
 import { hashOf } from "../base/siphash";
 import { isBigTable } from "../table/members";
 
-/**
- * Per request, | address u32 | length u32 | of each of the two arguments after the key. Address 0 means
- * absent.
- */
+/** Per request, an (address u32, length u32) pair for each of the two arguments after the key. 0 = absent. */
 export const NAMED: usize = memory.data(256);
 const HASHES: usize = memory.data(128);
 const LINES: usize = memory.data(64);

@@ -1,7 +1,6 @@
 // A quicklist node: up to a few KiB of list elements in one listpack, optionally LZF-compressed.
 //
-//   | prev u32 | next u32 | count u32 | block u32 | listpack u32 | bytes u32 | compressed u32 | capacity u32
-//   |
+//  | prev u32 | next u32 | count u32 | block u32 | listpack u32 | bytes u32 | compressed u32 | capacity u32 |
 //
 //   uncompressed  block = | gap | listpack | gap |; listpack = its address; capacity = size of the block
 //   compressed    block = the LZF data; listpack = 0; bytes = uncompressed size; compressed = LZF size

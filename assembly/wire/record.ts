@@ -1,5 +1,5 @@
-// Builds RESP commands in a growable buffer. The buffer contains either the commands to propagate to replicas
-// and the AOF instead of the original request, or the RESTORE commands that MIGRATE sends.
+// Builds RESP commands in a growable buffer. It is mainly used for the commands that are propagated to
+// replicas and the AOF instead of the original request, and for the RESTORE commands that MIGRATE sends.
 //
 // A command that rewrites its propagation must reserve buffer space before its first change, and must set the
 // RECORDED bit in its result.
