@@ -1,6 +1,6 @@
-// EVAL and its family without the server around them: scripts are compiled once and kept, run with their keys and arguments,
-// and what they return becomes a reply. The interpreter is made when the first script comes.
-// After a failure it is replaced, and each script is compiled again when it is next called.
+// Compiles, caches and runs the Lua scripts of EVAL and EVALSHA, and converts their return values to replies.
+// The interpreter is created for the first script. If the interpreter fails, it is replaced, and each cached
+// script is recompiled on its next call.
 import { ReplyError } from "../resp/errors.ts";
 import type { HostFunction } from "./lua/lua.ts";
 import { failureOf } from "./sandbox/failures.ts";
@@ -14,13 +14,13 @@ export class ScriptEngine {
   #world: World | undefined;
   /** Counts interpreters. Scripts store this number: a reference would keep a discarded interpreter's memory alive. */
   #generation = 0;
-  /** Of the request at hand: where its keys begin and how many there are. */
+  /** Index of the first key argument of the current request, and the number of keys. */
   #keyAt = 0;
   #keyCount = 0;
 
   constructor(private readonly parts: WorldParts) {}
 
-  /** What Lua's values take, bytes; 0 = there is no interpreter yet. */
+  /** Bytes used by Lua values, or 0 if there is no interpreter. */
   get memoryBytes(): number {
     return this.#world?.memoryBytes ?? 0;
   }
@@ -31,7 +31,10 @@ export class ScriptEngine {
     return (this.#world = new World(this.parts, () => (this.#world = undefined)));
   }
 
-  /** The script of this text, compiled unless it is there. Throws a ReplyError when it cannot be. */
+  /**
+   * Returns the cached script for `code`, compiling it first if necessary. Throws a ReplyError if compilation
+   * fails.
+   */
   load(code: Uint8Array): Script {
     const sha = this.parts.host.sha1(code);
     const known = this.find(sha);
@@ -48,15 +51,15 @@ export class ScriptEngine {
     return this.scripts.find(bytes, 0, bytes.length);
   }
 
-  /** Forgets all scripts, and the interpreter with all it holds. */
+  /** Empties the script cache and discards the interpreter. */
   clear(): void {
     this.scripts.clear();
     this.#world = undefined;
   }
 
   /**
-   * Runs a script; `reply` is to follow unless it fails.
-   * @param keyAt argument that is the first of `keyCount` KEYS; those behind them are ARGV
+   * Runs a script. Returns undefined on success; the caller must then call `reply`.
+   * @param keyAt index of the first of the `keyCount` KEYS arguments; the remaining arguments become ARGV
    */
   run(script: Script, keyAt: number, keyCount: number): ScriptStop | undefined {
     this.#keyAt = keyAt;
@@ -73,17 +76,17 @@ export class ScriptEngine {
     return this.#world!.run(script.reference, this.#prepare);
   }
 
-  /** Goes on with the script that was suspended. */
+  /** Resumes the suspended script. */
   resume(): ScriptStop | undefined {
     return this.#world!.resume();
   }
 
-  /** Replies with what the script returned. */
+  /** Writes the script's return value as the reply. */
   reply(): ScriptFailure | undefined {
     return this.#world!.reply();
   }
 
-  /** The request's words become globals that scripts see. */
+  /** Sets the globals KEYS and ARGV from the request's arguments. */
   readonly #prepare: HostFunction = (L, lua) => {
     const world = this.#world!;
     const argAt = this.#keyAt + this.#keyCount;
@@ -95,7 +98,7 @@ export class ScriptEngine {
   };
 }
 
-/** Throws a ReplyError when the text is no script. */
+/** Compiles a script and returns its Lua registry reference. Throws a ReplyError on failure. */
 function compile({ sandbox }: World, code: Uint8Array): number {
   const reference = sandbox.compile(code.subarray(readShebang(code).length), "@user_script");
   if (typeof reference === "number") return reference;

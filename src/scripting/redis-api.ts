@@ -1,4 +1,5 @@
-// The table `redis`: how scripts call commands, and what else they may ask of the server.
+// The `redis` table of the Lua API: `redis.call`, `redis.pcall`, `redis.log` and the other functions and
+// constants.
 import { STATE_ARGC } from "../../assembly/abi.ts";
 import type { ReplyArena } from "../engine/arena.ts";
 import type { RequestArena } from "../engine/request-memory.ts";
@@ -17,23 +18,29 @@ const BAD_ARGUMENTS: Readonly<Record<BadArguments, string>> = {
 };
 
 const ARGC = STATE_ARGC >> 2;
-/** Lua has room for some more values beyond so many arguments. */
+/**
+ * With up to this many arguments, the Lua stack still has space for the reply. With more, the stack is
+ * cleared first.
+ */
 const FEW_WORDS = 64;
 
 const DEBUG = 0;
 const WARNING = 3;
-/** `redis.log` cuts a message here. Its arguments could add up to far more than the interpreter's memory. */
+/**
+ * `redis.log` truncates messages to this size. Its arguments could add up to far more than the interpreter's
+ * memory.
+ */
 const MAX_LOG_BYTES = 1 << 20;
 
 export interface ApiParts {
   readonly requests: RequestArena;
   readonly replies: ReplyArena;
   readonly host: ScriptHost;
-  /** As `redis.REDIS_VERSION` tells it. */
+  /** The value of `redis.REDIS_VERSION`. */
   readonly version: string;
 }
 
-/** Pushes the table. */
+/** Creates the `redis` table and pushes it. */
 export function pushRedisApi(
   lua: Lua,
   L: Pointer,
@@ -43,7 +50,7 @@ export function pushRedisApi(
   const { api } = lua;
   const values = new ReplyValues(lua);
 
-  /** Raises {err = text}, as all functions of this table do. */
+  /** Raises {err = text}, the error format of the `redis` table's functions. */
   const refuse = (at: Pointer, text: string): never => {
     pushError(at, lua, text, false);
     return api.lua_error(at);
@@ -62,7 +69,7 @@ export function pushRedisApi(
       const isLong = requests.memory.u32[ARGC]! > FEW_WORDS;
       const refusal = fault === undefined ? host.call() : BAD_ARGUMENTS[fault];
       lua.leaveServer();
-      if (isLong) api.lua_settop(at, 0); // the reply may need the room
+      if (isLong) api.lua_settop(at, 0); // free stack space for the reply
       if (refusal !== undefined) pushError(at, lua, refusal, fault === undefined);
       else {
         const { bytes, start } = replies;
@@ -71,7 +78,7 @@ export function pushRedisApi(
         try {
           values.push(at, bytes, from);
         } finally {
-          host.forgetReply(); // also if Lua has no memory for it, or the client would receive it
+          host.forgetReply(); // even if Lua runs out of memory, or the client would receive this reply
         }
         if (!isError) return 1;
       }
@@ -142,10 +149,10 @@ export function pushRedisApi(
       if (fault !== undefined) refuse(at, BAD_ARGUMENTS[fault]);
       if (!lua.inServer(at, () => host.knowsCommand()))
         refuse(at, "ERR Invalid command passed to redis.acl_check_cmd()");
-      api.lua_pushboolean(at, 1); // there is one user, who may do everything
+      api.lua_pushboolean(at, 1); // there is only one user, and it has all permissions
       return 1;
     },
-    // Changes are always told one by one, and there is no debugger.
+    // Compatibility stubs: scripts always use effects replication, and there is no Lua debugger.
     replicate_commands: (at) => {
       api.lua_pushboolean(at, 1);
       return 1;
@@ -180,7 +187,10 @@ export function pushRedisApi(
   api.lua_setfield(L, -2, lua.name("REDIS_VERSION"));
 }
 
-/** An error begins with a code: one that is a single word has none. Its message is a line. */
+/**
+ * Formats an error as "CODE message". A single word gets the code ERR. Line breaks around the message are
+ * removed.
+ */
 function withCode(bytes: Uint8Array): string {
   const text = bytes.subarray(bytes[0] === 45 ? 1 : 0); // -
   const space = text.indexOf(32);

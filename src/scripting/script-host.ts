@@ -1,33 +1,42 @@
-// The server as scripts see it. Texts of refusals stand for bytes, code first.
+// The interface through which a running script calls the server. Error messages start with the error code and
+// use one character per byte.
 import type { Verdict } from "./sandbox/long-runs.ts";
 
 export interface ScriptHost {
   /**
-   * Runs the request in the argv table as part of the script.
-   * @returns why it did not run; undefined = its reply lies in the arena, `replyAt` bytes from the start
+   * Executes the command in the engine's argv table on behalf of the script.
+   * @returns an error message if the command was rejected. Otherwise undefined, and the reply is in the reply
+   * arena at `replyAt`.
    */
   call(): string | undefined;
-  /** Asked now and then while a script runs: whether it goes on. @param canSuspend whether it may be suspended just now */
+  /**
+   * Called periodically to decide whether the running script continues, is suspended or is aborted.
+   * @param canSuspend true if the script can be suspended at this point
+   */
   look(canSuspend: boolean): Verdict;
-  /** Where the last reply begins. */
+  /** Offset of the last command's reply from the start of the reply arena. */
   readonly replyAt: number;
-  /** The last reply has been read. */
+  /** Removes the last command's reply from the reply arena. */
   forgetReply(): void;
-  /** Whether a script runs now: until then `redis.call` and its like are refused. */
+  /** True while a script is running. Otherwise `redis.call` and similar functions are rejected. */
   readonly isRunning: boolean;
-  /** The version of RESP that the script wants replies in. */
+  /** The RESP version of the replies that the script receives (`redis.setresp`). */
   protocol: 2 | 3;
-  /** Whether there is a command as the argv table names it. */
+  /** Returns true if the command in the argv table exists. */
   knowsCommand(): boolean;
-  /** Who is told of changes from here on: bits of REPLICATE_. */
+  /** Sets where subsequent writes are propagated (`redis.set_repl`), as a mask of REPLICATE_* bits. */
   replicateTo(readers: number): void;
-  /** @param level 0 = debug, up to 3 = warning @param text one character per byte */
+  /**
+   * Writes to the server log.
+   * @param level 0 (debug) to 3 (warning)
+   * @param text one character per byte
+   */
   log(level: number, text: string): void;
-  /** 40 hexadecimal digits. */
+  /** Returns the SHA-1 digest as 40 hexadecimal digits. */
   sha1(bytes: Uint8Array): string;
 }
 
-/** `redis.REPL_AOF` and its like. */
+/** The values of `redis.REPL_AOF`, `redis.REPL_REPLICA` and `redis.REPL_ALL`. */
 export const REPLICATE_AOF = 1;
 export const REPLICATE_REPLICAS = 2;
 export const REPLICATE_ALL = REPLICATE_AOF | REPLICATE_REPLICAS;

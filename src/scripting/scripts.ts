@@ -1,17 +1,20 @@
-// Scripts that were sent or loaded, by the SHA-1 of their text. What is asked for by its digest is found without making a
-// string of it: its first 32 bits say where to look.
+// The script cache of EVAL and SCRIPT LOAD, keyed by the SHA-1 digest of the source. The map uses the first
+// 32 bits of the digest as its key, so that an EVALSHA lookup does not allocate a string.
 import type { ScriptFlag } from "./shebang.ts";
 
 export const DIGEST_LENGTH = 40;
 const PREFIX_DIGITS = 8;
 
 export interface Script {
-  /** 40 hexadecimal digits in lower case. */
+  /** The SHA-1 digest, as 40 lowercase hexadecimal digits. */
   readonly name: string;
   readonly code: Uint8Array;
-  /** Undefined = it says nothing of itself. */
+  /** The flags from the shebang line. Undefined if the script has no shebang. */
   readonly flags: ReadonlySet<ScriptFlag> | undefined;
-  /** Which of the engine's interpreters it was compiled in, and its place in Lua's registry there. */
+  /**
+   * The generation of the interpreter that compiled the script, and the script's Lua registry reference in
+   * that interpreter.
+   */
   generation: number;
   reference: number;
 }
@@ -19,7 +22,7 @@ export interface Script {
 export class Scripts {
   readonly #byPrefix = new Map<number, { readonly digest: Uint8Array; readonly script: Script }[]>();
   count = 0;
-  /** Of all texts. */
+  /** Total size of the source code of all scripts. */
   codeBytes = 0;
 
   add(script: Script): void {
@@ -32,7 +35,9 @@ export class Scripts {
     this.codeBytes += script.code.length;
   }
 
-  /** @param from where the digest lies in `bytes`; its letters may be capitals */
+  /**
+   * Looks up a script by the hexadecimal digest at offset `from` in `bytes`. The digest is case-insensitive.
+   */
   find(bytes: Uint8Array, from: number, length: number): Script | undefined {
     if (length !== DIGEST_LENGTH) return undefined;
     const found = this.#byPrefix.get(prefixOf(bytes, from));
@@ -48,7 +53,7 @@ export class Scripts {
   }
 }
 
-/** The first 32 bits of a digest; of anything else some number as well. */
+/** Returns the first 32 bits of a hexadecimal digest. Invalid input yields an arbitrary number. */
 function prefixOf(bytes: Uint8Array, from: number): number {
   let prefix = 0;
   for (let i = 0; i < PREFIX_DIGITS; i++) {
@@ -58,7 +63,10 @@ function prefixOf(bytes: Uint8Array, from: number): number {
   return prefix;
 }
 
-/** Bit 5 makes a letter small, and leaves digits as they are. */
+/**
+ * Compares digests case-insensitively. Setting bit 5 converts a letter to lower case and leaves digits
+ * unchanged.
+ */
 function isDigest(digest: Uint8Array, bytes: Uint8Array, from: number): boolean {
   for (let i = 0; i < DIGEST_LENGTH; i++) {
     const byte = bytes[from + i]!;

@@ -1,13 +1,14 @@
-// The first line of a script, `#!lua flags=no-writes,allow-stale`: what the script says it does and bears. One without that
-// line is taken for one that may do anything, and each command it calls is looked at by itself.
+// Parses a script's optional shebang line, such as `#!lua flags=no-writes,allow-stale`. The flags declare
+// what the script does and in which server states it may run. A script without a shebang declares nothing, so
+// each command that it calls is checked individually.
 import { byteText } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 
 const NEWLINE = 10;
-/** Splitting a first line of unlimited length into words could exhaust the heap. */
+/** Maximum length of the shebang line. Splitting an unbounded line into words could exhaust the heap. */
 export const MAX_SHEBANG_BYTES = 1 << 20;
 
-/** In the order in which they are listed. */
+/** The script flags, in the order in which FUNCTION LIST prints them. */
 export const FLAGS = [
   "no-writes",
   "allow-oom",
@@ -18,15 +19,15 @@ export const FLAGS = [
 export type ScriptFlag = (typeof FLAGS)[number];
 
 export interface Shebang {
-  /** Undefined = there is no such line. */
+  /** Undefined if there is no shebang line. */
   readonly flags: ReadonlySet<ScriptFlag> | undefined;
-  /** Its length without its end, so that lines keep their numbers. */
+  /** Length of the line without its newline. The newline stays in the source to preserve line numbers. */
   readonly length: number;
 }
 
 const NONE: Shebang = { flags: undefined, length: 0 };
 
-/** Throws a ReplyError when the line is none that a script can begin with. */
+/** Parses the shebang line, if any. Throws a ReplyError if the line is invalid. */
 export function readShebang(code: Uint8Array): Shebang {
   if (code[0] !== 35 || code[1] !== 33) return NONE; // #!
   const length = code.indexOf(NEWLINE);

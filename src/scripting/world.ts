@@ -1,5 +1,5 @@
-// An interpreter with the server around it: runs what was compiled in it for the request at hand, and replies with what
-// that returned.
+// Connects a Lua sandbox to the server. The runtime installs the `redis` API, runs compiled code for the
+// current request and writes the result as the reply. EVAL and FUNCTION each have their own runtime.
 import type { Args } from "../engine/args.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { Reply } from "../resp/reply.ts";
@@ -15,15 +15,18 @@ import { Results } from "./values/results.ts";
 export interface WorldParts extends ApiParts {
   readonly args: Args;
   readonly reply: Reply;
-  /** The interpreter's WebAssembly. */
+  /** Returns the interpreter's compiled WebAssembly modules. */
   lua(): LuaModules;
-  /** What the interpreter may use now, bytes. */
+  /** Returns the interpreter's current memory limit. */
   limitBytes(): number;
-  /** A script returned an error. @param isWhole as its value, not within it */
+  /**
+   * Called when a script returns an error.
+   * @param isTopLevel true if the error is the return value itself, and false if it is nested in a table
+   */
   errorReturned(text: string, isCounted: boolean, isWhole: boolean): void;
 }
 
-/** The log level of `ScriptHost.log`. */
+/** The warning level of `ScriptHost.log`. */
 const WARNING = 3;
 
 /** Argument buffers are in the engine's memory, so all interpreters of a node share them: a discarded one cannot leak any. */
@@ -34,9 +37,9 @@ export class World {
   readonly #results: Results;
 
   /**
-   * Throws a ReplyError if the runtime has no memory for another interpreter.
+   * Throws a ReplyError if the interpreter cannot be created, for example for lack of memory.
    * @param discard called when the interpreter has failed and must not be used again
-   * @param adapt changes the table `redis`, on top of the stack, before scripts find it
+   * @param adapt modifies the `redis` table, which is on top of the stack, before scripts can see it
    */
   constructor(
     private readonly parts: WorldParts,
@@ -66,26 +69,26 @@ export class World {
     });
   }
 
-  /** What Lua's values take, bytes. */
+  /** Bytes used by Lua values. */
   get memoryBytes(): number {
     return this.sandbox.lua.usedBytes;
   }
 
   /**
-   * Runs what was compiled; `reply` is to follow unless it fails.
-   * @param prepare leaves `args` arguments for it on the stack
+   * Runs a compiled function. Returns undefined on success; the caller must then call `reply`.
+   * @param prepare pushes the function's `args` arguments
    */
   run(reference: number, prepare: HostFunction, args = 0): ScriptStop | undefined {
     this.parts.host.protocol = 2;
     return this.sandbox.run(reference, prepare, args);
   }
 
-  /** Goes on with what was suspended. */
+  /** Resumes the suspended function. */
   resume(): ScriptStop | undefined {
     return this.sandbox.resume();
   }
 
-  /** Replies with what was returned. */
+  /** Writes the function's return value as the reply. */
   reply(): ScriptFailure | undefined {
     this.#results.protocol = this.parts.host.protocol;
     return this.sandbox.finish(this.#takeResult);
@@ -96,7 +99,7 @@ export class World {
     return 0;
   };
 
-  /** Pushes a table of the request's arguments from one up to another. */
+  /** Pushes a Lua array of the request's arguments from index `from` up to, but not including, `to`. */
   pushWords(L: Pointer, from: number, to: number): void {
     const { lua } = this.sandbox;
     const { args, requests } = this.parts;

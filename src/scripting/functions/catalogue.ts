@@ -1,5 +1,5 @@
-// The libraries a server has, and all their functions by name. Names of functions are taken without regard to case, those
-// of libraries as they are.
+// The registry of loaded function libraries (FUNCTION LOAD) and their functions, indexed by name. Function
+// names are case-insensitive; library names are case-sensitive.
 import { ReplyError } from "../../resp/errors.ts";
 import type { Library, LibraryFunction } from "./library.ts";
 
@@ -19,7 +19,7 @@ export class Catalogue {
     return this.#functions.size;
   }
 
-  /** Of all texts. */
+  /** Total size of the source code of all libraries. */
   get codeBytes(): number {
     let total = 0;
     for (const { code } of this.#libraries.values()) total += code.length;
@@ -35,9 +35,9 @@ export class Catalogue {
   }
 
   /**
-   * Adds libraries, all or none. Throws a ReplyError when one of them has a name that is taken, or a function of such a name.
-   * @param replaces those of the same name make room
-   * @returns those that did
+   * Adds libraries atomically. Throws a ReplyError if a library name or a function name is already in use.
+   * @param replaces true to replace existing libraries of the same name
+   * @returns the libraries that were replaced
    */
   add(libraries: Iterable<Library>, replaces: boolean): readonly Library[] {
     const added = [...libraries];

@@ -1,7 +1,9 @@
-// FUNCTION and FCALL without the server around them. Libraries have an interpreter of their own, beside that of EVAL. While
-// one is loaded it finds nothing but the table `redis`, with little in it; its functions find what scripts find.
+// Loads and runs Lua function libraries for FUNCTION and FCALL. Libraries use their own interpreter, separate
+// from EVAL's. While a library is loading, its only global is a reduced `redis` table. When its functions
+// run, they see the same libraries as an EVAL script.
 //
-// After a failure the interpreter is replaced, and each library runs again when one of its functions is next called.
+// If the interpreter fails, it is replaced, and each library is reloaded on the next call of one of its
+// functions.
 import { ReplyError } from "../../resp/errors.ts";
 import { LUA_REGISTRYINDEX, type Pointer } from "../lua/c-api.ts";
 import { LuaOutOfMemory } from "../lua/lua-error.ts";
@@ -15,7 +17,10 @@ import { Catalogue } from "./catalogue.ts";
 import { type Library, type LibraryFunction, nameFault, readLibraryHead } from "./library.ts";
 import { readRegistration, type Registration, RegistrationFault } from "./registration.ts";
 
-/** Fields of `redis` that libraries find while they are loaded, beside `register_function`. */
+/**
+ * Fields of the `redis` table that are available while a library is loading, in addition to
+ * `register_function`.
+ */
 const WHILE_LOADING = [
   "log",
   "LOG_DEBUG",
@@ -25,37 +30,42 @@ const WHILE_LOADING = [
   "REDIS_VERSION",
   "REDIS_VERSION_NUM",
 ];
-/** Fields of `redis` that only scripts of EVAL have. */
+/** Fields of the `redis` table that are available only to EVAL scripts. */
 const ONLY_EVAL = ["breakpoint", "debug", "replicate_commands"];
 
-/** An interpreter with more memory is not kept for libraries to come. */
+/** `clear` discards an interpreter whose memory is larger than this. */
 const KEPT_BYTES = 32 << 20;
 
 const TIMEOUT: Verdict = { ends: "ERR FUNCTION LOAD timeout" };
 
 interface FunctionWorld {
   readonly world: World;
-  /** The globals of a library that is loaded, in Lua's registry. */
+  /** Lua registry reference to the globals that a library sees while it is loading. */
   readonly globals: number;
-  /** The functions that are loaded in this interpreter, and their places in Lua's registry. */
+  /** Lua registry reference of each function that is loaded in this interpreter. */
   readonly references: Map<LibraryFunction, number>;
 }
 
-/** Whether loading has taken too long. */
+/** Returns true if loading has timed out. */
 type Deadline = () => boolean;
 const NO_DEADLINE: Deadline = () => false;
 
 export class FunctionEngine {
   #catalogue = new Catalogue();
   #opened: FunctionWorld | undefined;
-  /** What the library that is loaded has registered; undefined = none is. */
+  /** Functions registered so far by the library that is loading. Undefined if no library is loading. */
   #registered: Map<string, Registration> | undefined;
-  /** The size of their names and descriptions, which are copied out of the interpreter's memory. */
+  /**
+   * Total size of the registered names and descriptions, which are copied out of the interpreter's memory.
+   */
   #registeredBytes = 0;
   readonly #libraryOf = new WeakMap<LibraryFunction, Library>();
-  /** A function has not ended: nothing else can run. */
+  /**
+   * True while a function is suspended. No other code can run in the interpreter until that function
+   * finishes.
+   */
   #isSuspended = false;
-  /** Of the request at hand: where its keys begin and how many there are. */
+  /** Index of the first key argument of the current request, and the number of keys. */
   #keyAt = 0;
   #keyCount = 0;
 
@@ -65,24 +75,30 @@ export class FunctionEngine {
     return this.#catalogue;
   }
 
-  /** What the interpreter holds, bytes; 0 = there is none yet. */
+  /** Bytes used by Lua values, or 0 if there is no interpreter. */
   get memoryBytes(): number {
     return this.#opened?.world.memoryBytes ?? 0;
   }
 
-  /** Adds the library of this text; returns its name. Throws a ReplyError, and all is as before. */
+  /**
+   * Loads a library from its source code and returns its name. On failure, throws a ReplyError and changes
+   * nothing.
+   */
   load(code: Uint8Array, replaces: boolean, isOverdue = NO_DEADLINE): string {
     const library = this.#compile(code, replaces ? undefined : this.#catalogue, isOverdue);
     this.#join([library], replaces);
     return library.name;
   }
 
-  /** Throws a ReplyError when `load` would, but for names of functions that are taken. */
+  /**
+   * Validates a library without adding it. Throws the same errors as `load`, except for conflicts between
+   * function names.
+   */
   check(code: Uint8Array, isAdded: boolean): void {
     this.#forget(this.#compile(code, isAdded ? this.#catalogue : undefined, NO_DEADLINE));
   }
 
-  /** Adds the libraries of all these texts, or none of them: then a ReplyError is thrown. */
+  /** Loads several libraries atomically. On failure, throws a ReplyError and adds none of them. */
   restore(
     codes: Iterable<Uint8Array>,
     policy: "flush" | "append" | "replace",
@@ -107,7 +123,7 @@ export class FunctionEngine {
     this.#replace(added);
   }
 
-  /** False = there is no such library. */
+  /** Deletes a library. Returns false if it does not exist. */
   delete(name: string): boolean {
     const library = this.#catalogue.library(name);
     if (library === undefined) return false;
@@ -116,7 +132,10 @@ export class FunctionEngine {
     return true;
   }
 
-  /** Forgets all libraries. Their interpreter stays unless it has become large: its memory never shrinks. */
+  /**
+   * Deletes all libraries. Keeps the interpreter unless it has grown large, because WebAssembly memory never
+   * shrinks.
+   */
   clear(): void {
     this.#replace(new Catalogue());
     if (this.#opened === undefined || this.#isSuspended) return;
@@ -131,8 +150,9 @@ export class FunctionEngine {
   }
 
   /**
-   * Runs a function; `reply` is to follow unless it fails.
-   * @param keyAt argument that is the first of `keyCount` keys; those behind them are its other arguments
+   * Runs a function. Returns undefined on success; the caller must then call `reply`.
+   * @param keyAt index of the first of the `keyCount` key arguments; the remaining arguments are passed as
+   * `args`
    */
   run(called: LibraryFunction, keyAt: number, keyCount: number): ScriptStop | undefined {
     this.#keyAt = keyAt;
@@ -142,11 +162,13 @@ export class FunctionEngine {
     return this.#noted(this.#opened!.world.run(reference, this.#prepare, 2));
   }
 
-  /** Runs the function's library in the current interpreter. Returns the function's place in Lua's registry. */
+  /**
+   * Reloads the function's library in the current interpreter. Returns the function's Lua registry reference.
+   */
   #reload(called: LibraryFunction): number | ScriptFailure {
     const library = this.#libraryOf.get(called)!;
     try {
-      // A library has no input, so it takes no longer than it did when it was accepted.
+      // No timeout is needed: a library has no input, so reloading takes no longer than the original load.
       this.#bind(library, this.#execute(library.code, NO_DEADLINE));
     } catch (error) {
       if (error instanceof ReplyError) return failureOf(error.message);
@@ -165,7 +187,7 @@ export class FunctionEngine {
     }
   }
 
-  /** Goes on with the function that was suspended. */
+  /** Resumes the suspended function. */
   resume(): ScriptStop | undefined {
     return this.#noted(this.#opened!.world.resume());
   }
@@ -175,7 +197,7 @@ export class FunctionEngine {
     return stop;
   }
 
-  /** Replies with what the function returned. */
+  /** Writes the function's return value as the reply. */
   reply(): ScriptFailure | undefined {
     return this.#opened!.world.reply();
   }
@@ -197,7 +219,7 @@ export class FunctionEngine {
     }
   }
 
-  /** Its functions become garbage. */
+  /** Releases the registry references of a library's functions, so that Lua can collect them. */
   #forget({ functions }: Library): void {
     if (this.#opened === undefined) return;
     const { references, world } = this.#opened;
@@ -209,8 +231,8 @@ export class FunctionEngine {
   }
 
   /**
-   * Makes a library of a text. Throws a ReplyError.
-   * @param others may have none of the same name
+   * Builds a library from its source code. Throws a ReplyError on failure.
+   * @param others existing libraries, whose names the new library must not use
    */
   #compile(code: Uint8Array, others: Catalogue | undefined, isOverdue: Deadline): Library {
     const { name } = readLibraryHead(code);
@@ -224,7 +246,8 @@ export class FunctionEngine {
   /** Runs a library's code and returns the functions that it registered. Throws a ReplyError. */
   #execute(code: Uint8Array, isOverdue: Deadline): ReadonlyMap<string, Registration> {
     const { length } = readLibraryHead(code);
-    // Clients are told before that the server is busy; a copy of our master's data comes again.
+    // Clients get -BUSY before they reach this point. A full sync from the master can reach it, and is then
+    // retried.
     if (this.#isSuspended) throw new ReplyError("BUSY a function is running");
     const { world, globals } = (this.#opened ??= this.#open());
     const { sandbox } = world;
@@ -236,7 +259,7 @@ export class FunctionEngine {
     const { longRuns } = sandbox;
     const { look } = longRuns;
     longRuns.look = () => (isOverdue() ? TIMEOUT : "goes on");
-    const failure = sandbox.run(reference, () => 0) ?? sandbox.finish(() => 0); // it returns nothing of use
+    const failure = sandbox.run(reference, () => 0) ?? sandbox.finish(() => 0); // ignore the return value
     longRuns.look = look;
     if (failure === SUSPENDED) throw new Error("a library was suspended while it was loaded");
     sandbox.useGlobals(undefined);
@@ -261,7 +284,10 @@ export class FunctionEngine {
     return { world, globals: world.sandbox.singleGlobal("redis", whileLoading), references: new Map() };
   }
 
-  /** Makes the table `redis` that libraries find, in Lua's registry; that of functions is on top of the stack. */
+  /**
+   * Builds the reduced `redis` table for loading libraries and returns its Lua registry reference. The full
+   * `redis` table must be on top of the stack.
+   */
   #loadingApi(L: Pointer, lua: Lua): number {
     const { api } = lua;
     api.lua_createtable(L, 0, WHILE_LOADING.length + 1);

@@ -1,4 +1,5 @@
-// A library of functions: a text that registers them when it runs, and what its first line says, `#!lua name=mylib`.
+// Types for function libraries, and the parser for a library's first line (`#!lua name=mylib`). A library is
+// Lua source code that registers functions when it runs.
 import { byteText } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { splitWords } from "../../resp/words.ts";
@@ -14,7 +15,7 @@ export interface LibraryFunction {
 
 export interface Library {
   readonly name: string;
-  /** The whole text, its first line included. */
+  /** The complete source code, including the first line. */
   readonly code: Uint8Array;
   readonly functions: ReadonlyMap<string, LibraryFunction>;
 }
@@ -22,10 +23,13 @@ export interface Library {
 const BAD_NAME =
   "Library names can only contain letters, numbers, or underscores(_) and must be at least one character long";
 
-/** Why this is no name of a library or a function; undefined = it is one. */
+/** Returns the error message for an invalid library or function name, or undefined if the name is valid. */
 export const nameFault = (name: string): string | undefined => (/^\w+$/.test(name) ? undefined : BAD_NAME);
 
-/** @returns the name, and the length of the line without its end. Throws ReplyErrors. */
+/**
+ * Parses a library's first line. Returns the library name and the line's length without the newline. Throws a
+ * ReplyError if the line is invalid.
+ */
 export function readLibraryHead(code: Uint8Array): { readonly name: string; readonly length: number } {
   if (code[0] !== 35 || code[1] !== 33) throw new ReplyError("ERR Missing library metadata"); // #!
   const length = code.indexOf(NEWLINE);

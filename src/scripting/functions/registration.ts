@@ -1,5 +1,6 @@
-// `redis.register_function`, by which a library makes its functions known while it is loaded: of a name and a function, or
-// of a table that may describe it and have flags.
+// Parses the arguments of `redis.register_function`, which a library calls while it is loading. The arguments
+// are either a name and a callback, or one table of named arguments that may also contain a description and
+// flags.
 import { byteText } from "../../resp/byte-text.ts";
 import {
   LUA_REGISTRYINDEX,
@@ -15,14 +16,14 @@ import { FLAGS, type ScriptFlag } from "../shebang.ts";
 import type { LibraryFunction } from "./library.ts";
 
 export interface Registration extends LibraryFunction {
-  /** The callback's place in Lua's registry. */
+  /** Lua registry reference to the callback. */
   readonly reference: number;
 }
 
-/** What is wrong with a call; the library gets it as an error. */
+/** An invalid call of `redis.register_function`. The library receives the message as a Lua error. */
 export class RegistrationFault extends Error {}
 
-/** Reads the arguments on the stack. Throws a RegistrationFault. */
+/** Parses the arguments on the Lua stack. Throws a RegistrationError if they are invalid. */
 export function readRegistration(lua: Lua, L: Pointer): Registration {
   const { api } = lua;
   const count = api.lua_gettop(L);
@@ -37,7 +38,10 @@ export function readRegistration(lua: Lua, L: Pointer): Registration {
   return { name: byteText(name), description: undefined, flags: new Set(), reference };
 }
 
-/** Numbers count as text, as everywhere in Lua. */
+/**
+ * Returns a copy of the string at `index`, or undefined for other types. Numbers count as strings, as usual
+ * in Lua.
+ */
 function textAt(lua: Lua, L: Pointer, index: number): Uint8Array | undefined {
   const type = lua.api.lua_type(L, index);
   return type === LUA_TSTRING || type === LUA_TNUMBER ? lua.readBytes(L, index)!.slice() : undefined;
@@ -79,7 +83,7 @@ class NamedArguments {
     };
   }
 
-  /** The field at hand: its name at 2, its value at 3. */
+  /** Reads one named argument. Its key is at stack index 2 and its value at index 3. */
   #take(): void {
     const { L, lua } = this;
     const { api } = lua;

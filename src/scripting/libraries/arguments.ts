@@ -1,30 +1,30 @@
-// Arguments of the libraries' functions, taken as C takes them: a number becomes an integer by dropping what it has too
-// much, as an x86-64 processor does it.
+// Argument helpers for the Lua libraries (cjson, cmsgpack, struct). The conversions from double to integer
+// match C casts on x86-64, including the results for out-of-range values.
 import { bytesOf } from "../../resp/byte-text.ts";
 import type { Pointer } from "../lua/c-api.ts";
 import type { Lua } from "../lua/lua.ts";
 
 const INT64 = 2 ** 63;
 
-/** A double as a signed integer of 64 bits; what does not fit becomes the smallest. */
+/** Truncates a double to a signed 64-bit integer. Out-of-range values and NaN become INT64_MIN. */
 export function toInt64(value: number): bigint {
   return Math.abs(value) < INT64 ? BigInt(Math.trunc(value)) : -(1n << 63n);
 }
 
-/** A double as an unsigned integer of 64 bits; what is too large becomes 0. */
+/** Truncates a double to an unsigned 64-bit integer. Values of 2^64 or more become 0. */
 export function toUint64(value: number): bigint {
   if (!(value >= INT64)) return BigInt.asUintN(64, toInt64(value));
   return value < 2 * INT64 ? BigInt(value) : 0n;
 }
 
-/** The low 32 bits of the signed integer. */
+/** Returns the low 32 bits of `toInt64(value)` as a signed integer. */
 export function toInt(value: number): number {
   return Math.abs(value) < INT64 ? value | 0 : 0;
 }
 
 /**
- * Raises "bad argument #n to 'function' (text)".
- * @param text characters up to U+00FF, a byte each
+ * Raises the Lua error "bad argument #n to 'function' (text)".
+ * @param text Latin-1 text, one byte per character
  */
 export function refuseArgument(lua: Lua, L: Pointer, argument: number, text: string): never {
   lua.pushBytes(L, bytesOf(text));

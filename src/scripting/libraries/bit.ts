@@ -1,9 +1,9 @@
-// The table `bit`: operations on the low 32 bits of whole numbers, with signed results.
+// The Lua `bit` library: bitwise operations on the low 32 bits of integers. Results are signed.
 import { LUA_TNUMBER, type Pointer } from "../lua/c-api.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";
 import type { Values } from "./values.ts";
 
-/** Added to a number it moves the whole part to the low bits of the double, rounded. */
+/** Adding this constant rounds a number and moves its integer part into the low bits of the double. */
 const TO_LOW_BITS = 2 ** 52 + 2 ** 51;
 
 const DOUBLE = new Float64Array(1);
@@ -20,7 +20,7 @@ export function bitFunctions(lua: Lua, values: Values): Record<string, HostFunct
     return BITS[0]!;
   }
 
-  /** A function of as many numbers as are given. */
+  /** Builds a variadic function that combines all its arguments with `operation`. */
   const fold =
     (operation: (a: number, b: number) => number): HostFunction =>
     (L) => {
@@ -30,7 +30,7 @@ export function bitFunctions(lua: Lua, values: Values): Record<string, HostFunct
       return 1;
     };
 
-  /** A function of a number and how many places it is shifted; only the low five bits of that count. */
+  /** Builds a function that takes a value and a shift count. Only the low five bits of the count are used. */
   const shift =
     (operation: (a: number, by: number) => number): HostFunction =>
     (L) => {

@@ -1,5 +1,5 @@
-// The libraries that Redis gives scripts beside Lua's own: cjson, struct, cmsgpack and bit. What a script can observe of
-// them is the same byte for byte, the order of their functions included.
+// Installs the extra Lua libraries that Redis provides to scripts: cjson, struct, cmsgpack and bit. Their
+// observable behaviour matches Redis byte for byte, including the iteration order of their functions.
 import { LUA_GLOBALSINDEX, type Pointer } from "../lua/c-api.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";
 import { bitFunctions } from "./bit.ts";

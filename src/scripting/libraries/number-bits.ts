@@ -1,7 +1,7 @@
-// Numbers as the bits they have in memory: an integer or a double in two words of 32 bits, a float in one. The numbers
-// may be NaN, whose sign and content JavaScript does not keep; as bits they stay what they are.
+// Converts numbers to and from their raw bits. A 64-bit integer or a double is two 32-bit words, and a float
+// is one. Working on bits preserves the sign and payload of a NaN, which JavaScript numbers may lose.
 
-/** The low word, the high word. */
+/** A 64-bit value as two 32-bit words. */
 export type Words = [low: number, high: number];
 
 const HIGH = 2 ** 32;
@@ -12,7 +12,10 @@ const DOUBLE_BITS = new Uint32Array(DOUBLE.buffer);
 const FLOAT = new Float32Array(1);
 const FLOAT_BITS = new Uint32Array(FLOAT.buffer);
 
-/** A double as C turns it into an integer of 64 bits on x86-64: of what does not fit, only the highest bit or nothing. */
+/**
+ * Converts a double to a 64-bit integer like a C cast on x86-64. Values of 2^64 or more become 0. Values
+ * below -2^63 and NaN become 0x8000000000000000.
+ */
 export function integerToWords(value: number): Words {
   if (value >= 2 * INT64) return [0, 0];
   if (!(value >= -INT64)) return [0, 0x80000000];
@@ -21,10 +24,11 @@ export function integerToWords(value: number): Words {
   return [whole - high * HIGH, high >>> 0];
 }
 
-/** The number in the low `size` bytes. */
+/** Converts an integer of `size` bytes to a number, with sign extension if `isSigned`. */
 export function wordsToInteger([low, high]: Words, size: number, isSigned: boolean): number {
   if (!isSigned) return (high >>> 0) * HIGH + (low >>> 0);
-  // From the sign's bit on all bits are set if one is. The processor counts the places of a shift modulo 64.
+  // Sign extension: if any bit from the sign bit upwards is set, set them all. x86-64 takes shift counts
+  // modulo 64.
   const shift = (8 * size - 1) & 63;
   const highMask = shift < 32 ? -1 : -1 << (shift - 32);
   const lowMask = shift < 32 ? -1 << shift : 0;

@@ -1,5 +1,5 @@
-// Numbers as C's strtod reads them, which is how cjson decodes them: beyond JSON's own also 1. and .5, +1, hexadecimal
-// numbers with an exponent of two, infinities, and NaN.
+// Parses numbers like C's strtod, which cjson uses for decoding. In addition to JSON numbers it accepts `1.`,
+// `.5`, `+1`, hexadecimal numbers with a binary exponent, infinity and NaN.
 import { byteText } from "../../resp/byte-text.ts";
 
 const DIGIT_ZERO = 0x30;
@@ -7,17 +7,23 @@ const POINT = 0x2e;
 const PLUS = 0x2b;
 const MINUS = 0x2d;
 
-/** Whole numbers below it, and products and quotients of them with these powers of ten, are exact up to one rounding. */
+/**
+ * Fast path limit: a smaller mantissa and these powers of ten are exact doubles, so their quotient is
+ * correctly rounded.
+ */
 const EXACT_MANTISSA = 2 ** 53;
 const POWERS_OF_TEN = Array.from({ length: 23 }, (_, power) => 10 ** power);
 /** Hexadecimal digits beyond 64 bits affect rounding only by whether they are all zero. */
 const KEPT_MANTISSA = 2n ** 64n;
 
 export class NumberReader {
-  /** The first byte behind the number that was read; where it began when there was none. */
+  /** Offset of the first byte after the last parsed number. Equals `start` if there was no number. */
   end = 0;
 
-  /** Reads the number at `start`. The bytes end with one that belongs to no number, such as 0. */
+  /**
+   * Parses the number at `start`. The input must end with a byte that cannot be part of a number, such as
+   * NUL.
+   */
   read(bytes: Uint8Array, start: number): number {
     let at = start;
     const isNegative = bytes[at] === MINUS;
@@ -63,7 +69,9 @@ export class NumberReader {
     return Number(byteText(bytes, start, at));
   }
 
-  /** The digits after 0x; undefined when there are none, since then the number is the zero before the x. */
+  /**
+   * Parses the digits after `0x`. Returns undefined if there are none; the number is then just the leading 0.
+   */
   #hexadecimal(bytes: Uint8Array, start: number): number | undefined {
     let at = start;
     let mantissa = 0n;
@@ -96,7 +104,7 @@ export class NumberReader {
     return scaled(isInexact ? mantissa | 1n : mantissa, exponent + 4 * scale);
   }
 
-  /** inf, infinity, nan and nan(letters), in any case. */
+  /** Parses `inf`, `infinity`, `nan` or `nan(chars)`, case-insensitively. */
   #word(bytes: Uint8Array, start: number): number {
     const word = byteText(bytes, start, Math.min(start + 8, bytes.length)).toLowerCase();
     if (word.startsWith("inf")) {
@@ -114,25 +122,28 @@ export class NumberReader {
   }
 }
 
-/** mantissa * 2^exponent, rounded once. */
+/** Returns mantissa * 2^exponent, with a single rounding. */
 function scaled(mantissa: bigint, exponent: number): number {
   const bits = mantissa.toString(2).length;
-  // Whatever is beyond all doubles on either side is so by a wide margin; this keeps the numbers below small.
+  // Return early for values far outside the range of a double. This keeps the shifts below small.
   if (mantissa === 0n || bits + exponent < -1100) return 0;
   if (bits + exponent > 1100) return Infinity;
-  // Numbers below the normal ones have fewer bits: those beyond are cut off here, half to even.
+  // Round to 53 bits, or to fewer for a subnormal result. Ties round to even.
   const cut = Math.max(0, bits - 53, -1074 - exponent);
   let kept = mantissa >> BigInt(cut);
   const rest = mantissa - (kept << BigInt(cut));
   const half = cut === 0 ? 0n : 1n << BigInt(cut - 1);
   if (cut > 0 && (rest > half || (rest === half && kept % 2n === 1n))) kept++;
   const power = exponent + cut;
-  // Two steps, since 2^power alone may be too small or too large for a double.
+  // Scale in two steps, because 2^power alone may underflow or overflow a double.
   const step = Math.trunc(power / 2);
   return Number(kept) * 2 ** step * 2 ** (power - step);
 }
 
-/** Behind the exponent at `at`, when one is there: the letter, perhaps a sign, and digits. */
+/**
+ * Returns the offset after the exponent (`letter`, an optional sign, digits) at `at`, or `at` if there is no
+ * exponent.
+ */
 function afterExponent(bytes: Uint8Array, at: number, letter: number): number {
   if (lower(bytes[at]) !== letter) return at;
   let end = at + 1;

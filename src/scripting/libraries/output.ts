@@ -1,13 +1,16 @@
-// The text or bytes a library makes, written in Lua's own memory: strings are copied within it, and Lua makes its string
-// of the result without another copy in between.
+// A growable output buffer for cjson, cmsgpack and struct. The buffer is allocated in Lua's memory, so
+// strings are copied within that memory and Lua can create the result string without an intermediate copy.
 import type { Pointer } from "../lua/c-api.ts";
 import { LuaError } from "../lua/lua-error.ts";
 import type { Lua } from "../lua/lua.ts";
 
 const FIRST_SIZE = 4096;
-/** A buffer that has grown beyond this is given back once its result is made. */
+/** A buffer larger than this is freed after use. */
 const KEPT_SIZE = 256 * 1024;
-/** As much as the longest string that Redis takes. Tables that hold each other would fill any memory. */
+/**
+ * Output limit, equal to Redis's maximum string length. Without it, tables that reference each other could
+ * exhaust memory.
+ */
 const MAX_LENGTH = 512 * 1024 * 1024;
 
 export class Output {
@@ -17,7 +20,7 @@ export class Output {
 
   constructor(private readonly lua: Lua) {}
 
-  /** Begins anew. What an error left unfinished is dropped. */
+  /** Empties the buffer. This also discards partial output left by an error. */
   clear(): void {
     this.#length = 0;
     if (this.#size > KEPT_SIZE) this.#release();
@@ -29,7 +32,7 @@ export class Output {
     this.#size = 0;
   }
 
-  /** Address of the first byte; the next byte written may change it. */
+  /** Address of the first byte. Any write may move the buffer. */
   get start(): Pointer {
     return this.#start;
   }
@@ -38,7 +41,7 @@ export class Output {
     return this.#length;
   }
 
-  /** Makes a Lua string of what was written and pushes it. */
+  /** Pushes the contents as a Lua string and empties the buffer. */
   push(L: Pointer): void {
     this.lua.api.lua_pushlstring(L, this.#start, this.#length);
     this.clear();
@@ -49,14 +52,14 @@ export class Output {
     this.lua.bytes[at] = byte;
   }
 
-  /** Characters up to U+00FF, a byte each. */
+  /** Appends Latin-1 text, one byte per character. */
   text(text: string): void {
     const at = this.#room(text.length);
     const { bytes } = this.lua;
     for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
   }
 
-  /** Copies bytes of Lua's memory. */
+  /** Appends bytes from Lua's memory. */
   copy(start: Pointer, length: number): void {
     const at = this.#room(length);
     this.lua.bytes.copyWithin(at, start, start + length);
@@ -67,13 +70,13 @@ export class Output {
     this.lua.bytes.fill(byte, at, at + length);
   }
 
-  /** The low `size` bytes of a whole number, the highest first; at most 4. */
+  /** Appends the low `size` bytes (at most 4) of an integer in big-endian order. */
   bigEndian(value: number, size: number): void {
     const at = this.#room(size);
     for (let i = size - 1, rest = value; i >= 0; i--, rest >>>= 8) this.lua.bytes[at + i] = rest;
   }
 
-  /** Makes room for bytes that are written next; gives the address of the first. */
+  /** Extends the output by `length` bytes and returns their address. */
   #room(length: number): Pointer {
     if (this.#length + length > this.#size) this.#grow(this.#length + length);
     const at = this.#start + this.#length;

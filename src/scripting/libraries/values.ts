@@ -1,18 +1,20 @@
-// Lua's values read where they lie. The libraries look at every entry of the tables they encode; a call into Lua for each
-// would cost several times the work itself, and reading changes nothing in Lua.
+// Reads Lua values directly from the interpreter's memory. The encoders visit every entry of a table, and a C
+// API call per entry would cost several times as much as the encoding. Reading does not change Lua's state.
 //
-// Lua 5.1 compiled to 32 bits. The bytes of a value: 0-7 its content, 8-11 its type. Of a table:
-//   7 log2 of the number of nodes | 12 address of the array part | 16 of the nodes | 28 length of the array part
-// Of a node: 0 value | 16 key | 28 address of the next node with the same main position. Of a string: 12 length | 16 bytes.
-// Of a running state: 8 address behind its last value | 12 address of the running function's first argument.
+// Layout of Lua 5.1 compiled for 32 bits, as byte offsets:
+//   TValue     0 content (8 bytes) | 8 type
+//   Table      7 log2(node count) | 12 array part pointer | 16 node array pointer | 28 array part length
+//   Node       0 value | 16 key | 28 pointer to the next node in the collision chain
+//   TString    12 length | 16 bytes
+//   lua_State  8 top (just past the last value) | 12 base (first argument of the running function)
 import { LUA_TNIL, LUA_TNUMBER, type Pointer } from "../lua/c-api.ts";
 import type { Lua } from "../lua/lua.ts";
 import { doubleToWords, type Words } from "./number-bits.ts";
 
-/** How many values one C function may hold on Lua's stack (LUAI_MAXCSTACK). */
+/** Maximum number of Lua stack slots that one C function may use (LUAI_MAXCSTACK). */
 export const STACK_SLOTS = 8000;
 
-/** What Lua calls its types in error texts. */
+/** Type names for error messages, indexed by Lua type tag. */
 export const TYPE_NAMES = [
   "nil",
   "boolean",
@@ -29,21 +31,21 @@ const VALUE_SIZE = 16;
 const NODE_SIZE = 32;
 const STRING_HEADER = 16;
 
-/** A value is named by its address; 0 is no value. */
+/** Accessors for Lua values. A value is identified by the address of its TValue; address 0 means no value. */
 export class Values {
   constructor(private readonly lua: Lua) {}
 
-  /** How many arguments the running function has. */
+  /** Returns the number of values in the running function's stack frame. */
   argumentCount(L: Pointer): number {
     return (this.#word(L + 8) - this.#word(L + 12)) / VALUE_SIZE;
   }
 
-  /** The running function's argument, counted from 1; it must have that many. */
+  /** Returns the running function's argument at a 1-based index. The argument must exist. */
   argument(L: Pointer, index: number): number {
     return this.#word(L + 12) + (index - 1) * VALUE_SIZE;
   }
 
-  /** The value on top of the stack, if there is any. */
+  /** Returns the value on top of the stack. The stack must not be empty. */
   top(L: Pointer): number {
     return this.#word(L + 8) - VALUE_SIZE;
   }
@@ -56,7 +58,7 @@ export class Values {
     return this.lua.f64[value >>> 3]!;
   }
 
-  /** The content of a boolean, the address that light userdata holds, the address of a table. */
+  /** Returns the 32-bit content: a boolean's value, a light userdata's pointer or a table's address. */
   content(value: Pointer): number {
     return this.#word(value);
   }
@@ -65,25 +67,29 @@ export class Values {
     return this.#word(this.#word(value) + 12);
   }
 
-  /** The address of a string's bytes; a 0 follows them. */
+  /** Returns the address of a string's bytes, which are NUL-terminated. */
   stringStart(value: Pointer): number {
     return this.#word(value) + STRING_HEADER;
   }
 
-  /** Whether a table may have other keys than 1, 2, …: without nodes of its own it has one that all such tables share. */
+  /**
+   * Returns true if the table has a hash part, and so may have non-array keys. Tables without one share an
+   * empty dummy node.
+   */
   hasFields(table: Pointer): boolean {
     const key = this.#word(table + 16) + VALUE_SIZE;
     return this.lua.bytes[table + 7] !== 0 || this.type(key) !== LUA_TNIL;
   }
 
-  /** The number of slots that a traversal of the table visits, used or not. */
+  /** Returns the number of slots that a traversal of the table visits, used or not. */
   capacity(table: Pointer): number {
     return this.#word(table + 28) + (1 << this.lua.bytes[table + 7]!);
   }
 
   /**
-   * The next entry of a table in Lua's own order, from a position on: 0 at first, then the one behind the entry found.
-   * @returns the entry's position; -1 = there is none
+   * Finds the first entry at or after `position`, in Lua's iteration order. Start with 0, then pass the last
+   * result + 1.
+   * @returns the entry's position, or -1 if there are no more entries
    */
   next(table: Pointer, position: number): number {
     const arrayLength = this.#word(table + 28);
@@ -96,7 +102,10 @@ export class Values {
     return -1;
   }
 
-  /** The key of the entry at a position; 0 for one of the array part, whose key is the position + 1. */
+  /**
+   * Returns the key of the entry at `position`. Returns 0 for an entry in the array part, whose key is
+   * `position + 1`.
+   */
   key(table: Pointer, position: number): number {
     const node = position - this.#word(table + 28);
     return node < 0 ? 0 : this.#word(table + 16) + node * NODE_SIZE + VALUE_SIZE;
@@ -109,13 +118,13 @@ export class Values {
       : this.#word(table + 16) + node * NODE_SIZE;
   }
 
-  /** The value under a whole number of 1 or more; 0 when there is none. */
+  /** Returns `table[index]` for a positive integer index, or 0 if that value is nil. */
   element(table: Pointer, index: number): number {
     if (index <= this.#word(table + 28)) {
       const value = this.#word(table + 12) + (index - 1) * VALUE_SIZE;
       return this.type(value) === LUA_TNIL ? 0 : value;
     }
-    // A number's main position is the sum of its two halves, modulo the odd number below the count of nodes.
+    // Lua hashes a number as the sum of its two 32-bit halves, modulo `(nodeCount - 1) | 1`.
     const [low, high] = doubleToWords(index);
     const hash = (low + high) >>> 0;
     const nodeCount = 1 << this.lua.bytes[table + 7]!;
@@ -128,16 +137,16 @@ export class Values {
     return 0;
   }
 
-  /** The bits of a number argument; raises "bad argument" if it is none. */
+  /** Returns the raw bits of a number argument. Raises "bad argument" if the argument is not a number. */
   checkBits(L: Pointer, index: number): Words {
     const number = this.lua.api.luaL_checknumber(L, index);
     const value = this.argument(L, index);
-    // A string that holds a number is one, too.
+    // Lua also accepts a numeric string as a number.
     if (this.type(value) !== LUA_TNUMBER) return doubleToWords(number);
     return [this.#word(value), this.#word(value + 4)];
   }
 
-  /** Pushes a number by its bits. */
+  /** Pushes a number given as raw bits. */
   pushBits(L: Pointer, [low, high]: Words): void {
     this.lua.api.lua_pushnumber(L, 0);
     const value = (this.#word(L + 8) - VALUE_SIZE) >>> 2;

@@ -1,20 +1,21 @@
-// Lua 5.1's C API as the interpreter's WebAssembly exports it: what the manual describes, with pointers as numbers.
-// `L` is a lua_State, an index counts from the stack's bottom (1, 2, …) or its top (-1, -2, …), and a `name` is the
-// address of zero-terminated text: see Lua.name().
+// Type declarations for the Lua 5.1 C API, as exported by the interpreter's WebAssembly module. The functions
+// behave as described in the Lua manual, with pointers represented as numbers. `L` is a lua_State. A stack
+// index counts from the bottom (1, 2, …) or from the top (-1, -2, …). A `name` is the address of a
+// NUL-terminated string: see `Lua.name`.
 
 /** An address in the interpreter's memory. */
 export type Pointer = number;
 
 export const LUA_REGISTRYINDEX = -10000;
-/** The table of a function of the host's that `lua_setfenv` gave it. */
+/** Pseudo-index of the running host function's environment table, which `lua_setfenv` sets. */
 export const LUA_ENVIRONINDEX = -10001;
 export const LUA_GLOBALSINDEX = -10002;
-/** The index of a closure's upvalue n, from 1. */
+/** Returns the pseudo-index of a closure's upvalue `n`, counted from 1. */
 export const upvalueIndex = (n: number): number => LUA_GLOBALSINDEX - n;
 
 export const LUA_MULTRET = -1;
 
-/** What lua_pcall, lua_resume and luaL_loadbuffer return. */
+/** Status codes of lua_pcall, lua_resume and luaL_loadbuffer. */
 export const LUA_OK = 0;
 export const LUA_YIELD = 1;
 export const LUA_ERRMEM = 4;
@@ -39,7 +40,9 @@ export const LUA_GCSTEP = 5;
 export const LUA_MASKLINE = 4;
 export const LUA_MASKCOUNT = 8;
 
-/** Offsets in lua_Debug, which lua_getinfo fills, and room for it. */
+/**
+ * Field offsets in the lua_Debug struct that lua_getinfo fills, and the number of bytes to allocate for it.
+ */
 export const DEBUG = { what: 12, source: 16, line: 20, size: 128 } as const;
 
 export interface LuaApi {
@@ -53,7 +56,7 @@ export interface LuaApi {
   realloc(pointer: Pointer, length: number): Pointer;
   free(pointer: Pointer): void;
 
-  /** @param tableIndex of what gives, resizes and frees blocks */
+  /** @param tableIndex index of the allocator function in the WebAssembly function table */
   lua_newstate(tableIndex: number, userData: Pointer): Pointer;
   lua_close(L: Pointer): void;
   luaopen_base(L: Pointer): number;
@@ -69,9 +72,12 @@ export interface LuaApi {
   lua_remove(L: Pointer, index: number): void;
   lua_insert(L: Pointer, index: number): void;
   lua_replace(L: Pointer, index: number): void;
-  /** Room for more values; 0 = the stack cannot grow so far. A host function begins with room for 20. */
+  /**
+   * Reserves `more` stack slots. Returns 0 if the stack cannot grow that far. A host function starts with 20
+   * free slots.
+   */
   lua_checkstack(L: Pointer, more: number): number;
-  /** The same, raising "stack overflow (…)". */
+  /** Like lua_checkstack, but raises "stack overflow (…)" on failure. */
   luaL_checkstack(L: Pointer, more: number, name: Pointer): void;
   lua_tothread(L: Pointer, index: number): Pointer;
   lua_xmove(from: Pointer, to: Pointer, count: number): void;
@@ -81,12 +87,15 @@ export interface LuaApi {
   lua_rawequal(L: Pointer, a: number, b: number): number;
   lua_tonumber(L: Pointer, index: number): number;
   lua_toboolean(L: Pointer, index: number): number;
-  /** A number at `index` becomes a string there. `length` may be 0; otherwise the length is written to it. */
+  /**
+   * Converts a number at `index` to a string in place. Writes the string's length to `length` unless that
+   * pointer is 0.
+   */
   lua_tolstring(L: Pointer, index: number, length: Pointer): Pointer;
   lua_objlen(L: Pointer, index: number): number;
   lua_touserdata(L: Pointer, index: number): Pointer;
   lua_topointer(L: Pointer, index: number): Pointer;
-  /** The place of a C function in the table of functions; 0 = it is none. */
+  /** Returns the function table index of a C function, or 0 if the value is not a C function. */
   lua_tocfunction(L: Pointer, index: number): number;
 
   lua_pushnil(L: Pointer): void;
@@ -118,7 +127,10 @@ export interface LuaApi {
   luaL_unref(L: Pointer, index: number, reference: number): void;
 
   luaL_loadbuffer(L: Pointer, bytes: Pointer, length: number, name: Pointer): number;
-  /** Errors of a call pass through host functions below it: only Lua.register()'s may be on the way. */
+  /**
+   * A Lua error in the call unwinds through the calling host function, which must have been created with
+   * `Lua.register`.
+   */
   lua_call(L: Pointer, args: number, results: number): void;
   lua_pcall(L: Pointer, args: number, results: number, handler: number): number;
   lua_resume(L: Pointer, args: number): number;
@@ -127,11 +139,13 @@ export interface LuaApi {
   lua_sethook(L: Pointer, tableIndex: number, mask: number, count: number): number;
   lua_getstack(L: Pointer, level: number, record: Pointer): number;
   lua_getinfo(L: Pointer, name: Pointer, record: Pointer): number;
-  /** Raises the value on top of the stack. Does not return: it throws through the host function. */
+  /** Raises the value on top of the stack as an error, by throwing through the host function. */
   lua_error(L: Pointer): never;
-  /** Pushes "chunk:line: " of the function at a level; 1 = who called the host function. */
+  /**
+   * Pushes "chunk:line: " for the function at a call stack level. Level 1 is the caller of the host function.
+   */
   luaL_where(L: Pointer, level: number): void;
-  /** These raise "bad argument #n to 'function' (…)", as every function of Lua's library. */
+  /** The following functions raise "bad argument #n to 'function' (…)", like Lua's standard library. */
   luaL_argerror(L: Pointer, argument: number, name: Pointer): never;
   luaL_typerror(L: Pointer, argument: number, typeName: Pointer): never;
   luaL_checktype(L: Pointer, argument: number, type: number): void;
@@ -142,7 +156,7 @@ export interface LuaApi {
   luaL_optinteger(L: Pointer, argument: number, otherwise: number): number;
   luaL_checklstring(L: Pointer, argument: number, length: Pointer): Pointer;
   luaL_optlstring(L: Pointer, argument: number, otherwise: Pointer, length: Pointer): Pointer;
-  /** Pushes a field of the value's metatable; 0 = there is none, and nothing is pushed. */
+  /** Pushes a field of the value's metatable. Returns 0 and pushes nothing if the field does not exist. */
   luaL_getmetafield(L: Pointer, index: number, name: Pointer): number;
   lua_gc(L: Pointer, what: number, data: number): number;
 }

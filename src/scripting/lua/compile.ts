@@ -1,4 +1,6 @@
-// Compiles the interpreter. The package ships stock Lua 5.1.5, so its binary is patched first.
+// Patches and compiles the WebAssembly binary of the Lua interpreter. The npm package ships stock Lua 5.1.5.
+// The patches fix known vulnerabilities, match Redis's string hashing and make long library calls
+// interruptible.
 import { Buffer } from "node:buffer";
 import {
   appendEntry,
@@ -15,13 +17,13 @@ export interface LuaModules {
   readonly allocator: WebAssembly.Module;
 }
 
-/** Replaces instructions that occur exactly once in a function. */
+/** Replaces an instruction sequence that must occur exactly once in a function. */
 interface Patch {
   readonly from: readonly number[];
   readonly to: readonly number[];
 }
 
-/** By index in the code section. */
+/** Patches, keyed by the function's index in the code section. */
 const PATCHES: Readonly<Record<number, Patch>> = {
   // unpack tests only that `last - first` is not negative before it adds 1. That overflows, and unpack then writes past the
   // end of the stack (CVE-2025-46817). Require a difference below the stack limit.
@@ -59,11 +61,14 @@ const POLLED: readonly (readonly [first: number, last: number])[] = [
   [463, 480], // memchr, memcmp, strcmp, strlen and similar
 ];
 
-/** The index of the added global, which counts loop iterations down. */
+/**
+ * Index of the added WebAssembly global that holds the fuel: the number of loop iterations until the next
+ * poll.
+ */
 const FUEL = 4;
 /** A mutable i32 that starts at 2^20. */
 const FUEL_GLOBAL = [0x7f, 0x01, 0x41, 0x80, 0x80, 0xc0, 0x00, 0x0b];
-/** The import that returns new fuel: see `importsOf`. */
+/** Index of the imported function that polls the host and returns new fuel: see `createImports`. */
 const REFUEL = 5;
 
 /**
@@ -91,7 +96,10 @@ function patchFunction(body: Uint8Array, index: number): Uint8Array {
   return isPolled ? prefixLoops(patched, SPEND_FUEL) : patched;
 }
 
-/** Throws if the instructions are not there, as in any other build of the interpreter. */
+/**
+ * Applies a patch. Throws unless its instructions occur exactly once, which indicates a different build of
+ * the interpreter.
+ */
 function applyPatch(body: Uint8Array, { from, to }: Patch): Uint8Array {
   const code = Buffer.from(body);
   const wanted = Uint8Array.from(from);

@@ -1,23 +1,27 @@
-// What Lua's C library asks of the world around it. It gets memory, up to a limit, and a way to unwind; there are no
-// files, no programs and no environment for it.
+// The WebAssembly imports that the Lua interpreter's C runtime needs. They provide memory growth up to a
+// limit, and setjmp/longjmp. There is no access to files, processes or the environment: all other imports
+// return ENOSYS.
 import type { LuaApi } from "./c-api.ts";
 
-/** What a Lua error throws to get back to the protected call around it. No Error, as that would note a stack each time. */
+/**
+ * Thrown to unwind from a Lua error to the enclosing protected call. A symbol, because an Error would capture
+ * a stack trace.
+ */
 const LONGJMP = Symbol("longjmp");
 
 type Imports = Record<string, Record<string, (...args: number[]) => number | void>>;
 
 const PAGE = 65536;
-/** Errno of what is not there, negated, as system calls return it. */
+/** The "function not implemented" errno, negated as system calls return it. */
 const ENOSYS = -52;
 
-/** Loop iterations between two polls: a few milliseconds. */
+/** Number of loop iterations between two polls. This takes a few milliseconds. */
 export const POLL_INTERVAL = 1 << 20;
 
 interface World {
-  /** Who is asking; there is one once the module has begun to run. */
+  /** Returns the interpreter instance. Available only after instantiation. */
   instance(): { readonly api: LuaApi; readonly functions: WebAssembly.Table };
-  /** Linear memory never grows beyond; Lua raises "not enough memory" instead. */
+  /** Returns the limit for linear memory. At the limit, Lua raises "not enough memory". */
   limitBytes(): number;
   grown(): void;
   /** Called when the memory could not grow. */
@@ -34,10 +38,11 @@ export function importsOf(world: World): Imports {
     world.refused();
     return 0;
   };
-  /** C functions by their place in the table, which never changes. */
+  /** Cache of C functions by function table index. These table entries never change. */
   const protectedCalls: ((L: number, data: number) => void)[] = [];
   const known = {
-    // setjmp: C code runs `f(L, data)` here and looks afterwards whether a longjmp ended it.
+    // Emscripten's setjmp support: C code calls `f(L, data)` through this import, then checks whether a
+    // longjmp ended it.
     invoke_vii(f: number, L: number, data: number): void {
       const { api, functions } = world.instance();
       const stack = api.stackSave();

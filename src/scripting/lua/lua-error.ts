@@ -1,6 +1,12 @@
-/** Thrown by a host function: the script gets an error with this text, and may catch it by pcall. */
+/**
+ * Thrown by a host function (JavaScript called from Lua) to raise a Lua error, which the script can catch
+ * with `pcall`.
+ */
 export class LuaError extends Error {
-  /** @param hasPlace whether the text begins with where the script called from, as "user_script:1: " (luaL_error) */
+  /**
+   * @param hasLocation true to prefix the message with the caller's location, such as "user_script:1: ", like
+   * luaL_error
+   */
   constructor(
     message: string,
     readonly hasPlace = true,

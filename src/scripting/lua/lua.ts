@@ -1,7 +1,8 @@
-// A Lua 5.1 interpreter: its C API (`api`), its memory, and what a host needs around them. Strings are bytes here as
-// they are in Lua.
+// Wraps one instance of the Lua 5.1 interpreter: its C API (`api`), its memory, and helpers for host
+// functions (JavaScript functions that Lua can call). Strings are byte arrays, as in Lua.
 //
-// Lua's memory grows, and each growth replaces the views `bytes`, `u32` and `f64`: they are read anew after any call into Lua.
+// When Lua's memory grows, the views `bytes`, `u32` and `f64` are replaced. Read them again after any call
+// into Lua.
 import { byteText } from "../../resp/byte-text.ts";
 import { copyBytes } from "../../resp/copies.ts";
 import {
@@ -18,16 +19,20 @@ import { LuaError, LuaOutOfMemory } from "./lua-error.ts";
 import { requireStackHeadroom } from "./stack-headroom.ts";
 
 /**
- * A function scripts can call. Its arguments are on the stack of `L` from 1 on; it pushes its results and returns how
- * many. It fails by throwing a LuaError, or by what the C API itself raises (luaL_argerror, lua_error, …): both throw
- * through it, so it must hold nothing that has to be given back, or do that in a `finally`.
+ * A JavaScript function that scripts can call. Its arguments are on the stack of `L`, starting at index 1. It
+ * pushes its results and returns their count. To fail, it throws a LuaError or calls a C API function that
+ * raises an error (luaL_argerror, lua_error, …). Both unwind the function with an exception, so it must
+ * release any resources in a `finally` block.
  */
 export type HostFunction = (L: Pointer, lua: Lua) => number;
 
-/** C code on its way down (patterns, sorting, the parser) needs far more than the 64 KiB that the module has. */
+/**
+ * Size of the C stack. Recursive C code (pattern matching, sorting, the parser) needs far more than the
+ * module's 64 KiB.
+ */
 const C_STACK_BYTES = 1 << 20;
 
-/** The first byte of bytecode. */
+/** The first byte of precompiled Lua bytecode. */
 const ESCAPE = 27;
 const SPACE = 32;
 
@@ -35,10 +40,13 @@ const SCRATCH_BYTES = 65_536;
 
 /** Offset in `lua_State` of the number of nested C calls, including those of the threads that resumed this one. */
 export const C_CALLS = 52;
-/** So few nested C calls take only a small part of the runtime's stack. */
+/** Up to this many nested C calls use so little of the JavaScript stack that no headroom check is needed. */
 const SHALLOW_C_CALLS = 16;
 
-/** A module of one import, `e.f`, which it exports again: only functions of WASM can stand in its tables. */
+/**
+ * Builds a WebAssembly module that re-exports its single import, `e.f`. This turns a JavaScript function into
+ * a WebAssembly function, the only kind that a function table can store.
+ */
 const wrapper = (parameters: number, results: number): WebAssembly.Module => {
   const type = [
     0x60,
@@ -51,7 +59,7 @@ const wrapper = (parameters: number, results: number): WebAssembly.Module => {
     // prettier-ignore
     new Uint8Array([
       0, 0x61, 0x73, 0x6d, 1, 0, 0, 0,
-      1, type.length + 1, 1, ...type, // types: one
+      1, type.length + 1, 1, ...type, // type section: one function type
       2, 7, 1, 1, 0x65, 1, 0x66, 0, 0, // imports: "e" "f"
       7, 5, 1, 1, 0x66, 0, 0, // exports: "f"
     ]),
@@ -62,15 +70,15 @@ export class Lua {
   readonly api: LuaApi;
   /** The main thread. */
   readonly state: Pointer;
-  /** All of the interpreter's memory. */
+  /** The interpreter's memory, as bytes. */
   bytes = new Uint8Array(0);
-  /** The same as 32-bit words: index = address >> 2. */
+  /** The interpreter's memory, as 32-bit words: index = address >> 2. */
   u32 = new Uint32Array(0);
-  /** The same as doubles: index = address >> 3. */
+  /** The interpreter's memory, as doubles: index = address >> 3. */
   f64 = new Float64Array(0);
-  /** Where readLength() and friends have lengths written to. */
+  /** Address of a scratch word for the length output of C functions such as lua_tolstring. */
   readonly lengthAt: Pointer;
-  /** C's function pointers are places in it. */
+  /** The WebAssembly function table. A C function pointer is an index into this table. */
   readonly functions: WebAssembly.Table;
   /**
    * True while a script is calling the server's code, and afterwards if that code threw. Such an exception is a bug in the
@@ -81,17 +89,23 @@ export class Lua {
   hasReachedLimit = false;
   /** Called every few milliseconds while library code runs. It must not call into Lua, but may throw. */
   onPoll: () => void = () => {};
-  /** Work that host functions may do before the next poll. */
+  /** Number of loop iterations that host functions may run before the next poll. */
   #fuel = POLL_INTERVAL;
   readonly #names = new Map<string, Pointer>();
   readonly #hostFunction = wrapper(1, 1);
-  /** What `attempt` runs, and in Lua's registry the function that runs it. */
+  /**
+   * The function that `protectedCall` is running, and the Lua registry reference to the closure that invokes
+   * it.
+   */
   #attempted: HostFunction = () => 0;
   readonly #attempt: number;
-  /** Where short strings lie while Lua copies them. */
+  /** Buffer in Lua's memory through which short strings are passed to Lua. */
   readonly #scratch: Pointer;
 
-  /** @param limitBytes what the interpreter may use in all, asked when it needs more; Lua raises "not enough memory" there */
+  /**
+   * @param limitBytes returns the interpreter's memory limit; called whenever the memory has to grow. At the
+   * limit, Lua raises "not enough memory".
+   */
   constructor({ interpreter, allocator }: LuaModules, limitBytes: () => number) {
     const { exports } = new WebAssembly.Instance(
       interpreter,
@@ -111,7 +125,7 @@ export class Lua {
     this.functions = exports["__indirect_function_table"] as WebAssembly.Table;
     api.emscripten_stack_init();
     (exports["__wasm_call_ctors"] as () => void)();
-    // Compiled C takes it for granted that its stack begins at a multiple of 16; printf loses digits otherwise.
+    // Compiled C code assumes a 16-byte aligned stack. Without the alignment, printf loses digits.
     api.stackRestore((api.malloc(C_STACK_BYTES) + C_STACK_BYTES) & ~15);
     this.#refresh();
     this.lengthAt = api.malloc(8);
@@ -129,9 +143,10 @@ export class Lua {
   }
 
   /**
-   * Precedes a call from thread `L` into the server's code; `leaveServer` follows if that returns. A stack overflow in the
-   * server could leave a key half changed, so if the stack is nearly full it overflows here instead.
-   * @param L undefined = the depth is unknown
+   * Marks the start of a call from thread `L` into the server's code. Call `leaveServer` if that call returns
+   * normally. A stack overflow inside the server could leave a key half modified, so a nearly full stack is
+   * made to overflow here instead.
+   * @param L the calling thread, or undefined if the call depth is unknown
    */
   enterServer(L: Pointer | undefined): void {
     if (L === undefined || this.bytes[L + C_CALLS]! > SHALLOW_C_CALLS) requireStackHeadroom();
@@ -150,12 +165,15 @@ export class Lua {
     return result;
   }
 
-  /** Accounts for loop iterations of a host function, so that it is polled like the C code. */
+  /** Accounts for loop iterations of a host function, so that the function is polled like the C code. */
   spend(iterations: number): void {
     for (this.#fuel -= iterations; this.#fuel <= 0; this.#fuel += POLL_INTERVAL) this.onPoll();
   }
 
-  /** The address of a zero-terminated text that stays for good: for names in the source, never for what clients send. */
+  /**
+   * Interns a NUL-terminated string and returns its address. The memory is never freed, so use this only for
+   * constants and never for client input.
+   */
   name(text: string): Pointer {
     const known = this.#names.get(text);
     if (known !== undefined) return known;
@@ -168,13 +186,13 @@ export class Lua {
     return at;
   }
 
-  /** What Lua's values take, garbage included. */
+  /** Bytes used by Lua values, including uncollected garbage. */
   get usedBytes(): number {
     const { api, state } = this;
     return api.lua_gc(state, LUA_GCCOUNT, 0) * 1024 + api.lua_gc(state, LUA_GCCOUNTB, 0);
   }
 
-  /** The zero-terminated text at an address, one character per byte. */
+  /** Reads the NUL-terminated string at an address, one character per byte. */
   textAt(at: Pointer): string {
     return byteText(this.bytes, at, this.bytes.indexOf(0, at));
   }
@@ -184,9 +202,9 @@ export class Lua {
   }
 
   /**
-   * Pushes a chunk as a function, or what is wrong with it. Bytecode is taken for text, and so for an error: Lua does not check
-   * what it does.
-   * @returns LUA_OK or another status
+   * Compiles a chunk and pushes the resulting function, or the error message. Lua does not verify bytecode,
+   * so bytecode is prefixed with a space: Lua then parses it as source and fails.
+   * @returns LUA_OK or an error status
    */
   load(L: Pointer, code: Uint8Array, name: Pointer): number {
     const { api } = this;
@@ -204,12 +222,14 @@ export class Lua {
     return status;
   }
 
-  /** Pushes a string of these bytes. */
+  /** Pushes the bytes as a Lua string. */
   pushBytes(L: Pointer, bytes: Uint8Array): void {
     this.pushFrom(L, bytes, 0, bytes.length);
   }
 
-  /** Pushes a string of `length` bytes that lie at `from`, without a view of them if they are few. */
+  /**
+   * Pushes `length` bytes at offset `from` as a Lua string. Avoids allocating a subarray for short strings.
+   */
   pushFrom(L: Pointer, bytes: Uint8Array, from: number, length: number): void {
     const { api } = this;
     if (length > SCRATCH_BYTES) return this.#pushLarge(L, bytes.subarray(from, from + length));
@@ -218,7 +238,10 @@ export class Lua {
     api.lua_pushlstring(L, at, length);
   }
 
-  /** The bytes pass through a block of Lua's own, which its garbage collector gives back even if there is no memory for the string. */
+  /**
+   * Pushes a large string through a temporary userdata block. Lua collects the block even if allocating the
+   * string fails.
+   */
   #pushLarge(L: Pointer, bytes: Uint8Array): void {
     const { api } = this;
     const at = api.lua_newuserdata(L, bytes.length);
@@ -227,32 +250,42 @@ export class Lua {
     api.lua_remove(L, -2);
   }
 
-  /** Pushes a text as UTF-8. */
+  /** Pushes a string, encoded as UTF-8. */
   pushText(L: Pointer, text: string): void {
     this.pushBytes(L, new TextEncoder().encode(text));
   }
 
   /**
-   * The bytes of a string or number at `index`, good until the next call into Lua; undefined = it is neither. A number
-   * becomes a string where it stands, which confuses lua_next if it is a key.
+   * Returns the bytes of the string or number at `index`, or undefined for other types. The view is valid
+   * until the next call into Lua. A number is converted to a string in place, which breaks lua_next if the
+   * number is a key.
    */
   readBytes(L: Pointer, index: number): Uint8Array | undefined {
     const at = this.api.lua_tolstring(L, index, this.lengthAt);
     return at === 0 ? undefined : this.bytes.subarray(at, at + this.u32[this.lengthAt >>> 2]!);
   }
 
-  /** The string argument of a host function, good until the next call into Lua; raises "bad argument" if it is none. */
+  /**
+   * Returns a host function's string argument, valid until the next call into Lua. Raises "bad argument" for
+   * other types.
+   */
   checkBytes(L: Pointer, argument: number): Uint8Array {
     const at = this.api.luaL_checklstring(L, argument, this.lengthAt);
     return this.bytes.subarray(at, at + this.u32[this.lengthAt >>> 2]!);
   }
 
-  /** Pushes a function of the host's. Each call makes a new one that stays for good: for those in the source. */
+  /**
+   * Pushes a host function. Each call adds a permanent entry to the function table, so use this only during
+   * setup.
+   */
   pushFunction(L: Pointer, run: HostFunction): void {
     this.api.lua_pushcclosure(L, this.functionPointer(run), 0);
   }
 
-  /** A function of the host's as lua_pushcclosure takes it, any number of times. It stays for good. */
+  /**
+   * Adds a host function to the function table permanently. Returns its index, which lua_pushcclosure can use
+   * repeatedly.
+   */
   functionPointer(run: HostFunction): number {
     const call = (state: Pointer): number => {
       try {
@@ -267,9 +300,10 @@ export class Lua {
   }
 
   /**
-   * Calls a function of the host's so that an error of Lua's ends it alone: not even a string can be pushed without one, once
-   * memory is used up. Its arguments, on the stack, are taken; then its results stand there, or the error.
-   * @returns LUA_OK or another status
+   * Calls a host function in protected mode, so that a Lua error aborts only that function. Even pushing a
+   * string needs this protection, because memory can run out. Pops `args` arguments, then pushes the results
+   * or the error.
+   * @returns LUA_OK or an error status
    */
   attempt(L: Pointer, run: HostFunction, args = 0, results = 0): number {
     const { api } = this;
@@ -279,7 +313,9 @@ export class Lua {
     return api.lua_pcall(L, args, results, 0);
   }
 
-  /** What is run by `attempt` finds the table at `index` at LUA_ENVIRONINDEX from here on. */
+  /**
+   * Makes the table at `index` the environment (LUA_ENVIRONINDEX) of the functions that `protectedCall` runs.
+   */
   setAttemptGlobals(L: Pointer, index: number): void {
     const { api } = this;
     api.lua_pushvalue(L, index);
@@ -289,13 +325,13 @@ export class Lua {
     api.lua_settop(L, -2);
   }
 
-  /** Puts a function of the host's into the table on top of the stack. */
+  /** Adds a host function to the table on top of the stack. */
   register(L: Pointer, name: string, run: HostFunction): void {
     this.pushFunction(L, run);
     this.api.lua_setfield(L, -2, this.name(name));
   }
 
-  /** Makes a hook for lua_sethook, and says its place in the function table. */
+  /** Creates a hook function for lua_sethook and returns its function table index. */
   hook(run: (L: Pointer) => void): number {
     return this.#place(wrapper(2, 0), run);
   }
@@ -304,7 +340,7 @@ export class Lua {
     return this.#placeFunction(new WebAssembly.Instance(module, { e: { f: run } }).exports["f"]);
   }
 
-  /** Gives a function of WASM's a place in the table of functions. */
+  /** Appends a WebAssembly function to the function table and returns its index. */
   #placeFunction(run: unknown): number {
     const at = this.functions.grow(1);
     this.functions.set(at, run);

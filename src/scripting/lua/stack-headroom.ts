@@ -1,8 +1,11 @@
-/** As arguments of a call, these take 128 KiB of the runtime's stack. */
+/** Passed as call arguments, these values occupy 128 KiB of the JavaScript stack. */
 const ARGUMENTS: readonly number[] = Array.from({ length: 16_384 }, () => 0);
 
-/** Throws the runtime's stack overflow error unless the stack has room for any command of the server. */
+/**
+ * Throws the JavaScript stack overflow error unless the stack has enough space left to run any server
+ * command.
+ */
 export function requireStackHeadroom(): void {
-  // A native function, so that no compiler can drop the arguments.
+  // Call a native function, so that the JIT compiler cannot optimise the arguments away.
   Reflect.apply(Array.isArray, undefined, ARGUMENTS);
 }

@@ -1,4 +1,5 @@
-// Reads and writes as much of the WebAssembly binary format as patching the interpreter needs.
+// A minimal reader and writer for the WebAssembly binary format, used to patch the Lua interpreter (see
+// compile.ts).
 import { Buffer } from "node:buffer";
 
 export const GLOBAL_SECTION = 6;

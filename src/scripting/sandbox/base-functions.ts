@@ -1,5 +1,6 @@
-// Functions of Lua's base library that are not as Lua has them: `pcall` gives the text of an error that is a table, as scripts
-// of older servers expect, and nothing loads bytecode, which could reach anywhere.
+// Replacements for functions of Lua's base library. `pcall` converts an error table to its message, as
+// scripts written for older Redis versions expect. `load` and `loadstring` reject bytecode, which could
+// escape the sandbox.
 import {
   LUA_GLOBALSINDEX,
   LUA_MULTRET,
@@ -14,19 +15,19 @@ import {
 } from "../lua/c-api.ts";
 import { type HostFunction, Lua } from "../lua/lua.ts";
 
-/** An error that is a table gives way to its text. */
+/** If the error on top of the stack is a table, replaces it with the table's `err` string. */
 export function unwrapError(L: Pointer, lua: Lua): void {
   const { api } = lua;
   if (api.lua_type(L, -1) !== LUA_TTABLE) return;
   api.lua_getfield(L, -1, lua.name("err"));
-  // A field that is no text becomes one more result, as it does with redis-server.
+  // If `err` is not a string, it stays on the stack as an extra result, as in Redis.
   if (api.lua_type(L, -1) === LUA_TSTRING) api.lua_replace(L, -2);
 }
 
-/** `pcall` as Lua has it, but for such errors. */
+/** Lua's standard `pcall`, except that error tables are converted to their message. */
 export const plainCall: HostFunction = (L, lua) => {
   const { api } = lua;
-  if (api.lua_gettop(L) === 0) api.lua_pushboolean(L, 1); // which cannot be called
+  if (api.lua_gettop(L) === 0) api.lua_pushboolean(L, 1); // a non-callable value, so that the call fails
   const status = api.lua_pcall(L, api.lua_gettop(L) - 1, LUA_MULTRET, 0);
   if (status !== LUA_OK) unwrapError(L, lua);
   api.lua_pushboolean(L, status === LUA_OK ? 1 : 0);
@@ -44,7 +45,8 @@ export function baseFunctions(lua: Lua): Readonly<Record<string, HostFunction>> 
     return 2;
   };
 
-  // Upvalues: the first piece, until it is taken, and the function that gives all others.
+  // The reader function passed to Lua's `load`. Upvalue 1 is the first piece of source, which is returned
+  // once. Upvalue 2 is the script's own reader, which supplies the remaining pieces.
   const reader = lua.functionPointer((L) => {
     if (api.lua_type(L, upvalueIndex(1)) === LUA_TNIL) {
       api.lua_pushvalue(L, upvalueIndex(2));
@@ -75,7 +77,8 @@ export function baseFunctions(lua: Lua): Readonly<Record<string, HostFunction>> 
       api.lua_replace(L, 2);
       api.lua_pushvalue(L, 1);
       if (api.lua_pcall(L, 0, 1, 0) !== LUA_OK) return compiled(L, -1);
-      // An empty piece ends the input as nil does. With nil, `reader` would fetch another first piece, unchecked.
+      // Replace nil with an empty piece, which also ends the input. With nil, `reader` would fetch another
+      // first piece that is not checked for bytecode.
       if (api.lua_type(L, 3) === LUA_TNIL) {
         api.lua_pushstring(L, lua.name(""));
         api.lua_replace(L, 3);
@@ -83,7 +86,7 @@ export function baseFunctions(lua: Lua): Readonly<Record<string, HostFunction>> 
       const piece = lua.readBytes(L, 3);
       if (piece !== undefined && Lua.isBytecode(piece))
         return compiled(L, lua.load(L, piece.slice(), api.lua_tolstring(L, 2, 0)));
-      // Lua's own goes on: it stops reading where the text is wrong.
+      // Delegate to Lua's own `load`, which stops reading at the first syntax error.
       api.lua_pushvalue(L, 1);
       api.lua_pushcclosure(L, reader, 2);
       api.lua_replace(L, 1);

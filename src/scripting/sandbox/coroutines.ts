@@ -1,12 +1,14 @@
-// Coroutines of scripts. The script itself runs in a thread as they do, so that it can be suspended by the server; to the
-// script that thread is none: it cannot yield, and is not told of.
+// Replacements for `coroutine.yield` and `coroutine.running`. A script runs in its own Lua thread so that the
+// server can suspend it. These functions make that thread look like the main thread: it cannot yield, and
+// `running` returns nil.
 import type { Pointer } from "../lua/c-api.ts";
 import { LuaError } from "../lua/lua-error.ts";
 import type { Lua } from "../lua/lua.ts";
 
 /**
- * Puts the functions that see the difference into the table on top of the stack, `coroutine`.
- * @param isScript whether the thread is the one that the script runs in
+ * Adds the replacements to the `coroutine` table, which must be on top of the stack.
+ * @param isScript returns true for a thread that the server created, as opposed to a coroutine created by the
+ * script
  */
 export function registerCoroutines(lua: Lua, L: Pointer, isScript: (L: Pointer) => boolean): void {
   const { api } = lua;

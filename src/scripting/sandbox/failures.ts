@@ -1,21 +1,21 @@
-// Why a script ended early.
+// The type that describes a failed script, and the error messages for interpreter failures.
 import { ReplyError } from "../../resp/errors.ts";
 
 export interface ScriptFailure {
-  /** One character per byte; starts with the error code. */
+  /** The error message, starting with the error code. One character per byte. */
   readonly text: string;
-  /** Where the error was raised: `@user_script:1`. */
+  /** Source location of the error, such as `@user_script:1`. */
   readonly place: string | undefined;
-  /** True if the error statistics already include it, because a command replied with it. */
+  /** True if the error statistics already include this error, because a command replied with it. */
   readonly isCounted: boolean;
 }
 
-/** A failure that belongs to no line of the script. */
+/** Creates a failure without a source location. */
 export const failureOf = (text: string): ScriptFailure => ({ text, place: undefined, isCounted: false });
 
 export const OUT_OF_SCRIPT_MEMORY = "ERR not enough memory for the script";
 
-/** The error reply for an exception that unwound the interpreter. */
+/** Returns the error reply for an exception that unwound the interpreter. */
 export function describeException(error: unknown): string {
   if (error instanceof ReplyError) return error.message;
   if (error instanceof RangeError && error.message.includes("call stack"))

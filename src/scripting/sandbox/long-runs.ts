@@ -1,12 +1,13 @@
-// Scripts that run for long. Lua looks up every 100 000 instructions, and the host says whether the script goes on, ends, or is
-// suspended so that the host can do something else meanwhile.
+// Suspends and aborts long-running scripts. A Lua hook runs every 100 000 instructions and asks the server
+// whether the script should continue, abort, or be suspended so that the server can do other work.
 //
-// A thread of Lua 5.1 can be suspended only where nothing but Lua is between its start and where it is: not within what
-// `table.sort` or a metamethod calls. `pcall` is C code too, so it is made of threads here: it runs its function in one of its own, and
-// when that one is suspended it suspends the thread it was called in, and so on up to the script's.
+// A Lua 5.1 thread can yield only if there is no C call on its stack, so not inside a `table.sort` comparator
+// or a metamethod. The standard `pcall` is a C function too, so this file reimplements it with threads. It
+// runs the protected function in a new thread. When that thread is suspended, `pcall` suspends its calling
+// thread, and so on up to the script's thread.
 //
-// A library function cannot be suspended either. It is polled while it runs, and if the host ends the script there, an
-// exception unwinds the interpreter.
+// A library function cannot be suspended either. It is polled while it runs (see lua/compile.ts). If the
+// server aborts the script there, an exception unwinds the interpreter.
 import { ReplyError } from "../../resp/errors.ts";
 import { DEBUG, LUA_MASKCOUNT, LUA_MASKLINE, LUA_OK, LUA_YIELD, type Pointer } from "../lua/c-api.ts";
 import { C_CALLS, type HostFunction, type Lua } from "../lua/lua.ts";
@@ -16,26 +17,36 @@ import { pushError } from "../values/reply-values.ts";
 
 const LOOK_EVERY = 100_000;
 
-/** What Lua tells as the source of `pcall`. */
+/** Chunk name of the `pcall` implementation, as it appears in Lua's debug information. */
 export const PCALL_SOURCE = "=pcall";
 
 /**
- * Polls without a call of the hook after which the script counts as stuck in a library function. Before that the host is
- * not asked: it could only end a script that is about to reach a point where it can be suspended.
+ * After this many polls without a hook call, the script is considered stuck in a library function. The server
+ * is not consulted earlier, because it could only abort a script that may be about to reach a point where it
+ * can be suspended.
  */
 const STUCK_POLLS = 64;
-/** What a `pcall` counts as, in loop iterations: the instructions of a short-lived thread never add up to a hook. */
+/**
+ * Cost of one `pcall`, in loop iterations. A short-lived thread never runs enough instructions to trigger the
+ * hook.
+ */
 const THREAD_COST = 256;
 
-/** Offsets in `lua_State`: nested C calls when the thread was last resumed, whether hooks run, instructions until the hook. */
+/**
+ * Offsets in `lua_State`: the C call depth at the last resume, the "hooks allowed" flag, and the instructions
+ * until the next hook.
+ */
 const C_CALLS_AT_START = 54;
 const ALLOWS_HOOK = 57;
 const HOOK_COUNT = 64;
 
-/** What the host wants of a script that runs; a text ends it. */
+/** The server's decision about a running script. `{ error }` aborts the script with that message. */
 export type Verdict = "goes on" | "suspended" | { readonly ends: string };
 
-/** `pcall` in Lua: `start` and `resume` tell nil when the thread is suspended, and otherwise what pcall returns. */
+/**
+ * Lua source of `pcall`. In place of pcall's results, `start` and `resume` return nil if the thread was
+ * suspended.
+ */
 const PCALL = `
 local start, resume, suspend = ...
 local function finish(thread, isDone, ...)
@@ -46,16 +57,19 @@ end
 return function(...) return finish(start(...)) end`;
 
 export class LongRuns {
-  /** Asked from time to time. @param canSuspend whether it may be suspended just now */
+  /**
+   * Called periodically to decide what happens to the script. `canSuspend` is true if the script can be
+   * suspended at this point.
+   */
   look: (canSuspend: boolean) => Verdict = () => "goes on";
-  /** Threads of `pcall` that can be suspended with those they were called in. */
+  /** The active `pcall` threads. Each can be suspended together with its calling thread. */
   readonly #protected = new Set<Pointer>();
-  /** Polls since the hook last ran; undefined = no script code is running. */
+  /** Number of polls since the hook last ran. Undefined while no script code is running. */
   #polls: number | undefined;
   readonly #hook: number;
   readonly #debugRecord: Pointer;
 
-  /** @param script the thread that the script runs in */
+  /** @param script returns the thread that the script runs in */
   constructor(
     private readonly lua: Lua,
     private readonly script: () => Pointer,
@@ -65,7 +79,7 @@ export class LongRuns {
     lua.onPoll = () => this.#poll();
   }
 
-  /** From here until `stopPolling`, the host may end the script inside a library function. */
+  /** Allows the server to abort the script inside a library function, until `stopPolling` is called. */
   startPolling(): void {
     this.#polls = 0;
   }
@@ -76,7 +90,8 @@ export class LongRuns {
 
   #poll(): void {
     if (this.#polls === undefined) return;
-    // A few instructions can take long, and each new thread starts a new count: run the hook at the next instruction.
+    // A few instructions can take a long time, and each new thread restarts the count. Force the hook to run
+    // at the next instruction.
     const { u32 } = this.lua;
     for (const thread of [this.script(), ...this.#protected]) u32[(thread + HOOK_COUNT) >>> 2] = 1;
     if (++this.#polls < STUCK_POLLS) return;
@@ -84,12 +99,15 @@ export class LongRuns {
     if (typeof verdict === "object") throw new ReplyError(verdict.ends);
   }
 
-  /** Has Lua look up while the thread, and those it starts, run. */
+  /** Installs the instruction count hook on a thread. Threads that it creates inherit the hook. */
   watch(L: Pointer): void {
     this.lua.api.lua_sethook(L, this.#hook, LUA_MASKCOUNT, LOOK_EVERY);
   }
 
-  /** Whether the thread may yield to whoever resumed it: a script's own coroutines may. */
+  /**
+   * Returns true for the script's thread and for `pcall` threads, and false for coroutines that the script
+   * created.
+   */
   isScripts(L: Pointer): boolean {
     return L === this.script() || this.#protected.has(L);
   }
@@ -109,16 +127,17 @@ export class LongRuns {
       api.lua_yield(L, 0);
       return;
     }
-    // From here on at each line, wherever the script goes on: pcall does not save it.
+    // Abort. Run the hook on every line of every thread from now on, so that `pcall` cannot swallow the
+    // error.
     for (const thread of [L, this.script(), ...this.#protected])
       api.lua_sethook(thread, this.#hook, LUA_MASKLINE, 0);
     if (this.#isWithinCall(L)) return;
     pushError(L, this.lua, verdict.ends, false);
-    this.lua.bytes[L + ALLOWS_HOOK] = 1; // or the error handler of an xpcall could loop forever
+    this.lua.bytes[L + ALLOWS_HOOK] = 1; // otherwise an xpcall error handler could loop forever
     api.lua_error(L);
   }
 
-  /** Whether the thread is at a line of `pcall` itself. */
+  /** Returns true if the thread is executing the `pcall` implementation itself. */
   #isWithinCall(L: Pointer): boolean {
     const { api, u32 } = this.lua;
     const record = this.#debugRecord;
@@ -127,7 +146,10 @@ export class LongRuns {
     return this.lua.textAt(u32[(record + DEBUG.source) >>> 2]!) === PCALL_SOURCE;
   }
 
-  /** Pushes `pcall`. @param plain the one for places where nothing can be suspended */
+  /**
+   * Pushes the suspendable `pcall`.
+   * @param plain fallback implementation for contexts that cannot be suspended
+   */
   pushProtectedCall(L: Pointer, plain: HostFunction): void {
     const { lua } = this;
     const { api } = lua;
@@ -152,14 +174,17 @@ export class LongRuns {
     lua.spend(THREAD_COST);
     const thread = api.lua_newthread(L);
     api.lua_checkstack(thread, args); // lua_xmove does not grow the stack
-    lua.bytes[thread + C_CALLS] = lua.bytes[L + C_CALLS]!; // so that they end somewhere within one another
+    lua.bytes[thread + C_CALLS] = lua.bytes[L + C_CALLS]!; // inherit the C call depth, which limits nested pcalls
     api.lua_insert(L, 1);
     api.lua_xmove(L, thread, args);
     this.#protected.add(thread);
     return this.#resume(L, thread, args - 1) + 1;
   }
 
-  /** Pushes whether the thread is done, and what it returned or raised; returns how many. */
+  /**
+   * Resumes a `pcall` thread. Pushes nil if the thread was suspended, and otherwise the success flag followed
+   * by the results or the error. Returns the number of values pushed.
+   */
   #resume(L: Pointer, thread: Pointer, args: number): number {
     const { lua } = this;
     const { api } = lua;

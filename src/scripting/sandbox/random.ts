@@ -1,5 +1,6 @@
-// The numbers of `math.random`: those of C's lrand48, a linear congruential sequence of 48 bits, which begins alike on every
-// server and goes on from one script to the next. So a script that seeds it finds the same numbers everywhere.
+// Deterministic `math.random` and `math.randomseed`, based on C's lrand48 (a 48-bit linear congruential
+// generator). The generator has the same initial state on every server and keeps its state between scripts. A
+// script that seeds it gets the same numbers on every server.
 import { toInt } from "../libraries/arguments.ts";
 import type { Pointer } from "../lua/c-api.ts";
 import { LuaError } from "../lua/lua-error.ts";
@@ -8,11 +9,11 @@ import type { HostFunction, Lua } from "../lua/lua.ts";
 const FACTOR = 0x5deece66dn;
 const ADDEND = 0xbn;
 const MASK = (1n << 48n) - 1n;
-/** What the sequence begins with, and what stands below a seed. */
+/** The initial state, and the low 16 bits of the state after seeding. */
 const FIRST = 0x1234abcd330en;
 const LOW = 0x330en;
 
-/** lrand48 tells 31 bits. */
+/** lrand48 returns 31 bits. */
 const LIMIT = 2 ** 31;
 
 class Lrand48 {
@@ -22,7 +23,7 @@ class Lrand48 {
     this.#state = (BigInt(value >>> 0) << 16n) | LOW;
   }
 
-  /** At least 0 and less than 1. */
+  /** Returns a number in [0, 1). */
   next(): number {
     this.#state = (this.#state * FACTOR + ADDEND) & MASK;
     const drawn = Number(this.#state >> 17n);
@@ -30,18 +31,18 @@ class Lrand48 {
   }
 }
 
-/** Puts `random` and `randomseed` into the table on top of the stack, `math`. */
+/** Adds `random` and `randomseed` to the `math` table, which must be on top of the stack. */
 export function registerRandom(lua: Lua, L: Pointer): void {
   const { api } = lua;
   const random = new Lrand48();
   const integer = (at: Pointer, argument: number): number => toInt(api.luaL_checknumber(at, argument));
   const interval = (at: Pointer, argument: number, low: number, high: number, share: number): number => {
     if (low > high) api.luaL_argerror(at, argument, lua.name("interval is empty"));
-    return Math.floor(share * toInt(high - low + 1)) + low; // as C has it, also where that does not fit
+    return Math.floor(share * toInt(high - low + 1)) + low; // the range overflows like a C int
   };
   const draw: HostFunction = (at) => {
     const count = api.lua_gettop(at);
-    const share = random.next(); // a call that fails has drawn too
+    const share = random.next(); // a failing call also advances the generator
     if (count > 2) throw new LuaError("wrong number of arguments");
     let drawn: number;
     if (count === 0) drawn = share;

@@ -1,6 +1,6 @@
-// Tables that scripts may read and not change. Lua 5.1 has none, so scripts hold an empty table in place of each, whose
-// metatable finds the fields in the real one and refuses new ones. What looks into a table without its metatable (next,
-// rawget, …) has a version here that knows of this.
+// Read-only tables for the script sandbox. Lua 5.1 has none, so scripts get an empty proxy table in place of
+// each real table. The proxy's metatable forwards reads to the real table and rejects writes. Functions that
+// bypass metatables (`next`, `rawget`, …) are replaced with versions that handle proxies.
 import {
   LUA_REGISTRYINDEX,
   LUA_TNIL,
@@ -14,25 +14,31 @@ import type { HostFunction, Lua } from "../lua/lua.ts";
 
 const REFUSED = "Attempt to modify a readonly table";
 
-/** Where Lua's `Table` tells whether it holds anything: the address of its hash part and the size of its array part. */
+/**
+ * Offsets in Lua's `Table` struct that show whether a table is empty: the hash part pointer and the array
+ * part size.
+ */
 const HASH_PART = 16;
 const ARRAY_SIZE = 28;
 
-/** One read-only table: places of Lua's registry. */
+/** Lua registry references to a real table and its proxy. */
 interface ReadOnlyTable {
   readonly real: number;
   readonly held: number;
 }
 
 export class ReadOnlyTables {
-  /** By address of the table that scripts hold. */
+  /** Read-only tables, keyed by the address of the proxy. */
   readonly #tables = new Map<Pointer, ReadOnlyTable>();
-  /** The same addresses. */
+  /** The keys of `#tables`. */
   readonly #addresses: Pointer[] = [];
-  /** What an empty table has for a hash part. */
+  /** The hash part pointer of an empty table (Lua's shared dummy node). */
   #noHashPart = 0;
   readonly #api: LuaApi;
-  /** In Lua's registry: what `getmetatable` answers for any string, and Lua's own `next`. */
+  /**
+   * Lua registry references: the result of `getmetatable` for strings, Lua's original `next`, and the
+   * proxy-aware `next`.
+   */
   #stringMetatable = 0;
   #plainNext = 0;
   #ownNext = 0;
@@ -41,11 +47,11 @@ export class ReadOnlyTables {
     this.#api = lua.api;
   }
 
-  /** Puts what scripts may hold in place of the table on top of the stack. */
+  /** Replaces the table on top of the stack with a read-only proxy. */
   protect(L: Pointer): void {
     const api = this.#api;
-    api.lua_createtable(L, 0, 0); // real, held
-    api.lua_createtable(L, 0, 2); // real, held, metatable
+    api.lua_createtable(L, 0, 0); // stack: real, proxy
+    api.lua_createtable(L, 0, 2); // stack: real, proxy, metatable
     api.lua_pushvalue(L, -3);
     api.lua_setfield(L, -2, this.lua.name("__index"));
     this.lua.register(L, "__newindex", () => {
@@ -55,15 +61,15 @@ export class ReadOnlyTables {
     const address = api.lua_topointer(L, -1);
     api.lua_pushvalue(L, -1);
     const held = api.luaL_ref(L, LUA_REGISTRYINDEX);
-    api.lua_insert(L, -2); // held, real
+    api.lua_insert(L, -2); // stack: proxy, real
     this.#tables.set(address, { real: api.luaL_ref(L, LUA_REGISTRYINDEX), held });
     this.#addresses.push(address);
     this.#noHashPart = this.lua.u32[(address + HASH_PART) >>> 2]!;
   }
 
   /**
-   * `table.insert` asks no metatable: what a script has put into a table it holds is taken out again, so that the next one
-   * does not find it.
+   * Removes everything that a script has stored in a proxy, so that the next script does not see it. This is
+   * needed because `table.insert` bypasses metatables.
    */
   restore(L: Pointer): void {
     const { u32 } = this.lua;
@@ -89,7 +95,7 @@ export class ReadOnlyTables {
     api.lua_settop(L, -2);
   }
 
-  /** Puts the real table in place of one that scripts hold, if the value at `index` is such. */
+  /** If the value at `index` is a proxy, replaces it with the real table. */
   #unveil(L: Pointer, index: number): void {
     const table = this.#tables.get(this.#api.lua_topointer(L, index));
     if (table === undefined) return;
@@ -102,8 +108,8 @@ export class ReadOnlyTables {
   }
 
   /**
-   * Puts the functions that look past metatables into the table on top of the stack, Lua's globals. To be called before it is
-   * protected, and after `string` is.
+   * Installs the proxy-aware functions in the globals table, which must be on top of the stack. Call this
+   * after protecting `string` and before protecting the globals.
    */
   registerFunctions(L: Pointer): void {
     const api = this.#api;

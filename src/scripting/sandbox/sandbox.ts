@@ -1,8 +1,9 @@
-// The Lua world that scripts run in: Lua 5.1 without what reaches outside, its libraries and globals read-only, and one thread
-// after the other for the scripts themselves.
+// The sandbox that scripts run in: a Lua 5.1 interpreter with no access to the outside, and with read-only
+// libraries and globals. Scripts run one at a time in a dedicated Lua thread.
 //
-// The sandbox contains failures of the interpreter. A trap, a stack overflow or exhausted memory ends the script with an error
-// and marks the sandbox as broken, and its owner replaces it. Only exceptions from the server's own code pass through.
+// The sandbox isolates interpreter failures. A WebAssembly trap, a stack overflow or running out of memory
+// fails the script and marks the sandbox as broken; the owner then replaces it. Only exceptions from the
+// server's own code are rethrown.
 import {
   DEBUG,
   LUA_ENVIRONINDEX,
@@ -31,25 +32,25 @@ import { LongRuns, PCALL_SOURCE } from "./long-runs.ts";
 import { ReadOnlyTables } from "./read-only.ts";
 import { widenIntegers } from "./wide-integers.ts";
 
-/** What Lua's base library has and scripts do not: files, output, and ways around read-only tables. */
+/** Base library functions that are removed because they access files, print, or bypass read-only tables. */
 const REMOVED = ["dofile", "getfenv", "loadfile", "newproxy", "print", "setfenv"];
 
-/** Tables scripts find among the globals; those that are there become read-only. */
+/** Global library tables. Each one that exists is made read-only. */
 const LIBRARIES = ["bit", "cjson", "cmsgpack", "coroutine", "math", "redis", "string", "struct", "table"];
 
-/** On the main thread's stack, for good: the real globals, and the thread that scripts run in. */
+/** Permanent slots on the main thread's stack: the real globals table, and the thread that scripts run in. */
 const GLOBALS = 1;
 const THREAD = 2;
 
 export type { ScriptFailure };
 
-/** The script was suspended, and waits for `resume`. */
+/** Returned when a script was suspended. Call `resume` to continue it. */
 export const SUSPENDED = Symbol("suspended");
 export type ScriptStop = ScriptFailure | typeof SUSPENDED;
 
 export class Sandbox {
   readonly lua: Lua;
-  /** Where the running script, or the last, has its stack. */
+  /** The Lua thread that scripts run in. It is replaced after a script error. */
   thread: Pointer = 0;
   readonly longRuns: LongRuns;
   /** True once the interpreter has failed. Its state may be inconsistent, so no code may run in it any more. */
@@ -58,11 +59,14 @@ export class Sandbox {
   onBroken: (text: string) => void = () => {};
   readonly #tables: ReadOnlyTables;
   readonly #debugRecord: Pointer;
-  /** In Lua's registry: the real globals, and the metatable that refuses names which are not there. */
+  /**
+   * Lua registry references: the real globals table, and the metatable that raises an error for undefined
+   * names.
+   */
   readonly #globals: number;
   #refusing = 0;
 
-  /** @param fill puts what reaches the server into the table on top of the stack */
+  /** @param fill adds the server API to the globals table, which is on top of the stack */
   constructor(modules: LuaModules, limitBytes: () => number, fill: (lua: Lua, L: Pointer) => void) {
     const lua = (this.lua = new Lua(modules, limitBytes));
     const { api, state } = lua;
@@ -98,7 +102,7 @@ export class Sandbox {
     this.#renewThread();
   }
 
-  /** From here on scripts can change nothing that others find. */
+  /** Makes the libraries and globals read-only, so that a script cannot affect other scripts. */
   #lock(L: Pointer): void {
     const { lua } = this;
     const { api } = lua;
@@ -110,7 +114,7 @@ export class Sandbox {
       } else api.lua_settop(L, -2);
     }
     this.#tables.registerFunctions(L);
-    // Globals that are not there are an error, not nil.
+    // Reading an undefined global raises an error instead of returning nil.
     api.lua_createtable(L, 0, 2);
     lua.register(L, "__index", (at) => {
       throw new LuaError(
@@ -119,7 +123,7 @@ export class Sandbox {
     });
     api.lua_pushvalue(L, -1);
     this.#tables.protect(L);
-    api.lua_setfield(L, -2, lua.name("__metatable")); // what scripts see of it
+    api.lua_setfield(L, -2, lua.name("__metatable")); // `getmetatable` returns this read-only proxy
     api.lua_pushvalue(L, -1);
     this.#refusing = api.luaL_ref(L, LUA_REGISTRYINDEX);
     api.lua_setmetatable(L, GLOBALS);
@@ -131,9 +135,9 @@ export class Sandbox {
   }
 
   /**
-   * Makes other globals: one read-only table under this name, and no others.
-   * @param table its place in Lua's registry
-   * @returns theirs, for `useGlobals`
+   * Creates an alternative globals table whose only entry is a read-only table called `name`.
+   * @param table Lua registry reference to that table
+   * @returns a registry reference to the new globals, for `useGlobals`
    */
   singleGlobal(name: string, table: number): number {
     const { lua } = this;
@@ -147,14 +151,19 @@ export class Sandbox {
     return api.luaL_ref(state, LUA_REGISTRYINDEX);
   }
 
-  /** From the table on top of the stack a name that is not there is an error, not nil. */
+  /**
+   * Makes the table on top of the stack raise an error, instead of returning nil, when a missing key is read.
+   */
   #refuseMissing(L: Pointer): void {
     const { api } = this.lua;
     api.lua_rawgeti(L, LUA_REGISTRYINDEX, this.#refusing);
     api.lua_setmetatable(L, -2);
   }
 
-  /** Has all that was and will be compiled find these globals, or again its own. */
+  /**
+   * Switches the globals that all compiled code sees, including code compiled later. Default: the standard
+   * globals.
+   */
   useGlobals(globals = this.#globals): void {
     if (this.isBroken) return;
     const { api, state } = this.lua;
@@ -173,7 +182,7 @@ export class Sandbox {
 
   /**
    * Compiles a script.
-   * @returns its place in Lua's registry, or why it is none: one character per byte
+   * @returns its Lua registry reference, or the error message (one character per byte)
    */
   compile(code: Uint8Array, name: string): number | string {
     const { lua } = this;
@@ -194,7 +203,7 @@ export class Sandbox {
     }
   }
 
-  /** Frees a place in Lua's registry. */
+  /** Releases a Lua registry reference. */
   release(reference: number): void {
     this.#maintain(({ api, state }) => api.luaL_unref(state, LUA_REGISTRYINDEX, reference));
   }
@@ -212,8 +221,9 @@ export class Sandbox {
   }
 
   /**
-   * Runs what was compiled. Undefined = its first result is the only value on the stack of `thread`, until `finish`.
-   * @param prepare makes the globals it wants, by `setGlobal`, and leaves its arguments on the stack, `args` of them
+   * Runs a compiled function. Returns undefined on success. The function's first result is then the only
+   * value on the stack of `thread`, until `finish` is called.
+   * @param prepare sets globals with `setGlobal` and pushes the function's `args` arguments
    */
   run(reference: number, prepare: HostFunction, args = 0): ScriptStop | undefined {
     const { api, state } = this.lua;
@@ -221,7 +231,7 @@ export class Sandbox {
       const prepared = this.lua.attempt(state, prepare, 0, args);
       if (prepared !== LUA_OK) return this.#fail(state, prepared);
       const L = this.thread;
-      api.lua_settop(L, 0); // the last result may still be there
+      api.lua_settop(L, 0); // the previous result may still be on the stack
       api.lua_rawgeti(L, LUA_REGISTRYINDEX, reference);
       if (args > 0) api.lua_xmove(state, L, args);
     } catch (error) {
@@ -230,7 +240,10 @@ export class Sandbox {
     return this.resume(args);
   }
 
-  /** Resumes the script that was suspended. @param args values on its stack that it is given */
+  /**
+   * Resumes the suspended script.
+   * @param args number of values on the thread's stack to pass to it
+   */
   resume(args = 0): ScriptStop | undefined {
     const { api, state } = this.lua;
     const L = this.thread;
@@ -241,24 +254,26 @@ export class Sandbox {
       if (status === LUA_YIELD) return SUSPENDED;
       if (status !== LUA_OK) return this.#fail(L, status);
       this.#tables.restore(state);
-      api.lua_settop(L, 1); // nil where there was none
+      api.lua_settop(L, 1); // keep the first result, or nil if there is none
       return undefined;
     } catch (error) {
       return this.#contain(error);
     }
   }
 
-  /** Makes the table on top of the stack a global that scripts see. To be called within `attempt`. */
+  /**
+   * Pops the value on top of the stack and stores it as a global. Must be called inside `Lua.protectedCall`.
+   */
   setGlobal(L: Pointer, name: Pointer): void {
     this.lua.api.lua_setfield(L, LUA_ENVIRONINDEX, name);
   }
 
-  /** Uses the result of the script that ran last: `use` finds it as its argument. */
+  /** Passes the last script's result to `use` as its argument, and removes the result from the stack. */
   finish(use: HostFunction): ScriptFailure | undefined {
     const { thread } = this;
     try {
       if (this.lua.api.lua_type(thread, 1) !== LUA_TTABLE) {
-        use(thread, this.lua); // there is nothing that could need memory
+        use(thread, this.lua); // a non-table result needs no Lua allocation, so no protected call
         this.lua.api.lua_settop(thread, 0);
         this.#retireIfFull();
         return undefined;
@@ -274,7 +289,10 @@ export class Sandbox {
     }
   }
 
-  /** Turns an exception that unwound the interpreter into the script's failure. Rethrows a bug of the server. */
+  /**
+   * Converts an exception that unwound the interpreter to a script failure, and marks the sandbox as broken.
+   * Rethrows an exception that indicates a bug in the server.
+   */
   #contain(error: unknown): ScriptFailure {
     if (this.lua.isInServer && !(error instanceof ReplyError)) throw error;
     const text = error instanceof LuaOutOfMemory ? OUT_OF_SCRIPT_MEMORY : describeException(error);
@@ -282,7 +300,10 @@ export class Sandbox {
     return failureOf(text);
   }
 
-  /** A script may catch its memory error. Lua 5.1 does not collect garbage when it is out of memory, so later scripts would fail. */
+  /**
+   * Marks the sandbox as broken if it has reached its memory limit, even if the script caught the error. Lua
+   * 5.1 does not collect garbage when an allocation fails, so later scripts would fail too.
+   */
   #retireIfFull(): void {
     if (this.lua.hasReachedLimit) this.#break(OUT_OF_SCRIPT_MEMORY);
   }
@@ -292,9 +313,10 @@ export class Sandbox {
     this.onBroken(text);
   }
 
-  /** Describes the Lua error that ended a thread, and replaces the script's thread. */
+  /** Converts the Lua error that ended a thread to a script failure, and replaces the script's thread. */
   #fail(L: Pointer, status: number): ScriptFailure {
-    // An interpreter's memory never shrinks, and what fills it may be the state of a library: start again with a new one.
+    // Replace the interpreter: its memory never shrinks, and it may be full of a function library's live
+    // state.
     if (status === LUA_ERRMEM) throw new LuaOutOfMemory();
     const failure = { ...this.#error(L), place: this.#place(L) };
     this.#tables.restore(this.lua.state);
@@ -324,7 +346,7 @@ export class Sandbox {
       return 0;
     };
     if (lua.attempt(state, readFields, 1) !== LUA_OK && api.lua_type(state, -1) === LUA_TTABLE) {
-      // The metamethod raised a table of its own, as a script that is killed does.
+      // The metamethod itself raised an error table, for example because the script was killed.
       api.lua_pushstring(state, lua.name("err"));
       api.lua_rawget(state, -2);
       takeText(state);
@@ -333,7 +355,7 @@ export class Sandbox {
     return error;
   }
 
-  /** The error value as `tostring` shows it. */
+  /** Returns the error value on top of the stack, formatted with `tostring`. */
   #described(L: Pointer): string {
     const { api, state } = this.lua;
     if (api.lua_type(L, -1) !== LUA_TSTRING) {
@@ -346,7 +368,10 @@ export class Sandbox {
     return lineText(beforeNul(this.lua.readBytes(L, -1) ?? new Uint8Array(0)));
   }
 
-  /** Where the script was when it failed: in the function that raised the error, or in the one that called it, if that is the host's. */
+  /**
+   * Returns the source location of an error: the function that raised it, or its caller if that function is a
+   * C or host function.
+   */
   #place(L: Pointer): string | undefined {
     const { lua } = this;
     const { api } = lua;

@@ -1,5 +1,6 @@
-// Functions of Lua's libraries that take integers for C's `long`. With redis-server that has 64 bits, and in this interpreter 32: a time in
-// milliseconds does not fit. So numbers of more than 31 bits are dealt with here, and Lua's own functions see the rest.
+// Adds 64-bit integer support to the Lua library functions that use C's `long`. That type has 64 bits in
+// Redis but 32 bits in this WebAssembly interpreter, too few for a timestamp in milliseconds. The wrappers
+// here handle values that do not fit in 31 bits and leave the rest to Lua's own functions.
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 import { toInt64, toUint64 } from "../libraries/arguments.ts";
 import type { Pointer } from "../lua/c-api.ts";
@@ -8,14 +9,20 @@ import type { HostFunction, Lua } from "../lua/lua.ts";
 const MOST = 2 ** 31 - 1;
 const LARGEST_UNSIGNED = 2n ** 64n - 1n;
 
-/** For string.format: flags, width, precision and conversion of a number that becomes an integer. Another `%` stands for itself. */
+/** Matches `%%`, or a `string.format` specifier with its flags, width, precision and conversion character. */
 const SPECIFIER = /%(?:([-+ #0]{0,6})(\d{0,2})(?:\.(\d{0,2}))?([a-zA-Z])|%)/g;
 
-/** Puts them in place of Lua's own, which are in the tables of globals. */
+/**
+ * Installs the wrappers for `tonumber` and the `string` functions. `globals` is the stack index of the
+ * globals table.
+ */
 export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
   const { api } = lua;
 
-  /** Puts `change` before a function of a table. The function runs in the same frame: its errors name it as ever. */
+  /**
+   * Wraps a function of a table with `wrapper`. The original runs in the same Lua call frame, so its errors
+   * report the usual name.
+   */
   const before = (table: number, name: string, change: (at: Pointer, own: HostFunction) => number): void => {
     api.lua_getfield(L, table, lua.name(name));
     const own: HostFunction = lua.functions.get(api.lua_tocfunction(L, -1));
@@ -25,7 +32,7 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
     api.lua_settop(L, -2);
   };
 
-  /** A place in a text may be beyond its end, however far. */
+  /** Clamps a string position to 32 bits. Lua allows positions arbitrarily far past the end of a string. */
   const limit = (at: Pointer, index: number): void => {
     if (api.lua_isnumber(at, index) === 0) return;
     const value = api.lua_tonumber(at, index);
@@ -82,7 +89,10 @@ function hasWideNumber(lua: Lua, L: Pointer): boolean {
   return false;
 }
 
-/** The format with all its integers in it. `%.0s` takes the argument of each and shows nothing of it. */
+/**
+ * Returns the format string with its integer specifiers already expanded. A `%.0s` consumes each one's
+ * argument without printing it.
+ */
 function withIntegers(
   format: string,
   count: number,
@@ -111,7 +121,7 @@ interface Specifier {
   readonly kind: string;
 }
 
-/** As C's printf shows an integer. */
+/** Formats an integer like C's printf. */
 function integerText(number: number, { flags, width, precision, kind }: Specifier): string {
   const isSigned = kind === "d" || kind === "i";
   const base = kind === "o" ? 8 : kind === "x" || kind === "X" ? 16 : 10;
@@ -131,7 +141,10 @@ function integerText(number: number, { flags, width, precision, kind }: Specifie
   return kind === "X" ? padded.toUpperCase() : padded;
 }
 
-/** C's strtoul: what is too large is the largest, and a minus counts from the end. Undefined = the text is no such number. */
+/**
+ * Parses an integer like C's 64-bit strtoul: overflow saturates, and a negative value wraps around. Returns
+ * undefined for invalid input.
+ */
 function unsigned(text: string, base: number): bigint | undefined {
   const prefix = base === 16 ? "(?:0[xX](?=[0-9a-fA-F]))?" : "";
   const found = new RegExp(

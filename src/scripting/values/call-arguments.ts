@@ -1,4 +1,5 @@
-// The words of `redis.call`, brought from Lua's memory into the engine's as a request in the argv table.
+// Copies the arguments of `redis.call` from Lua's memory into the memory of the engine (the keyspace's
+// WebAssembly module), and fills the engine's argv table with them.
 import { STATE_ARGC } from "../../../assembly/abi.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
 import { copyWords } from "../../resp/copies.ts";
@@ -8,17 +9,20 @@ import { numberText } from "./number-text.ts";
 
 const ARGC = STATE_ARGC >> 2;
 const FIRST_ROOM = 4096;
-/** A block that has grown beyond this is given back. */
+/** A block larger than this is freed at the start of the next call. */
 const KEPT_ROOM = 1_048_576;
 /** Blocks stop doubling here, well before their size overflows 32 bits. */
 const MAX_SPARE_ROOM = 1 << 28;
 
-/** Where a `lua_State` has the top of its stack and the first value of the function that runs; a value, its type in it. */
+/**
+ * Layout of Lua's structs: the offsets of `top` and `base` in `lua_State`, the size of a TValue, and the
+ * offset of its type tag.
+ */
 const STACK_TOP = 8;
 const STACK_BASE = 12;
 const VALUE_BYTES = 16;
 const VALUE_TYPE = 8;
-/** The length of a string, and its bytes. */
+/** Offsets of the length and the bytes in a Lua string. */
 const TEXT_LENGTH = 12;
 const TEXT = 16;
 
@@ -28,14 +32,20 @@ export class CallArguments {
   #block = 0;
   #room = 0;
   #at = 0;
-  /** Blocks that became too small amid a request: its first words lie there until the next one. */
+  /**
+   * Blocks that became too small during a call. They still contain its earlier arguments, and are freed at
+   * the next call.
+   */
   readonly #outgrown: number[] = [];
 
   constructor(private readonly requests: RequestArena) {}
 
-  /** Takes all values on the stack of `L` as words. @returns why they are no request, if they are none */
+  /**
+   * Copies all values on the stack of `L` into the argv table. Returns the reason for a failure, or undefined
+   * on success.
+   */
   take(L: Pointer, lua: Lua): BadArguments | undefined {
-    // They are read where Lua has them: asking for each costs as much as a short command.
+    // Read directly from Lua's memory: a C API call per argument would cost as much as a short command.
     const { f64, u32 } = lua;
     const base = u32[(L + STACK_BASE) >>> 2]!;
     const count = (u32[(L + STACK_TOP) >>> 2]! - base) / VALUE_BYTES;
@@ -61,7 +71,7 @@ export class CallArguments {
       } else return "type";
       memory.u32[argv + i * 2] = this.#at;
       memory.u32[argv + i * 2 + 1] = length;
-      this.#at += (length + 3) & ~3; // where words begin
+      this.#at += (length + 3) & ~3; // keep arguments 4-byte aligned
     }
     memory.u32[ARGC] = count;
     return undefined;

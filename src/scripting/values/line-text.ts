@@ -1,12 +1,13 @@
-// Strings of scripts as single lines of a reply. A string may hold hundreds of megabytes of line breaks, and a regular
-// expression needs quadratic time or gigabytes of heap for those, so this works on bytes.
+// Helpers that turn Lua strings into single-line text for status and error replies. They work on bytes
+// because a string may contain hundreds of megabytes of line breaks, for which a regular expression needs
+// quadratic time or gigabytes of heap.
 import { byteText } from "../../resp/byte-text.ts";
 
 const SPACE = 32;
 
 const isLineBreak = (byte: number | undefined): boolean => byte === 13 || byte === 10;
 
-/** The bytes before the first NUL, as C reads a string. */
+/** Returns the bytes before the first NUL, as C reads a string. */
 export function beforeNul(bytes: Uint8Array): Uint8Array {
   const end = bytes.indexOf(0);
   return end < 0 ? bytes : bytes.subarray(0, end);
@@ -24,7 +25,7 @@ export function withoutTrailingBreaks(bytes: Uint8Array): Uint8Array {
   return bytes.subarray(0, end);
 }
 
-/** One character per byte, with a space for each CR and LF. */
+/** Converts bytes to a string, one character per byte, and replaces each CR and LF with a space. */
 export function lineText(bytes: Uint8Array): string {
   if (!bytes.includes(13) && !bytes.includes(10)) return byteText(bytes);
   const line = new Uint8Array(bytes);

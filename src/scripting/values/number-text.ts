@@ -1,18 +1,27 @@
-// Numbers as C's printf writes them with %.<precision>g.
+// Formats numbers like C's printf with `%.<precision>g`.
 
-/** More decimals than tell a double from a decimal of sixteen digits that lies close to it. */
+/** Enough digits to distinguish an exact rounding tie from a double that is only close to one. */
 const EXACT_DECIMALS = 60;
 
-/** So many digits of a double are those of its shortest text, unless it is below the normal ones, which have fewer. */
+/**
+ * Up to this precision, a normal double's shortest representation has the same digits as its exact value.
+ * Subnormals have fewer.
+ */
 const SURE_DIGITS = 15;
 const SMALLEST_NORMAL = 2.2250738585072014e-308;
 
-/** With 17 digits: the form in which commands get the numbers of scripts, and clients doubles. */
+/**
+ * Formats a number with `%.17g`. Used for numeric arguments of `redis.call` and for doubles that scripts
+ * return.
+ */
 export function numberText(value: number): string {
   return Number.isSafeInteger(value) && !Object.is(value, -0) ? String(value) : formatG(value, 17);
 }
 
-/** @param precision significant digits, 1 to 17 */
+/**
+ * Formats a number with `%.<precision>g`.
+ * @param precision significant digits, 1 to 17
+ */
 export function formatG(value: number, precision: number): string {
   if (!Number.isFinite(value)) return value > 0 ? "inf" : value < 0 ? "-inf" : "nan";
   const sign = value < 0 || Object.is(value, -0) ? "-" : "";
@@ -30,11 +39,11 @@ export function formatG(value: number, precision: number): string {
 }
 
 /**
- * As toExponential gives it, with at most `precision` digits. The two languages differ where the value lies exactly
- * between two decimals: JavaScript takes the larger, C the one whose last digit is even.
+ * Returns the value in `toExponential` format with at most `precision` digits, rounded like C. On an exact
+ * tie, JavaScript rounds up while C rounds to the even digit.
  */
 function rounded(value: number, precision: number): string {
-  const end = precision === 1 ? 1 : precision + 1; // the point counts
+  const end = precision === 1 ? 1 : precision + 1; // includes the decimal point
   if (precision <= SURE_DIGITS && value >= SMALLEST_NORMAL) {
     const shortest = value.toExponential();
     if (shortest.indexOf("e") <= end) return shortest;

@@ -1,12 +1,17 @@
-// Replies of commands as values of Lua. Of RESP2: integers are numbers, bulk strings are strings, arrays are tables, null is
-// false, `+text` is {ok = text} and `-text` {err = text}. What only RESP3 has becomes a table that names its type.
+// Converts RESP replies to Lua values, for `redis.call` and `redis.pcall`. Integers become numbers, bulk
+// strings become strings, arrays become tables, a RESP2 null becomes false, `+text` becomes {ok = text} and
+// `-text` becomes {err = text}. A RESP3 null or boolean becomes nil or a boolean. Other RESP3 types become a
+// table with a field named after the type.
 import type { Lua } from "../lua/lua.ts";
 import type { Pointer } from "../lua/c-api.ts";
 import { byteText, bytesOf } from "../../resp/byte-text.ts";
 
 const MINUS = 45;
 
-/** Pushes an error as scripts see it: {err = text}. `isCounted` = the statistics have it already. */
+/**
+ * Pushes the error table {err = text}. `isCounted` is true if the error statistics already include this
+ * error.
+ */
 export function pushError(L: Pointer, lua: Lua, text: string, isCounted: boolean): void {
   const { api } = lua;
   api.lua_createtable(L, 0, 2);
@@ -18,12 +23,12 @@ export function pushError(L: Pointer, lua: Lua, text: string, isCounted: boolean
 }
 
 export class ReplyValues {
-  /** Where the next reply begins. */
+  /** Offset of the next byte to parse. */
   #at = 0;
 
   constructor(private readonly lua: Lua) {}
 
-  /** Pushes the value of the reply that lies at `at` in `bytes`. */
+  /** Parses the reply at offset `at` in `bytes` and pushes it as a Lua value. */
   push(L: Pointer, bytes: Uint8Array, at: number): void {
     this.#at = at;
     this.#push(L, bytes);
@@ -93,7 +98,7 @@ export class ReplyValues {
     }
   }
 
-  /** A map as {map = {key = value}}, a set as {set = {member = true}}. */
+  /** Converts a map to {map = {key = value}} and a set to {set = {member = true}}. */
   #keyed(L: Pointer, bytes: Uint8Array, isMap: boolean): void {
     const { lua } = this;
     const { api } = lua;
@@ -139,7 +144,10 @@ export class ReplyValues {
     return text;
   }
 
-  /** An integer and the end of its line; beyond 2^53 the nearest double, which is what Lua would keep of it. */
+  /**
+   * Parses an integer and its CRLF. Above 2^53 the result is the nearest double, since Lua numbers are
+   * doubles.
+   */
   #integer(bytes: Uint8Array): number {
     let at = this.#at;
     const isNegative = bytes[at] === MINUS;

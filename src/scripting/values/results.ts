@@ -1,5 +1,6 @@
-// What a script returns, as a reply. Numbers lose their fraction, true is 1, false and nil are null, and a table is an array
-// that ends before its first nil, unless a field of it names another type: err, ok, double, big_number, verbatim_string, map or set.
+// Converts a script's return value to a RESP reply. Numbers are truncated to integers, true becomes 1, and
+// false and nil become null. A table becomes an array that ends at its first nil, unless one of these fields
+// selects another reply type: err, ok, double, big_number, verbatim_string, map or set.
 import { byteText } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -10,45 +11,60 @@ import type { Lua } from "../lua/lua.ts";
 import { beforeNul, lineText, withoutTrailingBreaks } from "./line-text.ts";
 import { numberText } from "./number-text.ts";
 
-/** Room on Lua's stack that writing a value takes, and one place more: a redis-server keeps something else there and so ends as deep. */
+/**
+ * Lua stack slots needed to convert one value, plus one that Redis uses for something else. This gives the
+ * same nesting limit.
+ */
 const ROOM = 5;
-/** With fewer values on the stack there is room for more, whatever they are. */
+/** With fewer values than this on the Lua stack, the stack limit cannot be reached and needs no check. */
 const FEW = 4000;
-/** The memory that one element of a Lua table takes at least. */
+/** Minimum memory used by one element of a Lua table. */
 const ELEMENT_BYTES = 16;
 
 const TOO_MANY_ELEMENTS = new ReplyError(
   "ERR the script's reply has more elements than lua-memory-limit allows",
 );
 
-/** A table whose elements are being written; it lies on Lua's stack, and a map or set with the key it has come to. */
+/**
+ * A table whose elements are being written. The table is on the Lua stack; a map or set has its current key
+ * above it.
+ */
 interface OpenTable {
   readonly kind: "array" | "map" | "set";
   readonly count: number;
-  /** Of an array, those written; of a map, whether the value of its key is next. */
+  /**
+   * For an array, the number of elements written. For a map, 1 if the current key's value is to be written
+   * next.
+   */
   written: number;
 }
 
 export class Results {
-  /** The script speaks this version: in 3 its booleans are such. */
+  /** The script's RESP version. With RESP3, Lua booleans become boolean replies. */
   protocol: 2 | 3 = 2;
-  /** Tables within one another, as deep as Lua's stack allows: deeper than calls may go. */
+  /**
+   * Explicit stack of the nested tables being written. They can nest deeper than JavaScript recursion would
+   * allow.
+   */
   readonly #open: OpenTable[] = [];
   readonly #values: Values;
-  /** Elements of the current reply so far. */
+  /** Number of elements in the current reply so far. */
   #elements = 0;
 
   constructor(
     private readonly lua: Lua,
     private readonly reply: Reply,
     private readonly limitBytes: () => number,
-    /** Replies with an error that a script returns, as its value or within it. */
+    /**
+     * Writes an error reply for an error that the script returned, either at the top level or nested in a
+     * table.
+     */
     private readonly fail: (text: string, isCounted: boolean, isWhole: boolean) => void,
   ) {
     this.#values = new Values(lua);
   }
 
-  /** Takes the value on top of the stack and replies with it. */
+  /** Pops the value on top of the stack and writes it as the reply. */
   take(L: Pointer): void {
     const { api } = this.lua;
     const open = this.#open;
@@ -68,7 +84,7 @@ export class Results {
       } else if (api.lua_next(L, -2) !== 0) {
         if (table.kind === "set") api.lua_settop(L, -2);
         else table.written = 1;
-        api.lua_pushvalue(L, table.kind === "set" ? -1 : -2); // lua_next wants the key itself as it is
+        api.lua_pushvalue(L, table.kind === "set" ? -1 : -2); // work on a copy: lua_next needs the key unchanged
         this.#write(L);
         continue;
       }
@@ -77,7 +93,10 @@ export class Results {
     }
   }
 
-  /** Writes an element of the array on top. Only a table, or what there may be no room for, has to be on the stack for it. */
+  /**
+   * Writes element `n` of the array on top of the stack. The element is pushed only if it is a table or the
+   * stack may be nearly full.
+   */
   #writeElement(L: Pointer, n: number): void {
     const values = this.#values;
     const value = values.element(values.content(values.top(L)), n);
@@ -86,7 +105,10 @@ export class Results {
     this.#write(L);
   }
 
-  /** Writes the value on top, and takes it unless it is a table with elements. */
+  /**
+   * Writes the value on top of the stack. Pops the value, unless it is a table whose elements still have to
+   * be written.
+   */
   #write(L: Pointer): void {
     const { api } = this.lua;
     if (this.#open.length > 0 && api.lua_checkstack(L, ROOM) === 0)
@@ -96,7 +118,7 @@ export class Results {
     api.lua_settop(L, -2);
   }
 
-  /** Writes a value that is no table, wherever it lies. */
+  /** Writes a non-table value, given by its address in Lua's memory. */
   #writePlain(L: Pointer, value: Pointer): void {
     this.lua.enterServer(L);
     this.#replyWith(value);
@@ -119,7 +141,10 @@ export class Results {
     }
   }
 
-  /** @returns whether its elements are still to be written */
+  /**
+   * Writes the table on top of the stack. Returns true if only a header was written and the elements must
+   * follow.
+   */
   #writeTable(L: Pointer): boolean {
     const { lua, reply } = this;
     const { api } = lua;
@@ -150,7 +175,9 @@ export class Results {
     return false;
   }
 
-  /** Pushes the field of the table on top if it is of this type. */
+  /**
+   * If the table on top of the stack has a field `name` of the given type, pushes the field and returns true.
+   */
   #has(L: Pointer, name: string, type: number): boolean {
     const { api } = this.lua;
     api.lua_pushstring(L, this.lua.name(name));
@@ -160,7 +187,10 @@ export class Results {
     return false;
   }
 
-  /** Pops the string on top. Its table keeps the bytes alive; the view is valid until Lua allocates. */
+  /**
+   * Pops the string on top of the stack and returns its bytes. Its table keeps it alive; the view is valid
+   * until Lua allocates.
+   */
   #takeBytes(L: Pointer): Uint8Array {
     const bytes = this.lua.readBytes(L, -1)!;
     this.lua.api.lua_settop(L, -2);
@@ -169,8 +199,8 @@ export class Results {
   }
 
   /**
-   * Tables that contain each other several times expand exponentially. A reply may have as many elements as would fit into
-   * the interpreter's memory without such sharing.
+   * Limits the size of the reply. Tables that reference the same table several times expand exponentially. A
+   * reply may have as many elements as would fit into the interpreter's memory without such sharing.
    */
   #countElements(count: number): void {
     this.#elements += count;
@@ -178,7 +208,9 @@ export class Results {
     if (bytes > this.lua.bytes.length && bytes > this.limitBytes()) throw TOO_MANY_ELEMENTS;
   }
 
-  /** A map and a set stand in a field of the table, and take its place on the stack. */
+  /**
+   * Starts writing an array, map or set. For a map or set, the inner table replaces its wrapper on the stack.
+   */
   #openTable(L: Pointer): void {
     const { api } = this.lua;
     const kind = this.#has(L, "map", LUA_TTABLE) ? "map" : this.#has(L, "set", LUA_TTABLE) ? "set" : "array";

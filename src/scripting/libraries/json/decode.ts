@@ -1,5 +1,6 @@
-// JSON as Lua's values, with cjson's results, limits and error texts. Unfinished tables wait on Lua's stack; what each of
-// them expects next is kept here, so no depth of nesting reaches the stack of the process.
+// Decodes JSON into Lua values, with the same results, limits and error messages as cjson. The decoder is
+// iterative: open tables stay on the Lua stack and their state is stored here, so deep nesting cannot
+// overflow the JavaScript stack.
 import type { Pointer } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { Lua } from "../../lua/lua.ts";
@@ -7,7 +8,7 @@ import type { Output } from "../output.ts";
 import { option } from "./options.ts";
 import { JsonTokens, type Token } from "./tokens.ts";
 
-/** The index of a table that is an object. */
+/** Value in `#indexes` that marks a JSON object. */
 const OBJECT = 0;
 
 export class JsonDecoder {
@@ -15,7 +16,7 @@ export class JsonDecoder {
   #L = 0;
   #options = 0;
   #depth = 0;
-  /** Per unfinished table: the index of the element that comes next, or OBJECT. */
+  /** For each open table, the index of the next array element, or OBJECT. */
   #indexes: number[] = [];
 
   constructor(
@@ -26,9 +27,9 @@ export class JsonDecoder {
   }
 
   /**
-   * Pushes what a text stands for.
-   * @param text address of its first byte
-   * @param options address of the options
+   * Decodes a JSON text and pushes the resulting value.
+   * @param text address of the text's first byte
+   * @param options address of the cjson options block
    */
   decode(L: Pointer, text: Pointer, options: Pointer): void {
     this.#L = L;
@@ -41,7 +42,10 @@ export class JsonDecoder {
     if (end !== "T_END") this.#expected("the end", end);
   }
 
-  /** Takes the token a value begins with; gives the one the next value begins with, if a table expects one. */
+  /**
+   * Handles the first token of a value. Returns the first token of the next value, or undefined when the
+   * document is complete.
+   */
   #value(token: Token): Token | undefined {
     const { api } = this.lua;
     const tokens = this.#tokens;
@@ -93,7 +97,10 @@ export class JsonDecoder {
     this.#indexes[this.#depth] = index;
   }
 
-  /** Puts the value on top of Lua's stack into its table, and so on with every table that ends there. */
+  /**
+   * Stores the value on top of the Lua stack in its parent table, and repeats this for each table that closes
+   * as a result. Returns the first token of the next value, or undefined when the document is complete.
+   */
   #store(): Token | undefined {
     const { api } = this.lua;
     for (; this.#depth > 0; this.#depth--) {
@@ -112,7 +119,7 @@ export class JsonDecoder {
     return undefined;
   }
 
-  /** Pushes a field's name; gives the token its value begins with. */
+  /** Pushes an object key and consumes the colon. Returns the first token of the key's value. */
   #key(token: Token): Token {
     const tokens = this.#tokens;
     if (token !== "T_STRING") this.#expected("object key string", token);

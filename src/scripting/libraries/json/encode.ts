@@ -1,5 +1,5 @@
-// Lua's values as JSON, byte for byte as cjson writes them. Tables that hold tables are kept on a stack of their own, so
-// the depth a script asks for does not depend on the stack of the process.
+// Encodes Lua values as JSON, byte for byte like cjson. The encoder tracks nested tables on an explicit
+// stack, so the maximum depth that a script configures is not limited by the JavaScript stack.
 import {
   LUA_TBOOLEAN,
   LUA_TLIGHTUSERDATA,
@@ -20,7 +20,7 @@ const QUOTE = 0x22;
 const COMMA = 0x2c;
 const COLON = 0x3a;
 
-/** What a byte of a string becomes, where it is not itself. */
+/** Escape sequence for each byte value, or undefined if the byte needs no escaping. */
 const ESCAPES: readonly (string | undefined)[] = Array.from({ length: 256 }, (_, byte) => {
   const short = { 8: "\\b", 9: "\\t", 10: "\\n", 12: "\\f", 13: "\\r", 34: '\\"', 47: "\\/", 92: "\\\\" }[
     byte
@@ -30,17 +30,23 @@ const ESCAPES: readonly (string | undefined)[] = Array.from({ length: 256 }, (_,
 });
 const IS_ESCAPED = Uint8Array.from(ESCAPES, (escape) => (escape === undefined ? 0 : 1));
 
-/** The length of a table that is written as an object. */
+/** Value in `#lengths` that marks a table encoded as a JSON object. */
 const OBJECT = -1;
 
 export class JsonEncoder {
   #depth = 0;
   #tables: Pointer[] = [];
-  /** Per table: elements of an array, or OBJECT. */
+  /** For each open table, the array length, or OBJECT. */
   #lengths: number[] = [];
-  /** Per table: how many elements are written, or the position behind the last field written. */
+  /**
+   * For each open table, the number of array elements written, or the position after the last object field
+   * written.
+   */
   #positions: number[] = [];
-  /** Places on Lua's stack that cjson would hold now; it refuses to go deeper when there are no more. */
+  /**
+   * Number of Lua stack slots that cjson would be using at this point. cjson rejects deeper nesting when the
+   * stack is full.
+   */
   #slots = 0;
   #options = 0;
 
@@ -50,7 +56,7 @@ export class JsonEncoder {
     private readonly output: Output,
   ) {}
 
-  /** @param options address of the options */
+  /** @param options address of the cjson options block */
   encode(value: Pointer, options: Pointer): void {
     this.#options = options;
     this.#depth = 0;
@@ -123,7 +129,10 @@ export class JsonEncoder {
     this.output.text(length > 0 ? "[" : "{");
   }
 
-  /** The largest key, when all keys are whole numbers from 1 on and not too few for it; else no positive number. */
+  /**
+   * Returns the array length (the largest key) if all keys are positive integers and the table is not too
+   * sparse. Otherwise returns 0 or less, and the table is encoded as an object.
+   */
   #arrayLength(table: Pointer): number {
     const { values } = this;
     let largest = 0;
@@ -133,7 +142,8 @@ export class JsonEncoder {
       if (key !== 0 && values.type(key) !== LUA_TNUMBER) return OBJECT;
       const index = key === 0 ? at + 1 : values.number(key);
       if (index < 1 || Math.floor(index) !== index) return OBJECT;
-      // The length is an int in C: a larger key becomes the smallest int, and the table an object.
+      // cjson stores the length in a C int. A larger key overflows to INT_MIN, which makes the table an
+      // object.
       if (index > largest) largest = index > 0x7fffffff ? -0x80000000 : index;
       count++;
     }

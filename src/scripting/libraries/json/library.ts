@@ -1,4 +1,4 @@
-// The table `cjson`: encode, decode, and what sets their options.
+// The Lua `cjson` library: `encode`, `decode`, `new` and the functions that set options.
 import { LUA_TBOOLEAN, LUA_TNIL, type Pointer, upvalueIndex } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { HostFunction, Lua } from "../../lua/lua.ts";
@@ -11,19 +11,19 @@ import { type OptionName, OPTIONS, OPTIONS_SIZE, option, setOption } from "./opt
 
 const MAX_INT = 0x7fffffff;
 
-/** Makes what pushes a new `cjson` table. */
+/** Returns a function that pushes a new `cjson` table. */
 export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Pointer) => void {
   const { api } = lua;
   const encoder = new JsonEncoder(lua, values, output);
   const decoder = new JsonDecoder(lua, output);
-  /** The options of the table that the running function belongs to. */
+  /** Returns the address of the options block of the `cjson` table that the running function belongs to. */
   const optionsOf = (L: Pointer): Pointer => api.lua_touserdata(L, upvalueIndex(1));
 
   const takeUpTo = (L: Pointer, count: number): void => {
     if (api.lua_gettop(L) > count) refuseArgument(lua, L, count + 1, "found too many arguments");
     api.lua_settop(L, count);
   };
-  /** A function that takes one argument or none. */
+  /** Wraps an option setter that takes at most one argument. */
   const one =
     (set: (L: Pointer) => number): HostFunction =>
     (L) => {
@@ -68,11 +68,11 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
     },
   };
 
-  /** Sets an option unless the argument is nil; pushes what it is then. */
+  /** Sets an integer option unless the argument is nil, then pushes the option's value. */
   function integer(L: Pointer, argument: number, name: OptionName, least: number, most: number): number {
     if (api.lua_type(L, argument) !== LUA_TNIL) {
       const value = toInt(api.luaL_checknumber(L, argument));
-      // cjson names the first argument, whichever it is.
+      // cjson always reports argument 1, whichever argument is out of range.
       if (value < least || value > most)
         refuseArgument(lua, L, 1, `expected integer between ${least} and ${most}`);
       setOption(lua, optionsOf(L), name, value);
@@ -81,7 +81,10 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
     return 1;
   }
 
-  /** The same for an option with names, the first two of which are also false and true. */
+  /**
+   * Sets an enumerated option unless the argument is nil, then pushes the option's value. The first two names
+   * correspond to false and true.
+   */
   function word(L: Pointer, argument: number, name: OptionName, names = ["off", "on"]): number {
     const type = api.lua_type(L, argument);
     if (type === LUA_TBOOLEAN) setOption(lua, optionsOf(L), name, api.lua_toboolean(L, argument));

@@ -1,15 +1,16 @@
-// What a script may set on cjson. Each table that cjson.new makes has its own options; they lie in a block of Lua's
-// memory that the functions of the table share, so Lua frees them with the table.
+// The cjson options that a script can set. Each `cjson` table, including those from `cjson.new`, has its own
+// options. They are stored in a userdata block that the table's functions share, so Lua frees the block
+// together with the table.
 import type { Pointer } from "../../lua/c-api.ts";
 import type { Lua } from "../../lua/lua.ts";
 
-/** Places in the block, and what each is at first. */
+/** Each option's index in the block, in 32-bit words, and its default value. */
 export const OPTIONS = {
   sparseConvert: { at: 0, first: 0 },
   sparseRatio: { at: 1, first: 2 },
   sparseSafe: { at: 2, first: 10 },
   encodeMaxDepth: { at: 3, first: 1000 },
-  /** 0 = refused, 1 = as nan and inf, 2 = as null. */
+  /** How to encode NaN and infinity: 0 = raise an error, 1 = as nan and inf, 2 = as null. */
   encodeInvalidNumbers: { at: 4, first: 0 },
   encodePrecision: { at: 5, first: 14 },
   keepBuffer: { at: 6, first: 1 },
@@ -21,7 +22,7 @@ export type OptionName = keyof typeof OPTIONS;
 
 export const OPTIONS_SIZE = 4 * Object.keys(OPTIONS).length;
 
-/** @param block address of the options */
+/** @param block address of the options block */
 export function option(lua: Lua, block: Pointer, name: OptionName): number {
   return lua.u32[(block >>> 2) + OPTIONS[name].at]! | 0;
 }

@@ -1,4 +1,4 @@
-// JSON cut into tokens as cjson cuts it. The text ends with a 0 byte, which also ends it where it stands amid the text.
+// A JSON tokenizer that matches cjson's. The input is NUL-terminated, and an embedded NUL byte also ends it.
 import type { Lua } from "../../lua/lua.ts";
 import { NumberReader } from "../number-reader.ts";
 import type { Output } from "../output.ts";
@@ -38,40 +38,42 @@ const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const MINUS = 0x2d;
 
-/** What the letter behind a backslash stands for. */
+/** Maps the character after a backslash to the byte that it represents. */
 const ESCAPES = new Map(
   Array.from('"\\/btnfr', (letter, i) => [letter.charCodeAt(0), '"\\/\b\t\n\f\r'.charCodeAt(i)]),
 );
 
 export class JsonTokens {
-  /** Of a T_STRING: its bytes in Lua's memory. They stay until the next token is read. */
+  /**
+   * For T_STRING: the address and length of the bytes in Lua's memory. Valid until the next token is read.
+   */
   start = 0;
   length = 0;
-  /** Of a T_NUMBER; of a T_BOOLEAN 1 or 0. */
+  /** For T_NUMBER: the value. For T_BOOLEAN: 1 or 0. */
   number = 0;
-  /** Where the token begins, or where an error was found, counted from 0. */
+  /** Zero-based offset of the token, or of the error. */
   index = 0;
-  /** What is wrong, of a T_ERROR. */
+  /** For T_ERROR: the error description. */
   problem = "";
   readonly #numbers = new NumberReader();
   #text = 0;
   #at = 0;
   #options = 0;
 
-  /** @param unescaped holds a string that had escapes */
+  /** @param unescaped buffer for decoding strings that contain escape sequences */
   constructor(
     private readonly lua: Lua,
     private readonly unescaped: Output,
   ) {}
 
-  /** @param text address of the first byte */
+  /** @param text address of the input's first byte */
   begin(text: number, options: number): void {
     this.#text = text;
     this.#at = text;
     this.#options = options;
   }
 
-  /** How many bytes were read. */
+  /** Number of bytes consumed. */
   get offset(): number {
     return this.#at - this.#text;
   }
@@ -115,7 +117,7 @@ export class JsonTokens {
     return "T_NUMBER";
   }
 
-  /** Whether a number here is one that C reads, but JSON does not have. */
+  /** Returns true if the input continues with a number that C's strtod accepts but JSON does not allow. */
   #isInvalidNumber(): boolean {
     const { bytes } = this.lua;
     let at = this.#at;
@@ -129,7 +131,7 @@ export class JsonTokens {
     );
   }
 
-  /** @param ignored a bit that may differ: 0x20 for letters of any case */
+  /** @param ignored bit mask to ignore in the comparison; 0x20 makes it case-insensitive */
   #startsWith(text: string, at: number, ignored = 0): boolean {
     const { bytes } = this.lua;
     for (let i = 0; i < text.length; i++) if ((bytes[at + i]! | ignored) !== text.charCodeAt(i)) return false;
@@ -151,7 +153,10 @@ export class JsonTokens {
     return "T_STRING";
   }
 
-  /** The string that begins at `start`, read up to its first backslash. */
+  /**
+   * Decodes a string that contains escape sequences. The string begins at `start`, and `#at` is at its first
+   * backslash.
+   */
   #escapedString(start: number): Token {
     const { lua, unescaped } = this;
     unescaped.clear();
@@ -180,7 +185,10 @@ export class JsonTokens {
     return "T_STRING";
   }
 
-  /** Reads \uXXXX, or two of them that make one character, and writes it as UTF-8. */
+  /**
+   * Decodes a \uXXXX escape or a surrogate pair and writes it as UTF-8. Returns false if the escape is
+   * invalid.
+   */
   #unicode(): boolean {
     let code = this.#hexadecimal(this.#at + 2);
     if (code < 0) return false;
@@ -212,7 +220,7 @@ export class JsonTokens {
     return true;
   }
 
-  /** Four hexadecimal digits; -1 when they are none. */
+  /** Parses four hexadecimal digits. Returns -1 if they are invalid. */
   #hexadecimal(at: number): number {
     let value = 0;
     for (let i = 0; i < 4; i++) {

@@ -1,5 +1,6 @@
-// MessagePack as Lua's values, with the results, limits and error texts of lua-cmsgpack. Unfinished tables wait on Lua's
-// stack; what each of them still wants is kept here, so no depth of nesting reaches the stack of the process.
+// Decodes MessagePack into Lua values, with the same results, limits and error messages as lua-cmsgpack. The
+// decoder is iterative: open tables stay on the Lua stack and their state is stored here, so deep nesting
+// cannot overflow the JavaScript stack.
 import type { Pointer } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { Lua } from "../../lua/lua.ts";
@@ -7,21 +8,21 @@ import { floatToDouble } from "../number-bits.ts";
 import { STACK_SLOTS, type Values } from "../values.ts";
 
 const HIGH = 2 ** 32;
-/** How many places on Lua's stack are asked for at a time. */
+/** Number of Lua stack slots to reserve at a time. */
 const ROOM = 64;
 
 export class MsgpackDecoder {
   #L = 0;
   #at = 0;
   #end = 0;
-  /** Places on Lua's stack that lua-cmsgpack would hold now. */
+  /** Number of Lua stack slots that lua-cmsgpack would be using at this point. */
   #slots = 0;
-  /** Places that Lua's stack is known to have. */
+  /** Number of Lua stack slots reserved so far. */
   #room = 0;
   #depth = 0;
-  /** Per unfinished table: how many values it still wants, of a map keys and values. */
+  /** For each open table, the number of values still to decode. A map counts both keys and values. */
   #wanted: number[] = [];
-  /** Per unfinished table: the index of the next element; 0 = it is a map. */
+  /** For each open table, the index of the next array element, or 0 for a map. */
   #indexes: number[] = [];
 
   constructor(
@@ -29,7 +30,7 @@ export class MsgpackDecoder {
     private readonly values: Values,
   ) {}
 
-  /** @param start address of the first byte */
+  /** @param start address of the input's first byte */
   begin(L: Pointer, start: Pointer, length: number): void {
     this.#L = L;
     this.#at = start;
@@ -37,12 +38,12 @@ export class MsgpackDecoder {
     this.#slots = this.#room = this.lua.api.lua_gettop(L);
   }
 
-  /** How many bytes are not read yet. */
+  /** Number of unread bytes. */
   get left(): number {
     return this.#end - this.#at;
   }
 
-  /** Makes sure that Lua's stack takes one more value; if it does not, raises "stack overflow (text)". */
+  /** Ensures that the Lua stack has space for one more value. Otherwise raises "stack overflow (text)". */
   reserve(text: string): void {
     if (this.#slots < this.#room) return;
     const more = Math.min(ROOM, STACK_SLOTS - this.#slots);
@@ -50,17 +51,20 @@ export class MsgpackDecoder {
     this.#room = this.#slots + more;
   }
 
-  /** Pushes the next value. */
+  /** Decodes the next value and pushes it. */
   decode(): void {
     this.#depth = 0;
     do {
-      // A table that wants values is not finished: its first one comes next.
+      // After a non-empty table is opened, its first value follows.
       while (this.#value()) continue;
       this.#store();
     } while (this.#depth > 0);
   }
 
-  /** Puts the value on top of Lua's stack into its table; if that is finished by it, the table into its own, and so on. */
+  /**
+   * Stores the value on top of the Lua stack in its parent table, and repeats this for each table that is
+   * complete as a result.
+   */
   #store(): void {
     const { api } = this.lua;
     for (; this.#depth > 0; this.#depth--) {
@@ -69,7 +73,7 @@ export class MsgpackDecoder {
       if (index > 0) {
         api.lua_rawseti(this.#L, -2, index);
         this.#indexes[this.#depth] = index + 1;
-        // lua-cmsgpack has the index of the next element on the stack, too.
+        // lua-cmsgpack also keeps the index of the next element on the stack.
         this.#slots -= wanted > 0 ? 1 : 2;
       } else if (wanted % 2 === 0) {
         api.lua_rawset(this.#L, -3);
@@ -79,7 +83,10 @@ export class MsgpackDecoder {
     }
   }
 
-  /** Pushes a value, or a table that wants values: then true. */
+  /**
+   * Decodes and pushes one value. Returns true if the value is a table whose contents still have to be
+   * decoded.
+   */
   #value(): boolean {
     const { api } = this.lua;
     const L = this.#L;
@@ -122,7 +129,7 @@ export class MsgpackDecoder {
         case 0xd2:
           api.lua_pushnumber(L, this.#unsigned(4) | 0);
           break;
-        case 0xcf: // unsigned, but Lua's integers have a sign
+        case 0xcf: // uint64, but read as signed because Lua's integer type is signed
         case 0xd3: {
           const at = this.#need(8);
           api.lua_pushnumber(L, (this.#word(at) | 0) * HIGH + this.#word(at + 4));
@@ -170,7 +177,9 @@ export class MsgpackDecoder {
     this.lua.api.lua_pushlstring(this.#L, at, length);
   }
 
-  /** Takes so many bytes; gives the address of the first. */
+  /**
+   * Consumes `length` bytes and returns the address of the first. Raises an error if the input is too short.
+   */
   #need(length: number): Pointer {
     if (this.left < length) throw new LuaError("Missing bytes in input.");
     const at = this.#at;
@@ -178,7 +187,7 @@ export class MsgpackDecoder {
     return at;
   }
 
-  /** Takes an unsigned integer of 1, 2 or 4 bytes. */
+  /** Reads a big-endian unsigned integer of 1, 2 or 4 bytes. */
   #unsigned(size: number): number {
     const at = this.#need(size);
     const { bytes } = this.lua;

@@ -1,11 +1,12 @@
-// Lua's values as MessagePack, byte for byte as lua-cmsgpack packs them: whole numbers as integers, others as floats where
-// nothing is lost by it, tables as arrays only when their keys are 1 to n. What MessagePack cannot hold becomes nil.
+// Encodes Lua values as MessagePack, byte for byte like lua-cmsgpack. Integral numbers become integers. Other
+// numbers become float32 if that is lossless, and float64 otherwise. A table becomes an array only if its
+// keys are exactly 1 to n. Unsupported types become nil.
 import { LUA_TBOOLEAN, LUA_TNUMBER, LUA_TSTRING, LUA_TTABLE, type Pointer } from "../../lua/c-api.ts";
 import type { Lua } from "../../lua/lua.ts";
 import type { Output } from "../output.ts";
 import type { Values } from "../values.ts";
 
-/** Tables deeper than this become nil, which also ends tables that hold themselves. */
+/** Tables nested deeper than this are encoded as nil. This also stops the recursion for cyclic tables. */
 const MAX_NESTING = 16;
 
 const INT64 = 2 ** 63;

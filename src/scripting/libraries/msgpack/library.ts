@@ -1,4 +1,4 @@
-// The table `cmsgpack`: pack, unpack, unpack_one and unpack_limit.
+// The Lua `cmsgpack` library: `pack`, `unpack`, `unpack_one` and `unpack_limit`.
 import type { Pointer } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { HostFunction, Lua } from "../../lua/lua.ts";
@@ -22,13 +22,16 @@ export function msgpackFunctions(lua: Lua, values: Values, output: Output): Reco
   const encoder = new MsgpackEncoder(lua, values, output);
   const decoder = new MsgpackDecoder(lua, values);
 
-  /** Unpacks up to `limit` values from an offset on; the offset behind them is the first result. */
+  /**
+   * Unpacks up to `limit` values, starting at `offset`. The first result is the next offset, or -1 at the end
+   * of the input.
+   */
   function unpackSome(L: Pointer, limit: bigint, offset: bigint): number {
     if (limit === 0n && offset === 0n) return unpackAll(L);
     const start = api.luaL_checklstring(L, 1, lua.lengthAt);
     const length = lua.u32[lua.lengthAt >>> 2]!;
     const offsetText = Number(BigInt.asIntN(32, offset));
-    // The length in place of the limit is how lua-cmsgpack says it.
+    // lua-cmsgpack prints the input length instead of the limit in this message.
     if (offset < 0n || limit < 0n)
       throw new LuaError(`Invalid request to unpack with offset of ${offsetText} and limit of ${length}.`);
     if (offset > length)

@@ -1,7 +1,12 @@
-// The formats of `struct`: one letter per value, some with a number behind it.
-//   b B h H l L T   signed and unsigned integers of 1, 2 and 8 bytes, of 8 bytes; i I of 4, in and In of n bytes
-//   f d   float, double | cn   n characters | s   a string and a 0 behind it | x   a byte of padding
-//   < >   little endian, big endian from here on | !n   align values to their size, n at most | a space is ignored
+// Parses the format strings of the Lua `struct` library. Each option is one character, and some take a
+// numeric suffix.
+//   b B   signed, unsigned 1-byte integer      f    float
+//   h H   signed, unsigned 2-byte integer      d    double
+//   l L   signed, unsigned 8-byte integer      cn   string of n bytes
+//   T     unsigned 8-byte integer (size_t)     s    NUL-terminated string
+//   in In signed, unsigned n-byte integer      x    one padding byte
+//         (default: 4 bytes)                   !n   align each value to its size, at most n
+//   < >   switch to little or big endian       A space is ignored.
 import type { Pointer } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { Lua } from "../../lua/lua.ts";
@@ -25,9 +30,9 @@ const SIZES: Readonly<Record<string, number>> = {
 };
 
 export class Format {
-  /** The letter read last. */
+  /** The current option character. */
   option = "";
-  /** How many bytes it takes; 0 = that depends on the value, or it has none. */
+  /** Size of the current option in bytes. 0 if the size depends on the value or the option has no value. */
   size = 0;
   isBigEndian = false;
   #alignment = 1;
@@ -36,7 +41,7 @@ export class Format {
 
   constructor(private readonly lua: Lua) {}
 
-  /** Takes the format that is the running function's first argument. */
+  /** Starts parsing the format string in the running function's first argument. */
   begin(L: Pointer): void {
     this.#L = L;
     this.#at = this.lua.api.luaL_checklstring(L, 1, 0);
@@ -45,7 +50,7 @@ export class Format {
     this.#alignment = 1;
   }
 
-  /** Reads the next letter; false = there is none. */
+  /** Advances to the next option. Returns false at the end of the format. */
   next(): boolean {
     const byte = this.lua.bytes[this.#at]!;
     if (byte === 0) return false;
@@ -64,14 +69,14 @@ export class Format {
     return size;
   }
 
-  /** How many bytes are left out before the value, if it would begin at `position`. */
+  /** Returns the number of padding bytes needed to align the current option at `position`. */
   padding(position: number): number {
     if (this.size === 0 || this.option === "c") return 0;
     const size = Math.min(this.size, this.#alignment);
     return (size - (position & (size - 1))) & (size - 1);
   }
 
-  /** Obeys a letter that stands for no value. */
+  /** Applies an option that has no value: endianness, alignment or a space. */
   control(): void {
     if (this.option === "<" || this.option === ">") this.isBigEndian = this.option === ">";
     else if (this.option === "!") {
@@ -83,7 +88,7 @@ export class Format {
       refuseArgument(this.lua, this.#L, 1, `invalid format option '${this.option}'`);
   }
 
-  /** The number that stands here, if any. */
+  /** Parses an optional numeric suffix. Returns `fallback` if there is none. */
   #number(otherwise: number): number {
     let number = -1;
     for (; ; this.#at++) {

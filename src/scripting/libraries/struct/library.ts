@@ -1,4 +1,5 @@
-// The table `struct`: values to and from the bytes that C would have for them in memory.
+// The Lua `struct` library: `pack`, `unpack` and `size` convert between Lua values and their binary layout in
+// C.
 import type { Pointer } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { HostFunction, Lua } from "../../lua/lua.ts";
@@ -12,7 +13,7 @@ export function structFunctions(lua: Lua, values: Values, output: Output): Recor
   const { api } = lua;
   const format = new Format(lua);
 
-  /** Writes a number of up to 8 bytes, and zeros where it is to have more. */
+  /** Writes a 64-bit value as `size` bytes. Bytes beyond the eighth are zero. */
   function put([low, high]: Words, size: number): void {
     for (let i = 0; i < size; i++) {
       const byte = format.isBigEndian ? size - 1 - i : i;
@@ -21,7 +22,7 @@ export function structFunctions(lua: Lua, values: Values, output: Output): Recor
     }
   }
 
-  /** Reads the low 8 bytes of a number. */
+  /** Reads a value of `size` bytes. Only the low 8 bytes are kept. */
   function get(start: Pointer, size: number): Words {
     const words: Words = [0, 0];
     for (let byte = 0; byte < Math.min(size, 8); byte++) {
@@ -35,7 +36,7 @@ export function structFunctions(lua: Lua, values: Values, output: Output): Recor
     const start = api.luaL_checklstring(L, argument, lua.lengthAt);
     const length = lua.u32[lua.lengthAt >>> 2]!;
     const size = format.size === 0 ? length : format.size;
-    // The argument behind it is the one that struct names.
+    // The C library reports the following argument in this error.
     if (length < size) refuseArgument(lua, L, argument + 1, "string too short");
     output.copy(start, size);
     if (format.option === "c") return size;
@@ -43,7 +44,7 @@ export function structFunctions(lua: Lua, values: Values, output: Output): Recor
     return size + 1;
   }
 
-  /** Pushes the string that a letter stands for; gives its length in the data. */
+  /** Pushes the string for option `c` or `s`. Returns the number of input bytes consumed. */
   function unpackString(L: Pointer, start: Pointer, left: number, hasResult: boolean): number {
     let { size } = format;
     if (format.option === "s") {
@@ -67,7 +68,7 @@ export function structFunctions(lua: Lua, values: Values, output: Output): Recor
     pack(L) {
       format.begin(L);
       output.clear();
-      // What struct itself has behind the arguments: a missing one is nil.
+      // The C library pushes a nil after the arguments, so a missing argument is reported as nil.
       api.lua_pushnil(L);
       let argument = 2;
       let position = 0;
@@ -173,7 +174,7 @@ export function structFunctions(lua: Lua, values: Values, output: Output): Recor
         if (format.option === "s") refuseArgument(lua, L, 1, "option 's' has no fixed size");
         if (format.option === "c" && format.size === 0)
           refuseArgument(lua, L, 1, "option 'c0' has no fixed size");
-        // struct looks at no letter it does not know here.
+        // The C library ignores unknown alphanumeric options here.
         if (!/[0-9A-Za-z]/.test(format.option)) format.control();
         position += format.size;
       }
