@@ -261,7 +261,7 @@ export class FunctionEngine {
     longRuns.look = () => (isOverdue() ? TIMEOUT : "goes on");
     const failure = sandbox.run(reference, () => 0) ?? sandbox.finish(() => 0); // ignore the return value
     longRuns.look = look;
-    if (failure === SUSPENDED) throw new Error("a library was suspended while it was loaded");
+    if (failure === SUSPENDED) throw new Error("a function library was unexpectedly suspended while loading");
     sandbox.useGlobals(undefined);
     this.#registered = undefined;
     sandbox.release(reference);

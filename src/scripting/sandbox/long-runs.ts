@@ -154,7 +154,8 @@ export class LongRuns {
     const { lua } = this;
     const { api } = lua;
     const chunk = new TextEncoder().encode(PCALL);
-    if (lua.load(L, chunk, lua.name(PCALL_SOURCE)) !== LUA_OK) throw new Error("pcall cannot be compiled");
+    if (lua.load(L, chunk, lua.name(PCALL_SOURCE)) !== LUA_OK)
+      throw new Error("failed to compile the built-in pcall");
     lua.pushFunction(L, (at) => this.#start(at, plain));
     lua.pushFunction(L, (at) => this.#resume(at, api.lua_tothread(at, 1), 0));
     lua.pushFunction(L, (at) => api.lua_yield(at, 0));

@@ -82,7 +82,7 @@ export class ReplyValues {
         }
         return this.#push(L, bytes);
       default:
-        throw new Error(`no reply begins with byte ${type}`);
+        throw new Error(`invalid RESP type byte ${type}`);
     }
   }
 
