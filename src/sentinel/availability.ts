@@ -1,11 +1,19 @@
-// Who is down. SDOWN is what this sentinel sees by itself; a master that enough sentinels see so is ODOWN, and failed over.
+// Sentinel failure detection. An instance is SDOWN (subjectively down) when this sentinel considers it down.
+// A master is ODOWN (objectively down) when a quorum of sentinels considers it down, which triggers a
+// failover.
 import { dropCommands, dropHellos, askInfo } from "./connections.ts";
 import { type Instance, type Master, masterOf } from "./instance.ts";
 import type { Turn } from "./turn.ts";
 
-/** A master that says it is a replica is given so many periods of INFO more than one that is silent. */
+/**
+ * A master that reports the replica role becomes SDOWN after `down-after-milliseconds` plus this many INFO
+ * periods.
+ */
 const INFO_PERIODS = 2;
-/** Our own hellos come back on the subscription; so many periods without one, and it is dead. */
+/**
+ * The Pub/Sub connection is considered dead after this many hello periods without a message. Even our own
+ * hellos should arrive on it.
+ */
 const HELLO_PERIODS = 3;
 
 export function checkDown(turn: Turn, instance: Instance): void {
@@ -17,7 +25,8 @@ export function checkDown(turn: Turn, instance: Instance): void {
   turn.tell("warning", isDown ? "+sdown" : "-sdown", instance);
   if (isDown) instance.downSinceMs = nowMs;
   else if (instance.kind !== "sentinel") instance.isScriptKilled = false;
-  // Whoever is to take over has its last offset now, and may soon be asked for it.
+  // The replicas' offsets are final now. Refresh them, because a failover may soon need them to select a
+  // replica.
   if (isDown && instance.kind === "master")
     for (const replica of instance.replicas.values()) askInfo(turn, replica);
 }
@@ -33,7 +42,7 @@ function seemsDown({ nowMs, state }: Turn, instance: Instance): boolean {
   return reportedRole === "replica" && nowMs - reportedRoleAtMs > patienceMs;
 }
 
-/** Closes connections that seem up and say nothing. */
+/** Closes connections that are open but unresponsive, so that they are re-established. */
 function renewLink(turn: Turn, instance: Instance): void {
   const { nowMs, state } = turn;
   const { link } = instance;

@@ -1,5 +1,6 @@
-// The `sentinel` lines of the configuration file: what the operator wrote, and what this sentinel has found out since. The
-// file is the sentinel's memory: it is rewritten with every change that must outlive the process.
+// Parses and generates the `sentinel` directives of the configuration file. The file contains both the
+// operator's settings and the sentinel's persistent state (epochs, discovered replicas and sentinels). It is
+// rewritten after every change that must survive a restart.
 import { epochOf } from "./election.ts";
 import type { Address, Master } from "./instance.ts";
 import { addMaster, addPeer, addReplica, defaultSettings } from "./masters.ts";
@@ -15,7 +16,7 @@ import { numberOf } from "./number.ts";
 import { currentAddress } from "./phase.ts";
 import { addressOf, DEFAULT_SETTINGS, type SentinelState } from "./state.ts";
 
-/** Words of a line after `sentinel`. */
+/** The words of a configuration line after `sentinel`. */
 export type SentinelLine = readonly string[];
 
 const OWN_OPTIONS = [DENY_SCRIPTS, ...SENTINEL_OPTIONS];
@@ -46,7 +47,7 @@ const LINES: Readonly<
   "known-slave": readReplica,
   "known-sentinel": (state, [name = "", host = "", port = "", id], nowMs) =>
     ofMaster(state, name, (master) => {
-      if (id === undefined) return undefined; // a form of old, without the id
+      if (id === undefined) return undefined; // ignore the legacy form without an ID
       const address = addressOf(state, host, port);
       if (typeof address === "string") return address;
       return addPeer(state, master, id, address, nowMs) === undefined
@@ -55,7 +56,7 @@ const LINES: Readonly<
     }),
 };
 
-/** How many words a line of each kind takes after its own name. */
+/** Allowed argument counts of each directive, not counting its name. */
 const WORDS: Readonly<Record<string, readonly number[]>> = {
   monitor: [4],
   myid: [1],
@@ -68,7 +69,7 @@ const WORDS: Readonly<Record<string, readonly number[]>> = {
   "rename-command": [3],
 };
 
-/** All names a line may begin with. */
+/** Returns the names of all `sentinel` directives. */
 export const lineNames = (): readonly string[] => [
   ...Object.keys(LINES),
   ...ALIASES.keys(),
@@ -76,18 +77,21 @@ export const lineNames = (): readonly string[] => [
   ...MASTER_OPTIONS.filter((option) => !("isUnwritten" in option)).map(({ name }) => name),
 ];
 
-/** The id a file gives its sentinel; undefined = it has none yet. */
+/** Returns the sentinel ID from the `myid` directive, or undefined if there is no valid one. */
 export const savedId = (lines: readonly SentinelLine[]): string | undefined =>
   lines.find(([name, id = ""]) => name?.toLowerCase() === "myid" && ID.test(id))?.[1];
 
-/** Lines may stand in any order; those that others rest on are read first. */
+/**
+ * Returns a line's sort key for parsing. Lines may appear in any order, so global options are parsed first,
+ * then `monitor`, then the directives that refer to a master.
+ */
 export function readingOrder(line: SentinelLine): number {
   const name = line[0]?.toLowerCase() ?? "";
   if (name === "monitor") return 1;
   return OWN_OPTIONS.some((option) => option.name === name) || name === "myid" ? 0 : 2;
 }
 
-/** @returns why the line cannot be taken, if so */
+/** Applies one directive to the state. Returns an error message if the directive is invalid. */
 export function readLine(
   state: SentinelState,
   [typed = "", ...words]: SentinelLine,
@@ -103,7 +107,8 @@ export function readLine(
   if (!counts.includes(words.length)) return `wrong number of arguments for 'sentinel ${name}'`;
   if (read !== undefined) return read(state, words, nowMs);
   if (own !== undefined) {
-    // As in Redis, an empty port in a file is 0: a template leaves it empty when its variable is unset.
+    // As in Redis, an empty port means 0. A configuration template leaves the value empty when its variable
+    // is unset.
     const isSet = setSentinelOption(state, own, words[0] || (own.type === "port" ? "0" : ""));
     return isSet ? undefined : `Invalid value '${words[0]}' for 'sentinel ${name}'`;
   }
@@ -160,7 +165,7 @@ function readReplica(
   });
 }
 
-/** All lines as they are to stand in the file now. */
+/** Returns the directives that represent the current state, for rewriting the configuration file. */
 export function writeLines(state: SentinelState): readonly SentinelLine[] {
   const own = OWN_OPTIONS.filter((option) => state.settings[option.field] !== DEFAULT_SETTINGS[option.field]);
   return [
@@ -177,7 +182,7 @@ function masterLines(state: SentinelState, master: Master): SentinelLine[] {
   const current = currentAddress(master);
   const defaults = defaultSettings(state, settings.quorum);
   const options = MASTER_OPTIONS.flatMap((option): SentinelLine[] => {
-    if (option.type === "renaming") return []; // behind all others
+    if (option.type === "renaming") return []; // written last, see below
     return settings[option.field] === defaults[option.field]
       ? []
       : [[option.name, name, String(settings[option.field])]];
@@ -187,7 +192,8 @@ function masterLines(state: SentinelState, master: Master): SentinelLine[] {
     ...options,
     ["config-epoch", name, String(configEpoch)],
     ["leader-epoch", name, String(voteEpoch)],
-    // Once the promoted replica is master, the old master stands where the replica stood.
+    // After a promotion, the promoted replica is written as the master, and the old master takes its place as
+    // a replica.
     ...Array.from(replicas.values(), ({ address }) => [
       "known-replica",
       name,

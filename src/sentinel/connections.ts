@@ -1,7 +1,8 @@
-// Connections to instances, and the requests that go out on them: PING and INFO to learn how they are, hellos to be known.
+// Manages a sentinel's connections to monitored instances and sends the periodic PING, INFO and hello
+// messages. A hello announces this sentinel and its view of the master's address.
 //
-// A server has two connections. On one we ask; on the other we are subscribed to the channel on which all sentinels of a
-// master say who they are and where they take the master to be. Another sentinel has one: it takes hellos by PUBLISH.
+// Each master and replica has two connections: one for commands, and one subscribed to the hello channel.
+// Another sentinel has only a command connection, on which it receives hellos through PUBLISH.
 import { isIpAddress } from "../cluster/ip-address.ts";
 import { currentAddress } from "./phase.ts";
 import { type Instance, type Master, masterOf, type Server } from "./instance.ts";
@@ -10,20 +11,23 @@ import type { Turn } from "./turn.ts";
 
 export const HELLO_CHANNEL = "__sentinel__:hello";
 
-/** Requests an instance may leave unanswered before no more of the periodic ones go out. */
+/** Periodic requests stop while an instance has this many pending replies. */
 const MOST_AWAITED = 100;
-/** How often a server says how it is while its role is about to change. */
+/** INFO period for the replicas while a failover promotes or reconfigures them. */
 const CLOSE_WATCH_MS = 100;
 const WATCH_MS = 1000;
 
-/** The connection for requests, and the requests that open it; what it lacks is tried again every `ping-period`. */
+/**
+ * Opens an instance's missing connections and sends their handshakes. Makes at most one attempt per
+ * `ping-period`.
+ */
 export function reconnect(turn: Turn, instance: Instance): void {
   const { state, nowMs } = turn;
   const { link, address } = instance;
   if (isConnected(instance) || address.port === 0) return;
   if (nowMs - link.triedAtMs < state.timings.pingPeriod) return;
   link.triedAtMs = nowMs;
-  // The address behind a name may have changed: that may be why the connection is gone.
+  // Resolve the hostname again: a changed IP address may be the reason for the disconnection.
   if (state.settings.resolvesHostnames && !isIpAddress(address.host))
     turn.do({ type: "resolve", host: address.host });
   if (state.ipOf(address) === "") return;
@@ -53,7 +57,10 @@ function open(turn: Turn, { address, link }: Instance): number {
   return channel;
 }
 
-/** AUTH if need be, and a name by which CLIENT LIST shows who we are. */
+/**
+ * Returns the handshake: AUTH if credentials are configured, and CLIENT SETNAME to identify this sentinel in
+ * CLIENT LIST.
+ */
 function greeting(turn: Turn, instance: Instance, purpose: "cmd" | "pubsub"): readonly (readonly string[])[] {
   const { id } = turn.state;
   const credentials = credentialsFor(turn, instance);
@@ -70,12 +77,15 @@ function credentialsFor({ state }: Turn, instance: Instance): readonly string[] 
   return instance.kind === "sentinel" && environment.password !== "" ? [environment.password] : [];
 }
 
-/** What a command is called on the servers of a master; other sentinels have been told the same. */
+/**
+ * Applies the master's `rename-command` mapping to a command name. The mapping is also used for its replicas
+ * and sentinels.
+ */
 function commandOf(instance: Instance, command: string): string {
   return masterOf(instance).settings.renamed.get(command.toLowerCase()) ?? command;
 }
 
-/** Sends a request on the command connection, whose first word may be called otherwise there. */
+/** Sends a request on the command connection, after applying `rename-command`. */
 export function ask(
   turn: Turn,
   instance: Instance,
@@ -96,7 +106,10 @@ function send(
   turn.do({ type: "send", channel: link.commands, request });
 }
 
-/** Closes a connection, or learns that it is closed; what it was to answer is waited for no more. */
+/**
+ * Closes the command connection and discards its pending replies. `isClosed` is true if the socket is already
+ * closed.
+ */
 export function dropCommands({ state, effects }: Turn, link: Link, isClosed = false): void {
   if (link.commands === undefined) return;
   state.channels.delete(link.commands);
@@ -119,7 +132,7 @@ export function disconnect(turn: Turn, link: Link): void {
   dropHellos(turn, link);
 }
 
-/** An instance is forgotten: its link goes with its last owner. */
+/** Detaches a removed instance from its link. Closes the link if no other instance shares it. */
 export function release(turn: Turn, instance: Instance): void {
   const { link } = instance;
   link.owners.delete(instance);
@@ -142,13 +155,16 @@ export function askInfo(turn: Turn, instance: Server): void {
   ask(turn, instance, ["INFO"], { type: "info", instance });
 }
 
-/** Says who we are and where we take the master to be, to whoever listens at this instance. */
+/**
+ * Publishes a hello through an instance. The hello contains this sentinel's identity and its view of the
+ * master.
+ */
 export function sendHello(turn: Turn, instance: Instance): void {
   const { state, nowMs } = turn;
   const { settings, environment } = state;
   const ip = settings.announceIp || instance.link.localIp;
   if (ip === "" || instance.link.commands === undefined) {
-    instance.helloSentAtMs = 0; // it is due as soon as the connection is up
+    instance.helloSentAtMs = 0; // send it as soon as the connection is established
     return;
   }
   const master = masterOf(instance);
@@ -167,13 +183,16 @@ export function sendHello(turn: Turn, instance: Instance): void {
   instance.helloSentAtMs = nowMs;
 }
 
-/** A new configuration is not left to the next period. */
+/**
+ * Sends hellos through the master and all its replicas and sentinels now, so that a new configuration spreads
+ * without delay.
+ */
 export function sendHellos(turn: Turn, master: Master): void {
   for (const instance of [master, ...master.replicas.values(), ...master.sentinels.values()])
     sendHello(turn, instance);
 }
 
-/** PING, INFO and hellos as they fall due. */
+/** Sends the PING, INFO and hello messages that are due. */
 export function sendPeriodically(turn: Turn, instance: Instance): void {
   const { nowMs, state } = turn;
   const { link } = instance;
@@ -188,7 +207,7 @@ export function sendPeriodically(turn: Turn, instance: Instance): void {
 
 function infoPeriod({ state }: Turn, server: Server): number {
   const { infoPeriod: usual } = state.timings;
-  // Without a replica there is nobody to take over: one that comes is to be known soon.
+  // A master without replicas cannot be failed over, so poll it more often to discover a new replica quickly.
   if (server.kind === "master") return server.replicas.size === 0 ? Math.min(WATCH_MS, usual) : usual;
   const { failover, isObjectivelyDown } = server.master;
   if (failover.phase === "promoted" || failover.phase === "promoting")

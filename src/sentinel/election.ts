@@ -1,26 +1,33 @@
-// Who leads a failover. Each sentinel has one vote an epoch and master, on disk before it is told. A candidate needs the
-// votes of more than half of all sentinels ever heard of, and of the master's quorum at least: at most one gets them.
+// Elects the sentinel that leads a failover. Each sentinel has one vote per epoch and master, and saves that
+// vote to disk before revealing it. A candidate needs votes from a majority of all known sentinels, and at
+// least the master's quorum, so an epoch has at most one leader.
 import { ask } from "./connections.ts";
 import type { Master, Peer } from "./instance.ts";
 import { isConnected } from "./link.ts";
 import { numberOf } from "./number.ts";
 import type { Turn } from "./turn.ts";
 
-/** So long after a vote, drawn at random, the voter counts its own wait from: not all of them shall come at once. */
+/**
+ * Maximum random delay added to the failover backoff after voting for another sentinel, so that voters do not
+ * all retry at once.
+ */
 const DESYNC_MS = 1000;
-/** While it is open whether the others see a master down too, they are asked so often. */
+/** Shorter period for querying the other sentinels while a master is SDOWN but not yet ODOWN. */
 const CLOSE_ASK_MS = 100;
-/** For so long after a master went down. */
+/** How long the shorter period applies after the master became SDOWN. */
 const CLOSE_ASKING_MS = 2000;
-/** What an answer counts for, in periods of asking. */
+/** Another sentinel's reply expires after this many ask periods. */
 const ANSWER_PERIODS = 5;
 
-/** No failovers ever made lead here: whoever speaks of higher epochs is not believed, for all would have to follow. */
+/**
+ * Largest accepted epoch. Real failovers never reach it, and a bogus higher epoch would spread to all
+ * sentinels.
+ */
 const MOST_EPOCH = 1e14;
 
 export const isEpoch = (epoch: number): boolean => epoch >= 0 && epoch <= MOST_EPOCH;
 
-/** Undefined = the word is no epoch. */
+/** Parses an epoch. Returns undefined if it is invalid or out of range. */
 export function epochOf(word: string): number | undefined {
   const epoch = numberOf(word);
   return epoch !== undefined && isEpoch(epoch) ? epoch : undefined;
@@ -31,7 +38,10 @@ export interface Vote {
   readonly epoch: number;
 }
 
-/** Gives this sentinel's vote to a candidate, unless it has voted in that epoch or is beyond it. @returns its vote */
+/**
+ * Votes for `candidate`, unless this sentinel has already voted in `epoch` or is in a later epoch. Returns
+ * its latest vote.
+ */
 export function vote(turn: Turn, master: Master, epoch: number, candidate: string): Vote {
   const { state, nowMs } = turn;
   if (epoch > state.currentEpoch) raiseEpoch(turn, master, epoch);
@@ -40,7 +50,7 @@ export function vote(turn: Turn, master: Master, epoch: number, candidate: strin
     master.voteEpoch = epoch;
     turn.save();
     turn.announce("warning", "+vote-for-leader", `${candidate} ${epoch}`, master);
-    // Whom we voted for gets the time for its failover.
+    // Delay our own failover attempt, to give the candidate time to complete its failover.
     if (candidate !== state.id) master.triedAtMs = nowMs + turn.random() * DESYNC_MS;
   }
   return { leader: master.votedFor, epoch: master.voteEpoch };
@@ -53,17 +63,20 @@ export function raiseEpoch(turn: Turn, master: Master, epoch: number): void {
 }
 
 export type Outcome =
-  /** This sentinel leads. */
+  /** This sentinel is the leader. */
   | "won"
-  /** Another one does, or may still. */
+  /** This sentinel cannot win. Another sentinel has won or still can. */
   | "lost"
-  /** The votes are split: nobody can lead in this epoch any more. */
+  /** The vote is split: no sentinel can win in this epoch. */
   | "split"
-  /** Another master's failover has begun a newer epoch, and votes count for the newest alone. */
+  /** The failover of another master has started a newer epoch. Only votes in the current epoch count. */
   | "overtaken"
   | "open";
 
-/** Counts the votes of an epoch in which this sentinel stands; its own goes to whoever has most, itself if nobody has any. */
+/**
+ * Counts the votes of an election in which this sentinel is a candidate. If it has not voted yet, it votes
+ * for the candidate with the most votes, or for itself if there are no votes.
+ */
 export function countVotes(turn: Turn, master: Master, epoch: number): Outcome {
   const { state } = turn;
   const peers = [...master.sentinels.values()];
@@ -76,7 +89,7 @@ export function countVotes(turn: Turn, master: Master, epoch: number): Outcome {
   if (own.leader !== undefined && own.epoch === epoch) add(own.leader);
   const needed = votesNeeded(master);
   if ((votes.get(state.id) ?? 0) >= needed) return "won";
-  if (!canElect(master)) return "open"; // somebody may come back
+  if (!canElect(master)) return "open"; // unreachable sentinels may come back
   const outstanding = peers.filter((peer) => !peer.isDown && !hasVoted(peer, epoch)).length;
   const most = Math.max(...votes.values());
   if (most + outstanding < needed) return "split";
@@ -86,7 +99,7 @@ export function countVotes(turn: Turn, master: Master, epoch: number): Outcome {
 const votesNeeded = ({ sentinels, settings }: Master): number =>
   Math.max(Math.floor((sentinels.size + 1) / 2) + 1, settings.quorum);
 
-/** Whether enough sentinels are up for anybody to be elected. */
+/** Returns true if enough sentinels are reachable to elect a leader. */
 export const canElect = (master: Master): boolean =>
   1 + [...master.sentinels.values()].filter(({ isDown }) => !isDown).length >= votesNeeded(master);
 
@@ -94,8 +107,9 @@ const hasVoted = ({ votedFor, voteEpoch }: Peer, epoch: number): boolean =>
   votedFor !== undefined && voteEpoch === epoch;
 
 /**
- * Asks the other sentinels whether a master is down for them too, and for their votes while a failover is tried.
- * @param isUrgent all at once, however lately they answered
+ * Asks the other sentinels whether they also consider the master down. During a failover, also requests their
+ * votes.
+ * @param isUrgent true to query all of them now, even those that replied recently
  */
 export function askPeers(turn: Turn, master: Master, isUrgent = false): void {
   const { state, nowMs } = turn;

@@ -1,21 +1,21 @@
-// What the sentinel machine is told, and what it wants done.
+// The inputs (events) and outputs (effects) of the sentinel state machine.
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import type { LogLevel } from "../cluster/events.ts";
 import type { ChannelId } from "./link.ts";
 import type { ScriptEnding } from "./scripts.ts";
 
 export type SentinelEvent =
-  /** Every 50 ms or so. */
+  /** Timer event, about every 50 ms. */
   | { readonly type: "tick" }
-  /** The connection a `connect` effect asked for is up. */
+  /** The connection requested by a `connect` effect is established. */
   | { readonly type: "connected"; readonly channel: ChannelId; readonly localIp: string }
-  /** A connection is gone, or could not be made; not sent for those the machine closed itself. */
+  /** A connection was lost or could not be established. Not sent after a `disconnect` effect. */
   | { readonly type: "closed"; readonly channel: ChannelId }
-  /** One reply, or one message of a subscription, in the order they came. */
+  /** One reply or Pub/Sub message, delivered in arrival order. */
   | { readonly type: "replied"; readonly channel: ChannelId; readonly value: ReplyValue }
-  /** The answer to `resolve`. */
+  /** The result of a `resolve` effect. */
   | { readonly type: "resolved"; readonly host: string; readonly ip: string }
-  /** The answer to each `persist`. */
+  /** The result of a `persist` effect: either `saved` or `saveFailed`. */
   | { readonly type: "saved" }
   | { readonly type: "saveFailed"; readonly reason: string }
   | { readonly type: "scriptStarted"; readonly job: number; readonly pid: number }
@@ -23,20 +23,26 @@ export type SentinelEvent =
 
 export type SentinelEffect =
   /**
-   * Write the configuration file, and have it on disk before a later effect is carried out. It is always the first of its
-   * step. `saved` or `saveFailed` follows the step.
+   * Write the configuration file to disk before executing any later effect. This is always the first effect
+   * of a step. After the step's remaining effects, deliver `saved` or `saveFailed`.
    */
   | { readonly type: "persist" }
   | { readonly type: "connect"; readonly channel: ChannelId; readonly ip: string; readonly port: number }
   | { readonly type: "disconnect"; readonly channel: ChannelId }
-  /** On a connection that is being made it waits until that is up. Text stands for bytes, see resp/byte-text.ts. */
+  /**
+   * Send a request, queueing it if the connection is not established yet. Strings have one character per byte
+   * (resp/byte-text.ts).
+   */
   | { readonly type: "send"; readonly channel: ChannelId; readonly request: readonly string[] }
-  /** Look up the address of a name. */
+  /** Resolve a hostname. */
   | { readonly type: "resolve"; readonly host: string }
-  /** For the log, and for whoever is subscribed to the channel of that name; `debug` ones are for the log alone. */
+  /**
+   * Log a Sentinel event and publish it on the Pub/Sub channel `name`. Events at the `debug` level are only
+   * logged.
+   */
   | { readonly type: "event"; readonly level: LogLevel; readonly name: string; readonly text: string }
   | { readonly type: "log"; readonly level: LogLevel; readonly text: string }
   | { readonly type: "runScript"; readonly job: number; readonly command: readonly string[] }
   | { readonly type: "killScript"; readonly job: number }
-  /** A failure is simulated: the process ends as if it had crashed. */
+  /** Simulate a crash of the process (SENTINEL SIMULATE-FAILURE). */
   | { readonly type: "crash" };

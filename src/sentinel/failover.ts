@@ -1,5 +1,6 @@
-// A failover, step by step: votes, a replica that becomes master, the other replicas that follow it, and at last the new
-// address under the master's name. Each step begins as soon as the one before has shown its effect.
+// Runs a Sentinel failover: elect a leader, promote a replica, reconfigure the other replicas to replicate
+// from it, and finally switch the master's address. Each phase starts as soon as the previous one is
+// confirmed.
 import { ask, askInfo, sendHellos } from "./connections.ts";
 import { askPeers, canElect, countVotes } from "./election.ts";
 import type { Address, Master, Peer, Replica, Server } from "./instance.ts";
@@ -9,11 +10,11 @@ import type { Failover } from "./phase.ts";
 import { bestReplica } from "./promotion.ts";
 import type { Turn } from "./turn.ts";
 
-/** Sentinels that see a master down at the same time come one after the other, so that votes are not split. */
+/** Delay per rank (see `rankOf`) before starting a failover. Staggering the candidates avoids split votes. */
 const STAGGER_MS = 100;
-/** How long the choice of a replica waits for their last offsets. */
+/** Maximum time that replica selection waits for the replicas to report their final offsets. */
 const OFFSETS_MS = 500;
-/** After a split vote the next try comes within so long. */
+/** Maximum random delay before a retry after a split vote. */
 const RETRY_MS = 1000;
 
 export function startFailover(turn: Turn, master: Master, isForced: boolean): void {
@@ -27,7 +28,10 @@ export function startFailover(turn: Turn, master: Master, isForced: boolean): vo
   turn.tell("warning", "+try-failover", master);
 }
 
-/** A master that enough sentinels see down is failed over, unless that was tried lately. */
+/**
+ * Starts a failover if the master is ODOWN. After an attempt, waits for twice the `failover-timeout`, unless
+ * the sentinel that we voted for is down or the missing voters are back.
+ */
 export function startWhenDue(turn: Turn, master: Master): void {
   const { nowMs, state } = turn;
   if (!master.isObjectivelyDown || master.failover.phase !== "none" || !state.isSaved) return;
@@ -45,12 +49,12 @@ export function startWhenDue(turn: Turn, master: Master): void {
   startFailover(turn, master, false);
 }
 
-/** How many of the sentinels that are up come before this one. */
+/** Returns this sentinel's rank: the number of reachable sentinels with a smaller ID. */
 function rankOf({ state }: Turn, master: Master): number {
   return [...master.sentinels.values()].filter(({ name, isDown }) => !isDown && name < state.id).length;
 }
 
-/** Whom we voted for, if that sentinel is gone, and its failover with it. */
+/** Returns the sentinel that we voted for if it is down, which means that its failover will not complete. */
 function leaderLost({ state }: Turn, { votedFor = state.id, sentinels }: Master): Peer | undefined {
   const leader = sentinels.get(votedFor);
   return leader?.isDown === true ? leader : undefined;
@@ -82,7 +86,8 @@ function elect(turn: Turn, master: Master, failover: In<"electing">): void {
     master.failover = { ...failover, epoch: state.currentEpoch, isTold: false };
     return advanceFailover(turn, master);
   }
-  // Until it is on disk our own vote is none: after a crash we might give another.
+  // Our own vote counts only once it is on disk. Otherwise we could vote again in the same epoch after a
+  // crash.
   if (!state.isSaved) return;
   if (!isTold) {
     master.failover = { ...failover, isTold: true };
@@ -108,7 +113,7 @@ function elect(turn: Turn, master: Master, failover: In<"electing">): void {
   advanceFailover(turn, master);
 }
 
-/** Replicas were asked how far they are and have not answered yet. */
+/** Returns true if a reachable replica has a pending INFO request, whose reply will update its offset. */
 function awaitsOffsets({ replicas }: Master): boolean {
   return [...replicas.values()].some(
     ({ isDown, link }) => !isDown && link.awaited.some(({ type }) => type === "info"),
@@ -128,7 +133,10 @@ function promote(turn: Turn, master: Master, failover: In<"promoting">): void {
     abort(turn, master, "-failover-abort-slave-timeout");
 }
 
-/** The chosen replica says that it is master: all others are told. */
+/**
+ * Called when the selected replica reports the master role. Saves the new configuration and announces it to
+ * the other sentinels.
+ */
 export function confirmPromotion(turn: Turn, replica: Replica): void {
   const { master } = replica;
   const { failover } = master;
@@ -144,7 +152,7 @@ export function confirmPromotion(turn: Turn, replica: Replica): void {
   sendHellos(turn, master);
 }
 
-/** Runs the script that has clients find the new master. */
+/** Queues the `client-reconfig-script`, which redirects clients to the new master. */
 export function tellClients(
   turn: Turn,
   master: Master,
@@ -164,7 +172,8 @@ function reconfigure(turn: Turn, master: Master, { replica: promoted, sinceMs }:
   const others = [...master.replicas.values()].filter((replica) => replica !== promoted);
   const isUnderWay = ({ reconfiguration: at }: Replica): boolean => at === "asked" || at === "synchronising";
   for (const replica of others) {
-    // It is taken for done; once the failover is over, whom it follows is put right.
+    // Treat a replica that timed out as done. After the failover, INFO monitoring corrects its configuration
+    // (info.ts).
     if (
       replica.reconfiguration !== "asked" ||
       nowMs - replica.askedAtMs <= state.timings.replicaReconfTimeout
@@ -182,7 +191,8 @@ function reconfigure(turn: Turn, master: Master, { replica: promoted, sinceMs }:
   }
   const isLate = nowMs - sinceMs > master.settings.failoverTimeoutMs;
   const isLeft = others.some((replica) => replica.reconfiguration !== "done" && !replica.isDown);
-  // Should the new master be gone as well, it is failed over as any other: as the master it is.
+  // If the promoted replica is down too, finish now, so that it becomes the master and can be failed over in
+  // turn.
   if (isLeft && !isLate && !promoted.isDown) return;
   if (isLate) turn.tell("warning", "+failover-end-for-timeout", master);
   turn.tell("warning", "+failover-end", master);
@@ -201,7 +211,10 @@ function followPromoted(turn: Turn, replica: Replica, promoted: Replica, event: 
   askInfo(turn, replica);
 }
 
-/** The master's name stands for another server from now on; the old one is a replica, whenever it comes back. */
+/**
+ * Emits +switch-master and changes the master's address. The old master is monitored as a replica from now
+ * on.
+ */
 export function switchMaster(turn: Turn, master: Master, from: Address, to: Address): void {
   const { state } = turn;
   const place = (address: Address): string => `${state.announced(address)} ${address.port}`;
@@ -210,20 +223,24 @@ export function switchMaster(turn: Turn, master: Master, from: Address, to: Addr
   changeAddress(turn, master, to);
 }
 
-/** Our vote could not be saved: to stand for election is no use, and only takes the votes of others. */
+/**
+ * Abandons the election because our vote could not be saved. Remaining a candidate would only take votes from
+ * other sentinels.
+ */
 export function withdraw(turn: Turn, master: Master): void {
   if (master.failover.phase === "electing") abort(turn, master, "-failover-abort-not-elected");
 }
 
-/** Only before the chosen replica has said that it is master. */
+/** Aborts the failover. Allowed only before the promotion is confirmed. */
 function abort(turn: Turn, master: Master, event: string): void {
   turn.tell("warning", event, master);
   master.failover = { phase: "none" };
 }
 
 /**
- * Has a server follow another one, or nobody. Its configuration file is to say so too, and its clients are to ask again
- * where the master is. Whether it worked is seen from INFO.
+ * Makes a server a replica of `master`, or a master if `master` is undefined. Also rewrites the server's
+ * configuration file and disconnects its clients, so that they look up the master again. The replies are
+ * ignored: a later INFO shows the result.
  */
 export function follow(turn: Turn, server: Server, master: Address | undefined): void {
   const { state } = turn;

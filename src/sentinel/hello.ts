@@ -1,5 +1,5 @@
-// Hellos: how sentinels of a master find each other, and how the news of a failover spreads. Whoever has the higher
-// configuration epoch knows better where the master is.
+// Processes hello messages, through which the sentinels of a master discover each other and learn about
+// failovers. When two sentinels disagree about the master's address, the higher configuration epoch wins.
 import type { Address, Master, Peer } from "./instance.ts";
 import { disconnect } from "./connections.ts";
 import { epochOf, raiseEpoch } from "./election.ts";
@@ -11,7 +11,9 @@ import type { Turn } from "./turn.ts";
 
 const FIELDS = 8;
 const ID = /^[0-9a-f]{40}$/i;
-/** Whoever reaches us may send hellos: of more sentinels than anybody runs no more are believed. */
+/**
+ * Maximum number of known sentinels per master. Any client can publish hellos, so the list must be bounded.
+ */
 const MOST_SENTINELS = 128;
 
 interface Hello {
@@ -23,7 +25,10 @@ interface Hello {
   readonly configEpoch: number;
 }
 
-/** Undefined = it is malformed, of a master we do not watch, or our own. */
+/**
+ * Parses a hello. Returns undefined if it is malformed, is about an unmonitored master, or came from this
+ * sentinel.
+ */
 function readHello(state: SentinelState, text: string): Hello | undefined {
   const fields = text.split(",");
   const [host = "", port = "", id = "", epochText = "", name = "", ...rest] = fields;
@@ -39,7 +44,10 @@ function readHello(state: SentinelState, text: string): Hello | undefined {
   return { id, address, epoch, master, masterAddress, configEpoch };
 }
 
-/** @param text `ip,port,id,current epoch,master's name,master's host,its port,its configuration epoch` */
+/**
+ * Handles a hello message.
+ * @param text `ip,port,id,current-epoch,master-name,master-host,master-port,master-config-epoch`
+ */
 export function hearHello(turn: Turn, text: string): void {
   const { state, nowMs } = turn;
   const hello = readHello(state, text);
@@ -49,12 +57,13 @@ export function hearHello(turn: Turn, text: string): void {
   const peer = meet(turn, master, id, address);
   peer.heardAtMs = nowMs;
   if (epoch > state.currentEpoch) raiseEpoch(turn, master, epoch);
-  // Of a name it is to be known first which server that is; the next hello comes soon.
+  // Resolve the master's hostname before comparing addresses. The next hello will repeat this configuration.
   if (state.ipOf(current) === "") return turn.do({ type: "resolve", host: current.host });
   if (isNewer(turn, master, id, current, configEpoch)) {
     if (configEpoch > master.configEpoch) beginConfigEpoch(master, configEpoch);
     turn.save();
-    // A failover of our own may be under way: the newer one overtakes it, be it back to where the master was.
+    // The newer configuration overrides any failover that we have in progress, even if it names the original
+    // master.
     const before = currentAddress(master);
     if (!state.isSame(before, current)) {
       turn.tell("warning", "+config-update-from", peer);
@@ -65,9 +74,9 @@ export function hearHello(turn: Turn, text: string): void {
 }
 
 /**
- * Whether another sentinel knows better. Two operators may have ordered two failovers at two sentinels in the same moment,
- * and so in the same epoch: of those the one of the higher id holds. Neither led back to where the master was before; whoever
- * says so has forgotten its failover half-way.
+ * Returns true if the configuration in a hello supersedes ours. Equal epochs can conflict when two failovers
+ * are forced on two sentinels at the same time; the higher sentinel ID then wins. The address from before the
+ * failover never wins such a tie, because a sentinel that reports it has lost its failover state midway.
  */
 function isNewer(turn: Turn, master: Master, id: string, address: Address, configEpoch: number): boolean {
   const { state } = turn;
@@ -77,7 +86,7 @@ function isNewer(turn: Turn, master: Master, id: string, address: Address, confi
   return id > state.id && state.ipOf(before) !== "" && !state.isSame(before, address);
 }
 
-/** The sentinel of this id, which may be new or have another address than before. */
+/** Returns the sentinel with this ID, after adding it or updating its address if necessary. */
 function meet(turn: Turn, master: Master, id: string, address: Address): Peer {
   const { state, nowMs } = turn;
   const known = master.sentinels.get(id);
@@ -90,7 +99,7 @@ function meet(turn: Turn, master: Master, id: string, address: Address): Peer {
   }
   const other = [...master.sentinels.values()].find((peer) => state.isSame(peer.address, address));
   if (other !== undefined) {
-    // Where it was, another one answers now.
+    // A new sentinel has taken over a known sentinel's address. Remove the old one from all masters.
     turn.tell("notice", "+sentinel-invalid-addr", other);
     for (const { sentinels } of state.masters.values()) {
       const same = sentinels.get(other.name);

@@ -1,5 +1,5 @@
-// What INFO of a server says, and what follows from it: replicas come to be known, promotions are confirmed, and servers
-// that follow nobody or somebody else are put right.
+// Processes the INFO replies of monitored masters and replicas. The sentinel uses them to discover replicas,
+// confirm promotions, and reconfigure servers that have the wrong role or replicate from the wrong master.
 import { infoFields } from "../resp/info-fields.ts";
 import { follow, confirmPromotion } from "./failover.ts";
 import type { Master, Replica, Role, Server } from "./instance.ts";
@@ -8,12 +8,15 @@ import { isPromoted } from "./phase.ts";
 import { addressOf } from "./state.ts";
 import type { Turn } from "./turn.ts";
 
-/** Hellos may tell of a newer configuration: so many of their periods are waited for before a role is put right. */
+/**
+ * Number of hello periods to wait before correcting a server's role, in case a hello brings a newer
+ * configuration.
+ */
 const HELLO_PERIODS = 4;
-/** A master's word counts for so many periods of INFO. */
+/** A master's INFO reply counts as recent for this many INFO periods. */
 const SANE_PERIODS = 2;
 
-/** @param text the reply to INFO */
+/** Handles the INFO reply `text` from a master or replica. */
 export function hearInfo(turn: Turn, server: Server, text: string): void {
   const { nowMs } = turn;
   const fields = infoFields(text);
@@ -41,7 +44,10 @@ function hearRunId(turn: Turn, server: Server, runId: string): void {
   server.runId = runId;
 }
 
-/** `slave0:ip=127.0.0.1,port=6380,state=online,…` */
+/**
+ * Adds the replicas that a master lists in INFO, in lines such as
+ * `slave0:ip=127.0.0.1,port=6380,state=online,…`.
+ */
 function hearReplicas(turn: Turn, master: Master, fields: ReadonlyMap<string, string>): void {
   for (const [name, value] of fields) {
     if (!/^slave\d/.test(name)) continue;
@@ -80,8 +86,9 @@ function hearRole(turn: Turn, server: Server, role: Role): void {
 }
 
 /**
- * The master follows one of its own replicas, and none of those is a master: they wait for each other, and no replica will
- * ever be fit to take over. Elsewhere a master that follows somebody counts as down, and is failed over.
+ * Breaks a replication cycle. If the master replicates from one of its own replicas and no replica is a
+ * master, no replica can ever qualify for promotion, so the master is promoted again. In other cases, a
+ * master that reports the replica role becomes SDOWN and is failed over.
  */
 function hearDemotion(turn: Turn, master: Master): void {
   const { nowMs, state } = turn;
@@ -96,7 +103,10 @@ function hearDemotion(turn: Turn, master: Master): void {
   turn.tell("notice", "+convert-to-master", master);
 }
 
-/** A replica says that it is a master: we made it one, or it has to follow ours. */
+/**
+ * Handles a replica that reports the master role. Confirms the promotion if we requested it, and otherwise
+ * converts the server back to a replica.
+ */
 function hearPromotion(turn: Turn, replica: Replica): void {
   if (isPromoted(replica)) return confirmPromotion(turn, replica);
   const waitMs = turn.state.timings.publishPeriod * HELLO_PERIODS;
@@ -130,7 +140,7 @@ function hearFollower(turn: Turn, replica: Replica): void {
   }
 }
 
-/** It is a master by our configuration and by its own word, which is not old. */
+/** Returns true if the master is up and has recently reported the master role. */
 function isSane({ nowMs, state }: Turn, master: Master): boolean {
   return (
     master.reportedRole === "master" &&

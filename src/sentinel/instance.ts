@@ -1,105 +1,123 @@
-// What a sentinel watches: masters, their replicas, and the other sentinels of each master. The names of the field are
-// kept where the protocol shows them: a replica prints as `slave`.
+// Types and constructors for the instances that a sentinel monitors: masters, their replicas, and the other
+// sentinels (peers) of each master. A server is a master or a replica. In protocol output, a replica is
+// called `slave`.
 import type { Failover } from "./phase.ts";
 import type { Link } from "./link.ts";
 
 export interface Address {
-  /** An IP address, or a name while `resolve-hostnames` is on. */
+  /** An IP address, or a hostname if `resolve-hostnames` is enabled. */
   readonly host: string;
-  /** 0 = not known any more: another sentinel answers there now. */
+  /** TCP port. 0 marks an invalid address, to which no connection is attempted. */
   readonly port: number;
 }
 
 export type Role = "master" | "replica";
 
 interface Watched {
-  /** A master's as configured, a replica's `ip:port`, a sentinel's id. */
+  /** The configured name of a master, the `ip:port` of a replica, or the ID of a sentinel. */
   readonly name: string;
   address: Address;
-  /** Undefined until it was told. Of a sentinel its id, which outlives its process. */
+  /**
+   * A server's run ID, undefined until its first INFO reply. For a sentinel, its ID, which survives restarts.
+   */
   runId: string | undefined;
   link: Link;
-  /** SDOWN: it has not answered this sentinel for `down-after-milliseconds`. */
+  /**
+   * True if SDOWN: this sentinel has had no valid PING reply for `down-after-milliseconds` (see
+   * availability.ts).
+   */
   isDown: boolean;
-  /** When it went down last; 0 = never. */
+  /** Time at which the instance last became SDOWN, or 0 if it never has. */
   downSinceMs: number;
-  /** When a hello was last published through it. */
+  /** Time at which a hello was last published through this instance. */
   helloSentAtMs: number;
 }
 
-/** What INFO of a server says that decides anything. */
+/** State of a master or replica, mostly taken from its INFO replies. */
 interface WatchedServer extends Watched {
-  /** When INFO was last answered; 0 = never. */
+  /** Time of the last INFO reply, or 0 if there has been none. */
   infoAtMs: number;
   info: string | undefined;
   reportedRole: Role;
   reportedRoleAtMs: number;
-  /** Whom it follows, if it is a replica. */
+  /** Address of the server's master, as last reported in the replica role. */
   followsHost: string | undefined;
   followsPort: number;
-  /** When it last followed somebody new, or became a replica. */
+  /** Time at which the server became a replica or changed its master. */
   followsSinceMs: number;
   isLinkedToMaster: boolean;
-  /** How long its link to its master had been down at the last INFO; 0 = it was up. */
+  /** Downtime of the replication link according to the last INFO reply, or 0 if the link was up. */
   linkDownMs: number;
-  /** replica-priority; 0 = never promoted. */
+  /** The server's `replica-priority`. 0 means never promote. */
   priority: number;
   offset: number;
-  /** replica-announced. */
+  /** The server's `replica-announced` setting. */
   isAnnounced: boolean;
-  /** SCRIPT KILL was sent, since it only said BUSY. */
+  /** True if SCRIPT KILL was sent because the server was SDOWN and replied -BUSY. */
   isScriptKilled: boolean;
 }
 
 export interface Master extends WatchedServer {
   readonly kind: "master";
   readonly replicas: Map<string, Replica>;
-  /** The other sentinels that watch it, by id. */
+  /** The other sentinels that monitor this master, by ID. */
   readonly sentinels: Map<string, Peer>;
   readonly settings: MasterSettings;
-  /** Epoch of the failover that made this address the master. */
+  /** Epoch of the failover that produced the current address. */
   configEpoch: number;
-  /** Where it was before that failover; undefined = not known. */
+  /** The master's address before that failover, or undefined if unknown. */
   formerAddress: Address | undefined;
-  /** ODOWN: as many sentinels as its quorum say that it is down. */
+  /** True if ODOWN: at least `quorum` sentinels consider the master down. */
   isObjectivelyDown: boolean;
   objectivelyDownSinceMs: number;
-  /** Whom this sentinel voted for, and in which epoch. */
+  /** ID of the sentinel that this sentinel last voted for, and the epoch of that vote. */
   votedFor: string | undefined;
   voteEpoch: number;
   failover: Failover;
-  /** When a failover was last tried, by us or by whom we voted for; the next one has to wait. 0 = never. */
+  /**
+   * Start of the failover backoff: the time of the last attempt, by this sentinel or by the one that it voted
+   * for. 0 if none.
+   */
   triedAtMs: number;
-  /** The last try found too few sentinels up to elect anybody: the next one comes as soon as they are back. */
+  /**
+   * True if the last attempt had too few reachable sentinels to elect a leader. The next attempt starts as
+   * soon as enough are back.
+   */
   awaitsVoters: boolean;
-  /** The value of `triedAtMs` for which the log says when the next try may begin. */
+  /**
+   * The value of `lastAttemptAtMs` for which "Next failover delay" was logged, so that it is logged once per
+   * attempt.
+   */
   delayToldForMs: number;
-  /** It came back as another process, and has not answered PONG yet; undefined = no. */
+  /**
+   * Time at which a restart of the master was detected. Undefined if there was none or the master has since
+   * replied PONG.
+   */
   rebootSinceMs: number | undefined;
 }
 
 export interface Replica extends WatchedServer {
   readonly kind: "replica";
   readonly master: Master;
-  /** Whether it follows the new master of a failover yet. */
+  /** Progress of switching this replica to the promoted replica during a failover. */
   reconfiguration: "not asked" | "asked" | "synchronising" | "done";
   askedAtMs: number;
 }
 
-/** Another sentinel, in the context of one master. */
+/** Another sentinel. There is one Peer for each master that both sentinels monitor. */
 export interface Peer extends Watched {
   readonly kind: "sentinel";
   readonly master: Master;
-  /** It said that the master is down. */
+  /** True if this peer reported that the master is down. */
   saysDown: boolean;
-  /** Whom it voted for, and in which epoch. */
+  /** ID of the sentinel that this peer voted for, and the epoch of that vote. */
   votedFor: string | undefined;
   voteEpoch: number;
-  /** When it last answered IS-MASTER-DOWN-BY-ADDR. */
+  /** Time of the last reply to IS-MASTER-DOWN-BY-ADDR. */
   answeredAtMs: number;
-  /** Such a question is on its way. */
+  /** True while an IS-MASTER-DOWN-BY-ADDR request is pending. */
   isAsked: boolean;
-  /** When its last hello came in. */
+  /** Time of the last hello from this peer. */
   heardAtMs: number;
 }
 
@@ -110,16 +128,16 @@ export interface MasterSettings {
   quorum: number;
   downAfterMs: number;
   failoverTimeoutMs: number;
-  /** Replicas that are told to follow a new master at a time. */
+  /** Maximum number of replicas that are reconfigured at the same time during a failover. */
   parallelSyncs: number;
-  /** 0 = a master that restarts is given the same time as one that is silent. */
+  /** A restarted master becomes SDOWN if it does not reply PONG within this time. 0 disables this check. */
   rebootDownAfterMs: number;
-  /** Empty = none. */
+  /** Credentials for the master and its replicas, and script paths. An empty string means not set. */
   user: string;
   password: string;
   notificationScript: string;
   reconfigScript: string;
-  /** What commands are called on the servers, by their names in lower case. */
+  /** The `rename-command` mapping, from the lowercase command name to its name on the servers. */
   readonly renamed: Map<string, string>;
 }
 
@@ -128,7 +146,7 @@ export const DEFAULT_PRIORITY = 100;
 export const masterOf = (instance: Instance): Master =>
   instance.kind === "master" ? instance : instance.master;
 
-/** `host:port`, an IPv6 address in brackets. */
+/** Formats `host:port`, with an IPv6 address in brackets. */
 export const joined = (host: string, port: number): string =>
   host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 

@@ -1,11 +1,12 @@
-// The connections to one instance, and how it answers on them. A link is shared by all masters another sentinel watches
-// with us: one PING a second is enough for it, however many those are.
+// A link holds a sentinel's connections to one instance, with their pending replies and PING timestamps. The
+// link to another sentinel is shared by all masters that both monitor, so one PING per second suffices for
+// any number of masters.
 import type { Instance, Peer } from "./instance.ts";
 
-/** Drawn by the machine, never used twice. */
+/** Identifies a connection. The state machine allocates these IDs and never reuses them. */
 export type ChannelId = number;
 
-/** What the reply to a request is for. Replies come in the order of the requests. */
+/** Describes how to handle the reply to a request. Replies arrive in request order. */
 export type Awaited =
   | { readonly type: "ignored" }
   | { readonly type: "ping" | "info" | "hello"; readonly instance: Instance }
@@ -13,34 +14,42 @@ export type Awaited =
   | { readonly type: "state"; readonly peer: Peer };
 
 export interface Link {
-  /** Whose link it is; several are the same sentinel in the context of several masters. */
+  /**
+   * The instances that use this link. There are several only for a sentinel that monitors several of our
+   * masters.
+   */
   readonly owners: Set<Instance>;
-  /** The connection requests go out on, being made or up. */
+  /** The command connection, either connecting or established. */
   commands: ChannelId | undefined;
-  /** The one that is subscribed to hellos; a sentinel's link has none. */
+  /** The Pub/Sub connection for hellos. A link to another sentinel has none. */
   hellos: ChannelId | undefined;
-  /** Replies still due on the hello connection, up to and including the reply to SUBSCRIBE. */
+  /** Number of replies still expected on the hello connection, up to and including the reply to SUBSCRIBE. */
   helloRepliesDue: number;
   commandsSinceMs: number;
   hellosSinceMs: number;
-  /** When a hello of anybody's came in, our own included. */
+  /** Time of the last message on the hello connection, including our own hellos. */
   helloHeardAtMs: number;
-  /** Our address on it; empty until it is up. */
+  /** Local IP address of the command connection. Empty until the connection is established. */
   localIp: string;
-  /** What was sent and not answered, in order. */
+  /** The replies still expected on the command connection, oldest first. */
   awaited: Awaited[];
-  /** When a connection was last tried. */
+  /** Time of the last connection attempt. */
   triedAtMs: number;
-  /** When the first PING was sent that waits for a good answer; 0 = none waits. A lost connection does not reset it. */
+  /**
+   * Time of the oldest PING without a valid reply, or 0 if there is none. Losing the connection does not
+   * reset it.
+   */
   waitsSinceMs: number;
-  /** When the last PING was sent. */
+  /** Time of the last PING sent. */
   pingSentAtMs: number;
-  /** When it last answered PING with anything, and when with PONG or the like. */
+  /** Time of the last PING reply of any kind, and of the last valid one (PONG, LOADING or MASTERDOWN). */
   answeredAtMs: number;
   availableAtMs: number;
 }
 
-/** Whoever never answers counts as silent from the beginning. */
+/**
+ * Creates a link. It starts as if a PING were pending, so that an instance that never replies becomes SDOWN.
+ */
 export function createLink(nowMs: number): Link {
   return {
     owners: new Set(),
@@ -60,6 +69,6 @@ export function createLink(nowMs: number): Link {
   };
 }
 
-/** Whether all connections it needs are there, if only being made. */
+/** Returns true if all connections that the instance needs are established or connecting. */
 export const isConnected = ({ kind, link }: Instance): boolean =>
   link.commands !== undefined && (kind === "sentinel" || link.hellos !== undefined);

@@ -1,12 +1,16 @@
-// The sentinel machine: events in, effects out. It holds all rules of watching, electing and failing over, and no socket,
-// clock, disk or process.
+// The sentinel state machine: it receives events and returns effects. It contains all monitoring, election
+// and failover logic, and has no access to sockets, clocks, disks or processes.
 //
-// How a shell drives it
-// - Make it from what the configuration file says (`configuration.ts`), call `start` once, then `step` a `tick` every 50 ms
-//   and every other event as it happens. `nowMs` is unix milliseconds; a gap of seconds between two steps is no failure of
-//   those watched: nothing is decided for a while then (TILT).
-// - Carry the effects out in their order. What operators and other sentinels ask goes through `ask`, whose effects are
-//   carried out before the answer is told.
+// How the server drives it:
+// - Build the state from the configuration file (configuration.ts) and call `start` once. Then call `step`
+//   with a `tick` every
+//   50 ms, and with every other event as it occurs. `nowMs` is Unix time in milliseconds.
+// - Execute the returned effects in order.
+// - Run commands from operators and other sentinels through `runRequest`, and execute the effects before
+//   replying.
+//
+// A gap of seconds between ticks enters TILT mode, which suspends failure detection and failovers for a
+// while.
 import type { Random } from "../cluster/options.ts";
 import { fromUnicode } from "../resp/byte-text.ts";
 import { checkDown, checkObjectivelyDown } from "./availability.ts";
@@ -20,7 +24,7 @@ import { hearMessage, hearReply } from "./replies.ts";
 import type { SentinelState } from "./state.ts";
 import { Turn } from "./turn.ts";
 
-/** After a save that failed the next one is tried so much later. */
+/** Delay before retrying a failed save of the configuration file. */
 const SAVE_AGAIN_MS = 1000;
 
 export class SentinelMachine {
@@ -37,10 +41,10 @@ export class SentinelMachine {
     this.#lastTickMs = nowMs;
   }
 
-  /** Before all else. */
+  /** Starts monitoring. Must be called before any other method. */
   start(nowMs: number): readonly SentinelEffect[] {
     return this.#run(nowMs, (turn) => {
-      turn.save(); // the file can be written, or this is no place to vote from
+      turn.save(); // check that the file is writable: a sentinel must be able to persist its votes
       for (const master of turn.state.masters.values())
         turn.tell("warning", "+monitor", master, ` quorum ${master.settings.quorum}`);
     }).effects;
@@ -50,7 +54,7 @@ export class SentinelMachine {
     return this.#run(nowMs, (turn) => this.#handle(turn, event)).effects;
   }
 
-  /** Decides what is asked from outside. */
+  /** Runs a client's request as one step. Returns the request's result and the effects to execute. */
   ask<Answer>(
     decide: (turn: Turn) => Answer,
     nowMs: number,
@@ -83,7 +87,7 @@ export class SentinelMachine {
         return this.#lose(turn, event.channel);
       case "replied": {
         const link = state.channels.get(event.channel);
-        if (link === undefined) return; // it was closed before this came in
+        if (link === undefined) return; // the connection was closed before this reply arrived
         const { owners } = link;
         if (link.commands === event.channel) hearReply(turn, link, event.value);
         else hearMessage(turn, link, event.value);
@@ -136,7 +140,10 @@ export class SentinelMachine {
     for (const master of state.masters.values()) this.#decide(turn, master);
   }
 
-  /** Steps that come late, or from the past, say that our clock or this process stood still: others seem silent then. */
+  /**
+   * Enters TILT mode if a tick is late or the clock went backwards. After a clock jump or a process stall,
+   * healthy instances would appear to have timed out.
+   */
   #checkClock(turn: Turn): void {
     const { state, nowMs } = turn;
     const sinceMs = nowMs - this.#lastTickMs;
@@ -151,7 +158,7 @@ export class SentinelMachine {
     if (link === undefined) return;
     if (link.commands !== channel) return dropHellos(turn, link, true);
     dropCommands(turn, link, true);
-    // Nothing can be asked from here on: that is as good as a PING nobody answers.
+    // No PING can be sent without a connection, so treat the disconnection as an unanswered PING.
     if (link.waitsSinceMs === 0) link.waitsSinceMs = turn.nowMs;
   }
 
@@ -160,7 +167,7 @@ export class SentinelMachine {
     for (const master of masters) this.#decide(turn, master);
   }
 
-  /** What follows from what is known of a master by now. */
+  /** Updates a master's ODOWN state, starts or advances its failover, and queries the other sentinels. */
   #decide(turn: Turn, master: Master): void {
     if (turn.state.tiltSinceMs !== undefined || turn.state.masters.get(master.name) !== master) return;
     checkObjectivelyDown(turn, master);

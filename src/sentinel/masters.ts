@@ -1,4 +1,4 @@
-// Masters, replicas and sentinels come to be known and are forgotten.
+// Adds, removes and resets the masters, replicas and other sentinels in a sentinel's state.
 import { disconnect, release } from "./connections.ts";
 import {
   type Address,
@@ -22,7 +22,7 @@ function own<I extends Instance>(instance: I): I {
   return instance;
 }
 
-/** A master's settings where the operator says nothing. */
+/** Returns the default settings of a master. */
 export function defaultSettings({ timings }: SentinelState, quorum: number): MasterSettings {
   return {
     quorum,
@@ -38,7 +38,7 @@ export function defaultSettings({ timings }: SentinelState, quorum: number): Mas
   };
 }
 
-/** Undefined = a master of that name is watched already. */
+/** Adds a master. Returns undefined if a master with this name is already monitored. */
 export function addMaster(
   state: SentinelState,
   name: string,
@@ -53,7 +53,7 @@ export function addMaster(
   return master;
 }
 
-/** Undefined = it is known already. */
+/** Adds a replica. Returns undefined if it is already known. */
 export function addReplica(
   state: SentinelState,
   master: Master,
@@ -67,7 +67,10 @@ export function addReplica(
   return replica;
 }
 
-/** Undefined = it is known already. What other masters know the same sentinel by shares its link. */
+/**
+ * Adds another sentinel, reusing its link if it also monitors another master. Returns undefined if it is
+ * already known.
+ */
 export function addPeer(
   state: SentinelState,
   master: Master,
@@ -108,8 +111,9 @@ function forgetReplicas(turn: Turn, { replicas }: Master): void {
 }
 
 /**
- * All that was found out of a master is forgotten, a failover under way as well; what was configured stays. A replica that
- * was promoted already is the master: others may have heard so.
+ * Clears a master's discovered state, including any failover in progress, and keeps its settings. If a
+ * replica has already been promoted, it becomes the master, because other sentinels may have learned of the
+ * promotion.
  */
 export function resetMaster(turn: Turn, master: Master): void {
   for (const peer of master.sentinels.values()) removePeer(turn, peer);
@@ -127,13 +131,16 @@ function beginAnew(turn: Turn, master: Master, address: Address): void {
   own(master);
 }
 
-/** A failover of this epoch has given the master a new address, which follows. */
+/**
+ * Records the epoch of a failover, and remembers the master's current address. Call this before changing the
+ * address.
+ */
 export function beginConfigEpoch(master: Master, epoch: number): void {
   master.configEpoch = epoch;
   master.formerAddress = master.address;
 }
 
-/** The master is another server now. All others, the old master among them, are its replicas. */
+/** Changes the master's address. All other known servers, including the old master, become its replicas. */
 export function changeAddress(turn: Turn, master: Master, to: Address): void {
   const { state, nowMs } = turn;
   const addresses = [...Array.from(master.replicas.values(), ({ address }) => address), master.address];

@@ -1,5 +1,5 @@
-// Numbers as configuration files, hellos and operators write them.
+// Integer parsing for sentinel configuration directives, hello messages and command arguments.
 
-/** A whole number of at most 15 digits; undefined = the word is none. */
+/** Parses an integer of at most 15 digits. Returns undefined for any other input. */
 export const numberOf = (word: string): number | undefined =>
   /^-?\d{1,15}$/.test(word) ? Number(word) : undefined;

@@ -1,5 +1,5 @@
-// What an operator may set of a master and of the sentinel itself, each a row: the configuration file, SENTINEL SET and
-// SENTINEL CONFIG know the same options, read the same values and print them alike.
+// Tables of the per-master and global sentinel options. The configuration file, SENTINEL SET and SENTINEL
+// CONFIG share these tables, so they parse and print values in the same way.
 import type { Master, MasterSettings } from "./instance.ts";
 import { numberOf } from "./number.ts";
 import type { SentinelSettings, SentinelState } from "./state.ts";
@@ -14,16 +14,19 @@ export type MasterOption =
       readonly type: "number";
       readonly field: Fields<MasterSettings, number>;
       readonly least: number;
-      /** Only SENTINEL SET knows it by this name. */
+      /**
+       * True if the option is accepted only by SENTINEL SET and has no directive of its own in the
+       * configuration file.
+       */
       readonly isUnwritten?: true;
     }
   | { readonly name: string; readonly type: "script"; readonly field: Fields<MasterSettings, string> }
-  /** User and password: connections are made anew with them. */
+  /** A user name or password. Changing it reconnects to the master and its replicas. */
   | { readonly name: string; readonly type: "credential"; readonly field: Fields<MasterSettings, string> }
-  /** Two words: what a command is called in Redis, and what on these servers. */
+  /** Takes two values: a command's standard name and its name on the monitored servers. */
   | { readonly name: string; readonly type: "renaming" };
 
-/** In the order the configuration file has them. */
+/** Per-master options, in the order in which they are written to the configuration file. */
 export const MASTER_OPTIONS: readonly MasterOption[] = [
   { name: "down-after-milliseconds", type: "number", field: "downAfterMs", least: 1 },
   { name: "failover-timeout", type: "number", field: "failoverTimeoutMs", least: 1 },
@@ -42,7 +45,10 @@ export type SentinelOption =
   | { readonly name: string; readonly type: "text"; readonly field: Fields<SentinelSettings, string> }
   | { readonly name: string; readonly type: "port"; readonly field: Fields<SentinelSettings, number> };
 
-/** In the order SENTINEL CONFIG GET shows them; `deny-scripts-reconfig` is the file's alone. */
+/**
+ * Global options, in the order of SENTINEL CONFIG GET. `deny-scripts-reconfig` is excluded because only the
+ * file can set it.
+ */
 export const SENTINEL_OPTIONS: readonly SentinelOption[] = [
   { name: "resolve-hostnames", type: "flag", field: "resolvesHostnames" },
   { name: "announce-hostnames", type: "flag", field: "announcesHostnames" },
@@ -57,7 +63,7 @@ export const DENY_SCRIPTS: SentinelOption = {
   field: "deniesScriptsReconfig",
 };
 
-/** Sets an option of the sentinel's. @returns false = the value does not fit */
+/** Sets a global option. Returns false if the value is invalid. */
 export function setSentinelOption(
   { settings }: SentinelState,
   option: SentinelOption,
@@ -90,9 +96,9 @@ export function sentinelOptionText({ settings }: SentinelState, option: Sentinel
 }
 
 /**
- * Sets an option of a master's.
- * @param values one, or two for `rename-command`
- * @returns which of them does not fit, as an index; undefined = it is set
+ * Sets a per-master option.
+ * @param values one value, or two for `rename-command`
+ * @returns the index of the invalid value, or undefined on success
  */
 export function setMasterOption(
   { settings }: Master,

@@ -1,18 +1,27 @@
-// How far a failover is. A phase holds just what belongs to it.
+// The phases of a Sentinel failover, as a union in which each phase has only its own fields.
 import type { Address, Master, Replica } from "./instance.ts";
 
 export type Failover =
   | { readonly phase: "none" }
-  /** Votes are asked for. Forced = an operator wants it: it needs no votes, and no dead master. */
+  /**
+   * This sentinel is collecting votes. A forced failover (SENTINEL FAILOVER) needs no votes, and the master
+   * need not be down.
+   */
   | {
       readonly phase: "electing";
       readonly epoch: number;
       readonly isForced: boolean;
-      /** Other sentinels know that we stand: not before our own vote is on disk. */
+      /**
+       * True once votes have been requested from the other sentinels. This happens only after our own vote is
+       * on disk.
+       */
       readonly isTold: boolean;
       readonly sinceMs: number;
     }
-  /** The chosen replica is told to be master, and has not said yet that it is. */
+  /**
+   * A replica is selected but has not reported the master role yet. `isRequestSent` is true once SLAVEOF NO
+   * ONE was sent.
+   */
   | {
       readonly phase: "promoting";
       readonly epoch: number;
@@ -21,7 +30,10 @@ export type Failover =
       readonly isTold: boolean;
       readonly sinceMs: number;
     }
-  /** It is master; the other replicas are told to follow it. There is no way back from here. */
+  /**
+   * The promotion is confirmed, and the other replicas are being reconfigured. The failover can no longer be
+   * aborted.
+   */
   | {
       readonly phase: "promoted";
       readonly epoch: number;
@@ -30,7 +42,7 @@ export type Failover =
       readonly sinceMs: number;
     };
 
-/** What SENTINEL MASTER calls the phases. */
+/** Returns the phase's name for the `failover-state` field of SENTINEL MASTER. */
 export function failoverState(failover: Failover): string {
   switch (failover.phase) {
     case "none":
@@ -46,7 +58,10 @@ export function failoverState(failover: Failover): string {
   }
 }
 
-/** Where the master is now: the promoted replica, as soon as it has said that it is master. */
+/**
+ * Returns the master's effective address. Once a promotion is confirmed, this is the promoted replica's
+ * address.
+ */
 export const currentAddress = ({ address, failover }: Master): Address =>
   failover.phase === "promoted" ? failover.replica.address : address;
 

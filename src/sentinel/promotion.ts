@@ -1,13 +1,17 @@
-// Which replica takes over from a master: of those that are well and have heard of the master lately enough, the one of
-// the lowest priority number, then the one that has most of the data.
+// Selects the replica to promote in a Sentinel failover. A replica is eligible if it is reachable and was
+// connected to the master recently enough. The lowest `replica-priority` wins, then the highest replication
+// offset.
 import type { Master, Replica } from "./instance.ts";
 import { isConnected } from "./link.ts";
 import type { Turn } from "./turn.ts";
 
-/** Periods of PING and INFO within which a replica must have answered. */
+/** Maximum age of an eligible replica's last PING and INFO replies, in PING and INFO periods. */
 const PING_PERIODS = 5;
 const INFO_PERIODS = 3;
-/** Times `down-after-milliseconds` a replica may have been without its master before that went down. */
+/**
+ * How long a replica may have been disconnected before its master went down, in multiples of
+ * `down-after-milliseconds`.
+ */
 const DOWN_AFTER_TIMES = 10;
 
 export function bestReplica(turn: Turn, master: Master): Replica | undefined {
@@ -15,7 +19,8 @@ export function bestReplica(turn: Turn, master: Master): Replica | undefined {
     .filter((replica) => isFit(turn, replica))
     .toSorted(
       (a, b) =>
-        // One that another sentinel promoted, before it died, may have taken writes already.
+        // Prefer a replica that is already a master. Another sentinel may have promoted it and then failed,
+        // and it may have accepted writes.
         Number(b.reportedRole === "master") - Number(a.reportedRole === "master") ||
         a.priority - b.priority ||
         b.offset - a.offset ||
@@ -25,7 +30,7 @@ export function bestReplica(turn: Turn, master: Master): Replica | undefined {
     )[0];
 }
 
-/** Servers that do not tell their run id come last. */
+/** Orders replicas by run ID. Replicas with an unknown run ID sort last. */
 function byRunId({ runId: a = "~" }: Replica, { runId: b = "~" }: Replica): number {
   return a < b ? -1 : Number(a > b);
 }

@@ -1,4 +1,5 @@
-// What instances answer, each reply matched with the request it is for.
+// Matches each reply from a monitored instance with its request and handles it. Also receives messages on the
+// hello channel.
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import { ReplyError } from "../resp/errors.ts";
 import { ask, dropHellos, HELLO_CHANNEL } from "./connections.ts";
@@ -8,7 +9,10 @@ import type { Instance, Peer } from "./instance.ts";
 import type { Awaited, Link } from "./link.ts";
 import type { Turn } from "./turn.ts";
 
-/** An instance that answers PING so is available, if not at once. */
+/**
+ * PING replies that count as valid. LOADING and MASTERDOWN mean that the instance is alive but cannot serve
+ * data yet.
+ */
 const AVAILABLE = /^(PONG|LOADING|MASTERDOWN)/;
 
 export function hearReply(turn: Turn, link: Link, value: ReplyValue): void {
@@ -27,7 +31,7 @@ function hear(turn: Turn, awaited: Awaited, value: ReplyValue): void {
         hearInfo(turn, awaited.instance, value);
       return;
     case "hello":
-      // Nobody has heard it: the next one does not wait its time.
+      // The hello was not published, so send the next one without waiting for the hello period.
       if (value instanceof ReplyError) awaited.instance.helloSentAtMs = 0;
       return;
     case "state":
@@ -55,7 +59,7 @@ function hearPong(turn: Turn, instance: Instance, text: string): void {
   }
 }
 
-/** `[1 = the master is down for it, whom it voted for or *, in which epoch]` */
+/** Handles a reply to IS-MASTER-DOWN-BY-ADDR: `[1 if the master is down, voted leader or *, vote epoch]`. */
 function hearState(turn: Turn, peer: Peer, value: ReplyValue): void {
   peer.isAsked = false;
   if (!Array.isArray(value)) return;
@@ -69,10 +73,11 @@ function hearState(turn: Turn, peer: Peer, value: ReplyValue): void {
   peer.voteEpoch = epoch;
 }
 
-/** What comes on a subscription: `message`, the channel, and a hello. */
+/** Handles a value from the Pub/Sub connection: a handshake reply, or `["message", channel, hello]`. */
 export function hearMessage(turn: Turn, link: Link, value: ReplyValue): void {
   link.helloHeardAtMs = turn.nowMs;
-  // SUBSCRIBE was refused, for example with NOAUTH: the instance is `disconnected` until the next attempt succeeds.
+  // SUBSCRIBE was rejected, for example with NOAUTH. The instance is flagged `disconnected` until a later
+  // attempt succeeds.
   if (link.helloRepliesDue > 0 && --link.helloRepliesDue === 0 && value instanceof ReplyError)
     return dropHellos(turn, link);
   if (!Array.isArray(value)) return;

@@ -1,4 +1,5 @@
-// What operators and other sentinels ask of this one and that changes something. What is only read is read from the state.
+// Implements the SENTINEL subcommands that change the sentinel's state. Read-only subcommands access the
+// state directly, in commands/handlers.ts.
 import { ReplyError } from "../resp/errors.ts";
 import { disconnect } from "./connections.ts";
 import { isEpoch, vote } from "./election.ts";
@@ -12,12 +13,18 @@ import type { Turn } from "./turn.ts";
 
 export interface MasterView {
   readonly isDown: boolean;
-  /** Whom this sentinel voted for; undefined = it was not asked for a vote, or gives none. */
+  /**
+   * ID of the sentinel that this sentinel voted for. Undefined if no vote was requested or none can be
+   * reported.
+   */
   readonly leader: string | undefined;
   readonly epoch: number;
 }
 
-/** SENTINEL IS-MASTER-DOWN-BY-ADDR. @param candidate who asks for our vote; undefined = nobody does */
+/**
+ * SENTINEL IS-MASTER-DOWN-BY-ADDR.
+ * @param candidate ID of the sentinel that requests our vote, or undefined if no vote is requested
+ */
 export function viewOfMaster(
   turn: Turn,
   host: string,
@@ -33,12 +40,18 @@ export function viewOfMaster(
   return { isDown, ...vote(turn, master, epoch, candidate) };
 }
 
-/** What is told of it once the state was to be saved: a vote that is not on disk could be given again, to somebody else. */
+/**
+ * Removes the vote from the reply if saving it failed. After a restart, an unsaved vote could be cast again
+ * for another candidate.
+ */
 export function asTold({ isSaved }: SentinelState, view: MasterView): MasterView {
   return isSaved ? view : { isDown: view.isDown, leader: undefined, epoch: 0 };
 }
 
-/** SENTINEL FAILOVER: votes are not asked for, and the master need not be down. Throws a ReplyError. */
+/**
+ * SENTINEL FAILOVER: starts a failover that needs no votes, even if the master is up. Throws a ReplyError if
+ * it cannot start.
+ */
 export function failOver(turn: Turn, master: Master): void {
   if (master.failover.phase !== "none") throw new ReplyError("INPROG Failover already in progress");
   if (bestReplica(turn, master) === undefined)
@@ -47,7 +60,7 @@ export function failOver(turn: Turn, master: Master): void {
   startFailover(turn, master, true);
 }
 
-/** SENTINEL MONITOR. Throws a ReplyError. */
+/** SENTINEL MONITOR. Throws a ReplyError for invalid arguments or a duplicate name. */
 export function monitor(turn: Turn, name: string, host: string, port: string, quorum: number): void {
   const { state, nowMs } = turn;
   if (quorum <= 0) throw new ReplyError("ERR Quorum must be 1 or greater.");
@@ -74,9 +87,9 @@ export function reset(turn: Turn, masters: readonly Master[]): void {
 }
 
 /**
- * One option of SENTINEL SET.
- * @param typed the option as the client wrote it
- * @returns which of the values does not fit; undefined = it is set
+ * Applies one option of SENTINEL SET.
+ * @param givenName the option name as the client sent it
+ * @returns the index of the invalid value, or undefined on success
  */
 export function changeMaster(
   turn: Turn,
@@ -95,7 +108,10 @@ export function changeMaster(
   return undefined;
 }
 
-/** SENTINEL CONFIG SET. @returns whether the value fits; undefined = there is no such option */
+/**
+ * SENTINEL CONFIG SET. Returns true on success, false for an invalid value, and undefined for an unknown
+ * option.
+ */
 export function changeOwn(turn: Turn, name: string, value: string): boolean | undefined {
   const { state } = turn;
   const option = SENTINEL_OPTIONS.find((known) => known.name === name);

@@ -1,29 +1,30 @@
-// Scripts of the operator's that wait or run: at most 16 at a time, the oldest first. One that ends with code 1 or by a
-// signal is run again later, each time after twice the delay; one that ends with a higher code is not.
+// The queue of a sentinel's notification and client reconfiguration scripts. At most 16 run at a time, oldest
+// first. A script that exits with code 1 or is killed by a signal is retried with exponential backoff. A
+// higher exit code is not retried.
 const MOST_QUEUED = 256;
 const MOST_RUNNING = 16;
 const MOST_TRIES = 10;
 
 export interface ScriptJob {
   readonly id: number;
-  /** The script and its arguments. */
+  /** The script's path and arguments. */
   readonly command: readonly string[];
   tries: number;
-  /** While it runs: since when, and as which process. */
+  /** Start time and process of the current run. Undefined while the job is waiting. */
   running: { readonly sinceMs: number; pid: number; isKilled: boolean } | undefined;
-  /** It waits until then; 0 = it may run at once. */
+  /** Earliest time of the next run. 0 means immediately. */
   dueAtMs: number;
 }
 
-/** How a script's process ended. One that could not be started counts as ended with code 2. */
+/** Exit status of a script's process. A script that could not be started is reported with code 2. */
 export interface ScriptEnding {
   readonly code: number;
-  /** Number of the signal that ended it; 0 = none did. */
+  /** Number of the signal that killed the process, or 0 if none did. */
   readonly signal: number;
 }
 
 export class ScriptQueue {
-  /** The oldest first. */
+  /** Running and waiting jobs, oldest first. */
   readonly jobs: ScriptJob[] = [];
   #lastId = 0;
 
@@ -31,7 +32,7 @@ export class ScriptQueue {
     return this.jobs.filter(({ running }) => running !== undefined).length;
   }
 
-  /** Of too many, the oldest that does not run is given up. */
+  /** Queues a script. If the queue is full, drops the oldest job that is not running. */
   add(command: readonly string[]): void {
     this.jobs.push({ id: ++this.#lastId, command, tries: 0, running: undefined, dueAtMs: 0 });
     if (this.jobs.length <= MOST_QUEUED) return;
@@ -39,7 +40,7 @@ export class ScriptQueue {
     if (oldest >= 0) this.jobs.splice(oldest, 1);
   }
 
-  /** Takes jobs that are to run now; each counts as running from here on. */
+  /** Returns the jobs to start now and marks them as running. */
   begin(nowMs: number): readonly ScriptJob[] {
     const room = MOST_RUNNING - this.runningCount;
     const due = this.jobs.filter((job) => job.running === undefined && job.dueAtMs <= nowMs).slice(0, room);
@@ -55,7 +56,10 @@ export class ScriptQueue {
     if (running !== undefined) running.pid = pid;
   }
 
-  /** Jobs that have run for too long, each told once. */
+  /**
+   * Returns the jobs that have exceeded their maximum run time, and marks them as killed so that each is
+   * returned only once.
+   */
   overrun(nowMs: number, longestMs: number): readonly ScriptJob[] {
     const found = this.jobs.filter(
       ({ running }) => running !== undefined && !running.isKilled && nowMs - running.sinceMs > longestMs,
@@ -64,7 +68,9 @@ export class ScriptQueue {
     return found;
   }
 
-  /** @returns the job, when it has failed for good */
+  /**
+   * Records a job's exit and schedules a retry if appropriate. Returns the job if it has failed permanently.
+   */
   ended(
     id: number,
     { code, signal }: ScriptEnding,

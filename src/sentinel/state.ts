@@ -1,4 +1,5 @@
-// Everything a sentinel knows, and how it finds its way about in it.
+// The state of a sentinel: its global settings, monitored masters and current epoch, with helpers to resolve
+// and compare addresses.
 import { isIpAddress } from "../cluster/ip-address.ts";
 import type { Address, Instance, Master } from "./instance.ts";
 import type { ChannelId, Link } from "./link.ts";
@@ -7,17 +8,19 @@ import { numberOf } from "./number.ts";
 import { DEFAULT_TIMINGS, type Timings } from "./timings.ts";
 
 export interface SentinelSettings {
-  /** What others are told to reach us at; empty and 0 = as it is. */
+  /**
+   * The address announced to other sentinels. An empty IP and port 0 mean the actual local address and port.
+   */
   announceIp: string;
   announcePort: number;
-  /** For other sentinels; empty = none. */
+  /** Credentials for connecting to other sentinels. An empty string means not set. */
   user: string;
   password: string;
-  /** Servers may be named by host names. */
+  /** True if instances may be addressed by hostname (`resolve-hostnames`). */
   resolvesHostnames: boolean;
-  /** Those names are told, not the addresses behind them. */
+  /** True if hostnames are announced instead of their IP addresses (`announce-hostnames`). */
   announcesHostnames: boolean;
-  /** SENTINEL SET may not name scripts. */
+  /** True if SENTINEL SET may not change script paths (`deny-scripts-reconfig`). */
   deniesScriptsReconfig: boolean;
 }
 
@@ -31,16 +34,22 @@ export const DEFAULT_SETTINGS: SentinelSettings = {
   deniesScriptsReconfig: true,
 };
 
-/** SENTINEL SIMULATE-FAILURE: after which step this process is to die. In the order of their bits in INFO. */
+/**
+ * The failover steps after which SENTINEL SIMULATE-FAILURE can crash the process, in the order of their bits
+ * in INFO.
+ */
 export const CRASHES = ["crash-after-election", "crash-after-promotion"] as const;
 export type Crash = (typeof CRASHES)[number];
 
-/** What the machine asks of the process it is in. */
+/** Information that the state machine needs from the server process. */
 export interface Environment {
   readonly port: number;
-  /** What our own clients need; other sentinels are taken to need the same, unless there is a password for them. */
+  /**
+   * This sentinel's `requirepass`. Also used to authenticate to other sentinels unless `sentinel-pass` is
+   * set.
+   */
   readonly password: string;
-  /** Whether there is a program of this name that may be run. */
+  /** Returns true if `path` is an executable file. */
   isExecutable(path: string): boolean;
 }
 
@@ -53,11 +62,16 @@ export class SentinelState {
   readonly channels = new Map<ChannelId, Link>();
   readonly crashes = new Set<Crash>();
   currentEpoch = 0;
-  /** TILT: the clock jumped, so nothing is decided since this moment; undefined = all is well. */
+  /**
+   * Time at which TILT mode began, or undefined outside it. TILT suspends failure detection and failovers
+   * after a clock jump or stall.
+   */
   tiltSinceMs: number | undefined;
-  /** Whether the state is on disk as it is. What is not saved is not promised to anybody. */
+  /**
+   * True if the configuration file reflects the current state. Votes are not revealed while this is false.
+   */
   isSaved = true;
-  /** Addresses of host names, as they were last looked up. */
+  /** The last resolved IP address of each hostname. */
   readonly #addresses = new Map<string, string>();
 
   constructor(
@@ -66,7 +80,7 @@ export class SentinelState {
     readonly scripts: ScriptQueue,
   ) {}
 
-  /** Empty = the name has no address that we know of. */
+  /** Returns the IP address of a host, or an empty string if the hostname has not been resolved. */
   ipOf({ host }: Address): string {
     return isIpAddress(host) ? host : (this.#addresses.get(host.toLowerCase()) ?? "");
   }
@@ -75,24 +89,30 @@ export class SentinelState {
     this.#addresses.set(host.toLowerCase(), ip);
   }
 
-  /** The host as others are told it. */
+  /**
+   * Returns the host to report to clients and other instances: the hostname or its IP address, depending on
+   * `announce-hostnames`.
+   */
   announced(address: Address): string {
     return this.settings.announcesHostnames ? address.host : this.ipOf(address) || address.host;
   }
 
-  /** Whether instances may be named so: by a host name only where those are looked up. */
+  /** Returns true for an IP address, and for a well-formed hostname if `resolve-hostnames` is enabled. */
   mayName(host: string): boolean {
     return isIpAddress(host) || (this.settings.resolvesHostnames && HOST_NAME.test(host));
   }
 
-  /** Whether two addresses are the same place, as far as names can be resolved. */
+  /**
+   * Returns true if two addresses have the same port and either the same resolved IP address or the same
+   * hostname.
+   */
   isSame(a: Address, b: Address): boolean {
     if (a.port !== b.port) return false;
     const ip = this.ipOf(a);
     return (ip !== "" && ip === this.ipOf(b)) || a.host.toLowerCase() === b.host.toLowerCase();
   }
 
-  /** Masters, and their replicas and sentinels. */
+  /** Iterates over all masters and their replicas and sentinels. */
   *instances(): Generator<Instance> {
     for (const master of this.masters.values()) {
       yield master;
@@ -107,7 +127,7 @@ export class SentinelState {
   }
 }
 
-/** An address as written, or what is wrong with it. */
+/** Parses a host and a port. Returns the address, or an error message. */
 export function addressOf(state: SentinelState, host: string, port: string): Address | string {
   const number = numberOf(port);
   if (number === undefined || number < 0 || number > 65_535) return "Invalid port number.";

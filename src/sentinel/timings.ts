@@ -1,4 +1,4 @@
-// The periods a sentinel lives by, in milliseconds. SENTINEL DEBUG shows and sets them, for tests.
+// A sentinel's periods and timeouts, in milliseconds. Tests can read and change them with SENTINEL DEBUG.
 
 export interface Timings {
   infoPeriod: number;
@@ -32,7 +32,7 @@ export const DEFAULT_TIMINGS: Timings = {
   scriptRetryDelay: 30_000,
 };
 
-/** What SENTINEL DEBUG calls them, in the order it shows them. */
+/** The parameter names of SENTINEL DEBUG, in output order. */
 export const TIMING_NAMES: readonly (readonly [name: string, timing: keyof Timings])[] = [
   ["info-period", "infoPeriod"],
   ["ping-period", "pingPeriod"],

@@ -1,4 +1,5 @@
-// One step of the machine while it runs: its moment, and what it wants done.
+// The context of one step of the sentinel state machine: the current time, the state, and the effects that
+// the step has produced.
 import type { LogLevel } from "../cluster/events.ts";
 import type { Random } from "../cluster/options.ts";
 import type { SentinelEffect } from "./events.ts";
@@ -9,7 +10,7 @@ import type { SentinelState } from "./state.ts";
 export class Turn {
   nowMs = 0;
   effects: SentinelEffect[] = [];
-  /** The state changed in something that outlives the process. */
+  /** True if this step changed state that must be saved to the configuration file. */
   mustSave = false;
   #lastChannel: ChannelId = 0;
 
@@ -22,7 +23,10 @@ export class Turn {
     this.effects.push(effect);
   }
 
-  /** The state is written before anything of this step is done; until then nothing of it counts as promised. */
+  /**
+   * Requests a save of the configuration file before this step's other effects. `state.isSaved` is false
+   * until the save succeeds.
+   */
   save(): void {
     this.mustSave = true;
     this.state.isSaved = false;
@@ -37,14 +41,17 @@ export class Turn {
   }
 
   /**
-   * Tells of something that happened to an instance: `<kind> <name> <ip> <port>`, of replicas and sentinels followed by
-   * `@ <master's name> <ip> <port>`, then `more`.
+   * Emits a Sentinel event about an instance. The text is `<kind> <name> <ip> <port>`, then `@ <master name>
+   * <ip> <port>` for a replica or sentinel, then `suffix`.
    */
   tell(level: LogLevel, name: string, instance: Instance, more = ""): void {
     this.announce(level, name, `${this.#identity(instance)}${more}`, instance);
   }
 
-  /** An event with a text of its own. A warning about an instance has its master's notification script run. */
+  /**
+   * Emits a Sentinel event with the given text. A warning about an instance also queues its master's
+   * notification script.
+   */
   announce(level: LogLevel, name: string, text: string, about?: Instance): void {
     this.do({ type: "event", level, name, text });
     if (level !== "warning" || about === undefined) return;

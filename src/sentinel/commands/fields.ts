@@ -1,5 +1,6 @@
-// What SENTINEL MASTER, REPLICAS and SENTINELS tell of an instance: pairs of names and values, as clients and tools know
-// them from Redis. Times are milliseconds since then.
+// Builds the field-value pairs that SENTINEL MASTER, REPLICAS and SENTINELS return for an instance, and the
+// Sentinel section of INFO. Field names match Redis. An instance's timestamps are reported as elapsed
+// milliseconds.
 import type { Field } from "../../resp/info-fields.ts";
 import { type Instance, joined, type Master, type Peer, type Server } from "../instance.ts";
 import { isConnected } from "../link.ts";
@@ -95,7 +96,7 @@ function flagsOf(instance: Instance): readonly string[] {
   return flags.filter(([, isSet]) => isSet).map(([flag]) => flag);
 }
 
-/** The sentinel section of INFO. */
+/** Returns the fields of the Sentinel section of INFO. */
 export function sentinelFields(state: SentinelState, nowMs: number): readonly Field[] {
   const { masters, tiltSinceMs, scripts, crashes } = state;
   const statusOf = ({ isDown, isObjectivelyDown }: Master): string =>

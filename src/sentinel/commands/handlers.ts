@@ -1,4 +1,5 @@
-// SENTINEL and what other commands do on a sentinel: ROLE, and PUBLISH, by which sentinels say hello to each other.
+// Handlers for the SENTINEL subcommands, and for the sentinel versions of ROLE and PUBLISH. Sentinels use
+// PUBLISH to send hello messages to each other.
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -27,14 +28,17 @@ const SCRIPTS_DENIED = new ReplyError(
     "directive in your Sentinel configuration",
 );
 
-/** The sentinel as its commands see it. */
+/** The interface through which command handlers access the sentinel. */
 export interface SentinelFace {
   readonly state: SentinelState;
-  /** Decides, and carries out what follows before this returns; `state.isSaved` says whether that is on disk. */
+  /**
+   * Runs `action` as one step of the state machine and executes its effects before returning. Afterwards,
+   * `state.isSaved` is true if the changes are on disk.
+   */
   ask<Answer>(decide: (turn: Turn) => Answer): Answer;
 }
 
-/** As any handler, for the sentinel it is about. */
+/** A command handler that also receives the sentinel. */
 export type SentinelHandler = (sentinel: SentinelFace, args: Args, reply: Reply, ctx: Context) => void;
 
 function masterAt({ state }: SentinelFace, args: Args): Master {
@@ -43,7 +47,7 @@ function masterAt({ state }: SentinelFace, args: Args): Master {
   return master;
 }
 
-/** OK once what was changed is on disk. */
+/** Replies OK if the configuration was saved. Otherwise throws an error reply. */
 function confirm({ state }: SentinelFace, reply: Reply): void {
   if (!state.isSaved) throw NOT_SAVED;
   reply.ok();
@@ -151,7 +155,7 @@ export function checkQuorum(sentinel: SentinelFace, args: Args, reply: Reply): v
   reply.simple(`OK ${usable} usable Sentinels. Quorum and failover authorization can be reached`);
 }
 
-/** Options before one that is refused are set, as redis-sentinel has it. */
+/** SENTINEL SET. As in Redis, the options that precede an invalid option stay applied. */
 export function set(sentinel: SentinelFace, args: Args, reply: Reply, ctx: Context): void {
   const found = masterAt(sentinel, args);
   for (let at = 3; at < args.count;) {
@@ -261,7 +265,7 @@ export function simulateFailure(sentinel: SentinelFace, args: Args, reply: Reply
   reply.ok();
 }
 
-/** Shows the periods a sentinel lives by, or sets some. */
+/** SENTINEL DEBUG: returns or sets the timing parameters. */
 export function debug(sentinel: SentinelFace, args: Args, reply: Reply): void {
   const { timings } = sentinel.state;
   if (args.count === 2)

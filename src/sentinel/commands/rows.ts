@@ -1,4 +1,5 @@
-// The commands of a sentinel: SENTINEL, which servers do not know, and those of the other families that a sentinel has too.
+// The command table for sentinel mode: the SENTINEL command, which exists only in this mode, and the regular
+// commands that a sentinel also accepts. A row is one entry of the table.
 import { families } from "../../commands/families.ts";
 import { family } from "../../commands/family.ts";
 import type { Command, Handler } from "../../commands/row.ts";
@@ -8,10 +9,10 @@ import type { SentinelFace, SentinelHandler } from "./handlers.ts";
 
 const admin = { flags: ["admin"] } as const satisfies Partial<Command>;
 
-/** About one master, named by the last word. */
+/** Common fields of the subcommands whose only argument is a master name. */
 const ofMaster = { ...admin, arity: 3, syntax: "master-name" } as const satisfies Partial<Command>;
 
-/** Has a handler run for the sentinel it is about. */
+/** Adapts a sentinel handler to a regular command handler. */
 type Bind = (handler: SentinelHandler) => Handler;
 
 const sentinelRow = (on: Bind): Command => ({
@@ -211,13 +212,15 @@ const sentinelRow = (on: Bind): Command => ({
   ],
 });
 
-/** What a sentinel runs otherwise than a server. */
+/** Regular commands that have a different handler in sentinel mode. */
 const OTHERWISE: Readonly<Record<string, SentinelHandler>> = {
   publish: handlers.publishHello,
   role: handlers.role,
 };
 
-/** The commands of a sentinel: SENTINEL, and of the server's families the rows that are marked. */
+/**
+ * Builds the sentinel's command table: SENTINEL, plus every regular command whose row has `sentinel: true`.
+ */
 export function sentinelTable(sentinel: () => SentinelFace): CommandTable {
   const on: Bind = (handler) => (ctx, args, reply) => handler(sentinel(), args, reply, ctx);
   const rowOf = (row: Command): Command => {
