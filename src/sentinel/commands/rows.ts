@@ -21,13 +21,13 @@ const sentinelRow = (on: Bind): Command => ({
   flags: ["admin"],
   since: "2.8.4",
   complexity: "Depends on subcommand.",
-  summary: "Groups the commands about watched masters.",
+  summary: "Groups the subcommands that inspect and configure Sentinel monitoring.",
   subcommands: [
     {
       ...ofMaster,
       name: "ckquorum",
       since: "2.8.4",
-      summary: "Tells whether enough sentinels are up to fail a master over.",
+      summary: "Checks whether enough sentinels are reachable to fail over a master.",
       run: on(handlers.checkQuorum),
     },
     {
@@ -37,7 +37,7 @@ const sentinelRow = (on: Bind): Command => ({
       since: "6.2.0",
       complexity: "O(1)",
       syntax: "set_or_get(SET set_param_value(parameter value)... | GET parameter...)",
-      summary: "Shows or sets options of this sentinel.",
+      summary: "Returns or sets global options of this sentinel.",
       run: on(handlers.config),
     },
     {
@@ -47,14 +47,14 @@ const sentinelRow = (on: Bind): Command => ({
       since: "7.0.0",
       complexity: "O(N) where N is the number of configurable parameters",
       syntax: "parameter_value(parameter value)...",
-      summary: "Shows or sets the periods this sentinel lives by.",
+      summary: "Returns or sets this sentinel's timing parameters.",
       run: on(handlers.debug),
     },
     {
       ...ofMaster,
       name: "failover",
       since: "2.8.4",
-      summary: "Has a replica take over from its master.",
+      summary: "Forces a failover without agreement from the other sentinels.",
       run: on(handlers.failover),
     },
     {
@@ -63,7 +63,7 @@ const sentinelRow = (on: Bind): Command => ({
       arity: 2,
       since: "2.8.4",
       complexity: "O(1)",
-      summary: "Writes the configuration file.",
+      summary: "Rewrites the configuration file with the current state.",
       run: on(handlers.flushConfig),
     },
     {
@@ -71,7 +71,7 @@ const sentinelRow = (on: Bind): Command => ({
       name: "get-master-addr-by-name",
       since: "2.8.4",
       complexity: "O(1)",
-      summary: "Tells the address of a master.",
+      summary: "Returns a master's current address and port.",
       run: on(handlers.addressByName),
     },
     {
@@ -80,7 +80,7 @@ const sentinelRow = (on: Bind): Command => ({
       flags: ["loading", "stale"],
       since: "6.2.0",
       complexity: "O(1)",
-      summary: "Describes the subcommands.",
+      summary: "Lists the SENTINEL subcommands.",
       run: on(handlers.help),
     },
     {
@@ -90,7 +90,7 @@ const sentinelRow = (on: Bind): Command => ({
       since: "3.2.0",
       complexity: "O(N) where N is the number of instances",
       syntax: "nodename...",
-      summary: "Shows what INFO of masters and replicas said last.",
+      summary: "Returns the cached INFO replies of masters and their replicas.",
       run: on(handlers.infoCache),
     },
     {
@@ -100,7 +100,8 @@ const sentinelRow = (on: Bind): Command => ({
       since: "2.8.4",
       complexity: "O(1)",
       syntax: "ip port current-epoch:integer runid",
-      summary: "Tells whether a master is down for this sentinel, and gives its vote.",
+      summary:
+        "Reports whether this sentinel considers a master down, and optionally votes for a failover leader.",
       run: on(handlers.isMasterDown),
     },
     {
@@ -108,7 +109,7 @@ const sentinelRow = (on: Bind): Command => ({
       name: "master",
       since: "2.8.4",
       complexity: "O(1)",
-      summary: "Shows what is known of a master.",
+      summary: "Returns the state and settings of a master.",
       run: on(handlers.describe),
     },
     {
@@ -117,7 +118,7 @@ const sentinelRow = (on: Bind): Command => ({
       arity: 2,
       since: "2.8.4",
       complexity: "O(N) where N is the number of masters",
-      summary: "Shows what is known of all masters.",
+      summary: "Returns the state and settings of all monitored masters.",
       run: on(handlers.masters),
     },
     {
@@ -127,7 +128,7 @@ const sentinelRow = (on: Bind): Command => ({
       since: "2.8.4",
       complexity: "O(1)",
       syntax: "name ip port quorum:integer",
-      summary: "Begins to watch a master.",
+      summary: "Starts monitoring a master.",
       run: on(handlers.monitor),
     },
     {
@@ -136,7 +137,7 @@ const sentinelRow = (on: Bind): Command => ({
       arity: 2,
       since: "6.2.0",
       complexity: "O(1)",
-      summary: "Tells the id of this sentinel.",
+      summary: "Returns this sentinel's ID.",
       run: on(handlers.myId),
     },
     {
@@ -144,7 +145,7 @@ const sentinelRow = (on: Bind): Command => ({
       name: "pending-scripts",
       arity: 2,
       since: "2.8.4",
-      summary: "Shows scripts that run or wait.",
+      summary: "Lists the running and queued notification and reconfiguration scripts.",
       run: on(handlers.pendingScripts),
     },
     {
@@ -152,7 +153,7 @@ const sentinelRow = (on: Bind): Command => ({
       name: "remove",
       since: "2.8.4",
       complexity: "O(1)",
-      summary: "Watches a master no more.",
+      summary: "Stops monitoring a master.",
       run: on(handlers.remove),
     },
     {
@@ -160,7 +161,7 @@ const sentinelRow = (on: Bind): Command => ({
       name: "replicas",
       since: "5.0.0",
       complexity: "O(N) where N is the number of replicas",
-      summary: "Shows the replicas of a master.",
+      summary: "Lists a master's replicas and their state.",
       run: on(handlers.replicas),
     },
     {
@@ -170,7 +171,7 @@ const sentinelRow = (on: Bind): Command => ({
       since: "2.8.4",
       complexity: "O(N) where N is the number of monitored masters",
       syntax: "pattern",
-      summary: "Forgets what was found out of masters.",
+      summary: "Clears the discovered replicas, sentinels and failover state of matching masters.",
       run: on(handlers.reset),
     },
     {
@@ -178,7 +179,7 @@ const sentinelRow = (on: Bind): Command => ({
       name: "sentinels",
       since: "2.8.4",
       complexity: "O(N) where N is the number of Sentinels",
-      summary: "Shows the other sentinels of a master.",
+      summary: "Lists the other sentinels that monitor a master.",
       run: on(handlers.sentinels),
     },
     {
@@ -188,7 +189,7 @@ const sentinelRow = (on: Bind): Command => ({
       since: "2.8.4",
       complexity: "O(1)",
       syntax: "master-name option_value(option value)...",
-      summary: "Sets options of a master.",
+      summary: "Sets monitoring options of a master.",
       run: on(handlers.set),
     },
     {
@@ -197,7 +198,7 @@ const sentinelRow = (on: Bind): Command => ({
       arity: -3,
       since: "3.2.0",
       syntax: '[mode(crash-after-election="" | crash-after-promotion="" | help="")...]',
-      summary: "Has this sentinel crash in the next failover it leads.",
+      summary: "Makes this sentinel crash during the next failover that it leads, for testing.",
       run: on(handlers.simulateFailure),
     },
     {
@@ -206,7 +207,7 @@ const sentinelRow = (on: Bind): Command => ({
       since: "2.8.0",
       complexity: "O(N) where N is the number of slaves",
       deprecated: { since: "5.0.0", replacedBy: "`SENTINEL REPLICAS`" },
-      summary: "Shows the replicas of a master.",
+      summary: "Lists a master's replicas and their state.",
       run: on(handlers.replicas),
     },
   ],
