@@ -3,8 +3,7 @@
 //
 // How the server drives it:
 // - Build the state from the configuration file (configuration.ts) and call `start` once. Then call `step`
-//   with a `tick` every
-//   50 ms, and with every other event as it occurs. `nowMs` is Unix time in milliseconds.
+//   with a `tick` every 50 ms, and with other events as they occur. `nowMs` is Unix time in milliseconds.
 // - Execute the returned effects in order.
 // - Run commands from operators and other sentinels through `runRequest`, and execute the effects before
 //   replying.

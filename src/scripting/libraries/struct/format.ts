@@ -1,12 +1,16 @@
 // Parses the format strings of the Lua `struct` library. Each option is one character, and some take a
 // numeric suffix.
-//   b B   signed, unsigned 1-byte integer      f    float
-//   h H   signed, unsigned 2-byte integer      d    double
-//   l L   signed, unsigned 8-byte integer      cn   string of n bytes
-//   T     unsigned 8-byte integer (size_t)     s    NUL-terminated string
-//   in In signed, unsigned n-byte integer      x    one padding byte
-//         (default: 4 bytes)                   !n   align each value to its size, at most n
-//   < >   switch to little or big endian       A space is ignored.
+//   b B     signed, unsigned 1-byte integer
+//   h H     signed, unsigned 2-byte integer
+//   l L T   signed, unsigned, unsigned (size_t) 8-byte integer
+//   in In   signed, unsigned integer of n bytes (default: 4)
+//   f d     float, double
+//   cn      string of n bytes
+//   s       NUL-terminated string
+//   x       one padding byte
+//   < >     switch to little endian, big endian
+//   !n      align each value to its size, but at most to n
+//   space   ignored
 import type { Pointer } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { Lua } from "../../lua/lua.ts";
