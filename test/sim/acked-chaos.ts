@@ -1,5 +1,5 @@
-// Three masters whose writes are acknowledged once replicas have them, under clients that write all the time, while everything
-// goes wrong at random.
+// Setup and a randomized scenario for simulations of `cluster-write-acks`, where a write is acknowledged only
+// after replicas have it. Clients write continuously to three shards while random faults are injected.
 import { Random } from "../support/random.ts";
 import { AckedStreams, SLOTS } from "./acked-streams.ts";
 import { World, type WorldOptions } from "./world.ts";
@@ -12,12 +12,12 @@ export interface Shards {
   readonly streams: AckedStreams;
 }
 
-/** Three masters, to one of whose slots each clients write all the time. */
+/** Creates three shards and starts a continuous write load on one slot of each. */
 export function begin(copies: number, options: Omit<WorldOptions, "masters">): Shards {
   let streams: AckedStreams | undefined;
   const world = new World({
     masters: 3,
-    compact: true, // who is not, is taken for a redis-server
+    compact: true, // a node without compact frames would be treated as a redis-server
     ...options,
     options: { ...options.options, writeAcks: copies },
     replicate: (sim, wires) => (streams = new AckedStreams(sim, wires, copies)),
@@ -32,13 +32,13 @@ export function begin(copies: number, options: Omit<WorldOptions, "masters">): S
 
 const countOf = ({ streams }: Shards, slot: number): number => streams.acknowledged.get(slot)?.size ?? 0;
 
-/** Writes to the slot are acknowledged. */
+/** Runs until another write to the slot is acknowledged. Returns the elapsed milliseconds. */
 export function untilWritten(shards: Shards, slot: number, withinMs: number): number {
   const before = countOf(shards, slot);
   return shards.world.runUntil(() => countOf(shards, slot) > before, withinMs);
 }
 
-/** Writes have been acknowledged for a while: all replicas are holders. */
+/** Creates the shards and runs them until all replicas are in sync. */
 export function settled(copies: number, replicas: number, spares = 0): Shards {
   const shards = begin(copies, { seed: 1, replicas, spares, delayMs: [10, 10] });
   untilWritten(shards, 0, 5000);
@@ -72,7 +72,10 @@ function misfortune({ world, streams }: Shards, random: Random): void {
   ])();
 }
 
-/** A replica is made to stand, and is cut off in the middle of its election, for longer than anybody waits. Chance alone hardly gets there. */
+/**
+ * Makes a replica start an election, then partitions it for longer than any failover timeout. Independent
+ * random faults rarely hit this window.
+ */
 function loseCandidate(world: World, random: Random): void {
   const { awake, name, following } = random.pick(world.nodes);
   const master = world.nameOf(following);
@@ -89,7 +92,10 @@ function loseCandidate(world: World, random: Random): void {
   world.run(12_000);
 }
 
-/** Throws when a shard is led by a node that lacks what was acknowledged, or by nobody once all is mended. */
+/**
+ * Runs one seed. Throws if a shard's master lacks an acknowledged write, or if a shard has no master after
+ * the faults stop.
+ */
 export function survive(seed: number): void {
   const random = new Random(seed);
   const perMaster = random.between(1, 3);

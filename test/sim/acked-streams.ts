@@ -1,6 +1,9 @@
-// Replication where writes are acknowledged once replicas have them (cluster-write-acks). A node's data is the stream that
-// made it, one entry a write, in its memory: a crash leaves what was saved last. What was acknowledged must be at whoever
-// leads the shard afterwards, as long as any process lives that has it.
+// Simulated replication for `cluster-write-acks`, where a write is acknowledged only after replicas have it.
+// A node's dataset is its in-memory replication stream, with one entry per write. A crash reverts the stream
+// to the last save.
+//
+// The model checks that every acknowledged write is present on the shard's current master, as long as a
+// running master or in-sync replica still has that write.
 import type { NodeId } from "../../src/cluster/bus/message.ts";
 import { isMaster } from "../../src/cluster/node.ts";
 import type { ReplicationFacts } from "../../src/cluster/state.ts";
@@ -12,7 +15,7 @@ import type { SimNode } from "./sim-node.ts";
 import type { World } from "./world.ts";
 import type { Wires } from "./wires.ts";
 
-/** A write of a client, by number; or who the holders are. */
+/** A stream entry: the number of a client write, or a control record that lists the in-sync replicas. */
 type Entry = number | Holders;
 
 interface Link extends Follower {
@@ -20,14 +23,14 @@ interface Link extends Follower {
   readonly session: string;
   ackOffset: number;
   isOpen: boolean;
-  /** No entry overtakes another. */
+  /** Earliest arrival time of the next entry, which keeps the stream in order. */
   clearAtMs: number;
 }
 
-/** Those that clients write to, one of each master. */
+/** The slots that clients write to, one per shard. */
 export const SLOTS = [0, 8000, 16_000];
 
-/** Whom a replica follows at this moment. */
+/** A replica's current connection to its master. */
 interface Source {
   readonly master: SimNode;
   readonly link: Link;
@@ -40,13 +43,13 @@ class Data {
   stream: Entry[] = [];
   holders: Holders | undefined;
   hasHistory = true;
-  /** The backlog of its master does not reach back to where it is. */
+  /** True if the master's backlog no longer covers this replica's offset, so it needs a full sync. */
   isOverrun = false;
   isWithheld = false;
   source: Source | undefined;
   readonly links = new Set<Link>();
   readonly writes: HeldWrites;
-  /** What is on its disk. */
+  /** The dataset on disk. */
   saved: { readonly replId: string; readonly length: number; readonly stream: readonly Entry[] };
 
   constructor(
@@ -75,9 +78,9 @@ export class AckedStreams extends Replication {
   readonly #data = new Map<SimNode, Data>();
   /** Acknowledged writes, by slot. */
   readonly acknowledged = new Map<number, Set<number>>();
-  /** Slots by write. */
+  /** The slot of each write, indexed by write number. */
   readonly #slots: number[] = [];
-  /** How many acknowledged writes no living process had any more. */
+  /** Number of acknowledged writes that were unavoidably lost, because every node that had them crashed. */
   forgone = 0;
   #lastId = 0;
 
@@ -101,7 +104,7 @@ export class AckedStreams extends Replication {
 
   // --- Clients -------------------------------------------------------------------------------------------------
 
-  /** A client writes to the node; false = it is refused. */
+  /** Performs a client write on the node. Returns false if the node rejects it. */
   put(node: SimNode, slot: number): boolean {
     const data = this.#of(node);
     const { serveHere, state } = node.machine;
@@ -119,10 +122,10 @@ export class AckedStreams extends Replication {
     for (const link of data.links) this.#send(node, link, data.stream.length);
   }
 
-  /** Everything up to `length` is on its way. */
+  /** Sends the stream up to `length` to a replica. */
   #send(node: SimNode, link: Link, length: number): void {
     const { nowMs } = this.sim;
-    const { stream } = this.#of(node); // a node that dies has another from then on
+    const { stream } = this.#of(node); // capture the array: a crash replaces it
     link.clearAtMs = Math.max(link.clearAtMs, nowMs + this.net.delay());
     const { incarnation } = link.replica;
     this.sim.later(link.clearAtMs - nowMs, () => {
@@ -171,7 +174,7 @@ export class AckedStreams extends Replication {
     }
   }
 
-  /** A replica loses its link, and needs a full copy. */
+  /** Breaks a replica's link and forces a full sync, as if the backlog had overflowed. */
   overrun(node: SimNode): void {
     this.unlink(node);
     this.#of(node).isOverrun = true;
@@ -182,9 +185,9 @@ export class AckedStreams extends Replication {
     this.#of(node).save();
   }
 
-  // --- What is lost --------------------------------------------------------------------------------------------
+  // --- Checking for lost writes ----------------------------------------------------------------------------
 
-  /** Who took the slot last, whether it runs or not. */
+  /** Returns the node that claims the slot with the highest config epoch, whether or not it is running. */
   #leaderOf(slot: number): SimNode | undefined {
     const claims = this.sim.nodes.filter(
       ({ machine: { state } }) => state.slots.owner(slot) === state.myself,
@@ -192,25 +195,29 @@ export class AckedStreams extends Replication {
     return claims.toSorted((a, b) => epochOf(b) - epochOf(a))[0];
   }
 
-  /** Whether the process has had all that its master counted it for. */
+  /**
+   * Returns true if the node is a running in-sync replica, or a current master that has not lost its data.
+   */
   #isHolder(node: SimNode): boolean {
     const data = this.#of(node);
     if (!node.running) return false;
     const { myself, recovery } = node.machine.state;
-    // One that was replaced does not count any more.
+    // A master that was replaced does not count.
     if (isMaster(myself))
       return recovery === undefined && SLOTS.some((slot) => this.#leaderOf(slot) === node);
     return data.hasHistory && data.holders?.sessions.get(node.id) === data.session;
   }
 
-  /** Why a node must not lead the shard of a slot, if so. */
+  /** Returns an error message if the node lacks acknowledged writes to the slot. */
   lackOf(node: SimNode, slot: number): string | undefined {
     const stream = new Set(this.#of(node).stream);
     const lost = [...(this.acknowledged.get(slot) ?? [])].filter((write) => !stream.has(write));
     return lost.length === 0 ? undefined : `${node.name} lacks ${lost.length} acknowledged writes`;
   }
 
-  /** Writes that no living process has are lost whatever anybody does. */
+  /**
+   * Stops requiring the writes that no running master or in-sync replica has. No protocol could recover them.
+   */
   #forgo(): void {
     const living = this.sim.nodes.filter((node) => this.#isHolder(node)).map((node) => this.#of(node).stream);
     const left = new Set(living.flat());
@@ -218,7 +225,7 @@ export class AckedStreams extends Replication {
       for (const write of writes) if (!left.has(write) && writes.delete(write)) this.forgone++;
   }
 
-  // --- What the world asks -------------------------------------------------------------------------------------
+  // --- Overrides of Replication ----------------------------------------------------------------------------
 
   override follow(node: SimNode, master: NodeId, sharesHistory: boolean): void {
     this.unlink(node);
@@ -244,7 +251,7 @@ export class AckedStreams extends Replication {
     }
   }
 
-  /** Its memory is gone. */
+  /** Handles a crash: the node's dataset reverts to its last save. */
   override died(node: SimNode): void {
     const data = this.#of(node);
     this.unlink(node);
@@ -306,7 +313,10 @@ export class AckedStreams extends Replication {
     };
   }
 
-  /** Those that count: the cluster knows them as its replicas. */
+  /**
+   * Returns the links whose acknowledgements count: those of replicas that the cluster state allows to be
+   * promoted.
+   */
   #followersOf(node: SimNode): Link[] {
     const { state } = node.machine;
     return [...this.#of(node).links].filter(({ replica }) => {
@@ -325,7 +335,7 @@ export class AckedStreams extends Replication {
     data.writes.named(holders, followers, data.stream.length);
   }
 
-  /** PSYNC. */
+  /** Sends PSYNC to the master. */
   #ask(node: SimNode, master: SimNode): void {
     const data = this.#of(node);
     const { session } = data;

@@ -1,10 +1,10 @@
-// Clusters in which everything goes wrong at random (see chaos.ts). A failure names its seed: SLOTMESH_SEED runs from it on,
-// SLOTMESH_RUNS says how many. The long run is test/long/chaos.test.ts.
+// Runs the randomized cluster simulation in chaos.ts. A failure prints its seed. SLOTMESH_SEED sets the first
+// seed and SLOTMESH_RUNS the number of seeds. test/long/chaos.test.ts runs many more seeds.
 import { setDefaultTimeout, test } from "bun:test";
 import { pickSeed } from "../support/random.ts";
 import { survive } from "./chaos.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
 const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 300);

@@ -1,6 +1,6 @@
-// A minute in the life of a cluster in which everything goes wrong at random; the world checks its invariants after every event.
-// Then the faults stop, and within a bounded time all nodes must agree on every slot, and go on doing so when masters die whose
-// replicas live.
+// A randomized cluster simulation. Random faults are injected for one virtual minute, and the simulator
+// checks its invariants after every event. Then the faults stop, and all nodes must agree on every slot
+// within a time limit. Finally some masters are killed, and the cluster must fail over and converge again.
 import { isMaster, isReplica } from "../../src/cluster/node.ts";
 import { Random } from "../support/random.ts";
 import { fix } from "./fix.ts";
@@ -14,10 +14,13 @@ import { World } from "./world.ts";
 const MINUTE_MS = 60_000;
 const SETTLE_MS = 60_000;
 const MOST_FIXES = 8;
-/** Silence, agreement on it, and the votes; a second election, should the first have been in vain. */
+/** Time allowed for failure detection, the FAIL quorum and up to two elections. */
 const RECOVERY_MS = 12_000;
 
-/** What goes wrong beside machines and networks: what people ask for. */
+/**
+ * The operator commands that run alongside the faults. "careful" sends FAILOVER, REPLICATE and MEET.
+ * "forgetful" adds FORGET. "moving" adds BUMPEPOCH and slot migrations.
+ */
 type Operators = "none" | "careful" | "forgetful" | "moving";
 
 function misfortune(world: World, random: Random, operators: Operators): void {
@@ -41,13 +44,13 @@ function misfortune(world: World, random: Random, operators: Operators): void {
   ])();
 }
 
-/** An operator asks a node for something. */
+/** Sends a random operator command to a node. */
 function order(world: World, random: Random, node: SimNode, operators: Operators): void {
   if (!node.awake) return;
   const target = random.pick(world.nodes);
   random.weighted<() => void>([
     [4, () => () => world.ask(node.name, { type: "failover", how: random.chance(0.3) ? "force" : "normal" })],
-    // Without a vote, so that another node may come by the same epoch.
+    // BUMPEPOCH needs no vote, so it can cause an epoch collision.
     [operators === "moving" ? 2 : 0, () => () => world.ask(node.name, { type: "bumpEpoch" })],
     [3, () => () => replicate(world, random, node, target)],
     [
@@ -58,14 +61,14 @@ function order(world: World, random: Random, node: SimNode, operators: Operators
   ])();
 }
 
-/** To whatever master, which may die before its data was copied. */
+/** Points a replica at another node, and half of the time kills that node before the full sync. */
 function replicate(world: World, random: Random, node: SimNode, target: SimNode): void {
   if (!isReplica(node.machine.state.myself)) return;
   world.ask(node.name, { type: "replicate", node: target.id });
   if (random.chance(0.5)) world.crash(target.name);
 }
 
-/** Kills masters, as many as the others can do without, and each only if a replica of it lives. */
+/** Kills the largest possible minority of the masters, choosing only masters with a connected replica. */
 function killMasters(world: World, random: Random): void {
   const owners = world.nodes.filter(
     ({ machine: { state } }) => isMaster(state.myself) && state.myself.slotCount > 0,
@@ -78,7 +81,10 @@ function killMasters(world: World, random: Random): void {
   for (const master of random.shuffle(owners).filter(hasHeir).slice(0, most)) world.crash(master.name);
 }
 
-/** A tool that was killed, or moved slots between nodes that did not hear each other, leaves some that only `fix` can settle. */
+/**
+ * Runs `fix` until the nodes agree. A migration that was interrupted or ran during a partition can leave
+ * slots that need it.
+ */
 function mend(world: World): void {
   world.run(5000);
   for (let round = 0; round < MOST_FIXES && world.disagreement() !== undefined; round++) {
@@ -87,13 +93,13 @@ function mend(world: World): void {
   }
 }
 
-/** Throws when the cluster breaks a promise. */
+/** Runs one seed. Throws if an invariant is violated or the cluster does not recover. */
 export function survive(seed: number): World {
   const random = new Random(seed);
   const masters = random.between(2, 5);
   const replicas = masters + random.below(masters + 1);
   const delayMs = [1, 60] as const;
-  // Of Redis's frames each costs ten times as much.
+  // Most runs use only compact frames, because Redis's frames cost ten times as much to simulate.
   const world = new World({ seed, masters, replicas, delayMs, ...(random.chance(0.8) && { compact: true }) });
   const operators = random.weighted<Operators>([
     [2, () => "none"],
@@ -118,7 +124,7 @@ export function survive(seed: number): World {
   if (operators === "forgetful") forgive(world);
   world.runUntil("agreed", SETTLE_MS);
   world.run(5000);
-  world.runUntil("agreed", 1000); // a spare replica may just be moving
+  world.runUntil("agreed", 1000); // a replica migration may be in progress
   const { assigned } = world.node("m0").machine.state.slots;
   if (assigned !== 16_384) world.fail(`${assigned} slots have an owner`);
   killMasters(world, random);

@@ -1,4 +1,5 @@
-// Clients of a cluster: they remember who owns which slot, follow MOVED and ASK, wait at TRYAGAIN and CLUSTERDOWN.
+// Simulated cluster clients. A client caches slot owners, follows MOVED and ASK, and retries after TRYAGAIN
+// and CLUSTERDOWN.
 import { route, type Verdict } from "../../src/cluster/route.ts";
 import { isMaster } from "../../src/cluster/node.ts";
 import type { Random } from "../support/random.ts";
@@ -10,27 +11,27 @@ import type { World } from "./world.ts";
 
 const MAX_REDIRECTIONS = 16;
 const RETRY_MS = 20;
-/** How often a held write looks whether it may go on. */
+/** Retry interval of a postponed request. */
 const HELD_MS = 5;
 
 export interface Job {
   readonly slot: number;
-  /** Several keys are written or read as one request. */
+  /** The keys, which are all accessed in one request. */
   readonly keys: readonly string[];
   readonly does: "read" | "write" | "delete";
 }
 
 export interface Done {
   readonly node: SimNode;
-  /** What was read, or is there since. */
+  /** For each key, the version that was read or written. Undefined if the key is absent or was deleted. */
   readonly versions: readonly (Version | undefined)[];
 }
 
 export class SimClient {
   readonly #owners = new Map<number, SimNode>();
-  /** How many requests were answered otherwise than by a redirection. */
+  /** Number of requests that succeeded. */
   answered = 0;
-  /** Requests given up, and why. */
+  /** The reason for each request that failed. */
   readonly failures: string[] = [];
 
   constructor(
@@ -38,7 +39,7 @@ export class SimClient {
     private readonly random: Random,
   ) {}
 
-  /** @returns undefined = it failed, or nobody knows */
+  /** Sends a request and follows redirections. Returns undefined if it failed or its outcome is unknown. */
   *request(job: Job): Script<Done | undefined> {
     let node = this.#owners.get(job.slot) ?? this.random.pick(this.world.nodes);
     let asking = false;
@@ -74,7 +75,10 @@ export class SimClient {
     return undefined;
   }
 
-  /** One try: a write waits while the node holds writes, or sends the key away, and is routed anew afterwards. */
+  /**
+   * Sends the request to one node. If the node postpones it (writes are paused, or a key or the slot is being
+   * transferred), the request waits and is routed again.
+   */
   *#ask(node: SimNode, job: Job, asking: boolean): Script<Done | Verdict | undefined> {
     for (;;) {
       const answer = yield* call(this.world, node, () => this.#arrive(node, job, asking));
@@ -102,7 +106,7 @@ export class SimClient {
   }
 }
 
-/** A load that goes on: requests for some keys of some slots, one after another. */
+/** Sends random reads, writes and deletes for keys of the given slots, one at a time, until it is stopped. */
 export function* load(
   world: World,
   client: SimClient,

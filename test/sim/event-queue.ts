@@ -1,4 +1,4 @@
-// What is going to happen in virtual time: a binary heap by moment, then by order of adding.
+// The simulator's queue of future events: a binary min-heap ordered by virtual time, then by insertion order.
 interface Work {
   readonly atMs: number;
   readonly order: number;

@@ -1,15 +1,17 @@
-// Masters that die, networks that split, operators that intervene: who serves which slot in the end.
+// Simulation tests of automatic and manual failover: master crashes, elections, network partitions, clock
+// jumps and CLUSTER FAILOVER. Masters are named m0, m1, … and replicas r0, r1, …, assigned to the masters
+// round-robin.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { FLAG_FAIL } from "../../src/cluster/bus/message.ts";
 import { addFlags, hasFailed, isMaster, isReplica } from "../../src/cluster/node.ts";
 import type { SimNode } from "./sim-node.ts";
 import { World } from "./world.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
 const TIMEOUT_MS = 2000;
-/** Silence, agreement on it and the vote. */
+/** Time allowed for failure detection, the FAIL quorum and the election. */
 const FAILOVER_MS = TIMEOUT_MS + 250;
 
 const seesFailed = (world: World, seer: string, seen: string, id = world.node(seen).id): boolean => {
@@ -236,7 +238,7 @@ describe("a master that dies", () => {
       const siblings = [world.node("r0"), world.node("r3")];
       world.runUntil(() => siblings.some((node) => takesOver(world, node.name)()), FAILOVER_MS + 1000);
       const [heir, other] = takesOver(world, "r0")() ? siblings : siblings.toReversed();
-      world.cut(other!.name, heir!.name); // no copy is made
+      world.cut(other!.name, heir!.name); // prevent the sync
       world.runUntil(() => other!.following === heir!.id, 1000);
       world.crash(heir!.name);
       world.runUntil(takesOver(world, other!.name), 3 * FAILOVER_MS);
@@ -260,7 +262,7 @@ describe("a master that dies", () => {
     const world = new World({ seed: 1, masters: 3, replicas: 1 });
     world.run(2000);
     world.partition(["m0"]);
-    world.fillDisk("m2"); // one vote of the two that the replica needs
+    world.fillDisk("m2"); // blocks one of the two votes that the replica needs
     world.runUntil(() => ["m1", "m2", "r0"].every((seer) => seesFailed(world, seer, "m0")), 3 * TIMEOUT_MS);
     world.run(500);
     world.heal();
@@ -287,9 +289,10 @@ describe("an election", () => {
   test("is won at once, whoever hears of the failure first", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = new World({ seed, masters: 5, replicas: 5, delayMs: [1, 300] });
-      // Each finds out by a PING of its own, within half a timeout: many voters know nothing when the first ones agree.
+      // Each node detects the failure with its own PING, up to half a node timeout apart. Many voters have
+      // not detected it when the first nodes reach the quorum.
       world.pause("m0");
-      // An election that is lost costs eight seconds.
+      // A lost election would add eight seconds and exceed this limit.
       world.runUntil(takesOver(world, "r0"), FAILOVER_MS + TIMEOUT_MS);
     }
   });
@@ -312,15 +315,16 @@ describe("with cluster-fast-fail", () => {
     for (let seed = 1; seed <= 40; seed++) {
       const world = new World({ seed, masters: 3, replicas: 6, delayMs: [1, 50], ...FAST });
       world.node("m0").offset = 1000;
-      world.run(2500); // links have lasted
+      world.run(2500); // let the links become stable
       world.node("r0").stuck = true;
       world.node("m0").offset = 5000;
       world.run(200);
       world.crash("m0");
       waitsMs.push(world.runUntil(takesOver(world, "r3"), 1000));
     }
-    // Connecting again and agreeing takes some of the 50 ms each. A voter that is asked before it has noticed by itself says no, and is
-    // asked again half a second later: that is one in thirty.
+    // Reconnecting and reaching the quorum take several network delays of up to 50 ms each. In about one run
+    // in 30, a voter has not yet detected the failure itself, denies the vote and is asked again 500 ms
+    // later.
     waitsMs.sort((a, b) => a - b);
     expect(waitsMs[35]!).toBeLessThan(400);
   });
@@ -450,7 +454,7 @@ describe("clocks", () => {
   });
 });
 
-/** Replicas of a master of five, which has two. */
+/** Returns the two replicas of a master, in a cluster of 5 masters and 10 replicas. */
 const heirsOf = (world: World, master: string): readonly SimNode[] =>
   [0, 5].map((n) => world.node(`r${Number(master.slice(1)) + n}`));
 const isMasterNow = ({ machine }: SimNode): boolean => isMaster(machine.state.myself);
@@ -517,7 +521,7 @@ describe("CLUSTER FAILOVER", () => {
   test("comes to pass though the new master does not know yet who follows it", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 20] });
-      world.node("m0").offset = 14; // a real master has sent its replica a PING
+      world.node("m0").offset = 14; // the size of one replication PING, which a real master would have sent
       world.ask("r0", { type: "failover", how: "normal" });
       world.runUntil(takesOver(world, "r0"), 1000);
       world.runUntil(() => isReplica(world.node("m0").machine.state.myself), 1000);

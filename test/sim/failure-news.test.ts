@@ -1,11 +1,12 @@
-// How the news of a failure spreads: all who need it learn of it, late or not, and the bus is not flooded with it.
+// Simulation tests of FAIL propagation: every node that needs to know of a failure learns of it, even after a
+// partition, and the number of FAIL messages stays bounded.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { FIRST_RANKS } from "../../src/cluster/gossip/fail-broadcast.ts";
 import { hasFailed, isMaster } from "../../src/cluster/node.ts";
 import type { SimNode } from "./sim-node.ts";
 import { World } from "./world.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
 const TIMEOUT_MS = 2000;
@@ -19,13 +20,13 @@ test("each failure is told by a few nodes, not by all to all", () => {
     dead.every(({ id }) => hasFailed(state.nodes.get(id)!));
   world.runUntil(() => living.every(knows), TIMEOUT_MS + 250);
   world.runUntil("agreed", 1000);
-  world.run(1000); // every wait for a broadcast is over
+  world.run(1000); // let all delayed broadcasts fire
   const sent = (type: "fail" | "authRequest"): number =>
     living.reduce((sum, { machine }) => sum + (machine.state.sent.get(type) ?? 0), 0);
-  // A candidate says FAIL before each request for a vote.
+  // A candidate sends FAIL before each vote request. Those messages do not count.
   const forEachFailure = (sent("fail") - sent("authRequest")) / dead.length;
   const others = living.length - 1;
-  // Those of the first ranks tell all others, and the rest tell its replica.
+  // The first few nodes by rank broadcast to all nodes. The others notify only the failed master's replica.
   expect(forEachFailure).toBeWithin(others, FIRST_RANKS * others + living.length);
 });
 
@@ -38,7 +39,7 @@ test("a replica that still hears its master, and none of the nodes that broadcas
     };
     world.run(2000);
     for (const { name } of world.nodes) if (name !== "m9" && name !== "r9") separate("m9", name);
-    // Their ids follow that of m9.
+    // These nodes' IDs come right after m9's, so they have the first ranks and broadcast the FAIL.
     for (let i = 0; i < FIRST_RANKS; i++) separate("r9", `r${i}`);
     world.runUntil(() => isMaster(world.node("r9").machine.state.myself), 2 * TIMEOUT_MS);
   }

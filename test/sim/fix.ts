@@ -1,5 +1,6 @@
-// Mending a cluster, as `redis-cli --cluster fix` does: open slots first, one after another, then slots nobody covers,
-// then, where it is asked to look for them, slots that several nodes own or hold keys of.
+// A model of `redis-cli --cluster fix` for the simulator. It closes open (migrating or importing) slots one
+// by one, then assigns uncovered slots. Optionally it then repairs slots that several masters own or have
+// keys in.
 import { hasFailed, hasNoAddress, isMaster } from "../../src/cluster/node.ts";
 import type { NodeId } from "../../src/cluster/bus/message.ts";
 import { hasSlot } from "../../src/cluster/bus/slot-bitmap.ts";
@@ -17,17 +18,20 @@ export interface FixOptions {
   readonly searchOwners?: boolean;
 }
 
-/** A master as the tool read it when it began; it goes by that, but for keys, which it counts anew each time. */
+/**
+ * A master's slot state as read when `fix` started. Like redis-cli, `fix` relies on this snapshot and
+ * re-reads only key counts.
+ */
 interface Seen {
   readonly node: SimNode;
   readonly slots: Uint8Array;
   readonly migrating: ReadonlyMap<number, NodeId>;
   readonly importing: ReadonlyMap<number, NodeId>;
-  /** Slots it came to own or lost by what the tool did. */
+  /** Slots that `fix` has since assigned to this master (true) or removed from it (false). */
   readonly changed: Map<number, boolean>;
 }
 
-/** Throws StepFailed when something cannot be mended. */
+/** Repairs the cluster that `entry` belongs to. Throws StepFailed if a step fails. */
 export function* fix(world: World, entry: SimNode, options: FixOptions = {}): Script {
   const seen: Seen[] = [];
   for (const node of knownMasters(world, entry)) {
@@ -47,7 +51,7 @@ export function* fix(world: World, entry: SimNode, options: FixOptions = {}): Sc
   const mayMend = options.force === true || unreachableMasters(world, entry) === 0;
   if (!mayMend && open.size > 0) throw new StepFailed("masters are unreachable");
   const fault = yield* attempt(fixOpenSlots(world, seen, open));
-  // What is not covered is looked at even so; MIGRATE may have failed for no other reason.
+  // Cover unassigned slots even after an error: missing coverage may be the reason why MIGRATE failed.
   yield* coverAll(world, seen, mayMend);
   if (fault !== undefined) throw new StepFailed(fault);
   if (options.searchOwners === true) yield* fixManyOwners(world, seen);
@@ -65,7 +69,8 @@ function* coverAll(world: World, seen: readonly Seen[], mayMend: boolean): Scrip
     if (world.invariants.watched.has(slot)) yield* cover(world, seen, slot);
     else others.push(slot);
   }
-  // Slots nobody watches hold no keys. To take them one by one, as the tool does, would take many virtual minutes.
+  // Slots that the test does not watch have no keys. Assign them in one step: one by one, as redis-cli does,
+  // would take many virtual minutes.
   if (others.length === 0) return;
   const { node } = seen[Math.floor(world.random() * seen.length)]!;
   const ranges = others.map((slot) => ({ start: slot, end: slot }));
@@ -77,7 +82,7 @@ function* coverAll(world: World, seen: readonly Seen[], mayMend: boolean): Scrip
   });
 }
 
-/** Masters the tool hears of and cannot ask. */
+/** Returns the number of masters that `entry` knows and that cannot be reached. */
 export function unreachableMasters(world: World, entry: SimNode): number {
   const { nodes, myself } = entry.machine.state;
   return [...nodes.values()].filter((node) => {
@@ -95,7 +100,7 @@ function* count(world: World, { node }: Seen, slot: number): Script<number> {
   return yield* look(world, node, () => node.keys.countIn(slot));
 }
 
-/** The first of those with the most keys. */
+/** Returns the master with the most keys in the slot. The first wins a tie. */
 function* withMostKeys(world: World, among: readonly Seen[], slot: number): Script<Seen> {
   let best: { one: Seen; keys: number } | undefined;
   for (const one of among) {
@@ -106,7 +111,10 @@ function* withMostKeys(world: World, among: readonly Seen[], slot: number): Scri
   return best.one;
 }
 
-/** DELSLOTS, ADDSLOTS, [SETSLOT STABLE,] BUMPEPOCH as one transaction; that the slot was free before is no fault. */
+/**
+ * Runs DELSLOTS, ADDSLOTS, optionally SETSLOT STABLE, and BUMPEPOCH as one transaction. A DELSLOTS error is
+ * ignored.
+ */
 function* setOwner(world: World, one: Seen, slot: number, clear: boolean): Script {
   const { name } = one.node;
   const ranges = [{ start: slot, end: slot }];
@@ -121,7 +129,7 @@ function* setOwner(world: World, one: Seen, slot: number, clear: boolean): Scrip
   one.changed.set(slot, true);
 }
 
-/** DELSLOTS; fails only where the slot stays assigned. */
+/** Runs DELSLOTS. An error is ignored if the slot is unassigned afterwards. */
 function* dropSlot(world: World, one: Seen, slot: number): Script {
   const ranges = [{ start: slot, end: slot }];
   const answer = yield* call(world, one.node, () => world.ask(one.node.name, { type: "delSlots", ranges }));
@@ -172,14 +180,16 @@ function* fixOpenSlot(world: World, seen: readonly Seen[], slot: number): Script
   throw new StepFailed(`slot ${slot} is open in a way that cannot be mended`);
 }
 
-/** 1. One migrating, one importing: the move is carried through. */
+/** Case 1: one master is migrating and one is importing. Completes the migration. */
 function* move(world: World, seen: readonly Seen[], from: Seen, to: Seen, slot: number): Script {
   yield* moveSlot(world, from.node, to.node, slot, nodesOf(seen), { fixing: true });
   from.changed.set(slot, false);
   to.changed.set(slot, true);
 }
 
-/** 2. Importing alone: all keys go to the owner, and all others are told who that is. */
+/**
+ * Case 2: the slot is only importing. Moves all keys to the owner and runs SETSLOT NODE on the other masters.
+ */
 function* collect(
   world: World,
   seen: readonly Seen[],
@@ -196,7 +206,10 @@ function* collect(
     if (one !== owner) yield* change(world, one.node, setSlot(slot, "node", owner.node));
 }
 
-/** 3. Several importing without keys: the one the owner sends to gets the slot, or nobody does. */
+/**
+ * Case 3: one master is migrating and several are importing, all without keys. Completes the migration if its
+ * target is one of the importing masters, otherwise closes the slot everywhere.
+ */
 function* moveToOneOf(
   world: World,
   seen: readonly Seen[],
@@ -218,7 +231,10 @@ function nodesOf(seen: readonly Seen[]): SimNode[] {
   return seen.map(({ node }) => node);
 }
 
-/** A slot without owner goes to whoever has its keys, else to anybody; where several have some, they are moved. */
+/**
+ * Assigns an uncovered slot to the master with the most keys in it, or to a random master if it is empty.
+ * Moves the other masters' keys to the new owner.
+ */
 function* cover(world: World, seen: readonly Seen[], slot: number): Script {
   const holders: Seen[] = [];
   for (const one of seen) if ((yield* count(world, one, slot)) > 0) holders.push(one);
@@ -237,7 +253,10 @@ function* cover(world: World, seen: readonly Seen[], slot: number): Script {
   }
 }
 
-/** Only watched slots are looked at: all others hold no keys. */
+/**
+ * Repairs slots that several masters own or have keys in. Checks only watched slots, because the others have
+ * no keys.
+ */
 function* fixManyOwners(world: World, seen: readonly Seen[]): Script {
   for (const slot of world.invariants.watched) {
     const claimants: Seen[] = [];

@@ -1,12 +1,19 @@
-// The limit that docs/moving-slots.md describes under "Forced claims": two masters claim one slot, or one claims a slot whose keys
-// another holds, because of a command or an epoch that no majority voted for. The greater epoch wins, whichever data is newer.
+// Tracks forced slot claims, so that the data checker (ledger.ts) can allow the data loss that they are
+// documented to cause.
+//
+// A forced claim comes from an operator command or an epoch that no majority voted for. It starts a contest:
+// two masters claim one slot, or a master claims a slot whose keys are on another master. The higher epoch
+// wins, even if its data is older.
 import { isMaster } from "../../src/cluster/node.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { Surroundings } from "./surroundings.ts";
 
 interface Contest {
   readonly masters: Set<SimNode>;
-  /** Masters that were down, paused, cut off or replaced during the contest. Any other master must keep its keys for `fix`. */
+  /**
+   * Masters that were down, paused, partitioned or replaced during the contest. Any other master must keep
+   * its keys for `fix`.
+   */
   readonly stale: Set<SimNode>;
 }
 
@@ -20,8 +27,9 @@ export class ForcedClaims {
   constructor(private readonly world: Surroundings) {}
 
   /**
-   * An operator gave a master a slot or a new epoch. The last step of a migration is not a contest: its source has no keys left.
-   * @param isNewOwner the master did not own the slot before the command
+   * Records that an operator gave a master a slot or a new epoch. The last step of a migration starts no
+   * contest, because the source has no keys left.
+   * @param isNewOwner true if the master did not own the slot before the command
    * @returns true if another master contests the slot
    */
   noteCommand(node: SimNode, slot: number, isNewOwner: boolean): boolean {
@@ -35,7 +43,10 @@ export class ForcedClaims {
     return rivals.length > 0;
   }
 
-  /** A replica was promoted. Its old master may have taken a greater epoch without a vote, and failed before it announced that. */
+  /**
+   * Records a promotion. The old master may have taken a higher epoch without a vote and failed before
+   * announcing it.
+   */
   notePromotion(promoted: SimNode, old: SimNode, slots: Iterable<number>): void {
     const isOutranked = old.machine.state.myself.configEpoch > promoted.machine.state.myself.configEpoch;
     for (const slot of slots) {
@@ -47,7 +58,7 @@ export class ForcedClaims {
     }
   }
 
-  /** Called after each step of a node. */
+  /** Marks the node as stale if its cluster view is not up to date. Called after each step of a node. */
   noteStep(node: SimNode): void {
     if (node.machine.state.current) return;
     for (const { stale } of this.#contests.values()) stale.add(node);
@@ -70,7 +81,10 @@ export class ForcedClaims {
     return contest !== undefined && contest.masters.has(node) && contest.stale.has(node);
   }
 
-  /** A master became a replica. @returns true if it was party to a contest, which may have cost it its last slot */
+  /**
+   * Removes a master that became a replica from all contests. Returns true if it was in a contest, which may
+   * have cost it its last slot.
+   */
   leave(node: SimNode): boolean {
     let wasParty = false;
     for (const { masters } of this.#contests.values()) if (masters.delete(node)) wasParty = true;

@@ -1,15 +1,22 @@
-// Both formats of the bus say the same: a cluster that speaks compact frames comes to the same end as one that speaks Redis's, and
-// so does a mixed one. When each message is sent depends on the connections, of which two nodes of ours have one.
+// Tests that the two cluster bus formats are equivalent. Clusters that use slotmesh's compact frames, Redis's
+// frames or a mix must reach the same final state. Message timing may differ, because two nodes with compact
+// frames share one connection instead of two.
 import { expect, test } from "bun:test";
 import { formatNodesConf } from "../../src/cluster/nodes-conf.ts";
 import { World } from "./world.ts";
 
 const SEEDS = [1, 2, 3];
 
-/** Between a node's role and its epoch: when it was pinged and when it answered. And how our link to it is. */
+/**
+ * Matches the timing-dependent fields of a nodes.conf line: ping-sent, pong-received and link state. Captures
+ * the config epoch.
+ */
 const MOMENTS = / \d+ \d+ (\d+) (?:dis)?connected/g;
 
-/** Joins, loses links, a master and its way to others, and recovers. @returns what its nodes have saved in the end */
+/**
+ * Runs a scenario with a broken link, a one-way partition and a master crash. Returns each node's final
+ * nodes.conf and the total bytes sent.
+ */
 function live(seed: number, compact: boolean | undefined): { end: readonly string[]; bytes: number } {
   const speaks = compact === undefined ? {} : { compact };
   const world = new World({ seed, masters: 4, replicas: 4, spares: 1, delayMs: [1, 30], ...speaks });

@@ -1,10 +1,11 @@
-// Nodes whose disks take nothing: what they cannot save they do not promise, and those that can go on without them.
-// The world checks at every packet that no vote and no epoch is told that is not on its sender's disk.
+// Simulation tests of nodes with a full disk. A node must not vote or announce an epoch that it cannot save,
+// and the other nodes must continue without it. The simulator checks every outgoing packet against the
+// sender's disk.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { World } from "./world.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
 const SEEDS = [1, 2, 3, 4, 5, 6];

@@ -1,5 +1,6 @@
-// Slots whose move was left half done, while masters change: nobody loses keys that an operator's tool is about to fetch,
-// and no node waits for a fix to know who owns what.
+// Simulation tests of unfinished key-by-key migrations combined with ownership changes and failovers. No node
+// may delete keys that `redis-cli --cluster fix` still needs, and the nodes must agree on slot owners without
+// a fix.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { parseRequest } from "../../src/cluster/requests/request.ts";
@@ -11,7 +12,10 @@ const SLOT = 5;
 const FAILOVER_MS = 3500;
 const HEARD_MS = 3000;
 
-/** CLUSTER as a client says it at a node; `$m0` stands for the id of that node. */
+/**
+ * Runs a CLUSTER subcommand on a node and expects success. A word such as `$m0` is replaced by that node's
+ * ID.
+ */
 function tell(world: World, name: string, line: string): void {
   const [subcommand = "", ...words] = line.split(" ");
   const args = words.map((word) => (word.startsWith("$") ? world.node(word.slice(1)).id : word));
@@ -25,7 +29,10 @@ const importsFrom = (world: World, name: string): string | undefined =>
 const isOkEverywhere = (world: World): boolean =>
   world.nodes.every(({ running, machine }) => !running || machine.state.ok);
 
-/** m0 has keys of the slot; then m1 is made its owner, as redis-cli does it first of all. */
+/**
+ * Gives m0 keys in the slot, then forces m1 to own the slot, like the first step of `redis-cli --cluster
+ * fix`.
+ */
 function takeAway(world: World): void {
   world.node("m0").keys.set(SLOT, 3);
   tell(world, "m1", `delslots ${SLOT}`);
@@ -76,7 +83,10 @@ describe("a node that loses a slot of which it has keys", () => {
     expect(world.ownerOf(SLOT)).toBe("m1");
   });
 
-  /** m0 was away when it lost the slot, and has heard of it since. */
+  /**
+   * Returns a cluster in which m0 lost the slot while it was down, and has since restarted and learned of the
+   * loss.
+   */
   function comeBackWithout(seed: number): World {
     const world = new World({ seed, masters: 3 });
     world.crash("m0");
@@ -104,7 +114,7 @@ describe("a node that loses a slot of which it has keys", () => {
 
   test("keeps them while it takes the slot for nobody's, and when it is claimed again", () => {
     const world = comeBackWithout(1);
-    world.partition(["m0"]); // the owner would claim it anew at once
+    world.partition(["m0"]); // otherwise the owner would claim the slot again at once
     world.run(100);
     tell(world, "m0", `delslots ${SLOT}`);
     world.run(3000);
@@ -146,7 +156,7 @@ describe("a master that was given a slot by hand", () => {
   const GIVEN = 16_000;
   const OFFSETS = Array.from({ length: 25 }, (_, i) => i * 50);
 
-  /** m0 has keys of its own, and is given a slot of another's `offsetMs` ago. */
+  /** Gives m0 keys of its own, forces it to own one of m2's slots, and runs for `offsetMs`. */
   function give(offsetMs: number): World {
     const world = new World({ seed: 1 + offsetMs, masters: 3, replicas: 3 });
     for (const name of ["m0", "r0"]) world.node(name).keys.set(SLOT, 3);

@@ -1,4 +1,5 @@
-// A join ends with both nodes knowing each other, or neither: with slow peers, lost links and expired handshakes.
+// Simulation tests of the CLUSTER MEET handshake with slow peers, lost links and expired handshakes. In the
+// end either both nodes know each other or neither does.
 import { describe, expect, test } from "bun:test";
 import { dropFlags } from "../../src/cluster/node.ts";
 import { FLAG_MEET } from "../../src/cluster/bus/message.ts";
@@ -19,7 +20,7 @@ const knows = (world: World, name: string, other: string): boolean =>
 const timeouts = (world: World, name: string): string[] =>
   world.node(name).log.filter((line) => line.includes("handshake timeout"));
 
-/** Like redis-server 7.0, the node does not repeat a MEET. */
+/** Stops the node from repeating a MEET, to imitate redis-server 7.0. */
 function neverRepeatMeet(world: World, name: string): void {
   for (const peer of world.node(name).machine.state.peers()) {
     dropFlags(peer, FLAG_MEET);

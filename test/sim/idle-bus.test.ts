@@ -1,10 +1,11 @@
-// What the nodes of a cluster say while nothing happens. The bytes are those of real frames, and the same in each run.
+// Tests the volume of bus traffic in an idle 60-node cluster. The simulation encodes real frames and is
+// deterministic, so the byte counts are exact.
 import { beforeAll, expect, test } from "bun:test";
 import { World } from "./world.ts";
 
 const NODES = 60;
 const TIMEOUT_MS = 15_000;
-/** Each frame of Redis's format has this much of its sender, before any gossip. */
+/** Size of the fixed header of a frame in Redis's format, without gossip entries. */
 const REDIS_HEADER_BYTES = 2256;
 
 let messages = 0;

@@ -1,4 +1,5 @@
-// What must hold after every event, whatever went wrong.
+// Safety invariants of the cluster protocol. The simulator checks them after every event, under any
+// combination of faults.
 import type { BusMessage, NodeId } from "../../src/cluster/bus/message.ts";
 import { mayBeReplaced } from "../../src/cluster/claims.ts";
 import { isOurs, KINDS } from "../../src/cluster/failover/heirs/messages.ts";
@@ -11,7 +12,10 @@ import { plainRequest } from "./requests.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { Surroundings } from "./surroundings.ts";
 
-/** Whom the sender of a message votes for in it. */
+/**
+ * Returns whether the message carries a vote for another node or for its sender. Undefined if it carries no
+ * vote.
+ */
 function voteIn({ header, body }: BusMessage): "other" | "self" | undefined {
   if (body.type === "authAck") return "other";
   if (body.type !== "module" || !isOurs(body)) return undefined;
@@ -21,29 +25,34 @@ function voteIn({ header, body }: BusMessage): "other" | "self" | undefined {
 }
 
 export class Invariants {
-  /** Slots looked at after every event; the others cost too much. */
+  /** The slots whose routing is checked after every event. Checking all slots would be too slow. */
   readonly watched = new Set<number>();
   /**
-   * A slot has one owner in each epoch, for a majority of the masters votes for an epoch before a replica takes over with it, or a node
-   * takes slots whole, or takes them back (src/cluster/requests/reservations.ts). Set this where a node may come by an epoch alone, as Redis's protocol has it:
+   * Set to true if two masters may get the same config epoch. Normally a majority of the masters votes for an
+   * epoch before a replica is promoted, or before a node takes or reclaims slots in an atomic migration
+   * (src/cluster/requests/reservations.ts). As in Redis, a node takes an epoch without a vote in these cases:
    *
-   * 1. `SETSLOT NODE` at the target of an import, `BUMPEPOCH` and `FAILOVER TAKEOVER`. Their client is answered at once, and the last two are
-   *    there for when no majority is.
-   * 2. Slots that move whole where most of the other masters are redis-servers, which vote for replicas alone.
-   * 3. The master with the smaller id, of two that hear that they have the same epoch. Only 1. and 2. bring them there.
+   * 1. `SETSLOT NODE` on an importing node, `BUMPEPOCH` and `FAILOVER TAKEOVER`. They reply immediately, and
+   *    the last two must work without a majority.
+   * 2. An atomic migration when most other masters are redis-servers, which vote only for replicas.
+   * 3. Resolving an epoch collision, where the master with the smaller ID takes a new epoch. Only cases 1 and
+   *    2 cause collisions.
    *
-   * Two that do so at a time may draw the same one, and keep it until they hear of each other.
+   * Two nodes that do so concurrently may pick the same epoch, and keep it until they exchange heartbeats.
    */
   allowsTwins = false;
-  /** Set this where a master that was replaced votes beside its successor: see two-majorities.test.ts. */
+  /** Set to true if a replaced master and its promoted replica may both vote. See two-majorities.test.ts. */
   allowsTwoWinners = false;
-  /** What each master has voted for in each epoch: another node, or itself. */
+  /** Each master's vote in each epoch, keyed by "nodeId@epoch". */
   readonly #votes = new Map<string, "other" | "self">();
   readonly #winners = new Map<number, NodeId>();
 
   constructor(private readonly world: Surroundings) {}
 
-  /** What the last step of a node says is on its way to the wire, and all that had to be saved before is. */
+  /**
+   * Checks the messages of a node's last step just before they are sent. Their votes and epochs must be on
+   * disk by now.
+   */
   speaks(node: SimNode): void {
     for (const message of node.speaking.splice(0)) {
       this.#noteVote(node, message);
@@ -51,7 +60,7 @@ export class Invariants {
     }
   }
 
-  /** A node's step is carried out. */
+  /** Checks a node's state after a step. */
   stepped(node: SimNode): void {
     const { state } = node.machine;
     const { currentEpoch, lastVoteEpoch, myself } = state;
@@ -67,12 +76,12 @@ export class Invariants {
     this.#checkRoutes(node);
   }
 
-  /** Slots were taken, or taken back, under an epoch of the node's own. */
+  /** Records that a node took or reclaimed slots in an atomic migration, with a reserved epoch. */
   took(node: SimNode): void {
     if (!this.allowsTwins) this.won(node);
   }
 
-  /** An epoch was voted for: a replica was elected with it, for one. */
+  /** Records that a node won the vote for its config epoch. Each epoch may have only one winner. */
   won(node: SimNode): void {
     const { configEpoch } = node.machine.state.myself;
     const other = this.#winners.get(configEpoch);
@@ -81,7 +90,7 @@ export class Invariants {
     this.#winners.set(configEpoch, node.name);
   }
 
-  /** Nobody is elected to slots whose data it never had, unless somebody wants it so. */
+  /** Checks that a promoted replica has its master's data, unless an operator forced the failover. */
   tookOver(heir: SimNode, master: NodeId | undefined): void {
     const old = this.world.nodes.find((node) => node.id === master);
     if (old === undefined || heir.machine.state.myself.slotCount === 0) return;
@@ -91,8 +100,9 @@ export class Invariants {
   }
 
   /**
-   * Two nodes that say they own a slot under the same epoch, if there are such. An import is closed without a vote, so
-   * two that close one slot's move at a time may draw the same epoch; but once they hear each other one goes higher.
+   * Returns an error message if two nodes claim a watched slot with the same epoch. This is allowed
+   * temporarily, because SETSLOT NODE takes an epoch without a vote. The nodes must resolve it once they
+   * exchange heartbeats.
    */
   collision(): string | undefined {
     const claims = new Map<string, string>();
@@ -111,8 +121,9 @@ export class Invariants {
   }
 
   /**
-   * A node took a heartbeat in: once a master claimed a slot under a greater epoch, the node does not serve it; and if
-   * both own it under one epoch, the one with the smaller id has gone higher.
+   * Checks a node after it has processed a master's heartbeat. The node must not serve a slot that the sender
+   * claims with a higher epoch. If both claim a slot with the same epoch, the node with the smaller ID must
+   * have taken a new epoch.
    */
   heard(node: SimNode, { header, body }: BusMessage, deferredCollisions: boolean): void {
     if (this.watched.size === 0 || header.master !== null) return;
@@ -121,11 +132,11 @@ export class Invariants {
     const { sender, configEpoch, slots } = header;
     const { myself } = state;
     if (sender === myself.id || configEpoch < myself.configEpoch) return;
-    // What an old packet says of the past binds nobody.
+    // Ignore a packet with an outdated epoch.
     if (state.nodes.get(sender)?.configEpoch !== configEpoch) return;
     if (configEpoch === myself.configEpoch) {
-      if (myself.id > sender || state.saveFault !== undefined) return; // the sender goes higher, or this node once it can save
-      if (deferredCollisions || mayBeReplaced(state)) return; // this node goes higher once it has heard from the cluster
+      if (myself.id > sender || state.saveFault !== undefined) return; // the sender must resolve the collision, or this node once it can save
+      if (deferredCollisions || mayBeReplaced(state)) return; // this node resolves the collision once its view is up to date
       for (const slot of this.watched)
         if (hasSlot(slots, slot) && state.slots.owner(slot) === myself)
           this.world.fail(
@@ -140,7 +151,10 @@ export class Invariants {
     }
   }
 
-  /** A vote on the wire must be on the voter's disk, and the only one it gave at that epoch, restarts included. */
+  /**
+   * Checks that an outgoing vote is on the voter's disk and is its only vote in that epoch, even across
+   * restarts.
+   */
   #noteVote(node: SimNode, message: BusMessage): void {
     const vote = voteIn(message);
     if (vote === undefined) return;
@@ -149,13 +163,13 @@ export class Invariants {
       this.world.fail(`${node.name} spoke a vote it had not saved`);
     const key = `${node.id}@${state.lastVoteEpoch}`;
     const before = this.#votes.get(key);
-    // It asks each of the others on the ground of its own vote.
+    // A vote for itself may repeat, because it is implied by the request that goes to each peer.
     if (before !== undefined && (before === "other" || vote === "other"))
       this.world.fail(`${node.name} voted twice at epoch ${state.lastVoteEpoch}`);
     this.#votes.set(key, vote);
   }
 
-  /** An epoch of a node's own making is on its disk before anybody hears of it. */
+  /** Checks that a node has saved an epoch that it created before it sends that epoch. */
   #checkPromise(node: SimNode, { header, body }: BusMessage): void {
     const text = node.syncedDisk;
     if (node.parsed?.text !== text) node.parsed = { text, conf: parseNodesConf(text) };
@@ -167,7 +181,7 @@ export class Invariants {
       this.world.fail(`${node.name} asks for votes at epoch ${header.currentEpoch}, which it had not saved`);
   }
 
-  /** Of two masters with one configEpoch none serves a slot that the other serves. */
+  /** Checks that two masters with the same configEpoch do not serve the same slot. */
   #checkClaim(node: SimNode): void {
     const { myself, slots } = node.machine.state;
     const claim = isReplica(myself)
@@ -188,7 +202,7 @@ export class Invariants {
     }
   }
 
-  /** The slot table and the nodes' own sets say the same. */
+  /** Checks that the per-node slot counts add up to the slot table's count. */
   #checkCounts(node: SimNode): void {
     let counted = 0;
     for (const seen of node.machine.state.nodes.values()) counted += seen.slotCount;
@@ -196,7 +210,10 @@ export class Invariants {
       this.world.fail(`${node.name}: slot counts do not add up`);
   }
 
-  /** What is open is open to somebody known; a replica moves nothing, and nobody imports what it owns. */
+  /**
+   * Checks open slots: a replica has none, the peer is a known node, and the direction agrees with the slot's
+   * owner.
+   */
   #checkOpen(node: SimNode): void {
     const { slots, myself, nodes } = node.machine.state;
     if (isReplica(myself) && slots.migrating.size + slots.importing.size > 0)
@@ -212,7 +229,10 @@ export class Invariants {
     }
   }
 
-  /** The hot path's table lets nothing through that `route` would not serve; what it serves is the node's own. */
+  /**
+   * Checks that the fast paths accept only requests that `route` would serve, and that the node serves only
+   * its own slots.
+   */
   #checkRoutes(node: SimNode): void {
     const { state, serveHere } = node.machine;
     for (const slot of this.watched) {

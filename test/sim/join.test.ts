@@ -1,15 +1,16 @@
-// How a cluster comes together: agreement of all on members, roles, owners and epochs, and how soon.
+// Simulation tests of cluster membership: CLUSTER MEET, CLUSTER FORGET, restarts and address changes. They
+// check that, and how fast, all nodes converge on members, roles, slot owners and epochs.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { formatNodesConf } from "../../src/cluster/nodes-conf.ts";
 import { hasFailed } from "../../src/cluster/node.ts";
 import { World } from "./world.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
 const SLOTS = 16_384;
 
-/** Strangers, each of them with its share of the slots. */
+/** Creates nodes that have not met yet and divides the slots among the masters. */
 function strangers(
   masters: number,
   replicas: number,
@@ -129,11 +130,13 @@ test("what is sent for a join is bounded by what it changes", () => {
   world.meetAll();
   world.runUntil("agreed", 500);
   world.run(500);
-  // Each of the 12 tells each of the other 11 of each of the 10 others at most once, and pings it a few times.
+  // Each of the 12 nodes sends each of its 11 peers at most one message per other node (10), plus a few
+  // PINGs.
   expect(world.sentMessages).toBeLessThan(12 * 11 * (10 + 4));
   const before = world.sentMessages;
   world.run(10_000);
-  // In quiet: a PING and a PONG for each pair and half of the node timeout, and one random PING a second.
+  // When idle: one PING and one PONG per pair every half node timeout, plus one random PING per node and
+  // second.
   expect(world.sentMessages - before).toBeLessThan(12 * 11 * 2 * 11 + 12 * 10 * 2);
 });
 
@@ -148,7 +151,7 @@ describe("FORGET", () => {
       expect(world.ask("m0", { type: "forget", node: gone })).toEqual({ status: "OK" });
       const others = ["m0", "m1", "m2", "r0", "r1", "r2", "s0"];
       world.runUntil(() => !others.some((name) => knows(world, name, gone)), 100);
-      expect(world.ask("m1", { type: "forget", node: gone })).toEqual({ status: "OK" }); // as redis-cli asks each
+      expect(world.ask("m1", { type: "forget", node: gone })).toEqual({ status: "OK" }); // redis-cli sends FORGET to every node
       world.run(90_000);
       expect(others.filter((name) => knows(world, name, gone))).toEqual([]);
     }

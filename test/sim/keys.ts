@@ -1,8 +1,9 @@
-// The data set of a simulated node: keys by slot, each with the version a client last wrote. Versions are unique in a
-// world, so that two copies of a key can be told apart.
+// The dataset of a simulated node: keys grouped by slot. Instead of a value, each key has a version. Every
+// client write gets a version that is unique in the simulation, so diverging copies of a key can be
+// distinguished.
 export type Version = number;
 
-/** Keys that nobody wrote through a client, and whose versions do not matter. */
+/** The version of filler keys, which no client wrote. */
 const MADE_UP: Version = 0;
 
 export class SimKeys {
@@ -33,13 +34,13 @@ export class SimKeys {
     if (keys?.size === 0) this.#slots.delete(slot);
   }
 
-  /** Fills a slot with that many keys of no importance. */
+  /** Adds `count` filler keys to a slot. */
   set(slot: number, count: number): this {
     for (let n = 0; n < count; n++) this.put(slot, `made up ${n}`, MADE_UP);
     return this;
   }
 
-  /** A slot's keys move here from another data set. */
+  /** Moves a slot's keys from another dataset into this dataset, replacing any keys of that slot. */
   adopt(slot: number, from: SimKeys): void {
     const keys = from.#slots.get(slot);
     from.#slots.delete(slot);
@@ -60,7 +61,7 @@ export class SimKeys {
     return this.#slots.get(slot)?.size ?? 0;
   }
 
-  /** Keys of a slot, at most `most`. */
+  /** Returns a slot's keys, up to the given limit. */
   in(slot: number, most = Infinity): string[] {
     return [...(this.#slots.get(slot)?.keys() ?? [])].slice(0, most);
   }
@@ -75,7 +76,7 @@ export class SimKeys {
     return copy;
   }
 
-  /** Becomes what another data set is. */
+  /** Replaces the contents with a copy of another dataset. */
   replaceBy(other: SimKeys): void {
     this.clear();
     for (const { slot, key, version } of other.entries()) this.put(slot, key, version);

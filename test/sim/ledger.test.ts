@@ -1,4 +1,5 @@
-// The checker of the resharding simulations allows each documented limit only where its cause occurred.
+// Tests of the simulator's data checker (ledger.ts). It must allow a documented kind of data loss only when
+// the documented cause has occurred.
 import { expect, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { World } from "./world.ts";
@@ -13,7 +14,7 @@ function write(world: World, name: string, version: number | undefined): void {
   world.run(100);
 }
 
-/** m0 owns the slot and has version 1 of the key. */
+/** Returns a cluster in which m0 owns the slot and has version 1 of the key. */
 function withKey(): World {
   const world = new World({ seed: 1, masters: 3, replicas: 3 });
   world.run(1000);

@@ -1,6 +1,8 @@
-// What a cluster must still hold after everything that went wrong. Each key has the versions it may end with: the last
-// one written where the slot's owner had it written. A master that is replaced takes with it what its replica did not
-// have yet: with asynchronous replication that is lost by design, and the heir's data set is the history from then on.
+// The simulator's data checker. For each key it tracks the set of versions that the key may have at the end
+// of a run. Normally that is only the last version written on the slot's owner.
+//
+// The set changes where data loss is by design. For example, replication is asynchronous, so a failover loses
+// the writes that the promoted replica had not received. That replica's dataset then becomes the reference.
 import type { NodeId } from "../../src/cluster/bus/message.ts";
 import { isMaster } from "../../src/cluster/node.ts";
 import type { ClusterRequest } from "../../src/cluster/requests/request.ts";
@@ -9,14 +11,17 @@ import type { Version } from "./keys.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { Surroundings } from "./surroundings.ts";
 
-/** undefined = it is not there. */
+/** A key's version at the end of a run. Undefined means that the key is absent. */
 type Ending = Version | undefined;
 
 export class Ledger {
   readonly #endings = new Map<number, Map<string, Set<Ending>>>();
-  /** Masters that were replaced and do not know it yet. */
+  /** Masters that were replaced and have not learned of the failover yet. */
   readonly #deposed = new Set<SimNode>();
-  /** Promoted replicas whose master took slots atomically and died before any node heard its claim. They still have those keys. */
+  /**
+   * Promoted replicas whose master completed an atomic import and crashed before any node received its claim.
+   * These replicas have the imported keys but do not own the slots.
+   */
   readonly uninformed = new Set<SimNode>();
   /** Slots that a promoted replica's master was importing. The importing state is not replicated, so nothing protects their keys. */
   readonly #inheritedImports = new Map<SimNode, Set<number>>();
@@ -32,7 +37,7 @@ export class Ledger {
     return ++this.#lastVersion;
   }
 
-  /** Versions a key may end with. */
+  /** Returns the mutable set of versions that a key may have at the end of the run. */
   endings(slot: number, key: string): Set<Ending> {
     let keys = this.#endings.get(slot);
     if (keys === undefined) this.#endings.set(slot, (keys = new Map()));
@@ -41,7 +46,7 @@ export class Ledger {
     return endings;
   }
 
-  /** A client's write is done. Where two nodes take writes for the same key, either may be what stays. */
+  /** Records a client write. If two nodes accept writes to the same key, either version may survive. */
   wrote(node: SimNode, slot: number, key: string, version: Ending, asking: boolean): void {
     this.forcedClaims.closeIfDecided(slot);
     this.#inheritedImports.get(node)?.delete(slot);
@@ -55,19 +60,23 @@ export class Ledger {
     const isReplaced = asking ? this.#deposed.has(node) : this.#isReplacedOwner(node, slot);
     if (isHis && !isReplaced) endings.clear();
     endings.add(version);
-    // Once the source of a move is replaced its heir knows nothing of the move: what is deleted there may stand at the
-    // target still, and nobody can tell that it should not.
+    // The rest applies to deletions. A promoted replica of a migration's source does not know of the
+    // migration. A key that is deleted on that replica may therefore still exist on the target, and may
+    // reappear.
     if (version !== undefined) return;
     for (const holder of this.holders(slot, key))
       if (holder !== node && !this.#isReplacedOwner(holder, slot)) endings.add(holder.keys.get(slot, key));
   }
 
-  /** A key arrived at the target of a move. One that is replaced already takes it along, as it does any write. */
+  /**
+   * Records that MIGRATE stored a key on the target. A target that was already replaced may lose the key,
+   * like any other write.
+   */
   arrived(target: SimNode, slot: number, key: string): void {
     if (this.#deposed.has(target)) this.endings(slot, key).add(undefined);
   }
 
-  /** A node follows another: it takes nothing any more. */
+  /** Records that a node starts to replicate from a master, which replaces its dataset. */
   follows(node: SimNode): void {
     if (this.forcedClaims.leave(node)) for (const slot of this.#endings.keys()) this.#discard(node, slot);
     for (const slot of this.#inheritedImports.get(node) ?? []) this.clearsForImport(node, slot);
@@ -111,7 +120,10 @@ export class Ledger {
     if (isUnprotected && node.keys.countIn(slot) > 0) this.#discard(node, slot);
   }
 
-  /** A master drops its keys of a slot under a documented limit. Where its value was valid, the other masters' values become valid. */
+  /**
+   * Records that a master drops its keys of a slot in a documented case of data loss. For each key whose
+   * version was allowed, the other masters' versions (or the key's absence) become allowed too.
+   */
   #discard(loser: SimNode, slot: number): void {
     for (const [key, endings] of this.#endings.get(slot) ?? []) {
       const own = loser.keys.get(slot, key);
@@ -122,7 +134,7 @@ export class Ledger {
     }
   }
 
-  /** The node that says it owns a slot, under the greatest epoch. */
+  /** Returns the running node that claims the slot with the highest config epoch. */
   ownerOf(slot: number): SimNode | undefined {
     let owner: SimNode | undefined;
     for (const node of this.world.nodes) {
@@ -134,9 +146,7 @@ export class Ledger {
     return owner;
   }
 
-  /**
-   * A replica became a master in the place of another: what it holds is what there is.
-   */
+  /** Records a promotion. The promoted replica's dataset becomes the reference for its slots. */
   tookOver(heir: SimNode, master: NodeId | undefined): void {
     const old = this.world.nodes.find((node) => node.id === master);
     if (old === undefined) return;
@@ -172,7 +182,7 @@ export class Ledger {
         const mayBeAbsent = endings.has(undefined);
         if (isOwner) endings.clear();
         for (const version of [own, theirs, ...versions]) if (version !== undefined) endings.add(version);
-        // What an uninformed one has may be deleted.
+        // The key may end up absent if its only other copies are on masters that are allowed to delete them.
         if (own !== undefined || (!isOwner && theirs === undefined)) continue;
         if (mayBeAbsent || others.every((node) => this.uninformed.has(node) || this.#deposed.has(node)))
           endings.add(undefined);
@@ -185,12 +195,15 @@ export class Ledger {
     return this.#deposed.has(node) && claims(node, slot) && !this.forcedClaims.isParty(node, slot);
   }
 
-  /** Masters that hold a key; those that do not run, by what they were. */
+  /** Returns the masters that have the key, including masters that are down. */
   holders(slot: number, key: string): SimNode[] {
     return this.world.nodes.filter((node) => isMaster(node.machine.state.myself) && node.keys.has(slot, key));
   }
 
-  /** Once all is mended: why the keys are not where and what they must be, if they are not. */
+  /**
+   * Checks the final state, after repairs. Returns an error message if a key is duplicated, is not on its
+   * slot's owner or has a disallowed version.
+   */
   fault(): string | undefined {
     for (const [slot, keys] of this.#endings) {
       const owner = this.ownerOf(slot);

@@ -1,12 +1,13 @@
-// Connections of the bus: one for two nodes of ours, two with a redis-server, whatever breaks meanwhile.
+// Simulation tests of cluster bus connections. Two slotmesh nodes share one connection, while a slotmesh node
+// and a redis-server use two, one per direction. This must hold again after connections break.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { bytesOf } from "../../src/resp/byte-text.ts";
 import { World } from "./world.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
-/** Connections there are between two nodes. */
+/** Returns the number of connections between two nodes. */
 function between(world: World, a: string, b: string): number {
   return [...world.node(a).connections].filter(({ peer }) => peer.node.name === b).length;
 }
@@ -43,7 +44,7 @@ describe("two nodes of ours have one connection", () => {
         world.run(30);
       }
       world.runUntil("agreed", 10_000);
-      world.run(12_000); // one on which nobody ever spoke is given ten seconds
+      world.run(12_000); // a connection that never received data times out after ten seconds
       expect(connectionCount(world)).toBe(15);
       expect(isLinked(world)).toBe(true);
     }

@@ -1,4 +1,5 @@
-// The clients of a simulated node that are subscribed to something.
+// The Pub/Sub subscribers of a simulated node. Tracks their subscriptions and records the messages that reach
+// them.
 import {
   type Interest,
   interestIn,
@@ -8,19 +9,19 @@ import {
 } from "../../src/cluster/bus/interest.ts";
 import { bytesOf, byteText } from "../../src/resp/byte-text.ts";
 
-/** A name that ends in a star is a pattern. */
+/** Returns the bus subscription key for a name. A name that ends in `*` is a pattern. */
 export const markOf = (name: string): Mark =>
   name.endsWith("*") ? markOfPattern(bytesOf(name)) : markOfChannel(bytesOf(name), false);
 
 export class Listener {
   readonly #names = new Set<string>();
   #interest: Interest | undefined;
-  /** Payloads that have come for somebody. */
+  /** Payloads of the messages that matched a subscription. */
   readonly heard = new Set<string>();
-  /** What came for nobody. */
+  /** Number of messages that matched no subscription. */
   vainCount = 0;
 
-  /** @returns whether nobody was subscribed to it before */
+  /** Subscribes to a channel or pattern. Returns true if the subscription is new. */
   add(name: string): boolean {
     if (this.#names.has(name)) return false;
     this.#names.add(name);

@@ -1,4 +1,4 @@
-// Nodes that are up and answer their peers while their data is still on its way into memory.
+// Simulation tests of nodes that reply on the cluster bus while they are still loading their dataset.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { World } from "./world.ts";

@@ -1,5 +1,6 @@
-// MIGRATE between simulated nodes: the source sends what it holds, the target stores it, the source deletes what was
-// acknowledged and tells its replicas. Other requests go on meanwhile; writes to the keys under way wait.
+// A model of the MIGRATE command between simulated nodes. The source sends the keys, the target stores them,
+// and the source deletes the acknowledged keys and propagates the deletions to its replicas. Other requests
+// continue meanwhile, but writes to the keys in transit are postponed.
 import { isMaster } from "../../src/cluster/node.ts";
 import { refusalText, route } from "../../src/cluster/route.ts";
 import { plainRequest } from "./requests.ts";
@@ -20,7 +21,7 @@ export interface Migration {
   readonly replace: boolean;
 }
 
-/** Runs at the source, once the request is there. @returns the answer */
+/** Runs MIGRATE on the source and returns its reply. */
 export function* migrate(world: World, migration: Migration): Script<string> {
   const { source, slot } = migration;
   const { incarnation } = source;
@@ -53,7 +54,10 @@ export function* migrate(world: World, migration: Migration): Script<string> {
   return error === undefined ? "OK" : `ERR Target instance replied with error: ${error}`;
 }
 
-/** @returns for each key why it was not stored, if it was not; undefined = nobody answered */
+/**
+ * Sends the keys to the target. Returns each key's error (undefined if stored), or undefined if the target
+ * did not reply.
+ */
 function* send(
   world: World,
   migration: Migration,
@@ -77,7 +81,7 @@ function* send(
   return isHeard ? errors : undefined;
 }
 
-/** RESTORE-ASKING. */
+/** Runs RESTORE-ASKING on the target. Returns the error, if any. */
 function store(
   world: World,
   target: SimNode,

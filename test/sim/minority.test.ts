@@ -1,9 +1,13 @@
-// A replica counts the masters that it knows of. Where it has missed failovers, a minority must not look like a majority to it.
+// Simulation tests of the election quorum. A replica that has missed failovers sees too few masters. It must
+// not mistake the votes of a minority for a majority.
 import { expect, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { World } from "./world.ts";
 
-/** Of five masters two have changed places with their replicas, which r2 cannot hear: it sees three masters. */
+/**
+ * Returns a cluster of five masters in which r2 has missed two manual failovers and therefore counts only
+ * three masters.
+ */
 function afterUnheardFailovers(): World {
   const world = new World({ seed: 1, masters: 5, replicas: 5, nodeTimeoutMs: 2000, compact: true });
   world.run(2000);

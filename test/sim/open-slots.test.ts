@@ -1,4 +1,5 @@
-// Slots in the middle of a move, and what crashes, failovers and operators make of them.
+// Simulation tests of key-by-key slot migration: how crashes, failovers and operator commands affect open
+// (migrating or importing) slots. "fix" is the model of `redis-cli --cluster fix` in fix.ts.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { Random } from "../support/random.ts";
@@ -9,7 +10,7 @@ import { call } from "./script.ts";
 import { finish, openSlots, settle } from "./settle.ts";
 import { World } from "./world.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
 const SLOT = 5;
@@ -21,7 +22,7 @@ interface Begun {
   readonly client: SimClient;
 }
 
-/** A cluster whose m0 owns SLOT with KEYS keys, all of them at its replica as well. */
+/** Creates a cluster in which m0 owns `SLOT` with `KEYS` keys, all of them replicated. */
 function begin(seed: number, spares = 0, masters = 3): Begun {
   const world = new World({ seed, masters, replicas: masters, spares, delayMs: [1, 10] });
   world.invariants.watched.add(SLOT);
@@ -44,7 +45,7 @@ function set(world: World, name: string, to: "importing" | "migrating" | "node",
   expect(world.ask(name, setSlot(SLOT, to, world.node(other)))).toEqual({ status: "OK" });
 }
 
-/** SLOT is open from one to another, and half of its keys have gone. */
+/** Starts migrating `SLOT` and stops after half of its keys. */
 function halfMove(world: World, from: string, to: string): void {
   set(world, to, "importing", from);
   set(world, from, "migrating", to);
@@ -68,7 +69,7 @@ test("moving slots to and fro under load shows no client a stale or missing key"
     for (const slot of slots) world.invariants.watched.add(slot);
     const last = new Map<string, number | undefined>();
     const clients = slots.map(() => new SimClient(world, random));
-    // Each client has a slot of its own, so it knows what it must read.
+    // Each client has its own slot, so every read must return that client's last write.
     const ends = clients.map((client, i) =>
       world.spawn(
         load(world, client, random, [slots[i]!], KEYS, ({ keys, does }, { versions }) => {
@@ -119,7 +120,7 @@ describe("when the source of a move is replaced", () => {
     world.crash("m0");
     world.runUntil(() => isMasterNow(world, "r0"), 20_000);
     world.run(5000);
-    // fix counts m0 as unreachable, and goes on when it is told to.
+    // fix refuses to run while m0 is unreachable, unless it is forced.
     expect(finish(world, attempt(fix(world, world.node("m2"))), 60_000)).toBe("masters are unreachable");
     expect(finish(world, attempt(fix(world, world.node("m2"), { force: true })), 60_000)).toBe(undefined);
     world.run(2000);

@@ -1,5 +1,5 @@
-// An operator's tool, as redis-cli --cluster works through a cluster: it reads how things stand once, then asks the
-// nodes for one step after another, and gives up at the first error. What it does can end anywhere.
+// A model of how `redis-cli --cluster` migrates a slot key by key. It reads the topology once, sends one
+// request at a time and stops at the first error. A test can kill it between any two steps.
 import { isMaster } from "../../src/cluster/node.ts";
 import type { ClusterRequest } from "../../src/cluster/requests/request.ts";
 import { migrate } from "./migrate.ts";
@@ -7,33 +7,36 @@ import { call, type Script } from "./script.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { World } from "./world.ts";
 
-/** What --cluster-pipeline says unless it is given. */
+/** The default of --cluster-pipeline: keys per MIGRATE. */
 const PIPELINE = 10;
 
-/** How often it is looked whether MIGRATE has answered. */
+/** Interval for polling the reply to MIGRATE. */
 const POLL_MS = 1;
 
-/** A step that failed ends what is being done. */
+/** Thrown when a step fails. It aborts the current operation. */
 export class StepFailed extends Error {}
 
 export interface MoveOptions {
-  /** Keys alone are moved; the slot's states stay. */
+  /** True to move only the keys, without changing the slot's state or owner. */
   readonly cold?: boolean;
-  /** --cluster-replace: what stands at the target is overwritten. */
+  /** Like --cluster-replace: overwrite keys that exist on the target. */
   readonly replace?: boolean;
-  /** Called by `fix`: differing values are resolved, a slot not served is given to the target. */
+  /**
+   * True when called by `fix`. Conflicting values are then recorded, and an unassigned slot is given to the
+   * target.
+   */
   readonly fixing?: boolean;
   readonly pipeline?: number;
 }
 
-/** Asks for one change. Throws StepFailed. */
+/** Sends a CLUSTER request that changes a node's state. Throws StepFailed on an error or timeout. */
 export function* change(world: World, node: SimNode, request: ClusterRequest): Script {
   const answer = yield* call(world, node, () => world.ask(node.name, request));
   if (answer === undefined) throw new StepFailed(`no answer from ${node.name}`);
   if ("error" in answer) throw new StepFailed(`${node.name}: ${answer.error}`);
 }
 
-/** Something a node tells. Throws StepFailed. */
+/** Reads a value from a node, with the delay of a round trip. Throws StepFailed on a timeout. */
 export function* look<T>(world: World, node: SimNode, read: () => T): Script<T> {
   const answer = yield* call(world, node, read);
   if (answer === undefined) throw new StepFailed(`no answer from ${node.name}`);
@@ -44,7 +47,7 @@ export function setSlot(slot: number, to: "importing" | "migrating" | "node", no
   return { type: "setSlot", slot, to, node: node.id };
 }
 
-/** Runs steps to their end or to the first that fails. @returns why they ended early, if they did */
+/** Runs the steps until one fails. Returns the failure's message, or undefined on success. */
 export function* attempt(steps: Script): Script<string | undefined> {
   try {
     yield* steps;
@@ -56,9 +59,9 @@ export function* attempt(steps: Script): Script<string | undefined> {
 }
 
 /**
- * Moves one slot: both ends are opened, the keys go in batches, then the owner is told to the target, to the source and
- * to the other masters.
- * @param masters those the tool knew of when it began
+ * Migrates one slot: sets IMPORTING and MIGRATING, moves the keys in batches, then sends SETSLOT NODE to the
+ * target, the source and the other masters.
+ * @param masters the masters that the tool found when it started
  */
 export function* moveSlot(
   world: World,
@@ -81,7 +84,10 @@ export function* moveSlot(
   }
 }
 
-/** A source that lost its last slot may be a replica by now, which is no fault. */
+/**
+ * Sends SETSLOT NODE to the source. Ignores the error of a source that lost its last slot and is already a
+ * replica.
+ */
 function* tellSource(world: World, source: SimNode, request: ClusterRequest): Script {
   const answer = yield* call(world, source, () => world.ask(source.name, request));
   if (answer === undefined) throw new StepFailed(`no answer from ${source.name}`);
@@ -131,7 +137,7 @@ function* send(
 ): Script<string> {
   yield world.wires.delay();
   if (!source.awake) throw new StepFailed(`no answer from ${source.name}`);
-  // It runs at the source, and goes on there should whoever asked for it be killed.
+  // MIGRATE runs as a separate script, because it continues on the source even if the tool is killed.
   const answers: string[] = [];
   const run = function* (): Script {
     answers.push(yield* migrate(world, { source, target, slot, keys, replace }));
@@ -144,7 +150,7 @@ function* send(
   }
 }
 
-/** Masters as a tool finds them that asks some node whom it knows. */
+/** Returns the responsive masters that `entry` knows, which is how the tool discovers the cluster. */
 export function knownMasters(world: World, entry: SimNode): SimNode[] {
   const known = entry.machine.state.nodes;
   return world.nodes.filter(

@@ -1,18 +1,22 @@
-// Publications between nodes of ours: to those that have subscribers for them, and to all that Redis would have reached.
+// Simulation tests of Pub/Sub over the cluster bus. A slotmesh node sends a message only to nodes with
+// matching subscribers, but must still reach every subscriber that Redis's broadcast would reach.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { bytesOf } from "../../src/resp/byte-text.ts";
 import { pickSeed, Random } from "../support/random.ts";
 import { markOf } from "./listener.ts";
 import { World } from "./world.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
 function publish(world: World, from: string, channel: string, payload: string): void {
   world.ask(from, { type: "publish", shard: false, channel: bytesOf(channel), payload: bytesOf(payload) });
 }
 
-/** @param confirmed called when the client is told that it is subscribed */
+/**
+ * Subscribes a client on node `at`.
+ * @param confirmed called when the client would receive the subscription confirmation
+ */
 function subscribe(world: World, at: string, name: string, confirmed: () => void): void {
   const node = world.node(at);
   if (node.listener.add(name)) world.feed(node, { type: "subscribed", mark: markOf(name) });
@@ -24,7 +28,10 @@ function subscribe(world: World, at: string, name: string, confirmed: () => void
   look();
 }
 
-/** Not for so long that links are given up: what is lost with one, Redis loses too. */
+/**
+ * Maximum duration of a pause or partition. Longer faults would close links, and Redis also loses messages
+ * then.
+ */
 const SHORT_MS = 3000;
 
 function standStill(world: World, random: Random): void {
@@ -42,7 +49,7 @@ function keepApart(world: World, random: Random): void {
 const sentBy = (world: World, name: string): number =>
   world.node(name).machine.state.sent.get("publish") ?? 0;
 
-/** Publishes for a while, every 10 ms. */
+/** Publishes from m0 every 10 ms for `forMs`. */
 function chatter(world: World, forMs: number, channel = "noise"): void {
   for (let n = 0; n < forMs / 10; n++) {
     publish(world, "m0", channel, `${world.nowMs}`);
@@ -101,7 +108,7 @@ describe("a client that was told it is subscribed", () => {
     subscribe(world, "m1", "news", () => (confirmedMs = world.nowMs));
     world.runUntil(() => confirmedMs > 0, 1300);
     expect(confirmedMs - askedMs).toBeGreaterThan(500);
-    // The first thing it does, before it hears anything.
+    // Publish first after resuming, before m0 processes any bus message.
     world.node("m0").asleep!.unshift(() => publish(world, "m0", "news", "late"));
     world.resume("m0");
     world.run(10);
@@ -126,10 +133,10 @@ describe("a client that was told it is subscribed", () => {
       const names = Array.from({ length: 12 }, (_, i) => (i % 4 === 0 ? `c${i}*` : `c${i}`));
       const channels = names.map((name) => name.replace("*", "x"));
       const wanted: [node: string, payload: string][] = [];
-      /** By "node channel", which of all changes was the last there: a client asked for it or gave it up. */
+      /** Sequence number of the last subscribe or unsubscribe, keyed by "node channel". */
       const lastChange = new Map<string, number>();
       let changes = 0;
-      /** Where a client was told that it has it. */
+      /** The confirmed subscriptions, as "node channel". */
       const subscribed = new Set<string>();
       const publishSome = (): void => {
         const { name, awake } = random.pick(world.nodes);
@@ -149,7 +156,7 @@ describe("a client that was told it is subscribed", () => {
         const number = ++changes;
         lastChange.set(key, number);
         if (!subscribed.has(key)) return subscribe(world, name, names[index]!, () => subscribed.add(key));
-        // What is on its way to it is not to be missed: it goes by and by.
+        // Unsubscribe after a delay, so that messages in flight are still recorded.
         subscribed.delete(key);
         world.later(10_000, () => {
           if (lastChange.get(key) === number) listener.remove(names[index]!);

@@ -1,8 +1,8 @@
-// Masters that lose their last replica, and the spare replicas of others.
+// Simulation tests of replica migration: a spare replica moves to a master that has lost its last replica.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { World } from "./world.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
 test("a spare replica moves to a master that lost its own", () => {

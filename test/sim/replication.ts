@@ -1,6 +1,6 @@
-// Asynchronous replication as the world does it. A replica takes a copy of its master's data set, and then each change
-// some time after it was made: so a replica that takes over holds a prefix of what its master did. A link that broke
-// begins with a copy again.
+// Simulated asynchronous replication. A replica starts with a full sync and then receives each change in
+// order, after a network delay. A promoted replica therefore has a prefix of its master's writes. A broken
+// link always leads to another full sync.
 import type { NodeId } from "../../src/cluster/bus/message.ts";
 import type { ReplicationFacts } from "../../src/cluster/state.ts";
 import type { Version } from "./keys.ts";
@@ -8,22 +8,25 @@ import type { SimNode } from "./sim-node.ts";
 import type { Surroundings } from "./surroundings.ts";
 import type { Wires } from "./wires.ts";
 
-/** A key's new version; undefined = it was deleted. */
+/** A write to one key. An undefined `version` deletes the key. */
 export interface Change {
   readonly slot: number;
   readonly key: string;
   readonly version: Version | undefined;
-  /** In the database of slots that are on their way here whole. */
+  /** True if the key is in the staging database of an atomic slot import. */
   readonly arriving?: boolean;
-  /** Written by RESTORE-ASKING. */
+  /** True if RESTORE-ASKING wrote the key. */
   readonly isRestored?: boolean;
 }
 
-/** What the stream says of slots that move whole: they are served here now; they are being handed over; they are not. */
+/**
+ * A control record about an atomic slot migration. "arrived": the import is complete. "leaving": the target
+ * may soon own the slots. "staying": the export has ended.
+ */
 export interface SlotsNote {
   readonly note: "arrived" | "leaving" | "staying";
   readonly slots: readonly number[];
-  /** Whom they leave for. */
+  /** The migration's target, for "leaving". */
   readonly target?: NodeId;
 }
 
@@ -31,7 +34,7 @@ export class Replication {
   constructor(
     private readonly world: Surroundings,
     private readonly wires: Wires,
-    /** Called for each change made at a node itself. */
+    /** Called for each write on a master, but not for replicated writes. */
     private readonly wrote: (node: SimNode, change: Change) => void,
   ) {}
 
@@ -43,19 +46,19 @@ export class Replication {
     node.offset = 0;
   }
 
-  /** It is a master; its data stays. */
+  /** Makes the node a master. It keeps its data. */
   promote(node: SimNode): void {
     this.unlink(node);
     node.following = undefined;
   }
 
-  /** A node died, and what it was just sending to its replicas with it. */
+  /** Handles a crash. Changes in flight to the node's replicas are lost. */
   died(node: SimNode): void {
     this.unlink(node);
     for (const follower of this.#followers(node)) if (follower.changesInFlight > 0) this.unlink(follower);
   }
 
-  /** Its link to its master is gone, with what was on it. */
+  /** Closes a replica's link to its master and drops the changes in flight. */
   unlink(node: SimNode): void {
     node.copy = "none";
     node.session++;
@@ -63,7 +66,7 @@ export class Replication {
     node.missed = false;
   }
 
-  /** A change made at a node that takes changes. */
+  /** Applies a write on a master and propagates it to the replicas. */
   write(node: SimNode, change: Change): void {
     node.offset++;
     this.#apply(node, change);
@@ -76,7 +79,10 @@ export class Replication {
     this.#apply(node, note);
   }
 
-  /** Calls back once the replicas that follow have all that was written, or when time is up; never at once. */
+  /**
+   * Calls `run` once all synchronized replicas have reached the node's current offset, or after `withinMs`.
+   * The call is always asynchronous.
+   */
   whenHeld(node: SimNode, withinMs: number, run: () => void): void {
     const { offset, incarnation } = node;
     const endAtMs = this.world.nowMs + withinMs;
@@ -89,7 +95,7 @@ export class Replication {
     this.world.later(this.wires.delay(), look);
   }
 
-  /** Nobody waits for acknowledgements here. */
+  /** Does nothing: asynchronous replication has no acknowledgements to fence. */
   withholdAcks(_node: SimNode, _on: boolean): void {}
 
   empty(node: SimNode): void {
@@ -100,7 +106,10 @@ export class Replication {
     for (const follower of this.#followers(node)) this.unlink(follower);
   }
 
-  /** At every tick of a replica: makes the link anew, and takes over the offset. @returns what the machine is told */
+  /**
+   * Called on every tick. Reconnects a replica if needed and updates its offset. Returns the replication
+   * status for the cluster state machine.
+   */
   report(node: SimNode, nodeNowMs: number): ReplicationFacts {
     const master = this.#masterOf(node);
     const connected = master !== undefined && this.wires.reach(node, master);
@@ -131,7 +140,7 @@ export class Replication {
     return this.world.nodes.filter((other) => other.running && other.following === node.id);
   }
 
-  /** The request travels to the master; what it holds at that moment travels back. */
+  /** Starts a full sync. The snapshot is taken when the request reaches the master. */
   #beginCopy(node: SimNode, master: SimNode): void {
     const { session } = node;
     const { incarnation } = master;
@@ -189,7 +198,7 @@ export class Replication {
     });
   }
 
-  /** Something of the stream, in order. */
+  /** Delivers one item of the replication stream to a replica, in order and after a network delay. */
   #ship(node: SimNode, arrive: () => void): void {
     const { session } = node;
     const { nowMs } = this.world;

@@ -1,4 +1,4 @@
-// Requests as routing sees them.
+// Builds the input of the cluster's `route` function for requests to simulated nodes.
 import type { RouteRequest } from "../../src/cluster/route.ts";
 import type { SimNode } from "./sim-node.ts";
 
@@ -8,7 +8,10 @@ export interface Asked {
   readonly migrate?: boolean;
 }
 
-/** A write of some keys of a slot, at a node; without keys: of one it holds. */
+/**
+ * Returns a write request for keys of one slot. Without `keys`, the request is for a single key that exists
+ * on the node.
+ */
 export function plainRequest(node: SimNode, slot: number, asked: Asked = {}): RouteRequest {
   const { keys, asking = false, migrate = false } = asked;
   return {

@@ -1,4 +1,5 @@
-// Epochs for slots that move whole are voted for: nobody else gets them, and nobody takes slots without a majority.
+// Simulation tests of epoch reservations. The target of an atomic slot migration needs a majority vote for
+// its new epoch. No other node may get the same epoch, and no node may take slots without a majority.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { Random } from "../support/random.ts";
@@ -7,7 +8,7 @@ import { rest } from "./whole-slots/rest.ts";
 import type { Script } from "./script.ts";
 import { World, type WorldOptions } from "./world.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
 function start(seed: number, masters = 3, options: Partial<WorldOptions> = {}): World {
@@ -26,7 +27,7 @@ test("a replica that is elected while its master takes slots, or gives them, has
       begin(world, "m0", "m1");
       world.run(new Random(seed).between(0, 150));
       world.ask(name, { type: "failover", how: "force" });
-      world.run(3000); // the world looks after each event
+      world.run(3000); // the invariants are checked after each event
       rest(world);
     }
   }
@@ -63,7 +64,7 @@ test("a source that lost its power knows from its data that slots may be gone, a
 });
 
 test("a dead master is replaced in time though slots move all the while, and those that want votes at the same time get them", () => {
-  /** Slots 0 and 1 go to and fro between m0 and m1, both at a time. */
+  /** Migrates slots 0 and 1 back and forth between m0 and m1, concurrently. */
   function* keepMoving(world: World, random: Random): Script {
     for (let n = 0; ; n++) {
       yield random.between(0, 20);
@@ -109,7 +110,7 @@ describe("a replica of the source gets votes soon after the masters gave theirs 
   test("when the source's process ends", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = start(seed, 3, { nodeTimeoutMs: 15_000, options: { fastFail: true } });
-      world.run(2500); // links have lasted
+      world.run(2500); // let the links become stable
       begin(world, "m0", "m1");
       world.runUntil(hasVotes(world), 2000);
       world.crash("m0", false);

@@ -1,10 +1,11 @@
-// Resharding under random faults (see reshard-chaos.ts). Runs SLOTMESH_RUNS consecutive seeds of each scenario, starting at
-// SLOTMESH_SEED. The long group starts at a fresh seed and runs more of them.
+// Runs the randomized resharding simulations in reshard-chaos.ts. Each scenario runs SLOTMESH_RUNS
+// consecutive seeds, starting at SLOTMESH_SEED. test/long/reshard-chaos.test.ts runs more seeds, starting at
+// a random seed.
 import { setDefaultTimeout, test } from "bun:test";
 import { pickSeeds } from "../support/random.ts";
 import { SCENARIOS } from "./reshard-chaos.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
 const seeds = pickSeeds(4);

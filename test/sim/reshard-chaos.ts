@@ -1,5 +1,6 @@
-// Slots migrate key by key under load and random faults. Then the faults stop and an operator runs `redis-cli --cluster fix`.
-// Afterwards all nodes must agree, no slot may be open, and each key must be at its slot's owner with a value that ledger.ts allows.
+// A randomized simulation of key-by-key slot migration under client load and faults. After the faults stop,
+// an operator runs `redis-cli --cluster fix`. Then all nodes must agree, no slot may be open, and each key
+// must be on its slot's owner with a version that ledger.ts allows.
 import { Random } from "../support/random.ts";
 import { load, SimClient } from "./client.ts";
 import { reshard, stumble } from "./reshard.ts";
@@ -12,12 +13,12 @@ const FAULTS = 30;
 const KEYS_PER_SLOT = 5;
 const CLIENTS = 4;
 
-/** More that goes on beside the load. */
+/** An additional script that runs concurrently with the load. */
 type Guest = (world: World, random: Random, slots: readonly number[]) => Script;
 
 type Misfortunes = (world: World, random: Random, slots: readonly number[]) => void;
 
-/** What happens to a cluster that is run well. */
+/** Injects a random fault, ends a fault, or starts a normal manual failover. */
 function accident(world: World, random: Random): void {
   const { name, awake } = random.pick(world.nodes);
   const other = random.pick(world.nodes).name;
@@ -39,7 +40,7 @@ function accident(world: World, random: Random): void {
   ])();
 }
 
-/** What operators do to one, beside accidents. */
+/** Sends a risky operator command (40% of the calls), or injects an ordinary fault. */
 function blunder(world: World, random: Random, slots: readonly number[]): void {
   if (random.chance(0.6)) return accident(world, random);
   const { name, awake } = random.pick(world.nodes);
@@ -49,7 +50,7 @@ function blunder(world: World, random: Random, slots: readonly number[]): void {
   random.weighted<() => void>([
     [1, () => () => world.ask(name, { type: "failover", how: "force" })],
     [1, () => () => world.ask(name, { type: "bumpEpoch" })],
-    // To forget one that is down has fix give its slots away, with all they held.
+    // Never forget a node that is down: fix would reassign its slots, which loses their keys.
     [1, () => () => answers && world.ask(name, { type: "forget", node })],
     [1, () => () => world.ask(name, { type: "reset", hard: false })],
     [1, () => () => world.ask(name, { type: "setSlot", slot, to: "importing", node })],

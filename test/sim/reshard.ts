@@ -1,17 +1,22 @@
-// An operator who moves slots here and there while things go wrong, and mends what is left open.
+// A simulated operator for the randomized tests. It keeps migrating slots key by key, and runs `fix` (fix.ts)
+// on slots that were left open.
 import type { Random } from "../support/random.ts";
 import { fix, unreachableMasters } from "./fix.ts";
 import { attempt, knownMasters, moveSlot } from "./operator.ts";
 import type { Script } from "./script.ts";
 import type { World } from "./world.ts";
 
-/** Moves slots of some here and there, as long as it is let; ends a move early now and then, and mends after some. */
+/**
+ * Migrates random slots out of `slots` to random masters until it is stopped. Runs `fix` when a slot is open,
+ * and sometimes at random.
+ */
 export function* reshard(world: World, random: Random, slots: readonly number[]): Script {
   for (;;) {
     yield random.between(0, 400);
     const entry = random.pick(world.nodes);
-    // One that was reset is a cluster of its own: fix would give it every slot. One that was away may take the heir of a
-    // dead master for a replica, and fix would count no master as dead.
+    // Skip entry nodes that would mislead fix. A node that was reset is a one-node cluster, so fix would
+    // assign it every slot. A node with a stale view may still see a promoted replica as a replica, so fix
+    // would not notice that this master is down.
     const { current, nodes } = entry.machine.state;
     if (!entry.awake || !current || nodes.size < world.nodes.length / 2) continue;
     if (random.chance(0.15)) {
@@ -19,7 +24,8 @@ export function* reshard(world: World, random: Random, slots: readonly number[])
       continue;
     }
     const masters = knownMasters(world, entry);
-    // With slots open, or masters it cannot ask, the tool refuses to begin. Two of them may still begin together.
+    // Like redis-cli, do not start while a slot is open or a master is unreachable. Two operators can still
+    // start at the same time.
     const isOpen = masters.some(
       ({ machine: { state } }) => state.slots.migrating.size + state.slots.importing.size > 0,
     );
@@ -35,7 +41,7 @@ export function* reshard(world: World, random: Random, slots: readonly number[])
   }
 }
 
-/** A tool that is killed and started again, again and again. */
+/** Runs a script repeatedly, killing it after a random time and starting it again. */
 export function* stumble(world: World, random: Random, begin: () => Script): Script {
   for (;;) {
     const tool = begin();

@@ -1,4 +1,5 @@
-// cluster-write-acks: a master that is back before it was missed has lost its memory, and asks its replicas what they hold.
+// Simulation tests of `cluster-write-acks` with a master that restarts before its failure is detected. The
+// master has lost its in-memory data, so it asks its replicas for their offsets and lets a replica take over.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { settled, untilWritten } from "./acked-chaos.ts";
@@ -44,7 +45,7 @@ test("it is replaced though one replica had gone on with its stream, and the oth
   const [near, far] = replicas.filter((name) => !hasWon(name)).map((name) => world.node(name));
   world.cut(winner.name, far!.name);
   world.runUntil(() => near!.following === winner.id && near!.copy === "held", 3000);
-  world.crash(winner.name); // before it has named holders
+  world.crash(winner.name); // before it has announced its in-sync replicas
   world.run(200);
   world.heal();
   for (const name of [winner.name, "m0"]) world.restart(name);
@@ -59,7 +60,7 @@ test.each(["is back at once", "stays away"])(
     const replica = world.node("r0");
     streams.overrun(replica);
     world.runUntil(() => replica.copy === "held", 3000);
-    world.crash("m0"); // before it has named the replica again
+    world.crash("m0"); // before it has announced the in-sync replicas again
     if (fate === "is back at once") world.restart("m0");
     world.runUntil(() => isMaster(replica.machine.state.myself), 5000);
     expect(streams.forgone).toBe(0);

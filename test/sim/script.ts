@@ -1,17 +1,17 @@
-// Things that take their time in a world: clients, operators. A script is a generator; what it yields is how many
-// milliseconds of virtual time pass before it goes on. Ended from outside, it stops where it stands, as a process that
-// is killed does.
+// Scripts are the simulator's coroutines, used for clients and operators. A script is a generator that yields
+// the number of virtual milliseconds to sleep. A stopped script is never resumed, like a killed process.
 import type { SimNode } from "./sim-node.ts";
 import type { World } from "./world.ts";
 
 export type Script<T = void> = Generator<number, T, void>;
 
-/** How long a client waits for an answer. */
+/** A client's timeout for a reply. */
 const TIMEOUT_MS = 2000;
 
 /**
- * A request to a node, there and back. Clients are beside the network of the nodes, whose cuts do not concern them.
- * @returns undefined = no answer came; it may have been done all the same
+ * Simulates a client's round trip to a node and runs `act` on the node. Partitions between nodes do not
+ * affect clients.
+ * @returns the result, or undefined if no reply arrived; `act` may still have run
  */
 export function* call<T>(world: World, node: SimNode, act: () => T): Script<T | undefined> {
   yield world.wires.delay();

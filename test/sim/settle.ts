@@ -1,4 +1,5 @@
-// The end of every attack on open slots: the faults stop, the cluster is mended, and nothing may be missing.
+// The final phase of a resharding simulation: ends all faults, repairs the cluster with `fix` (fix.ts), and
+// checks that the nodes agree and that no key is lost.
 import { isMaster } from "../../src/cluster/node.ts";
 import { fix } from "./fix.ts";
 import { attempt } from "./operator.ts";
@@ -6,10 +7,13 @@ import type { Script } from "./script.ts";
 import type { World } from "./world.ts";
 
 const SETTLE_MS = 90_000;
-/** A person decides one conflict after each. */
+/**
+ * Maximum number of `fix` runs. Each run stops at its first key conflict, which is resolved before the next
+ * run.
+ */
 const ROUNDS = 24;
 
-/** Ends all faults; nodes that others have forgotten are introduced again. */
+/** Ends all faults, and sends CLUSTER MEET for each node that another node does not know. */
 export function calm(world: World): void {
   world.heal();
   for (const node of world.nodes) {
@@ -24,7 +28,7 @@ export function calm(world: World): void {
   }
 }
 
-/** Whoever was forgotten stays so for a minute, and then until somebody introduces it. */
+/** Waits for the one-minute bans of CLUSTER FORGET to expire, then rejoins the forgotten nodes. */
 export function forgive(world: World): void {
   const hasForgotten = world.nodes.some(({ machine }) => machine.state.blacklist.size > 0);
   world.run(hasForgotten ? 61_000 : 15_000);
@@ -32,7 +36,7 @@ export function forgive(world: World): void {
   world.run(5000);
 }
 
-/** Runs a script to its end. @returns what it returns */
+/** Runs the simulation until the script finishes and returns the script's result. */
 export function finish<T>(world: World, script: Script<T>, withinMs: number): T {
   let result: { readonly value: T } | undefined;
   const wrap = function* (): Script {
@@ -54,7 +58,10 @@ export function openSlots(world: World): string[] {
   });
 }
 
-/** A person decides which of two values of a key is the right one, and deletes the other. */
+/**
+ * Resolves the key conflicts that `fix` found, as an operator would: keeps the newest allowed version and
+ * deletes the other.
+ */
 function decideConflicts(world: World): void {
   for (const { slot, keys, nodes } of world.conflicts.splice(0)) {
     for (const key of keys) {
@@ -70,7 +77,10 @@ function decideConflicts(world: World): void {
   }
 }
 
-/** Mends the cluster and holds it to all that must be true then. */
+/**
+ * Ends all faults and repairs the cluster. Fails unless the nodes agree, no slot is open and the ledger
+ * accepts every key.
+ */
 export function settle(world: World): void {
   calm(world);
   forgive(world);

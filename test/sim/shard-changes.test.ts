@@ -1,5 +1,6 @@
-// A shard changes while some of its nodes lag or are down. They must delete stale keys, keep the only copy of a key, rejoin their own
-// shard, and not be promoted without data.
+// Simulation tests of slot migrations and failovers that happen while some nodes of the shard lag or are
+// down. Those nodes must delete stale keys, keep the only copy of a key, rejoin their own shard, and never be
+// promoted without data.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import type { ClusterOptions } from "../../src/cluster/options.ts";
@@ -14,7 +15,7 @@ const KEYS = 4;
 const LIMIT_MS = 20_000;
 const SEEDS = [1, 2, 3, 4];
 
-/** m0 owns SLOT and has KEYS keys in it. Its replicas are r0 and r3. */
+/** Creates a cluster in which m0 owns `SLOT` with `KEYS` keys. The replicas of m0 are r0 and r3. */
 function start(seed = 1, options: Partial<ClusterOptions> = {}): World {
   const world = new World({ seed, masters: 3, replicas: 4, delayMs: [1, 20], options });
   for (let n = 0; n < KEYS; n++)
@@ -184,7 +185,7 @@ describe("the only copy of a key is kept", () => {
 });
 
 describe("a returning node rejoins its own shard", () => {
-  /** m0 and r3 are down, r0 was promoted and has passed SLOT on to m1. */
+  /** Returns a cluster in which m0 and r3 are down, and r0 was promoted and has migrated `SLOT` to m1. */
   function afterFailover(seed: number, options: Partial<ClusterOptions> = {}): World {
     const world = start(seed, options);
     world.crash("r3");
@@ -244,7 +245,10 @@ describe("a returning node rejoins its own shard", () => {
 });
 
 describe("equal offsets are not equal data", () => {
-  /** m0 has loaded keys from disk, so its offset is 0. r1 has just become its replica and receives nothing. */
+  /**
+   * Returns a cluster in which m0 has keys but offset 0, as after loading from disk. r1 has just become its
+   * replica and receives nothing.
+   */
   function withEmptyReplica(options: Partial<ClusterOptions> = {}): World {
     const world = new World({ seed: 1, masters: 3, replicas: 4, options });
     for (const name of ["m0", "r0", "r3"]) world.node(name).keys.set(SLOT, KEYS);

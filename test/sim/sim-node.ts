@@ -1,4 +1,5 @@
-// A node of the simulated cluster: the machine, what a shell would hold around it, and what survives a crash.
+// A node of the simulated cluster: the production state machine and bus, plus simulated versions of the
+// server around them (disk, dataset, replication link and clock).
 import type { ClusterBus } from "../../src/cluster/bus/bus.ts";
 import type { BusMessage, NodeId } from "../../src/cluster/bus/message.ts";
 import type { ClusterMachine } from "../../src/cluster/machine.ts";
@@ -12,65 +13,69 @@ export class SimNode {
   machine!: ClusterMachine;
   bus!: ClusterBus;
   running = false;
-  /** What its files say. */
+  /** Contents of nodes.conf. It survives a process crash. */
   disk = "";
-  /** What they say should the whole machine die. */
+  /** Contents of nodes.conf as of the last fsync. It survives a power failure. */
   syncedDisk = "";
-  /** The same, read. */
+  /** Cache of the parsed `syncedDisk`. */
   parsed: { readonly text: string; readonly conf: NodesConf } | undefined;
-  /** What its last step sends. */
+  /** The messages of the last step, until the invariants have checked them. */
   readonly speaking: BusMessage[] = [];
-  /** Its currentEpoch after its last step, since it started. */
+  /** The currentEpoch after the last step. A restart resets it. */
   epochSeen = 0;
-  /** What it said last of its epoch and its slots, in short. */
+  /** Summary of the node's epoch and slots at the last check. The invariants use it to detect changes. */
   claim = "";
-  /** Its disk lags behind. */
+  /** True if the cluster state has changes that are not yet saved and fsynced. */
   unsaved = false;
-  /** Nothing can be written to its disk; what is on it stays. */
+  /** True if writes to the disk fail. Existing contents remain. */
   diskFull = false;
   clockShiftMs = 0;
-  /** What it hears comes late by up to so much, and so does each of its ticks. */
+  /** Maximum random delay added to each incoming bus message and each tick. */
   lagMs = 0;
-  /** From its next start on; false = it knows Redis's format alone. */
+  /** False to support only Redis's bus format, like a redis-server. A change applies at the next start. */
   speaksCompact = true;
-  /** Its data set, which a crash leaves as it is: every change is on disk at once. */
+  /** The dataset. It survives a crash, as if every write were durable immediately. */
   readonly keys = new SimKeys();
-  /** Keys of slots on their way here whole, which no client sees. */
+  /** The staging database: keys of atomic slot imports in progress, invisible to clients. */
   readonly arriving = new SimKeys();
-  /** Slots that are being handed over whole, and to whom, as the stream says it to replicas. */
+  /** The target of each slot whose ownership transfer is pending, as recorded in the replication stream. */
   readonly leaving = new Map<number, NodeId>();
-  /** Slots it has ever taken whole. */
+  /** All slots that this node has ever imported atomically. */
   readonly taken = new Set<number>();
   moves!: NodeMoves;
   readonly connections = new Set<SimConnection>();
   incarnation = 0;
-  /** What waits for a node that stands still. */
+  /** Events queued while the node is paused. Undefined if it is not paused. */
   asleep: (() => void)[] | undefined;
-  /** Bytes of the replication stream, produced or processed; here each change is one. */
+  /** The replication offset. Each change counts as one byte. */
   offset = 0;
   following: NodeId | undefined;
-  /** Whether its data set is its master's. */
+  /** State of the full sync from the master: not started, in progress ("underway") or complete ("held"). */
   copy: "none" | "underway" | "held" = "none";
-  /** The node whose data set its own began as: it may be behind that one, or ahead. */
+  /**
+   * Name of the node whose dataset this node's dataset derives from. Either node may be ahead of the other.
+   */
   origin: string;
-  /** Until then it may take its master's place with whatever data it has: somebody said so. */
+  /** Until this time the node may be promoted with any data, because of FAILOVER FORCE or TAKEOVER. */
   forcedUntilMs = -1;
-  /** Moves whenever its link to its master is made anew: what an older one carried is lost. */
+  /** Incremented whenever the replication link closes, which invalidates the changes in flight. */
   session = 0;
-  /** Changes on their way to it. */
+  /** Number of replicated changes in flight to this node. */
   changesInFlight = 0;
-  /** No change overtakes another: the earliest moment for the next to arrive. */
+  /** Earliest arrival time of the next replicated change, which keeps the stream in order. */
   streamClearAtMs = 0;
-  /** When its link to its master was last alive; undefined = not since this process began. */
+  /** When the replication link was last up. Undefined if it has not been up since the process started. */
   masterSeenAtMs: number | undefined;
   writesPaused = false;
-  /** For how long its link to its master had been down before it was last looked at. */
+  /**
+   * Extra age that is reported for the last contact with the master. Tests set it to make the data look old.
+   */
   staleMs = 0;
-  /** It gets nothing more from its master. */
+  /** True if the replica receives nothing from its master. Tests set it to simulate lag. */
   stuck = false;
-  /** Something was written at its master while it was stuck. */
+  /** True if the replica missed a write while it was `stuck`. */
   missed = false;
-  /** Keys a MIGRATE is sending away: writes to them wait. */
+  /** Keys that MIGRATE is transferring. Writes to them are postponed. */
   readonly sending = new Set<string>();
   readonly log: string[] = [];
   readonly listener = new Listener();
@@ -87,7 +92,7 @@ export class SimNode {
     return this.machine.state.myself.id;
   }
 
-  /** It runs, and does not stand still. */
+  /** True if the node is running and not paused. */
   get awake(): boolean {
     return this.running && this.asleep === undefined;
   }

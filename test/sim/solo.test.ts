@@ -1,11 +1,15 @@
-// Nodes that served alone, with keys, and come into a cluster: nothing they hold may be lost.
+// Simulation tests of nodes that join a cluster with keys from solo mode, in which a node without peers
+// serves every slot. No key may be lost.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { World } from "./world.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
-/** `masters` nodes that agree on all slots, and strangers that hold keys. */
+/**
+ * Creates nodes that have not met yet: `masters` nodes that divide all slots, and further nodes without
+ * slots.
+ */
 function withStrangers(masters: number, strangers: number, seed: number): World {
   const world = new World({ seed, masters: masters + strangers, joined: false });
   for (let i = 0; i < masters; i++) {

@@ -1,20 +1,24 @@
-// What the parts of a simulated world see of it.
+// The interface through which the simulator's components (network, replication and checkers) use the
+// simulation, which `World` in world.ts implements.
 import type { ClusterEvent } from "../../src/cluster/events.ts";
 import type { SimNode } from "./sim-node.ts";
 
 export interface Surroundings {
   readonly nodes: readonly SimNode[];
-  /** Virtual time, from the beginning of the world. */
+  /** Virtual time since the start of the simulation. */
   readonly nowMs: number;
-  /** The next number in [0, 1). */
+  /** Returns the next seeded random number in [0, 1). */
   readonly random: () => number;
-  /** Names seed and moment, so that the failure can be run again. */
+  /** Throws an Error with the seed and the virtual time, so that the failure can be reproduced. */
   fail(what: string): never;
   later(delayMs: number, run: () => void): void;
-  /** Unix milliseconds, as a node has them. */
+  /** Returns the node's wall clock in Unix milliseconds, including clock jumps. */
   clockOf(node: SimNode): number;
-  /** Something happens to a node that runs; one that stands still learns of it when it wakes. */
+  /**
+   * Runs a callback on a node and checks the invariants. A paused node runs it when it resumes, and a crashed
+   * node drops it.
+   */
   tell(node: SimNode, run: () => void): void;
-  /** Tells a node's machine of an event and carries its effects out. */
+  /** Passes an event to a node's cluster state machine and executes the effects. */
   feed(node: SimNode, event: ClusterEvent): void;
 }

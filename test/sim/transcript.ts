@@ -1,4 +1,5 @@
-// What happened in a simulated world, for whoever reads of its failure: faults, operators' requests and what the nodes logged.
+// The event log that is printed when a simulation fails: injected faults, operator commands and the nodes'
+// log lines.
 const MOST_LINES = 250;
 const NODE_ID = /\b[0-9a-f]{40}\b/g;
 
@@ -17,8 +18,8 @@ export class Transcript {
   }
 
   /**
-   * The last lines, oldest first.
-   * @param nameOf a node's name for its id
+   * Formats the most recent lines, oldest first.
+   * @param nameOf maps a node ID to the name that replaces it in the text
    */
   toText(nameOf: (id: string) => string | undefined): string {
     const show = ({ atMs, who, what }: Line): string => {

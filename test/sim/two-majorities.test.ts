@@ -1,26 +1,28 @@
-// The one case in which an epoch has two winners, in Redis's protocol as here. A replica wins, and the network is cut before some of
-// its voters hear so. They go on counting the old master, the others count its successor, and so each side has a majority.
+// Simulation tests of the only case in which two replicas win the same epoch, in Redis's protocol as in
+// slotmesh. A replica wins an election, and the network is partitioned before some voters learn of the
+// result. Those voters still count the old master, while the other side counts the promoted replica. Each
+// side therefore has a majority.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { begin, untilWritten } from "./acked-chaos.ts";
 import { SLOTS } from "./acked-streams.ts";
 import { World } from "./world.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
 const OPTIONS = { seed: 1, replicas: 3, delayMs: [10, 10], compact: true } as const;
 
 const selfOf = (world: World, name: string) => world.node(name).machine.state.myself;
 
-/** r0 replaces m0, which m1 never hears. Then m0 and m1 elect r2, while r0 and m2 elect r1. */
+/** Lets r0 replace m0 without m1 learning of it. Then m0 and m1 elect r2, while r0 and m2 elect r1. */
 function split(world: World): void {
   world.invariants.allowsTwoWinners = true;
   world.run(2000);
   world.pause("m0");
   const hasVoted = (name: string): boolean => world.node(name).machine.state.lastVoteEpoch > 0;
   world.runUntil(() => hasVoted("m1") && hasVoted("m2"), 5000);
-  world.partition(["m0", "m1", "r2"]); // the votes are on their way
+  world.partition(["m0", "m1", "r2"]); // the votes are already in flight
   world.resume("m0");
   world.run(15_000);
 }

@@ -1,20 +1,27 @@
-// cluster-write-acks: a replica wins, and is cut off before anybody hears so. Whenever it is back the slots are its own; so its old
-// master, which has another replica, must not have a write acknowledged meanwhile. The world fails if it has.
+// Simulation tests of `cluster-write-acks` with a replica that wins an election and is partitioned before any
+// node learns of the result. The winner takes the slots whenever it returns. Until then the old master must
+// not acknowledge writes through its other replicas, because those writes would be lost.
+//
+// The protocol prevents this by fencing: a replica that has replied to a sibling candidate stops
+// acknowledging the old master's writes until it knows the outcome.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { rivalsOf } from "../../src/cluster/failover/heirs/withholding.ts";
 import { isMaster } from "../../src/cluster/node.ts";
 import { begin, settled, type Shards, untilWritten } from "./acked-chaos.ts";
 import type { World } from "./world.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
-/** Longer than any election, and than a master stands still for a manual failover. */
+/** Longer than any election, and than the write pause of a manual failover. */
 const LONG_MS = 20_000;
 
 const stateOf = (world: World, name: string) => world.node(name).machine.state;
 
-/** The votes for r0 are on their way to it. m0 runs, and r3 is its other replica. */
+/**
+ * Runs a failover of m0 until the votes for r0 are in flight. m0 is still running (paused if "failed"), and
+ * r3 is its other replica.
+ */
 function voted(how: "failed" | "manual", replicas = 6): Shards {
   const shards = settled(1, replicas);
   const { world } = shards;
@@ -61,7 +68,7 @@ describe.each(["failed", "manual"] as const)("the winner of a failover (%s)", (h
     const { log } = world.node("r3");
     log.length = 0;
     expect(isMaster(stateOf(world, "r3").myself)).toBe(false);
-    // Nor does it stand by that word when it follows the winner, who is still taken for dead.
+    // r3 must also not start an election after it switches to the winner, which is still marked as failed.
     world.heal();
     world.restart("m0");
     world.runUntil(() => world.node("r3").following === world.node("r0").id, LONG_MS);
@@ -107,12 +114,15 @@ describe("a candidate that dies before it has won", () => {
 });
 
 describe("a candidate that the master has left out of its holders", () => {
-  /** r0 has asked r3 and heard nothing since; m0 has named r3 alone, and is dead. */
+  /**
+   * Returns a cluster in which r0 fenced r3 and then crashed. m0 has announced r3 as its only in-sync replica
+   * and has crashed too.
+   */
   function leftOut(): Shards {
     const shards = voted("manual");
     const { world } = shards;
     world.crash("r0");
-    world.run(11_000); // m0 goes on
+    world.run(11_000); // m0 resumes writes
     world.crash("m0");
     world.run(4000);
     expect(stateOf(world, "r3").replication.acked?.holders).toEqual([world.node("r3").id]);
@@ -132,7 +142,7 @@ describe("a candidate that the master has left out of its holders", () => {
     world.cut("m0", "r0");
     world.run(500);
     world.crash("m0");
-    world.ask("r0", { type: "failover", how: "force" }); // so it asks first
+    world.ask("r0", { type: "failover", how: "force" }); // so that r0 starts its election first
     world.runUntil(() => isMaster(stateOf(world, "r3").myself), 4000);
   });
 });
@@ -145,7 +155,7 @@ test("a replica that its master has not named yet does not take over by hand beh
   world.crash("r0");
   world.run(1000);
   world.restart("r0");
-  world.cut("m0", "r0"); // no copy before the master stands still
+  world.cut("m0", "r0"); // prevent the sync until the master has paused writes
   world.run(500);
   world.ask("r0", { type: "failover", how: "normal" });
   world.runUntil(() => world.node("m0").writesPaused, 3000);
@@ -175,7 +185,7 @@ test("of two unheard winners the earlier has no write acknowledged by a sibling 
     return name;
   };
   const [earlier, later] = [winUnheard(), winUnheard()];
-  world.crash(later, true); // what it had yet to send is lost
+  world.crash(later, true); // a power failure also loses its unsent messages
   world.heal();
   world.restart("m0");
   world.run(LONG_MS);
@@ -190,7 +200,7 @@ test("a winner has no write acknowledged while a sibling may win after it, with 
   world.resume("m0");
   world.run(1000);
   expect(world.node("m0").following).toBe(world.node("r0").id);
-  world.ask("m1", { type: "bumpEpoch" }); // r3 asks for votes anew, until the voters are free again
+  world.ask("m1", { type: "bumpEpoch" }); // r3 retries its election until the masters may vote again
   world.runUntil(() => isMaster(stateOf(world, "r3").myself), LONG_MS);
   world.heal();
   expectLedBy(shards, "r3");
@@ -230,7 +240,7 @@ test("a promise to a candidate outlasts every change of master but an operator's
   const { state } = world.node("r3").machine;
   world.crash("r0");
   world.run(11_000);
-  // Slots of m0 go to a master that never was of its shard.
+  // Move all slots of m0 to a master from another shard.
   const { id, machine } = world.node("m1");
   for (let slot = 0; world.node("m1").machine.state.slots.owner(slot)?.id !== id; slot++)
     world.ask("m1", { type: "setSlot", slot, to: "node", node: id });

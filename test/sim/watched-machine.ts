@@ -1,4 +1,5 @@
-// A node's machine, and what the invariants want to see of it: what it hears and what it says.
+// A wrapper around a node's cluster state machine that exposes received and sent messages to the invariant
+// checks (invariants.ts).
 import type { BusMessage, LinkId } from "../../src/cluster/bus/message.ts";
 import { mayBeReplaced } from "../../src/cluster/claims.ts";
 import type { ClusterEffect, ClusterEvent } from "../../src/cluster/events.ts";
@@ -11,8 +12,8 @@ export class WatchedMachine implements ClusterMachine {
   readonly serveHere: Uint8Array;
 
   /**
-   * @param speaking holds what the last step sends
-   * @param heard called once a message was taken in
+   * @param speaking filled with the messages that the last step sends
+   * @param heard called after the state machine has processed a message
    */
   constructor(
     private readonly machine: ClusterMachine,
@@ -29,7 +30,7 @@ export class WatchedMachine implements ClusterMachine {
 
   step(event: ClusterEvent, nowMs: number): readonly ClusterEffect[] {
     const isTakenIn = event.type === "received" && !this.#endsRedundantHandshake(event.link, event.message);
-    const deferredCollisions = isTakenIn && mayBeReplaced(this.state); // this very message may end that state
+    const deferredCollisions = isTakenIn && mayBeReplaced(this.state); // read before the step, which may change it
     const effects = this.#watch(this.machine.step(event, nowMs));
     if (isTakenIn) this.heard(event.message, deferredCollisions);
     return effects;

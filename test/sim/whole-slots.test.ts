@@ -1,5 +1,5 @@
-// Slots that move whole: while all is well, hit by a misfortune in each phase, and in the middle of everything at once. The
-// long run is test/long/whole-slots.test.ts.
+// Simulation tests of atomic slot migration: without faults, with one fault in a given phase, and with random
+// faults. The long test group runs more seeds and every fault in every phase.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { Random } from "../support/random.ts";
@@ -9,12 +9,12 @@ import { rest } from "./whole-slots/rest.ts";
 import { begin, PHASES, SLOTS, strike, STRIKES, worldOf } from "./whole-slots/strikes.ts";
 import type { World } from "./world.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
 const KEYS = 6;
 
-/** Clients that fail the test when they read anything but what they wrote last: each has a slot of its own. */
+/** Starts one client per slot. The test fails if a client reads anything other than its own last write. */
 function loadStrictly(world: World, random: Random, slots: readonly number[]): readonly SimClient[] {
   const last = new Map<string, number | undefined>();
   return slots.map((slot) => {
@@ -80,7 +80,7 @@ describe("while all is well", () => {
       world.run(random.between(0, 60));
       const second = begin(world, "m2", "m0", [FROM_M2]);
       world.runUntil(() => first.machine.phase === "taking", 5000);
-      // Everybody hears of the epoch set aside for m1, so that the next is greater.
+      // Send a bus message that spreads the epoch reserved for m1, so that the next reserved epoch is higher.
       world.ask("m0", {
         type: "publish",
         shard: false,

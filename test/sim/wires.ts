@@ -1,15 +1,16 @@
-// The network between simulated nodes: connections, delays, cuts. Each node's bus has it for its transport.
+// The simulated network of the cluster bus: connections, delays and partitions. It implements each node's bus
+// `Transport`.
 //
-// Connections are what TCP makes of them: all that was sent before an end was closed arrives, in order, and then the other end
-// learns that it was closed. Only a connection that breaks, or whose machine is gone, loses what was on its way.
+// Connections behave like TCP. Everything sent before a close arrives in order, and then the peer sees the
+// close. Data in flight is lost only if the connection breaks or the sender loses power.
 import type { BusConnection, BusConnectionUser, Transport } from "../../src/cluster/bus/transport.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { Surroundings } from "./surroundings.ts";
 
-/** How long an attempt to connect hangs when nobody answers. */
+/** Time until a connection attempt to an unreachable address fails. */
 const CONNECT_MS = 1000;
 
-/** One end of a connection; which node has it, and since which start. */
+/** One end of a bus connection. It belongs to one incarnation (process lifetime) of a node. */
 export class SimConnection implements BusConnection {
   readonly queuedBytes = 0;
   readonly localAddress: string;
@@ -18,11 +19,11 @@ export class SimConnection implements BusConnection {
   user: BusConnectionUser | undefined;
   /** The other end. */
   peer!: SimConnection;
-  /** What is sent arrives; a connection that is dead may not be closed yet. */
+  /** False once the connection drops all data. Such a connection may still be open. */
   isAlive = true;
-  /** Nothing overtakes: the earliest moment for the next arrival at the other end. */
+  /** Earliest arrival time of the next data at the peer, which keeps the data in order. */
   clearAtMs = 0;
-  /** What a cut keeps from the other end. It is sent again once there is a way, and all that follows waits for it. */
+  /** Data delayed by a partition. It is delivered in order when the partition heals. */
   readonly held: Parcel[] = [];
 
   constructor(
@@ -48,25 +49,25 @@ export class SimConnection implements BusConnection {
   }
 }
 
-/** What is sent; undefined = this end was closed, and nothing comes after it. */
+/** A chunk of sent data. Undefined marks the close of the connection. */
 type Parcel = Uint8Array | undefined;
 
 export class Wires {
   sentMessages = 0;
   sentBytes = 0;
-  /** "a>b": what a sends does not reach b. */
+  /** The blocked directions. "a>b" means that data from a does not reach b. */
   readonly #cut = new Set<string>();
-  /** Connections that hold something back. */
+  /** Connections with data that a partition has delayed. */
   readonly #held = new Set<SimConnection>();
 
-  /** @param speaks called whenever a node is about to send something */
+  /** @param speaks called just before a node sends data */
   constructor(
     private readonly world: Surroundings,
     private readonly delayMs: readonly [number, number],
     private readonly speaks: (node: SimNode) => void,
   ) {}
 
-  /** The outside world of a node's bus, until the node dies. */
+  /** Returns the transport for a node's bus. It is valid until the node crashes. */
   transportOf(node: SimNode): Transport {
     const { incarnation } = node;
     return {
@@ -78,7 +79,7 @@ export class Wires {
     };
   }
 
-  /** Draws how long something takes one way. */
+  /** Returns a random one-way delay in milliseconds. */
   delay(): number {
     const [least, most] = this.delayMs;
     return least + this.world.random() * (most - least);
@@ -98,7 +99,7 @@ export class Wires {
     return !this.#cut.has(`${from.name}>${to.name}`);
   }
 
-  /** Both ways. */
+  /** Returns true if neither direction between the nodes is blocked. */
   reach(a: SimNode, b: SimNode): boolean {
     return this.reaches(a, b) && this.reaches(b, a);
   }
@@ -108,18 +109,18 @@ export class Wires {
     return all[Math.floor(this.world.random() * all.length)];
   }
 
-  /** Breaks a connection; both ends are told, and what was on its way is lost. */
+  /** Resets a connection: data in flight is lost and both ends see the close. */
   break(connection: SimConnection): void {
     this.freeze(connection);
     for (const end of [connection, connection.peer]) this.#later(end, this.delay(), () => this.#end(end));
   }
 
-  /** A connection goes dead, and nobody is told: what is sent on it is lost. */
+  /** Drops a connection silently: all data is lost and neither end is notified. */
   freeze(connection: SimConnection): void {
     connection.isAlive = connection.peer.isAlive = false;
   }
 
-  /** One end closes; the other learns of it once it has all that was sent, unless the connection was dead. */
+  /** Closes one end. The peer sees the close after all earlier data, unless the connection was dropped. */
   close(connection: SimConnection): void {
     if (connection.isClosed) return;
     this.#send(connection, undefined);
@@ -127,8 +128,9 @@ export class Wires {
   }
 
   /**
-   * All connections of a node that died.
-   * @param isMachineGone what it had sent is lost with it; otherwise its system still sends that
+   * Ends all connections of a crashed node.
+   * @param isMachineGone true for a power failure, which loses data in flight; otherwise the kernel still
+   * delivers it
    */
   dropAll(node: SimNode, isMachineGone: boolean): void {
     for (const connection of node.connections) {
@@ -169,7 +171,10 @@ export class Wires {
     return lagMs === 0 ? 0 : this.world.random() * lagMs;
   }
 
-  /** Something happens to a node later, if it is still the one it was; one that stands still learns of it when it wakes. */
+  /**
+   * Runs a callback on a node after a delay, unless the node has crashed since. A paused node runs it when it
+   * resumes.
+   */
   #later(
     { node, incarnation }: Pick<SimConnection, "node" | "incarnation">,
     delayMs: number,

@@ -1,5 +1,8 @@
-// A cluster in virtual time. Machines are driven as a real shell drives them, but from one queue of events whose
-// delays, losses, crashes and clock jumps are drawn from a seed; so a failure can be run again, exactly.
+// A deterministic cluster simulator. It runs the production cluster state machine and bus of every node from
+// one event queue, in virtual time. The network, disks, clocks and replication are simulated. All randomness
+// comes from one seed, so a failure can be reproduced exactly.
+//
+// Masters are named m0, m1, …, replicas r0, r1, … (assigned to the masters round-robin) and spares s0, s1, ….
 import { type BusHandlers, ClusterBus, type NodeEffect, TICK_MS } from "../../src/cluster/bus/bus.ts";
 import type { ClusterEvent } from "../../src/cluster/events.ts";
 import { createMachine } from "../../src/cluster/machine.ts";
@@ -35,7 +38,7 @@ import { Wires } from "./wires.ts";
 
 const SLOT_COUNT = 16_384;
 const START_MS = 1_700_000_000_000;
-/** How long a node may try to take over after it was told to do so whatever data it has. */
+/** How long after FAILOVER FORCE or TAKEOVER the invariants allow a promotion with any data. */
 const FORCED_MS = 6000;
 const DISK_FULL = "No space left on device";
 
@@ -43,23 +46,29 @@ export interface WorldOptions {
   readonly seed: number;
   readonly masters: number;
   readonly replicas?: number;
-  /** Masters without slots, which joined as well. */
+  /** Number of additional masters without slots. Default: 0. */
   readonly spares?: number;
-  /** true (default) = joined and agreed at the beginning; false = strangers without slots. */
+  /**
+   * True (default) to start with a converged cluster. False to start with nodes that have no peers and no
+   * slots.
+   */
   readonly joined?: boolean;
   readonly nodeTimeoutMs?: number;
-  /** One way over a link; each message draws from this range, order within a link is kept. */
+  /** Range of the random one-way delay of each message. A connection preserves order. Default: 1 ms. */
   readonly delayMs?: readonly [number, number];
   readonly options?: Partial<ClusterOptions>;
-  /** Whether all nodes, or none, speak compact frames; by default every fourth knows Redis's format alone. */
+  /**
+   * True if all nodes support compact bus frames, false if none does. Default: every fourth node supports
+   * only Redis's format.
+   */
   readonly compact?: boolean;
-  /** Other streams than those of changes: see acked-streams.ts. */
+  /** Creates a replacement for the default replication model. See acked-streams.ts. */
   readonly replicate?: (world: World, wires: Wires) => Replication;
 }
 
 const SHARED_FLAGS = FLAG_MASTER | FLAG_REPLICA | FLAG_PFAIL | FLAG_FAIL | FLAG_HANDSHAKE | FLAG_NOADDR;
 
-/** Whether two nodes see a third one as the same. */
+/** Returns true if two views of one node agree on its flags, master and slots. */
 function isSeenAlike(a: ClusterNode, b: ClusterNode): boolean {
   return (
     ((a.flags ^ b.flags) & SHARED_FLAGS) === 0 &&
@@ -93,9 +102,9 @@ export class World implements Surroundings {
   readonly ledger = new Ledger(this);
   readonly wires: Wires;
   readonly replication: Replication;
-  /** Connections to command ports, which slots that move whole go through. */
+  /** Connections to client ports, used by atomic slot migrations. */
   readonly streams: Streams<Sent>;
-  /** Keys a tool found with different values at two nodes, for a person to decide. */
+  /** Keys that `fix` found with different values on two nodes. An operator must resolve them. */
   readonly conflicts: Conflict[] = [];
   readonly #transcript = new Transcript();
   readonly #queue = new EventQueue();
@@ -117,7 +126,7 @@ export class World implements Surroundings {
       this.#boot(node, parseNodesConf(node.disk));
       const { myself } = node.machine.state;
       if (!isReplica(myself)) continue;
-      node.masterSeenAtMs = 0; // it has followed for long
+      node.masterSeenAtMs = 0; // start as a replica that has already synchronized
       this.feed(node, {
         type: "replication",
         facts: { ...NOTHING_REPLICATED, masterLastSeenAtMs: START_MS },
@@ -147,14 +156,17 @@ export class World implements Surroundings {
 
   // --- Running ------------------------------------------------------------------------------------------------
 
-  /** Runs for a stretch of virtual time. */
+  /** Advances virtual time by `forMs`. */
   run(forMs: number): void {
     const endMs = this.nowMs + forMs;
     while (this.#queue.nextAtMs <= endMs) this.#runNext();
     this.nowMs = endMs;
   }
 
-  /** Runs until the condition holds after some event. @returns how long it took. Throws when it takes too long */
+  /**
+   * Runs until the condition is true and returns the elapsed milliseconds. Throws on timeout. "agreed" waits
+   * until `disagreement()` finds nothing.
+   */
   runUntil(condition: "agreed" | (() => boolean), withinMs: number): number {
     const startMs = this.nowMs;
     const holds = condition === "agreed" ? () => this.disagreement() === undefined : condition;
@@ -173,7 +185,7 @@ export class World implements Surroundings {
     return this.nowMs - startMs;
   }
 
-  /** Runs something that takes its time beside everything else. @returns ends it where it stands */
+  /** Starts a script that runs concurrently with the simulation. Returns a function that kills it. */
   spawn(script: Script): () => void {
     let stopped = false;
     const go = (): void => {
@@ -202,11 +214,14 @@ export class World implements Surroundings {
     work.run();
   }
 
-  /** Why the running nodes do not see the same cluster, if they do not: members, roles, owners, health. */
+  /**
+   * Returns how the running nodes' views differ (members, roles, slot owners or health), or undefined if they
+   * agree.
+   */
   disagreement(): string | undefined {
     const running = this.nodes.filter((node) => node.running);
     const ill = running.find(({ machine: { state } }) => !state.ok && state.slots.assigned === SLOT_COUNT);
-    if (ill !== undefined) return `${ill.name} is not ok`; // what follows takes its time among hundreds
+    if (ill !== undefined) return `${ill.name} is not ok`; // checked first: the comparison below is slow in large clusters
     const ids = new Set(running.map(({ id }) => id));
     const [first] = running;
     for (const node of running) {
@@ -232,7 +247,7 @@ export class World implements Surroundings {
     return owners.size === 1 ? [...owners][0] : undefined;
   }
 
-  // --- What tests do to it ------------------------------------------------------------------------------------
+  // --- Operator commands and fault injection ---------------------------------------------------------------
 
   ask(name: string, request: ClusterRequest): Answer {
     const node = this.node(name);
@@ -247,21 +262,22 @@ export class World implements Surroundings {
     return fault === undefined ? answer : unsaved(fault);
   }
 
-  /** CLUSTER MEET. */
+  /** Sends CLUSTER MEET to node `name`, with the address of node `to`. */
   introduce(name: string, to: string): void {
     const { ip, port } = this.node(to);
     this.ask(name, { type: "meet", ip, port, busPort: port + 10_000 });
   }
 
-  /** All but the first node meet the first, in the same instant. */
+  /** Makes all other nodes meet the first node, at the same virtual time. */
   meetAll(): void {
     const [first, ...others] = this.nodes;
     for (const node of others) this.introduce(node.name, first!.name);
   }
 
   /**
-   * Dies at once, forgetting all but its disk.
-   * @param isMachineGone what its system had yet to write, or to send, is lost too
+   * Kills a node. Only its disk survives.
+   * @param isMachineGone true for a power failure, which also loses writes without fsync and data in flight;
+   * default: random
    */
   crash(name: string, isMachineGone = this.random() < 0.5): void {
     const node = this.node(name);
@@ -277,7 +293,10 @@ export class World implements Surroundings {
     this.replication.died(node);
   }
 
-  /** @param isLoading its data takes a while to load: `tellLoaded` ends that */
+  /**
+   * Restarts a crashed node from its disk.
+   * @param isLoading true to keep the node loading its dataset until `finishLoading`
+   */
   restart(name: string, isLoading = false): void {
     const node = this.node(name);
     if (node.running) return;
@@ -287,7 +306,7 @@ export class World implements Surroundings {
     if (!isLoading) node.moves.settle();
   }
 
-  /** A node that does not run gets another address; what it saved of its own is replaced at its next start. */
+  /** Changes the address of a node that is down, and updates its own IP in its nodes.conf. */
   move(name: string, ip: string, port: number): void {
     const node = this.node(name);
     node.disk = node.disk.replace(`${node.ip}:${node.port}@`, `${ip}:${node.port}@`);
@@ -296,13 +315,13 @@ export class World implements Surroundings {
     node.port = port;
   }
 
-  /** Its data set is in memory. */
+  /** Notifies a node that its dataset has been loaded. */
   tellLoaded(name: string): void {
     this.feed(this.node(name), { type: "loaded" });
     this.node(name).moves.settle();
   }
 
-  /** From now on nothing can be written to its disk. */
+  /** Makes a node's disk writes fail until `freeDisk`. */
   fillDisk(name: string): void {
     this.#note(name, "has a full disk");
     this.node(name).diskFull = true;
@@ -314,7 +333,7 @@ export class World implements Surroundings {
     node.diskFull = false;
   }
 
-  /** Stands still, as a stopped process does; its connections stay, and what comes in waits. */
+  /** Pauses a node, like SIGSTOP. Its connections stay open and incoming events are queued. */
   pause(name: string): void {
     this.#note(name, "stands still");
     this.node(name).asleep ??= [];
@@ -325,11 +344,11 @@ export class World implements Surroundings {
     const waiting = node.asleep ?? [];
     if (node.asleep !== undefined) this.#note(name, "goes on");
     node.asleep = undefined;
-    if (node.moves.isBusy && this.random() < 0.5) node.moves.tick(); // its timer may come first
+    if (node.moves.isBusy && this.random() < 0.5) node.moves.tick(); // its timer may fire before the queued I/O
     for (const run of waiting) this.tell(node, run);
   }
 
-  /** From now on all it hears, and each of its ticks, comes late by up to so much. */
+  /** Delays each of a node's incoming bus messages and ticks by a random time of up to `lagMs`. */
   slow(name: string, lagMs: number): void {
     const node = this.node(name);
     if (node.lagMs !== lagMs) this.#note(name, `is late by up to ${lagMs} ms`);
@@ -341,7 +360,10 @@ export class World implements Surroundings {
     this.node(name).clockShiftMs += byMs;
   }
 
-  /** What `from` sends is lost, and it cannot connect. One way. */
+  /**
+   * Blocks traffic from `from` to `to` until `heal`. Data on existing connections is delayed, and new
+   * connections fail.
+   */
   cut(from: string, to: string): void {
     this.#note(from, `reaches ${to} no more`);
     this.wires.cut(from, to);
@@ -360,13 +382,13 @@ export class World implements Surroundings {
     this.wires.heal();
   }
 
-  /** Breaks a random connection; both ends are told. */
+  /** Resets a random bus connection. Both ends see the close. */
   breakLink(): void {
     const connection = this.wires.any();
     if (connection !== undefined) this.wires.break(connection);
   }
 
-  /** A random connection goes dead, and nobody is told: what is sent on it is lost. */
+  /** Drops a random bus connection silently: all data is lost and neither end is notified. */
   freezeLink(): void {
     const connection = this.wires.any();
     if (connection !== undefined) this.wires.freeze(connection);
@@ -376,7 +398,7 @@ export class World implements Surroundings {
     this.#transcript.note(this.nowMs, who, what);
   }
 
-  // --- The shell ----------------------------------------------------------------------------------------------
+  // --- The simulated server around each state machine ------------------------------------------------------
 
   #addNode(name: string): void {
     const n = this.nodes.length + 1;
@@ -436,7 +458,7 @@ export class World implements Surroundings {
     });
   }
 
-  /** What was put off, or could not be saved before. */
+  /** Performs a save of nodes.conf that was deferred or had failed. */
   #saveLate(node: SimNode): void {
     if (node.diskFull) return this.feed(node, { type: "saveFailed", reason: DISK_FULL, ofStep: false });
     node.disk = node.syncedDisk = formatNodesConf(node.machine.state);
@@ -444,7 +466,10 @@ export class World implements Surroundings {
     this.feed(node, { type: "saved" });
   }
 
-  /** A real node tells its machine each time. To save time, a report without news is left out; never one that siblings may wait for. */
+  /**
+   * Reports the replication status to the state machine. A real node does so on every tick. For speed, this
+   * skips unchanged reports, except while the link is down or `cluster-write-acks` is active.
+   */
   #reportReplication(node: SimNode): void {
     if (!node.awake) return;
     const facts = this.replication.report(node, this.clockOf(node));
@@ -471,9 +496,9 @@ export class World implements Surroundings {
     this.tell(node, () => node.bus.feed(event));
   }
 
-  /** @returns why it could not */
+  /** Saves nodes.conf. Returns the error message if the save fails. */
   #save(node: SimNode, when: Parameters<BusHandlers["save"]>[0]): string | undefined {
-    // What need not be on disk now is put off to the next tick, and so lost in a crash before it.
+    // A "soon" save is deferred to the next tick, so a crash before that tick loses it.
     node.unsaved = true;
     if (when === "soon") return undefined;
     if (node.diskFull) return DISK_FULL;
@@ -506,7 +531,7 @@ export class World implements Surroundings {
         }
         return;
       case "disownSlotKeys":
-        return; // nobody caches
+        return; // client-side caching is not simulated
       case "pauseWrites":
         node.writesPaused = true;
         this.#queue.add(this.nowMs, () => this.#reportReplication(node));
@@ -534,7 +559,7 @@ export class World implements Surroundings {
     }
   }
 
-  /** nodes.conf of a cluster that agreed long ago. */
+  /** Returns a function that generates each node's nodes.conf for an already converged cluster. */
   #agreedConf(): (node: SimNode) => string {
     const ids = this.nodes.map((_, i) => (i + 1).toString(16).padStart(40, "0"));
     const { masters } = this.config;

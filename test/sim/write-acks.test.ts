@@ -1,11 +1,12 @@
-// cluster-write-acks: whatever dies or is cut off, a shard is led by a replica that has every acknowledged write, or by nobody.
+// Simulation tests of `cluster-write-acks`. After any crash or partition, a shard either has a master with
+// every acknowledged write or has no master.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { pickSeed } from "../support/random.ts";
 import { begin, survive, untilWritten } from "./acked-chaos.ts";
 import type { SimNode } from "./sim-node.ts";
 
-// Virtual time is cheap, but not free on a busy machine.
+// Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
 const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 12);
@@ -22,7 +23,7 @@ describe("a master that waits for one of its replicas", () => {
       shards.world.crash("m0");
       const isReplaced = (): boolean => ["r0", "r3"].some((name) => isLeading(shards.world.node(name)));
       shards.world.runUntil(isReplaced, FAILOVER_MS);
-      untilWritten(shards, 0, 500); // the other has found it
+      untilWritten(shards, 0, 500); // the other replica has connected to the new master
     }
   });
 
@@ -33,7 +34,7 @@ describe("a master that waits for one of its replicas", () => {
     world.run(1000);
     world.pause("m0");
     const isHeir = (node: SimNode): boolean => node.name.startsWith("r") && isLeading(node);
-    world.runUntil(() => world.nodes.some(isHeir), FAILOVER_MS + 1000); // its silence is found by the next PING
+    world.runUntil(() => world.nodes.some(isHeir), FAILOVER_MS + 1000); // the failure is detected only after the next PING
     world.resume("m0");
     world.runUntil("agreed", 5000);
     untilWritten(shards, 0, 5000);

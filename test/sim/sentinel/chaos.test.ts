@@ -1,12 +1,12 @@
-// Sentinels, servers and the network fail at random; see faults.ts. A failure names its seed: run it again with
-// SLOTMESH_SEED, which is the first of SLOTMESH_RUNS seeds. The long tests take 2000.
+// Runs the randomized Sentinel simulation in faults.ts. A failure prints its seed. SLOTMESH_SEED sets the
+// first seed and SLOTMESH_RUNS the number of seeds. The long test group runs 2000 seeds.
 import { expect, test } from "bun:test";
 import { pickSeed } from "../../support/random.ts";
 import { failuresOf } from "./faults.ts";
 
 const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 100);
 
-// Virtual time is cheap, but not free on a busy machine.
+// The timeout is long because simulations are CPU-bound and can be slow on a busy machine.
 test(`${RUNS} seeds`, () => {
   expect(failuresOf(pickSeed(), RUNS)).toEqual([]);
 }, 600_000);

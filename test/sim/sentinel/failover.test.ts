@@ -1,4 +1,5 @@
-// One thing goes wrong at a time, in virtual time.
+// Simulation tests of Sentinel failover, each with a specific fault. Sentinels are named w0, w1, …. The
+// initial master is s0 and its replicas are s1, s2, ….
 import { expect, test } from "bun:test";
 import type { Master } from "../../../src/sentinel/instance.ts";
 import { currentAddress } from "../../../src/sentinel/phase.ts";
@@ -54,7 +55,7 @@ test("a minority of the sentinels fails nothing over", () => {
   const before = epochOf(world.sentinels);
   world.run(60_000);
   expect(world.master?.name).toBe("s0");
-  expect(epochOf(world.sentinels) - before).toBeLessThan(6); // it does not try again and again
+  expect(epochOf(world.sentinels) - before).toBeLessThan(6); // retries are rate-limited
   world.restart("w1");
   world.runUntil(() => world.master?.name === "s1", 5000);
 });
@@ -153,7 +154,7 @@ test.each([0, 1, 2])("sentinel %d forgets its own failover half-way: the new mas
 
 test("of two failovers ordered at two sentinels in the same moment one holds", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 2 });
-  world.cut("w0", "s1"); // so that they choose differently
+  world.cut("w0", "s1"); // make the two sentinels choose different replicas
   world.cut("w1", "s2");
   world.run(2000);
   for (const sentinel of world.sentinels.slice(0, 2))

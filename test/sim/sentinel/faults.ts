@@ -1,5 +1,6 @@
-// Everything goes wrong at random; the world holds the sentinels to one leader and one promotion an epoch. Then the faults
-// stop, and within a bounded time all sentinels see one master, which all other servers follow.
+// A randomized Sentinel simulation. While random faults are injected, the simulator checks that each epoch
+// has at most one leader and one promotion. Then the faults stop. Within a time limit all sentinels must
+// agree on one master, and all other servers must replicate from it.
 import { failOver } from "../../../src/sentinel/requests.ts";
 import { ReplyError } from "../../../src/resp/errors.ts";
 import { Random } from "../../support/random.ts";
@@ -29,7 +30,7 @@ function orderFailover(world: SentinelWorld, sentinel: SimSentinel, random: Rand
   try {
     world.ask(sentinel, (turn) => failOver(turn, turn.state.masters.get(random.pick(world.names))!));
   } catch (error) {
-    if (!(error instanceof ReplyError)) throw error; // there is one under way, or no replica to promote
+    if (!(error instanceof ReplyError)) throw error; // expected: a failover is in progress, or no replica is eligible
   }
 }
 
@@ -39,7 +40,7 @@ function calm(world: SentinelWorld): void {
   for (const { name } of world.sentinels) world.freeDisk(name);
 }
 
-/** Throws an Error that names the seed when it does not go well. */
+/** Runs one seed. Throws an Error that names the seed if a check fails. */
 export function runWithFaults(seed: number): void {
   const random = new Random(seed);
   const world = new SentinelWorld({
@@ -57,7 +58,7 @@ export function runWithFaults(seed: number): void {
   world.runUntil(() => world.disagreement() === undefined, SETTLE_MS);
 }
 
-/** What went wrong in a run of seeds. */
+/** Runs `count` consecutive seeds and returns the messages of their failures. */
 export function failuresOf(first: number, count: number): string[] {
   const failures: string[] = [];
   for (let seed = first; seed < first + count; seed++) {

@@ -1,14 +1,15 @@
-// A master or replica as sentinels see it: its answers to what they send, and whom it follows.
+// A simulated Redis server for the Sentinel simulations. It tracks its replication role and replies to the
+// commands that sentinels send.
 import type { ReplyValue } from "../../../src/resp/reply-reader.ts";
 import { ReplyError } from "../../../src/resp/errors.ts";
 
 export class SimServer {
   isRunning = true;
   runId: string;
-  /** Port of the server it follows; undefined = it is a master. */
+  /** Port of this server's master. Undefined if this server is a master. */
   follows: number | undefined;
   isLinked = false;
-  /** undefined = the link has never been up. */
+  /** When the replication link went down. Undefined if the link has never been up. */
   linkDownSinceMs: number | undefined = 0;
   offset = 0;
   readonly #boots: string[] = [];
@@ -25,14 +26,17 @@ export class SimServer {
     return `${this.port}${this.#boots.length}`.padStart(40, "0");
   }
 
-  /** As after kill -9: what it is configured to is kept by CONFIG REWRITE. */
+  /** Restarts the server with a new run ID. It keeps its role, as it would after CONFIG REWRITE. */
   restart(): void {
     this.isRunning = true;
     this.runId = this.#nextRunId();
     this.isLinked = false;
   }
 
-  /** @param replicas servers that follow this one and are linked */
+  /**
+   * Returns the reply to a sentinel's request.
+   * @param replicas this server's connected replicas
+   */
   answer(request: readonly string[], replicas: readonly SimServer[], nowMs: number): ReplyValue {
     const [command = "", host = "", port = ""] = request;
     switch (command.toUpperCase()) {

@@ -1,6 +1,9 @@
-// Sentinels, masters and their replicas in virtual time. Connections take their time, break and are cut; processes die and
-// come back with what they had on disk. After every step the world holds the sentinels to what they must never do: vote twice
-// in one epoch, lead a failover in the same epoch as another one, or promote two servers in one epoch.
+// A deterministic simulator for Sentinel. It runs the production sentinel state machine against simulated
+// servers in virtual time. Connections have delays and can break or be partitioned. Processes can crash and
+// restart from their saved state.
+//
+// After every step it checks three invariants per master and epoch: a sentinel votes at most once, at most
+// one sentinel leads the failover, and at most one replica is promoted.
 import {
   readingOrder,
   readLine,
@@ -26,28 +29,31 @@ const START_MS = 1_700_000_000_000;
 const TICK_MS = 50;
 const REPLICATION_MS = 100;
 export const MASTER = "mymaster";
-/** What a second master is called, and how far its ports are from the first one's. */
+/** Name and port offset of the optional second master. */
 const OTHER_MASTER = "other";
 const PORTS_APART = 100;
 
 export interface SentinelWorldOptions {
   readonly seed: number;
   readonly sentinels: number;
-  /** Per master. */
+  /** Number of replicas per master. */
   readonly replicas: number;
-  /** 1 unless said, or 2: `s0`, `s1` … are the first one and its replicas, `t0`, `t1` … the second. */
+  /**
+   * Number of monitored masters. Default: 1. The first master and its replicas are `s0`, `s1`, …, the second
+   * `t0`, `t1`, ….
+   */
   readonly masters?: 1 | 2;
   readonly quorum?: number;
   readonly downAfterMs?: number;
   readonly failoverTimeoutMs?: number;
-  /** One way; drawn for each message, order within a connection is kept. */
+  /** Range of the random one-way delay of each message. A connection preserves order. Default: 1 ms. */
   readonly delayMs?: readonly [number, number];
 }
 
 interface Wire {
   readonly from: SimSentinel;
   readonly to: SimSentinel | SimServer;
-  /** Undefined once it is broken. */
+  /** The sentinel's ID for this connection. Undefined once the connection is broken. */
   channel: number | undefined;
   isSubscribed: boolean;
   readyAtMs: number;
@@ -73,7 +79,7 @@ export class SentinelWorld {
   readonly sentinels: SimSentinel[] = [];
   readonly servers: SimServer[] = [];
   readonly random: Random;
-  /** By what happened when (`w0 votes on mymaster in epoch 3`): what came of it, which is never anything else. */
+  /** Outcomes that must never change, keyed by a description such as `vote of w0 on mymaster in epoch 3`. */
   readonly #facts = new Map<string, string>();
   readonly #queue = new EventQueue();
   #wires: Wire[] = [];
@@ -116,7 +122,7 @@ export class SentinelWorld {
     this.nowMs = endMs;
   }
 
-  /** @returns how long it took. Throws when it takes too long */
+  /** Runs until the condition is true and returns the elapsed milliseconds. Throws on timeout. */
   runUntil(holds: () => boolean, withinMs: number): number {
     const startMs = this.nowMs;
     while (!holds()) {
@@ -139,7 +145,7 @@ export class SentinelWorld {
     run();
   }
 
-  // --- What tests do to it --------------------------------------------------------------------------------------
+  // --- Fault injection and queries -------------------------------------------------------------------------
 
   get names(): readonly string[] {
     return this.options.masters === 2 ? [MASTER, OTHER_MASTER] : [MASTER];
@@ -170,12 +176,12 @@ export class SentinelWorld {
     else found.restart();
   }
 
-  /** Nothing goes between the two, either way. */
+  /** Drops all traffic between two processes, in both directions. */
   cut(a: string, b: string): void {
     this.#cuts.add(`${a} ${b}`).add(`${b} ${a}`);
   }
 
-  /** From now on a sentinel can save nothing. */
+  /** Makes a sentinel's saves fail until `freeDisk`. */
   fillDisk(name: string): void {
     this.#sentinel(name).diskIsFull = true;
   }
@@ -198,7 +204,7 @@ export class SentinelWorld {
     this.#cuts.clear();
   }
 
-  /** The server all running sentinels take for a master; undefined = they do not agree. */
+  /** Returns the master that all running sentinels report, or undefined if they disagree. */
   masterOf(name: string): SimServer | undefined {
     const ports = new Set(
       this.sentinels
@@ -213,7 +219,9 @@ export class SentinelWorld {
     return this.masterOf(MASTER);
   }
 
-  /** Why not all who run see the same masters, and follow them, if so. */
+  /**
+   * Returns the reason why the running sentinels and servers have not converged, or undefined if they have.
+   */
   disagreement(): string | undefined {
     for (const name of this.names) {
       const found = this.#disagreementOn(name);
@@ -301,7 +309,7 @@ export class SentinelWorld {
     this.#carryOut(sentinel, sentinel.machine.step(event, this.#clock(sentinel)));
   }
 
-  /** Has a sentinel decide something it is asked from outside. */
+  /** Runs an external request on a sentinel's state machine, executes the effects and returns the result. */
   ask<Answer>(sentinel: SimSentinel, decide: (turn: Turn) => Answer): Answer {
     const { answer, effects } = sentinel.machine.ask(decide, this.#clock(sentinel));
     this.#carryOut(sentinel, effects);
@@ -348,12 +356,12 @@ export class SentinelWorld {
 
   #check({ name, machine }: SimSentinel): void {
     for (const { name: master, failover, votedFor, voteEpoch } of machine.state.masters.values()) {
-      // Whoever stands counts its own vote.
+      // A candidate's vote for itself counts as its vote in that epoch.
       if (failover.phase === "electing" && failover.isTold)
         this.#hold(`${name} votes on ${master} in epoch ${voteEpoch}`, String(votedFor));
       if (failover.phase !== "promoting" && failover.phase !== "promoted") continue;
       const { epoch, replica, isForced } = failover;
-      if (isForced) continue; // nobody was asked
+      if (isForced) continue; // SENTINEL FAILOVER has no election
       this.#hold(`who leads ${master} in epoch ${epoch}`, name);
       this.#hold(`who is promoted for ${master} in epoch ${epoch}`, replica.name);
     }
@@ -377,13 +385,13 @@ export class SentinelWorld {
     this.#wires.push(wire);
     this.later(this.#delay(), () => {
       if (wire.channel === undefined || !this.#wires.includes(wire)) return;
-      if (this.#isCut(from, to)) return; // silence, until somebody loses patience
+      if (this.#isCut(from, to)) return; // the attempt hangs until the sentinel times out
       if (to.isRunning) this.feed(from, { type: "connected", channel, localIp: "127.0.0.1" });
       else this.#break(wire);
     });
   }
 
-  /** Both ends are told, in a moment. */
+  /** Breaks a connection. The sentinel sees the close after a network delay. */
   #break(wire: Wire): void {
     const { channel, from } = wire;
     if (channel === undefined) return;
@@ -406,7 +414,10 @@ export class SentinelWorld {
     if (wire !== undefined) this.#carry(wire, () => this.#answer(wire, request));
   }
 
-  /** Does something at the other end, behind all that was sent before. */
+  /**
+   * Runs `run` after a network delay, in order with the connection's earlier messages. Drops it if the
+   * connection is broken or partitioned.
+   */
   #carry(wire: Wire, run: () => void): void {
     wire.readyAtMs = Math.max(wire.readyAtMs, this.nowMs + this.#delay());
     this.#queue.add(wire.readyAtMs, () => {

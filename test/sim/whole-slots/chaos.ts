@@ -1,5 +1,5 @@
-// Slots that move whole, some here and some there, under load, while everything goes wrong at random. Then the faults stop, and
-// nobody mends anything.
+// A randomized simulation of atomic slot migrations under client load and faults. After the faults stop, the
+// cluster must become consistent without `redis-cli --cluster fix`.
 import { isMaster } from "../../../src/cluster/node.ts";
 import { Random } from "../../support/random.ts";
 import { load, SimClient } from "../client.ts";
@@ -14,12 +14,15 @@ const CLIENTS = 3;
 
 export interface Survived {
   readonly world: World;
-  /** Moves that were begun. */
+  /** Number of migrations that were started. */
   readonly begun: number;
   readonly answered: number;
 }
 
-/** Has masters hand over what they own, one move or several at a time; some are called off. */
+/**
+ * Keeps starting atomic migrations of random slots between random nodes. Migrations may overlap, and a tenth
+ * are cancelled.
+ */
 export function* moveAround(
   world: World,
   random: Random,
@@ -30,7 +33,7 @@ export function* moveAround(
     yield random.between(0, 700);
     const source = random.pick(world.nodes);
     if (!source.awake || !isMaster(source.machine.state.myself)) continue;
-    // A third node may have keys of a slot that is open.
+    // Wait while a key-by-key migration is open: a third node may have keys of that slot.
     if (
       world.nodes.some(
         ({ machine: { state } }) => state.slots.migrating.size + state.slots.importing.size > 0,
@@ -48,7 +51,7 @@ export function* moveAround(
   }
 }
 
-/** What happens to a cluster that is run well. */
+/** Injects a random fault, ends a fault, or starts a normal manual failover. */
 export function accident(world: World, random: Random): void {
   const { name, awake } = random.pick(world.nodes);
   const other = random.pick(world.nodes).name;
@@ -73,7 +76,10 @@ export function accident(world: World, random: Random): void {
   ])();
 }
 
-/** Until a target is told to take slots, which lasts for milliseconds. */
+/**
+ * Runs until a migration is in the "taking" phase, or for `longestMs`. Random timing rarely hits this phase,
+ * which lasts milliseconds.
+ */
 function runUntilTaking(world: World, longestMs: number): void {
   const endAtMs = world.nowMs + longestMs;
   const isTaking = (): boolean =>
@@ -81,7 +87,10 @@ function runUntilTaking(world: World, longestMs: number): void {
   while (world.nowMs < endAtMs && !isTaking()) world.run(1);
 }
 
-/** @param isMoving false = the same without any move: what the cluster makes of the faults alone */
+/**
+ * Runs one seed and throws if a check fails.
+ * @param isMoving false to inject faults without any migration, as a control
+ */
 export function survive(seed: number, isMoving = true): Survived {
   const random = new Random(seed);
   const masters = random.between(3, 4);
@@ -100,7 +109,7 @@ export function survive(seed: number, isMoving = true): Survived {
     const longestMs = random.between(10, 3000);
     if (random.chance(0.5)) world.run(longestMs);
     else runUntilTaking(world, longestMs);
-    // Rarely does one thing alone go wrong where it matters.
+    // Inject up to three faults in quick succession, so that they combine within one short phase.
     for (let more = random.between(1, 3); more > 0; more--) {
       accident(world, random);
       world.run(random.between(0, 60));

@@ -1,13 +1,13 @@
-// What a connection between both ends of a move carries.
+// The messages on the simulated connection between the source and the target of an atomic slot migration.
 import type { Version } from "../keys.ts";
 import type { Change } from "../replication.ts";
 
 export type Sent =
-  /** A key as it was at the cut. */
+  /** A key from the source's snapshot. */
   | { readonly type: "key"; readonly slot: number; readonly key: string; readonly version: Version }
-  /** What happened to one since. */
+  /** A write on the source after the snapshot. */
   | { readonly type: "change"; readonly change: Change }
-  /** A request of CLUSTER SYNCSLOTS. */
+  /** A CLUSTER SYNCSLOTS request. */
   | { readonly type: "request"; readonly words: readonly (string | number)[] }
-  /** An answer to one. */
+  /** The target's reply to a request. */
   | { readonly type: "line"; readonly line: string };

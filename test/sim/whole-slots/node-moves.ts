@@ -1,4 +1,5 @@
-// The moves of whole slots a simulated node takes part in, as src/server/migration/slot-migrations.ts keeps them.
+// Manages the atomic slot migrations of one simulated node, as source and as target. This is the simulator's
+// counterpart of src/server/migration/slot-migrations.ts.
 import { outcomeOf, refusalToHandOver, refusalToTake } from "../../../src/cluster/requests/handover.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
 import type { ImportEvent } from "../../../src/migration/slot-import.ts";
@@ -24,7 +25,7 @@ export class NodeMoves {
     return this.sources.size + this.targets.size > 0;
   }
 
-  /** CLUSTER MIGRATESLOTS. @returns the move, or why there is none */
+  /** Runs CLUSTER MIGRATESLOTS. Returns the migration, or an error message. */
   migrate(slots: readonly number[], target: string): MoveSource | string {
     const refusal = refusalToHandOver(this.node.machine.state, slots, target);
     if (refusal !== undefined) return refusal.error;
@@ -69,7 +70,10 @@ export class NodeMoves {
     }
   }
 
-  /** This node decides about its keys from here on, after a start or a failover. */
+  /**
+   * Recovers interrupted migrations after a start or a promotion. Adopts or deletes staged keys, and resolves
+   * exports whose outcome is unknown.
+   */
   settle(): void {
     const { node, world } = this;
     const { slots, myself } = node.machine.state;
@@ -91,13 +95,16 @@ export class NodeMoves {
     if (node.leaving.size > 0) replication.note(node, { note: "staying", slots: [...node.leaving.keys()] });
     const byTarget = Map.groupBy(doubtful.keys(), (slot) => doubtful.get(slot)!);
     const { incarnation } = node;
-    // Behind the step of the machine that led here.
+    // Wait until the current step of the cluster state machine has finished.
     world.later(0, () => {
       if (node.incarnation === incarnation) for (const [id, some] of byTarget) this.#doubt(some, id);
     });
   }
 
-  /** Whoever held these slots for another to take did not live to see what became of them. */
+  /**
+   * Resumes an export whose outcome is unknown because its source crashed. Freezes the slots and asks the
+   * target.
+   */
   #doubt(slots: readonly number[], target: string): void {
     const { node, world } = this;
     const { leaving } = node.machine.state.slots;
@@ -125,7 +132,7 @@ export class NodeMoves {
     this.targets.add(new MoveTarget(this.world, this.node, id, source, slots, end));
   }
 
-  /** Nothing that was on its way is taken any more. */
+  /** Handles an OUTCOME request. Aborts any import of the slots first, so that the reply is final. */
   #outcome(source: string, slots: readonly number[]): string {
     this.#giveUp(slots, { type: "asked" });
     const outcome = outcomeOf(this.node.machine.state, slots, source);

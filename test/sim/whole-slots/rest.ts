@@ -1,10 +1,14 @@
-// What must be true soon after the last fault, without anybody mending anything.
+// The final checks of an atomic migration simulation. Soon after the last fault, all migrations must end and
+// the cluster must become consistent without `redis-cli --cluster fix`.
 import { calm, openSlots } from "../settle.ts";
 import type { World } from "../world.ts";
 
-/** A move that was hit ends, done or as if it had not begun, so soon after all is well but a connection that went dead. */
+/**
+ * Time allowed after the last fault for every migration to complete or roll back. It covers the timeout of a
+ * silently dropped connection.
+ */
 const END_MS = 11_000;
-/** And so soon all nodes agree. */
+/** Time allowed for the nodes to converge. */
 const REST_MS = 30_000;
 
 function movesUnderWay(world: World): string | undefined {
@@ -17,7 +21,7 @@ function movesUnderWay(world: World): string | undefined {
   return undefined;
 }
 
-/** Why the cluster is not at rest, if it is not. */
+/** Returns the reason why the cluster has not converged, or undefined if it has. */
 export function unrest(world: World): string | undefined {
   const fault =
     movesUnderWay(world) ?? world.disagreement() ?? openSlots(world)[0] ?? world.invariants.collision();
@@ -31,8 +35,9 @@ export function unrest(world: World): string | undefined {
 }
 
 /**
- * If a target dies as it takes slots, and no node hears its claim, its promoted replica keeps their keys: it cannot know that they
- * are not the only copy. An operator deletes them.
+ * Performs the only manual cleanup that may be needed. If a target crashes as it takes slots and no node
+ * receives its claim, its promoted replica keeps the imported keys, because they might be the only copy. This
+ * deletes them, as an operator would.
  */
 function tidy(world: World): void {
   for (const node of world.ledger.uninformed) {
@@ -45,11 +50,11 @@ function tidy(world: World): void {
   }
 }
 
-/** Ends all faults, and holds the cluster to what must be true then. */
+/** Ends all faults. Fails unless all migrations end and the cluster converges in time. */
 export function rest(world: World): void {
   calm(world);
   world.runUntil(() => movesUnderWay(world) === undefined, END_MS);
-  // Once more some time later, when a spare replica may have moved and what was lost is deleted.
+  // Check twice: a replica migration or a delayed deletion of keys may happen after the first check.
   for (const waitMs of [5000, 8000]) {
     world.run(waitMs);
     tidy(world);

@@ -1,4 +1,5 @@
-// The shell of a move's source, as src/server/migration/slot-source.ts is one.
+// Drives the production export state machine (`SlotExport`) on the simulated source of an atomic slot
+// migration. This is the simulator's counterpart of src/server/migration/slot-source.ts.
 import { fateOf, refusalToHandOver } from "../../../src/cluster/requests/handover.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
 import {
@@ -13,20 +14,26 @@ import type { World } from "../world.ts";
 import type { Sent } from "./messages.ts";
 import type { StreamEnd } from "./streams.ts";
 
-/** What a change counts for: a few of them are too many to hold the slots already. */
+/**
+ * Simulated size of one write. It is large, so that a few pending writes already delay the ownership
+ * transfer.
+ */
 const CHANGE_BYTES = 30_000;
-/** A piece of the copy goes out so often. */
+/** Interval between two keys of the snapshot. */
 const PACE_MS = 2;
 
 export class MoveSource {
   readonly machine: SlotExport;
   readonly #incarnation: number;
   #link: StreamEnd<Sent> | undefined;
-  /** Only the last attempt to connect counts. */
+  /** Number of the latest connection attempt. Results of earlier attempts are ignored. */
   #attempt = 0;
-  /** Keys of the cut that are still to go. */
+  /** Snapshot keys that have not been sent yet. */
   #copy: Sent[] = [];
-  /** What follows them, from the cut on. */
+  /**
+   * Writes and requests to send after the snapshot. Undefined before the snapshot is taken and after the
+   * migration ends.
+   */
   #log: Sent[] | undefined;
   #changes = 0;
   #changesAtMark = 0;
@@ -64,7 +71,7 @@ export class MoveSource {
     this.#feed({ type: "tick", fate: fateOf(state, this.slots, this.target) });
   }
 
-  /** A key of this node's has changed. */
+  /** Queues a write on this node for the target, if the write is to a migrating slot. */
   wrote(change: Change): void {
     if (this.#log === undefined || change.arriving === true || !this.slots.includes(change.slot)) return;
     this.#changes++;

@@ -1,18 +1,18 @@
-// Connections to the command ports of simulated nodes, as TCP makes them: in order, and never with a gap. What was sent while
-// the way was cut, or just before its sender died or closed, arrives all the same, later; a node that stands still finds it in
-// its buffers when it wakes. Only a connection that goes dead loses it, and nobody is told.
+// Simulated TCP connections to the client ports of nodes, used by atomic slot migrations. Items arrive in
+// order and without gaps. Items sent during a partition or just before a close arrive later, and a paused
+// node receives them when it resumes. Only a broken or silently dropped connection loses items.
 import type { SimNode } from "../sim-node.ts";
 import type { Surroundings } from "../surroundings.ts";
 import type { Wires } from "../wires.ts";
 
-/** What is sent while the way is cut is tried again so often. */
+/** Retransmission interval during a partition. */
 const RETRANSMIT_MS = 200;
-/** Sent and not arrived: with more the sender has to wait. */
+/** Maximum number of items in flight before the sender must wait. */
 const WINDOW = 8;
 
 export interface StreamUser<T> {
   received(item: T): void;
-  /** Called once, unless it was this end that closed. */
+  /** Called once when the connection ends, unless this end closed it. */
   closed(): void;
 }
 
@@ -21,7 +21,7 @@ export class StreamEnd<T> {
   peer!: StreamEnd<T>;
   isClosed = false;
   readonly incarnation: number;
-  /** On its way to the peer; undefined = nothing comes after this. */
+  /** Items in flight to the peer. An undefined item marks the close. */
   readonly sent: { readonly item: T | undefined; readonly atMs: number }[] = [];
 
   constructor(
@@ -56,7 +56,10 @@ export class Streams<T> {
     private readonly accept: (end: StreamEnd<T>) => void,
   ) {}
 
-  /** @param done undefined = nobody answers there */
+  /**
+   * Opens a connection from `node` to `peer`.
+   * @param done called with the local end, or with undefined if the attempt failed
+   */
   connect(
     node: SimNode,
     peer: SimNode | undefined,
@@ -75,7 +78,7 @@ export class Streams<T> {
       here.peer = there;
       there.peer = here;
       this.#open.add(here).add(there);
-      this.world.tell(peer, () => this.accept(there)); // by the kernel, should the node stand still
+      this.world.tell(peer, () => this.accept(there)); // if the peer is paused, its kernel completes the connection
       tell(here);
     });
   }
@@ -87,7 +90,10 @@ export class Streams<T> {
     if (from.sent.length === 1) this.#await(from, atMs);
   }
 
-  /** The process is gone. What it had sent arrives, or the whole machine is gone, and nobody hears anything. */
+  /**
+   * Ends the connections of a crashed node. Each either closes normally or, as after a power failure, is
+   * dropped silently.
+   */
   dropAll(node: SimNode): void {
     for (const end of this.#open) {
       if (end.node !== node) continue;
@@ -102,13 +108,13 @@ export class Streams<T> {
     return all[Math.floor(this.world.random() * all.length)];
   }
 
-  /** Both ends are told, and what was on its way is lost. */
+  /** Resets a connection: items in flight are lost and both ends see the close. */
   break(end: StreamEnd<T>): void {
     this.freeze(end);
     for (const one of [end, end.peer]) this.#later(one, this.wires.delay(), () => this.#end(one));
   }
 
-  /** It goes dead, and nobody is told. */
+  /** Drops a connection silently: nothing more arrives and neither end is notified. */
   freeze(end: StreamEnd<T>): void {
     for (const one of [end, end.peer]) {
       this.#dead.add(one);
@@ -127,7 +133,7 @@ export class Streams<T> {
     if (!this.wires.reaches(from.node, peer.node)) return this.#await(from, this.world.nowMs + RETRANSMIT_MS);
     from.sent.shift();
     const { item } = first;
-    // An end that has closed takes nothing more. The other learns of that behind all that was said before.
+    // An end that has closed discards items. The close itself reaches the peer after all earlier items.
     if (item === undefined) this.#later(peer, 0, () => this.#end(peer));
     else this.#later(peer, 0, () => !peer.isClosed && peer.user?.received(item));
     const next = from.sent[0];

@@ -1,4 +1,5 @@
-// A move that is driven to one of its phases, and then something happens.
+// Targeted fault injection for atomic slot migration. A scenario runs a migration up to a chosen phase,
+// injects one fault from a table, and checks that the cluster becomes consistent.
 import type { ExportPhase } from "../../../src/migration/slot-export.ts";
 import { Random } from "../../support/random.ts";
 import { load, SimClient } from "../client.ts";
@@ -10,7 +11,10 @@ import type { MoveSource } from "./source.ts";
 export const SLOTS: readonly number[] = [0, 1, 2];
 const KEYS = 6;
 
-/** Where a move can be hit; `taken` = the target has the slots, and nobody knows it yet. */
+/**
+ * The phases in which a fault can be injected. In "taken", the target owns the slots but no other node knows
+ * that yet.
+ */
 export const PHASES = [
   "connecting",
   "asking",
@@ -22,7 +26,7 @@ export const PHASES = [
 ] as const satisfies readonly (ExportPhase | "taken")[];
 export type Phase = (typeof PHASES)[number];
 
-/** m0 hands SLOTS over to m1; r0 and r1 follow them, and others r2, and so on. */
+/** Injects a fault while m0 migrates `SLOTS` to m1. The replicas of m0, m1 and m2 are r0, r1 and r2. */
 export type Strike = (world: World, random: Random) => void;
 
 const crash =
@@ -39,7 +43,7 @@ const pause =
     world.later(random.between(...forMs), () => world.resume(name));
   };
 
-/** What either sends to the other is lost, or waits. */
+/** Returns a fault that blocks traffic between two nodes in both directions, for a random time. */
 const part =
   (a: string, b: string): Strike =>
   (world, random) => {
@@ -143,7 +147,10 @@ export function begin(world: World, from: string, to: string, slots = SLOTS): Mo
   return typeof move === "string" ? world.fail(move) : move;
 }
 
-/** Nodes of ours; with every fifth seed some are taken for redis-servers, and epochs are no node's own where too few others vote. */
+/**
+ * Creates a cluster of slotmesh nodes. With every fifth seed, some nodes act as redis-servers. Those do not
+ * vote for epoch reservations, so epoch collisions are allowed.
+ */
 export function worldOf(seed: number, options: Omit<WorldOptions, "seed" | "compact">): World {
   const isMixed = seed % 5 === 0;
   const world = new World({ ...options, seed, ...(!isMixed && { compact: true }) });
@@ -151,7 +158,7 @@ export function worldOf(seed: number, options: Omit<WorldOptions, "seed" | "comp
   return world;
 }
 
-/** Runs one story to its end. */
+/** Runs one scenario: migrates under load, injects the fault in `phase` and checks the final state. */
 export function strike(seed: number, phase: Phase, misfortune: Strike): { world: World; move: MoveSource } {
   const random = new Random(seed);
   const world = worldOf(seed, { masters: 3, replicas: 3, delayMs: [1, random.pick([2, 10, 40])] });

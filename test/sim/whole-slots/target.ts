@@ -1,4 +1,5 @@
-// The shell of a move's target, as src/server/migration/slot-target.ts is one.
+// Drives the production import state machine (`SlotImport`) on the simulated target of an atomic slot
+// migration. This is the simulator's counterpart of src/server/migration/slot-target.ts.
 import { refusalToTake } from "../../../src/cluster/requests/handover.ts";
 import { SlotImport, type ImportEffect, type ImportEvent } from "../../../src/migration/slot-import.ts";
 import type { SimNode } from "../sim-node.ts";
