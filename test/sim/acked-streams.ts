@@ -170,7 +170,9 @@ export class AckedStreams extends Replication {
       this.acknowledged.set(slot, writes.add(entry));
       const leader = this.#leaderOf(slot);
       if (leader !== undefined && leader !== master && !this.#of(leader).stream.includes(entry))
-        this.sim.fail(`${master.name} acknowledges a write that ${leader.name} lacks, who leads the shard`);
+        this.sim.fail(
+          `${master.name} acknowledged a write that the current master ${leader.name} does not have`,
+        );
     }
   }
 
@@ -247,7 +249,7 @@ export class AckedStreams extends Replication {
     const { slots, myself } = node.machine.state;
     for (const slot of this.acknowledged.keys()) {
       const lack = slots.owner(slot) === myself ? this.lackOf(node, slot) : undefined;
-      if (lack !== undefined) this.sim.fail(`${lack} and takes over`);
+      if (lack !== undefined) this.sim.fail(`${lack} but was promoted`);
     }
   }
 

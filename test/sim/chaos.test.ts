@@ -10,4 +10,7 @@ setDefaultTimeout(120_000);
 const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 300);
 const first = pickSeed();
 
-test.each(Array.from({ length: RUNS }, (_, i) => first + i))("seed %d", (seed) => void survive(seed));
+test.each(Array.from({ length: RUNS }, (_, i) => first + i))(
+  "the cluster keeps its invariants under random faults and recovers, seed %d",
+  (seed) => void survive(seed),
+);

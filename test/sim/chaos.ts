@@ -126,7 +126,7 @@ export function survive(seed: number): World {
   world.run(5000);
   world.runUntil("agreed", 1000); // a replica migration may be in progress
   const { assigned } = world.node("m0").machine.state.slots;
-  if (assigned !== 16_384) world.fail(`${assigned} slots have an owner`);
+  if (assigned !== 16_384) world.fail(`only ${assigned} slots have an owner`);
   killMasters(world, random);
   world.runUntil("agreed", RECOVERY_MS);
   return world;

@@ -56,11 +56,12 @@ export class SimClient {
         if (!asking) this.#owners.set(job.slot, node);
         return answer;
       }
-      last = `${answer.type} by ${node.name}`;
+      last = `${answer.type} from ${node.name}`;
       if (answer.type === "moved" || answer.type === "ask") {
         const { port, host } = answer;
         const next = this.world.nodes.find((other) => other.port === port && other.ip === host);
-        if (next === undefined) this.world.fail(`${node.name} sends clients to ${host}:${port}`);
+        if (next === undefined)
+          this.world.fail(`${node.name} redirected a client to the unknown address ${host}:${port}`);
         asking = answer.type === "ask";
         node = next;
         if (!asking) this.#owners.set(job.slot, node);
@@ -95,7 +96,7 @@ export class SimClient {
     if (verdict.type !== "here") return verdict;
     if (does === "read") return { node, versions: keys.map((key) => node.keys.get(slot, key)) };
     if (node.writesPaused || keys.some((key) => node.sending.has(key))) return "held";
-    if (!isMaster(state.myself)) this.world.fail(`${node.name} is a replica and takes a write`);
+    if (!isMaster(state.myself)) this.world.fail(`${node.name} accepted a write although it is a replica`);
     const versions = keys.map((key) => {
       const version = does === "write" ? this.world.ledger.nextVersion() : undefined;
       this.world.ledger.wrote(node, slot, key, version, asking);

@@ -30,7 +30,7 @@ export class EventQueue {
     const heap = this.#heap;
     const first = heap[0];
     const last = heap.pop();
-    if (first === undefined || last === undefined) throw new Error("nothing left to happen");
+    if (first === undefined || last === undefined) throw new Error("the event queue is empty");
     if (heap.length === 0) return first;
     let at = 0;
     for (;;) {

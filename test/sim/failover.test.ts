@@ -23,8 +23,8 @@ const takesOver = (world: World, name: string): (() => boolean) => {
   return () => isMaster(world.node(name).machine.state.myself);
 };
 
-describe("a master that dies", () => {
-  test("is failed by the majority, and its replica takes its slots", () => {
+describe("master failure", () => {
+  test("the majority marks a crashed master as FAIL and its replica takes over its slots", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = new World({ seed, masters: 3, replicas: 3 });
       const dead = world.node("m0").id;
@@ -35,7 +35,7 @@ describe("a master that dies", () => {
     }
   });
 
-  test("and comes back becomes the replica of its successor", () => {
+  test("a replaced master restarts as a replica of the promoted replica", () => {
     const world = new World({ seed: 3, masters: 3, replicas: 3 });
     world.crash("m0");
     world.runUntil(takesOver(world, "r0"), FAILOVER_MS);
@@ -47,7 +47,7 @@ describe("a master that dies", () => {
     expect(isMaster(world.node("m0").machine.state.myself)).toBe(false);
   });
 
-  test("and comes back never serves what it lost, not for a moment", () => {
+  test("a replaced master never serves its former slots after a restart", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 50] });
       world.crash("m0");
@@ -65,7 +65,7 @@ describe("a master that dies", () => {
     }
   });
 
-  test("or only stood still, never serves what it lost either", () => {
+  test("a master that was replaced while paused never serves its former slots after it resumes", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 50] });
       world.pause("m0");
@@ -86,7 +86,7 @@ describe("a master that dies", () => {
     }
   });
 
-  test("for the others alone, and is back, is not replaced by a replica that stood still and hears old news", () => {
+  test("a resumed replica ignores stale FAIL messages about a master that has recovered", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = new World({ seed, masters: 3, replicas: 3 });
       world.pause("r0");
@@ -101,7 +101,7 @@ describe("a master that dies", () => {
     }
   });
 
-  test("together with another is replaced right after that one, when both replicas ask for votes at once", () => {
+  test("two masters that crash together are replaced in quick succession", () => {
     for (let seed = 1; seed <= 50; seed++) {
       const world = new World({ seed, masters: 5, replicas: 5, delayMs: [1, 60], compact: true });
       world.run(1000);
@@ -111,7 +111,7 @@ describe("a master that dies", () => {
     }
   });
 
-  test("while its only replica stands still is replaced once that one wakes", () => {
+  test("a paused replica replaces its crashed master after it resumes", () => {
     const world = new World({ seed: 8, masters: 3, replicas: 3 });
     world.pause("r0");
     world.crash("m0");
@@ -120,7 +120,7 @@ describe("a master that dies", () => {
     world.runUntil(takesOver(world, "r0"), TIMEOUT_MS + 1500);
   });
 
-  test("or stood still and was not replaced, serves again at once", () => {
+  test("a paused master that was not replaced serves its slots again after it resumes", () => {
     const world = new World({ seed: 2, masters: 3 });
     world.pause("m0");
     world.run(10_000);
@@ -130,7 +130,7 @@ describe("a master that dies", () => {
     expect(world.ownerOf(0)).toBe("m0");
   });
 
-  test("for a single node, which was told so late, is well for that one too after two timeouts", () => {
+  test("a node clears a late FAIL flag for a healthy master after two node timeouts", () => {
     for (let seed = 1; seed <= 40; seed++) {
       const world = new World({ seed, masters: 9, delayMs: [1, 60], compact: true });
       const late = world.node("m1");
@@ -141,7 +141,7 @@ describe("a master that dies", () => {
     }
   });
 
-  test("and comes back alone waits two seconds for others before it serves", () => {
+  test("a restarted master that reaches no peer waits two seconds before it serves", () => {
     const world = new World({ seed: 4, masters: 1, replicas: 1 });
     world.crash("r0");
     world.crash("m0");
@@ -151,7 +151,7 @@ describe("a master that dies", () => {
     world.runUntil(() => isOk(world, "m0"), 300);
   });
 
-  test("gives its slots to the replica that has most of its data", () => {
+  test("the replica with the highest offset is promoted", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = new World({ seed, masters: 3, replicas: 6 });
       world.node("m0").offset = 5000;
@@ -165,7 +165,7 @@ describe("a master that dies", () => {
     }
   });
 
-  test("without a replica leaves the cluster failed, unless half a cluster will do", () => {
+  test("losing a master without replicas takes the cluster down only with cluster-require-full-coverage", () => {
     for (const requireFullCoverage of [true, false]) {
       const world = new World({ seed: 5, masters: 3, options: { requireFullCoverage } });
       world.crash("m2");
@@ -177,14 +177,14 @@ describe("a master that dies", () => {
     }
   });
 
-  test("is not replaced by a replica that is barred from it", () => {
+  test("a replica with cluster-replica-no-failover is not promoted", () => {
     const world = new World({ seed: 6, masters: 3, replicas: 3, options: { noFailover: true } });
     world.crash("m0");
     world.run(20_000);
     expect(isMaster(world.node("r0").machine.state.myself)).toBe(false);
   });
 
-  test("is not replaced by a replica whose data is too old", () => {
+  test("a replica whose data is too old is not promoted", () => {
     const old = { validityFactor: 1, replicationPingPeriodSec: 1 };
     const world = new World({ seed: 7, masters: 3, replicas: 3, options: old });
     world.node("r0").staleMs = 10_000;
@@ -193,7 +193,7 @@ describe("a master that dies", () => {
     expect(isMaster(world.node("r0").machine.state.myself)).toBe(false);
   });
 
-  test("is not replaced by a replica that never reached it, whomever it followed before", () => {
+  test("a replica that never connected to the master is not promoted, whatever its previous role", () => {
     for (const name of ["s0", "r0"]) {
       const world = new World({ seed: 7, masters: 3, replicas: 1, spares: 1 });
       world.cut(name, "m1");
@@ -204,7 +204,7 @@ describe("a master that dies", () => {
     }
   });
 
-  test("is replaced by its other replica, should the first die before it is copied", () => {
+  test("the second replica is promoted if the promoted replica crashes before they have synchronized", () => {
     const world = new World({ seed: 7, masters: 3, replicas: 6 });
     world.node("r3").stuck = true;
     world.node("r0").offset = 5000;
@@ -215,7 +215,7 @@ describe("a master that dies", () => {
     world.runUntil(takesOver(world, "r3"), FAILOVER_MS);
   });
 
-  test("is not replaced by a replica of another that was to have a copy of its data and has none yet", () => {
+  test("a replica that switched masters can be promoted only after its full sync", () => {
     const world = new World({ seed: 7, masters: 3, replicas: 1 });
     const master = world.node("m1");
     world.cut("r0", "m1");
@@ -231,7 +231,7 @@ describe("a master that dies", () => {
     world.runUntil(takesOver(world, "r0"), FAILOVER_MS);
   });
 
-  test("before its other replica has reached it is replaced by that one, which has their master's data", () => {
+  test("a replica with the previous master's data replaces a promoted sibling that it never reached", () => {
     for (let seed = 1; seed <= 5; seed++) {
       const world = new World({ seed, masters: 3, replicas: 6 });
       world.crash("m0");
@@ -245,7 +245,7 @@ describe("a master that dies", () => {
     }
   });
 
-  test("together with the network is replaced soon after the network is back", () => {
+  test("a master that crashes during a total network outage is replaced soon after the outage ends", () => {
     for (let seed = 1; seed <= 12; seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 20] });
       world.run(2000);
@@ -258,7 +258,7 @@ describe("a master that dies", () => {
     }
   });
 
-  test("only for its replica stays master", () => {
+  test("a master that only its replica still sees as failed is not replaced", () => {
     const world = new World({ seed: 1, masters: 3, replicas: 1 });
     world.run(2000);
     world.partition(["m0"]);
@@ -274,7 +274,7 @@ describe("a master that dies", () => {
     expect(takesOver(world, "r0")()).toBe(false);
   });
 
-  test("one after another, as long as a majority is left", () => {
+  test("masters that crash one after another are each replaced", () => {
     const world = new World({ seed: 8, masters: 5, replicas: 5 });
     for (const i of [0, 1]) {
       world.crash(`m${i}`);
@@ -285,8 +285,8 @@ describe("a master that dies", () => {
   });
 });
 
-describe("an election", () => {
-  test("is won at once, whoever hears of the failure first", () => {
+describe("elections", () => {
+  test("the first election succeeds, whichever node detects the failure first", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = new World({ seed, masters: 5, replicas: 5, delayMs: [1, 300] });
       // Each node detects the failure with its own PING, up to half a node timeout apart. Many voters have
@@ -297,7 +297,7 @@ describe("an election", () => {
     }
   });
 
-  test("of several masters' replicas at a time is won by each", () => {
+  test("concurrent elections in several shards all succeed", () => {
     for (let seed = 1; seed <= 8; seed++) {
       const world = new World({ seed, masters: 8, replicas: 16, delayMs: [1, 5] });
       for (const name of ["m0", "m1", "m2"]) world.crash(name);
@@ -310,7 +310,7 @@ describe("an election", () => {
 describe("with cluster-fast-fail", () => {
   const FAST = { nodeTimeoutMs: 15_000, options: { fastFail: true } };
 
-  test("a master whose port refuses is replaced at once, by the replica that has most of its data", () => {
+  test("a master whose port refuses connections is replaced at once by the replica with the highest offset", () => {
     const waitsMs: number[] = [];
     for (let seed = 1; seed <= 40; seed++) {
       const world = new World({ seed, masters: 3, replicas: 6, delayMs: [1, 50], ...FAST });
@@ -329,7 +329,7 @@ describe("with cluster-fast-fail", () => {
     expect(waitsMs[35]!).toBeLessThan(400);
   });
 
-  test("a master whose replica has no copy yet is waited for", () => {
+  test("a master whose replica has not synchronized yet can restart and resume service", () => {
     const world = new World({ seed: 1, masters: 3, spares: 1, ...FAST });
     world.node("s0").stuck = true;
     world.ask("s0", { type: "replicate", node: world.node("m1").id });
@@ -340,7 +340,7 @@ describe("with cluster-fast-fail", () => {
     world.runUntil(() => ["m0", "m1", "m2"].every((name) => isOk(world, name)), 3000);
   });
 
-  test("two nodes that die in turn replace each other each time", () => {
+  test("a master and its replica that crash alternately replace each other each time", () => {
     const world = new World({ seed: 1, masters: 3, replicas: 3, ...FAST });
     world.node("m0").offset = 1000;
     for (const [dying, heir] of ["m0 r0", "r0 m0", "m0 r0"].map((names) => names.split(" "))) {
@@ -352,7 +352,7 @@ describe("with cluster-fast-fail", () => {
     }
   });
 
-  test("one that starts later than the others is waited for", () => {
+  test("a master that starts later than the other nodes keeps its slots", () => {
     const world = new World({ seed: 1, masters: 3, replicas: 3, ...FAST });
     for (const { name } of world.nodes) world.crash(name);
     for (const { name } of world.nodes.slice(1)) world.restart(name);
@@ -363,8 +363,8 @@ describe("with cluster-fast-fail", () => {
   });
 });
 
-describe("a majority of masters that dies", () => {
-  test("stops the cluster: nobody is failed, nobody elected", () => {
+describe("failure of a majority of masters", () => {
+  test("the cluster goes down and no replica is promoted until a majority is back", () => {
     const world = new World({ seed: 9, masters: 3, replicas: 3 });
     world.crash("m0");
     world.crash("m1");
@@ -376,8 +376,8 @@ describe("a majority of masters that dies", () => {
   });
 });
 
-describe("a partition", () => {
-  test("stops the smaller side, and the larger replaces its masters", () => {
+describe("network partitions", () => {
+  test("the minority side stops serving and the majority side replaces its masters", () => {
     for (let seed = 1; seed <= 5; seed++) {
       const world = new World({ seed, masters: 3, replicas: 3 });
       world.partition(["m0", "r1"]);
@@ -392,7 +392,7 @@ describe("a partition", () => {
     }
   });
 
-  test("that is healed before the timeout is not noticed", () => {
+  test("a partition shorter than the node timeout has no effect", () => {
     const world = new World({ seed: 10, masters: 3, replicas: 3 });
     world.partition(["m0"]);
     world.run(900);
@@ -402,7 +402,7 @@ describe("a partition", () => {
     expect(world.ownerOf(0)).toBe("m0");
   });
 
-  test("in one direction only is a failure too", () => {
+  test("a master that can receive but not send is replaced", () => {
     const world = new World({ seed: 12, masters: 3, replicas: 3 });
     for (const node of world.nodes) if (node.name !== "m0") world.cut("m0", node.name);
     world.runUntil(takesOver(world, "r0"), FAILOVER_MS + TIMEOUT_MS);
@@ -411,7 +411,7 @@ describe("a partition", () => {
     expect(world.ownerOf(0)).toBe("r0");
   });
 
-  test("between two masters alone fails neither", () => {
+  test("a broken link between two masters causes no FAIL", () => {
     const world = new World({ seed: 13, masters: 5 });
     world.cut("m0", "m1");
     world.cut("m1", "m0");
@@ -422,7 +422,7 @@ describe("a partition", () => {
     world.runUntil("agreed", 5000);
   });
 
-  test("of a master without a replica ends with its slots where they were", () => {
+  test("an isolated master without replicas keeps its slots after the partition heals", () => {
     const world = new World({ seed: 14, masters: 4 });
     world.partition(["m0"]);
     world.run(10_000);
@@ -433,8 +433,8 @@ describe("a partition", () => {
   });
 });
 
-describe("clocks", () => {
-  test("that jump by an hour, forth and back, fail nobody", () => {
+describe("wall clocks", () => {
+  test("clock jumps of an hour in either direction cause no failure report", () => {
     const world = new World({ seed: 15, masters: 3, replicas: 3 });
     for (const byMs of [3_600_000, -7_200_000, 3_600_000, -50]) {
       world.jumpClock("m1", byMs);
@@ -443,7 +443,7 @@ describe("clocks", () => {
     }
   });
 
-  test("that are wrong do not hide a failure", () => {
+  test("clock skew does not prevent a failover", () => {
     const world = new World({ seed: 16, masters: 3, replicas: 3 });
     world.jumpClock("m1", 86_400_000);
     world.jumpClock("r0", -86_400_000);
@@ -459,7 +459,7 @@ const heirsOf = (world: World, master: string): readonly SimNode[] =>
   [0, 5].map((n) => world.node(`r${Number(master.slice(1)) + n}`));
 const isMasterNow = ({ machine }: SimNode): boolean => isMaster(machine.state.myself);
 
-test("siblings that let another master's replica go first do not halve the votes after that", () => {
+test("sibling replicas do not split the vote after waiting for another shard's election", () => {
   const waitsMs: number[] = [];
   for (let seed = 1; seed <= 30; seed++) {
     const world = new World({ seed, masters: 5, replicas: 10, delayMs: [1, 60], compact: true });
@@ -471,7 +471,7 @@ test("siblings that let another master's replica go first do not halve the votes
   expect(Math.max(...waitsMs)).toBeLessThan(4000);
 });
 
-test("a replica that is told to follow a failed master has nothing of its data, and does not take its place", () => {
+test("a replica that is assigned to an already failed master is not promoted", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const world = new World({ seed, masters: 3, replicas: 2, delayMs: [1, 20], compact: true });
     const { id } = world.node("m2");
@@ -487,23 +487,26 @@ test("a replica that is told to follow a failed master has nothing of its data, 
 test.each([
   ["compact", 20, 4500, { masters: 4, replicas: 12, compact: true }],
   ["Redis's format", 40, 15_000, { masters: 5, replicas: 10, compact: false }],
-] as const)("voters that stay with different siblings agree on one: %s", (_, seeds, withinMs, shape) => {
-  for (let seed = 1; seed <= seeds; seed++) {
-    const world = new World({ seed, ...shape, delayMs: [1, 60] });
-    world.run(1000);
-    const { id } = world.node("m0");
-    const heirs = world.nodes.filter(({ following }) => following === id);
-    for (const [i, { machine }] of world.nodes.slice(1, shape.masters).entries()) {
-      const { nodes, myself } = machine.state;
-      nodes.get(id)!.votedFor = { id: heirs[i % heirs.length]!.id, sinceMs: myself.createdAtMs + 3000 };
+] as const)(
+  "voters that prefer different sibling replicas converge on one: %s",
+  (_, seeds, withinMs, shape) => {
+    for (let seed = 1; seed <= seeds; seed++) {
+      const world = new World({ seed, ...shape, delayMs: [1, 60] });
+      world.run(1000);
+      const { id } = world.node("m0");
+      const heirs = world.nodes.filter(({ following }) => following === id);
+      for (const [i, { machine }] of world.nodes.slice(1, shape.masters).entries()) {
+        const { nodes, myself } = machine.state;
+        nodes.get(id)!.votedFor = { id: heirs[i % heirs.length]!.id, sinceMs: myself.createdAtMs + 3000 };
+      }
+      world.crash("m0");
+      expect(world.runUntil(() => heirs.some(isMasterNow), 20_000)).toBeLessThan(withinMs);
     }
-    world.crash("m0");
-    expect(world.runUntil(() => heirs.some(isMasterNow), 20_000)).toBeLessThan(withinMs);
-  }
-});
+  },
+);
 
 describe("CLUSTER FAILOVER", () => {
-  test("swaps a replica with its master, whose writes are held until it is done", () => {
+  test("the replica and its master swap roles, with writes paused until the swap is complete", () => {
     for (let seed = 1; seed <= 5; seed++) {
       const world = new World({ seed, masters: 3, replicas: 3 });
       world.node("m0").offset = 1234;
@@ -518,7 +521,7 @@ describe("CLUSTER FAILOVER", () => {
     }
   });
 
-  test("comes to pass though the new master does not know yet who follows it", () => {
+  test("an immediate failback succeeds although the new master does not know its new replica yet", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 20] });
       world.node("m0").offset = 14; // the size of one replication PING, which a real master would have sent
@@ -530,7 +533,7 @@ describe("CLUSTER FAILOVER", () => {
     }
   });
 
-  test("is given up when the replica cannot catch up, and writes go on", () => {
+  test("the failover times out and writes resume if the replica cannot catch up", () => {
     const world = new World({ seed: 17, masters: 3, replicas: 3 });
     world.node("m0").offset = 1000;
     world.node("r0").stuck = true;
@@ -542,7 +545,7 @@ describe("CLUSTER FAILOVER", () => {
     expect(world.ownerOf(0)).toBe("m0");
   });
 
-  test("at all masters at once gives no epoch to two of them", () => {
+  test("concurrent failovers in all shards get distinct epochs", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 60] });
       for (const name of ["r0", "r1", "r2"])
@@ -551,7 +554,7 @@ describe("CLUSTER FAILOVER", () => {
     }
   });
 
-  test("of every replica, repeated until it succeeds, does though each master voted for its own", () => {
+  test("retried failovers in all shards succeed although each master first voted for its own replica", () => {
     const world = new World({ seed: 1, masters: 3, replicas: 3 });
     const replicas = ["r0", "r1", "r2"];
     for (const name of replicas) {
@@ -570,7 +573,7 @@ describe("CLUSTER FAILOVER", () => {
     }, 30_000);
   });
 
-  test("FORCE does without the master, TAKEOVER without anybody", () => {
+  test("FORCE works without the master, and TAKEOVER works without a majority", () => {
     const world = new World({ seed: 18, masters: 3, replicas: 3 });
     world.crash("m0");
     world.run(500);

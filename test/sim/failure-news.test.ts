@@ -11,7 +11,7 @@ setDefaultTimeout(120_000);
 
 const TIMEOUT_MS = 2000;
 
-test("each failure is told by a few nodes, not by all to all", () => {
+test("only a few nodes broadcast each failure", () => {
   const world = new World({ seed: 1, masters: 20, replicas: 20, nodeTimeoutMs: TIMEOUT_MS, compact: true });
   const dead = world.nodes.slice(0, 6).map(({ name, id }) => ({ name, id }));
   for (const { name } of dead) world.crash(name);
@@ -30,7 +30,7 @@ test("each failure is told by a few nodes, not by all to all", () => {
   expect(forEachFailure).toBeWithin(others, FIRST_RANKS * others + living.length);
 });
 
-test("a replica that still hears its master, and none of the nodes that broadcast its failure, takes over", () => {
+test("a replica takes over although it still reaches its master and misses every FAIL broadcast", () => {
   for (let seed = 1; seed <= 4; seed++) {
     const world = new World({ seed, masters: 10, replicas: 10, nodeTimeoutMs: TIMEOUT_MS, compact: true });
     const separate = (a: string, b: string): void => {
@@ -45,7 +45,7 @@ test("a replica that still hears its master, and none of the nodes that broadcas
   }
 });
 
-test("a replica that was cut off while its master failed takes over once it is back", () => {
+test("a replica that was partitioned when its master failed takes over after the partition heals", () => {
   for (let seed = 1; seed <= 2; seed++) {
     const world = new World({ seed, masters: 15, replicas: 15, nodeTimeoutMs: TIMEOUT_MS, compact: true });
     world.partition(["r0"]);
@@ -56,7 +56,7 @@ test("a replica that was cut off while its master failed takes over once it is b
   }
 });
 
-test("the replica with most data wins though it stands still for a moment when its master is failed", () => {
+test("the replica with the highest offset wins although it is briefly paused when the failure is detected", () => {
   for (let seed = 1; seed <= 4; seed++) {
     const world = new World({ seed, masters: 3, replicas: 6, nodeTimeoutMs: TIMEOUT_MS, compact: true });
     world.node("m0").offset = 1000;

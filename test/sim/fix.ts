@@ -107,7 +107,7 @@ function* withMostKeys(world: World, among: readonly Seen[], slot: number): Scri
     const keys = yield* count(world, one, slot);
     if (best === undefined || keys > best.keys) best = { one, keys };
   }
-  if (best === undefined) throw new StepFailed(`nobody can own slot ${slot}`);
+  if (best === undefined) throw new StepFailed(`no master can own slot ${slot}`);
   return best.one;
 }
 
@@ -125,7 +125,7 @@ function* setOwner(world: World, one: Seen, slot: number, clear: boolean): Scrip
     world.ask(name, { type: "bumpEpoch" });
     return answer;
   });
-  if (added === undefined || "error" in added) throw new StepFailed(`${name} does not take slot ${slot}`);
+  if (added === undefined || "error" in added) throw new StepFailed(`ADDSLOTS ${slot} failed on ${name}`);
   one.changed.set(slot, true);
 }
 
@@ -177,7 +177,7 @@ function* fixOpenSlot(world: World, seen: readonly Seen[], slot: number): Script
     return yield* moveToOneOf(world, seen, from!, importing, slot);
   if (migrating.length === 1 && (from === owner || (yield* count(world, from!, slot)) === 0))
     return yield* change(world, from!.node, { type: "setSlot", slot, to: "stable" });
-  throw new StepFailed(`slot ${slot} is open in a way that cannot be mended`);
+  throw new StepFailed(`slot ${slot} is open in a state that fix cannot repair`);
 }
 
 /** Case 1: one master is migrating and one is importing. Completes the migration. */
@@ -219,7 +219,7 @@ function* moveToOneOf(
 ): Script {
   for (const one of importing)
     if ((yield* count(world, one, slot)) > 0)
-      throw new StepFailed(`slot ${slot} is open in a way that cannot be mended`);
+      throw new StepFailed(`slot ${slot} is open in a state that fix cannot repair`);
   const to = importing.find(({ node }) => node.id === from.migrating.get(slot));
   if (to !== undefined) yield* moveSlot(world, from.node, to.node, slot, nodesOf(seen), { fixing: true });
   else yield* change(world, from.node, { type: "setSlot", slot, to: "stable" });

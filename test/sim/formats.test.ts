@@ -33,10 +33,13 @@ function live(seed: number, compact: boolean | undefined): { end: readonly strin
   return { end: end.map((text) => text.split("\n").toSorted().join("\n")), bytes: world.sentBytes };
 }
 
-test.each(SEEDS)("seed %d", (seed) => {
-  const [redis, compact, mixed] = [false, true, undefined].map((speaks) => live(seed, speaks));
-  expect(compact!.end).toEqual(redis!.end);
-  expect(mixed!.end).toEqual(redis!.end);
-  expect(compact!.bytes).toBeLessThan(mixed!.bytes);
-  expect(mixed!.bytes).toBeLessThan(redis!.bytes);
-});
+test.each(SEEDS)(
+  "all bus formats reach the same state, and compact frames use fewer bytes, seed %d",
+  (seed) => {
+    const [redis, compact, mixed] = [false, true, undefined].map((speaks) => live(seed, speaks));
+    expect(compact!.end).toEqual(redis!.end);
+    expect(mixed!.end).toEqual(redis!.end);
+    expect(compact!.bytes).toBeLessThan(mixed!.bytes);
+    expect(mixed!.bytes).toBeLessThan(redis!.bytes);
+  },
+);

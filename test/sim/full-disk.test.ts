@@ -15,7 +15,7 @@ const isOk = (world: World, name: string): boolean => world.node(name).machine.s
 const canSave = (world: World, name: string): boolean =>
   world.node(name).machine.state.saveFault === undefined;
 
-test.each(SEEDS)("seed %d: a master with a full disk serves on, and is not replaced", (seed) => {
+test.each(SEEDS)("seed %d: a master with a full disk keeps serving and is not replaced", (seed) => {
   const world = new World({ seed, masters: 3, replicas: 3 });
   world.fillDisk("m0");
   const before = world.node("m0").disk;
@@ -33,8 +33,8 @@ test.each(SEEDS)("seed %d: a master with a full disk serves on, and is not repla
   world.runUntil("agreed", 5000);
 });
 
-describe("when its master dies", () => {
-  test.each(SEEDS)("seed %d: a replica with a full disk leaves it to another", (seed) => {
+describe("when a master crashes", () => {
+  test.each(SEEDS)("seed %d: a replica with a full disk lets its sibling take over", (seed) => {
     const world = new World({ seed, masters: 3, replicas: 6 });
     world.fillDisk("r0");
     world.crash("m0");
@@ -44,7 +44,7 @@ describe("when its master dies", () => {
     expect(world.ownerOf(0)).toBe("r3");
   });
 
-  test.each(SEEDS)("seed %d: the only one takes over once there is room", (seed) => {
+  test.each(SEEDS)("seed %d: the only replica takes over once its disk has space", (seed) => {
     const world = new World({ seed, masters: 3, replicas: 3 });
     world.fillDisk("r0");
     world.crash("m0");
@@ -54,27 +54,33 @@ describe("when its master dies", () => {
     world.runUntil(() => world.ownerOf(0) === "r0", FAILOVER_MS);
   });
 
-  test.each(SEEDS)("seed %d: voters with full disks give no vote, and the others are enough", (seed) => {
-    const world = new World({ seed, masters: 5, replicas: 5 });
-    world.fillDisk("m1");
-    world.crash("m0");
-    world.runUntil(() => world.ownerOf(0) === "r0", FAILOVER_MS);
-    expect(world.node("m1").machine.state.lastVoteEpoch).toBe(0);
-    expect(world.node("m2").machine.state.lastVoteEpoch).toBeGreaterThan(0);
-  });
+  test.each(SEEDS)(
+    "seed %d: a master with a full disk does not vote, and the other masters elect the replica",
+    (seed) => {
+      const world = new World({ seed, masters: 5, replicas: 5 });
+      world.fillDisk("m1");
+      world.crash("m0");
+      world.runUntil(() => world.ownerOf(0) === "r0", FAILOVER_MS);
+      expect(world.node("m1").machine.state.lastVoteEpoch).toBe(0);
+      expect(world.node("m2").machine.state.lastVoteEpoch).toBeGreaterThan(0);
+    },
+  );
 
-  test.each(SEEDS)("seed %d: where all are needed nobody wins until there is room", (seed) => {
-    const world = new World({ seed, masters: 3, replicas: 3 });
-    world.fillDisk("m1");
-    world.crash("m0");
-    world.run(FAILOVER_MS);
-    expect(isMaster(world.node("r0").machine.state.myself)).toBe(false);
-    world.freeDisk("m1");
-    world.runUntil(() => world.ownerOf(0) === "r0", FAILOVER_MS);
-  });
+  test.each(SEEDS)(
+    "seed %d: an election that needs every vote succeeds only once the voter's disk has space",
+    (seed) => {
+      const world = new World({ seed, masters: 3, replicas: 3 });
+      world.fillDisk("m1");
+      world.crash("m0");
+      world.run(FAILOVER_MS);
+      expect(isMaster(world.node("r0").machine.state.myself)).toBe(false);
+      world.freeDisk("m1");
+      world.runUntil(() => world.ownerOf(0) === "r0", FAILOVER_MS);
+    },
+  );
 });
 
-test.each(SEEDS)("seed %d: what was voted before a crash is still known after it", (seed) => {
+test.each(SEEDS)("seed %d: a voter remembers its vote after a crash", (seed) => {
   const world = new World({ seed, masters: 3, replicas: 6 });
   world.crash("m0");
   world.run(3500);

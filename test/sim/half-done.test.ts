@@ -20,7 +20,7 @@ function tell(world: World, name: string, line: string): void {
   const [subcommand = "", ...words] = line.split(" ");
   const args = words.map((word) => (word.startsWith("$") ? world.node(word.slice(1)).id : word));
   const request = parseRequest(subcommand, args);
-  if (request === undefined || "error" in request) throw new Error(`no request: ${line}`);
+  if (request === undefined || "error" in request) throw new Error(`invalid CLUSTER subcommand: ${line}`);
   expect(Object.keys(world.ask(name, request)), line).toEqual(["status"]);
 }
 
@@ -40,8 +40,8 @@ function takeAway(world: World): void {
   tell(world, "m1", "bumpepoch");
 }
 
-describe("a node that loses a slot of which it has keys", () => {
-  test("is not told at once by one that is given the slot", () => {
+describe("a node that loses a slot in which it has keys", () => {
+  test("is not notified immediately by the new owner", () => {
     const world = new World({ seed: 1, masters: 3, nodeTimeoutMs: 15_000 });
     const before = world.sentMessages;
     takeAway(world);
@@ -51,7 +51,7 @@ describe("a node that loses a slot of which it has keys", () => {
     expect(world.ownerOf(SLOT)).toBe("m1");
   });
 
-  test("keeps them in sight, for they may be the only copy", () => {
+  test("keeps the keys and marks the slot as importing, because they may be the only copy", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = new World({ seed, masters: 3 });
       takeAway(world);
@@ -62,7 +62,7 @@ describe("a node that loses a slot of which it has keys", () => {
     }
   });
 
-  test("deletes them a while after it heard of it, when it was away", () => {
+  test("deletes the keys after a delay if it was down when it lost the slot", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = comeBackWithout(seed);
       expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
@@ -72,7 +72,7 @@ describe("a node that loses a slot of which it has keys", () => {
     }
   });
 
-  test("keeps them when the slot is opened there meanwhile", () => {
+  test("keeps the keys if an operator sets the slot to importing", () => {
     const world = new World({ seed: 1, masters: 3 });
     takeAway(world);
     world.runUntil("agreed", HEARD_MS);
@@ -97,7 +97,7 @@ describe("a node that loses a slot of which it has keys", () => {
     return world;
   }
 
-  test("keeps them until it hears what an operator said while it stood still", () => {
+  test("does not count a pause towards the deletion delay, so a pending operator command can keep the keys", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = comeBackWithout(seed);
       world.run(1000);
@@ -112,7 +112,7 @@ describe("a node that loses a slot of which it has keys", () => {
     }
   });
 
-  test("keeps them while it takes the slot for nobody's, and when it is claimed again", () => {
+  test("keeps the keys while the slot is unassigned and after it is claimed again", () => {
     const world = comeBackWithout(1);
     world.partition(["m0"]); // otherwise the owner would claim the slot again at once
     world.run(100);
@@ -127,7 +127,7 @@ describe("a node that loses a slot of which it has keys", () => {
     expect(importsFrom(world, "m0")).toBe("m1");
   });
 
-  test("keeps them when it is given the slot again meanwhile", () => {
+  test("keeps the keys if it gets the slot back", () => {
     const world = new World({ seed: 1, masters: 3 });
     takeAway(world);
     world.runUntil("agreed", HEARD_MS);
@@ -139,7 +139,7 @@ describe("a node that loses a slot of which it has keys", () => {
     expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
   });
 
-  test("and becomes a replica meanwhile deletes nothing by itself", () => {
+  test("does not delete the keys itself after it becomes a replica", () => {
     const world = new World({ seed: 1, masters: 3, replicas: 3 });
     world.node("r0").keys.set(SLOT, 3);
     takeAway(world);
@@ -152,7 +152,7 @@ describe("a node that loses a slot of which it has keys", () => {
   });
 });
 
-describe("a master that was given a slot by hand", () => {
+describe("a master that was assigned a slot manually", () => {
   const GIVEN = 16_000;
   const OFFSETS = Array.from({ length: 25 }, (_, i) => i * 50);
 
@@ -165,7 +165,7 @@ describe("a master that was given a slot by hand", () => {
     return world;
   }
 
-  test("hands it over with all else in a manual failover, however soon", () => {
+  test("transfers that slot with all others in a manual failover, however soon it follows", () => {
     for (const offsetMs of OFFSETS) {
       const world = give(offsetMs);
       tell(world, "r0", "failover");
@@ -185,7 +185,7 @@ describe("a node that imports a slot", () => {
     return world;
   }
 
-  test("goes on with the replica that took over from a dead source", () => {
+  test("imports from the promoted replica after the source crashes", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = open(seed);
       world.crash("m0");
@@ -201,7 +201,7 @@ describe("a node that imports a slot", () => {
     }
   });
 
-  test("goes on with the replica that took over by hand", () => {
+  test("imports from the promoted replica after a manual failover of the source", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = open(seed);
       tell(world, "r0", seed % 2 === 0 ? "failover" : "failover takeover");
@@ -213,7 +213,7 @@ describe("a node that imports a slot", () => {
     }
   });
 
-  test("believes a third node that claims the slot alone once the source does", () => {
+  test("accepts a third node's claim to the slot only after the source has accepted it", () => {
     const world = open(1);
     world.cut("m2", "m0");
     tell(world, "m2", `delslots ${SLOT}`);
@@ -228,7 +228,7 @@ describe("a node that imports a slot", () => {
     expect(importsFrom(world, "m1")).toBe("m2");
   });
 
-  test("imports no more once the slot is nobody's, by DELSLOTS", () => {
+  test("stops importing when DELSLOTS unassigns the slot", () => {
     const world = open(1);
     tell(world, "m1", `delslots ${SLOT}`);
     expect(importsFrom(world, "m1")).toBeUndefined();

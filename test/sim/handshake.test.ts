@@ -115,7 +115,7 @@ describe.each([
     ["m1", "m0", "forget"],
     ["m0", "m1", "reset"],
     ["m1", "m0", "reset"],
-  ] as const)("%s stays apart from %s after a %s right after the join", (name, other, type) => {
+  ] as const)("%s does not relearn %s after a %s right after the join", (name, other, type) => {
     const world = twoNodes(6, compact);
     world.introduce("m0", "m1");
     world.runUntil("agreed", 100);
@@ -125,7 +125,7 @@ describe.each([
     expect(knows(world, name, other)).toBe(false);
   });
 
-  test("random pauses, cuts and lost links never leave a join one-sided", () =>
+  test("random pauses, partitions and lost links never leave a join one-sided", () =>
     seeded((seeds) => {
       for (let run = 0; run < 100; run++) joinDuringFaults(seeds.below(2 ** 31), compact);
     }));

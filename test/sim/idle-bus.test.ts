@@ -26,10 +26,10 @@ beforeAll(() => {
   bytes = world.sentBytes - sentBytes;
 }, 120_000);
 
-test("compact frames have less than a tenth of the bytes of Redis's", () => {
+test("the average compact frame is smaller than a tenth of Redis's frame header", () => {
   expect(bytes / messages).toBeLessThan(REDIS_HEADER_BYTES / 10);
 });
 
-test("gossip of fresh answers spares PINGs: a node sends 4.6 messages a second, and 5.6 if all gossip is drawn at random", () => {
+test("gossip about recent responders keeps a node below 5.1 messages per second (random gossip needs 5.6)", () => {
   expect(messages / NODES / ((2 * TIMEOUT_MS) / 1000)).toBeWithin(1, 5.1);
 });

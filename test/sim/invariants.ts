@@ -66,10 +66,10 @@ export class Invariants {
     const { currentEpoch, lastVoteEpoch, myself } = state;
     if (lastVoteEpoch > currentEpoch) this.world.fail(`${node.name}: lastVoteEpoch above currentEpoch`);
     if (myself.configEpoch > currentEpoch) this.world.fail(`${node.name}: configEpoch above currentEpoch`);
-    if (node.epochSeen > currentEpoch) this.world.fail(`${node.name}: currentEpoch fell`);
+    if (node.epochSeen > currentEpoch) this.world.fail(`${node.name}: currentEpoch decreased`);
     node.epochSeen = currentEpoch;
     if (state.peersDueAtMs > firstDueAtMs(state, Infinity))
-      this.world.fail(`${node.name}: ticks pass over a peer that is due`);
+      this.world.fail(`${node.name}: peersDueAtMs would skip a peer that is due`);
     this.#checkCounts(node);
     this.#checkClaim(node);
     this.#checkOpen(node);
@@ -95,7 +95,7 @@ export class Invariants {
     const old = this.world.nodes.find((node) => node.id === master);
     if (old === undefined || heir.machine.state.myself.slotCount === 0) return;
     if (heir.origin !== old.origin && this.world.nowMs > heir.forcedUntilMs)
-      this.world.fail(`${heir.name} took over from ${old.name} with data of ${heir.origin}`);
+      this.world.fail(`${heir.name} replaced ${old.name} with the dataset of ${heir.origin}`);
     heir.origin = old.origin;
   }
 
@@ -140,14 +140,14 @@ export class Invariants {
       for (const slot of this.watched)
         if (hasSlot(slots, slot) && state.slots.owner(slot) === myself)
           this.world.fail(
-            `${node.name} and ${sender} own slot ${slot} at epoch ${configEpoch}, and it heard so`,
+            `${node.name} did not resolve its collision with ${sender} on slot ${slot} at epoch ${configEpoch}`,
           );
       return;
     }
     for (const slot of this.watched) {
       if (!hasSlot(slots, slot) || state.slots.importing.has(slot)) continue;
       if (route(state, plainRequest(node, slot)).type === "here")
-        this.world.fail(`${node.name} serves slot ${slot}, which ${sender} has at epoch ${configEpoch}`);
+        this.world.fail(`${node.name} serves slot ${slot}, which ${sender} owns at epoch ${configEpoch}`);
     }
   }
 
@@ -160,7 +160,7 @@ export class Invariants {
     if (vote === undefined) return;
     const { state } = node.machine;
     if (!node.syncedDisk.includes(`lastVoteEpoch ${state.lastVoteEpoch}`))
-      this.world.fail(`${node.name} spoke a vote it had not saved`);
+      this.world.fail(`${node.name} sent a vote that it had not saved`);
     const key = `${node.id}@${state.lastVoteEpoch}`;
     const before = this.#votes.get(key);
     // A vote for itself may repeat, because it is implied by the request that goes to each peer.
@@ -176,9 +176,11 @@ export class Invariants {
     const saved = node.parsed.conf;
     const own = saved.nodes.find(({ id }) => id === header.sender);
     if (header.master === null && header.configEpoch > (own?.configEpoch ?? 0))
-      this.world.fail(`${node.name} speaks of its epoch ${header.configEpoch}, which it had not saved`);
+      this.world.fail(`${node.name} announced its epoch ${header.configEpoch}, which it had not saved`);
     if (body.type === "authRequest" && header.currentEpoch > saved.currentEpoch)
-      this.world.fail(`${node.name} asks for votes at epoch ${header.currentEpoch}, which it had not saved`);
+      this.world.fail(
+        `${node.name} requested votes for epoch ${header.currentEpoch}, which it had not saved`,
+      );
   }
 
   /** Checks that two masters with the same configEpoch do not serve the same slot. */
@@ -220,12 +222,12 @@ export class Invariants {
       this.world.fail(`${node.name} is a replica and has open slots`);
     for (const [slot, id] of slots.importing) {
       if (slots.owner(slot) === myself) this.world.fail(`${node.name} imports slot ${slot}, which it owns`);
-      if (!nodes.has(id)) this.world.fail(`${node.name} imports slot ${slot} from a stranger`);
+      if (!nodes.has(id)) this.world.fail(`${node.name} imports slot ${slot} from an unknown node`);
     }
     for (const [slot, id] of slots.migrating) {
       if ((slots.owner(slot) ?? myself) !== myself)
-        this.world.fail(`${node.name} hands over slot ${slot}, which another owns`);
-      if (!nodes.has(id)) this.world.fail(`${node.name} hands over slot ${slot} to a stranger`);
+        this.world.fail(`${node.name} migrates slot ${slot}, which another node owns`);
+      if (!nodes.has(id)) this.world.fail(`${node.name} migrates slot ${slot} to an unknown node`);
     }
   }
 
@@ -238,10 +240,12 @@ export class Invariants {
     for (const slot of this.watched) {
       const verdict = route(state, plainRequest(node, slot)).type;
       if (serveHere[slot] === 1 && verdict !== "here")
-        this.world.fail(`${node.name}: slot ${slot} is served without a look, but is ${verdict}`);
+        this.world.fail(`${node.name}: the fast path serves slot ${slot}, but route returns ${verdict}`);
       const asked = route(state, { ...plainRequest(node, slot), asking: true }).type;
       if (servesAsking(state, slot) && asked !== "here")
-        this.world.fail(`${node.name}: slot ${slot} is served after ASKING without a look, but is ${asked}`);
+        this.world.fail(
+          `${node.name}: the fast path serves slot ${slot} after ASKING, but route returns ${asked}`,
+        );
       if (verdict === "here" && !state.solo && state.slots.owner(slot) !== state.myself)
         this.world.fail(`${node.name} serves slot ${slot}, which it does not own`);
     }

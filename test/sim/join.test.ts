@@ -36,12 +36,12 @@ function strangers(
 
 const epochs = (world: World): number[] => world.nodes.map((node) => node.machine.state.myself.configEpoch);
 
-describe("after the last MEET all agree", () => {
+describe("convergence after CLUSTER MEET", () => {
   test.each([
     [6, 300],
     [12, 500],
     [30, 1000],
-  ])("%d nodes within %d ms over links of 1 ms", (count, withinMs) => {
+  ])("%d nodes converge within %d ms over 1 ms links", (count, withinMs) => {
     for (const seed of count > 12 ? [1] : [1, 2, 3, 4, 5]) {
       const world = strangers(count, 0, seed, true);
       world.run(150);
@@ -51,7 +51,7 @@ describe("after the last MEET all agree", () => {
     }
   });
 
-  test("six nodes with links of 1 to 20 ms, where packets of different links overtake each other", () => {
+  test("six nodes converge when delays of 1 to 20 ms reorder packets across links", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = strangers(6, 0, seed, true, [1, 20]);
       world.run(150);
@@ -60,7 +60,7 @@ describe("after the last MEET all agree", () => {
     }
   });
 
-  test("however many links break meanwhile", () => {
+  test("six nodes converge while links keep breaking", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = strangers(6, 0, seed, true, [1, 20]);
       world.run(150);
@@ -73,7 +73,7 @@ describe("after the last MEET all agree", () => {
     }
   });
 
-  test("a chain of introductions, where nobody met all the others", () => {
+  test("nodes converge when each meets only the previous node", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = strangers(6, 0, seed, true);
       world.run(150);
@@ -85,7 +85,7 @@ describe("after the last MEET all agree", () => {
     }
   });
 
-  test("three masters, then three nodes that become their replicas", () => {
+  test("three masters and three nodes that become their replicas converge", () => {
     const world = strangers(3, 3, 5, true);
     world.run(150);
     world.meetAll();
@@ -99,7 +99,7 @@ describe("after the last MEET all agree", () => {
   });
 });
 
-test("masters that all begin with the same epoch end with epochs of their own", () => {
+test("masters that start with the same epoch end up with distinct epochs", () => {
   for (const count of [2, 6, 12]) {
     for (let seed = 1; seed <= 5; seed++) {
       const world = strangers(count, 0, seed, false, [1, 15]);
@@ -112,7 +112,7 @@ test("masters that all begin with the same epoch end with epochs of their own", 
   }
 });
 
-test("the same seed gives the same run, to the last byte", () => {
+test("the same seed reproduces a simulation exactly", () => {
   const run = (seed: number): string => {
     const world = strangers(6, 3, seed, false, [1, 30]);
     world.meetAll();
@@ -124,7 +124,7 @@ test("the same seed gives the same run, to the last byte", () => {
   expect(run(1)).not.toBe(run(2));
 });
 
-test("what is sent for a join is bounded by what it changes", () => {
+test("the number of messages during and after a join is bounded", () => {
   const world = strangers(12, 0, 3, true);
   world.run(150);
   world.meetAll();
@@ -140,11 +140,11 @@ test("what is sent for a join is bounded by what it changes", () => {
   expect(world.sentMessages - before).toBeLessThan(12 * 11 * 2 * 11 + 12 * 10 * 2);
 });
 
-describe("FORGET", () => {
+describe("CLUSTER FORGET", () => {
   const knows = (world: World, name: string, id: string): boolean =>
     world.node(name).machine.state.nodes.has(id);
 
-  test("at one node is heard by all, whatever format they speak, and lasts", () => {
+  test("propagates from one node to all nodes in either bus format and is permanent", () => {
     for (const seed of [1, 2, 3, 4]) {
       const world = new World({ seed, masters: 3, replicas: 3, spares: 2 });
       const gone = world.node("s1").id;
@@ -157,7 +157,7 @@ describe("FORGET", () => {
     }
   });
 
-  test("is not undone by a link that is made anew, whoever met whom", () => {
+  test("is not undone by a reconnect, whichever node sent the original MEET", () => {
     for (const seed of [1, 2, 3, 4, 5, 6]) {
       const world = strangers(3, 0, seed, true);
       world.run(150);
@@ -179,7 +179,7 @@ describe("FORGET", () => {
     }
   });
 
-  test("holds with one that has just been met again, and knew us all the time", () => {
+  test("is not undone by a peer that has just sent a second MEET", () => {
     for (const seed of [1, 2, 3, 4, 5, 6]) {
       const world = new World({ seed, masters: 3 });
       const [asked, other] = seed % 2 === 0 ? (["m0", "m1"] as const) : (["m1", "m0"] as const);
@@ -195,7 +195,7 @@ describe("FORGET", () => {
     }
   });
 
-  test("is heard by a node that was away", () => {
+  test("reaches a node that was down", () => {
     const world = new World({ seed: 5, masters: 3, spares: 2 });
     const gone = world.node("s1").id;
     world.crash("s1");
@@ -209,7 +209,7 @@ describe("FORGET", () => {
     for (const name of ["m0", "m1", "m2", "s0"]) expect(knows(world, name, gone)).toBe(false);
   });
 
-  test.each([1000, 5000])("does not undo a MEET that came %d ms after it", (laterMs) => {
+  test.each([1000, 5000])("does not undo a MEET sent %d ms later", (laterMs) => {
     const world = new World({ seed: 6, masters: 3, spares: 2 });
     const { id } = world.node("s1");
     world.ask("m0", { type: "forget", node: id });
@@ -220,7 +220,7 @@ describe("FORGET", () => {
     world.runUntil("agreed", 30_000);
   });
 
-  test("does not part a replica from its master", () => {
+  test("does not make a replica forget its own master", () => {
     const world = new World({ seed: 7, masters: 3, replicas: 3 });
     const gone = world.node("m1").id;
     world.crash("m1");
@@ -230,7 +230,7 @@ describe("FORGET", () => {
     expect([knows(world, "m2", gone), knows(world, "r1", gone)]).toEqual([false, true]);
   });
 
-  test("of a master that serves slots and is well holds for a minute, with the one who was asked alone", () => {
+  test("of a healthy master with slots applies only to the receiving node and expires after a minute", () => {
     const world = new World({ seed: 8, masters: 6 });
     const gone = world.node("m5").id;
     world.ask("m0", { type: "forget", node: gone });
@@ -239,7 +239,7 @@ describe("FORGET", () => {
     world.runUntil("agreed", 30_000);
   });
 
-  test("by all takes a dead node out of the cluster", () => {
+  test("on all nodes removes a crashed node from the cluster", () => {
     const world = new World({ seed: 12, masters: 4 });
     const gone = world.node("m3").id;
     world.crash("m3");
@@ -253,7 +253,7 @@ describe("FORGET", () => {
   });
 });
 
-test("a restart keeps identity, slots and peers", () => {
+test("a restarted node keeps its ID, slots and peers", () => {
   const world = new World({ seed: 21, masters: 6 });
   const { id } = world.node("m2");
   const slots = Buffer.from(world.node("m2").machine.state.myself.slots);
@@ -265,7 +265,7 @@ test("a restart keeps identity, slots and peers", () => {
   expect(Buffer.from(world.node("m2").machine.state.myself.slots).equals(slots)).toBe(true);
 });
 
-test("all restart at once, and agree again", () => {
+test("the cluster converges after all nodes restart at once", () => {
   const world = new World({ seed: 22, masters: 3, replicas: 3 });
   for (const node of world.nodes) world.crash(node.name);
   world.run(1000);
@@ -274,7 +274,7 @@ test("all restart at once, and agree again", () => {
   for (const i of [0, 1, 2]) expect(world.node(`r${i}`).following).toBe(world.node(`m${i}`).id);
 });
 
-test("MEET with a node of another cluster makes one cluster of both", () => {
+test("a MEET between nodes of two clusters merges the clusters", () => {
   const world = strangers(6, 0, 31, true);
   world.run(150);
   const meet = (from: string, to: string): void => {
@@ -294,7 +294,7 @@ test("MEET with a node of another cluster makes one cluster of both", () => {
   world.runUntil("agreed", 1000);
 });
 
-test("a MEET that is not answered is said again soon, whatever the node timeout", () => {
+test("an unanswered MEET is repeated within a second, even with a long node timeout", () => {
   const world = new World({ seed: 42, masters: 2, joined: false, nodeTimeoutMs: 15_000 });
   world.meetAll();
   world.runUntil(() => world.sentMessages > 0, 100);
@@ -302,7 +302,7 @@ test("a MEET that is not answered is said again soon, whatever the node timeout"
   expect(world.runUntil("agreed", 1000)).toBeGreaterThan(400);
 });
 
-test("a MEET to nobody is given up", () => {
+test("a MEET to an unreachable address times out", () => {
   const world = new World({ seed: 41, masters: 3 });
   world.ask("m0", { type: "meet", ip: "10.9.9.9", port: 7000, busPort: 17_000 });
   expect(world.node("m0").machine.state.nodes.size).toBe(4);
@@ -310,7 +310,7 @@ test("a MEET to nobody is given up", () => {
   expect(world.node("m0").machine.state.nodes.size).toBe(3);
 });
 
-test("a node that comes back under another address is found again", () => {
+test("peers learn the new address of a restarted node", () => {
   const world = new World({ seed: 51, masters: 4 });
   world.crash("m1");
   world.run(300);
@@ -322,9 +322,9 @@ test("a node that comes back under another address is found again", () => {
 });
 
 test.each([
-  ["at once", 0],
-  ["once its replica, which was cut off, is back", 10_000],
-])("a master whose address another node has got is replaced %s", (_, awayMs) => {
+  ["immediately", 0],
+  ["after its partitioned replica reconnects", 10_000],
+])("a master whose address is reused by a new node is replaced %s", (_, awayMs) => {
   const world = new World({ seed: 61, masters: 4, replicas: 4, compact: true });
   world.run(2000);
   world.crash("m1");
@@ -337,7 +337,7 @@ test.each([
   world.runUntil(() => world.node("r1").machine.state.myself.slotCount > 0, 5000);
 });
 
-test("another node at a known address is not taken for the old one", () => {
+test("a new node at a known address is not mistaken for the old node", () => {
   const world = new World({ seed: 61, masters: 4 });
   const old = world.node("m1").id;
   world.crash("m1");

@@ -36,7 +36,7 @@ export class SimKeys {
 
   /** Adds `count` filler keys to a slot. */
   set(slot: number, count: number): this {
-    for (let n = 0; n < count; n++) this.put(slot, `made up ${n}`, MADE_UP);
+    for (let n = 0; n < count; n++) this.put(slot, `filler ${n}`, MADE_UP);
     return this;
   }
 

@@ -210,12 +210,12 @@ export class Ledger {
       for (const [key, endings] of keys) {
         const holders = this.holders(slot, key);
         const at = holders.map(({ name }) => name).join(" and ");
-        if (holders.length > 1) return `${key} of slot ${slot} is at ${at}`;
+        if (holders.length > 1) return `${key} of slot ${slot} exists on both ${at}`;
         if (holders.length === 1 && holders[0] !== owner)
-          return `${key} of slot ${slot} is at ${at}, the slot at ${owner?.name}`;
+          return `${key} of slot ${slot} is on ${at}, but the slot's owner is ${owner?.name}`;
         const version = owner?.keys.get(slot, key);
         if (!endings.has(version))
-          return `${key} of slot ${slot} is ${version ?? "gone"} and must be ${[...endings].join(" or ")}`;
+          return `${key} of slot ${slot} is ${version ?? "absent"}, expected ${[...endings].join(" or ")}`;
       }
     }
     return undefined;

@@ -18,8 +18,8 @@ const connectionCount = (world: World): number =>
 const isLinked = (world: World): boolean =>
   world.nodes.every(({ machine }) => [...machine.state.peers()].every(({ linkUp }) => linkUp));
 
-describe("two nodes of ours have one connection", () => {
-  test("once they have joined, and never many more", () => {
+describe("two slotmesh nodes share one connection", () => {
+  test("after a join, with few extra connections during the join", () => {
     const world = new World({ seed: 1, masters: 12, joined: false, compact: true });
     world.run(150);
     world.meetAll();
@@ -33,7 +33,7 @@ describe("two nodes of ours have one connection", () => {
     expect(most).toBeLessThan(((12 * 11) / 2) * 1.1);
   });
 
-  test("after both have connected at once, and after any number of broken ones", () => {
+  test("after simultaneous connects and after many broken connections", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = new World({ seed, masters: 6, delayMs: [1, 20], compact: true });
       world.run(1000);
@@ -50,7 +50,7 @@ describe("two nodes of ours have one connection", () => {
     }
   });
 
-  test("which tells each of them of the other's end, in CLUSTER LINKS both ways", () => {
+  test("which each node uses as both its inbound and its outbound link", () => {
     const world = new World({ seed: 2, masters: 2, compact: true });
     world.run(3000);
     for (const { machine } of world.nodes) {
@@ -61,7 +61,7 @@ describe("two nodes of ours have one connection", () => {
   });
 });
 
-test("while two connections become one, nothing that is published is lost", () => {
+test("no Pub/Sub message is lost while two connections are merged into one", () => {
   for (let seed = 1; seed <= 200; seed++) {
     const world = new World({ seed, masters: 2, delayMs: [1, 30], compact: true });
     world.crash("m1");
@@ -95,7 +95,7 @@ test("while two connections become one, nothing that is published is lost", () =
   }
 });
 
-test("with a node that knows Redis's format alone there are two, whoever was at its address before", () => {
+test("a node that supports only Redis's format has two connections per peer, whatever it supported before a restart", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const world = new World({ seed, masters: 3, delayMs: [1, 20], compact: true });
     world.run(1000);
@@ -113,7 +113,7 @@ test("with a node that knows Redis's format alone there are two, whoever was at 
   }
 });
 
-test("a connection that goes dead one way or both is noticed at both ends, and made anew", () => {
+test("both ends detect a silently dropped connection and reconnect", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const world = new World({ seed, masters: 3, nodeTimeoutMs: 2000, compact: true });
     world.run(1000);

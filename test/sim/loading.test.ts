@@ -12,7 +12,7 @@ const takesOver = (world: World, name: string): (() => boolean) => {
   return () => isMaster(world.node(name).machine.state.myself);
 };
 
-test("a master that loads for long keeps its slots", () => {
+test("a master keeps its slots during a long load", () => {
   for (let seed = 1; seed <= 5; seed++) {
     const world = new World({ seed, masters: 3, replicas: 3 });
     world.crash("m0");
@@ -27,7 +27,7 @@ test("a master that loads for long keeps its slots", () => {
   }
 });
 
-test("a master that was replaced learns it once it has loaded, and never serves what it lost", () => {
+test("a replaced master becomes a replica after loading and never serves its former slots", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 50] });
     world.crash("m0");
@@ -50,7 +50,7 @@ test("a master that was replaced learns it once it has loaded, and never serves 
   }
 });
 
-test("a replica that loads stands for no election, and does when it has loaded", () => {
+test("a replica starts an election only after it has finished loading", () => {
   const world = new World({ seed: 1, masters: 3, replicas: 3 });
   world.crash("r0");
   world.restart("r0", true);

@@ -92,7 +92,7 @@ function store(
 ): string | undefined {
   const request = plainRequest(target, slot, { keys: [key], asking: true });
   const verdict = route(target.machine.state, request);
-  if (verdict.type === "held") return "TRYAGAIN the slot changes hands";
+  if (verdict.type === "held") return "TRYAGAIN the slot is being transferred";
   const refusal = refusalText(verdict);
   if (refusal !== undefined) return refusal;
   if (target.keys.has(slot, key) && !replace) return BUSY;

@@ -21,7 +21,7 @@ function afterUnheardFailovers(): World {
   return world;
 }
 
-test("two masters of five do not elect a replica that sees three", () => {
+test("two of five masters cannot elect a replica that counts only three masters", () => {
   const world = afterUnheardFailovers();
   world.partition(["r2", "m3", "m4", "r3", "r4"]);
   world.run(8000);
@@ -31,7 +31,7 @@ test("two masters of five do not elect a replica that sees three", () => {
   expect(world.ownerOf(8000)).toBe("m2");
 });
 
-test("three of them do", () => {
+test("three of five masters can elect a replica that counts only three masters", () => {
   const world = afterUnheardFailovers();
   world.ask("r2", { type: "failover", how: "normal" });
   world.runUntil(() => isMaster(world.node("r2").machine.state.myself), 2000);

@@ -61,7 +61,7 @@ const importedFrom = (world: World, name: string): string | undefined =>
   world.nameOf(stateOf(world, name).slots.importing.get(SLOT));
 const isMasterNow = (world: World, name: string): boolean => isMaster(stateOf(world, name).myself);
 
-test("moving slots to and fro under load shows no client a stale or missing key", () => {
+test("clients never read a stale or missing key while slots migrate back and forth", () => {
   for (const seed of SEEDS) {
     const world = new World({ seed, masters: 3, replicas: 3, delayMs: [1, 30] });
     const random = new Random(seed);
@@ -75,7 +75,7 @@ test("moving slots to and fro under load shows no client a stale or missing key"
         load(world, client, random, [slots[i]!], KEYS, ({ keys, does }, { versions }) => {
           for (const [n, key] of keys.entries()) {
             if (does !== "read") last.set(key, versions[n]);
-            else if (last.get(key) !== versions[n]) world.fail(`${key} was read stale`);
+            else if (last.get(key) !== versions[n]) world.fail(`stale read of ${key}`);
           }
         }),
       ),
@@ -97,8 +97,8 @@ test("moving slots to and fro under load shows no client a stale or missing key"
   }
 });
 
-describe("when the source of a move is replaced", () => {
-  test("the target learns who the heir is, serves on, and fix brings every key to one place", () => {
+describe("failover of the source during a migration", () => {
+  test("the target imports from the promoted replica and keeps serving, and fix reunites the keys", () => {
     for (const seed of SEEDS) {
       const { world } = begin(seed);
       halfMove(world, "m0", "m1");
@@ -114,7 +114,7 @@ describe("when the source of a move is replaced", () => {
     }
   });
 
-  test("its return after fix changes nothing", () => {
+  test("the old source's return after fix has no effect", () => {
     const { world } = begin(7);
     halfMove(world, "m0", "m1");
     world.crash("m0");
@@ -134,8 +134,8 @@ describe("when the source of a move is replaced", () => {
   });
 });
 
-describe("when the target of a move is replaced", () => {
-  test("the source hands over to its heir, and fix carries the move through", () => {
+describe("failover of the target during a migration", () => {
+  test("the source migrates to the promoted replica, and fix completes the migration", () => {
     for (const seed of SEEDS) {
       const { world } = begin(seed);
       halfMove(world, "m0", "m1");
@@ -150,8 +150,8 @@ describe("when the target of a move is replaced", () => {
   });
 });
 
-describe("keys of a slot that went to another", () => {
-  test("stay when the target closed the move before the last of them had left", () => {
+describe("keys in a slot that the node has lost", () => {
+  test("are kept if the target closes the migration before all keys have moved", () => {
     const { world } = begin(1);
     halfMove(world, "m0", "m1");
     set(world, "m1", "node", "m1");
@@ -162,7 +162,7 @@ describe("keys of a slot that went to another", () => {
     expect(world.ledger.ownerOf(SLOT)?.keys.countIn(SLOT)).toBe(KEYS);
   });
 
-  test("stay when fix gives the slot to whoever has more of them", () => {
+  test("are kept if fix assigns the slot to the other master", () => {
     const { world } = begin(2);
     halfMove(world, "m0", "m1");
     const ranges = [{ start: SLOT, end: SLOT }];
@@ -175,7 +175,7 @@ describe("keys of a slot that went to another", () => {
     expect(world.ledger.ownerOf(SLOT)?.keys.countIn(SLOT)).toBe(KEYS);
   });
 
-  test("stay when two operators move it to two targets", () => {
+  test("are kept if two operators migrate the slot to different targets", () => {
     for (const seed of SEEDS) {
       const { world } = begin(seed);
       const masters = knownMasters(world, world.node("m0"));
@@ -188,7 +188,7 @@ describe("keys of a slot that went to another", () => {
     }
   });
 
-  test("go when a master comes back that was replaced", () => {
+  test("are discarded when a replaced master restarts", () => {
     const { world } = begin(3);
     world.crash("m0");
     world.runUntil(() => isMasterNow(world, "r0"), 20_000);
@@ -203,7 +203,7 @@ describe("keys of a slot that went to another", () => {
     expect(world.ledger.fault()).toBe(undefined);
   });
 
-  test("are deleted again after a restart that brings them back", () => {
+  test("are deleted again if a restart loads them from an old file", () => {
     const { world } = begin(4);
     const [source, target] = [world.node("m0"), world.node("m1")];
     const before = source.keys.copy();
@@ -229,7 +229,7 @@ function* start(
   yield* attempt(moveSlot(world, source, target, SLOT, masters, { pipeline: 1 }));
 }
 
-test("a master that imports keys stays one when its last slot goes elsewhere", () => {
+test("a master that is importing keys remains a master when it loses its last slot", () => {
   const { world } = begin(5, 1);
   const other = 6;
   const [s0, m0, m1] = [world.node("s0"), world.node("m0"), world.node("m1")];
@@ -243,7 +243,7 @@ test("a master that imports keys stays one when its last slot goes elsewhere", (
   settle(world);
 });
 
-test("a master without slots or keys of others follows whoever got its last slot", () => {
+test("a master with no slots or keys left becomes a replica of the node that took its last slot", () => {
   const { world } = begin(6, 1);
   const [s0, m0, m1] = [world.node("s0"), world.node("m0"), world.node("m1")];
   const masters = knownMasters(world, m0);
@@ -255,8 +255,8 @@ test("a master without slots or keys of others follows whoever got its last slot
   expect(m1.keys.countIn(SLOT)).toBe(KEYS);
 });
 
-describe("what one side alone says", () => {
-  test("is mended by fix: importing alone, migrating alone, a slot without owner", () => {
+describe("inconsistent slot states", () => {
+  test("fix repairs a slot that is only importing, only migrating or unassigned", () => {
     const { world } = begin(8);
     set(world, "m1", "importing", "m0");
     settle(world);
@@ -270,7 +270,7 @@ describe("what one side alone says", () => {
     expect(world.ownerOf(SLOT)).toBe("m0");
   });
 
-  test("survives a restart, as nodes.conf has it", () => {
+  test("the migrating and importing states survive a restart", () => {
     const { world } = begin(9);
     halfMove(world, "m0", "m1");
     for (const name of ["m0", "m1"]) {
@@ -281,7 +281,7 @@ describe("what one side alone says", () => {
     expect(openSlots(world)).toEqual([`m0: [${SLOT}->-m1]`, `m1: [${SLOT}-<-m0]`]);
   });
 
-  test("is closed where its other side is forgotten, and the keys stay in sight once the slot is another's", () => {
+  test("forgetting the target closes the slot on the source, and no key is lost", () => {
     const { world } = begin(10);
     halfMove(world, "m0", "m1");
     world.ask("m0", { type: "forget", node: world.node("m1").id });
@@ -291,7 +291,7 @@ describe("what one side alone says", () => {
   });
 });
 
-test("a replica takes no slots, though it knows of one that is free", () => {
+test("a replica rejects ADDSLOTS even for a slot that it sees as unassigned", () => {
   const { world } = begin(12);
   const ranges = [{ start: SLOT, end: SLOT }];
   expect(world.ask("r0", { type: "delSlots", ranges })).toEqual({ status: "OK" });
@@ -300,7 +300,7 @@ test("a replica takes no slots, though it knows of one that is free", () => {
   });
 });
 
-test("a step that asks for what is so already is answered, and one of a node that died is not", () => {
+test("a redundant SETSLOT succeeds, and a request to a crashed node times out", () => {
   const { world } = begin(11);
   const [m0, m1] = [world.node("m0"), world.node("m1")];
   expect(finish(world, attempt(change(world, m1, setSlot(SLOT, "node", m0))), 5000)).toBe(undefined);

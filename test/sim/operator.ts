@@ -119,7 +119,7 @@ function* moveKeys(
       });
       if (differing.length > 0) {
         if (options.fixing === true) world.conflicts.push({ slot, keys: differing, nodes: [source, target] });
-        throw new StepFailed(`${differing.join(", ")} differ at ${source.name} and ${target.name}`);
+        throw new StepFailed(`${differing.join(", ")} differ between ${source.name} and ${target.name}`);
       }
     }
     const again = yield* send(world, source, target, slot, keys, isBusy);

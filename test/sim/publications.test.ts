@@ -57,8 +57,8 @@ function chatter(world: World, forMs: number, channel = "noise"): void {
   }
 }
 
-describe("to whom a node publishes", () => {
-  test("to those alone that have subscribers, once it knows", () => {
+describe("a publishing node", () => {
+  test("sends only to nodes with matching subscribers once it knows their subscriptions", () => {
     const world = new World({ seed: 1, masters: 10, compact: true });
     subscribe(world, "m3", "noise", () => {});
     subscribe(world, "m4", "noi*", () => {});
@@ -69,13 +69,13 @@ describe("to whom a node publishes", () => {
     for (const name of ["m3", "m4"]) expect(world.node(name).listener.heard.size).toBe(1100);
   });
 
-  test("to everybody who does not say, as a redis-server does not", () => {
+  test("broadcasts to nodes that do not advertise subscriptions, such as redis-servers", () => {
     const world = new World({ seed: 2, masters: 5, compact: false });
     chatter(world, 2000);
     expect(sentBy(world, "m0")).toBe(4 * 200);
   });
 
-  test("a few publications are sent without asking anybody", () => {
+  test("broadcasts a few messages without requesting subscriptions", () => {
     const world = new World({ seed: 3, masters: 5, compact: true });
     for (let n = 0; n < 10; n++) publish(world, "m0", "news", String(n));
     world.run(100);
@@ -84,8 +84,8 @@ describe("to whom a node publishes", () => {
   });
 });
 
-describe("a client that was told it is subscribed", () => {
-  test("is told so one way there and back later, while others publish", () => {
+describe("a subscribing client", () => {
+  test("gets its confirmation after one bus round trip while another node publishes", () => {
     const world = new World({ seed: 4, masters: 3, delayMs: [5, 5], compact: true });
     chatter(world, 1000);
     const askedMs = world.nowMs;
@@ -99,7 +99,7 @@ describe("a client that was told it is subscribed", () => {
     expect(world.node("m1").listener.heard.has("at once")).toBe(true);
   });
 
-  test("does not wait long for a publisher that stands still, and hears it when it goes on", () => {
+  test("waits only briefly for a paused publisher, and receives its messages after it resumes", () => {
     const world = new World({ seed: 5, masters: 3, nodeTimeoutMs: 15_000, compact: true });
     chatter(world, 1000);
     world.pause("m0");
@@ -115,7 +115,7 @@ describe("a client that was told it is subscribed", () => {
     expect(world.node("m1").listener.heard.has("late")).toBe(true);
   });
 
-  test("does not wait at all where nobody publishes", () => {
+  test("gets its confirmation immediately if no node publishes", () => {
     const world = new World({ seed: 6, masters: 3, compact: true });
     let isConfirmed = false;
     subscribe(world, "m1", "news", () => (isConfirmed = true));
@@ -126,7 +126,7 @@ describe("a client that was told it is subscribed", () => {
   const runs = Number(process.env["SLOTMESH_RUNS"] ?? 12);
 
   test.each(Array.from({ length: runs }, (_, i) => first + i))(
-    "hears all that is published anywhere from then on, seed %d",
+    "receives every message published on any node after the confirmation, seed %d",
     (seed) => {
       const random = new Random(seed);
       const world = new World({ seed, masters: 5, nodeTimeoutMs: 15_000, delayMs: [1, 40] });

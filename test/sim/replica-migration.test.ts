@@ -5,7 +5,7 @@ import { World } from "./world.ts";
 // Simulations are CPU-bound and can be slow on a busy machine.
 setDefaultTimeout(120_000);
 
-test("a spare replica moves to a master that lost its own", () => {
+test("exactly one spare replica migrates to an orphaned master", () => {
   const world = new World({ seed: 19, masters: 3, replicas: 4 });
   expect(world.node("r3").following).toBe(world.node("m0").id);
   world.crash("r1");
@@ -19,7 +19,7 @@ test("a spare replica moves to a master that lost its own", () => {
   expect([world.node("r0"), world.node("r3")].filter((node) => node.following === orphan).length).toBe(1);
 });
 
-test("a spare replica waits five seconds each time a master has none: its own may be back soon", () => {
+test("a spare replica waits five seconds each time a master is orphaned, in case its replica returns", () => {
   const world = new World({ seed: 19, masters: 3, replicas: 4 });
   const orphan = world.node("m1").id;
   const spares = [world.node("r0"), world.node("r3")];

@@ -20,7 +20,7 @@ function start(seed: number, masters = 3, options: Partial<WorldOptions> = {}): 
   return world;
 }
 
-test("a replica that is elected while its master takes slots, or gives them, has another epoch", () => {
+test("a replica that is elected while its master imports or exports slots gets a different epoch", () => {
   for (const name of ["r0", "r1"]) {
     for (let seed = 1; seed <= 15; seed++) {
       const world = start(seed);
@@ -33,7 +33,7 @@ test("a replica that is elected while its master takes slots, or gives them, has
   }
 });
 
-test("two that are cut off with each other move nothing, however new that is, and go on when they are back", () => {
+test("a migration in a minority partition waits, even if the partition is new, and completes after it heals", () => {
   const world = start(1, 5);
   world.partition(["m0", "m1", "r0", "r1"]);
   const move = begin(world, "m0", "m1");
@@ -46,7 +46,7 @@ test("two that are cut off with each other move nothing, however new that is, an
   rest(world);
 });
 
-test("a source that lost its power knows from its data that slots may be gone, and serves them once that is settled", () => {
+test("a source that lost power recovers the pending transfer from its dataset and resolves it", () => {
   for (let seed = 1; seed <= 5; seed++) {
     const world = start(seed);
     begin(world, "m0", "m1");
@@ -63,7 +63,7 @@ test("a source that lost its power knows from its data that slots may be gone, a
   }
 });
 
-test("a dead master is replaced in time though slots move all the while, and those that want votes at the same time get them", () => {
+test("continuous migrations do not delay a failover, and they continue after it", () => {
   /** Migrates slots 0 and 1 back and forth between m0 and m1, concurrently. */
   function* keepMoving(world: World, random: Random): Script {
     for (let n = 0; ; n++) {
@@ -89,12 +89,12 @@ test("a dead master is replaced in time though slots move all the while, and tho
   }
 });
 
-describe("a replica of the source gets votes soon after the masters gave theirs to the target", () => {
+describe("a replica of the source is elected promptly although the masters have just voted for the target", () => {
   const hasVotes = (world: World) => (): boolean =>
     [...world.node("m1").machine.state.reservations.values()].some(({ isGranted }) => isGranted);
   const isElected = (world: World) => (): boolean => isMaster(world.node("r0").machine.state.myself);
 
-  test.each([300, 2000, 15_000])("when the move is called off, node timeout %i ms", (nodeTimeoutMs) => {
+  test.each([300, 2000, 15_000])("when the migration is cancelled, node timeout %i ms", (nodeTimeoutMs) => {
     for (let seed = 1; seed <= 5; seed++) {
       const world = start(seed, 3, { nodeTimeoutMs });
       const move = begin(world, "m0", "m1");
@@ -107,7 +107,7 @@ describe("a replica of the source gets votes soon after the masters gave theirs 
     }
   });
 
-  test("when the source's process ends", () => {
+  test("when the source crashes", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = start(seed, 3, { nodeTimeoutMs: 15_000, options: { fastFail: true } });
       world.run(2500); // let the links become stable
@@ -118,7 +118,7 @@ describe("a replica of the source gets votes soon after the masters gave theirs 
     }
   });
 
-  test("when the target says nothing any more, in time for an operator", () => {
+  test("when the target is partitioned, before the manual failover times out", () => {
     for (let seed = 1; seed <= 100; seed++) {
       const world = start(seed, 3, { nodeTimeoutMs: 15_000 });
       begin(world, "m0", "m1");

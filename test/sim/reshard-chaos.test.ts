@@ -11,4 +11,4 @@ setDefaultTimeout(120_000);
 const seeds = pickSeeds(4);
 
 for (const [name, run] of Object.entries(SCENARIOS))
-  test.each(seeds)(`seed %d: ${name}`, (seed) => run(seed));
+  test.each(seeds)(`seed %d: resharding survives ${name}`, (seed) => run(seed));

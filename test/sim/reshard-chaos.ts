@@ -80,7 +80,7 @@ function survive(seed: number, misfortune: Misfortunes, guest?: Guest): void {
   for (const end of ends) end();
   settle(world);
   const answered = clients.reduce((sum, client) => sum + client.answered, 0);
-  if (answered <= 20) world.fail(`only ${answered} requests were answered`);
+  if (answered <= 20) world.fail(`only ${answered} requests succeeded`);
 }
 
 /** Each runs one seed, and throws an error that names the seed when a check fails. */

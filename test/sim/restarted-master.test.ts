@@ -6,7 +6,7 @@ import { settled, untilWritten } from "./acked-chaos.ts";
 
 setDefaultTimeout(120_000);
 
-test("it does not wait for the replica of a new master, which has no slots yet", () => {
+test("a restarted master does not wait for the replica of another master that has no slots", () => {
   const shards = settled(1, 3, 2);
   const { world } = shards;
   world.ask("s1", { type: "replicate", node: world.node("s0").id });
@@ -18,7 +18,7 @@ test("it does not wait for the replica of a new master, which has no slots yet",
   expect(world.ownerOf(0)).toBe("r0");
 });
 
-test("nor for one of a master without slots whose replica it once was", () => {
+test("a restarted master does not wait for a replica of its own former master that has no slots", () => {
   const shards = settled(2, 6, 3);
   const { world } = shards;
   for (const name of ["s1", "s2"]) world.ask(name, { type: "replicate", node: world.node("s0").id });
@@ -34,7 +34,7 @@ test("nor for one of a master without slots whose replica it once was", () => {
   untilWritten(shards, 0, 3000);
 });
 
-test("it is replaced though one replica had gone on with its stream, and the other not", () => {
+test("a shard recovers when its new master restarts after only one replica has synchronized with it", () => {
   const shards = settled(2, 9);
   const { world } = shards;
   const replicas = ["r0", "r3", "r6"];
@@ -52,8 +52,8 @@ test("it is replaced though one replica had gone on with its stream, and the oth
   untilWritten(shards, 0, 10_000);
 });
 
-test.each(["is back at once", "stays away"])(
-  "its only replica has just taken a full copy, and takes over when it %s",
+test.each(["restarts immediately", "stays down"])(
+  "the only replica takes over right after a full sync when its master crashes and %s",
   (fate) => {
     const shards = settled(1, 3);
     const { world, streams } = shards;
@@ -61,7 +61,7 @@ test.each(["is back at once", "stays away"])(
     streams.overrun(replica);
     world.runUntil(() => replica.copy === "held", 3000);
     world.crash("m0"); // before it has announced the in-sync replicas again
-    if (fate === "is back at once") world.restart("m0");
+    if (fate === "restarts immediately") world.restart("m0");
     world.runUntil(() => isMaster(replica.machine.state.myself), 5000);
     expect(streams.forgone).toBe(0);
   },

@@ -51,7 +51,7 @@ export function openSlots(world: World): string[] {
   return world.nodes.flatMap(({ name, machine }) => {
     const { migrating, importing, leaving } = machine.state.slots;
     return [
-      ...[...leaving].map(([slot, id]) => `${name}: [${slot} held for ${world.nameOf(id)}]`),
+      ...[...leaving].map(([slot, id]) => `${name}: [${slot} frozen for transfer to ${world.nameOf(id)}]`),
       ...[...migrating].map(([slot, id]) => `${name}: [${slot}->-${world.nameOf(id)}]`),
       ...[...importing].map(([slot, id]) => `${name}: [${slot}-<-${world.nameOf(id)}]`),
     ];
@@ -86,7 +86,7 @@ export function settle(world: World): void {
   forgive(world);
   const collision = world.invariants.collision();
   if (collision !== undefined) world.fail(collision);
-  let trouble: string | undefined = "not looked at yet";
+  let trouble: string | undefined = "not checked yet";
   for (let round = 0; round < ROUNDS && trouble !== undefined; round++) {
     const searchOwners = round % 2 === 1;
     const error = finish(world, attempt(fix(world, world.nodes[0]!, { searchOwners })), SETTLE_MS);
@@ -97,5 +97,5 @@ export function settle(world: World): void {
   if (trouble !== undefined) world.fail(trouble);
   world.run(5000);
   const after = world.disagreement() ?? openSlots(world)[0] ?? world.ledger.fault();
-  if (after !== undefined) world.fail(`later: ${after}`);
+  if (after !== undefined) world.fail(`5 s after the repair: ${after}`);
 }

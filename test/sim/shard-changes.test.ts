@@ -201,9 +201,12 @@ describe("a returning node rejoins its own shard", () => {
     expect(names.map((name) => masterOf(world, name))).toEqual(names.map(() => master));
   }
 
-  test.each([[["m0"]], [["r3"]], [["m0", "r3"]]])("%j, in whatever order the claims arrive", (names) => {
-    for (const seed of SEEDS) expectRejoined(afterFailover(seed), names, "r0");
-  });
+  test.each([[["m0"]], [["r3"]], [["m0", "r3"]]])(
+    "when the returning nodes are %j, in whatever order the slot claims arrive",
+    (names) => {
+      for (const seed of SEEDS) expectRejoined(afterFailover(seed), names, "r0");
+    },
+  );
 
   test("with cluster-allow-replica-migration no, although the shard has gained a slot", () => {
     const world = afterFailover(1, { allowReplicaMigration: false });
@@ -244,7 +247,7 @@ describe("a returning node rejoins its own shard", () => {
   });
 });
 
-describe("equal offsets are not equal data", () => {
+describe("replication offsets that do not reflect the data", () => {
   /**
    * Returns a cluster in which m0 has keys but offset 0, as after loading from disk. r1 has just become its
    * replica and receives nothing.
@@ -277,7 +280,7 @@ describe("equal offsets are not equal data", () => {
   });
 
   test.each([0, 1000])(
-    "without a validity limit, a synchronized replica goes before one with offset %d",
+    "without a validity limit, a synchronized replica is preferred to an unsynchronized one with offset %d",
     (offset) => {
       const world = withEmptyReplica({ validityFactor: 0 });
       world.node("r1").offset = offset;

@@ -29,7 +29,7 @@ function meet(world: World, from: string, to: string): void {
 const importing = (world: World, name: string): (string | undefined)[] =>
   [...world.node(name).machine.state.slots.importing.values()].map((id) => world.nameOf(id));
 
-test("a node alone serves every slot, until the first step into a cluster", () => {
+test("a solo node serves every slot until its first cluster configuration command", () => {
   const world = withStrangers(0, 1, 1);
   const { machine } = world.node("m0");
   expect(machine.state.solo).toBe(true);
@@ -39,7 +39,7 @@ test("a node alone serves every slot, until the first step into a cluster", () =
   expect(machine.serveHere.every((here) => here === 0)).toBe(true);
 });
 
-test("slots with keys are claimed at once while nobody else is known", () => {
+test("a node without peers claims the slots of its keys as soon as it leaves solo mode", () => {
   const world = withStrangers(0, 1, 2);
   const node = world.node("m0");
   node.keys.set(7, 1).set(9000, 3);
@@ -47,8 +47,8 @@ test("slots with keys are claimed at once while nobody else is known", () => {
   expect([7, 8, 9, 9000].map((slot) => world.ownerOf(slot))).toEqual(["m0", "m0", undefined, "m0"]);
 });
 
-describe("with keys in slots of others", () => {
-  test("a node that meets a cluster, or is met by it, keeps them in slots open as importing", () => {
+describe("keys in slots that other nodes own", () => {
+  test("a joining node keeps its keys and marks their slots as importing, whichever side sent the MEET", () => {
     for (const [from, to] of [
       ["m3", "m1"],
       ["m1", "m3"],
@@ -67,7 +67,7 @@ describe("with keys in slots of others", () => {
     }
   });
 
-  test("an owner whose epoch is 0 keeps its slots as well", () => {
+  test("an owner with epoch 0 keeps its slots too", () => {
     const world = new World({ seed: 4, masters: 2, joined: false });
     world.ask("m0", { type: "addSlots", ranges: [{ start: 0, end: 16_383 }] });
     world.node("m0").keys.set(5, 1);
@@ -80,7 +80,7 @@ describe("with keys in slots of others", () => {
   });
 });
 
-test("of several that come in with keys of one slot, one owns it and the others keep their keys", () => {
+test("when several nodes join with keys in one slot, one node owns it and all keep their keys", () => {
   for (let seed = 1; seed <= 100; seed++) {
     const world = withStrangers(0, 3, seed);
     for (const node of world.nodes) node.keys.set(5, 1).set(1000 + node.port, 1);
@@ -96,7 +96,7 @@ test("of several that come in with keys of one slot, one owns it and the others 
   }
 });
 
-test("keys found at the start are settled as after a meeting", () => {
+test("keys loaded at startup make a node claim unassigned slots and import foreign slots", () => {
   const world = new World({ seed: 6, masters: 3 });
   const { slots } = world.node("m0").machine.state;
   world.ask("m0", { type: "delSlots", ranges: [{ start: 5, end: 5 }] });
@@ -106,7 +106,7 @@ test("keys found at the start are settled as after a meeting", () => {
   expect(importing(world, "m0")).toEqual(["m2"]);
 });
 
-test("meeting oneself leads to nothing", () => {
+test("a MEET to the node's own address has no lasting effect", () => {
   const world = new World({ seed: 7, masters: 3 });
   meet(world, "m0", "m0");
   expect(world.node("m0").machine.state.nodes.size).toBe(4);

@@ -27,7 +27,7 @@ function split(world: World): void {
   world.run(15_000);
 }
 
-test("a partition in the moment of a promotion gives an epoch two winners, who part when it is healed", () => {
+test("a partition during a promotion lets two replicas win one epoch, and the collision is resolved after it heals", () => {
   const world = new World({ ...OPTIONS, masters: 3 });
   split(world);
   const [r1, r2] = [selfOf(world, "r1"), selfOf(world, "r2")];
@@ -39,7 +39,7 @@ test("a partition in the moment of a promotion gives an epoch two winners, who p
   expect(SLOTS.map((slot) => world.ownerOf(slot))).toEqual(["r0", "r1", "r2"]);
 });
 
-test("with cluster-write-acks no acknowledged write is lost by it", () => {
+test("with cluster-write-acks, two winners of one epoch lose no acknowledged write", () => {
   const shards = begin(1, OPTIONS);
   const { world, streams } = shards;
   split(world);

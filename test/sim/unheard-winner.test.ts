@@ -39,9 +39,9 @@ function expectLedBy(shards: Shards, name: string): void {
   expect([world.ownerOf(0), streams.lackOf(world.node(name), 0)]).toEqual([name, undefined]);
 }
 
-describe.each(["failed", "manual"] as const)("the winner of a failover (%s)", (how) => {
+describe.each(["failed", "manual"] as const)("the isolated winner of a failover (%s)", (how) => {
   test.each([false, true])(
-    "loses no write when it is back (its sibling was started anew: %p)",
+    "has every acknowledged write when it returns (sibling restarted: %p)",
     (isRestarted) => {
       const shards = voted(how);
       const { world } = shards;
@@ -57,7 +57,7 @@ describe.each(["failed", "manual"] as const)("the winner of a failover (%s)", (h
     },
   );
 
-  test("is not replaced by a sibling that the old master takes for its only replica", () => {
+  test("is not replaced by a sibling that the old master sees as its only replica", () => {
     const shards = voted(how, 9);
     const { world } = shards;
     world.partition(["r0", "r6"]);
@@ -79,7 +79,7 @@ describe.each(["failed", "manual"] as const)("the winner of a failover (%s)", (h
   });
 });
 
-describe("a candidate that dies before it has won", () => {
+describe("a candidate that crashes before it wins", () => {
   function died(): Shards {
     const shards = voted("manual");
     shards.world.crash("r0");
@@ -91,20 +91,20 @@ describe("a candidate that dies before it has won", () => {
     return shards;
   }
 
-  test("says so when it is back, and writes go on", () => {
+  test("reports the lost election after its restart, and writes resume", () => {
     const shards = died();
     shards.world.restart("r0");
     expectLedBy(shards, "m0");
   });
 
-  test("is not waited for once cluster-write-acks is 0", () => {
+  test("no longer fences its sibling once cluster-write-acks is 0", () => {
     const { world } = died();
     const sibling = world.node("r3");
     world.feed(sibling, { type: "configured", options: { ...sibling.machine.state.options, writeAcks: 0 } });
     world.runUntil(() => sibling.machine.state.replication.acked?.isWithheld === false, 1000);
   });
 
-  test("is not waited for once it is forgotten", () => {
+  test("no longer fences its sibling after CLUSTER FORGET", () => {
     const shards = died();
     const { world } = shards;
     const { id } = world.node("r0");
@@ -113,7 +113,7 @@ describe("a candidate that dies before it has won", () => {
   });
 });
 
-describe("a candidate that the master has left out of its holders", () => {
+describe("a candidate that the master has removed from its in-sync replicas", () => {
   /**
    * Returns a cluster in which r0 fenced r3 and then crashed. m0 has announced r3 as its only in-sync replica
    * and has crashed too.
@@ -130,13 +130,13 @@ describe("a candidate that the master has left out of its holders", () => {
     return shards;
   }
 
-  test("lets its sibling take over once it is back", () => {
+  test("lets its sibling take over after it restarts", () => {
     const { world } = leftOut();
     world.restart("r0");
     world.runUntil(() => isMaster(stateOf(world, "r3").myself), 2000);
   });
 
-  test("does not keep its sibling from winning when it stands with less data", () => {
+  test("does not prevent its sibling from winning when it starts an election with less data", () => {
     const shards = settled(1, 6);
     const { world } = shards;
     world.cut("m0", "r0");
@@ -147,7 +147,7 @@ describe("a candidate that the master has left out of its holders", () => {
   });
 });
 
-test("a replica that its master has not named yet does not take over by hand behind its sibling's back", () => {
+test("a replica that is not yet in sync cannot complete a manual failover without its sibling's reply", () => {
   const shards = begin(1, { seed: 1, replicas: 6, delayMs: [10, 10] });
   const { world } = shards;
   untilWritten(shards, 0, 5000);
@@ -166,7 +166,7 @@ test("a replica that its master has not named yet does not take over by hand beh
   expect(isMaster(stateOf(world, "r0").myself)).toBe(false);
 });
 
-test("of two unheard winners the earlier has no write acknowledged by a sibling that answered both", () => {
+test("a sibling that replied to two isolated winners acknowledges no write of the earlier winner", () => {
   const shards = settled(2, 9);
   const { world } = shards;
   world.crash("m0");
@@ -193,7 +193,7 @@ test("of two unheard winners the earlier has no write acknowledged by a sibling 
   expect(() => untilWritten(shards, 0, 1000)).toThrow("not within");
 });
 
-test("a winner has no write acknowledged while a sibling may win after it, with what it told that one", () => {
+test("a winner acknowledges no write while a sibling can still win with the offset that the winner reported to it", () => {
   const shards = voted("failed");
   const { world } = shards;
   world.partition(["r0", "m0"]);
@@ -206,7 +206,7 @@ test("a winner has no write acknowledged while a sibling may win after it, with 
   expectLedBy(shards, "r3");
 });
 
-test("a candidate that cannot save its win acknowledges writes again", () => {
+test("a candidate that cannot save its promotion acknowledges its master's writes again", () => {
   const shards = voted("manual", 3);
   shards.world.fillDisk("r0");
   shards.world.run(LONG_MS);
@@ -214,7 +214,7 @@ test("a candidate that cannot save its win acknowledges writes again", () => {
   expectLedBy(shards, "m0");
 });
 
-test("a sibling that cannot save its promise does not give it", () => {
+test("a sibling that cannot save its fence does not reply to the candidate", () => {
   const shards = settled(1, 6);
   const { world } = shards;
   world.fillDisk("r3");
@@ -223,7 +223,7 @@ test("a sibling that cannot save its promise does not give it", () => {
   expectLedBy(shards, "m0");
 });
 
-test("the heir that a master without its memory has chosen asks the holders that are left", () => {
+test("the candidate chosen by a restarted master fences the remaining in-sync replicas", () => {
   const shards = settled(2, 9);
   const { world } = shards;
   const replicas = ["r0", "r3", "r6"];
@@ -234,7 +234,7 @@ test("the heir that a master without its memory has chosen asks the holders that
   expect(replicas.filter((name) => stateOf(world, name).withholding === undefined)).toEqual([]);
 });
 
-test("a promise to a candidate outlasts every change of master but an operator's", () => {
+test("a fence survives an automatic change of master but not CLUSTER REPLICATE", () => {
   const shards = voted("manual");
   const { world } = shards;
   const { state } = world.node("r3").machine;

@@ -22,7 +22,7 @@ function loadStrictly(world: World, random: Random, slots: readonly number[]): r
     const script = load(world, client, random, [slot], KEYS, ({ keys, does }, { versions }) => {
       for (const [n, key] of keys.entries()) {
         if (does !== "read") last.set(key, versions[n]);
-        else if (last.get(key) !== versions[n]) world.fail(`${key} was read stale`);
+        else if (last.get(key) !== versions[n]) world.fail(`stale read of ${key}`);
       }
     });
     world.spawn(script);
@@ -30,8 +30,8 @@ function loadStrictly(world: World, random: Random, slots: readonly number[]): r
   });
 }
 
-describe("while all is well", () => {
-  test("slots go to and fro under load, and clients notice nothing but a few milliseconds", () => {
+describe("without faults", () => {
+  test("slots migrate between masters under load with no client error and a pause below 60 ms", () => {
     for (const seed of [1, 2, 3]) {
       const world = worldOf(seed, { masters: 3, replicas: 3, delayMs: [1, 10] });
       for (const slot of SLOTS) world.invariants.watched.add(slot);
@@ -54,7 +54,7 @@ describe("while all is well", () => {
     }
   });
 
-  test("two nodes give each other slots at the same time", () => {
+  test("two nodes migrate slots to each other concurrently", () => {
     for (const seed of [1, 2, 3]) {
       const world = worldOf(seed, { masters: 3, replicas: 3, delayMs: [1, 10] });
       const slots = [...SLOTS, 6000, 6001];
@@ -70,7 +70,7 @@ describe("while all is well", () => {
     }
   });
 
-  test("a node takes slots, and an epoch, in the moment in which others are taken from it", () => {
+  test("a node takes slots with a new epoch while its own export is being committed", () => {
     const [FROM_M0, FROM_M2] = [0, 12_000];
     for (let seed = 1; seed <= 200; seed++) {
       const random = new Random(seed);
@@ -94,7 +94,7 @@ describe("while all is well", () => {
     }
   });
 
-  test("moves cross each other as they like", () => {
+  test("random concurrent migrations cause no client error", () => {
     for (const seed of [1, 2, 3, 4]) {
       const random = new Random(seed);
       const world = worldOf(seed, { masters: 3, replicas: 3, delayMs: [1, 40] });
@@ -112,7 +112,7 @@ describe("while all is well", () => {
   });
 });
 
-test("a replica that missed the handover in its stream deletes the keys, and so does the next one promoted", () => {
+test("a promoted replica that missed the ownership transfer deletes the keys, and they do not return after a failback", () => {
   const world = worldOf(1, { masters: 3, replicas: 3 });
   const random = new Random(1);
   const end = world.spawn(load(world, new SimClient(world, random), random, SLOTS, KEYS));
@@ -131,7 +131,7 @@ test("a replica that missed the handover in its stream deletes the keys, and so 
   rest(world);
 });
 
-test("who took slots has them still after a power failure", () => {
+test("the target keeps its imported slots after a power failure", () => {
   const world = worldOf(1, { masters: 3 });
   for (const slot of SLOTS) world.node("m0").keys.set(slot, 1);
   const move = begin(world, "m0", "m1");
@@ -146,7 +146,7 @@ test("who took slots has them still after a power failure", () => {
   rest(world);
 });
 
-test("a replica that stands while its master takes slots wins with an epoch above the master's", () => {
+test("a replica that is elected while its master takes slots gets a higher epoch than the master", () => {
   const world = worldOf(1, { masters: 3, replicas: 3, delayMs: [5, 5] });
   const move = begin(world, "m0", "m1");
   const { state } = world.node("m1").machine;
@@ -158,15 +158,18 @@ test("a replica that stands while its master takes slots wins with an epoch abov
   world.runUntil(() => move.machine.isOver, 5000);
 });
 
-describe("in the middle of a move", () => {
+describe("a migration from m0 to m1 ends consistently when", () => {
   const misfortunes = Object.entries(STRIKES).map(([name, misfortune], n) => [name, n, misfortune] as const);
   test.each(misfortunes)("%s", (_, n, misfortune) => {
     for (const phase of [PHASES[n % 7]!, "taken"] as const) strike(n, phase, misfortune);
   });
 });
 
-test.each(Array.from({ length: 12 }, (_, i) => i + 1))("seed %d: everything at once", (seed) => {
-  const { begun, answered } = survive(seed);
-  expect(begun).toBeGreaterThan(0);
-  expect(answered).toBeGreaterThan(20);
-});
+test.each(Array.from({ length: 12 }, (_, i) => i + 1))(
+  "seed %d: migrations end consistently under random faults",
+  (seed) => {
+    const { begun, answered } = survive(seed);
+    expect(begun).toBeGreaterThan(0);
+    expect(answered).toBeGreaterThan(20);
+  },
+);

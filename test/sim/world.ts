@@ -138,7 +138,7 @@ export class World implements Surroundings {
 
   node(name: string): SimNode {
     const node = this.nodes.find((candidate) => candidate.name === name);
-    if (node === undefined) throw new Error(`no node ${name}`);
+    if (node === undefined) throw new Error(`no node is named ${name}`);
     return node;
   }
 
@@ -221,20 +221,20 @@ export class World implements Surroundings {
   disagreement(): string | undefined {
     const running = this.nodes.filter((node) => node.running);
     const ill = running.find(({ machine: { state } }) => !state.ok && state.slots.assigned === SLOT_COUNT);
-    if (ill !== undefined) return `${ill.name} is not ok`; // checked first: the comparison below is slow in large clusters
+    if (ill !== undefined) return `${ill.name} reports cluster_state:fail`; // checked first: the comparison below is slow in large clusters
     const ids = new Set(running.map(({ id }) => id));
     const [first] = running;
     for (const node of running) {
       let seenCount = 0;
       for (const seen of node.machine.state.nodes.values()) {
         if (ids.has(seen.id)) seenCount++;
-        else if (seen.slotCount > 0) return `${node.name} sees slots at ${seen.id}, which is gone`;
+        else if (seen.slotCount > 0) return `${node.name} still assigns slots to ${seen.id}, which is down`;
       }
-      if (seenCount !== running.length) return `${node.name} sees ${seenCount} nodes`;
+      if (seenCount !== running.length) return `${node.name} knows only ${seenCount} of the running nodes`;
       for (const id of ids) {
         const [seen, reference] = [node, first!].map(({ machine }) => machine.state.nodes.get(id)!);
         if (!isSeenAlike(seen!, reference!))
-          return `${node.name} and ${first!.name} differ about ${this.nameOf(id)}`;
+          return `${node.name} and ${first!.name} disagree about ${this.nameOf(id)}`;
       }
     }
     return undefined;
@@ -256,7 +256,7 @@ export class World implements Surroundings {
     const { answer, effects } = this.ledger.watchRequest(node, request, () =>
       node.machine.ask(request, this.clockOf(node)),
     );
-    this.#note(name, `is asked to ${describe(request)}: ${"error" in answer ? answer.error : "OK"}`);
+    this.#note(name, `runs ${describe(request)}: ${"error" in answer ? answer.error : "OK"}`);
     const fault = node.bus.perform(effects);
     this.invariants.stepped(node);
     return fault === undefined ? answer : unsaved(fault);
@@ -281,7 +281,7 @@ export class World implements Surroundings {
    */
   crash(name: string, isMachineGone = this.random() < 0.5): void {
     const node = this.node(name);
-    this.#note(name, isMachineGone ? "loses its power" : "is killed");
+    this.#note(name, isMachineGone ? "loses power" : "is killed");
     if (isMachineGone) node.disk = node.syncedDisk;
     node.running = false;
     node.asleep = undefined;
@@ -329,20 +329,20 @@ export class World implements Surroundings {
 
   freeDisk(name: string): void {
     const node = this.node(name);
-    if (node.diskFull) this.#note(name, "has room on its disk");
+    if (node.diskFull) this.#note(name, "has free disk space again");
     node.diskFull = false;
   }
 
   /** Pauses a node, like SIGSTOP. Its connections stay open and incoming events are queued. */
   pause(name: string): void {
-    this.#note(name, "stands still");
+    this.#note(name, "is paused");
     this.node(name).asleep ??= [];
   }
 
   resume(name: string): void {
     const node = this.node(name);
     const waiting = node.asleep ?? [];
-    if (node.asleep !== undefined) this.#note(name, "goes on");
+    if (node.asleep !== undefined) this.#note(name, "resumes");
     node.asleep = undefined;
     if (node.moves.isBusy && this.random() < 0.5) node.moves.tick(); // its timer may fire before the queued I/O
     for (const run of waiting) this.tell(node, run);
@@ -351,12 +351,12 @@ export class World implements Surroundings {
   /** Delays each of a node's incoming bus messages and ticks by a random time of up to `lagMs`. */
   slow(name: string, lagMs: number): void {
     const node = this.node(name);
-    if (node.lagMs !== lagMs) this.#note(name, `is late by up to ${lagMs} ms`);
+    if (node.lagMs !== lagMs) this.#note(name, `lags by up to ${lagMs} ms`);
     node.lagMs = lagMs;
   }
 
   jumpClock(name: string, byMs: number): void {
-    this.#note(name, `has its clock set by ${byMs} ms`);
+    this.#note(name, `has a clock jump of ${byMs} ms`);
     this.node(name).clockShiftMs += byMs;
   }
 
@@ -365,12 +365,12 @@ export class World implements Surroundings {
    * connections fail.
    */
   cut(from: string, to: string): void {
-    this.#note(from, `reaches ${to} no more`);
+    this.#note(from, `can no longer reach ${to}`);
     this.wires.cut(from, to);
   }
 
   partition(side: readonly string[]): void {
-    this.#note("", `${side.join(", ")} are cut off from the others`);
+    this.#note("", `${side.join(", ")} are partitioned from the other nodes`);
     for (const a of this.nodes) {
       for (const b of this.nodes)
         if (side.includes(a.name) !== side.includes(b.name)) this.wires.cut(a.name, b.name);
@@ -378,7 +378,7 @@ export class World implements Surroundings {
   }
 
   heal(): void {
-    this.#note("", "all reach each other");
+    this.#note("", "all partitions heal");
     this.wires.heal();
   }
 

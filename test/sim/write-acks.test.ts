@@ -14,8 +14,8 @@ const FAILOVER_MS = 2250;
 
 const isLeading = ({ machine: { state } }: SimNode): boolean => isMaster(state.myself) && state.ok;
 
-describe("a master that waits for one of its replicas", () => {
-  test("and dies is replaced at once by one that has every acknowledged write", () => {
+describe("a master with cluster-write-acks 1", () => {
+  test("is replaced promptly after a crash by a replica that has every acknowledged write", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const shards = begin(1, { seed, replicas: 6, delayMs: [1, 20] });
       untilWritten(shards, 0, 5000);
@@ -27,20 +27,23 @@ describe("a master that waits for one of its replicas", () => {
     }
   });
 
-  test.each([3, 6])("and stands still, its links open, is replaced (%d replicas in all)", (replicas) => {
-    const shards = begin(1, { seed: 1, replicas });
-    const { world } = shards;
-    untilWritten(shards, 0, 5000);
-    world.run(1000);
-    world.pause("m0");
-    const isHeir = (node: SimNode): boolean => node.name.startsWith("r") && isLeading(node);
-    world.runUntil(() => world.nodes.some(isHeir), FAILOVER_MS + 1000); // the failure is detected only after the next PING
-    world.resume("m0");
-    world.runUntil("agreed", 5000);
-    untilWritten(shards, 0, 5000);
-  });
+  test.each([3, 6])(
+    "is replaced when it is paused with its links open (%d replicas in the cluster)",
+    (replicas) => {
+      const shards = begin(1, { seed: 1, replicas });
+      const { world } = shards;
+      untilWritten(shards, 0, 5000);
+      world.run(1000);
+      world.pause("m0");
+      const isHeir = (node: SimNode): boolean => node.name.startsWith("r") && isLeading(node);
+      world.runUntil(() => world.nodes.some(isHeir), FAILOVER_MS + 1000); // the failure is detected only after the next PING
+      world.resume("m0");
+      world.runUntil("agreed", 5000);
+      untilWritten(shards, 0, 5000);
+    },
+  );
 
-  test("and is started anew at once is replaced by a replica, since its memory is gone", () => {
+  test("is replaced after an immediate restart, because it has lost its in-memory data", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const shards = begin(1, { seed, replicas: 3, delayMs: [1, 20] });
       untilWritten(shards, 0, 5000);
@@ -52,7 +55,7 @@ describe("a master that waits for one of its replicas", () => {
     }
   });
 
-  test("is not replaced by a replica that cannot ask the other, who may have more", () => {
+  test("is replaced only by TAKEOVER if the candidate cannot reach its sibling, which may have more data", () => {
     const shards = begin(1, { seed: 1, replicas: 6 });
     const { world } = shards;
     untilWritten(shards, 0, 5000);
@@ -66,7 +69,7 @@ describe("a master that waits for one of its replicas", () => {
     expect(isMaster(world.node("r0").machine.state.myself)).toBe(true);
   });
 
-  test("goes on where it stopped when all of its shard were started anew", () => {
+  test("remains master when its whole shard restarts", () => {
     const shards = begin(1, { seed: 1, replicas: 3 });
     const { world } = shards;
     untilWritten(shards, 0, 5000);
@@ -80,6 +83,6 @@ describe("a master that waits for one of its replicas", () => {
 const first = pickSeed();
 
 test.each(Array.from({ length: RUNS }, (_, i) => first + i))(
-  "no acknowledged write is lost, seed %d",
+  "no acknowledged write is lost under random faults, seed %d",
   survive,
 );

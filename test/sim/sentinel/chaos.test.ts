@@ -7,6 +7,6 @@ import { failuresOf } from "./faults.ts";
 const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 100);
 
 // The timeout is long because simulations are CPU-bound and can be slow on a busy machine.
-test(`${RUNS} seeds`, () => {
+test(`the sentinels keep their invariants under random faults and converge, ${RUNS} seeds`, () => {
   expect(failuresOf(pickSeed(), RUNS)).toEqual([]);
 }, 600_000);

@@ -13,7 +13,7 @@ function settled(world: SentinelWorld, withinMs: number): void {
 }
 
 test.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  "a dead master is replaced soon after it counts as down, seed %d",
+  "a crashed master is replaced soon after down-after-milliseconds, seed %d",
   (seed) => {
     const world = new SentinelWorld({ seed, sentinels: 3, replicas: 1, downAfterMs: DOWN_AFTER_MS });
     world.run(seed * 137);
@@ -27,7 +27,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])(
   },
 );
 
-test("the replica that has most of the data takes over", () => {
+test("the replica with the highest offset is promoted", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 3 });
   world.cut("s0", "s1");
   world.cut("s0", "s3");
@@ -37,7 +37,7 @@ test("the replica that has most of the data takes over", () => {
   expect(world.master?.name).toBe("s2");
 });
 
-test("at equal offsets, a replica that has synchronized goes before one that never has", () => {
+test("at equal offsets, a replica that has synchronized is preferred to one that never has", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 2 });
   world.crash("s0");
   const [, empty, synchronized] = world.servers;
@@ -46,7 +46,7 @@ test("at equal offsets, a replica that has synchronized goes before one that nev
   expect(world.master?.name).toBe("s2");
 });
 
-test("a minority of the sentinels fails nothing over", () => {
+test("a minority of the sentinels cannot fail over", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 1, quorum: 1 });
   world.crash("w1");
   world.crash("w2");
@@ -60,7 +60,7 @@ test("a minority of the sentinels fails nothing over", () => {
   world.runUntil(() => world.master?.name === "s1", 5000);
 });
 
-test("a sentinel that was away learns who the master is", () => {
+test("a sentinel that was down during a failover learns the new master", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 2 });
   world.crash("w2");
   world.crash("s0");
@@ -70,7 +70,7 @@ test("a sentinel that was away learns who the master is", () => {
   settled(world, 30_000);
 });
 
-test("the leader dies once it has promoted a replica: the others carry on with that one", () => {
+test("the other sentinels finish the failover if the leader crashes after promoting a replica", () => {
   const world = new SentinelWorld({ seed: 3, sentinels: 3, replicas: 2 });
   world.crash("s0");
   const phaseOf = ({ machine }: (typeof world.sentinels)[number]): string =>
@@ -82,16 +82,19 @@ test("the leader dies once it has promoted a replica: the others carry on with t
   world.runUntil(() => world.master !== undefined && world.master.name !== "s0", 30_000);
 });
 
-test.each([1, 2, 3, 4, 5])("a leader that dies once it is elected is replaced, seed %d", (seed) => {
-  const world = new SentinelWorld({ seed, sentinels: 3, replicas: 1, downAfterMs: DOWN_AFTER_MS });
-  for (const { machine } of world.sentinels) machine.state.crashes.add("crash-after-election");
-  world.crash("s0");
-  world.runUntil(() => world.sentinels.some(({ isRunning }) => !isRunning), 5000);
-  for (const { machine } of world.sentinels) machine.state.crashes.clear();
-  world.runUntil(() => world.master?.name === "s1", 2 * DOWN_AFTER_MS + 1000);
-});
+test.each([1, 2, 3, 4, 5])(
+  "another sentinel fails over if the leader crashes right after its election, seed %d",
+  (seed) => {
+    const world = new SentinelWorld({ seed, sentinels: 3, replicas: 1, downAfterMs: DOWN_AFTER_MS });
+    for (const { machine } of world.sentinels) machine.state.crashes.add("crash-after-election");
+    world.crash("s0");
+    world.runUntil(() => world.sentinels.some(({ isRunning }) => !isRunning), 5000);
+    for (const { machine } of world.sentinels) machine.state.crashes.clear();
+    world.runUntil(() => world.master?.name === "s1", 2 * DOWN_AFTER_MS + 1000);
+  },
+);
 
-test("a new master that dies before its replicas follow it is replaced too", () => {
+test("a new master that crashes before its replicas are reconfigured is replaced too", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 2 });
   world.crash("s0");
   world.runUntil(() => world.servers.filter(({ follows }) => follows === undefined).length === 2, 5000);
@@ -99,24 +102,27 @@ test("a new master that dies before its replicas follow it is replaced too", () 
   world.runUntil(() => world.master?.isRunning === true, 30_000);
 });
 
-test.each([1, 2, 3, 4, 5, 6])("two masters that die together are replaced together, seed %d", (seed) => {
-  const world = new SentinelWorld({
-    seed,
-    sentinels: 3,
-    replicas: 1,
-    masters: 2,
-    downAfterMs: DOWN_AFTER_MS,
-  });
-  world.crash("s0");
-  world.run(seed * 15);
-  world.crash("t0");
-  world.runUntil(
-    () => world.masterOf("mymaster")?.name === "s1" && world.masterOf("other")?.name === "t1",
-    3000,
-  );
-});
+test.each([1, 2, 3, 4, 5, 6])(
+  "two masters that crash together are replaced concurrently, seed %d",
+  (seed) => {
+    const world = new SentinelWorld({
+      seed,
+      sentinels: 3,
+      replicas: 1,
+      masters: 2,
+      downAfterMs: DOWN_AFTER_MS,
+    });
+    world.crash("s0");
+    world.run(seed * 15);
+    world.crash("t0");
+    world.runUntil(
+      () => world.masterOf("mymaster")?.name === "s1" && world.masterOf("other")?.name === "t1",
+      3000,
+    );
+  },
+);
 
-test("a sentinel that dies once it has voted votes for nobody else in that epoch", () => {
+test("a restarted sentinel does not vote twice in one epoch", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 1 });
   const ask = (candidate: string) => {
     const view = world.ask(world.sentinels[0]!, (turn) =>
@@ -131,7 +137,7 @@ test("a sentinel that dies once it has voted votes for nobody else in that epoch
   expect(ask(two!)).not.toBe(two!);
 });
 
-test("an operator's failover asks nobody for a vote", () => {
+test("SENTINEL FAILOVER promotes a replica without an election", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 1 });
   const [first] = world.sentinels;
   world.ask(first!, (turn) => failOver(turn, turn.state.masters.get(MASTER)!));
@@ -139,20 +145,23 @@ test("an operator's failover asks nobody for a vote", () => {
   settled(world, 30_000);
 });
 
-test.each([0, 1, 2])("sentinel %d forgets its own failover half-way: the new master stays", (leader) => {
-  const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 2 });
-  const sentinel = world.sentinels[leader]!;
-  world.run(2000);
-  const masterSeen = (): Master => sentinel.machine.state.masters.get(MASTER)!;
-  world.ask(sentinel, (turn) => failOver(turn, masterSeen()));
-  world.runUntil(() => masterSeen().failover.phase === "promoted", 5000);
-  const promoted = currentAddress(masterSeen());
-  world.ask(sentinel, (turn) => reset(turn, [masterSeen()]));
-  settled(world, 60_000);
-  expect(masterSeen().address).toEqual(promoted);
-});
+test.each([0, 1, 2])(
+  "the promoted replica remains master when sentinel %d is reset during its own failover",
+  (leader) => {
+    const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 2 });
+    const sentinel = world.sentinels[leader]!;
+    world.run(2000);
+    const masterSeen = (): Master => sentinel.machine.state.masters.get(MASTER)!;
+    world.ask(sentinel, (turn) => failOver(turn, masterSeen()));
+    world.runUntil(() => masterSeen().failover.phase === "promoted", 5000);
+    const promoted = currentAddress(masterSeen());
+    world.ask(sentinel, (turn) => reset(turn, [masterSeen()]));
+    settled(world, 60_000);
+    expect(masterSeen().address).toEqual(promoted);
+  },
+);
 
-test("of two failovers ordered at two sentinels in the same moment one holds", () => {
+test("the sentinels converge on one master after two concurrent SENTINEL FAILOVER commands", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 2 });
   world.cut("w0", "s1"); // make the two sentinels choose different replicas
   world.cut("w1", "s2");
@@ -163,7 +172,7 @@ test("of two failovers ordered at two sentinels in the same moment one holds", (
   settled(world, 60_000);
 });
 
-test.each(["w0", "w1", "w2"])("%s, which cannot save, does not take the votes of the others", (name) => {
+test.each(["w0", "w1", "w2"])("%s gets no votes from the other sentinels while its disk is full", (name) => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 1 });
   world.fillDisk(name);
   world.crash("s0");
@@ -173,7 +182,7 @@ test.each(["w0", "w1", "w2"])("%s, which cannot save, does not take the votes of
   expect(votes.filter((line) => line.includes(`+vote-for-leader ${id}`))).toEqual([]);
 });
 
-test("a vote that cannot be saved is not given", () => {
+test("a sentinel does not vote if it cannot save the vote", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 1 });
   for (const name of ["w0", "w1"]) world.fillDisk(name);
   world.crash("s0");

@@ -157,7 +157,7 @@ export class SentinelWorld {
 
   find(name: string): SimSentinel | SimServer {
     const found = this.all.find((each) => each.name === name);
-    if (found === undefined) throw new Error(`nobody is called ${name}`);
+    if (found === undefined) throw new Error(`no sentinel or server is named ${name}`);
     return found;
   }
 
@@ -196,7 +196,7 @@ export class SentinelWorld {
 
   #sentinel(name: string): SimSentinel {
     const found = this.find(name);
-    if (!(found instanceof SimSentinel)) throw new Error(`${name} is no sentinel`);
+    if (!(found instanceof SimSentinel)) throw new Error(`${name} is not a sentinel`);
     return found;
   }
 
@@ -233,8 +233,9 @@ export class SentinelWorld {
   #disagreementOn(master: string): string | undefined {
     const leading = this.masterOf(master);
     if (leading === undefined) return "sentinels see different masters";
-    if (!leading.isRunning) return `${leading.name} is gone`;
-    if (leading.follows !== undefined) return `${leading.name} follows ${leading.follows}`;
+    if (!leading.isRunning) return `the master ${leading.name} is down`;
+    if (leading.follows !== undefined)
+      return `the master ${leading.name} is a replica of port ${leading.follows}`;
     const stray = this.servers.find(
       (server) =>
         server !== leading &&
@@ -242,13 +243,15 @@ export class SentinelWorld {
         server.isRunning &&
         (server.follows !== leading.port || !server.isLinked),
     );
-    if (stray !== undefined) return `${stray.name} follows ${stray.follows}`;
+    if (stray !== undefined)
+      return `${stray.name} is not connected to the master (its master port is ${stray.follows})`;
     for (const { name, isRunning, machine } of this.sentinels) {
       if (!isRunning) continue;
       const { failover, sentinels, replicas, isDown } = machine.state.masters.get(master)!;
       if (failover.phase !== "none") return `${name} is failing over`;
-      if (isDown) return `${name} sees the master down`;
-      if (sentinels.size !== this.sentinels.length - 1) return `${name} knows ${sentinels.size} others`;
+      if (isDown) return `${name} sees the master as down`;
+      if (sentinels.size !== this.sentinels.length - 1)
+        return `${name} knows ${sentinels.size} other sentinels`;
       if (replicas.size !== this.options.replicas) return `${name} knows ${replicas.size} replicas`;
     }
     return undefined;
@@ -350,7 +353,7 @@ export class SentinelWorld {
 
   #hold(when: string, what: string): void {
     const before = this.#facts.get(when);
-    if (before !== undefined && before !== what) this.fail(`${when}: ${before}, and then ${what}`);
+    if (before !== undefined && before !== what) this.fail(`${when} changed from ${before} to ${what}`);
     this.#facts.set(when, what);
   }
 
@@ -358,12 +361,12 @@ export class SentinelWorld {
     for (const { name: master, failover, votedFor, voteEpoch } of machine.state.masters.values()) {
       // A candidate's vote for itself counts as its vote in that epoch.
       if (failover.phase === "electing" && failover.isTold)
-        this.#hold(`${name} votes on ${master} in epoch ${voteEpoch}`, String(votedFor));
+        this.#hold(`vote of ${name} on ${master} in epoch ${voteEpoch}`, String(votedFor));
       if (failover.phase !== "promoting" && failover.phase !== "promoted") continue;
       const { epoch, replica, isForced } = failover;
       if (isForced) continue; // SENTINEL FAILOVER has no election
-      this.#hold(`who leads ${master} in epoch ${epoch}`, name);
-      this.#hold(`who is promoted for ${master} in epoch ${epoch}`, replica.name);
+      this.#hold(`leader for ${master} in epoch ${epoch}`, name);
+      this.#hold(`promoted replica for ${master} in epoch ${epoch}`, replica.name);
     }
   }
 
@@ -380,7 +383,7 @@ export class SentinelWorld {
 
   #connect(from: SimSentinel, channel: number, port: number): void {
     const to = this.all.find((each) => each.port === port);
-    if (to === undefined) return this.fail(`nobody is at port ${port}`);
+    if (to === undefined) return this.fail(`no process listens on port ${port}`);
     const wire: Wire = { from, to, channel, isSubscribed: false, readyAtMs: this.nowMs };
     this.#wires.push(wire);
     this.later(this.#delay(), () => {
@@ -468,7 +471,7 @@ export class SentinelWorld {
         const { isDown, leader, epoch } = asTold(sentinel.machine.state, view);
         const master = sentinel.machine.state.masterAt({ host: ip, port: Number(at) });
         if (leader !== undefined)
-          this.#hold(`${sentinel.name} votes on ${master?.name} in epoch ${epoch}`, leader);
+          this.#hold(`vote of ${sentinel.name} on ${master?.name} in epoch ${epoch}`, leader);
         return [isDown ? 1 : 0, leader ?? "*", epoch];
       }
       default:

@@ -31,7 +31,7 @@ export class NodeMoves {
     if (refusal !== undefined) return refusal.error;
     for (const other of this.sources)
       if (!other.machine.isOver && other.slots.some((slot) => slots.includes(slot)))
-        return "ERR I am already migrating one of them";
+        return "ERR one of the slots is already being migrated";
     return this.#begin(new MoveSource(this.world, this.node, this.#nextId(), slots, target));
   }
 
@@ -48,12 +48,13 @@ export class NodeMoves {
   accept(end: StreamEnd<Sent>): void {
     end.user = {
       received: (item) => {
-        if (item.type !== "request") this.world.fail(`${this.node.name} is sent a ${item.type} unasked`);
+        if (item.type !== "request")
+          this.world.fail(`${this.node.name} received a ${item.type} outside a migration`);
         const [what, id, ...rest] = item.words;
         if (what === "BEGIN") this.#arrive(end, String(id), String(rest[0]), rest.slice(1).map(Number));
         else if (what === "OUTCOME")
           end.send({ type: "line", line: this.#outcome(String(rest[0]), rest.slice(1).map(Number)) });
-        else this.world.fail(`${this.node.name} is asked to ${what} unasked`);
+        else this.world.fail(`${this.node.name} received ${what} outside a migration`);
       },
       closed: () => {},
     };
@@ -128,7 +129,7 @@ export class NodeMoves {
   #arrive(end: StreamEnd<Sent>, id: string, source: string, slots: readonly number[]): void {
     const refusal = refusalToTake(this.node.machine.state, slots, source);
     if (refusal !== undefined) return end.send({ type: "line", line: `-${refusal.error}` });
-    this.#giveUp(slots, { type: "closed", reason: "the source has begun anew" });
+    this.#giveUp(slots, { type: "closed", reason: "the source started a new migration" });
     this.targets.add(new MoveTarget(this.world, this.node, id, source, slots, end));
   }
 
@@ -136,7 +137,7 @@ export class NodeMoves {
   #outcome(source: string, slots: readonly number[]): string {
     this.#giveUp(slots, { type: "asked" });
     const outcome = outcomeOf(this.node.machine.state, slots, source);
-    return outcome === undefined ? "-ERR they are a third node's" : `+${outcome}`;
+    return outcome === undefined ? "-ERR a third node owns the slots" : `+${outcome}`;
   }
 
   #giveUp(slots: readonly number[], event: ImportEvent): void {

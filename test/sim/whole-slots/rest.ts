@@ -14,9 +14,9 @@ const REST_MS = 30_000;
 function movesUnderWay(world: World): string | undefined {
   for (const { name, moves } of world.nodes) {
     for (const { machine } of moves.sources)
-      if (!machine.isOver) return `${name} is ${machine.phase} as a source`;
+      if (!machine.isOver) return `the export on ${name} is still in phase ${machine.phase}`;
     for (const { machine } of moves.targets)
-      if (!machine.isOver) return `${name} is ${machine.phase} as a target`;
+      if (!machine.isOver) return `the import on ${name} is still in phase ${machine.phase}`;
   }
   return undefined;
 }
@@ -28,8 +28,8 @@ export function unrest(world: World): string | undefined {
   if (fault !== undefined) return fault;
   for (const { name, arriving, leaving } of world.nodes) {
     const [slot] = arriving.slots;
-    if (slot !== undefined) return `${name} keeps keys of slot ${slot} that were on their way`;
-    if (leaving.size > 0) return `${name} takes slot ${[...leaving.keys()][0]} for one that is leaving`;
+    if (slot !== undefined) return `${name} still has staged keys of slot ${slot}`;
+    if (leaving.size > 0) return `${name} still marks slot ${[...leaving.keys()][0]} as leaving`;
   }
   return world.ledger.fault();
 }

@@ -150,7 +150,7 @@ export class MoveSource {
     const attempt = ++this.#attempt;
     world.streams.connect(node, peer, node.machine.state.options.nodeTimeoutMs, (end) => {
       if (this.#attempt !== attempt) return end?.close();
-      if (end === undefined) return this.#feed({ type: "closed", reason: "nobody answers" });
+      if (end === undefined) return this.#feed({ type: "closed", reason: "the connection failed" });
       this.#link = end;
       end.user = {
         received: (item) => {

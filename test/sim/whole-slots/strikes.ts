@@ -78,11 +78,11 @@ export const STRIKES: Readonly<Record<string, Strike>> = {
   nothing: () => {},
   ...Object.fromEntries(
     ["m0", "m1", "r0", "r1", "m2"].flatMap((name) => [
-      [`${name} is killed for a moment`, crash(name, SHORT)],
-      [`${name} is killed for long`, crash(name, LONG)],
-      [`${name} sleeps for a moment`, pause(name, SHORT)],
-      [`${name} sleeps for long`, pause(name, LONG)],
-      [`${name} is cut off`, cutOff(name)],
+      [`${name} crashes and restarts within the node timeout`, crash(name, SHORT)],
+      [`${name} crashes and restarts after the node timeout`, crash(name, LONG)],
+      [`${name} is paused briefly`, pause(name, SHORT)],
+      [`${name} is paused for longer than the node timeout`, pause(name, LONG)],
+      [`${name} is isolated`, cutOff(name)],
     ]),
   ),
   ...Object.fromEntries(
@@ -94,49 +94,49 @@ export const STRIKES: Readonly<Record<string, Strike>> = {
       ["m1", "m2"],
       ["r0", "m1"],
       ["r1", "m0"],
-    ].map(([a = "", b = ""]) => [`${a} and ${b} are parted`, part(a, b)]),
+    ].map(([a = "", b = ""]) => [`${a} and ${b} cannot reach each other`, part(a, b)]),
   ),
-  "both ends are cut off together": cutOff("m0", "m1"),
-  "m0 is killed for a moment, and m1 cut off": (world, random) => {
+  "m0 and m1 are isolated together": cutOff("m0", "m1"),
+  "m0 crashes briefly and m1 is isolated": (world, random) => {
     crash("m0", SHORT)(world, random);
     cutOff("m1")(world, random);
   },
-  "m1 is killed for a moment, and m0 cut off": (world, random) => {
+  "m1 crashes briefly and m0 is isolated": (world, random) => {
     crash("m1", SHORT)(world, random);
     cutOff("m0")(world, random);
   },
-  "both ends are killed": (world, random) => {
+  "m0 and m1 crash and restart after the node timeout": (world, random) => {
     crash("m0", LONG)(world, random);
     crash("m1", LONG)(world, random);
   },
-  "both ends are killed for a moment": (world, random) => {
+  "m0 and m1 crash and restart within the node timeout": (world, random) => {
     crash("m0", SHORT)(world, random);
     crash("m1", SHORT)(world, random);
   },
-  "r0 takes over": failover("r0", "normal"),
-  "r1 takes over": failover("r1", "normal"),
-  "r0 takes over by force": failover("r0", "force"),
-  "r1 takes over by force": failover("r1", "force"),
-  "r0 takes over while m1 sleeps for a moment": (world, random) => {
+  "r0 runs CLUSTER FAILOVER": failover("r0", "normal"),
+  "r1 runs CLUSTER FAILOVER": failover("r1", "normal"),
+  "r0 runs CLUSTER FAILOVER FORCE": failover("r0", "force"),
+  "r1 runs CLUSTER FAILOVER FORCE": failover("r1", "force"),
+  "r0 runs CLUSTER FAILOVER while m1 is paused briefly": (world, random) => {
     pause("m1", SHORT)(world, random);
     failover("r0", "normal")(world, random);
   },
   "the disk of m0 is full": fullDisk("m0"),
   "the disk of m1 is full": fullDisk("m1"),
-  "m1 sleeps for long, and its clock is set back": (world, random) => {
+  "m1 has a long pause and its clock jumps back": (world, random) => {
     pause("m1", LONG)(world, random);
     world.jumpClock("m1", -20_000);
   },
-  "m0 sleeps for long, and its clock is set back": (world, random) => {
+  "m0 has a long pause and its clock jumps back": (world, random) => {
     pause("m0", LONG)(world, random);
     world.jumpClock("m0", -20_000);
   },
-  "the clock of m0 is set ahead": (world) => world.jumpClock("m0", 20_000),
-  "a connection breaks": (world) => {
+  "the clock of m0 jumps forward": (world) => world.jumpClock("m0", 20_000),
+  "the migration's connection is reset": (world) => {
     const end = world.streams.any();
     if (end !== undefined) world.streams.break(end);
   },
-  "a connection goes dead": (world) => {
+  "the migration's connection is dropped silently": (world) => {
     const end = world.streams.any();
     if (end !== undefined) world.streams.freeze(end);
   },

@@ -58,7 +58,7 @@ export class MoveTarget {
     const [what, value] = item.words;
     if (what === "MARK") this.feed({ type: "marked", mark: Number(value) });
     else if (what === "TAKE") this.feed({ type: "told", epoch: Number(value) });
-    else world.fail(`${node.name} is asked to ${what} in the middle of a move`);
+    else world.fail(`${node.name} received an unexpected ${what} during a migration`);
   }
 
   #carryOut(effects: readonly ImportEffect[]): void {
