@@ -1,5 +1,6 @@
-// The interface through which a running script calls the server. Error messages start with the error code and
-// use one character per byte.
+// The interface through which a running script calls the server. A command's arguments are passed in the argv
+// table of the engine (the keyspace's WebAssembly module), and its reply is written to the reply arena (the
+// engine's reply buffer). Error messages start with the error code and use one character per byte.
 import type { Verdict } from "./sandbox/long-runs.ts";
 
 export interface ScriptHost {

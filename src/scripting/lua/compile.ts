@@ -47,8 +47,9 @@ const PATCHES: Readonly<Record<number, Patch>> = {
 };
 
 /**
- * The functions in which a script can spend much time per VM instruction, as inclusive ranges of indexes in the code section.
- * Polling the others too (calls, table access, the VM) makes scripts about 15 % slower.
+ * The C functions whose loops are instrumented to poll the host, as inclusive ranges of indexes in the code
+ * section. These functions can run for a long time within one VM instruction. Instrumenting the others too
+ * (calls, table access, the VM) would make scripts about 15 % slower.
  */
 const POLLED: readonly (readonly [first: number, last: number])[] = [
   [63, 63], // lua_next
