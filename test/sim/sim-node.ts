@@ -50,7 +50,7 @@ export class SimNode {
   /** The replication offset. Each change counts as one byte. */
   offset = 0;
   following: NodeId | undefined;
-  /** State of the full sync from the master: not started, in progress ("underway") or complete ("held"). */
+  /** State of the full sync from the master. */
   copy: "none" | "underway" | "held" = "none";
   /**
    * Name of the node whose dataset this node's dataset derives from. Either node may be ahead of the other.

@@ -75,7 +75,7 @@ const SHORT: readonly [number, number] = [10, 900];
 const LONG: readonly [number, number] = [2100, 9000];
 
 export const STRIKES: Readonly<Record<string, Strike>> = {
-  nothing: () => {},
+  "no fault is injected": () => {},
   ...Object.fromEntries(
     ["m0", "m1", "r0", "r1", "m2"].flatMap((name) => [
       [`${name} crashes and restarts within the node timeout`, crash(name, SHORT)],
