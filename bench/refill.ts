@@ -17,7 +17,7 @@ const STILL_BYTES = 4 * 2 ** 20;
 
 /**
  * Returns a request that writes a key of a random type.
- * @param stretch factor applied to the maximum value length
+ * @param lengthFactor factor applied to the maximum value length
  */
 function write(key: string, random: Random, stretch: number): readonly Argument[] {
   const text = (most: number): string => "v".repeat(random.between(8, Math.floor(most * stretch)));

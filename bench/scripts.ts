@@ -24,7 +24,7 @@ interface Case {
   readonly name: string;
   /**
    * Runs the case and returns the figures for each of its table rows.
-   * @param less divisor for the amount of work
+   * @param divisor divisor for the amount of work
    */
   readonly run: (target: Target, less: number) => Promise<readonly Figures[]>;
   /** Row name suffixes, for a case with several rows. */

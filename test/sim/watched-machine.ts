@@ -12,8 +12,8 @@ export class WatchedMachine implements ClusterMachine {
   readonly serveHere: Uint8Array;
 
   /**
-   * @param speaking filled with the messages that the last step sends
-   * @param heard called after the state machine has processed a message
+   * @param outgoing filled with the messages that the last step sends
+   * @param onMessage called after the state machine has processed a message
    */
   constructor(
     private readonly machine: ClusterMachine,

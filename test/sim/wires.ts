@@ -60,7 +60,7 @@ export class Wires {
   /** Connections with data that a partition has delayed. */
   readonly #held = new Set<SimConnection>();
 
-  /** @param speaks called just before a node sends data */
+  /** @param onSend called just before a node sends data */
   constructor(
     private readonly world: Surroundings,
     private readonly delayMs: readonly [number, number],
@@ -129,7 +129,7 @@ export class Wires {
 
   /**
    * Ends all connections of a crashed node.
-   * @param isMachineGone true for a power failure, which loses data in flight; otherwise the kernel still
+   * @param isPowerFailure true for a power failure, which loses data in flight; otherwise the kernel still
    * delivers it
    */
   dropAll(node: SimNode, isMachineGone: boolean): void {

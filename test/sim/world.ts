@@ -276,7 +276,7 @@ export class World implements Surroundings {
 
   /**
    * Kills a node. Only its disk survives.
-   * @param isMachineGone true for a power failure, which also loses writes without fsync and data in flight;
+   * @param isPowerFailure true for a power failure, which also loses writes without fsync and data in flight;
    * default: random
    */
   crash(name: string, isMachineGone = this.random() < 0.5): void {
