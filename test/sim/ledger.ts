@@ -210,7 +210,7 @@ export class Ledger {
       for (const [key, endings] of keys) {
         const holders = this.holders(slot, key);
         const at = holders.map(({ name }) => name).join(" and ");
-        if (holders.length > 1) return `${key} of slot ${slot} exists on both ${at}`;
+        if (holders.length > 1) return `${key} of slot ${slot} is duplicated on ${at}`;
         if (holders.length === 1 && holders[0] !== owner)
           return `${key} of slot ${slot} is on ${at}, but the slot's owner is ${owner?.name}`;
         const version = owner?.keys.get(slot, key);
