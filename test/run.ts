@@ -1,9 +1,10 @@
-// The test command: provides the judges' tools, runs every group of tests and sums up.
-//   bun run test                          everything but `long`
-//   bun run test unit sim                 some groups
-//   bun run test long                     what takes minutes
-//   bun run test fast                     unit and sim in half a minute, where they need no redis-server
-//   bun run test e2e -t "mixed"           from the first option on, arguments go to `bun test`
+// The test runner: installs the Redis tools that the tests need, runs each test group and prints a summary.
+//
+//   bun run test                   all groups except `long`
+//   bun run test unit sim          the named groups
+//   bun run test long              tests that take minutes
+//   bun run test fast              the quick unit and sim tests that do not need redis-server
+//   bun run test e2e -t "mixed"    the first option and all later arguments are passed to `bun test`
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,25 +13,25 @@ import { sourcesBelow } from "./support/sources.ts";
 import { provideTools } from "./support/tools.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
-/** From the quickest to tell to the slowest. */
+/** The default groups, fastest first. */
 const GROUPS = ["unit", "sim", "conformance", "compatibility", "e2e"] as const;
-/** Run only when they are named. */
+/** Groups that run only when they are named on the command line. */
 const LONG = "long";
 const FAST = "fast";
 /**
- * What random tests of the usual run draw from: a change is judged by what it changed, not by its luck. The long run, and a
- * file that runs by itself, draw anew each time.
+ * Fixed seed for the randomized tests of a default run, so that the result depends only on the code. The
+ * `long` group, and a file that is run directly with `bun test`, use a new seed each time.
  */
 const USUAL_SEED = "2026";
 const DRAWS = /\b(seeded|pickSeed)\(/;
 
-/** What the usual run tries a few thousand times, the long one tries as often as these say. */
+/** Settings of the `long` group: higher iteration counts for the randomized tests, and a longer timeout. */
 const OFTEN = {
   env: { SLOTMESH_STREAMS: "200000", SLOTMESH_KEYS: "100000" },
   timeoutMs: 600_000,
 } as const;
 
-/** Unit tests that take seconds each: `fast` leaves them out. */
+/** Unit test files that take several seconds. The `fast` group skips them. */
 const SLOW = new Set([
   "assembly/double",
   "assembly/lists",
@@ -54,24 +55,27 @@ const SLOW = new Set([
   "server/writes/stepped-restores",
 ]);
 
-/** Hundreds of clusters, a minute each. */
+/** Simulates hundreds of clusters. The `fast` group skips it. */
 const MANY_CLUSTERS = "./test/sim/chaos.test.ts";
 
-/** What a test that has a redis-server beside it, or drives redis-cli, says somewhere. */
+/** Matches the source of a test that starts redis-server or runs redis-cli. */
 const NEEDS_REDIS = /\b(startRedis|startSubject|redisCli)\b|"redis-/;
 
-/** Those that run on the debug engine, which checks itself; the others run what users run. */
+/**
+ * Groups that use the debug build of the engine, which has assertions enabled. The other groups use the
+ * release build.
+ */
 const CHECKED_GROUPS: ReadonlySet<string> = new Set(["unit", "sim", "conformance", "long"]);
 
 /**
- * Test processes a group's files are spread over, for a machine of two processors: a file often waits, for servers to start,
- * agree or give one another up, and a third can use the processor meanwhile. Each keeps its modules from file to file, so
- * that an engine is not compiled every time. The longest files, as an earlier run measured them, come first: all processes
- * are then done at about the same time. `--update-timings` measures them anew.
+ * Runs a group's files in parallel, tuned for two CPUs: tests often wait for servers, so a third process can
+ * use the idle time. `--no-isolate` keeps modules loaded between files, which avoids recompiling the engine.
+ * `--timings` starts the slowest files first, so that all processes finish at about the same time. Refresh
+ * the timings with `--update-timings`.
  */
 const SIDE_BY_SIDE = ["--parallel=3", "--no-isolate", "--timings=./test/timings.json"] as const;
 
-/** Characters shown of what a failed test says. */
+/** Maximum number of characters shown of a failure message. */
 const FAILURE_LENGTH = 2000;
 
 interface Outcome {
@@ -80,7 +84,7 @@ interface Outcome {
   readonly failed: number;
   readonly skipped: number;
   readonly seconds: number;
-  /** Which tests failed, and how: a long run ends with them. */
+  /** Name and message of each failed test. They are printed again at the end of the run. */
   readonly failures: readonly string[];
 }
 
@@ -98,7 +102,9 @@ function hasTests(path: string): boolean {
   return readdirSync(path, { recursive: true }).some((file) => String(file).endsWith(".test.ts"));
 }
 
-/** Where a group's tests are: a folder, or each file. */
+/**
+ * Returns the folders and files to run for a group. `long` also reruns the randomized tests of other groups.
+ */
 function pathsOf(group: string): readonly string[] {
   if (group === FAST) return testsOf(["unit", "sim"]).filter(isFast);
   const folder = `./test/${group}/`;
@@ -142,7 +148,8 @@ async function runGroup(group: string, extra: readonly string[], reports: string
   const text = existsSync(report) ? readFileSync(report, "utf8") : "";
   const counts = readCounts(text);
   const seconds = (performance.now() - startedAtMs) / 1000;
-  // A crash, or a file that does not load, need not show in the report: the status has the last word.
+  // A crash or a file that fails to load may be missing from the report, so a nonzero exit code counts as a
+  // failure.
   const failed = code !== 0 && counts.failed === 0 ? 1 : counts.failed;
   return { group, ...counts, failed, seconds, failures: readFailures(text) };
 }

@@ -1,11 +1,14 @@
-// Nodes cut off from the other nodes while clients still reach them: their packets are dropped, as by a broken switch. Linux,
-// root and nft.
+// Network partitions for tests with real processes. Firewall rules drop the packets between one node and the
+// other nodes, while clients can still reach every node. Requires Linux, root and nftables.
 import type { Scope } from "./cleanup.ts";
 import { run } from "./process.ts";
 
 const BUS = 10_000;
 
-/** The table that marks connections, and has a chain for what is cut. */
+/**
+ * Returns the nftables table. The `opened` chain marks each new connection with its node's port, and `cut`
+ * holds the drop rules.
+ */
 function tableFor(name: string, ports: readonly number[]): string {
   const marks = ports.map((port) => `${port} : ${port}`).join(", ");
   return `table inet ${name} {
@@ -14,7 +17,7 @@ function tableFor(name: string, ports: readonly number[]): string {
   }`;
 }
 
-/** The kernel is asked: root in a container may not filter packets, as a rule. */
+/** Checks that the kernel accepts the table. In a container, even root usually cannot filter packets. */
 function wouldTakeTable(): boolean {
   const stdin = Buffer.from(tableFor("slotmesh-test", [1]));
   return Bun.spawnSync(["nft", "--check", "-f", "-"], { stdin }).success;
@@ -36,8 +39,8 @@ export class BreakableNetwork {
   }
 
   /**
-   * Before nodes start on these ports, each with `groupByPort`: a connection is marked with who opened it, by the group it
-   * runs as.
+   * Creates the nftables table. Call this before starting the nodes, and start them with `groupByPort`: the
+   * rules use a process's group ID to identify the node that opened a connection.
    */
   static async begin(scope: Scope, ports: readonly number[]): Promise<BreakableNetwork> {
     const network = new BreakableNetwork(ports);
@@ -46,7 +49,7 @@ export class BreakableNetwork {
     return network;
   }
 
-  /** Until `mend`, the node of this port and the others hear nothing of each other. */
+  /** Drops all traffic between the node on `port` and the other nodes, until `heal` is called. */
   async cutOff(port: number): Promise<void> {
     const others = this.ports.filter((other) => other !== port).join(", ");
     await nft(`table inet ${this.#table} {

@@ -1,4 +1,5 @@
-// A node that has a bus and nothing else: the cluster machine beside real servers, without the rest of a server around it.
+// A minimal cluster node for tests: only the cluster state machine and the cluster bus, without a keyspace or
+// a client port. It can join a cluster of real servers.
 import { createMachine, type ClusterMachine } from "../../src/cluster/machine.ts";
 import { DEFAULT_OPTIONS, type ClusterOptions } from "../../src/cluster/options.ts";
 import type { Answer, ClusterRequest } from "../../src/cluster/requests/request.ts";
@@ -19,7 +20,7 @@ export class BusNode {
     this.#port = new BusPort(this.#bus);
   }
 
-  /** A node whose bus port is open. */
+  /** Creates a node and opens its bus port. */
   static async start(
     options: Partial<ClusterOptions> & Pick<ClusterOptions, "port" | "busPort">,
   ): Promise<BusNode> {
@@ -30,7 +31,7 @@ export class BusNode {
     return node;
   }
 
-  /** Messages that were none. */
+  /** Number of malformed bus messages received. */
   get malformedCount(): number {
     return this.machine.state.malformed;
   }

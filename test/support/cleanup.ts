@@ -1,5 +1,6 @@
-// What a test began and must end, however it ends: processes, temporary directories.
-// A test file takes a Scope for its lifetime; whatever is still running when the process leaves is killed then.
+// Cleanup of test resources such as processes and temporary directories, whether the test passes or fails. A
+// `Scope` collects cleanup functions and usually lives as long as a test file. `atExit` handles anything that
+// remains when the test process exits.
 import { afterAll, setDefaultTimeout } from "bun:test";
 
 type Undo = () => void | Promise<void>;
@@ -8,17 +9,20 @@ export class Scope {
   #undo: Undo[] = [];
   #removals: Undo[] = [];
 
-  /** Remembers how to end something. The last begun is told first, and none waits until another has ended. */
+  /** Registers a cleanup function. Cleanups start in reverse order of registration and run concurrently. */
   defer(undo: Undo): void {
     this.#undo.push(undo);
   }
 
-  /** Remembers how to remove what the others use until they have ended. */
+  /**
+   * Registers a cleanup that runs after all `defer` cleanups have finished, such as removing a server's
+   * directory.
+   */
   deferRemoval(remove: Undo): void {
     this.#removals.push(remove);
   }
 
-  /** Ends everything; an undo that fails does not keep the others from running. */
+  /** Runs all cleanups, even if some fail, and then throws the failures. */
   async close(): Promise<void> {
     const failures = [...(await runAll(this.#undo.splice(0))), ...(await runAll(this.#removals.splice(0)))];
     if (failures.length > 0)
@@ -26,19 +30,20 @@ export class Scope {
   }
 }
 
-/** @returns why some failed */
+/** Runs the functions concurrently and returns the errors of those that failed. */
 async function runAll(undo: readonly Undo[]): Promise<unknown[]> {
   const ended = await Promise.allSettled(undo.toReversed().map(async (each) => each()));
   return ended.flatMap((each) => (each.status === "rejected" ? [each.reason as unknown] : []));
 }
 
 /**
- * Real servers on a busy machine take their time; whatever a test waits for has a limit of its own below this one.
- * A test that runs into it has the processes of its whole file killed by bun.
+ * Default test timeout. It is long because real servers are slow on a busy machine. Each wait inside a test
+ * has its own shorter timeout, because Bun kills the processes of the whole file when a test reaches this
+ * one.
  */
 const TEST_LIMIT_MS = 120_000;
 
-/** A scope that ends after the last test of the calling file or describe block. */
+/** Returns a scope that closes after the last test of the calling file or describe block. */
 export function fileScope(): Scope {
   setDefaultTimeout(TEST_LIMIT_MS);
   const scope = new Scope();
@@ -49,7 +54,10 @@ export function fileScope(): Scope {
 const lastResorts = new Set<() => void>();
 let listening = false;
 
-/** Registers a synchronous last resort for the end of this process; call what it returns once it is not needed. */
+/**
+ * Registers a synchronous handler that runs when this process exits or is interrupted. Returns a function
+ * that unregisters it.
+ */
 export function atExit(lastResort: () => void): () => void {
   if (!listening) {
     listening = true;
@@ -74,7 +82,7 @@ function runLastResorts(): void {
     try {
       lastResort();
     } catch {
-      // Nothing is left to tell it to.
+      // The process is exiting: ignore the error and run the other handlers.
     }
   }
   lastResorts.clear();

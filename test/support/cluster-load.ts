@@ -1,14 +1,15 @@
-// A continuous load that checks what it reads: cluster clients, each with keys of its own, write growing versions and read
-// back what they wrote. As nobody else writes these keys, every reply is known beforehand.
+// A self-checking workload for a cluster. Each client owns a set of keys, writes increasing version numbers
+// to them and reads them back. Because each key has a single writer, every reply is predictable.
 //
 //   const load = new ClusterLoad({ ports });
-//   await load.start();              // every key is written once, then the load goes on by itself
+//   await load.start();               // writes every key once, then runs in the background
 //   ...move slots...
-//   const report = await load.stop(); // ends it, and reads every key a last time
+//   const report = await load.stop(); // stops, and reads every key one last time
 //   expect(report).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0 });
 //
-// Where nodes are killed: `nodesMayDie`, `hold()` once a node is dead, `copiesAt` for what each living node holds,
-// `settle(copies)` when the cluster is whole again, `resume()`. Writes nobody living held are let go, all others are due.
+// A test that kills a node sets `nodesMayDie`. After the kill, it calls `pause()`, then `readVersions` for
+// each surviving node, then `verify(snapshots)` once the cluster has recovered, then `resume()`. An
+// acknowledged write may be lost only if no surviving node had it.
 import { Client } from "./client.ts";
 import { ABSENT, type LoadKey, makeKeys, NONSENSE, type Piece, piecesOf, shapeOf } from "./load/keys.ts";
 import { Router } from "./load/router.ts";
@@ -19,26 +20,29 @@ import { pickSeed, Random } from "./random.ts";
 export type { Report } from "./load/tally.ts";
 
 export interface LoadOptions {
-  /** Nodes the clients know from the start; they learn of others by redirections. */
+  /** Ports of the seed nodes. Clients discover other nodes through redirections. */
   readonly ports: readonly number[];
   readonly clients?: number;
   readonly keysPerClient?: number;
-  /** Half of the keys lie in these slots; the others, and without these all, are spread over all slots. */
+  /**
+   * Half of the keys are placed in these slots. The other keys, or all keys by default, are spread over all
+   * slots.
+   */
   readonly slots?: readonly number[];
-  /** Requests a second of each client; 0 = the next as soon as a reply is there. */
+  /** Requests per second for each client. 0 means unlimited. */
   readonly rate?: number;
-  /** Lost connections and CLUSTERDOWN are then no errors. */
+  /** If true, lost connections and replies such as CLUSTERDOWN count as outages instead of errors. */
   readonly nodesMayDie?: boolean;
   readonly seed?: number;
 }
 
-/** Which version of each name a node held, ABSENT where it held none; in the order of the load's names. */
+/** The version of each key on one node, or ABSENT, in the order of `ClusterLoad.names`. */
 export type Copies = Int32Array;
 
 const CLIENTS = 8;
 const KEYS_PER_CLIENT = 256;
 const RATE = 400;
-/** A reply takes no longer, however busy the machine. */
+/** Reply timeout, long enough for a busy machine. */
 const REPLY_LIMIT_MS = 30_000;
 const WATCH_MS = 1000;
 
@@ -61,12 +65,12 @@ export class ClusterLoad {
     this.#keys = this.#clients.flatMap(({ keys }) => keys);
   }
 
-  /** Names of everything the load keeps in the keyspace. */
+  /** Names of all keys that the workload writes. */
   get names(): readonly string[] {
     return this.#keys.flatMap(piecesOf).map(({ name }) => name);
   }
 
-  /** Writes every key once; done when the load runs. */
+  /** Writes every key once, then starts the clients. */
   async start(): Promise<void> {
     this.#watch = setInterval(() => this.#endLate(REPLY_LIMIT_MS), WATCH_MS);
     await Promise.all(this.#clients.map((client) => client.writeAll()));
@@ -74,17 +78,17 @@ export class ClusterLoad {
     this.resume();
   }
 
-  /** Counts and times from now on; whatever was wrong stays in the report. */
+  /** Resets the request counters and latencies. Errors and findings stay in the report. */
   beginAnew(): void {
     this.#tally.beginAnew();
   }
 
-  /** What was seen so far, while it goes on. */
+  /** The statistics so far. */
   get report(): Report {
     return this.#tally.report();
   }
 
-  /** Ends the load and reads every key once more. */
+  /** Stops the workload, verifies every key and returns the final report. */
   async stop(): Promise<Report> {
     await this.hold();
     const report = this.#tally.report();
@@ -94,13 +98,15 @@ export class ClusterLoad {
     return { ...report, errors, errorTexts, lost, stale, wrong, findings };
   }
 
-  /** Ends it where it stands, whatever it may have lost. */
+  /** Stops the workload immediately, without verifying the keys. */
   close(): void {
     clearInterval(this.#watch);
     for (const client of this.#clients) client.close();
   }
 
-  /** Lets every request end that is under way, and starts none. @param limitMs who answers later is not waited for */
+  /**
+   * Stops sending requests and waits for those in flight. Aborts a request that has no reply after `limitMs`.
+   */
   async hold(limitMs = REPLY_LIMIT_MS): Promise<void> {
     for (const client of this.#clients) client.hold();
     const watch = setInterval(() => this.#endLate(limitMs), limitMs / 10);
@@ -116,7 +122,7 @@ export class ClusterLoad {
     this.#running = Promise.all(this.#clients.map((client) => client.run()));
   }
 
-  /** Reads the versions of all keys from a server that is no cluster node: one that loaded a node's RDB file. */
+  /** Reads the version of every key from a standalone server, which has loaded a cluster node's RDB file. */
   async copiesAt(port: number): Promise<Copies> {
     const client = await Client.open(port);
     try {
@@ -134,10 +140,11 @@ export class ClusterLoad {
   }
 
   /**
-   * Reads every key through the cluster while the load is held. What is missing then is lost, and so is what is older
-   * than it must be: the last version acknowledged, or where nodes died, the newest that a living node held.
-   * @param copies what the living nodes held when the other had died
-   * @returns how many acknowledged writes nobody living held
+   * Reads every key through the cluster while the workload is paused. A key counts as lost if it is missing
+   * or older than required. The required version is the last acknowledged one or, with `snapshots`, the
+   * newest one on a surviving node.
+   * @param snapshots the versions on each surviving node, read after another node died
+   * @returns the number of keys whose last acknowledged write had not reached any surviving node
    */
   async settle(copies?: readonly Copies[]): Promise<number> {
     let first = 0;
@@ -188,7 +195,7 @@ class LoadClient {
     for (const key of this.keys) await this.#write(key);
   }
 
-  /** A write, a look at what was written, and one at a key written some time before. */
+  /** Loops until paused: writes a random key, reads it back, then reads another random key. */
   async run(): Promise<void> {
     this.#isHeld = false;
     this.router.isGivingUp = false;
@@ -224,13 +231,13 @@ class LoadClient {
       }
       key.acked = newest;
       key.attempted = newest;
-      // A group of which a part was let go is whole again with its next version.
+      // If some keys of a group lost a write, rewrite the group so that all its keys have the same version.
       if (oldest < newest) await this.#write(key);
     }
     return forgone;
   }
 
-  /** The next request of this client waits for its turn; turns that were missed are not made up for. */
+  /** Sleeps until this client's next request is due. A client that has fallen behind does not catch up. */
   async #pace(): Promise<void> {
     if (this.rate === 0) return;
     const nowMs = performance.now();
@@ -239,7 +246,7 @@ class LoadClient {
   }
 
   async #write(key: LoadKey): Promise<void> {
-    // Whether the last one was written must be known first.
+    // If the outcome of the previous write is unknown, read the key to find out.
     if (key.attempted > key.acked) await this.#read(key);
     if (this.#isHeldUp(key)) return;
     const { write, isRepeatable, trim } = shapeOf(key);
@@ -255,7 +262,7 @@ class LoadClient {
     this.tally.writes++;
   }
 
-  /** A write that came to no end, because the load is held or the node cannot be reached, leaves its key alone. */
+  /** True if the workload is paused and the outcome of the key's previous write is still unknown. */
   #isHeldUp(key: LoadKey): boolean {
     return key.attempted > key.acked && this.#isHeld;
   }
@@ -265,7 +272,7 @@ class LoadClient {
     if (version !== undefined) this.#judge(key, version);
   }
 
-  /** undefined = no node said. */
+  /** Reads a key's version. Returns undefined if the request failed. */
   async #version(key: LoadKey): Promise<number | undefined> {
     const { read, version } = shapeOf(key);
     return this.#versionOf(key.slot, {
@@ -288,7 +295,8 @@ class LoadClient {
     else if (version > attempted) this.tally.find("wrong", `${name} is at ${version}, beyond ${attempted}`);
     else {
       key.acked = version;
-      // It was written if it shows; if not, it never comes: the connection it was sent on is gone.
+      // A write that is not visible now will never be applied, because the connection that carried it is
+      // closed.
       key.attempted = version;
     }
   }

@@ -1,4 +1,5 @@
-// Configurations without a disk: started from texts, changed, and the reasons of those that are refused.
+// Helpers for configuration tests: build a `Config` from in-memory files, change it, and capture the errors
+// for invalid values.
 import { expect } from "bun:test";
 import type { Config } from "../../src/server/config/config.ts";
 import { configure } from "../../src/server/config/start.ts";

@@ -1,4 +1,5 @@
-// Preloaded by the groups of tests that run on the debug engine: in this process, and in the servers they start.
+// Preload script that selects the debug build of the engine, for the test process and for the servers that it
+// starts.
 import { chooseEngine } from "../../src/engine/binary.ts";
 
 chooseEngine("debug");

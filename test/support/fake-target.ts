@@ -1,28 +1,29 @@
-// A server that keys are sent to, which plays a part: it notes every request, and answers when the test says so.
+// A scripted fake server, used for example as the target of MIGRATE. It records every request and replies
+// only as the test directs.
 import { Buffer } from "node:buffer";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import type { Scope } from "./cleanup.ts";
 import { eventually } from "./eventually.ts";
 
-/** Longest wait for what comes over a socket of this machine. */
+/** Timeout for receiving data over a loopback socket. */
 export const WAIT_MS = 10_000;
 
-/** An answer that ends the connection. */
+/** A response that closes the connection instead of replying. */
 export const HANG_UP = Symbol("hang up");
 
 /**
- * What is said to a request at once, if anything.
- * @param request its name and first argument
- * @param connection counted from 0
+ * Returns the immediate response to a request, or undefined to send nothing.
+ * @param request the command name and its first argument
+ * @param connection zero-based index of the connection
  */
 export type AnswerTo = (request: string, connection: number) => string | typeof HANG_UP | undefined;
 
 const nameOf = (words: readonly string[]): string => words.slice(0, 2).join(" ");
 
 export class FakeTarget {
-  /** The requests in order, over all connections; one character per byte. */
+  /** Arguments of all requests on all connections, in order, decoded as Latin-1. */
   readonly words: string[][] = [];
-  /** Every connection there was, open or not. */
+  /** All accepted connections, including closed ones. */
   readonly sockets: Socket[] = [];
   port = 0;
 
@@ -31,7 +32,7 @@ export class FakeTarget {
     private readonly greet: (socket: Socket) => void,
   ) {}
 
-  /** @param greet what is done as soon as somebody has connected */
+  /** Starts the server on a free port. `onConnect` is called for each new connection. */
   static async start(
     scope: Scope,
     answerTo: AnswerTo = () => undefined,
@@ -48,22 +49,22 @@ export class FakeTarget {
     return target;
   }
 
-  /** Names and first arguments of the requests. */
+  /** The command name and first argument of each request. */
   get requests(): string[] {
     return this.words.map(nameOf);
   }
 
-  /** Waits until so many requests have come in all. */
+  /** Waits until at least `count` requests have arrived in total. */
   async got(count: number): Promise<void> {
     await eventually(() => this.words.length >= count, WAIT_MS, `${count} requests`);
   }
 
-  /** Says something over the connection made last. */
+  /** Writes to the most recent connection. */
   say(text: string): void {
     this.sockets.at(-1)!.write(text);
   }
 
-  /** Closes the connection made last. */
+  /** Closes the most recent connection. */
   hangUp(): void {
     this.sockets.at(-1)!.destroy();
   }
@@ -74,7 +75,7 @@ export class FakeTarget {
     this.greet(socket);
     let input = Buffer.alloc(0);
     socket.on("data", (chunk: Buffer) => {
-      input = Buffer.concat([input, chunk]); // a request of megabytes is rare here
+      input = Buffer.concat([input, chunk]); // quadratic, but large requests are rare in these tests
       for (let end = this.#take(input); end > 0; end = this.#take(input)) {
         input = input.subarray(end);
         const answer = this.answerTo(nameOf(this.words.at(-1)!), connection);
@@ -84,7 +85,7 @@ export class FakeTarget {
     });
   }
 
-  /** Notes the request at the beginning of what came. @returns its length; 0 = it is not whole */
+  /** Records the request at the start of `input`. Returns its length in bytes, or 0 if it is incomplete. */
   #take(input: Buffer): number {
     const head = /^\*(\d+)\r\n/.exec(input.toString("latin1", 0, 32));
     if (head === null) return 0;

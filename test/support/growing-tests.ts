@@ -1,10 +1,11 @@
-// Declares the tests of a growing cluster: two tell the story side by side and are held to the same, step by step.
+// Declares the scale-out and scale-in tests. Two clusters run the scenario in growing-scenario.ts
+// concurrently, and their results are compared after each step.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "./cleanup.ts";
 import type { Kind } from "./growing.ts";
 import { expectNothingLost, kinds, STEPS, type Story, tables, tell } from "./growing-story.ts";
 
-/** Two clusters: what each of their eight nodes is. */
+/** Two clusters to compare, with the server implementation of each of their eight nodes. */
 interface Pair {
   readonly name: string;
   readonly clusters: readonly [readonly Kind[], readonly Kind[]];
@@ -19,7 +20,7 @@ export const MIXED: Pair = {
   clusters: [kinds("redis", "subject", "redis"), kinds("subject", "redis", "subject")],
 };
 
-/** @param movingSlots one more than a multiple of three */
+/** Declares the tests for a pair of clusters. `movingSlots` must be a multiple of three, plus one. */
 export function growing(movingSlots: number, { name, clusters }: Pair): void {
   describe(`${movingSlots} slots to a seventh node and back: ${name}`, () => {
     const scope = fileScope();

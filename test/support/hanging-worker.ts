@@ -1,4 +1,6 @@
-// A worker of BullMQ that takes a job and never ends it; tests kill it.  bun hanging-worker.ts PLACE QUEUE
+// A BullMQ worker that takes a job and never finishes it. Tests kill this process to produce a stalled job.
+//
+//   bun hanging-worker.ts DEPLOYMENT_JSON QUEUE
 import { Scope } from "./cleanup.ts";
 import type { Place } from "./library-places.ts";
 import { Queues } from "./queues.ts";
@@ -9,7 +11,7 @@ const take = ({ name: job }: { name: string }): Promise<void> => {
   console.log(`took ${job}`);
   return never;
 };
-// Whose lock has run out is found out at every interval, which the first worker sets for all.
+// BullMQ checks for expired locks every `stalledInterval`. The first worker's value applies to all workers.
 new Queues(new Scope(), JSON.parse(place!) as Place).work(name!, take, {
   lockDuration: 1000,
   stalledInterval: 200,

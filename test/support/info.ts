@@ -1,4 +1,4 @@
-// The `field:value` lines of INFO and CLUSTER INFO.
+// Parses the `field:value` lines of INFO and CLUSTER INFO replies.
 
 export function parseInfo(text: string): ReadonlyMap<string, string> {
   const lines = text.split("\r\n").filter((line) => line.includes(":"));

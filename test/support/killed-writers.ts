@@ -1,6 +1,6 @@
-// Clients that write to a server, and read what others write, while it is killed over and over. What each was told is
-// compared with what is there after the next start: nothing acknowledged is missing, nothing is there twice, and no
-// transaction in part.
+// AOF durability test. Clients write to a server and read each other's keys while the server is repeatedly
+// killed. After each restart, the test checks that no acknowledged write is missing, no write was applied
+// twice and no transaction was applied partially.
 import { expect } from "bun:test";
 import { readFileSync } from "node:fs";
 import type { Scope } from "./cleanup.ts";
@@ -12,33 +12,35 @@ import { type Server, startOurs } from "./servers.ts";
 import { tempDir } from "./temp.ts";
 
 export interface KillOptions {
-  /** `appendfsync`; of several each start has another. */
+  /** `appendfsync` values. Each restart uses the next one. */
   readonly policies: readonly ("always" | "everysec" | "no")[];
   readonly rounds: number;
   readonly random: Random;
-  /** The machine loses power each time, whose disk this is. */
+  /** If set, the server runs on this disk, and each kill also simulates a power failure. */
   readonly disk?: FragileDisk;
 }
 
 const WRITERS = 8;
 /**
- * What a kill may cost with `everysec`, milliseconds: writes are put off for two seconds while the disk is busy, which may then
- * hold the server up.
+ * Window of writes that a kill may lose with `everysec`. AOF writes are postponed for up to two seconds while
+ * the disk is busy, and the disk may then block the server.
  */
 const PUT_OFF_MS = 4000;
-/** Some rounds are long enough to show that it costs no more. */
+/** Duration of a long round. It exceeds the loss window, so that the test checks the window's size. */
 const LONG_MS = 6000;
 
-/** What one client has sent, what it was answered, and what anybody has read of it. */
+/**
+ * One client's counters: the last value sent, and the last value that was acknowledged or read by any client.
+ */
 class Writer {
   sent = 0;
   acknowledged = 0;
-  /** How much was acknowledged when, behind what was found in the file. */
+  /** The acknowledged value over time. The first entry is the value found after the last restart. */
   #history: { readonly atMs: number; readonly acknowledged: number }[] = [];
 
   constructor(private readonly id: number) {}
 
-  /** Counts up in three places, two of them at once. */
+  /** Increments three keys, two of them in one transaction. Some calls pipeline 20 increments. */
   async write(client: Client, random: Random): Promise<void> {
     const requests = Array.from({ length: random.pick([1, 1, 1, 20]) }, () => [
       ["MULTI"],
@@ -57,13 +59,16 @@ class Writer {
     this.#history.push({ atMs: performance.now(), acknowledged });
   }
 
-  /** Whoever has read a value has been told that it is written. */
+  /** Reads the counter. A value that a client has read counts as acknowledged. */
   async read(client: Client): Promise<void> {
     const count = Number(await client.ask("GET", `{${this.id}}count`));
-    this.#told(Math.max(this.acknowledged, count)); // more may have been acknowledged meanwhile
+    this.#told(Math.max(this.acknowledged, count)); // a later write may have been acknowledged during the read
   }
 
-  /** @param untilMs all that was acknowledged by then must be there, as `performance.now` has it */
+  /**
+   * Checks the keys after a restart. Every write acknowledged by `untilMs` (a `performance.now` time) must be
+   * present.
+   */
   async check(client: Client, untilMs: number): Promise<void> {
     const found = await client.ask("MGET", ...["set", "sum", "count"].map((name) => `{${this.id}}${name}`));
     const [set, sum, count] = (found as (string | null)[]).map(Number) as [number, number, number];
@@ -75,7 +80,7 @@ class Writer {
       expect(value, `what is there ${what}`).toBeGreaterThanOrEqual(promised);
     }
     this.#history = [{ atMs: -Infinity, acknowledged: Math.min(set, count) }];
-    // It goes on from there: the counters are as many as were sent.
+    // Set the keys to the last value sent, so that the next round starts from a known state.
     await client.ok("MSET", ...["set", "sum", "count"].flatMap((name) => [`{${this.id}}${name}`, this.sent]));
     this.#told(this.sent);
   }
@@ -100,8 +105,8 @@ export async function killUnderLoad(scope: Scope, options: KillOptions): Promise
 }
 
 /**
- * @param leastMs for so long they write
- * @returns when it was killed
+ * Runs the writers for at least `minDurationMs`, then kills the server.
+ * @returns the time of the kill, from `performance.now`
  */
 async function killAmid(
   server: Server,

@@ -1,4 +1,5 @@
-// Where libraries are tried that know nothing of slotmesh: a node alone, as most of them expect, and a cluster.
+// Deployments for testing third-party Redis libraries: a standalone node and a cluster. Also creates ioredis
+// and node-redis clients for them.
 import { Cluster, Redis } from "ioredis";
 import { createClient, createCluster } from "redis";
 import { startCluster } from "../../src/embed/index.ts";
@@ -18,7 +19,7 @@ export const PLACES = [
   ["a cluster", startThreeMasters],
 ] as const;
 
-/** A process of its own, which SLOTMESH_SUBJECT=redis makes a redis-server. */
+/** Starts a standalone node in its own process. With SLOTMESH_SUBJECT=redis, the node is a redis-server. */
 async function startAlone(scope: Scope): Promise<Place> {
   const { port } = await startSubject(scope);
   return { ports: [port], isCluster: false };
@@ -30,7 +31,7 @@ export async function startThreeMasters(scope: Scope): Promise<Place> {
   return { ports: cluster.ports, isCluster: true };
 }
 
-/** Has every replica of a cluster take the place of its master. */
+/** Promotes every replica of a cluster with CLUSTER FAILOVER. */
 export async function replicasTakeOver({ ports }: Place): Promise<void> {
   const isMaster = async (port: number): Promise<boolean> =>
     (await info(port, "replication"))["role"] === "master";
@@ -43,7 +44,7 @@ export async function replicasTakeOver({ ports }: Place): Promise<void> {
   }
 }
 
-/** An ioredis client, which ends with the scope. It waits for its server as long as it takes. */
+/** Returns an ioredis client that retries without limit and disconnects when the scope closes. */
 export function ioredis(scope: Scope, { ports, isCluster }: Place): Redis | Cluster {
   const options = { maxRetriesPerRequest: null };
   const client = isCluster
@@ -52,17 +53,17 @@ export function ioredis(scope: Scope, { ports, isCluster }: Place): Redis | Clus
         { redisOptions: options },
       )
     : new Redis(ports[0]!, options);
-  client.on("error", () => {}); // when its server ends before it
+  client.on("error", () => {}); // the server may stop before the client
   scope.defer(() => client.disconnect());
   return client;
 }
 
-/** A client of node-redis, connected, which ends with the scope. */
+/** Returns a connected node-redis client that is closed when the scope closes. */
 export async function nodeRedis(scope: Scope, { ports, isCluster }: Place) {
   const nodes = ports.map((port) => ({ url: `redis://127.0.0.1:${port}` }));
   const client = isCluster ? createCluster({ rootNodes: nodes }) : createClient(nodes[0]);
   client.on("error", () => {});
   await client.connect();
-  scope.defer(() => client.close()); // once it has its answers
+  scope.defer(() => client.close()); // waits for pending replies
   return client;
 }

@@ -1,4 +1,4 @@
-// A script that stays in the middle of its work until the test lets it continue.
+// Runs a Lua script that stays busy until the test releases it.
 import type { Client } from "./client.ts";
 import { eventually } from "./eventually.ts";
 import type { Server } from "./servers.ts";
@@ -6,7 +6,7 @@ import type { Server } from "./servers.ts";
 /** Lua that loops for as long as the client named `gate` is connected. */
 export const GATE = "while redis.call('client', 'list'):find('name=gate') do for i = 1, 100000 do end end";
 
-/** Lua that loops for at least `ms`, so that background tasks of the node get their turn. */
+/** Returns Lua code that loops for at least `ms`, long enough for the node's background tasks to run. */
 export const spin = (ms: number): string => `do
   local function now() local t = redis.call('time') return t[1] * 1000 + t[2] / 1000 end
   local untilMs = now() + ${ms}
@@ -14,7 +14,10 @@ export const spin = (ms: number): string => `do
 end`;
 
 export interface LongScript {
-  /** Opens the gate. Resolves to the script's reply, or to the error of its connection. */
+  /**
+   * Disconnects the `gate` client, which ends the loop. Resolves to the script's reply, or to the connection
+   * error.
+   */
   finish(): Promise<unknown>;
 }
 

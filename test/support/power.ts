@@ -1,4 +1,5 @@
-// A disk whose machine can lose power: what was written and not synced may be gone then.
+// A loop-mounted disk image that simulates a power failure: data that was written but not synced may be lost.
+// Requires permission to mount.
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Scope } from "./cleanup.ts";
@@ -11,19 +12,19 @@ const MEGABYTES = 96;
 
 export class FragileDisk {
   #image: string;
-  /** What the mounted disk is kept in, once power has failed. */
+  /** The image that stays mounted between `losePower` and `restart`. */
   #former: string | undefined;
   #copies = 0;
 
   private constructor(
-    /** Where it is mounted, before power fails and after. */
+    /** The mount point. It is the same before and after a power failure. */
     readonly directory: string,
     private readonly images: string,
   ) {
     this.#image = join(images, "disk");
   }
 
-  /** Undefined, and a word on the console, where this user may mount none. */
+  /** Creates and mounts a disk. Logs a message and returns undefined if mounting fails. */
   static async mount(scope: Scope): Promise<FragileDisk | undefined> {
     const disk = new FragileDisk(tempDir(scope), tempDir(scope));
     try {
@@ -37,7 +38,10 @@ export class FragileDisk {
     return disk;
   }
 
-  /** To be called while nobody can write: what the disk has now is all there will be, once `restart` is called. */
+  /**
+   * Copies the image in its current state, for `restart` to mount. No process may write to the disk during
+   * this call.
+   */
   async losePower(): Promise<void> {
     const left = join(this.images, `disk${++this.#copies}`);
     await command("cp", "--sparse=always", this.#image, left);
@@ -45,7 +49,10 @@ export class FragileDisk {
     this.#image = left;
   }
 
-  /** To be called when no process has files of it open. */
+  /**
+   * Simulates the reboot by mounting the copy that `losePower` made. No process may have a file on the disk
+   * open.
+   */
   async restart(): Promise<void> {
     await command("umount", this.directory);
     if (this.#former !== undefined) rmSync(this.#former);

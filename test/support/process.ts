@@ -1,9 +1,10 @@
-// A child process as tests see it: its output kept and readable line by line, its end awaited, never left behind.
+// Child processes for tests. Captures their output, waits for expected output or for exit, and kills them
+// when the test process exits.
 import { atExit, type Scope } from "./cleanup.ts";
 import { eventually } from "./eventually.ts";
 
 export interface Ended {
-  /** Exit status; 128 + n when signal n ended it, as a shell says it. */
+  /** Exit code, or 128 + n if signal n terminated the process, as in a shell. */
   readonly code: number;
   readonly output: string;
 }
@@ -11,25 +12,28 @@ export interface Ended {
 export interface SpawnOptions {
   readonly cwd?: string;
   readonly env?: Readonly<Record<string, string>>;
-  /** What it reads, all there from the start; "open" = what `say` is given, as it is given. */
+  /** Contents of standard input, or "open" to keep a pipe open for `writeInput`. */
   readonly stdin?: string | Uint8Array | "open";
-  /** Makes it the leader of a process group of its own; signals then reach the whole group, as ctrl-C does. */
+  /** Starts the child in its own process group. Signals then reach the whole group, like Ctrl-C. */
   readonly group?: boolean;
 }
 
 /**
- * Where the system offers it, the kernel kills a child whose parent is gone: `bun test` ends without telling anybody,
- * and a test that failed half-way may not have closed its scope.
+ * Command prefix that makes the kernel kill the child when its parent dies, if `setpriv` is available. `bun
+ * test` can exit without running exit handlers, and a failed test may not have closed its scope.
  */
 const LEASH = Bun.which("setpriv") === null ? [] : ["setpriv", "--pdeathsig", "KILL", "--"];
 
-/** A master may wait ten seconds for its replicas, and a busy machine holds up whoever saves. */
+/**
+ * Delay before `stop` sends SIGKILL. On shutdown, a master may wait ten seconds for its replicas, and saving
+ * is slow on a busy machine.
+ */
 const GRACE_MS = 20_000;
-/** How long output may still arrive after the end, when a grandchild holds the pipe. */
+/** Maximum wait for the remaining output after exit. A grandchild process may keep the pipe open. */
 const LAST_OUTPUT_MS = 3000;
 
 export class Child {
-  /** Standard output and standard error, in the order they came. */
+  /** Standard output and standard error, interleaved in arrival order. */
   output = "";
   readonly stdout: Promise<string>;
   readonly exited: Promise<Ended>;
@@ -70,8 +74,8 @@ export class Child {
   }
 
   /**
-   * Waits until the output holds `text`, at or after character `from`. A process that ends before is a failure that
-   * shows its output.
+   * Waits until the output contains `text` at or after index `from`. Throws with the output if the process
+   * exits first.
    */
   async waitForOutput(text: string | RegExp, timeoutMs = 10_000, from = 0): Promise<void> {
     const found = (): boolean =>
@@ -83,7 +87,7 @@ export class Child {
       throw new Error(`${this.command.join(" ")} ended with ${code} before '${text}':\n${output}`);
   }
 
-  /** Types into its standard input, which `stdin: "open"` keeps open. */
+  /** Writes to the child's standard input. Requires `stdin: "open"`. */
   say(text: string): void {
     const input: unknown = this.#child.stdin;
     if (typeof input !== "object" || input === null || !("write" in input))
@@ -93,10 +97,10 @@ export class Child {
     void sink.flush();
   }
 
-  /** Asks it to end, insists after a while. */
+  /** Sends `signal` and waits for the process to exit. Sends SIGKILL after `GRACE_MS`. */
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<Ended> {
     this.kill(signal);
-    this.kill("SIGCONT"); // a stopped process would not see the signal
+    this.kill("SIGCONT"); // a suspended process would not handle the signal
     const insist = setTimeout(() => this.kill("SIGKILL"), GRACE_MS);
     const ended = await this.exited;
     clearTimeout(insist);
@@ -144,7 +148,7 @@ function signalNumber(signal: string | number | null): number {
   return signal === null ? 0 : (SIGNALS[signal] ?? 127);
 }
 
-/** Starts a process that ends with the scope at the latest. */
+/** Starts a process that is stopped when the scope closes. */
 export function spawn(scope: Scope, command: readonly string[], options: SpawnOptions = {}): Child {
   const child = new Child(command, options);
   scope.defer(async () => {
@@ -153,7 +157,7 @@ export function spawn(scope: Scope, command: readonly string[], options: SpawnOp
   return child;
 }
 
-/** Runs a process to its end, killing it after `timeoutMs`. */
+/** Runs a process to completion. Kills it after `timeoutMs`. */
 export async function run(
   command: readonly string[],
   options: SpawnOptions = {},

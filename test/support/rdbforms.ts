@@ -1,4 +1,5 @@
-// Collections in every form RDB files and DUMP payloads have had for them, written in the plainest way.
+// Simple reference encoders for every past and present RDB encoding of the collection types. Tests use them
+// to build RDB files and DUMP payloads.
 import { plainCrc64 } from "./rdbcodec.ts";
 
 const latin = (text: string): number[] => [...Buffer.from(text, "latin1")];
@@ -16,7 +17,10 @@ export const text = (value: string): number[] => string(latin(value));
 
 const isSmallInteger = (value: string): boolean => /^(0|[1-9]\d?|1[01]\d|12[0-7])$/.test(value);
 
-/** Elements up to 4095 bytes; integers of 0..127 as such, all others as text. */
+/**
+ * Encodes a listpack with elements of up to 4095 bytes. Integers from 0 to 127 are stored as integers, all
+ * else as strings.
+ */
 export function listpack(elements: readonly string[]): number[] {
   const body = elements.flatMap((value) => {
     const bytes = latin(value);
@@ -30,7 +34,10 @@ export function listpack(elements: readonly string[]): number[] {
   return [...u32(body.length + 7), ...u16(elements.length), ...body, 255];
 }
 
-/** Elements up to 16383 bytes; integers up to 12 in the head, up to 127 as a byte, all others as text. */
+/**
+ * Encodes a ziplist with elements of up to 16383 bytes. Integers up to 12 are stored in the entry header,
+ * those up to 127 in one byte, and all else as strings.
+ */
 export function ziplist(elements: readonly string[]): number[] {
   const body: number[] = [];
   let before = 0;
@@ -65,7 +72,7 @@ export function zipmap(pairs: readonly (readonly [string, string])[]): number[] 
   return [Math.min(pairs.length, 254), ...body, 255];
 }
 
-/** Integers of 32 bits at most. */
+/** Encodes an intset of 32-bit integers. */
 export function intset(members: readonly string[]): number[] {
   const sorted = members.map(Number).toSorted((a, b) => a - b);
   return [...u32(4), ...u32(sorted.length), ...sorted.flatMap((value) => u32(value >>> 0))];
@@ -89,7 +96,10 @@ const byScore = (pairs: readonly (readonly [string, number])[]): (readonly [stri
 const spelled = (value: number): string =>
   value === Infinity ? "inf" : value === -Infinity ? "-inf" : String(value);
 
-/** Values, each the type's byte and what follows it. */
+/**
+ * Returns the set in each RDB encoding: the type byte, followed by the value. The other `…Forms` functions do
+ * the same for their types.
+ */
 export function setForms(members: readonly string[]): number[][] {
   const forms = [
     [2, ...length(members.length), ...members.flatMap(text)],
@@ -140,7 +150,7 @@ export function listForms(elements: readonly string[]): number[][] {
   ];
 }
 
-/** An entry of a stream: the parts of its ID, fields and values. */
+/** A stream entry: the two parts of its ID, then alternating fields and values. */
 export type StreamEntry = readonly [ms: number, seq: number, ...fields: readonly string[]];
 
 const rawId = (ms: number, seq: number): number[] => {
@@ -150,7 +160,10 @@ const rawId = (ms: number, seq: number): number[] => {
   return [...bytes];
 };
 
-/** Entries in a listpack under the first one's ID; whose fields are the same holds its values alone. */
+/**
+ * Encodes one stream node: the first entry's ID and a listpack. An entry with the same fields as the first
+ * stores only its values.
+ */
 function entryPack(entries: readonly StreamEntry[]): number[] {
   const [[firstMs, firstSeq, ...first]] = entries as [StreamEntry];
   const names = first.filter((_, i) => i % 2 === 0);
@@ -169,7 +182,7 @@ function entryPack(entries: readonly StreamEntry[]): number[] {
   return [...string(rawId(firstMs, firstSeq)), ...string(listpack(elements))];
 }
 
-/** What a consumer group has pending: the places of entries, by consumer. */
+/** A consumer group: its name, and the indexes of each consumer's pending entries. */
 export type StreamGroup = readonly [name: string, pending: ReadonlyMap<string, readonly number[]>];
 
 const time = (ms: number): number[] => {
@@ -181,7 +194,10 @@ const time = (ms: number): number[] => {
 const longId = ([ms, seq]: readonly [number, number, ...string[]]): number[] =>
   length(ms).concat(length(seq));
 
-/** Entries in order of their IDs, all parts of which are small; as versions 5, 7.0 and 7.2 write them. */
+/**
+ * Returns the stream in the RDB encodings of Redis 5, 7.0 and 7.2. The entries must be sorted by ID, and both
+ * parts of each ID must be small.
+ */
 export function streamForms(entries: readonly StreamEntry[], groups: readonly StreamGroup[]): number[][] {
   return [15, 19, 21].map((type) => streamForm(type, entries, groups));
 }
@@ -190,7 +206,8 @@ function streamForm(type: number, entries: readonly StreamEntry[], groups: reado
   const packs: StreamEntry[][] = [];
   for (let from = 0; from < entries.length; from += 5) packs.push(entries.slice(from, from + 5));
   const last = entries.at(-1)!;
-  // The first ID, none deleted by XDEL, and how many entries were ever added.
+  // Fields added in Redis 7.0: the first ID, the maximal deleted ID (0-0) and the number of entries ever
+  // added.
   const more = [...longId(entries[0]!), 0, 0, ...length(entries.length)];
   return [
     type,
@@ -221,7 +238,7 @@ function groupForm(type: number, entries: readonly StreamEntry[], [name, pending
   ];
 }
 
-/** A DUMP payload around a value, its footer right whatever the value. */
+/** Wraps a value in a DUMP payload. The version and checksum are valid even if the value is not. */
 export function payload(value: ArrayLike<number>, version = 10, checksum = plainCrc64): Uint8Array {
   const body = Uint8Array.from([...Array.from(value), version & 255, version >> 8]);
   const all = new Uint8Array(body.length + 8);

@@ -1,6 +1,9 @@
-// Records what redis-servers say to each other on the cluster bus: packets of every type, for tests that send them to us.
-// `bun test/support/record-bus.ts > test/support/bus-recording.txt`; a line per packet: its type, then its bytes,
-// deflated, in base64. Each server announces a bus port of ours, which passes on what comes and keeps a copy.
+// Records cluster bus packets of every type from real redis-server nodes, as input for the bus tests.
+//
+//   bun test/support/record-bus.ts > test/support/bus-recording.txt
+//
+// Each output line is one packet: its type, then its bytes, deflated and base64-encoded. Each server
+// announces the port of a TCP relay as its bus port. The relay forwards the traffic and records it.
 import { deflateRawSync } from "node:zlib";
 import { Scope } from "./cleanup.ts";
 import { eventually } from "./eventually.ts";
@@ -8,12 +11,12 @@ import { freePort } from "./ports.ts";
 import { redisCli, startRedis, type Server } from "./servers.ts";
 
 const LIMIT_MS = 60_000;
-/** Of each type so many are kept, of different lengths first. */
+/** Maximum number of packets kept per type. Each kept packet has a different length. */
 const KEPT = 4;
 
 const packets: Buffer[] = [];
 
-/** Takes whole frames from what came so far. */
+/** Moves the complete packets from `pending` to `packets`. Returns the remaining bytes. */
 function cut(pending: Buffer): Buffer {
   let rest = pending;
   while (rest.length >= 8 && rest.length >= rest.readUInt32BE(4)) {
@@ -112,7 +115,7 @@ async function record(scope: Scope): Promise<void> {
     /master/.test((await cli(e, "role")) + (await cli(d, "role")));
   await eventually(hasHeir, LIMIT_MS, "an heir");
   a.child.kill("SIGCONT");
-  // It still claims its slots: an UPDATE puts it right.
+  // The old master still claims its slots, so another node sends it an UPDATE packet.
   await eventually(() => packets.some((packet) => packet.readUInt16BE(12) === 7), LIMIT_MS, "an UPDATE");
 }
 

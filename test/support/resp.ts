@@ -1,5 +1,5 @@
-// Reads replies for the judges: each as the bytes that came and as a tree. Written apart from src/resp on purpose,
-// so that one mistake cannot hide in both the server and its judge.
+// RESP parser and encoder for tests. Each reply is available as raw bytes and as a parsed tree. The code is
+// deliberately independent of src/resp, so that the same bug cannot hide in both the server and its tests.
 
 export type Value =
   | { readonly kind: "simple" | "error" | "integer" | "double" | "big" | "boolean"; readonly text: string }
@@ -25,20 +25,20 @@ const BULKS = { $: "bulk", "=": "verbatim", "!": "bulkError" } as const;
 const LISTS = { "*": "array", "~": "set", ">": "push" } as const;
 const MAPS = { "%": "map", "|": "attribute" } as const;
 
-/** Bytes came that no RESP reply starts with, or that break one off. */
+/** Thrown when the received bytes are not valid RESP. */
 export class NotResp extends Error {}
 
-/** Not a failure: the reply goes on in bytes that have not come yet. */
+/** Thrown internally when the rest of a reply has not arrived yet. */
 const INCOMPLETE = Symbol("incomplete");
 
 export class ReplyReader {
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
-  /** Chunks that came since `#bytes` was put together; joined once they can complete a reply. */
+  /** Chunks not yet appended to `#bytes`. They are concatenated only when they may complete a reply. */
   #later: Uint8Array[] = [];
   #laterLength = 0;
   #start = 0;
-  /** How many bytes from `#at` on the reply at hand takes at least, as far as that is known. */
+  /** Known lower bound on the size of the current reply, in bytes from `#at`. */
   #wanted = 0;
 
   feed(chunk: Uint8Array): void {
@@ -46,7 +46,7 @@ export class ReplyReader {
     this.#laterLength += chunk.length;
   }
 
-  /** What has come and is not yet part of a whole reply. */
+  /** Received bytes that have not been returned as a reply. */
   get rest(): Buffer {
     this.#join();
     return this.#bytes.subarray(this.#at);
@@ -60,7 +60,7 @@ export class ReplyReader {
     this.#laterLength = 0;
   }
 
-  /** The next whole reply, if it is there. */
+  /** Returns the next reply, or undefined if it is incomplete. */
   next(): Reply | undefined {
     if (this.#bytes.length - this.#at + this.#laterLength < this.#wanted) return undefined;
     this.#join();
@@ -125,7 +125,7 @@ function isIn<T extends object>(key: string, table: T): key is Extract<keyof T, 
 
 export type Argument = string | number | bigint | Uint8Array;
 
-/** A request as a multibulk; strings go as UTF-8. */
+/** Encodes a request as a RESP array of bulk strings. Strings are encoded as UTF-8. */
 export function encodeRequest(args: readonly Argument[]): Buffer {
   const parts: Uint8Array[] = [Buffer.from(`*${args.length}\r\n`)];
   for (const arg of args) {
@@ -135,7 +135,10 @@ export function encodeRequest(args: readonly Argument[]): Buffer {
   return Buffer.concat(parts);
 }
 
-/** Bytes in the notation of redis-cli: printable ASCII as it is, the rest escaped. */
+/**
+ * Formats bytes like redis-cli: printable ASCII is kept and other bytes are escaped. Truncates after `limit`
+ * bytes.
+ */
 export function printable(bytes: Uint8Array, limit = 300): string {
   let text = "";
   for (const byte of bytes.subarray(0, limit)) {
@@ -148,14 +151,17 @@ export function printable(bytes: Uint8Array, limit = 300): string {
   return bytes.length > limit ? `${text}… (${bytes.length} bytes)` : text;
 }
 
-/** A request in the notation of redis-cli. */
+/** Formats a request as quoted arguments, like redis-cli. */
 export function printRequest(args: readonly Argument[]): string {
   return args
     .map((arg) => `"${printable(arg instanceof Uint8Array ? arg : Buffer.from(String(arg)), 80)}"`)
     .join(" ");
 }
 
-/** A reply's tree as plain JavaScript, for assertions: bulk strings as text, maps as arrays of pairs. */
+/**
+ * A reply as plain JavaScript values, for assertions. Bulk strings become strings, and maps become arrays of
+ * pairs.
+ */
 export type Plain = string | number | boolean | null | readonly Plain[];
 
 export function plain(value: Value): Plain {

@@ -1,14 +1,17 @@
-// Payloads read to their end, in steps of any size.
+// Helpers for testing the incremental decoding of RESTORE payloads.
 import type { Incoming } from "../../src/engine/incoming.ts";
 import type { SteppedRestore } from "../../src/engine/stepped-restore.ts";
 
-/** The value a payload holds; throws what RESTORE answers. @param budgetBytes what a step is to look at */
+/**
+ * Decodes a whole payload, `budgetBytes` per step, and returns the value. Throws the error that RESTORE would
+ * reply with.
+ */
 export function readAll(restore: SteppedRestore, budgetBytes = 2 ** 31): Incoming {
   while (!restore.isDone) restore.more(budgetBytes);
   return restore.take();
 }
 
-/** Budgets of all sizes, over and over. */
+/** Cycles through step budgets of very different sizes. */
 export class Budgets {
   #turn = 0;
 

@@ -1,19 +1,19 @@
-// A client of a whole cluster: it goes where MOVED and ASK send it, and any other reply is the answer.
+// A minimal cluster client for tests. It follows MOVED and ASK redirections and returns any other reply.
 import { Client } from "./client.ts";
 import { type Argument, plain, type Plain, type Reply } from "./resp.ts";
 
-/** More than a key meets on its way through a cluster whose slots move one after another. */
+/** Redirection limit. High enough for a cluster in which slots are moved one after another. */
 const MOST_HOPS = 16;
 
 export class RoutedClient {
   readonly #connections = new Map<number, Promise<Client>>();
-  /** Where a key was found last. */
+  /** The port from each key's most recent MOVED redirection. */
   readonly #places = new Map<string, number>();
 
-  /** @param port of the node that is asked for what was asked nowhere yet */
+  /** @param port the node to try first for a key whose location is unknown */
   constructor(private readonly port: number) {}
 
-  /** Sends a request to the node that serves its key: the second word, where none is named. */
+  /** Sends a request to the node that serves `key`. By default, the key is the request's first argument. */
   async reply(args: readonly Argument[], key = String(args[1])): Promise<Reply> {
     let port = this.#places.get(key) ?? this.port;
     let isAsked = false;
@@ -30,12 +30,12 @@ export class RoutedClient {
     throw new Error(`${String(args[0])} ${key} was redirected ${MOST_HOPS} times`);
   }
 
-  /** As `reply`, as plain JavaScript. */
+  /** Like `reply`, but returns plain JavaScript values. */
   async ask(...args: Argument[]): Promise<Plain> {
     return plain((await this.reply(args)).value);
   }
 
-  /** The connection to one node, made when it is first needed. */
+  /** Returns the connection to a node, opening it on first use. */
   #at(port: number): Promise<Client> {
     let opening = this.#connections.get(port);
     if (opening === undefined) {

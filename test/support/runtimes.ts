@@ -1,4 +1,5 @@
-// The runtimes our server runs under. Node gets the bundle, as the package has it; Bun and Deno run the sources.
+// Command lines for running slotmesh under Bun, Deno and Node. Node runs the bundle in dist/, as published.
+// Bun and Deno run the sources.
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
@@ -7,10 +8,13 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 export const RUNTIMES = ["bun", "deno", "node"] as const;
 export type Runtime = (typeof RUNTIMES)[number];
 
-/** What the servers of the tests run under, unless a test says otherwise. */
+/** The default runtime of test servers. */
 export const TESTED_RUNTIME = runtimeOf(process.env["SLOTMESH_TEST_RUNTIME"] ?? "bun");
 
-/** For tests of backpressure and large values: Bun has its own sockets, Node and Deno share those of node:net. */
+/**
+ * Runtimes for tests of backpressure and large values. Bun has its own socket API, while Node and Deno both
+ * use node:net.
+ */
 export const SOCKET_RUNTIMES: Runtime[] = [...new Set([TESTED_RUNTIME, "node" as const])];
 
 function runtimeOf(name: string): Runtime {
@@ -20,11 +24,11 @@ function runtimeOf(name: string): Runtime {
 }
 
 const DENO = "2.9.6";
-/** The first that the package promises to run under. */
+/** The oldest Deno version that the package supports. */
 export const OLDEST_DENO = "2.0.0";
 let deno: string | undefined;
 
-/** Deno's program: that on PATH, or else the registry's. */
+/** Returns the path of the Deno executable. Downloads Deno from npm if it is not on PATH. */
 export function provideDeno(): string {
   deno ??= Bun.which("deno") ?? downloadDeno(DENO);
   return deno;
@@ -39,7 +43,10 @@ export function downloadDeno(version: string): string {
   return stdout.trim();
 }
 
-/** How a runtime runs a script of plain JavaScript. @param wants `gc`: the script collects garbage when it pleases */
+/**
+ * Returns the command that runs a script under a runtime. Pass "gc" as `wants` to expose the global `gc()`
+ * function.
+ */
 export function commandOf(runtime: Runtime, script: string, wants?: "gc"): readonly string[] {
   const flag = wants === undefined ? [] : ["--expose-gc"];
   if (runtime === "deno")
@@ -47,7 +54,9 @@ export function commandOf(runtime: Runtime, script: string, wants?: "gc"): reado
   return runtime === "bun" ? [process.execPath, ...flag, script] : ["node", ...flag, script];
 }
 
-/** How `slotmesh` begins under a runtime, or as the executable that `bun run build:exe` made. */
+/**
+ * Returns the command that starts `slotmesh` under a runtime, or the executable built by `bun run build:exe`.
+ */
 export function slotmesh(runtime: Runtime | "executable"): readonly string[] {
   if (runtime === "executable") return [`${ROOT}build/slotmesh`];
   return commandOf(runtime, `${ROOT}${runtime === "node" ? "dist/main.js" : "src/main.ts"}`);

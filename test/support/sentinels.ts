@@ -1,4 +1,5 @@
-// Sentinels, real ones and ours, over servers that are no cluster: a master and its replicas, real or ours as well.
+// Helpers for Sentinel tests: start a standalone master with replicas, and sentinels that monitor it. Each
+// process can be either Redis or slotmesh.
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import type { Scope } from "./cleanup.ts";
@@ -13,14 +14,17 @@ export type Make = "slotmesh" | "redis";
 
 export const MASTER = "mymaster";
 
-/** redis-server is a sentinel when it is called so. */
+/**
+ * Returns the path of a `redis-sentinel` symlink. redis-server runs in Sentinel mode when it is invoked under
+ * that name.
+ */
 function redisSentinel(scope: Scope): string {
   const path = join(tempDir(scope), "redis-sentinel");
   symlinkSync(Bun.which("redis-server")!, path);
   return path;
 }
 
-/** @param lines of its configuration file */
+/** Starts a sentinel with `lines` as its configuration file. */
 export function startSentinel(
   scope: Scope,
   make: Make,
@@ -32,7 +36,7 @@ export function startSentinel(
   return start(scope, name, command, { bind: "127.0.0.1" }, { ...options, config: lines });
 }
 
-/** A master and replicas that follow it, linked. */
+/** Starts a master (the first entry) and its replicas, and waits until every replication link is up. */
 export async function startReplicated(scope: Scope, makes: readonly Make[]): Promise<Server[]> {
   const servers: Server[] = [];
   for (const make of makes) {
@@ -49,19 +53,28 @@ export async function startReplicated(scope: Scope, makes: readonly Make[]): Pro
   return servers;
 }
 
-/** `down-after-milliseconds` while all are alive: a busy machine would have a master replaced before a test ends it. */
+/**
+ * `down-after-milliseconds` while all servers are up. With a short value, a busy machine would cause unwanted
+ * failovers.
+ */
 export const CALM_MS = 15_000;
 export const DEAD_MS = 1000;
-/** A sentinel that the machine has held up for two seconds does nothing for thirty (TILT). */
+/**
+ * Timeout for waiting on sentinels. A sentinel that stalls for two seconds enters TILT mode and does nothing
+ * for 30 seconds.
+ */
 export const PATIENCE_MS = 70_000;
 
 export interface WatchOptions {
   readonly downAfterMs?: number;
-  /** More lines for each configuration file. */
+  /** Extra lines for each sentinel's configuration file. */
   readonly lines?: readonly string[];
 }
 
-/** Sentinels that watch a master, until each knows all the others and the replicas. */
+/**
+ * Starts sentinels that monitor the first server, and waits until each has discovered the other sentinels and
+ * the replicas.
+ */
 export async function watch(
   scope: Scope,
   [master, ...replicas]: readonly Server[],
@@ -80,7 +93,10 @@ export async function watch(
   return sentinels;
 }
 
-/** What SENTINEL MASTER, or one entry of its kin, says. */
+/**
+ * Sends a SENTINEL subcommand that replies with field-value pairs, such as SENTINEL MASTER, and returns them
+ * as a map.
+ */
 export async function fieldsOf(client: Client, ...request: readonly string[]): Promise<Map<string, string>> {
   const flat = (await client.ask("SENTINEL", ...request)) as string[];
   return new Map(flat.flatMap((name, i) => (i % 2 === 0 ? [[name, flat[i + 1] ?? ""] as const] : [])));
@@ -103,13 +119,15 @@ export async function untilWatching(sentinel: Server, others: number, replicas: 
   client.close();
 }
 
-/** The port a sentinel says the master has. */
+/** Returns the master's port according to one sentinel. */
 export async function masterPort(client: Client): Promise<number> {
   const [, port] = (await client.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", MASTER)) as [string, string];
   return Number(port);
 }
 
-/** Kills the master. Its sentinels soon take it for dead. */
+/**
+ * Kills the master, then lowers `down-after-milliseconds` so that the sentinels detect the failure quickly.
+ */
 export async function killMaster(sentinels: readonly Server[], master: Server): Promise<void> {
   await master.stop("SIGKILL");
   await setDownAfter(sentinels, DEAD_MS);
@@ -127,7 +145,10 @@ export async function setDownAfter(
   for (const client of clients) client.close();
 }
 
-/** Kills the master and waits until all sentinels name another one, which then has its peace. @returns its port */
+/**
+ * Kills the master, waits for the failover and restores the long `down-after-milliseconds`. Returns the new
+ * master's port.
+ */
 export async function replaceMaster(sentinels: readonly Server[], master: Server): Promise<number> {
   await killMaster(sentinels, master);
   const port = await untilSwitched(sentinels, master.port);
@@ -135,7 +156,7 @@ export async function replaceMaster(sentinels: readonly Server[], master: Server
   return port;
 }
 
-/** Until all sentinels say that the master is another one than before. @returns its port */
+/** Waits until all sentinels report the same master port and it differs from `before`. Returns that port. */
 export async function untilSwitched(
   sentinels: readonly Server[],
   before: number,

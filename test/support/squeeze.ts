@@ -1,12 +1,12 @@
-// Memory that is as good as full, to the block: what is free is taken by fillers of every size, and only some of those are
-// given back. So an allocation can fail wherever a command makes one, not only where a page happens to be full.
+// Puts the engine's allocator under memory pressure. It fills all free memory with blocks of every size and
+// then frees a few at random. Any allocation in a command can then fail, not only one that needs a new page.
 import type { Memory } from "../../src/engine/memory.ts";
 import type { Random } from "./random.ts";
 
 const PAGE = 65_536;
 const SMALLEST = 8;
 
-/** Sizes of blocks, from the largest on; each a class of its own, or several of one. */
+/** Yields block sizes in descending order, in steps small enough to cover every size class. */
 function* sizes(): Generator<number> {
   for (let size = 32_768; size > SMALLEST; size = Math.min(size - 4, Math.floor(size * 0.95) & ~3))
     yield size;
@@ -24,7 +24,7 @@ export class Squeeze {
     private readonly random: Random,
   ) {}
 
-  /** Takes all that is free. */
+  /** Allocates all free memory. */
   fill(): void {
     for (let ptr = this.#alloc(PAGE); ptr !== 0; ptr = this.#alloc(PAGE)) this.#pages.push(ptr);
     for (const size of SIZES) {
@@ -32,10 +32,10 @@ export class Squeeze {
     }
   }
 
-  /** Takes all that is free, then gives some blocks back. */
+  /** Allocates all free memory, then frees a random selection of blocks. */
   tighten(): void {
     this.fill();
-    // Whole pages, which are the first to be taken, as often as blocks of any kind.
+    // Half of the time, free some whole pages as well as small blocks.
     const pages = this.random.chance(0.5) ? Math.min(this.#pages.length, this.random.below(40)) : 0;
     for (let i = 0; i < pages; i++) this.memory.wasm.free(this.#pages.pop()!);
     const count = this.random.pick([0, 0, 1, 2, 3, 5, 10, 30]);
@@ -52,7 +52,7 @@ export class Squeeze {
     return this.memory.wasm.alloc(size) >>> 0;
   }
 
-  /** Gives all back. */
+  /** Frees all filler blocks. */
   loosen(): void {
     for (const ptr of [...this.#pages, ...this.#fillers]) this.memory.wasm.free(ptr);
     this.#pages = [];

@@ -1,10 +1,12 @@
-// A node killed, stopped or cut off for a while, in the middle of a move of whole slots, at a moment drawn by seed. Six real nodes with
-// append-only files, and clients that check what they read. Once everybody is back
-// 1. the move has ended by itself within ten seconds, either way, and no slot is open;
-// 2. `redis-cli --cluster check` is content, and nobody ran `fix`;
-// 3. every key is as new as it was acknowledged; where a replica took the place of its master, as the newest copy that a living
-//    node held;
-// 4. every key is at the owner of its slot and nowhere else, and replicas hold what their masters do.
+// Fault injection during atomic slot migration. Six real nodes with AOF enabled run under a self-checking
+// workload. In a random phase of a migration, one node is killed, suspended or partitioned. When all nodes
+// are back, the test checks that:
+//
+// 1. The migration has succeeded or failed without intervention, and no slot is left importing or migrating.
+// 2. `redis-cli --cluster check` passes without a `fix`.
+// 3. Every key has its last acknowledged version or, after a failover, the newest version on a surviving
+//    node.
+// 4. Every key is only on the owner of its slot, and replicas match their masters.
 import { expect } from "bun:test";
 import { Scope } from "./cleanup.ts";
 import { Client } from "./client.ts";
@@ -21,7 +23,10 @@ import { isGoing, ownsSlot, rangesOf, slotMigrations } from "./whole-slots.ts";
 export const VICTIMS = ["source", "target", "replica of the source", "replica of the target"] as const;
 export type Victim = (typeof VICTIMS)[number];
 
-/** Stopped and cut off from all other nodes for shorter and for longer than the node timeout: a master is replaced then. */
+/**
+ * "Stopped" means SIGSTOP, and "cut off" means partitioned from all other nodes. With "and replaced", the
+ * fault lasts longer than the node timeout, so a master fails over.
+ */
 export const BLOWS = [
   "killed",
   "killed and replaced",
@@ -33,25 +38,27 @@ export const BLOWS = [
 export type Blow = (typeof BLOWS)[number];
 
 export interface Struck {
-  /** What the source said of the move just before. */
+  /** The migration state that the source reported just before the fault. */
   readonly phase: string;
   readonly hasMoved: boolean;
-  /** From when everybody was back to the end of the move. */
+  /** Time from the end of the fault to the end of the migration. */
   readonly endedAfterMs: number;
-  /** Acknowledged writes nobody living held. */
+  /** Number of keys whose last acknowledged write had not reached any surviving node. */
   readonly forgone: number;
 }
 
-/** Of the move, as its source tells them. */
+/** Migration states in order, as the source reports them. */
 const PHASES = ["connecting", "snapshotting", "replicating", "failover-paused", "success"];
 const ENDS_WITHIN_MS = 10_000;
-/** Nobody is replaced within the one; the other is over soon. */
+/**
+ * Node timeouts. The long one prevents a failover during a fault, and the short one causes a quick failover.
+ */
 const PATIENT_MS = 15_000;
 const PROMPT_MS = 1500;
 const LONGEST_STOP_MS = 4000;
-/** A node that is stopped keeps its clients waiting, who then give up. */
+/** Time after which clients abandon their requests to a suspended node. */
 const HUNG_MS = 1000;
-/** Makes the copy take some time. */
+/** Extra data that makes the snapshot transfer take some time. */
 const BALLAST = { keys: 100, bytes: 50_000 };
 const FLAGS: Flags = {
   "cluster-enabled": "yes",
@@ -63,7 +70,7 @@ const FLAGS: Flags = {
 export class StruckMoves {
   private constructor(private readonly cluster: LoadedCluster) {}
 
-  /** Six nodes in agreement, with the load at work. */
+  /** Starts six nodes and the workload. */
   static async begin(scope: Scope, random: Random): Promise<StruckMoves> {
     const cluster = await LoadedCluster.begin(scope, startOurs, random, FLAGS);
     const { source } = pickEnds(await cluster.untilWhole(), random);
@@ -75,7 +82,7 @@ export class StruckMoves {
     return new StruckMoves(cluster);
   }
 
-  /** One move and one blow; the cluster is whole again when it is done. */
+  /** Starts one migration and injects one fault. Returns when the cluster is healthy again. */
   async strike(victim: Victim, blow: Blow, random: Random): Promise<Struck> {
     const scope = new Scope();
     try {
@@ -87,7 +94,10 @@ export class StruckMoves {
     }
   }
 
-  /** Whether a node keeps keys that were on their way and never came: a redis-server that reads its RDB file finds those too. */
+  /**
+   * Checks that no node still has staged keys from an aborted import. DBSIZE does not count staged keys, but
+   * a redis-server that loads the node's RDB file does.
+   */
   async expectNothingOnItsWay(): Promise<void> {
     const { cluster } = this;
     const scope = new Scope();
@@ -131,12 +141,12 @@ export class StruckMoves {
       if (heir !== undefined) {
         await load.hold(HUNG_MS);
         const living = nodes.filter((node) => node === heir || (isMaster(node) && node !== struck));
-        // Ours reads them, which lets go of keys that were on their way.
+        // Load the RDB files with slotmesh, which discards the staged keys of an unfinished import.
         for (const { port } of living) copies.push(await cluster.copiesOf(scope, port, startOurs));
         const isAlive = async (): Promise<boolean> =>
           isMaster((await nodesOf(heir.port)).find(({ id }) => id === heir.id)!);
         await eventually(isAlive, LIMIT_MS, "the heir took over");
-      } else if (!isKilled) await Bun.sleep(random.below(LONGEST_STOP_MS)); // that is the blow
+      } else if (!isKilled) await Bun.sleep(random.below(LONGEST_STOP_MS)); // duration of the fault
     } finally {
       if (isCutOff) await cluster.network!.mend();
       else server.child.kill("SIGCONT");
@@ -168,7 +178,10 @@ export class StruckMoves {
     }
   }
 
-  /** Begins a move of all slots full of keys. @returns what the source says of it once that phase is reached */
+  /**
+   * Starts a migration of the source's hot slots, and waits until it reaches `PHASES[wanted]` or a later
+   * state. Returns that state.
+   */
   async #moveUntilMoment(scope: Scope, source: NodeLine, target: NodeLine, wanted: number): Promise<string> {
     const [mover, watcher] = [await Client.open(source.port), await Client.open(source.port)];
     scope.defer(() => mover.close());
@@ -178,7 +191,7 @@ export class StruckMoves {
     const known = (await slotMigrations(watcher)).length;
     mover.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...rangesOf(slots), "NODE", target.id).then(
       (reply) => this.cluster.notes.push(`MIGRATESLOTS: ${JSON.stringify(reply)}`),
-      () => {}, // the source was struck before it could answer
+      () => {}, // the fault hit the source before it replied
     );
     try {
       for (;;) {
@@ -203,7 +216,7 @@ export class StruckMoves {
     return false;
   }
 
-  /** Throws when it is not so. */
+  /** Throws unless every key is on the owner of its slot and all replicas match their masters. */
   async #expectInPlace(masters: readonly NodeLine[]): Promise<true> {
     const places = await this.cluster.places(masters.map(({ port }) => port));
     const strays = [...places].filter(

@@ -1,4 +1,5 @@
-// A request's arguments from JavaScript's own strings, for judging handlers without an engine.
+// Stand-ins for request arguments and the reply buffer, backed by JavaScript memory. They let tests call
+// command handlers without the WebAssembly engine.
 export class TextArgs {
   constructor(readonly words: readonly string[]) {}
 
@@ -33,7 +34,7 @@ export class TextArgs {
   }
 }
 
-/** An arena of JavaScript memory. */
+/** A growable reply buffer in JavaScript memory. */
 export class TextArena {
   bytes = new Uint8Array(1024);
   end = 0;

@@ -1,14 +1,15 @@
-// Moves whole slots as an operator does: asks their source, and waits until it says how that ended.
+// Helpers for atomic slot migration: send CLUSTER MIGRATESLOTS to the source node and poll until the job
+// ends.
 import type { NodeLine } from "./cluster.ts";
 import { Client } from "./client.ts";
 import { eventually } from "./eventually.ts";
 
 const MOVE_LIMIT_MS = 600_000;
 
-/** What a node says of a move. */
+/** The fields of one migration job, as reported by CLUSTER GETSLOTMIGRATIONS. */
 export type Job = Readonly<Record<string, string | number>>;
 
-/** CLUSTER GETSLOTMIGRATIONS, newest first. */
+/** Returns a node's migration jobs, newest first. */
 export async function slotMigrations(client: Client): Promise<readonly Job[]> {
   const jobs = (await client.ask("CLUSTER", "GETSLOTMIGRATIONS")) as (string | number)[][];
   return jobs.map((job) =>
@@ -27,14 +28,14 @@ export function ownsSlot({ slots }: Pick<NodeLine, "slots">, slot: number): bool
   });
 }
 
-/** First and last slot of each run of them. */
+/** Converts sorted slots to a flat list of ranges: start, end, start, end and so on. */
 export function rangesOf(slots: readonly number[]): number[] {
   const starts = slots.filter((slot, i) => slots[i - 1] !== slot - 1);
   const ends = slots.filter((slot, i) => slots[i + 1] !== slot + 1);
   return starts.flatMap((start, i) => [start, ends[i]!]);
 }
 
-/** Waits for the end of the move that a node began last; gives what the node says of it then. */
+/** Waits until the node's newest migration job has ended, and returns the job. */
 export function untilEnded(client: Client): Promise<Job> {
   return eventually(
     async () => {
@@ -47,8 +48,8 @@ export function untilEnded(client: Client): Promise<Job> {
 }
 
 /**
- * Moves those of the slots that a node owns.
- * @returns how long they were served to nobody, milliseconds
+ * Migrates those of `slots` that `source` owns to the node with ID `target`. Throws if the migration fails.
+ * @returns how long writes to the slots were paused, in milliseconds
  */
 export async function moveWhole(
   source: Pick<NodeLine, "port" | "slots">,

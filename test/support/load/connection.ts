@@ -1,13 +1,14 @@
-// One connection to one node, one exchange at a time: requests as text in one write, their replies as trees.
+// A `ClusterLoad` client's connection to one node. It runs one round trip at a time: a single write of one or
+// more requests, followed by their replies.
 import { connect, type Socket } from "node:net";
 import { ReplyReader, type Value } from "../resp.ts";
 
-/** The connection is gone, or never came about; whether what was sent was carried out is not known. */
+/** The connection closed or could not be opened. The request may or may not have been executed. */
 export class ConnectionLost extends Error {}
 
 export class LoadConnection {
   isLost = false;
-  /** Nothing that was sent can have reached the node. */
+  /** True once the socket has connected. While false, no request can have reached the node. */
   wasOpened = false;
   readonly #socket: Socket;
   readonly #reader = new ReplyReader();
@@ -25,7 +26,7 @@ export class LoadConnection {
     this.#socket.on("close", () => this.close("the node closed the connection"));
   }
 
-  /** Sends requests and gives the last of their replies. */
+  /** Sends encoded requests, waits for `replies` replies and returns the last one. */
   exchange(requests: string, replies: number): Promise<Value> {
     return new Promise((resolve, reject) => {
       if (this.isLost) return reject(new ConnectionLost("the connection is closed"));
@@ -59,7 +60,7 @@ export class LoadConnection {
   }
 }
 
-/** A request of ASCII words. */
+/** Encodes a request of ASCII arguments as RESP. */
 export function encodeWords(words: readonly string[]): string {
   let text = `*${words.length}\r\n`;
   for (const word of words) text += `$${word.length}\r\n${word}\r\n`;

@@ -1,5 +1,5 @@
-// Keys of a load. Each holds a version that grows with every write, in a shape in which a half-done, doubled or mixed-up
-// write shows: the version can be read from the value, and any other value is nonsense.
+// The keys of a `ClusterLoad` workload. Each value encodes a version number that increases with every write.
+// The encodings are chosen so that a partial, duplicated or misdirected write produces an invalid value.
 import type { Value } from "../resp.ts";
 import { slotOf } from "./slots.ts";
 
@@ -7,23 +7,23 @@ export interface LoadKey {
   readonly name: string;
   readonly slot: number;
   readonly kind: KeyKind;
-  /** The last version a node acknowledged; 0 = none yet. */
+  /** The last acknowledged version, or 0 before the first write. */
   acked: number;
-  /** The last version sent: above `acked` while it is not known whether it was written. */
+  /** The last version sent. Greater than `acked` while the outcome of that write is unknown. */
   attempted: number;
 }
 
 interface Shape {
-  /** A request that comes before the first write of any key. */
+  /** Returns a request to send before the client's first regular write. */
   begin?(name: string): readonly string[];
-  /** The request that makes `version` of the version before it. */
+  /** Returns the request that advances the key from the previous version to `version`. */
   write(name: string, version: number): readonly string[];
-  /** Writing it once more changes nothing. */
+  /** True if repeating the write has no further effect. */
   readonly isRepeatable: boolean;
   read(name: string): readonly string[];
-  /** What the reply to `read` holds: a version, ABSENT or NONSENSE. */
+  /** Parses the reply to `read`. Returns the version, ABSENT or INVALID. */
   version(name: string, reply: Value): number;
-  /** A request that now and then keeps the value small and its version as it is. */
+  /** Returns a request that shrinks the value without changing its version, or undefined if none is due. */
   trim?(name: string, version: number): readonly string[] | undefined;
 }
 
@@ -31,9 +31,12 @@ export const ABSENT = 0;
 export const NONSENSE = -1;
 
 const VALUE_BYTES = 200;
-/** Fields of a hash beside those that hold the version. */
+/** Number of hash fields in addition to the two that hold the version. */
 const FIELDS = 8;
-/** So many elements of a list's end are read, and so many writes pass before it is cut to them. */
+/**
+ * Number of elements read from the tail of a list. The list is trimmed to this length every LIST_WRITES
+ * writes.
+ */
 const LIST_END = 4;
 const LIST_WRITES = 64;
 const PARTS = ["a", "b", "c"] as const;
@@ -53,7 +56,10 @@ function readNumber(reply: Value): number {
   return reply.kind === "bulk" ? Number(reply.bytes.toString("latin1")) : NONSENSE;
 }
 
-/** What several replies all say; they were written in one request, so they must say the same. */
+/**
+ * Returns the version that all items of an array reply share, or INVALID. One request wrote them all, so they
+ * must agree.
+ */
 function common(reply: Value, read: (item: Value, index: number) => number): number {
   if (reply.kind !== "array") return NONSENSE;
   const versions = reply.items.map(read);
@@ -83,7 +89,7 @@ const SHAPES = {
     read: (name) => ["ZMSCORE", name, "version", "copy"],
     version: (_, reply) => common(reply, readNumber),
   },
-  /** A push that is done twice, or left out, shows in the end of the list. */
+  /** A duplicated or missing push breaks the sequence at the tail of the list. */
   list: {
     write: (name, version) => ["RPUSH", name, String(version)],
     isRepeatable: false,
@@ -98,9 +104,10 @@ const SHAPES = {
     trim: (name, version) =>
       version % LIST_WRITES === 0 ? ["LTRIM", name, String(-LIST_END), "-1"] : undefined,
   },
-  /** Three strings of one slot, written by one request and read by one. */
+  /** Three string keys in one slot, written with one MSET and read with one MGET. */
   group: {
-    // redis-server gives the keys of a slot in the order they were made: the group is to be apart for some time.
+    // redis-server lists a slot's keys in creation order. Create one key early, so that a migration splits
+    // the group for a while.
     begin: (name) => ["SET", `${name}:a`, stringOf(`${name}:a`, 1)],
     write: (name, version) => [
       "MSET",
@@ -121,8 +128,8 @@ export function shapeOf(key: LoadKey): Shape {
 }
 
 /**
- * The keys of one client.
- * @param tags hash tags; half of the keys take theirs from these in turn, the others lie in slots of their own
+ * Creates the keys of one client.
+ * @param tags hash tags that half of the keys use in rotation. Each other key has its own hash tag.
  */
 export function makeKeys(client: number, count: number, tags: readonly string[]): readonly LoadKey[] {
   return Array.from({ length: count }, (_, i) => {
@@ -134,7 +141,10 @@ export function makeKeys(client: number, count: number, tags: readonly string[])
   });
 }
 
-/** A key of the keyspace that a node holds or does not, whatever becomes of the others of its group. */
+/**
+ * One actual key in the keyspace. A group has three pieces, which a node may hold independently. Other kinds
+ * have one.
+ */
 export interface Piece {
   readonly name: string;
   readonly read: readonly string[];

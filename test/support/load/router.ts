@@ -1,33 +1,36 @@
-// A small cluster client that hides nothing from whoever judges: it learns slots from MOVED and from who
-// serves them, follows ASK with ASKING, sends again after TRYAGAIN, and everything else is an error, unless nodes may die.
+// The cluster client of the `ClusterLoad` workload. It counts every redirection and failure instead of hiding
+// it.
+//
+// It learns slot owners from MOVED and from successful replies, follows ASK, and retries after TRYAGAIN. Any
+// other error reply or lost connection is an error. With `nodesMayDie`, it also retries during an outage.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { Value } from "../resp.ts";
 import { ConnectionLost, encodeWords, LoadConnection } from "./connection.ts";
 import type { Tally } from "./tally.ts";
 
 export interface RouterOptions {
-  /** Nodes that are known from the start. */
+  /** Ports of the seed nodes. */
   readonly ports: readonly number[];
   readonly nodesMayDie: boolean;
 }
 
 export type Outcome =
   | { readonly type: "reply"; readonly reply: Value }
-  /** An error reply that nothing excuses; it is counted. */
+  /** The request failed, and the error was added to the statistics. */
   | { readonly type: "refused" }
-  /** The connection was lost before the reply, and the request may not be sent twice. */
+  /** The connection was lost before the reply, and the request is not idempotent. */
   | { readonly type: "unknown" }
-  /** The load was told to stop while a node was down. */
+  /** The workload was paused or stopped while the request was being retried. */
   | { readonly type: "givenUp" };
 
 const ASKING = encodeWords(["ASKING"]);
-/** More redirections than that in a row lead nowhere. */
+/** Maximum number of consecutive redirections. */
 const REDIRECTIONS_LIMIT = 16;
 const TRY_AGAIN_MS = 1;
 const OUTAGE_PAUSE_MS = 20;
-/** No request takes as long, not even one that meets a dead node. */
+/** Total timeout for a request, including retries during a failover. */
 const PATIENCE_MS = 60_000;
-/** What nodes say while another takes the place of a dead one. */
+/** Error codes that are expected during a failover. */
 const OUTAGES: ReadonlySet<string> = new Set([
   "CLUSTERDOWN",
   "LOADING",
@@ -37,12 +40,12 @@ const OUTAGES: ReadonlySet<string> = new Set([
 ]);
 
 export class Router {
-  /** By slot, the port to try first; 0 = not known. */
+  /** The port to try first for each slot, or 0 if unknown. */
   readonly #owners = new Uint16Array(SLOT_COUNT);
   readonly #connections = new Map<number, LoadConnection>();
   readonly #ports: number[];
   #turn = 0;
-  /** When the exchange at hand began; 0 = none is under way. */
+  /** Start time of the current round trip, or 0 if there is none. */
   #sinceMs = 0;
   #current: LoadConnection | undefined;
   isGivingUp = false;
@@ -54,7 +57,7 @@ export class Router {
     this.#ports = [...options.ports];
   }
 
-  /** Sends a request to wherever its slot is, as often as redirections want it. */
+  /** Sends a request to the owner of `slot`, following redirections. */
   async request(slot: number, words: readonly string[], isRepeatable: boolean): Promise<Outcome> {
     const text = encodeWords(words);
     const { tally } = this;
@@ -84,7 +87,8 @@ export class Router {
         this.#sinceMs = 0;
       }
       if (reply.kind !== "error") {
-        // Otherwise a slot that was met at its owner's would be sought at any node again, one that has left included.
+        // Remember the owner. Otherwise the next request would go to an arbitrary node, which may have left
+        // the cluster.
         if (!asking) this.#owners[slot] = port;
         tally.waits.add(performance.now() - beginMs);
         return { type: "reply", reply };
@@ -101,7 +105,7 @@ export class Router {
           this.#owners[slot] = port;
         }
         if (!this.#ports.includes(port)) this.#ports.push(port);
-        // Once a node is dead, those that live may send back and forth for some time.
+        // After a node dies, the surviving nodes may redirect to each other for a while.
         if (this.options.nodesMayDie && redirections > 2) await Bun.sleep(TRY_AGAIN_MS);
         continue;
       }
@@ -117,7 +121,9 @@ export class Router {
     }
   }
 
-  /** Ends an exchange that has taken too long; it then counts as a lost connection. */
+  /**
+   * Aborts the current round trip if it has taken longer than `limitMs`. This counts as a lost connection.
+   */
   endLate(limitMs: number): void {
     if (this.#sinceMs === 0 || performance.now() - this.#sinceMs < limitMs) return;
     this.#current?.close(`no reply within ${limitMs} ms`);

@@ -1,5 +1,5 @@
-// Which slot a key is in, and keys for given slots: by the definition of the cluster's specification, apart from the
-// engine's own, which is among what is judged.
+// Computes the hash slot of a key, and finds hash tags for given slots. Follows the Redis Cluster
+// specification and is independent of the implementation under test.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 
 const CRC16 = Uint16Array.from({ length: 256 }, (_, byte) => {
@@ -8,7 +8,7 @@ const CRC16 = Uint16Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-/** The slot of a key of ASCII letters: of what stands between the first `{` and the next `}`, if anything does. */
+/** Returns the slot of an ASCII key. If the key has a non-empty hash tag, only the tag is hashed. */
 export function slotOf(key: string): number {
   const open = key.indexOf("{");
   const close = open < 0 ? -1 : key.indexOf("}", open + 1);
@@ -19,7 +19,10 @@ export function slotOf(key: string): number {
   return crc % SLOT_COUNT;
 }
 
-/** A hash tag, without its braces, for each of the slots; it begins as those of all keys of a load do. */
+/**
+ * Returns a hash tag, without braces, for each slot. Each tag starts with `load:`, which identifies the keys
+ * of a `ClusterLoad`.
+ */
 export function tagsFor(slots: readonly number[]): readonly string[] {
   const wanted = new Set(slots);
   const tags = new Map<number, string>();

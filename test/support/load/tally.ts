@@ -1,4 +1,5 @@
-// What a load saw: how many requests, how they were redirected, what was wrong, how long they took.
+// Statistics of a `ClusterLoad` workload: request counts, redirections, errors, consistency violations and
+// latency.
 import { Waits } from "./waits.ts";
 
 export interface Report {
@@ -9,18 +10,24 @@ export interface Report {
   readonly moved: number;
   readonly asked: number;
   readonly tryAgain: number;
-  /** Replies and lost connections that only a node's death excuses, and counted only where one may die. */
+  /**
+   * Lost connections and error replies that are expected when a node is down. Counted only with
+   * `nodesMayDie`.
+   */
   readonly outages: number;
-  /** Any other error reply, or a request without an end; the texts with how often each came. */
+  /** All other failed requests. `errorTexts` has the count for each message. */
   readonly errors: number;
   readonly errorTexts: Readonly<Record<string, number>>;
-  /** Acknowledged, and not there. */
+  /** Keys whose acknowledged write is missing. */
   readonly lost: number;
-  /** An older version than the one acknowledged. */
+  /** Reads that returned an older version than the acknowledged one. */
   readonly stale: number;
-  /** What was never written: a mixture of versions, an element twice, a version from nowhere. */
+  /**
+   * Reads of a value that was never written: mixed versions, a duplicate element or a version that was not
+   * sent.
+   */
   readonly wrong: number;
-  /** The first of what was lost, stale or wrong, in words. */
+  /** Descriptions of the first lost, stale or wrong values. */
   readonly findings: readonly string[];
   readonly longestMs: number;
   readonly p50Ms: number;
@@ -58,7 +65,7 @@ export class Tally {
     if (this.#findings.length < FINDINGS_KEPT) this.#findings.push(`${what}: ${words}`);
   }
 
-  /** From here on only; what was wrong before stays. */
+  /** Resets the request counters, latencies and start time. Keeps the errors, outages and findings. */
   beginAnew(): void {
     this.waits.clear();
     this.reads = 0;

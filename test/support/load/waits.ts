@@ -1,9 +1,9 @@
-// How long requests took, in constant room: counts by size, 64 steps to each doubling, so that a percentile is right to
-// one in sixty-four; the longest is kept as it was.
+// A fixed-size latency histogram. Each power of two is divided into 64 buckets, so percentiles are accurate
+// to 1/64. The maximum is tracked exactly.
 
 const STEP_BITS = 6;
 const STEPS = 1 << STEP_BITS;
-/** Microseconds up to 2^32: more than an hour. */
+/** Covers up to 2^32 microseconds, which is more than an hour. */
 const DOUBLINGS = 32;
 
 export class Waits {
@@ -18,7 +18,7 @@ export class Waits {
     this.#counts[at] = (this.#counts[at] ?? 0) + 1;
   }
 
-  /** So many milliseconds or less took `share` of the requests; 0 when there were none. */
+  /** Returns the latency at quantile `share` (0 to 1), or 0 if there are no samples. */
   percentileMs(share: number): number {
     let left = Math.ceil(this.count * share);
     for (const [i, count] of this.#counts.entries()) {
@@ -35,14 +35,17 @@ export class Waits {
   }
 }
 
-/** Below STEPS one step is a microsecond; from there on each doubling is divided alike. */
+/**
+ * Returns the bucket index. Below STEPS, a bucket is one microsecond wide. Above it, each power of two has
+ * STEPS equal buckets.
+ */
 function indexOf(microseconds: number): number {
   if (microseconds < STEPS) return microseconds;
   const doubling = 31 - Math.clz32(microseconds) - STEP_BITS;
   return (doubling + 1) * STEPS + ((microseconds >>> doubling) - STEPS);
 }
 
-/** The smallest number of microseconds counted at an index. */
+/** Returns the lower bound of a bucket, in microseconds. */
 function valueOf(index: number): number {
   if (index < STEPS) return index;
   const doubling = (index >> STEP_BITS) - 1;
