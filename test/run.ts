@@ -92,7 +92,7 @@ function chooseGroups(names: readonly string[]): readonly string[] {
   const all: readonly string[] = [...GROUPS, LONG, FAST];
   const unknown = names.find((name) => !all.includes(name));
   if (unknown !== undefined)
-    throw new Error(`no group of tests is called '${unknown}'; there are ${all.join(", ")}`);
+    throw new Error(`unknown test group '${unknown}'; valid groups: ${all.join(", ")}`);
   if (names.length > 0) return names;
   return GROUPS.filter((group) => hasTests(`${ROOT}test/${group}`));
 }

@@ -26,7 +26,7 @@ export class Scope {
   async close(): Promise<void> {
     const failures = [...(await runAll(this.#undo.splice(0))), ...(await runAll(this.#removals.splice(0)))];
     if (failures.length > 0)
-      throw new AggregateError(failures, `clean-up failed: ${failures.map(String).join("; ")}`);
+      throw new AggregateError(failures, `cleanup failed: ${failures.map(String).join("; ")}`);
   }
 }
 

@@ -225,7 +225,7 @@ class LoadClient {
         if (version === undefined) continue;
         if (version === NONSENSE || version > key.attempted) this.#judge(key, version);
         else if (version < due)
-          this.tally.find("lost", `${piece.name} is at version ${version} and must be at ${due}`);
+          this.tally.find("lost", `${piece.name} is at version ${version}, expected at least ${due}`);
         else if (version < key.acked) forgone++;
         [oldest, newest] = [Math.min(oldest, version), Math.max(newest, version)];
       }
@@ -289,10 +289,12 @@ class LoadClient {
 
   #judge(key: LoadKey, version: number): void {
     const { name, acked, attempted } = key;
-    if (version === NONSENSE) this.tally.find("wrong", `${name} holds what was never written`);
-    else if (version === ABSENT && acked > 0) this.tally.find("lost", `${name} is gone, version ${acked}`);
-    else if (version < acked) this.tally.find("stale", `${name} is at ${version} instead of ${acked}`);
-    else if (version > attempted) this.tally.find("wrong", `${name} is at ${version}, beyond ${attempted}`);
+    if (version === NONSENSE) this.tally.find("wrong", `${name} has a value that was never written`);
+    else if (version === ABSENT && acked > 0)
+      this.tally.find("lost", `${name} is missing, expected version ${acked}`);
+    else if (version < acked) this.tally.find("stale", `${name} is at version ${version}, expected ${acked}`);
+    else if (version > attempted)
+      this.tally.find("wrong", `${name} is at version ${version}, but the last version sent is ${attempted}`);
     else {
       key.acked = version;
       // A write that is not visible now will never be applied, because the connection that carried it is

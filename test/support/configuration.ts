@@ -26,12 +26,12 @@ export function failure(run: () => unknown): string {
   } catch (error) {
     return error instanceof Error ? error.message : String(error);
   }
-  throw new Error("nothing was refused");
+  throw new Error("expected an error, but the call succeeded");
 }
 
 export function refused(config: Config, ...pairs: [string, string][]): [string, string | undefined] {
   const why = config.set(pairs);
-  if (why === undefined) throw new Error("nothing was refused");
+  if (why === undefined) throw new Error("expected the values to be rejected, but they were accepted");
   return [why.argument, why.reason];
 }
 

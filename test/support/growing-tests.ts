@@ -12,11 +12,11 @@ interface Pair {
 }
 
 export const PURE: Pair = {
-  name: "redis-servers beside our nodes",
+  name: "a Redis cluster and a slotmesh cluster",
   clusters: [kinds("redis", "redis", "redis"), kinds("subject", "subject", "subject")],
 };
 export const MIXED: Pair = {
-  name: "six of a kind, the seventh of the other",
+  name: "mixed clusters, where the seventh node is the other implementation",
   clusters: [kinds("redis", "subject", "redis"), kinds("subject", "redis", "subject")],
 };
 
@@ -30,18 +30,18 @@ export function growing(movingSlots: number, { name, clusters }: Pair): void {
       stories = await Promise.all(clusters.map((each) => tell(scope, each, movingSlots)));
     }, 600_000);
 
-    test.each(STEPS)("%s: slots, roles and epochs are the story's, in either cluster", (step) => {
+    test.each(STEPS)("%s: both clusters have the expected slots, roles and epochs", (step) => {
       const table = tables(movingSlots)[step];
       expect(stories.map(({ steps }) => steps[step].table)).toEqual([table, table]);
     });
 
-    test.each(STEPS)("%s: redis-cli says the same of both", (step) => {
+    test.each(STEPS)("%s: redis-cli prints the same output for both clusters", (step) => {
       const [said, alsoSaid] = stories.map(({ steps }) => steps[step].said);
       expect(alsoSaid).toEqual(said!);
       expect(alsoSaid!.join("\n")).not.toMatch(/ERR|WARNING\] (?!Some slaves)/);
     });
 
-    test("no key is lost or changed, on masters or replicas, nor one that the load wrote", () => {
+    test("no key is lost or changed on masters or replicas, including keys written during the reshard", () => {
       for (const story of stories) expectNothingLost(story);
     });
   });

@@ -73,11 +73,11 @@ class Writer {
     const found = await client.ask("MGET", ...["set", "sum", "count"].map((name) => `{${this.id}}${name}`));
     const [set, sum, count] = (found as (string | null)[]).map(Number) as [number, number, number];
     const promised = this.#history.findLast(({ atMs }) => atMs <= untilMs)?.acknowledged ?? 0;
-    const what = `of writer ${this.id}: ${String(found)}, promised ${promised}, sent ${this.sent}`;
-    expect(sum, `the transactions ${what}`).toBe(set);
+    const what = `of writer ${this.id}: found ${String(found)}, required ${promised}, sent ${this.sent}`;
+    expect(sum, `transaction atomicity ${what}`).toBe(set);
     for (const value of [set, count]) {
-      expect(value, `what is there ${what}`).toBeLessThanOrEqual(this.sent);
-      expect(value, `what is there ${what}`).toBeGreaterThanOrEqual(promised);
+      expect(value, `recovered value ${what}`).toBeLessThanOrEqual(this.sent);
+      expect(value, `recovered value ${what}`).toBeGreaterThanOrEqual(promised);
     }
     this.#history = [{ atMs: -Infinity, acknowledged: Math.min(set, count) }];
     // Set the keys to the last value sent, so that the next round starts from a known state.

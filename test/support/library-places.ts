@@ -40,7 +40,7 @@ export async function replicasTakeOver({ ports }: Place): Promise<void> {
     const node = await Client.open(port);
     await node.ok("CLUSTER", "FAILOVER");
     node.close();
-    await eventually(() => isMaster(port), 10_000, `${port} has taken over`);
+    await eventually(() => isMaster(port), 10_000, `${port} is promoted`);
   }
 }
 

@@ -31,7 +31,7 @@ export class FragileDisk {
       await makeDisk(disk.#image, MEGABYTES);
       await disk.#mount();
     } catch (error) {
-      console.log(`skipped, no disk of its own: ${String(error)}`);
+      console.log(`skipped: cannot mount a disk image: ${String(error)}`);
       return undefined;
     }
     scope.defer(async () => void (await run(["umount", "-l", disk.directory])));

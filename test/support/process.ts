@@ -84,7 +84,7 @@ export class Child {
     if (found()) return;
     const { code, output } = await this.exited;
     if (!found())
-      throw new Error(`${this.command.join(" ")} ended with ${code} before '${text}':\n${output}`);
+      throw new Error(`${this.command.join(" ")} exited with ${code} before printing '${text}':\n${output}`);
   }
 
   /** Writes to the child's standard input. Requires `stdin: "open"`. */

@@ -93,7 +93,8 @@ async function record(scope: Scope): Promise<void> {
     if (i > 0) await cli(a, "cluster", "meet", "127.0.0.1", server.port, buses[i]!);
   const knowsAll = async (server: Server): Promise<boolean> =>
     (await cli(server, "cluster", "info")).includes("cluster_known_nodes:5");
-  for (const server of servers) await eventually(() => knowsAll(server), LIMIT_MS, "all know all");
+  for (const server of servers)
+    await eventually(() => knowsAll(server), LIMIT_MS, "every node knows all five nodes");
   const ids = await Promise.all(servers.map(async (server) => (await cli(server, "cluster", "myid")).trim()));
   for (const server of [d, e])
     await eventually(
@@ -106,14 +107,18 @@ async function record(scope: Scope): Promise<void> {
   await cli(a, "spublish", "{06S}shard", "y".repeat(40));
   await cli(b, "cluster", "bumpepoch");
   await cli(d, "cluster", "failover");
-  await eventually(async () => (await cli(d, "role")).startsWith("master"), LIMIT_MS, "d takes over");
+  await eventually(async () => (await cli(d, "role")).startsWith("master"), LIMIT_MS, "node d is promoted");
   await cli(a, "cluster", "failover", "takeover");
-  await eventually(async () => (await cli(d, "role")).startsWith("slave"), LIMIT_MS, "a takes over again");
+  await eventually(
+    async () => (await cli(d, "role")).startsWith("slave"),
+    LIMIT_MS,
+    "node a is master again",
+  );
   a.child.kill("SIGSTOP");
   await eventually(() => packets.some((packet) => packet.readUInt16BE(12) === 3), LIMIT_MS, "a FAIL");
   const hasHeir = async (): Promise<boolean> =>
     /master/.test((await cli(e, "role")) + (await cli(d, "role")));
-  await eventually(hasHeir, LIMIT_MS, "an heir");
+  await eventually(hasHeir, LIMIT_MS, "a replica is promoted");
   a.child.kill("SIGCONT");
   // The old master still claims its slots, so another node sends it an UPDATE packet.
   await eventually(() => packets.some((packet) => packet.readUInt16BE(12) === 7), LIMIT_MS, "an UPDATE");

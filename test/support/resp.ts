@@ -84,7 +84,7 @@ export class ReplyReader {
     if (isIn(type, LINES)) return { kind: LINES[type], text };
     if (type === "_") return { kind: "null" };
     const length = Number(text);
-    if (!/^-?\d+$/.test(text)) throw new NotResp(`no reply starts with ${JSON.stringify(line)}`);
+    if (!/^-?\d+$/.test(text)) throw new NotResp(`invalid RESP line ${JSON.stringify(line)}`);
     if (length < 0) return { kind: "null" };
     if (isIn(type, BULKS)) return { kind: BULKS[type], bytes: this.#bulk(length) };
     if (isIn(type, LISTS)) return { kind: LISTS[type], items: Array.from({ length }, () => this.#value()) };
@@ -94,7 +94,7 @@ export class ReplyReader {
         pairs: Array.from({ length }, () => [this.#value(), this.#value()] as const),
       };
     }
-    throw new NotResp(`no reply starts with ${JSON.stringify(line)}`);
+    throw new NotResp(`invalid RESP line ${JSON.stringify(line)}`);
   }
 
   #line(): string {

@@ -19,7 +19,7 @@ export const SOCKET_RUNTIMES: Runtime[] = [...new Set([TESTED_RUNTIME, "node" as
 
 function runtimeOf(name: string): Runtime {
   const runtime = RUNTIMES.find((each) => each === name);
-  if (runtime === undefined) throw new Error(`SLOTMESH_TEST_RUNTIME is one of ${RUNTIMES.join(", ")}`);
+  if (runtime === undefined) throw new Error(`SLOTMESH_TEST_RUNTIME must be one of ${RUNTIMES.join(", ")}`);
   return runtime;
 }
 

@@ -114,7 +114,7 @@ export async function untilWatching(sentinel: Server, others: number, replicas: 
       );
     },
     PATIENCE_MS,
-    `${sentinel.name} knows ${others} others and ${replicas} replicas`,
+    `${sentinel.name} has discovered ${others} other sentinels and ${replicas} replicas`,
   );
   client.close();
 }
@@ -170,7 +170,7 @@ export async function untilSwitched(
       return ports.size === 1 && first !== before && first;
     },
     withinMs,
-    "all sentinels name the new master",
+    "all sentinels report the new master",
   );
   for (const client of clients) client.close();
   return port;

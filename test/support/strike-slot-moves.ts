@@ -132,7 +132,7 @@ export class StruckMoves {
     const phase = await this.#moveUntilMoment(scope, source, target, random.below(PHASES.length));
     const server = cluster.serverAt(struck.port);
     const from = [source, target].map(({ port }) => port);
-    cluster.notes.push(`${from.join(" gives to ")}: ${struck.port} is struck, ${phase}`);
+    cluster.notes.push(`migration from ${from.join(" to ")}: fault on ${struck.port} in state ${phase}`);
     const copies: Copies[] = [];
     if (isKilled) await server.stop("SIGKILL");
     else if (isCutOff) await cluster.network!.cutOff(struck.port);
@@ -145,7 +145,7 @@ export class StruckMoves {
         for (const { port } of living) copies.push(await cluster.copiesOf(scope, port, startOurs));
         const isAlive = async (): Promise<boolean> =>
           isMaster((await nodesOf(heir.port)).find(({ id }) => id === heir.id)!);
-        await eventually(isAlive, LIMIT_MS, "the heir took over");
+        await eventually(isAlive, LIMIT_MS, "the replica is promoted");
       } else if (!isKilled) await Bun.sleep(random.below(LONGEST_STOP_MS)); // duration of the fault
     } finally {
       if (isCutOff) await cluster.network!.mend();
@@ -155,7 +155,7 @@ export class StruckMoves {
 
     const backAtMs = performance.now();
     const hasEnded = async (): Promise<boolean> => !(await this.#isUnderWay());
-    await eventually(hasEnded, ENDS_WITHIN_MS, "the move has ended, and no slot is open");
+    await eventually(hasEnded, ENDS_WITHIN_MS, "the migration has ended and no slot is open");
     const endedAfterMs = performance.now() - backAtMs;
     const masters = (await cluster.untilWhole()).filter(isMaster);
     const check = await run(["redis-cli", "--cluster", "check", `127.0.0.1:${source.port}`], {}, LIMIT_MS);
@@ -163,7 +163,7 @@ export class StruckMoves {
     await load.hold();
     const forgone = await load.settle(copies.length === 0 ? undefined : copies);
     cluster.expectClean();
-    await eventually(() => this.#expectInPlace(masters), AGREE_MS, "every key is with its slot's owner");
+    await eventually(() => this.#expectInPlace(masters), AGREE_MS, "every key is on the owner of its slot");
     await cluster.resumeLoad();
     const owner = masters.find((node) => ownsSlot(node, 0))!;
     const hasMoved = owner.id === target.id || (victim === "target" && owner.id === heir?.id);
@@ -198,7 +198,8 @@ export class StruckMoves {
         const jobs = await slotMigrations(watcher);
         const state = jobs.length > known ? String(jobs[0]!["state"]) : "";
         if (PHASES.indexOf(state) >= wanted) return state;
-        if (state === "failed") throw new Error(`the move failed by itself: ${jobs[0]!["message"]}`);
+        if (state === "failed")
+          throw new Error(`the migration failed before the fault: ${jobs[0]!["message"]}`);
       }
     } finally {
       watcher.close();

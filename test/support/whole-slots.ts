@@ -43,7 +43,7 @@ export function untilEnded(client: Client): Promise<Job> {
       return job !== undefined && !isGoing(job) && job;
     },
     MOVE_LIMIT_MS,
-    "the move has ended",
+    "the migration has ended",
   );
 }
 
@@ -61,7 +61,7 @@ export async function moveWhole(
   try {
     await client.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...rangesOf(moving), "NODE", target);
     const job = await untilEnded(client);
-    if (job["state"] !== "success") throw new Error(`the slots did not move: ${job["message"]}`);
+    if (job["state"] !== "success") throw new Error(`the slot migration failed: ${job["message"]}`);
     const [told] = (await client.ask("CLUSTER", "MIGRATION", "STATUS", "ID", String(job["name"]))) as (
       string | number
     )[][];

@@ -79,7 +79,7 @@ export class Router {
         if (!this.options.nodesMayDie) return this.#refused(words, reason.message);
         tally.outages++;
         if (!isRepeatable && connection.wasOpened) return { type: "unknown" };
-        if (performance.now() - beginMs > PATIENCE_MS) return this.#refused(words, "no way to any node");
+        if (performance.now() - beginMs > PATIENCE_MS) return this.#refused(words, "no node is reachable");
         await Bun.sleep(OUTAGE_PAUSE_MS);
         [port, asking, redirections] = [this.#anyPort(), false, 0];
         continue;
@@ -96,7 +96,7 @@ export class Router {
       const [code = "", , address = ""] = reply.text.split(" ");
       if (code === "MOVED" || code === "ASK") {
         if (++redirections > REDIRECTIONS_LIMIT)
-          return this.#refused(words, `sent on ${redirections} times, at last by ${code}`);
+          return this.#refused(words, `redirected ${redirections} times, last by ${code}`);
         port = Number(address.slice(address.lastIndexOf(":") + 1));
         asking = code === "ASK";
         if (asking) tally.asked++;
@@ -130,7 +130,7 @@ export class Router {
   }
 
   close(): void {
-    for (const connection of this.#connections.values()) connection.close("the load has ended");
+    for (const connection of this.#connections.values()) connection.close("the workload was stopped");
     this.#connections.clear();
   }
 
