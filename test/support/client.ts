@@ -1,4 +1,5 @@
-// A connection that hides nothing: bytes out as they are given, replies in as raw bytes and as trees.
+// A low-level Redis client for tests. It can send arbitrary bytes, and returns each reply both as raw bytes
+// and as a parsed tree.
 import { connect, type Socket } from "node:net";
 import {
   type Argument,
@@ -13,19 +14,19 @@ import {
 
 export interface ConnectOptions {
   readonly host?: string;
-  /** Of a unix socket, in place of host and port. */
+  /** Path of a Unix socket, used instead of the host and port. */
   readonly path?: string;
   readonly protocol?: 2 | 3;
   readonly password?: string;
 }
 
-/** How long a reply may take before a test gives up on it. */
+/** Default timeout for a reply. */
 const PATIENCE_MS = 30_000;
 
-/** What `received` keeps at most, give or take a chunk. */
+/** Approximate maximum number of bytes that `received` keeps. */
 const RECORD_LIMIT = 16 * 1024 * 1024;
 
-/** The connection ended; `rest` is what came after the last whole reply. */
+/** Thrown when the connection has closed. `rest` holds the bytes after the last complete reply. */
 export class Closed extends Error {
   constructor(readonly rest: Buffer) {
     super(`the server closed the connection${rest.length > 0 ? ` amid "${printable(rest)}"` : ""}`);
@@ -73,17 +74,20 @@ export class Client {
     return client;
   }
 
-  /** Every byte that came, replies and all, up to RECORD_LIMIT. */
+  /** All bytes received, up to RECORD_LIMIT. */
   get received(): Buffer {
     return Buffer.concat(this.#received);
   }
 
-  /** Sends bytes as they are. */
+  /** Sends raw bytes. A string is encoded as Latin-1. */
   write(bytes: Uint8Array | string): void {
     this.socket.write(typeof bytes === "string" ? Buffer.from(bytes, "latin1") : bytes);
   }
 
-  /** Sends bytes in pieces that end at the given positions, each in a packet of its own as far as TCP allows. */
+  /**
+   * Sends bytes split at the given offsets. Each piece is written separately, so that it normally travels in
+   * its own TCP segment.
+   */
   async writeSplit(bytes: Uint8Array, positions: readonly number[]): Promise<void> {
     let from = 0;
     for (const to of [...positions.toSorted((a, b) => a - b), bytes.length]) {
@@ -95,12 +99,12 @@ export class Client {
     }
   }
 
-  /** Says that nothing more will be sent; the server's replies still arrive. */
+  /** Half-closes the connection. Replies can still be received. */
   finish(): void {
     this.socket.end();
   }
 
-  /** Takes nothing from the connection until `resume`: what the server sends piles up on its side. */
+  /** Stops reading until `resume`, so that output accumulates in the server. */
   pause(): void {
     this.socket.pause();
   }
@@ -109,7 +113,7 @@ export class Client {
     this.socket.resume();
   }
 
-  /** The next reply. */
+  /** Waits for the next reply. */
   async read(timeoutMs = PATIENCE_MS): Promise<Reply> {
     const ready = this.#replies.shift();
     if (ready !== undefined) return ready;
@@ -133,7 +137,7 @@ export class Client {
     });
   }
 
-  /** Lets go of replies that came and that nobody read. */
+  /** Discards the replies that have arrived but have not been read. */
   forget(): void {
     this.#replies = [];
   }
@@ -152,13 +156,16 @@ export class Client {
     return replies;
   }
 
-  /** The reply as plain JavaScript; an error reply is a value here: text beginning with `-`. */
+  /**
+   * Sends a request and returns the reply as plain JavaScript values. An error reply is returned as a string
+   * that starts with `-`.
+   */
   async ask(...args: Argument[]): Promise<Plain> {
     const { value } = await this.reply(...args);
     return plain(value);
   }
 
-  /** The reply as text; throws when it is an error or not text. */
+  /** Sends a request and returns the reply as a string. Throws if the reply is an error or not a string. */
   async text(...args: Argument[]): Promise<string> {
     const { value } = await this.reply(...args);
     const text = plain(value);
@@ -167,13 +174,13 @@ export class Client {
     return text;
   }
 
-  /** Insists on +OK. */
+  /** Sends a request. Throws unless the reply is OK. */
   async ok(...args: Argument[]): Promise<void> {
     const text = await this.ask(...args);
     if (text !== "OK") throw new Error(`${args.map(String).join(" ")}: ${JSON.stringify(text)}`);
   }
 
-  /** Waits until the server has closed the connection; gives every byte that came. */
+  /** Waits until the server closes the connection. Returns all bytes received. */
   async untilClosed(timeoutMs = PATIENCE_MS): Promise<Buffer> {
     const late = Promise.withResolvers<never>();
     const timer = setTimeout(() => late.reject(new Error(`still open after ${timeoutMs} ms`)), timeoutMs);
@@ -216,7 +223,7 @@ function isError(value: Value): boolean {
   return value.kind === "error" || value.kind === "bulkError";
 }
 
-/** Asks by a connection of its own. */
+/** Sends one request on a new connection and returns the reply. */
 export async function ask(
   { port }: { readonly port: number },
   ...words: readonly string[]

@@ -1,4 +1,5 @@
-// Clusters of real processes, made and looked at as an operator would: with redis-cli, node by node.
+// Helpers for tests with clusters of real processes: start nodes, create the cluster with redis-cli, query
+// each node and wait for the nodes to agree.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { readJournal } from "../../src/io/journal.ts";
@@ -16,14 +17,17 @@ export interface NodeLine {
   readonly busPort: number;
   readonly flags: readonly string[];
   readonly master: string;
-  /** When it answered a ping last, Unix milliseconds. */
+  /** Time of the last PONG from the node, in Unix milliseconds. */
   readonly pongAtMs: number;
   readonly configEpoch: number;
   readonly linkState: string;
   readonly slots: readonly string[];
 }
 
-/** Long enough for redis-servers, which greet each other once a second. */
+/**
+ * Default timeout for the nodes to agree. Long enough for redis-server, which pings one random peer per
+ * second.
+ */
 const AGREE_MS = 30_000;
 
 function parseNodes(text: string): NodeLine[] {
@@ -56,7 +60,7 @@ function parseNodes(text: string): NodeLine[] {
     });
 }
 
-/** What all nodes must say alike: who there is, in which role, under whom, with which slots and epoch. */
+/** Formats the fields on which all nodes must agree: ID, port, flags, master, configEpoch and slots. */
 export function viewOf(nodes: readonly NodeLine[]): string {
   return nodes
     .map(
@@ -76,7 +80,10 @@ export async function nodesOf(port: number, password?: string): Promise<NodeLine
   }
 }
 
-/** Waits until all nodes know `ports.length` nodes, are linked to them, and tell the same; gives what they tell. */
+/**
+ * Waits until every node is connected to all the others and they all report the same topology. Returns that
+ * topology.
+ */
 export async function untilAgreed(
   ports: readonly number[],
   timeoutMs = AGREE_MS,
@@ -125,7 +132,7 @@ async function fields(port: number, ...command: readonly string[]): Promise<Reco
   }
 }
 
-/** Replicas whose link to their master is up, seen from the replicas. */
+/** Waits until each replica reports `master_link_status:up`. */
 export async function untilReplicating(replicaPorts: readonly number[], timeoutMs = AGREE_MS): Promise<void> {
   const isUp = async (): Promise<boolean> => {
     const infos = await Promise.all(replicaPorts.map((port) => info(port, "replication")));
@@ -134,7 +141,10 @@ export async function untilReplicating(replicaPorts: readonly number[], timeoutM
   await eventually(isUp, timeoutMs, `replicas ${replicaPorts.join(", ")} follow their masters`);
 }
 
-/** Waits until the journal of a node says nothing that its nodes.conf does not: the file is written a little later. */
+/**
+ * Waits until a node's nodes.conf is up to date. Some changes are first written to a journal and reach the
+ * file a little later.
+ */
 export async function untilInFile({ dir }: Server): Promise<void> {
   const path = join(dir, "nodes.conf");
   const isInFile = (): boolean => readJournal(path, readFileSync(path, "utf8")) === undefined;
@@ -142,8 +152,8 @@ export async function untilInFile({ dir }: Server): Promise<void> {
 }
 
 /**
- * A master begins to copy at once, and its replicas soon have an offset: before they do, redis-servers leave them out of
- * CLUSTER SLOTS. Else that takes five and ten seconds.
+ * Directives that start a full sync immediately and give replicas a nonzero offset quickly. redis-server
+ * omits a replica from CLUSTER SLOTS until then. The defaults are five and ten seconds.
  */
 export const PROMPT_REPLICATION = ["repl-diskless-sync-delay 0", "repl-ping-replica-period 1"];
 
@@ -152,7 +162,9 @@ export interface Kinds {
   readonly redis?: number;
 }
 
-/** Starts nodes in cluster mode from configuration files, ours first, none knowing another. */
+/**
+ * Starts cluster-enabled nodes that do not know each other yet. The slotmesh nodes come first in the result.
+ */
 export async function startNodes(scope: Scope, kinds: Kinds, flags: Flags = {}): Promise<Server[]> {
   const config = ["cluster-enabled yes", "cluster-node-timeout 5000", ...PROMPT_REPLICATION];
   const ports = await freePorts((kinds.ours ?? 0) + (kinds.redis ?? 0));
@@ -163,17 +175,18 @@ export async function startNodes(scope: Scope, kinds: Kinds, flags: Flags = {}):
   );
 }
 
-/** Long enough for a machine that stands still now and then. */
+/** Node timeout during cluster creation. Long enough for a machine that stalls occasionally. */
 const HANDSHAKE_MS = 30_000;
 
-/** `redis-cli --cluster create`; gives all it printed. */
+/** Runs `redis-cli --cluster create` and returns its output. */
 export async function createWithCli(servers: readonly Server[], replicas: number): Promise<string> {
   const clients = await Promise.all(servers.map((server) => server.connect()));
   const name = "cluster-node-timeout";
   const timeouts = await Promise.all(
     clients.map(async (client) => ((await client.ask("CONFIG", "GET", name)) as readonly string[])[1]!),
   );
-  // A node that does not answer for so long after it was met is forgotten, and redis-cli meets it but once.
+  // A handshake is dropped after the node timeout, and redis-cli sends MEET only once, so raise the timeout
+  // temporarily.
   for (const client of clients) await client.ok("CONFIG", "SET", name, HANDSHAKE_MS);
   const addresses = servers.map(({ address }) => address);
   const output = await redisCli(
@@ -187,7 +200,10 @@ export async function createWithCli(servers: readonly Server[], replicas: number
   return output;
 }
 
-/** Nodes joined by redis-cli, in agreement, serving, replicas in step. */
+/**
+ * Starts nodes and creates a cluster with redis-cli. Waits until the nodes agree, the state is ok and the
+ * replicas are connected.
+ */
 export async function startCluster(
   scope: Scope,
   kinds: Kinds,

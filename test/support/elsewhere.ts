@@ -1,12 +1,13 @@
-// Stories in plain JavaScript that use the built package: they end by themselves, with nothing to say, unless something is wrong.
+// Runs a plain JavaScript test script under Deno and Node. The script uses the built package, and passes if
+// it exits with code 0 and prints nothing.
 import { expect, test } from "bun:test";
 import { run } from "./process.ts";
 import { commandOf } from "./runtimes.ts";
 import { ROOT } from "./servers.ts";
 
 /**
- * Declares a test for each runtime that does not run the tests.
- * @param story file of test/support
+ * Declares one test for Deno and one for Node.
+ * @param script name of a file in test/support
  */
 export function alsoElsewhere(name: string, story: string): void {
   test.each(["deno", "node"] as const)(

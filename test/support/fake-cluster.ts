@@ -1,5 +1,6 @@
-// A cluster that plays a part for the commands that reshape one: its nodes answer as masters do that move slots as a whole, and
-// the test says what becomes of each move. Nobody holds a key; each slot says how many it has.
+// A fake cluster for testing the CLI commands that reshard a cluster. Its nodes reply like masters that
+// support atomic slot migration, and the test controls the outcome of each job. The nodes store no keys:
+// `keysOfSlot` supplies the key counts.
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { rangesOf, rangeText } from "../../src/cluster/bus/slot-bitmap.ts";
 import type { Scope } from "./cleanup.ts";
@@ -9,7 +10,7 @@ import { FakeTarget, WAIT_MS } from "./fake-target.ts";
 interface FakeNode {
   readonly id: string;
   readonly target: FakeTarget;
-  /** Not one of the cluster's, yet or any more. */
+  /** True if the node has not joined the cluster or was removed from it. */
   isApart: boolean;
 }
 
@@ -23,7 +24,7 @@ interface FakeJob {
   keysSent: number;
 }
 
-/** What a move does each time it is looked at. */
+/** Advances a running job. Called each time a client polls with CLUSTER GETSLOTMIGRATIONS. */
 export type Course = (job: FakeJob) => void;
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
@@ -38,7 +39,7 @@ export class FakeCluster {
   };
   readonly #nodes: FakeNode[] = [];
 
-  /** Masters that share out the slots in runs, and one more that is in no cluster. */
+  /** Starts `masters` masters with equal slot ranges, and one extra node outside the cluster. */
   static async start(scope: Scope, masters: number): Promise<FakeCluster> {
     const cluster = new FakeCluster();
     for (let i = 0; i <= masters; i++) {
@@ -57,17 +58,17 @@ export class FakeCluster {
     return this.#nodes.map(({ target }) => target.port);
   }
 
-  /** How many slots each node has. */
+  /** Number of slots that each node owns. */
   get slotCounts(): number[] {
     return this.#nodes.map(({ id }) => this.#slotsOf(id).length);
   }
 
-  /** Requests of a kind, over all nodes. */
+  /** Returns the requests with the given subcommand, from all nodes. */
   asked(name: string): readonly string[][] {
     return this.#nodes.flatMap(({ target }) => target.words.filter((words) => words[1] === name));
   }
 
-  /** Waits until so many moves have begun in all. */
+  /** Waits until at least `count` jobs have started in total. */
   async untilBegun(count: number): Promise<void> {
     await eventually(() => this.jobs.length >= count, WAIT_MS, `${count} moves`);
   }
@@ -109,7 +110,7 @@ export class FakeCluster {
     return `${lines.join("\n")}\n`;
   }
 
-  /** `SLOTSRANGE start end … NODE id` */
+  /** Handles CLUSTER MIGRATESLOTS. The arguments are `SLOTSRANGE start end … NODE id`. */
   #begin(source: FakeNode, words: readonly string[]): string {
     const numbers = words.slice(1, -2).map(Number);
     const slots: number[] = [];

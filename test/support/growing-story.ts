@@ -1,6 +1,8 @@
-// The story of a cluster that grows and shrinks under load: six nodes, a seventh that takes slots of each master, its
-// replica, and back to six. Each step leaves what the nodes tell and what redis-cli said, for two clusters to be held to
-// the same.
+// A scale-out and scale-in scenario under load, driven by redis-cli. A six-node cluster gains a seventh node
+// that takes slots from every master, then a replica of that node, and finally shrinks back to six nodes.
+// Each step records the topology and the redis-cli output, so that two clusters can be compared.
+//
+// The nodes are named 8001 to 8008, regardless of their actual ports.
 import { expect } from "bun:test";
 import type { Scope } from "./cleanup.ts";
 import { ClusterLoad, type Report } from "./cluster-load.ts";
@@ -11,23 +13,29 @@ const SIX = ["8001", "8002", "8003", "8004", "8005", "8006"];
 const SEVEN = [...SIX, "8007"];
 const EIGHT = [...SEVEN, "8008"];
 
-/** Half of the load stands in a few slots of each range that moves: with so many keys they are open long enough for ASK. */
+/**
+ * Number of hot slots in each moved range. They hold half of the workload's keys, so they migrate slowly
+ * enough to cause ASK redirections.
+ */
 const FULL_SLOTS_OF_A_RANGE = 2;
 const KEYS_PER_CLIENT = 320;
-/** Requests a second of each of the load's eight clients. */
+/** Requests per second for each of the workload's eight clients. */
 const RATE = 60;
 
-/** A slot range as CLUSTER NODES writes it. */
+/** A slot range in CLUSTER NODES format. */
 type Range = `${number}-${number}`;
 
-/** The first and the last slot of 8001, 8002 and 8003. */
+/** The initial slot ranges of 8001, 8002 and 8003. */
 const OWNED = [
   [0, 5460],
   [5461, 10_922],
   [10_923, 16_383],
 ] as const;
 
-/** Of each of the three the first slots move and the others stay; 8002, which has one more than they, gives one more. */
+/**
+ * Splits each master's range into the lowest slots, which move, and the rest. 8002 owns one slot more than
+ * the others, so it gives one more.
+ */
 function shares(movingSlots: number): { moved: Range[]; kept: Range[] } {
   const ends = OWNED.map(([first], i) => first + Math.floor(movingSlots / 3) + (i === 1 ? 1 : 0));
   return {
@@ -47,7 +55,7 @@ export const STEPS = [
 ] as const;
 type StepName = (typeof STEPS)[number];
 
-/** Slots spread over the ranges that move. */
+/** Picks the hot slots, evenly spaced within the moved ranges. */
 function fullSlots(moved: readonly Range[]): number[] {
   return moved.flatMap((range) => {
     const [first = 0, last = first] = range.split("-").map(Number);
@@ -57,8 +65,9 @@ function fullSlots(moved: readonly Range[]): number[] {
 }
 
 /**
- * Who has which slots and epoch after each step; replicas tell their master's epoch.
- * @param movingSlots one more than a multiple of three
+ * Returns the expected role, configEpoch and slots of each node after each step. Replicas report their
+ * master's epoch.
+ * @param movingSlots a multiple of three, plus one
  */
 export function tables(movingSlots: number): Record<StepName, string[]> {
   const { moved, kept } = shares(movingSlots);
@@ -80,30 +89,33 @@ export function tables(movingSlots: number): Record<StepName, string[]> {
     "its slots given to 8007": split,
     "8008 replicates 8007": [...split, "8008 slave of 8007 7"],
     "8008 deleted": split,
-    // A master whose last slot goes follows the one that took it.
+    // A master that loses its last slot becomes a replica of the slot's new owner.
     "the slots given to 8003": [...six, "8007 slave of 8003 8"],
     "8007 deleted": six,
   };
 }
 
 export interface Story {
-  /** The six are redis-servers. */
+  /** True if the six original nodes are redis-server processes. */
   readonly isRedis: boolean;
   readonly steps: Readonly<Record<StepName, Step>>;
   readonly keyCount: number;
-  /** Keys that the replicas did not hold as they were when there were most of them, and at the end. */
+  /**
+   * Differences between the replicas' keys and the written data. Checked with eight nodes and again at the
+   * end.
+   */
   readonly copiesChanged: readonly string[];
   readonly load: Report;
-  /** What the two deleted nodes are. */
+  /** The state of the two removed nodes. */
   readonly deleted: readonly Alone[];
 }
 
-/** @param movingSlots as of `tables` */
+/** Runs the scenario on a new cluster. `movingSlots` must be a multiple of three, plus one. */
 export async function tell(scope: Scope, kinds: readonly Kind[], movingSlots: number): Promise<Story> {
   const cluster = new GrowingCluster(scope, kinds);
   const at = (name: string): string => cluster.address(name);
   const id = (name: string): string => cluster.id(name);
-  /** What an operator types at the questions of `reshard`. */
+  /** Answers to the interactive prompts of `reshard`. */
   const answers = [
     ["How many slots do you want to move (from 1 to 16384)? ", String(movingSlots)],
     ["Do you want to proceed with the proposed reshard plan (yes/no)? ", "yes"],
@@ -132,7 +144,8 @@ export async function tell(scope: Scope, kinds: readonly Kind[], movingSlots: nu
   const withoutReplica = await cluster.run(["del-node", at("8001"), id("8008")], SEVEN);
   const back = ["reshard", at("8003"), "--cluster-from", id("8007"), "--cluster-to", id("8003")];
   const gathered = await cluster.run(back, SEVEN, answers);
-  // A client that did not hear of the move would ask a node that is in no cluster any more.
+  // Make every client read all its keys, to refresh its slot map. Otherwise a client could contact 8007 after
+  // its removal.
   await load.hold();
   await load.settle();
   load.resume();
@@ -162,8 +175,8 @@ export const kinds = (six: Kind, seventh: Kind, eighth: Kind): Kind[] => [
 ];
 
 /**
- * A redis-server that hears that 8007 is a replica before it hears who took its last slot takes that for nobody's, and
- * answers so for a millisecond.
+ * An error that is tolerated from redis-server. If it learns that 8007 is a replica before it learns the new
+ * owner of 8007's last slot, it briefly treats that slot as unassigned.
  */
 const REDIS_IS_DOWN = /^\w+: CLUSTERDOWN The cluster is down$/;
 
@@ -176,7 +189,7 @@ export function expectNothingLost({ isRedis, steps, keyCount, copiesChanged, loa
   expect(load.requests).toBeGreaterThan(500);
   expect(load.moved).toBeGreaterThan(0);
   expect(load.asked).toBeGreaterThan(0);
-  // A soft reset leaves a node its epoch, which 8007 won with the slots.
+  // A soft reset keeps the node's configEpoch. 8007 got epoch 7 when it received the slots.
   expect(deleted).toEqual([
     { nodes: ["master 7"], keys: 0 },
     { nodes: ["master 0"], keys: 0 },

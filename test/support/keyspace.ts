@@ -1,4 +1,5 @@
-// An engine instance under test: requests in, reply bytes out, without a server around it.
+// Test harness for the WebAssembly engine. It runs engine commands directly, without a server, and returns
+// the raw replies.
 import * as abi from "../../assembly/abi.ts";
 import { ReplyArena } from "../../src/engine/arena.ts";
 import { Args } from "../../src/engine/args.ts";
@@ -30,7 +31,7 @@ export class Keyspace {
     this.memory.nowMs = 1_000_000;
   }
 
-  /** Writes the argv table as the decoder would. */
+  /** Writes a request and its argv table to engine memory, as the request decoder would. */
   request(...args: readonly (string | Uint8Array)[]): void {
     const parts = args.map((arg) => (typeof arg === "string" ? bytesOf(arg) : arg));
     const length = parts.reduce((sum, part) => sum + part.length, 0);
@@ -53,7 +54,10 @@ export class Keyspace {
     if (parts.length > keyAt) this.memory.setU32(abi.STATE_SLOT, this.memory.slotOf(this.args.at(keyAt)));
   }
 
-  /** Runs an engine command: its reply as latin1 text, or the REFUSED_ code. */
+  /**
+   * Runs an engine command. Returns its reply as Latin-1 text, or the negative error code if the engine
+   * rejects it.
+   */
   run(name: EngineName, ...args: readonly (string | Uint8Array)[]): string | number {
     this.request(name, ...args);
     this.arena.reset();

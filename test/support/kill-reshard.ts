@@ -1,13 +1,15 @@
-// A node killed in the middle of a reshard: real nodes, redis-cli at work, clients that check what they read, kill -9 at a
-// moment drawn by seed. What must hold afterwards is the same for redis-server and for ours.
+// Kills a node during `redis-cli --cluster reshard`, under a self-checking workload. The same checks apply to
+// redis-server and to slotmesh.
 //
-// Three masters with a replica each. redis-cli moves slots full of the load's keys from one master to another; one of
-// the two is killed. Then
-// 1. the load stands still, and what each living node holds is read from an RDB file of its own;
-// 2. the dead node's replica takes its place;
-// 3. `redis-cli --cluster fix` runs until `--cluster check` is content;
-// 4. every key is as new as the newest copy a living node held, in one place alone, and can be read and written;
-// 5. the dead node comes back from its directory, and nothing of that changes.
+// The cluster has three masters with one replica each. While redis-cli moves slots that hold the workload's
+// keys, the source or the target is killed with SIGKILL at a random point. Then:
+//
+// 1. The workload pauses, and the keys on the surviving nodes are read from their RDB files.
+// 2. The dead node's replica is promoted.
+// 3. `redis-cli --cluster fix` runs until `--cluster check` passes.
+// 4. Every key must be on exactly one master, have the newest version that a surviving node had, and be
+//    readable and writable.
+// 5. The dead node restarts from its directory, and the checks must still hold.
 import { Scope } from "./cleanup.ts";
 import { Client } from "./client.ts";
 import type { Copies } from "./cluster-load.ts";
@@ -29,21 +31,27 @@ import { type Flags, type startOurs, startRedis } from "./servers.ts";
 export type Victim = "source" | "target";
 
 export interface Killed {
-  /** How often `fix` ran before `check` was content. */
+  /** Number of `fix` runs before `check` passed. */
   readonly fixes: number;
-  /** Keys at the target when the node was killed, of those that were to move. */
+  /** Number of migrated keys on the target when the node was killed. */
   readonly arrived: number;
-  /** Acknowledged writes nobody living held. */
+  /** Number of keys whose last acknowledged write had not reached any surviving node. */
   readonly forgone: number;
   readonly failoverMs: number;
 }
 
-/** Few keys a MIGRATE, so that the move takes long enough to be hit anywhere. */
+/** Keys per MIGRATE. A small batch makes the reshard slow enough to be interrupted at any point. */
 const PIPELINE = 3;
-/** After so long a disagreement about open slots is for `fix`: a redis-server keeps the dead owner of a slot it imports. */
+/**
+ * If the nodes disagree about open slots for this long, run `fix` anyway. A redis-server that imports a slot
+ * keeps the dead node as its owner.
+ */
 const FOR_FIX_MS = 10_000;
 const FIXES_LIMIT = 12;
-/** Of the nodes while one is to be missed, and while none is: a busy machine would have others replaced. */
+/**
+ * Node timeouts. The short one applies after the kill. The long one applies otherwise, to prevent unwanted
+ * failovers on a busy machine.
+ */
 const [MISSED_MS, CALM_MS] = [1500, 15_000];
 const FLAGS: Flags = {
   "cluster-enabled": "yes",
@@ -52,7 +60,7 @@ const FLAGS: Flags = {
 };
 
 export class Reshards {
-  /** How often the load was answered ASK, over all kills. */
+  /** Number of ASK redirections that the workload received, over all kills. */
   asked = 0;
 
   private constructor(
@@ -60,12 +68,12 @@ export class Reshards {
     private readonly random: Random,
   ) {}
 
-  /** Six nodes in agreement, with the load at work. */
+  /** Starts six nodes and the workload. */
   static async begin(scope: Scope, start: typeof startOurs, random: Random): Promise<Reshards> {
     return new Reshards(await LoadedCluster.begin(scope, start, random, FLAGS), random);
   }
 
-  /** One reshard and one death; the cluster is whole again when it is done. */
+  /** Starts one reshard and kills one node. Returns when the cluster is healthy again. */
   async kill(victim: Victim): Promise<Killed> {
     const scope = new Scope();
     try {
@@ -75,7 +83,7 @@ export class Reshards {
     }
   }
 
-  /** Ends the load; throws when it saw anything that must not be. */
+  /** Stops the workload. Throws if it saw an error or an inconsistency. */
   end(): Promise<void> {
     return this.cluster.end();
   }
@@ -84,9 +92,9 @@ export class Reshards {
     const { cluster } = this;
     const { load } = cluster;
     const nodes = await cluster.spreadReplicas();
-    await this.#checkAgreed(nodes.find(isMaster)!.port); // or redis-cli moves nothing
+    await this.#checkAgreed(nodes.find(isMaster)!.port); // redis-cli refuses to reshard while the nodes disagree
     const masters = nodes.filter(isMaster);
-    const { source, target } = pickEnds(nodes, this.random); // the full slots are the first that redis-cli takes
+    const { source, target } = pickEnds(nodes, this.random); // redis-cli moves the lowest slots first, which are the hot slots
     const dying = victim === "source" ? source : target;
     const heir = nodes.find((node) => node.master === dying.id)!;
 
@@ -132,7 +140,8 @@ export class Reshards {
     const places = await cluster.places([heir.port, ...others]);
 
     await cluster.bringBack(dying.port);
-    // Were it a master still, what it held must not stand beside what is served.
+    // If the restarted node is still a master, it must not have stale copies of keys that other masters now
+    // serve.
     const masterPorts = (await cluster.untilWhole()).filter(isMaster).map(({ port }) => port);
     const isAsBefore = async (): Promise<boolean> =>
       Bun.deepEquals(await cluster.places(masterPorts), places);
@@ -144,7 +153,9 @@ export class Reshards {
     return { fixes, arrived, forgone, failoverMs };
   }
 
-  /** A moment within the move: so many keys have come to the target. */
+  /**
+   * Waits until a random number of the `moving` keys has reached the target. Returns the number that arrived.
+   */
   async #untilMoment(port: number, moving: number, reshard: Child): Promise<number> {
     const client = await Client.open(port);
     try {
@@ -161,7 +172,7 @@ export class Reshards {
     }
   }
 
-  /** As an operator would: again until nothing is left to be mended. */
+  /** Runs `fix` until `check` passes, as an operator would. Returns the number of runs. */
   async #fix(port: number): Promise<number> {
     let replace: readonly string[] = [];
     for (let fixes = 0; fixes < FIXES_LIMIT; fixes++) {
@@ -171,13 +182,17 @@ export class Reshards {
       const flags = ["--cluster-fix-with-unreachable-masters", ...replace];
       const { output } = await run([...command, ...flags], {}, LIMIT_MS);
       this.cluster.notes.push(output);
-      // A key stands at both ends and was written since it was copied: the owner's is the one that counts.
+      // A key exists on both nodes and was written after it was copied. Retry with --cluster-replace, so that
+      // the owner's value wins.
       if (output.includes("--cluster-replace")) replace = ["--cluster-replace"];
     }
     throw new Error(`not mended after ${FIXES_LIMIT} times`);
   }
 
-  /** Looks once what the last fix changed has been heard by all: it is told with heartbeats. */
+  /**
+   * Repeats `check` until the nodes agree, and returns its result. Changes from the last `fix` need some
+   * heartbeats to propagate.
+   */
   async #checkAgreed(port: number): Promise<{ code: number | null; output: string }> {
     const sinceMs = performance.now();
     return eventually(

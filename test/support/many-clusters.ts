@@ -1,19 +1,23 @@
-// Clusters in a process of a runtime's own, one after the other: how long each took, and what it left behind.
+// Runs many-clusters.mjs, which starts and stops embedded clusters one after another in a single process.
+// Returns each cluster's startup time and the process's resource use, to detect leaks.
 import { commandOf, type Runtime } from "./runtimes.ts";
 import { run } from "./process.ts";
 import { ROOT } from "./servers.ts";
 
 export interface Sample {
   readonly readyMs: number;
-  /** Open files of the process once the cluster was stopped. */
+  /** Number of open files after the cluster stopped. */
   readonly files: number;
-  /** Its resident memory then. */
+  /** Resident memory after the cluster stopped. */
   readonly bytes: number;
 }
 
 const LIMIT_MS = 120_000;
 
-/** Throws when the process does not end by itself: something keeps it. */
+/**
+ * Runs `count` clusters under `runtime`. Throws if the process does not exit on its own, which indicates a
+ * leaked handle.
+ */
 export async function manyClusters(runtime: Runtime, count: number): Promise<readonly Sample[]> {
   const command = [...commandOf(runtime, `${ROOT}test/support/many-clusters.mjs`, "gc"), String(count)];
   const { code, output, stdout } = await run(command, {}, LIMIT_MS);

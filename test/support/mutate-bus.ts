@@ -1,4 +1,5 @@
-// Packets of the cluster bus as real servers send them (bus-recording.txt), and what chance or malice makes of them.
+// Packet mutations for fuzzing the cluster bus. The inputs are real redis-server packets from
+// bus-recording.txt.
 import { readFileSync } from "node:fs";
 import { inflateRawSync } from "node:zlib";
 import { pack, unpack } from "msgpackr";
@@ -12,14 +13,16 @@ const COUNT_AT = 14;
 const DATA_AT = 2256;
 const GOSSIP_BYTES = 104;
 
-/** What redis-server 7.0.15 sent, packets of every type. */
+/** Returns the packets recorded from redis-server 7.0.15. They include every packet type. */
 export function recordedPackets(): readonly Buffer[] {
   const text = readFileSync(new URL("bus-recording.txt", import.meta.url), "utf8");
   const lines = text.split("\n").filter(Boolean);
   return lines.map((line) => inflateRawSync(Buffer.from(line.split(" ")[1]!, "base64")));
 }
 
-/** Fields of the header by place and size; those of gossip entries follow in `gossipField`. */
+/**
+ * Offset and size of each numeric header field. The fields of gossip entries are listed in `changeGossip`.
+ */
 const FIELDS = [
   [0, 4], [4, 4], [8, 2], [10, 2], [12, 2], [14, 2], [16, 8], [24, 8], [32, 8], [2214, 2], [2246, 2], [2248, 2], [2250, 2],
   [2252, 1], [2253, 1],
@@ -36,7 +39,7 @@ const WORDS = [
   "",
 ];
 
-/** What a packet says, changed in one place. */
+/** Returns a random packet, usually with one mutation applied. */
 export function mutate(random: Random, packets: readonly Buffer[]): Buffer {
   const packet = Buffer.from(random.pick(packets));
   const gossipCount = packet.readUInt16BE(TYPE_AT) <= 2 ? packet.readUInt16BE(COUNT_AT) : 0;
@@ -79,7 +82,7 @@ const VALUES = [
   "x".repeat(300),
 ];
 
-/** What a link's compact frames say, one of them changed in one place. */
+/** Returns one to four frames in slotmesh's compact bus format. One of them is usually mutated. */
 export function mutateCompact(random: Random, packets: readonly Buffer[]): Buffer {
   const writer = new CompactWriter(new Profiles());
   const frames: Buffer[] = Array.from({ length: random.between(1, 4) }, () => {
@@ -98,7 +101,10 @@ export function mutateCompact(random: Random, packets: readonly Buffer[]): Buffe
   return Buffer.concat(frames);
 }
 
-/** A heartbeat as it begins a link between two of ours: compact frames may follow. */
+/**
+ * Returns a PING that announces support for the compact format, as sent at the start of a link between
+ * slotmesh nodes.
+ */
 export function offerCompact(random: Random, packets: readonly Buffer[]): Uint8Array {
   const message = decodeFrame(random.pick(packets.filter((packet) => packet.readUInt16BE(TYPE_AT) === 0)));
   if ("malformed" in message || !("gossip" in message.body)) throw new Error("no heartbeat");
@@ -119,7 +125,7 @@ function changeValue(random: Random, frame: Buffer): Buffer {
   return Buffer.concat([head, array]);
 }
 
-/** A heartbeat that is no array, with some of its bytes changed, taken out or added. */
+/** Replaces, removes or inserts a few bytes in a compact heartbeat whose body is not a MessagePack array. */
 function changeBytes(random: Random, frame: Buffer): Buffer {
   const from = random.between(COMPACT_HEAD_BYTES, frame.length);
   const to = Math.min(frame.length, from + random.below(12));
@@ -132,7 +138,7 @@ function changeBytes(random: Random, frame: Buffer): Buffer {
   return changed;
 }
 
-/** The same with its true length in its header. */
+/** Sets the packet's length field to its actual length. */
 function truthful(packet: Buffer): Buffer {
   if (packet.length >= 8) packet.writeUInt32BE(packet.length, 4);
   return packet;
@@ -140,7 +146,7 @@ function truthful(packet: Buffer): Buffer {
 
 function flipBits(random: Random, packet: Buffer): Buffer {
   for (let n = random.between(1, 12); n > 0; n--) {
-    // Most of a packet is the bitmap of slots; what stands around it is worth more tries.
+    // Most of a packet is the slot bitmap, so pick the header fields around it more often.
     const at =
       random.chance(0.5) || packet.length < DATA_AT
         ? random.below(packet.length)
@@ -184,7 +190,7 @@ function changeGossip(random: Random, packet: Buffer, count: number): Buffer {
   const entry = DATA_AT + random.below(count) * GOSSIP_BYTES;
   if (random.chance(0.4)) return setText(random, packet, [entry + 48, 46]);
   if (random.chance(0.4)) {
-    // Of a node nobody knows.
+    // Make the gossip entry describe an unknown node.
     packet.write(random.bytes(20).toString("hex"), entry, "latin1");
     return random.chance(0.5) ? packet : setText(random, packet, [entry + 48, 46]);
   }
@@ -198,7 +204,7 @@ function spliced(random: Random, packet: Buffer, other: Buffer): Buffer {
   return packet;
 }
 
-/** One more extension, of any type and length, right or wrong. */
+/** Appends an extension with a random type and a length that is sometimes wrong. */
 function addExtension(random: Random, packet: Buffer): Buffer {
   const content = Buffer.from(random.pick([...WORDS, "h".repeat(300)]), "latin1");
   const extension = Buffer.alloc(8 + ((content.length + 8) & ~7));

@@ -1,4 +1,5 @@
-// Files of assembly/ compiled by themselves, so that a test reaches what the engine's face does not show.
+// Compiles selected files of assembly/ into a separate WebAssembly module, so that tests can call functions
+// that the engine does not export.
 import { spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync } from "node:fs";
@@ -11,13 +12,16 @@ const cache = `${tmpdir()}/slotmesh-parts-${process.getuid?.() ?? 0}`;
 export interface Parts {
   readonly memory: WebAssembly.Memory;
   readonly bytes: Uint8Array;
-  /** An exported function of any of the files. */
+  /** Calls a function that one of the files exports. */
   call(name: string, ...args: readonly (number | bigint)[]): number;
-  /** An exported variable. */
+  /** Reads an exported global. */
   global(name: string): number;
 }
 
-/** An instance of `assembly/<name>.ts` for each name; the state block lies below 4096 as in the engine. */
+/**
+ * Compiles and instantiates `assembly/<name>.ts` for all names as one module. As in the engine, the first
+ * 4096 bytes of memory are reserved for the state block.
+ */
 export function compileParts(...names: readonly string[]): Parts {
   const memory = new WebAssembly.Memory({ initial: 32, maximum: 65_536 });
   const instance = new WebAssembly.Instance(new WebAssembly.Module(readFileSync(compiled(names))), {
@@ -33,7 +37,7 @@ export function compileParts(...names: readonly string[]): Parts {
   };
 }
 
-/** The module's path; it is compiled again only when a source or the configuration has changed. */
+/** Returns the path of the compiled module. It is cached until a source file or asconfig.json changes. */
 function compiled(names: readonly string[]): string {
   const hash = createHash("sha256").update(names.join());
   for (const file of ["asconfig.json", ...sourcesBelow("assembly")])

@@ -1,4 +1,4 @@
-// Our proxy, before servers of any make.
+// Starts `slotmesh proxy` for tests. The backend servers can be Redis or slotmesh.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Scope } from "./cleanup.ts";
@@ -17,7 +17,7 @@ export interface RunningProxy {
   connect(options?: ConnectOptions): Promise<Client>;
 }
 
-/** @param settings of its one pool; without `listen` it gets a port */
+/** Starts a proxy with a single pool. It listens on a free port unless `settings` has `listen`. */
 export async function startProxy(
   scope: Scope,
   settings: PoolSettings,
@@ -36,6 +36,8 @@ export async function startProxy(
   return { port, child, file, connect };
 }
 
-/** The lines of `servers`, each with a name that outlives its port. */
+/**
+ * Returns the pool's `servers` entries. Each has a name, so that key placement does not depend on the port.
+ */
 export const serverLines = (servers: readonly Server[]): readonly string[] =>
   servers.map(({ port }, i) => `127.0.0.1:${port}:1 shard-${i}`);

@@ -1,4 +1,5 @@
-// CRC-64 and LZF in the plainest form, to hold the engine's and the readers' against.
+// Simple reference implementations of CRC-64 and LZF decompression, for checking the optimized ones in the
+// engine and the RDB reader.
 import type { RdbCodec } from "../../src/rdb/reader.ts";
 
 const POLYNOMIAL = 0x95ac9329ac4bc9b5n;

@@ -1,5 +1,6 @@
-// redis-server's own command table as rows of ours: its COMMAND and COMMAND DOCS read back, its argument trees put
-// into the notation of syntax.ts. Shows that rows can say all there is to say; print-rows.ts prints them.
+// Converts redis-server's COMMAND and COMMAND DOCS replies to rows of slotmesh's command table, with argument
+// trees in the notation of syntax.ts. Tests use this to show that rows can express all of Redis's command
+// metadata. print-rows.ts prints the rows.
 import { type Flag, printedFlags } from "../../src/commands/flags.ts";
 import { type Family, family } from "../../src/commands/family.ts";
 import {
@@ -15,7 +16,7 @@ import { typeOfName } from "../../src/commands/syntax.ts";
 import type { Client } from "./client.ts";
 import { plain, type Value } from "./resp.ts";
 
-/** Its families, one per group; in rows of ours nothing runs. */
+/** Returns redis-server's commands as one family of rows per command group. The rows have no handlers. */
 export async function redisFamilies(client: Client): Promise<readonly Family[]> {
   const { value: infos } = await client.reply("COMMAND");
   const { value: docs } = await client.reply("COMMAND", "DOCS");
@@ -67,7 +68,10 @@ function rowOf(info: Value, docs: ReadonlyMap<string, Value>): Command {
   return { ...row, ...ownCategories(row, textOf(docs.get("group")) as Group, textsOf(categories)) };
 }
 
-/** The categories to be named in the row: those that its group and flags do not imply. */
+/**
+ * Returns the ACL categories that a row must add or remove explicitly, relative to those that its group and
+ * flags imply.
+ */
 function ownCategories(
   command: Command,
   group: Group,
@@ -150,7 +154,7 @@ function tokenOf(token: string): string {
   return /^[A-Z][A-Z0-9_-]*$/.test(token) ? token : `"${token}"`;
 }
 
-/** An argument tree of COMMAND DOCS in the notation of syntax.ts. */
+/** Formats a COMMAND DOCS argument tree in the notation of syntax.ts. */
 function notationOf(values: readonly Value[], keySpecs: number): string {
   let nextKeySpec = 0;
   const sequence = (list: readonly Argument[]): string =>
@@ -167,7 +171,7 @@ function notationOf(values: readonly Value[], keySpecs: number): string {
     const dots = flags.includes("multiple") && !repeatsWord ? "..." : "";
     if (type === "pure-token") {
       const word = tokenOf(token ?? "");
-      // Without a name of its own the word would take what follows as its value.
+      // Without an explicit name, the notation would treat the next argument as this token's value.
       const wouldBind = next !== undefined && next.token === undefined && !next.flags.includes("optional");
       return (name === token?.toLowerCase() && !wouldBind ? word : `${name}=${word}`) + dots;
     }

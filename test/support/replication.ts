@@ -1,15 +1,16 @@
-// Masters and replicas, real and ours: who follows whom, and whether they hold the same.
+// Helpers for replication tests: attach a replica, wait for it to catch up, and read a server's data for
+// comparison. They work with both Redis and slotmesh.
 import type { Client } from "./client.ts";
 import { eventually } from "./eventually.ts";
 import { parseInfo } from "./info.ts";
 import type { Server } from "./servers.ts";
 
-/** The fields of INFO replication, as text. */
+/** Returns the fields of INFO replication. */
 export async function replicationInfo(client: Client): Promise<ReadonlyMap<string, string>> {
   return parseInfo(await client.text("INFO", "replication"));
 }
 
-/** REPLICAOF, and until the link is up. */
+/** Sends REPLICAOF and waits until the link is up. Returns the connection to the replica. */
 export async function follow(replica: Server, master: { readonly port: number }): Promise<Client> {
   const client = await replica.connect();
   await client.ok("REPLICAOF", "127.0.0.1", master.port);
@@ -25,7 +26,7 @@ export async function untilLinked(replica: Client): Promise<void> {
   );
 }
 
-/** Until the replica has applied everything its master has written so far. */
+/** Waits until the replica reaches the master's current replication offset. */
 export async function untilCaughtUp(master: Client, replica: Client): Promise<void> {
   const wanted = Number((await replicationInfo(master)).get("master_repl_offset"));
   await eventually(
@@ -38,7 +39,7 @@ export async function untilCaughtUp(master: Client, replica: Client): Promise<vo
   );
 }
 
-/** Every key of a database with its value and expiry, in the order of their names. */
+/** Returns every key of the selected database with its string value and expiry time, sorted by key. */
 export async function contents(client: Client): Promise<string[]> {
   const found: string[] = [];
   let cursor = "0";

@@ -1,4 +1,4 @@
-// Real servers to test against and to test: redis-server, the judge, and ours, each a process of its own.
+// Starts server processes for tests: slotmesh, and redis-server as the reference implementation.
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -18,19 +18,19 @@ export type Flags = Readonly<Record<string, string | number>>;
 export interface StartOptions {
   readonly port?: number;
   readonly dir?: string;
-  /** Needed only to know when the server is ready: it is also passed as a flag. */
+  /** Passed to the server as `requirepass`, and used for the readiness check and by `connect`. */
   readonly password?: string;
-  /** Lines of a configuration file, given as the first argument. */
+  /** Lines of a configuration file, which is passed as the first argument. */
   readonly config?: readonly string[];
-  /** So many files may be open at once, sockets included; it cannot raise that. */
+  /** Hard limit on open files, including sockets. */
   readonly openFiles?: number;
-  /** Runs as the group of its port's number, for a `BreakableNetwork`. */
+  /** Runs the server with its port number as its group ID, which `BreakableNetwork` requires. */
   readonly groupByPort?: boolean;
-  /** What runs ours: SLOTMESH_TEST_RUNTIME unless said, and Bun unless that is set. */
+  /** Runtime of a slotmesh server. Default: SLOTMESH_TEST_RUNTIME, or Bun if that is not set. */
   readonly runtime?: Runtime | "executable";
 }
 
-/** How long a server may take from its start to its first PONG on a busy machine. */
+/** Startup timeout, until the first PONG. Long enough for a busy machine. */
 const START_MS = 40_000;
 const ATTEMPTS = 5;
 
@@ -58,7 +58,7 @@ export class Server {
     return client;
   }
 
-  /** Answers at once; a server that is not there yet, or another process on its port, is an exception. */
+  /** Pings the server once. Throws if it is not ready or if a different process listens on its port. */
   async ping(): Promise<void> {
     const client = await Client.open(this.port);
     try {
@@ -76,32 +76,32 @@ export class Server {
     await this.child.stop(signal);
   }
 
-  /** Files it has open, sockets included. Linux only. */
+  /** Number of open files, including sockets. Linux only. */
   get openFileCount(): number {
     return readdirSync(`/proc/${this.child.pid}/fd`).length;
   }
 }
 
-/** A redis-server on a free port of the loopback, in a directory of its own, saving nothing. */
+/** Starts a redis-server on a free loopback port, in a temporary directory, with persistence disabled. */
 export function startRedis(scope: Scope, flags: Flags = {}, options: StartOptions = {}): Promise<Server> {
   const base = { bind: "127.0.0.1", save: "", appendonly: "no", "enable-debug-command": "yes" };
   return start(scope, "redis-server", ["redis-server"], { ...base, ...flags }, options);
 }
 
-/** Our server, as `slotmesh server` runs it, saving nothing either. */
+/** Like `startRedis`, but runs `slotmesh server`. */
 export function startOurs(scope: Scope, flags: Flags = {}, options: StartOptions = {}): Promise<Server> {
   const base = { bind: "127.0.0.1", save: "", "enable-debug-command": "yes" };
   const runtime = options.runtime ?? TESTED_RUNTIME;
   const engine = process.env["SLOTMESH_TEST_ENGINE"];
-  const hasEngines = runtime === "bun" || runtime === "deno"; // what was bundled has the release engine alone
+  const hasEngines = runtime === "bun" || runtime === "deno"; // bundles contain only the release engine
   const build = engine === undefined || !hasEngines ? {} : { engine };
   const command = [...slotmesh(runtime), "server"];
   return start(scope, "slotmesh", command, { ...base, ...build, ...flags }, options);
 }
 
 /**
- * The server under judgement: ours, or a second redis-server when SLOTMESH_SUBJECT=redis,
- * which must show no difference at all and so proves the judge.
+ * Starts the server under test: slotmesh, or redis-server if SLOTMESH_SUBJECT=redis. Comparing Redis with
+ * itself must show no differences, which validates the tests.
  */
 export function startSubject(scope: Scope, flags: Flags = {}, options: StartOptions = {}): Promise<Server> {
   return subjectIsRedis() ? startRedis(scope, flags, options) : startOurs(scope, flags, options);
@@ -111,8 +111,10 @@ export function subjectIsRedis(): boolean {
   return process.env["SLOTMESH_SUBJECT"] === "redis";
 }
 
-/** Starts a server until it answers; on a port of its own, unless told one. @param command what its flags are added to */
-/** What a command begins with that may open so many files; undefined = as many as we may. */
+/**
+ * Returns a command prefix that limits the number of open files. With undefined, the current limit is
+ * inherited.
+ */
 export const withOpenFiles = (count: number | undefined): readonly string[] =>
   count === undefined ? [] : ["sh", "-c", `ulimit -n ${count}; exec "$@"`, "sh"];
 
@@ -136,7 +138,7 @@ export async function start(
     const file = join(dir, "server.conf");
     if (options.config !== undefined) writeFileSync(file, `${options.config.join("\n")}\n`);
     const limit = withOpenFiles(options.openFiles);
-    // The leash of `spawn` goes with the group.
+    // Changing the group ID clears the parent-death signal that `spawn` sets, so set it again.
     const group = ["setpriv", "--regid", String(port), "--clear-groups", "--pdeathsig", "KILL", "--"];
     const around = options.groupByPort === true ? [...group, ...limit] : limit;
     const whole = [...around, ...command, ...(options.config === undefined ? [] : [file]), ...args];
@@ -147,7 +149,7 @@ export async function start(
       return server;
     } catch (error) {
       await child.stop("SIGKILL");
-      // Another process may have taken the port between the look and the bind, or for a moment.
+      // Retry if another process took the port, perhaps only briefly, between the check and the bind.
       if (!/in use/i.test(child.output) || attempt === ATTEMPTS) throw error;
       if (options.port !== undefined) await untilFree(options.port);
     }
@@ -172,7 +174,7 @@ async function untilReady(server: Server): Promise<void> {
   throw new Error(`${server.name} ended with ${code} before it was ready:\n${output}`);
 }
 
-/** Runs redis-cli to its end; throws when it fails, unless `mayFail`. */
+/** Runs redis-cli and returns its output. Throws on a nonzero exit code, unless `mayFail` is set. */
 export async function redisCli(
   args: readonly (string | number)[],
   options: { stdin?: string; mayFail?: boolean; timeoutMs?: number } = {},
@@ -188,7 +190,7 @@ export async function redisCli(
   return ended.output;
 }
 
-/** All 16384 slots to a cluster of one; done when it says cluster_state:ok. */
+/** Assigns all 16384 slots to a single node and waits for cluster_state:ok. */
 export async function ownAllSlots(server: Server): Promise<void> {
   const client = await server.connect();
   await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16383);

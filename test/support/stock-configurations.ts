@@ -1,4 +1,5 @@
-// What the configuration files say that come with Redis and Valkey, comments left out.
+// The directives in the default configuration files of several Redis and Valkey releases, without the
+// comments.
 export const RELEASES = [
   "Redis 3.2",
   "Redis 4",
@@ -10,7 +11,7 @@ export const RELEASES = [
 ] as const;
 export type Release = (typeof RELEASES)[number];
 
-/** Lines, and the first and the last release whose file has them. */
+/** Groups of lines, each with the first and the last release whose file contains them. */
 // prettier-ignore
 const LINES: readonly (readonly [first: Release, last: Release, lines: readonly string[]])[] = [
   ["Redis 3.2", "Redis 4", ["slave-serve-stale-data yes", "slave-read-only yes", "slave-priority 100", "client-output-buffer-limit slave 256mb 64mb 60"]],
@@ -30,7 +31,10 @@ const LINES: readonly (readonly [first: Release, last: Release, lines: readonly 
   ["Valkey 8", "Valkey 8", ["pidfile /var/run/valkey_6379.pid", "hide-user-data-from-log yes", "dual-channel-replication-enabled no", "lazyfree-lazy-eviction yes", "lazyfree-lazy-expire yes", "lazyfree-lazy-server-del yes", "replica-lazy-flush yes", "lazyfree-lazy-user-del yes", "lazyfree-lazy-user-flush yes"]],
 ];
 
-/** The file of a release; later lines of one name add to the former, in any order. */
+/**
+ * Returns the lines of a release's default file. The order differs from the original, which is harmless
+ * because repeated directives accumulate.
+ */
 export function stockConfiguration(release: Release): readonly string[] {
   const at = RELEASES.indexOf(release);
   return LINES.filter(

@@ -1,4 +1,5 @@
-// The judges' tools: redis-server, redis-cli and redis-benchmark, from Debian's packages where that can be done here.
+// Ensures that redis-server, redis-cli and redis-benchmark are available to the tests. Installs them with
+// apt-get if possible.
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 
@@ -10,14 +11,14 @@ const TOOLS = [
 
 const INSTALL_LIMIT_MS = 300_000;
 
-/** Packages whose programs are not on PATH. */
+/** Returns the Debian packages whose programs are not on PATH. */
 function missingPackages(find: (program: string) => string | null = Bun.which): string[] {
   return [...new Set(TOOLS.filter(([program]) => find(program) === null).map(([, pack]) => pack))];
 }
 
 /**
- * Sees to it that the tools are there: installs them as root on Debian or one of its kin.
- * @returns undefined, or one line on what is to be done by hand
+ * Installs the missing tools, which requires root on a Debian-based system.
+ * @returns undefined on success, or a message that explains how to install them manually
  */
 export function provideTools(): string | undefined {
   const packages = missingPackages();
@@ -34,7 +35,7 @@ export function provideTools(): string | undefined {
       env: { ...process.env, DEBIAN_FRONTEND: "noninteractive" },
       timeout: INSTALL_LIMIT_MS,
     });
-    // A list that could not be renewed need not keep the packages from being there.
+    // Ignore a failed `apt-get update`: the install may still succeed.
     if (done.status !== 0 && args[0] !== "update")
       return `${byHand}; '${command}' failed:\n${done.stderr.toString()}`;
   }

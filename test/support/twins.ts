@@ -1,5 +1,6 @@
-// Two clusters of one shape, one of redis-servers and one of the nodes under judgement. Whatever redis-cli is told to
-// do, it does to both, and both must come to the same: its words, its exit status, what all nodes tell of the cluster.
+// Differential testing of `redis-cli --cluster`. Runs each command against two clusters with the same
+// topology ("twins"): a Redis cluster and the cluster under test. The output, exit code and resulting
+// topology must match.
 import { expect } from "bun:test";
 import type { Scope } from "./cleanup.ts";
 import { type Answer, manage, type ManageOptions, type Named, statements } from "./cluster-cli.ts";
@@ -8,15 +9,15 @@ import { nodesOf, untilAgreed, untilReplicating } from "./cluster.ts";
 import { type Flags, type Server, type StartOptions, startRedis, startSubject } from "./servers.ts";
 import { tempDir } from "./temp.ts";
 
-/** What one of the two clusters makes of a request to redis-cli. */
+/** The exit code and normalized output of one redis-cli run. */
 interface Outcome {
   readonly code: number;
   readonly said: readonly string[];
 }
 
-/** One of the two clusters: its nodes by name. */
+/** One of the two clusters. Its nodes are identified by name. */
 export class Twin {
-  /** A directory for whatever redis-cli writes. */
+  /** A directory for the files that redis-cli writes. */
   readonly dir: string;
   readonly servers = new Map<string, Server>();
   readonly #ids = new Map<string, string>();
@@ -32,7 +33,7 @@ export class Twin {
     this.servers.set(name, await this.startNode(this.scope, flags, options));
   }
 
-  /** Starts a redis-server, whatever the nodes of this cluster are. */
+  /** Starts a redis-server, even in the cluster under test. */
   async startRedis(name: string, flags: Flags): Promise<void> {
     this.servers.set(name, await startRedis(this.scope, flags));
   }
@@ -47,7 +48,7 @@ export class Twin {
     return names.map((name) => this.server(name).port);
   }
 
-  /** Learns the ids of nodes, which RESET HARD and nothing else changes. */
+  /** Fetches and caches the node IDs. Only CLUSTER RESET HARD changes an ID. */
   async learn(names: readonly string[]): Promise<void> {
     for (const name of names) {
       const client = await this.server(name).connect();
@@ -63,7 +64,7 @@ export class Twin {
     });
   }
 
-  /** `@a` is the address of a, `#a` its id, `~` the directory. */
+  /** Expands placeholders: `@a` to the address of node a, `#a` to its ID, and `~` to `dir`. */
   words(text: string): string {
     return text
       .replaceAll("~", this.dir)
@@ -78,12 +79,12 @@ export class Twin {
     return { code, said: this.statements(output) };
   }
 
-  /** See `statements`; for files that redis-cli wrote, too. */
+  /** Normalizes redis-cli output, or a file that redis-cli wrote. See `statements` in cluster-cli.ts. */
   statements(text: string): string[] {
     return statements(text.replaceAll(this.dir, "~"), this.named);
   }
 
-  /** Lines of CLUSTER NODES by name, once all of them tell the same. */
+  /** Waits until the nodes agree, and returns the topology as sorted lines that use node names. */
   async table(names: readonly string[]): Promise<string[]> {
     const nodes = await untilAgreed(this.ports(names));
     await untilReplicating(nodes.filter(({ flags }) => flags.includes("slave")).map(({ port }) => port));
@@ -96,7 +97,7 @@ export class Twin {
       .toSorted();
   }
 
-  /** What those hold that are masters, as the first of them says. */
+  /** Reads all keys from the masters. The first node in `names` supplies the list of masters. */
   async held(names: readonly string[], password?: string): Promise<Held> {
     const nodes = await nodesOf(this.ports(names)[0] ?? 0, password);
     const masters = nodes.filter(({ flags }) => flags.includes("master")).map(({ port }) => port);
@@ -118,8 +119,9 @@ export class Twins {
   }
 
   /**
-   * Runs `redis-cli --cluster` with the words of a line on both; both must say the same and end alike.
-   * @returns what was said; throws nothing when redis-cli failed: the exit status is part of what is compared
+   * Runs `redis-cli --cluster <line>` against both clusters, and expects the same output and exit code. Does
+   * not throw if both fail alike.
+   * @returns the normalized output, followed by the exit code in parentheses
    */
   async same(line: string, options: ManageOptions = {}): Promise<string> {
     const [judge, subject] = await this.both((twin) => twin.run(line, options));
@@ -127,19 +129,22 @@ export class Twins {
     return `${judge.said.join("\n")}\n(${judge.code})`;
   }
 
-  /** What all nodes of either tell of the cluster, which must be alike. */
+  /** Expects both clusters to have the same topology, and returns it. */
   async table(names: readonly string[]): Promise<string[]> {
     const [judge, subject] = await this.both((twin) => twin.table(names));
     expect(subject).toEqual(judge);
     return judge;
   }
 
-  /** Waits until the nodes of each tell the same: what follows a move asks for that. */
+  /**
+   * Waits until the nodes within each cluster agree. redis-cli requires this for the next command after a
+   * reshard.
+   */
   async agreed(names: readonly string[], password?: string): Promise<void> {
     await this.both((twin) => untilAgreed(twin.ports(names), undefined, password));
   }
 
-  /** Keys of either cluster that are not as they were. */
+  /** Describes the keys in either cluster that differ from `before`. */
   async changes(
     before: readonly [Held, Held],
     names: readonly string[],

@@ -1,4 +1,4 @@
-// Libraries that come without types, as far as tests use them.
+// Type declarations for libraries that ship without types. They cover only what the tests use.
 declare module "redlock" {
   import type { Cluster, Redis } from "ioredis";
   export interface Lock {

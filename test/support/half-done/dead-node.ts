@@ -1,5 +1,6 @@
-// A master without a replica is killed while one slot was on its way to it and one of its own on its way elsewhere. What
-// it alone had is lost; the rest is mended once redis-cli is told to go on without it; and its return changes nothing.
+// A `redis-cli --cluster fix` scenario with a dead node. Master D, which has no replica, is killed while it
+// imports one slot and migrates another. Keys that only D had are lost. `fix` repairs the rest when it is run
+// with --cluster-fix-with-unreachable-masters, and D's restart must not change the result.
 import { nodesOf } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { ENTRY } from "./judge.ts";
@@ -16,13 +17,16 @@ export interface DeadEnd {
   readonly refused: Said;
   readonly fix: Pick<Said, "code">;
   readonly after: Said;
-  /** The slot that was A's, and the one that was D's on its way to B. */
+  /**
+   * State after the fix of the slot that was moving from A to D. `outgoing` is the slot that was moving from
+   * D to B.
+   */
   readonly coming: Held;
   readonly going: Held;
   readonly returned: Said;
   readonly comingThen: Held;
   readonly goingThen: Held;
-  /** Roles of the one that was dead. */
+  /** D's flags in CLUSTER NODES after its restart. */
   readonly flags: readonly string[];
 }
 
@@ -68,7 +72,7 @@ export async function endOfDeadNode(stage: Stage): Promise<DeadEnd> {
   const returned = said(await stage.cli("check", ENTRY));
   const then = { comingThen: await holdOf(coming), goingThen: await holdOf(going) };
   const { flags } = (await nodesOf(stage.node(ENTRY).port)).find(({ id }) => id === dead.id)!;
-  // Which nodes took over slots without keys is a throw of redis-cli's dice, and so is what it says of that.
+  // redis-cli assigns empty slots to random nodes, so the output of `fix` varies. Return only its exit code.
   return { refused, fix: { code: fix.code }, after, ...held, returned, ...then, flags };
 }
 

@@ -1,4 +1,5 @@
-// The same half-done move in a cluster of redis-servers and in others: what redis-cli makes of it must be the same.
+// Differential test of `redis-cli --cluster fix`. It sets up the same interrupted slot migration in a Redis
+// cluster and in the clusters under test, runs `fix` on each, and compares the results.
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { Scope } from "../cleanup.ts";
 import { subjectIsRedis } from "../servers.ts";
@@ -10,11 +11,11 @@ import { Stage, type Kind, type Role } from "./stage.ts";
 import { slotsOfTags, type Tag } from "./tags.ts";
 
 const NODE_TIMEOUT_MS = 2000;
-/** Neither end of a move. */
+/** The node that redis-cli connects to. It is not the usual source (A) or target (B) of a migration. */
 export const ENTRY = "C";
 const SLOTS = { A: "0-5460", B: "5461-10922", C: "10923-16379", D: "16380-16383" };
 
-/** What the source of moves, A, is made of, and what all other nodes are. */
+/** The server implementation of node A, the migration source, and that of all other nodes. */
 export type Make = readonly [source: Kind, others: Kind];
 
 function rolesOf([source, others]: Make): Role[] {
@@ -30,7 +31,7 @@ export interface Stages {
   readonly subjects: readonly Stage[];
 }
 
-/** Starts a cluster of redis-servers and those under judgement. */
+/** Starts the reference Redis cluster and the clusters under test. */
 async function startStages(scope: Scope, makes: readonly Make[]): Promise<Stages> {
   const all = [["redis", "redis"], ...makes] as const;
   const stages: Stage[] = [];
@@ -39,7 +40,7 @@ async function startStages(scope: Scope, makes: readonly Make[]): Promise<Stages
   return { theirs: theirs!, subjects };
 }
 
-/** Declares a test a kind. @returns the clusters, for further tests of the file */
+/** Declares one test for each case. Returns a getter for the clusters, for use by other tests in the file. */
 export function judge(scope: Scope, makes: readonly Make[], kinds: readonly HalfDone[]): () => Stages {
   let stages: Stages;
   let tags: Tag[];
@@ -70,7 +71,7 @@ async function mendingOf(stage: Stage, kind: HalfDone, { tag, slot }: Tag): Prom
   try {
     await kind.make(scene);
     const mending = await mend(scene, ENTRY, kind);
-    undo = undefined; // it is done
+    undo = undefined; // checkAndFix has already called it
     return kind.anyOwner === true ? { ...mending, outcome: forAnyOwner(mending.outcome) } : mending;
   } finally {
     await undo?.(scene);
@@ -88,13 +89,16 @@ function expectSame(mending: Mending, theirs: Outcome, kind: HalfDone, source: K
   if (kind.outcome === "mended") expectMended(mending, kind);
   else expect([ours.fix.code, ours.after.code]).not.toEqual([0, 0]);
   if (kind.closesAlone !== true || !isOurs) return expect(ours).toEqual(theirs);
-  // Before the fix nothing is open at a source of ours; what there is in the end is the same.
+  // A slotmesh source has closed the slot by itself before the fix, so compare only the final state.
   const { before, fix, ...end } = ours;
   expect([before.code, fix.code]).toEqual([0, 0]);
   expect(end).toEqual({ after: theirs.after, slot: theirs.slot, keys: theirs.keys });
 }
 
-/** What redis-cli did not mend is as with redis-server, but for the keys: they are still there, for the next fix to find. */
+/**
+ * For a case that `fix` cannot repair, expects the same result as with Redis, except that the keys are still
+ * on A for a later `fix`.
+ */
 function expectKept(ours: Outcome, theirs: Outcome): void {
   expect([ours.before, ours.fix]).toEqual([theirs.before, theirs.fix]);
   const places = Object.entries(ours.keys).map(([suffix, place]) => `${suffix} at ${place[0]}`);
@@ -103,7 +107,10 @@ function expectKept(ours: Outcome, theirs: Outcome): void {
   expect(ours.slot["A"]).toMatch(/^owner D \[\d+-<-D\]$/);
 }
 
-/** What holds of any server: a mended slot has one owner, which has all its keys, and nobody else has one. */
+/**
+ * Checks the invariant for any server: a repaired slot has one owner, which has all its keys, and no other
+ * node has any.
+ */
 function expectMended({ outcome, output }: Mending, { lost = [] }: HalfDone): void {
   const { before, fix, after, slot, keys } = outcome;
   const said = [before.lines.join("\n"), output, after.lines.join("\n"), JSON.stringify({ slot, keys })];

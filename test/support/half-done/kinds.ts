@@ -1,5 +1,6 @@
-// Every way in which moving a slot may have been left half done. The slot is A's at first, B is where it was to go, C
-// a third master.
+// Test cases for `redis-cli --cluster fix`: the states in which an interrupted key-by-key slot migration can
+// leave a cluster. Node A initially owns the slot, B is the usual target, and C and D are other masters. A
+// slot is "open" on a node that is importing or migrating it.
 import { nodesOf } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { ownerIn, Scene } from "./scene.ts";
@@ -9,27 +10,32 @@ const UNASSIGN_MS = 20_000;
 export interface HalfDone {
   readonly name: string;
   make(scene: Scene): Promise<void>;
-  /** After the fix: takes back what `make` did besides the slot. */
+  /** Runs after the fix. Reverts the changes of `make` that are not part of the slot's state. */
   undo?(scene: Scene): Promise<void>;
-  /** Options of redis-cli --cluster fix. */
+  /** Extra options for `redis-cli --cluster fix`. */
   readonly options?: readonly string[];
-  /** Whether redis-cli can do it. */
+  /** Whether redis-cli is expected to repair the slot. */
   readonly outcome: "mended" | "refused";
-  /** A node of ours keeps the keys that `lost` names, or all where nothing is mended; a redis-server deletes them. */
+  /** True if slotmesh keeps keys that redis-server deletes: those in `lost`, or all keys if `fix` refuses. */
   readonly keepsKeys?: true;
-  /** The nodes of ours see for themselves that the source's part is over; redis-server 7.0 leaves it open there. */
+  /**
+   * True if a slotmesh source clears its migrating state by itself. redis-server 7.0 leaves the slot open.
+   */
   readonly closesAlone?: boolean;
-  /** Suffixes of keys that are lost, as with redis-server. */
+  /** Suffixes of the keys that redis-server loses. */
   readonly lost?: readonly string[];
-  /** Whom redis-cli gives the slot is a throw of its dice. */
+  /** True if redis-cli assigns the slot to a random node. */
   readonly anyOwner?: boolean;
-  /** Looked at in mixed clusters as well, whenever the tests are run. */
+  /** True if the default test run also runs this case in mixed Redis and slotmesh clusters. */
   readonly mixed?: boolean;
-  /** Takes seconds, and another kind is much like it. */
+  /** True if only the `long` group runs this case, because it takes seconds and is similar to another. */
   readonly long?: boolean;
 }
 
-/** What is moved when part of the keys is: more than half, for redis-cli may take whoever has most for the owner. */
+/**
+ * The keys that a partial migration moves. They are more than half, because redis-cli may make the node with
+ * the most keys the owner.
+ */
 const PART = Scene.SAMPLES.slice(0, 5);
 const REST = Scene.SAMPLES.slice(5);
 
@@ -158,7 +164,8 @@ export const KINDS: readonly HalfDone[] = [
       await scene.open("A", "B");
       await scene.carry("A", "B", PART);
       await scene.set("B", "NODE", "B");
-      // The new owner is believed. A redis-server deletes what it has of the slot; a node of ours leaves it open.
+      // All nodes accept the new owner. A redis-server source then deletes its keys of the slot, while
+      // slotmesh leaves the slot open.
       await scene.untilOwner("B");
       if (scene.stage.node("A").role.kind === "redis") await scene.untilEmpty("A");
     },
@@ -512,7 +519,10 @@ export const KINDS: readonly HalfDone[] = [
   },
 ];
 
-/** DELSLOTS at every node; a heartbeat on its way from the owner may bring the slot back at one of them. */
+/**
+ * Runs DELSLOTS on every node until the slot stays unassigned. A heartbeat in flight from the owner can
+ * reassign it.
+ */
 async function unassign({ stage, slot }: Scene): Promise<void> {
   const isNobodys = async (): Promise<boolean> => {
     for (const { client } of stage.nodes) await client.ask("CLUSTER", "DELSLOTS", slot);
@@ -524,8 +534,8 @@ async function unassign({ stage, slot }: Scene): Promise<void> {
 }
 
 /**
- * Epochs that the case before took are known everywhere: two nodes that take the same one, because neither has heard of
- * the other's, settle that between them, and the one that comes out above takes the slot with it.
+ * Waits until all nodes know the epochs from the previous case. Otherwise two nodes could pick the same
+ * configEpoch, and the winner of that collision would take the slot.
  */
 async function settleEpochs({ stage }: Scene): Promise<void> {
   await stage.untilHeard();
@@ -538,7 +548,10 @@ async function fillAndMovePart(scene: Scene): Promise<void> {
   await scene.carry("A", "B", PART);
 }
 
-/** As a fix does it first of all; everybody believes it. A redis-server deletes what it has of the slot then. */
+/**
+ * Makes a node the owner with the commands that `fix` sends first, and waits until all nodes agree. If A is a
+ * redis-server, it then deletes its keys of the slot.
+ */
 async function makeOwner(scene: Scene, name: string): Promise<void> {
   const { stage, slot } = scene;
   await scene.stable(name);
@@ -554,10 +567,10 @@ async function makeOwner(scene: Scene, name: string): Promise<void> {
   if (stage.node("A").role.kind === "redis") await scene.untilEmpty("A");
 }
 
-/** D owns the slot as well, and the one who owns it, A, does not know D, nor hears of it. */
+/** Makes D a second owner of the slot. A forgets D, so it does not learn of the conflict. */
 async function split(scene: Scene): Promise<void> {
   await settleEpochs(scene);
-  // With the greatest epoch D yields to nobody.
+  // With the highest configEpoch, D keeps its claim.
   await scene.run("D", ["CLUSTER", "BUMPEPOCH"]);
   await scene.forget("A", "D");
   await scene.run(
@@ -573,7 +586,7 @@ async function unite(scene: Scene): Promise<void> {
   await scene.meet("A", "D");
 }
 
-/** Values far beyond every threshold of Redis's small encodings. */
+/** Writes values far larger than the limits of Redis's compact encodings. */
 async function fillBig(scene: Scene): Promise<void> {
   const many = Array.from({ length: 5000 }, (_, i) => `element number ${i}`);
   const scored = many.flatMap((member, i) => [i / 3, member]);

@@ -1,4 +1,5 @@
-// What redis-cli made of a half-done move: what it said, how it ended, what the nodes tell afterwards, where the keys are.
+// Runs `redis-cli --cluster check` and `fix` on an interrupted slot migration, and collects a comparable
+// outcome: the output, the exit codes, each node's view of the slot and the location of each key.
 import { nodesOf } from "../cluster.ts";
 import { eventually, within } from "../eventually.ts";
 import { subjectIsRedis } from "../servers.ts";
@@ -7,7 +8,7 @@ import { deletersOf, gaveUp, type Places } from "./overtaken.ts";
 import { ownerIn, type Scene } from "./scene.ts";
 import type { Ran, Stage, StageNode } from "./stage.ts";
 
-/** How long the nodes may take to agree after a fix, and until a slot that stayed open is closed by force. */
+/** Timeouts for the nodes to agree after a fix, and for `clear` to close a slot that stayed open. */
 const SETTLE_MS = 5000;
 const CLEAR_MS = 20_000;
 
@@ -15,7 +16,7 @@ export interface Outcome {
   readonly before: Said;
   readonly fix: Said;
   readonly after: Said;
-  /** By node: the slot's owner as it sees it, and what of the slot is open there. */
+  /** For each node, the slot's owner in that node's view, and any importing or migrating state. */
   readonly slot: Stands;
   readonly keys: Places;
 }
@@ -27,32 +28,35 @@ export interface Said {
   readonly lines: readonly string[];
 }
 
-/** Lines that say where the work stands, in the order of redis-cli's nodes, which the order of CLUSTER NODES decides. */
+/** Matches the status lines of redis-cli. Their order depends on the order of CLUSTER NODES. */
 const PROGRESS =
   /^(\[OK\]|\[ERR\]|\[WARNING\]|>>>|\*\*\*|Set as |The folowing|The following|Moving slot|- |Node )/;
 
-/** redis-cli colours what it says, whoever reads it. */
+/** Matches ANSI color codes. redis-cli prints them even if its output is not a terminal. */
 const COLOURS = new RegExp(`${String.fromCodePoint(27)}\\[[\\d;]*m`, "g");
 
-/** What it said, line by line, whichever node it came to first. */
+/** Normalizes a redis-cli run to its exit code and its sorted, distinct status lines. */
 export function said({ code, output }: Ran): Said {
   const lines = output
     .replace(COLOURS, "")
     .split("\n")
-    // Dots are one for each key of a batch, in whatever batches.
+    // Remove the progress dots, one per key, because the batches vary.
     .map((line) => line.replace(/: \.*$/, ":").trimEnd())
     .map(sortNames)
     .filter((line) => PROGRESS.test(line));
   return { code, lines: [...new Set(lines)].toSorted() };
 }
 
-/** Lists of nodes and of slots stand in the order in which nodes were come to. */
+/**
+ * Sorts comma-separated lists of nodes or slots, whose order depends on the order in which redis-cli visited
+ * the nodes.
+ */
 function sortNames(line: string): string {
   const sorted = (list: string): string => list.split(",").toSorted().join(",");
   return line.replace(/\b\w+(?:,\w+)+/g, sorted);
 }
 
-/** Who owns the slot and where it is open, as each node tells. */
+/** Returns each node's view of the slot: its owner, and any importing or migrating state. */
 export async function standOf({ stage, slot }: Scene): Promise<Stands> {
   const stands = stage.running.map(async (node) => {
     const lines = await nodesOf(node.port);
@@ -63,13 +67,16 @@ export async function standOf({ stage, slot }: Scene): Promise<Stands> {
   return Object.fromEntries(await Promise.all(stands));
 }
 
-/** Whether all nodes tell the same of the slot: one owner, and nothing open. */
+/** True if all nodes report the same owner for the slot and none is importing or migrating it. */
 export function isSettled(stands: Stands): boolean {
   const told = new Set(Object.values(stands));
   return told.size === 1 && ![...told].some((stand) => stand.includes("[") || stand.includes("nobody"));
 }
 
-/** Checks, fixes and checks again, once the nodes agree or, where they will not, have all heard of each other. */
+/**
+ * Runs `check`, `fix` and `check` again. Before the second check, waits until the nodes agree or, if they do
+ * not, until they have exchanged heartbeats.
+ */
 export async function mend(
   scene: Scene,
   at: string,
@@ -94,9 +101,12 @@ export async function mend(
 
 export interface Mending {
   readonly outcome: Outcome;
-  /** All that the fix said, for whoever wonders why. */
+  /** The full output of `fix`, for failure messages. */
   readonly output: string;
-  /** A node heard of the slot's new owner before the fix came to it: the outcome tells nothing of the fix. */
+  /**
+   * True if gossip about the new owner reached a node before `fix` did, which invalidates the outcome. See
+   * gossip-race.ts.
+   */
   readonly wasOvertaken: boolean;
 }
 
@@ -112,7 +122,7 @@ async function settles(scene: Scene): Promise<boolean> {
   }
 }
 
-/** The same, whichever node redis-cli's dice gave the slot. */
+/** Masks the owner's name in an outcome, for cases in which redis-cli picks a random owner. */
 export function forAnyOwner(outcome: Outcome): Outcome {
   const mask = (text: string): string => text.replaceAll(/\b(owner|with|to) [A-D]\b/g, "$1 ?");
   const maskAll = ({ code, lines }: Said): Said => ({ code, lines: lines.map(mask) });
@@ -126,7 +136,10 @@ export function forAnyOwner(outcome: Outcome): Outcome {
   };
 }
 
-/** Puts the slot back to its first owner and takes all keys away, whatever became of it. */
+/**
+ * Resets the cluster after a case: deletes all keys and, if the slot is open or disputed, assigns it to
+ * `owner`.
+ */
 export async function clear(scene: Scene, owner: string): Promise<void> {
   const { stage, slot } = scene;
   const masters = await mastersOf(stage);

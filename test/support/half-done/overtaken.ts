@@ -1,17 +1,23 @@
-// A fix that the bus overtakes. Where several nodes have keys of an open slot, `redis-cli --cluster fix` makes one of them
-// the owner, and opens the slot at the others after that, to fetch their keys. A heartbeat of the new owner may come in
-// between, the sooner the busier the machine is. A redis-server that hears from it that a slot is another's deletes the
-// keys it has of it, and the fix finds none; a node of ours keeps them. Or the fix itself gives up. Such an outcome tells
-// nothing of the fix, so the case is run again; what each server does in that event is a case of its own (see kinds.ts).
+// Detects a race between `redis-cli --cluster fix` and gossip, and reruns the affected test case.
+//
+// If several nodes have keys of an open slot, `fix` first makes one node the owner and then opens the slot on
+// the others to fetch their keys. The new owner's heartbeat can arrive between these steps, especially on a
+// busy machine. A redis-server then deletes its keys of the slot before `fix` can move them, while slotmesh
+// keeps them. The race can also make `fix` abort. Such a run cannot be compared with another. cases.ts has
+// separate cases that force this order of events.
 import type { Tag } from "./tags.ts";
 
-/** By suffix of a key: `name:digest` of every master that has it, with spaces between. */
+/**
+ * Maps a key's suffix to a space-separated list of `name:digest`, with one entry for each master that has the
+ * key.
+ */
 export type Places = Readonly<Record<string, string>>;
 
 /**
- * Who deleted keys of its own accord while a fix was at work: of the keys it alone had, some are nowhere afterwards, and
- * the fix did not come for so many. A key that is lost on its way, or where it arrived, was come for.
- * @param output what the fix said; it prints a dot for each key that it moved
+ * Returns the nodes that deleted keys on their own during a fix. A node qualifies if keys that only it had
+ * are now missing, and `fix` left at least that many of its keys unmoved. A key that `fix` moved and that was
+ * lost later does not count.
+ * @param output the output of `fix`, which has one dot for each moved key
  */
 export function deletersOf(before: Places, after: Places, output: string): string[] {
   const held = Object.entries(before).map(([suffix, places]) => ({ suffix, names: namesIn(places) }));
@@ -24,9 +30,9 @@ export function deletersOf(before: Places, after: Places, output: string): strin
 }
 
 /**
- * Whether a fix gave up because a node heard of the slot's owner between two of its questions: told to let go of the slot,
- * the node said that it was nobody's, and asked whether that was so, it named an owner. Only then is the refusal printed.
- * @param output what the fix said
+ * True if `fix` aborted because of the race. DELSLOTS failed because the slot was unassigned, and the node
+ * learned of an owner before redis-cli double-checked. redis-cli prints this error only in that situation.
+ * @param output the output of `fix`
  */
 export function gaveUp(output: string): boolean {
   return /^ERR Slot \d+ is already unassigned$/m.test(output);
@@ -41,12 +47,12 @@ function countMoved(from: string, output: string): number {
   return [...moves].reduce((sum, [, name, dots = ""]) => sum + (name === from ? dots.length : 0), 0);
 }
 
-/** How often a case is run at most. */
+/** Maximum number of runs of one case. */
 export const ATTEMPTS = 5;
 
 /**
- * Runs a case with a slot of its own, and again with the next one as long as a fix is overtaken in one of the clusters.
- * @param tags as many as there are attempts
+ * Runs a case, and reruns it with a fresh slot while the race occurs in any of the clusters.
+ * @param tags one hash tag for each attempt
  */
 export async function unlessOvertaken<T extends { readonly wasOvertaken: boolean }>(
   tags: readonly Tag[],

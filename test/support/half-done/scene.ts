@@ -1,4 +1,5 @@
-// One slot of a staged cluster and the keys of it, put where a half-done move would have left them.
+// Manipulates one slot of a `FixtureCluster` and its keys, to reproduce the states that an interrupted
+// key-by-key migration can leave. Nodes are identified by name.
 import type { Client } from "../client.ts";
 import { nodesOf, type NodeLine, untilOk, viewOf } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
@@ -9,24 +10,24 @@ const MEET_MS = 20_000;
 const HEARD_MS = 20_000;
 const EMPTY_MS = 10_000;
 
-/** What a slot can be set to; each is one CLUSTER SETSLOT. */
+/** A subcommand of CLUSTER SETSLOT that takes a node ID. */
 type Setting = "MIGRATING" | "IMPORTING" | "NODE";
 
 export class Scene {
   constructor(
     readonly stage: Stage,
     readonly slot: number,
-    /** The hash tag of all its keys. */
+    /** A hash tag that maps to the slot. All keys of the fixture use it. */
     readonly tag: string,
   ) {}
 
-  /** SETSLOT at a node, to another node. */
+  /** Runs CLUSTER SETSLOT on node `at`, with the ID of node `to`. */
   async set(at: string, setting: Setting, to: string): Promise<void> {
     const { client } = this.stage.node(at);
     await client.ok("CLUSTER", "SETSLOT", this.slot, setting, this.stage.node(to).id);
   }
 
-  /** Both states of a move, in the order redis-cli sets them. */
+  /** Sets the slot to IMPORTING on the target and then to MIGRATING on the source, as redis-cli does. */
   async open(source: string, target: string): Promise<void> {
     await this.set(target, "IMPORTING", source);
     await this.set(source, "MIGRATING", target);
@@ -36,12 +37,12 @@ export class Scene {
     return `{${this.tag}}:${suffix}`;
   }
 
-  /** Writes a key of every type at the owner. */
+  /** Writes sample keys of several types on node `at`, which must own the slot. */
   async fill(at: string): Promise<void> {
     await this.run(at, ...this.samples());
   }
 
-  /** Suffixes of what `fill` writes. */
+  /** Suffixes of the keys that `fill` writes. */
   static readonly SAMPLES = ["string", "number", "list", "set", "ints", "hash", "zset", "expiring"];
 
   samples(): Argument[][] {
@@ -61,7 +62,7 @@ export class Scene {
     await insist(this.stage.node(at).client, commands);
   }
 
-  /** Writes what a node that only imports the slot would have written for a client that was sent to it. */
+  /** Like `run`, but sends ASKING before each command, so that an importing node accepts it. */
   async runAsking(at: string, ...commands: readonly (readonly Argument[])[]): Promise<void> {
     await insist(
       this.stage.node(at).client,
@@ -69,13 +70,16 @@ export class Scene {
     );
   }
 
-  /** Moves keys as MIGRATE does: written at the target, then deleted at the source. Both ends must be open. */
+  /**
+   * Moves keys like MIGRATE: restores them on the target, then deletes them on the source. The target must be
+   * importing the slot.
+   */
   async carry(from: string, to: string, suffixes: readonly string[] = Scene.SAMPLES): Promise<void> {
     await this.copy(from, to, suffixes);
     for (const suffix of suffixes) await this.runAsking(from, ["DEL", this.key(suffix)]);
   }
 
-  /** The half of it: written at the target, and the source never learned. */
+  /** Restores keys on the target and leaves them on the source, like a MIGRATE whose reply was lost. */
   async copy(from: string, to: string, suffixes: readonly string[] = Scene.SAMPLES): Promise<void> {
     const [source, target] = [this.stage.node(from).client, this.stage.node(to).client];
     for (const suffix of suffixes) {
@@ -88,7 +92,7 @@ export class Scene {
     }
   }
 
-  /** As `copy`, to a node that does not import the slot and does not own it. */
+  /** Like `copy`, but the target ends up neither importing nor owning the slot. */
   async plant(from: string, to: string, suffixes?: readonly string[]): Promise<void> {
     await this.set(to, "IMPORTING", from);
     await this.copy(from, to, suffixes);
@@ -99,18 +103,18 @@ export class Scene {
     await this.stage.node(at).client.ok("CLUSTER", "SETSLOT", this.slot, "STABLE");
   }
 
-  /** Until every node takes this one for the owner of the slot. */
+  /** Waits until every node reports `name` as the owner of the slot. */
   async untilOwner(name: string): Promise<void> {
     const { stage, slot } = this;
     const isOwner = async (): Promise<boolean> => {
       const views = await Promise.all(stage.running.map(({ port }) => nodesOf(port)));
       if (views.every((lines) => ownerIn(lines, slot)?.id === stage.node(name).id)) return true;
-      throw new Error(stage.named(views.map(viewOf).join("\n--\n"))); // said if it stays so
+      throw new Error(stage.named(views.map(viewOf).join("\n--\n"))); // shown if the wait times out
     };
     await eventually(isOwner, HEARD_MS, `${name} owns slot ${slot} everywhere`);
   }
 
-  /** Until a node has no key of the slot any more. */
+  /** Waits until a node has no keys in the slot. */
   async untilEmpty(at: string): Promise<void> {
     const { client } = this.stage.node(at);
     const isEmpty = async (): Promise<boolean> =>
@@ -119,8 +123,8 @@ export class Scene {
   }
 
   /**
-   * CLUSTER FORGET at one node: it hears nothing more of the other, and takes the slots of that one for nobody's. It is
-   * to serve nevertheless.
+   * Runs CLUSTER FORGET on node `at`, which then ignores the other node and treats its slots as unassigned.
+   * Disables `cluster-require-full-coverage` first, so that `at` keeps serving requests.
    */
   async forget(at: string, whom: string): Promise<void> {
     const { client } = this.stage.node(at);
@@ -142,7 +146,7 @@ export class Scene {
     await this.stage.untilHeard();
   }
 
-  /** Saved, killed and started again: it comes back with its keys and what nodes.conf says. */
+  /** Saves, kills and restarts a node. It comes back with its keys and the state in its nodes.conf. */
   async restart(name: string): Promise<void> {
     const node = this.stage.node(name);
     await node.client.ok("SAVE");
@@ -151,7 +155,10 @@ export class Scene {
     await untilOk(this.stage.running.map(({ port }) => port));
   }
 
-  /** Where the keys of the slot are, and their values: `suffix` -> `name:digest …`, replicas left out. */
+  /**
+   * Maps the suffix of each key in the slot to `name:digest …`, with one entry for each master that has the
+   * key.
+   */
   async places(): Promise<Record<string, string>> {
     const found: Record<string, string[]> = {};
     for (const node of this.stage.running) {
@@ -167,7 +174,7 @@ export class Scene {
   }
 }
 
-/** The node that owns a slot, going by what one node tells. */
+/** Returns the owner of a slot according to one node's CLUSTER NODES reply. */
 export function ownerIn(lines: readonly NodeLine[], slot: number): NodeLine | undefined {
   return lines.find(({ slots }) => slots.some((range) => covers(range, slot)));
 }
@@ -181,7 +188,7 @@ async function isReplica({ client }: StageNode): Promise<boolean> {
   return ((await client.ask("ROLE")) as string[])[0] === "slave";
 }
 
-/** Sends commands in one write; an error reply is a failure. */
+/** Sends commands in one pipeline. Throws on an error reply. */
 async function insist(client: Client, commands: readonly (readonly Argument[])[]): Promise<void> {
   const replies = await client.pipeline(commands);
   for (const [i, { value }] of replies.entries()) {

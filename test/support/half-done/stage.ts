@@ -1,6 +1,7 @@
-// A cluster that stands at once and is the same whatever servers it is made of: who its nodes are, their slots and their
-// epochs are written into their nodes.conf before they start. So what redis-cli prints of two such clusters, and what
-// their nodes tell, can be compared as soon as addresses are read as names.
+// A test cluster with a fixed topology. Node IDs, slots and epochs are written to each nodes.conf before
+// startup, so the cluster forms immediately and is the same for Redis and slotmesh. The redis-cli output and
+// CLUSTER NODES replies of two such clusters can be compared after replacing addresses and IDs with node
+// names.
 import { randomBytes } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +17,7 @@ import { tempDir } from "../temp.ts";
 
 export type Kind = "redis" | "ours";
 
-/** One node to be: its letter is its name. A replica's master is named, and it has no slots. */
+/** Describes one node, named by a letter. A master has `slots`, and a replica has `replicaOf`. */
 export interface Role {
   readonly name: string;
   readonly kind: Kind;
@@ -25,9 +26,12 @@ export interface Role {
 }
 
 const ID_LENGTH = 40;
-/** Node timeout while a stage is set up: on a busy machine a replica would take over before it stands. */
+/**
+ * Node timeout during startup. With a short one, a busy machine could cause a failover before the cluster is
+ * ready.
+ */
 const CALM_MS = 15_000;
-/** How long the nodes may take to hear of each other, on a busy machine. */
+/** Timeout for one round of heartbeats between all nodes. */
 const HEARD_MS = 20_000;
 
 export class StageNode {
@@ -72,10 +76,14 @@ export interface Ran {
 export class Stage {
   private constructor(readonly nodes: readonly StageNode[]) {}
 
-  /** @param roles masters with the slots they own; their epochs count up from 1 */
+  /**
+   * Starts the cluster and waits until it is ready. The masters get configEpochs 1, 2, 3 and so on, in the
+   * order of `roles`.
+   */
   static async start(scope: Scope, roles: readonly Role[], timeoutMs: number): Promise<Stage> {
     const ports = await freePorts(roles.length);
-    // No node of another stage goes by these ids: one that is still looked for where its port was stays a stranger.
+    // Make the IDs unique to this cluster. Otherwise a node of another cluster that still contacts a reused
+    // port could accept the new node as its peer.
     const own = randomBytes(20).toString("hex");
     const nodes = roles.map((role, i) => {
       const id = `${orderOf(role, roles)}${own}`.slice(0, ID_LENGTH);
@@ -103,7 +111,7 @@ export class Stage {
     return this.nodes.filter((node) => node.isRunning);
   }
 
-  /** Addresses, ids and ports read as the nodes' names. */
+  /** Replaces the addresses and IDs in `text` with node names. */
   named(text: string): string {
     let named = text;
     for (const { name, id, port } of this.nodes) {
@@ -115,16 +123,19 @@ export class Stage {
     return named;
   }
 
-  /** `redis-cli --cluster <command>` asked at a node, `yes` said to whatever it asks. */
+  /** Runs `redis-cli --cluster <command>` against node `at`, and answers `yes` to every prompt. */
   async cli(command: string, at: string, ...options: readonly string[]): Promise<Ran> {
     const address = `127.0.0.1:${this.node(at).port}`;
     const words = ["redis-cli", "--cluster", command, address, ...options, "--cluster-yes"];
-    // --cluster-yes answers some questions, and not those about slots that nobody owns.
+    // --cluster-yes does not cover the prompts about unassigned slots.
     const { code, output } = await run(words, { stdin: "yes\n".repeat(8) }, 60_000);
     return { code, output: this.named(output) };
   }
 
-  /** Until every node that runs has heard every other one it knows since now; after two rounds what one tells, all know. */
+  /**
+   * Waits until every running node has received a new PONG from each running peer that it knows. After two
+   * rounds, every change has reached all nodes.
+   */
   async untilHeard(rounds = 2): Promise<void> {
     for (let round = 0; round < rounds; round++) {
       const sinceMs = Date.now();
@@ -147,7 +158,7 @@ export class Stage {
     });
   }
 
-  /** What a node tells of the cluster, without moments and epochs. */
+  /** Returns a node's CLUSTER NODES lines, sorted and without timestamps or epochs. */
   async viewOf(node: StageNode): Promise<string[]> {
     const lines = await nodesOf(node.port);
     return lines.map((line) => this.named(spell(line))).toSorted();
@@ -158,7 +169,10 @@ function spell({ id, flags, master, slots }: NodeLine): string {
   return [id, flags.join(","), master, ...slots].join(" ");
 }
 
-/** What an id begins with: masters' with different digits in the order of their epochs, a replica's as its master's. */
+/**
+ * Returns the two-digit prefix of a node's ID. Masters sort in epoch order, and a replica shares its master's
+ * first digit.
+ */
 function orderOf(role: Role, roles: readonly Role[]): string {
   const masters = roles.filter(({ replicaOf }) => replicaOf === undefined);
   const place = masters.findIndex(({ name }) => name === (role.replicaOf ?? role.name));

@@ -1,4 +1,4 @@
-// Hash tags and the slots they are of, as a server tells: cases take keys of slots of their own.
+// Generates hash tags and asks a server for their slots, so that each test case can use its own slot.
 import type { Client } from "../client.ts";
 
 export interface Tag {

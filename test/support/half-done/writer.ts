@@ -1,24 +1,24 @@
-// A client that writes keys once each, follows redirections, and remembers which of them are acknowledged and replicated:
-// whatever becomes of a node, those must not be lost.
+// A background cluster client for failover tests. It writes each key once, follows redirections, and records
+// the writes that WAIT confirmed on a replica. Those writes must survive a failover.
 import { Client } from "../client.ts";
 import { type Argument, encodeRequest } from "../resp.ts";
 import type { Stage } from "./stage.ts";
 
-/** How long a replica may take to say that it has a write, milliseconds; after that the write counts for nothing. */
+/** Timeout of WAIT. A write that no replica acknowledges in time is not recorded. */
 const REPLICATED_MS = 500;
 const ANSWER_MS = 2000;
 const REDIRECTIONS = 5;
 
 export class Writer {
-  /** Keys with their values that a replica has as well. */
+  /** Keys and values that at least one replica has acknowledged. */
   readonly safe = new Map<string, string>();
-  /** Replies that are neither OK nor a redirection nor a refusal that a failover explains. */
+  /** Unexpected replies: anything except OK, a redirection or an error that is normal during a failover. */
   readonly strange: string[] = [];
   #clients = new Map<number, Client>();
   #stopped = false;
   #done: Promise<void>;
 
-  /** @param tags hash tags the keys are spread over */
+  /** Starts writing. The keys are spread over the hash tags in `tags`. */
   constructor(
     private readonly stage: Stage,
     private readonly tags: readonly string[],
@@ -60,7 +60,7 @@ export class Writer {
     return false;
   }
 
-  /** @returns what SET and WAIT said; undefined = the node is gone */
+  /** Sends SET and WAIT. Returns their replies, or undefined if the node does not respond. */
   async #ask(port: number, asking: boolean, key: string, value: string): Promise<string[] | undefined> {
     try {
       const client = this.#clients.get(port) ?? (await Client.open(port));
