@@ -121,7 +121,9 @@ export class Client {
     return new Promise((resolve, reject) => {
       const late = setTimeout(() => {
         this.#waiting = this.#waiting.filter((other) => other !== waiter);
-        reject(new Error(`no reply within ${timeoutMs} ms; so far "${printable(this.#reader.rest)}"`));
+        reject(
+          new Error(`no reply within ${timeoutMs} ms; received so far: "${printable(this.#reader.rest)}"`),
+        );
       }, timeoutMs);
       const waiter: Waiter = {
         resolve: (reply) => {
@@ -183,7 +185,10 @@ export class Client {
   /** Waits until the server closes the connection. Returns all bytes received. */
   async untilClosed(timeoutMs = PATIENCE_MS): Promise<Buffer> {
     const late = Promise.withResolvers<never>();
-    const timer = setTimeout(() => late.reject(new Error(`still open after ${timeoutMs} ms`)), timeoutMs);
+    const timer = setTimeout(
+      () => late.reject(new Error(`the connection is still open after ${timeoutMs} ms`)),
+      timeoutMs,
+    );
     try {
       await Promise.race([this.closed, late.promise]);
     } finally {

@@ -44,7 +44,7 @@ function parseNodes(text: string): NodeLine[] {
         master === undefined ||
         linkState === undefined
       ) {
-        throw new Error(`not a line of CLUSTER NODES: '${line}'`);
+        throw new Error(`invalid CLUSTER NODES line: '${line}'`);
       }
       return {
         id,
@@ -101,7 +101,7 @@ export async function untilAgreed(
     return isWhole && first !== undefined && new Set(texts).size === 1 ? first : false;
   };
   try {
-    return await eventually(agreed, timeoutMs, "every node tells the same");
+    return await eventually(agreed, timeoutMs, "all nodes report the same topology");
   } catch (error) {
     throw new Error(`${String(error)}\n${last}`, { cause: error });
   }
@@ -112,7 +112,7 @@ export async function untilOk(ports: readonly number[], timeoutMs = AGREE_MS): P
     const infos = await Promise.all(ports.map(clusterInfo));
     return infos.every((found) => found["cluster_state"] === "ok");
   };
-  await eventually(isOk, timeoutMs, "cluster_state:ok everywhere");
+  await eventually(isOk, timeoutMs, "cluster_state:ok on every node");
 }
 
 export async function clusterInfo(port: number): Promise<Record<string, string>> {
@@ -138,7 +138,7 @@ export async function untilReplicating(replicaPorts: readonly number[], timeoutM
     const infos = await Promise.all(replicaPorts.map((port) => info(port, "replication")));
     return infos.every((found) => found["role"] === "slave" && found["master_link_status"] === "up");
   };
-  await eventually(isUp, timeoutMs, `replicas ${replicaPorts.join(", ")} follow their masters`);
+  await eventually(isUp, timeoutMs, `replicas ${replicaPorts.join(", ")} are connected to their masters`);
 }
 
 /**
@@ -148,7 +148,7 @@ export async function untilReplicating(replicaPorts: readonly number[], timeoutM
 export async function untilInFile({ dir }: Server): Promise<void> {
   const path = join(dir, "nodes.conf");
   const isInFile = (): boolean => readJournal(path, readFileSync(path, "utf8")) === undefined;
-  await eventually(isInFile, 5000, "nodes.conf says it all");
+  await eventually(isInFile, 5000, "nodes.conf is up to date");
 }
 
 /**

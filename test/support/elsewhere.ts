@@ -11,7 +11,7 @@ import { ROOT } from "./servers.ts";
  */
 export function alsoElsewhere(name: string, story: string): void {
   test.each(["deno", "node"] as const)(
-    `under %s ${name}`,
+    `under %s: ${name}`,
     async (runtime) => {
       const { code, output } = await run(commandOf(runtime, `${ROOT}test/support/${story}`), {}, 60_000);
       expect([code, output]).toEqual([0, ""]);

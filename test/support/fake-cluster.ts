@@ -70,7 +70,7 @@ export class FakeCluster {
 
   /** Waits until at least `count` jobs have started in total. */
   async untilBegun(count: number): Promise<void> {
-    await eventually(() => this.jobs.length >= count, WAIT_MS, `${count} moves`);
+    await eventually(() => this.jobs.length >= count, WAIT_MS, `${count} migration jobs have started`);
   }
 
   #slotsOf(id: string): number[] {

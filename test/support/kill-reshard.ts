@@ -116,7 +116,7 @@ export class Reshards {
     await load.hold();
     await reshard.exited;
     cluster.notes.push(
-      `${source.port} gave to ${target.port}, of which ${arrived} of ${moving} keys had come; the heir is ${heir.port}`,
+      `reshard from ${source.port} to ${target.port}: ${arrived} of ${moving} keys had moved; the failover candidate is ${heir.port}`,
       reshard.output.slice(-500),
     );
 
@@ -132,7 +132,7 @@ export class Reshards {
     const readCopies = async (): Promise<void> => {
       for (const port of [heir.port, ...others]) copies.push(await cluster.copiesOf(scope, port, startRedis));
     };
-    await Promise.all([eventually(takesOver, LIMIT_MS, "the heir took over"), readCopies()]);
+    await Promise.all([eventually(takesOver, LIMIT_MS, "the replica is promoted"), readCopies()]);
     const fixes = await this.#fix(heir.port);
     await untilOk(living);
     const forgone = await load.settle(copies);
@@ -145,7 +145,7 @@ export class Reshards {
     const masterPorts = (await cluster.untilWhole()).filter(isMaster).map(({ port }) => port);
     const isAsBefore = async (): Promise<boolean> =>
       Bun.deepEquals(await cluster.places(masterPorts), places);
-    await eventually(isAsBefore, AGREE_MS, "every key in its one place, with the dead node back");
+    await eventually(isAsBefore, AGREE_MS, "every key is still on the same master after the restart");
     await load.settle();
     cluster.expectClean();
     this.asked += load.report.asked;
@@ -165,7 +165,7 @@ export class Reshards {
         const arrived = Number(await client.ask("DBSIZE")) - before;
         if (arrived >= wanted) return arrived;
         if (!reshard.isRunning)
-          throw new Error(`the reshard ended by itself:\n${reshard.output.slice(-2000)}`);
+          throw new Error(`the reshard exited before the kill:\n${reshard.output.slice(-2000)}`);
       }
     } finally {
       client.close();
@@ -186,7 +186,7 @@ export class Reshards {
       // the owner's value wins.
       if (output.includes("--cluster-replace")) replace = ["--cluster-replace"];
     }
-    throw new Error(`not mended after ${FIXES_LIMIT} times`);
+    throw new Error(`the cluster is still broken after ${FIXES_LIMIT} runs of fix`);
   }
 
   /**

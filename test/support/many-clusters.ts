@@ -21,7 +21,7 @@ const LIMIT_MS = 120_000;
 export async function manyClusters(runtime: Runtime, count: number): Promise<readonly Sample[]> {
   const command = [...commandOf(runtime, `${ROOT}test/support/many-clusters.mjs`, "gc"), String(count)];
   const { code, output, stdout } = await run(command, {}, LIMIT_MS);
-  if (code !== 0) throw new Error(`${command.join(" ")} ended with ${code}:\n${output}`);
+  if (code !== 0) throw new Error(`${command.join(" ")} exited with ${code}:\n${output}`);
   return stdout
     .trimEnd()
     .split("\n")

@@ -107,7 +107,8 @@ export function mutateCompact(random: Random, packets: readonly Buffer[]): Buffe
  */
 export function offerCompact(random: Random, packets: readonly Buffer[]): Uint8Array {
   const message = decodeFrame(random.pick(packets.filter((packet) => packet.readUInt16BE(TYPE_AT) === 0)));
-  if ("malformed" in message || !("gossip" in message.body)) throw new Error("no heartbeat");
+  if ("malformed" in message || !("gossip" in message.body))
+    throw new Error("the recorded packet is not a heartbeat");
   const { header, body } = message;
   return encodeMessage({ header, body: { ...body, extensions: { readsCompact: true } } });
 }

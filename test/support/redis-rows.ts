@@ -190,18 +190,18 @@ function notationOf(values: readonly Value[], keySpecs: number): string {
 
 function itemsOf(value: Value | undefined): readonly Value[] {
   if (value?.kind !== "array" && value?.kind !== "set")
-    throw new Error("redis-server: an array was expected");
+    throw new Error("unexpected reply from redis-server: expected an array");
   return value.items;
 }
 
 function fieldsOf(value: Value | undefined): ReadonlyMap<string, Value> {
-  if (value?.kind !== "map") throw new Error("redis-server: a map was expected");
+  if (value?.kind !== "map") throw new Error("unexpected reply from redis-server: expected a map");
   return new Map(value.pairs.map(([key, item]) => [textOf(key), item]));
 }
 
 function textOf(value: Value | undefined): string {
   const text = value === undefined ? undefined : plain(value);
-  if (typeof text !== "string") throw new Error("redis-server: text was expected");
+  if (typeof text !== "string") throw new Error("unexpected reply from redis-server: expected a string");
   return text;
 }
 

@@ -66,7 +66,8 @@ export class Server {
       const pong = await client.ask("PING");
       if (pong !== "PONG") throw new Error(`PING: ${JSON.stringify(pong)}`);
       const [, pid] = /^process_id:(\d+)/m.exec(await client.text("INFO", "server")) ?? [];
-      if (Number(pid) !== this.child.pid) throw new Error(`process ${pid} answers on port ${this.port}`);
+      if (Number(pid) !== this.child.pid)
+        throw new Error(`a different process (PID ${pid}) listens on port ${this.port}`);
     } finally {
       client.close();
     }
@@ -164,14 +165,14 @@ async function untilReady(server: Server): Promise<void> {
     ready = true;
     return true;
   };
-  await eventually(attempt, START_MS, `${server.name} answers PING on port ${server.port}`).catch(
+  await eventually(attempt, START_MS, `${server.name} replies to PING on port ${server.port}`).catch(
     (error: unknown) => {
       throw new Error(`${String(error)}\n${server.child.output}`, { cause: error });
     },
   );
   if (ready) return;
   const { code, output } = await server.child.exited;
-  throw new Error(`${server.name} ended with ${code} before it was ready:\n${output}`);
+  throw new Error(`${server.name} exited with ${code} before it was ready:\n${output}`);
 }
 
 /** Runs redis-cli and returns its output. Throws on a nonzero exit code, unless `mayFail` is set. */
@@ -186,7 +187,7 @@ export async function redisCli(
     options.timeoutMs ?? 60_000,
   );
   if (ended.code !== 0 && options.mayFail !== true)
-    throw new Error(`${command.join(" ")} ended with ${ended.code}:\n${ended.output}`);
+    throw new Error(`${command.join(" ")} exited with ${ended.code}:\n${ended.output}`);
   return ended.output;
 }
 

@@ -23,12 +23,12 @@ function missingPackages(find: (program: string) => string | null = Bun.which): 
 export function provideTools(): string | undefined {
   const packages = missingPackages();
   if (packages.length === 0) return undefined;
-  const byHand = `the tests compare with a real Redis 7: install ${packages.join(" and ")}`;
+  const byHand = `the tests need Redis 7 as a reference: install ${packages.join(" and ")}`;
   if (!existsSync("/usr/bin/apt-get"))
     return `${byHand} (redis-server, redis-cli and redis-benchmark must be on PATH)`;
   const command = `apt-get install -y --no-install-recommends ${packages.join(" ")}`;
   if (process.getuid?.() !== 0) return `${byHand}: sudo ${command}`;
-  console.log(`installing ${packages.join(", ")} from Debian's packages`);
+  console.log(`installing ${packages.join(", ")} with apt-get`);
   for (const args of [["update", "-q"], command.split(" ").slice(1)]) {
     const done = spawnSync("apt-get", args, {
       stdio: ["ignore", "pipe", "pipe"],

@@ -40,7 +40,7 @@ export class Twin {
 
   server(name: string): Server {
     const server = this.servers.get(name);
-    if (server === undefined) throw new Error(`there is no node ${name}`);
+    if (server === undefined) throw new Error(`unknown node ${name}`);
     return server;
   }
 

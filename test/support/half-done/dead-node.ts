@@ -52,14 +52,14 @@ export async function endOfDeadNode(stage: Stage): Promise<DeadEnd> {
 
   const dead = stage.node(DEAD);
   await dead.kill();
-  await eventually(() => hasFailedEverywhere(stage, dead.id), WAIT_MS, `${DEAD} has failed`);
+  await eventually(() => hasFailedEverywhere(stage, dead.id), WAIT_MS, `${DEAD} is marked as failed`);
   const refused = said(await stage.cli("fix", ENTRY));
   const fix = said(await stage.cli("fix", ENTRY, "--cluster-fix-with-unreachable-masters"));
   const agreed = async (): Promise<Said | false> => {
     const check = said(await stage.cli("check", ENTRY));
     return check.code === 0 && (await areSettled([coming, going])) && check;
   };
-  const after = await eventually(agreed, WAIT_MS, "all nodes agree, and nothing is open");
+  const after = await eventually(agreed, WAIT_MS, "all nodes agree and no slot is open");
   const held = { coming: await holdOf(coming), going: await holdOf(going) };
 
   await dead.start();
@@ -67,7 +67,7 @@ export async function endOfDeadNode(stage: Stage): Promise<DeadEnd> {
     const line = (await nodesOf(dead.port)).find(({ id }) => id === dead.id)!;
     return line.flags.join() === "slave" && line.slots.length === 0;
   };
-  await eventually(hasYielded, WAIT_MS, `${DEAD} has yielded its slots`);
+  await eventually(hasYielded, WAIT_MS, `${DEAD} is a replica without slots`);
   await stage.untilHeard();
   const returned = said(await stage.cli("check", ENTRY));
   const then = { comingThen: await holdOf(coming), goingThen: await holdOf(going) };

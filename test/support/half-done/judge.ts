@@ -52,7 +52,7 @@ export function judge(scope: Scope, makes: readonly Make[], kinds: readonly Half
     tags = all.filter(({ slot }) => slot <= 5460);
   }, 120_000);
 
-  describe("a half-done move is mended as with redis-server", () => {
+  describe("redis-cli --cluster fix repairs an interrupted migration as it does with Redis", () => {
     test.each(kinds.map((kind) => [kind.name, kind] as const))("%s", async (_name, kind) => {
       const own = tags.slice(kinds.indexOf(kind) * ATTEMPTS);
       const all = [stages.theirs, ...stages.subjects];

@@ -42,12 +42,12 @@ const REST = Scene.SAMPLES.slice(5);
 export const KINDS: readonly HalfDone[] = [
   // --- One side open ------------------------------------------------------------------------------------------
   {
-    name: "importing at the target alone, no keys",
+    name: "importing on the target only, no keys",
     make: (scene) => scene.set("B", "IMPORTING", "A"),
     outcome: "mended",
   },
   {
-    name: "importing at the target alone, keys at the source",
+    name: "importing on the target only, keys on the source",
     make: async (scene) => {
       await scene.fill("A");
       await scene.set("B", "IMPORTING", "A");
@@ -55,7 +55,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "importing at the target alone, part of the keys there",
+    name: "importing on the target only, some keys moved",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -66,12 +66,12 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "migrating at the source alone, no keys",
+    name: "migrating on the source only, no keys",
     make: (scene) => scene.set("A", "MIGRATING", "B"),
     outcome: "mended",
   },
   {
-    name: "migrating at the source alone, keys there",
+    name: "migrating on the source only, keys on the source",
     make: async (scene) => {
       await scene.fill("A");
       await scene.set("A", "MIGRATING", "B");
@@ -79,7 +79,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "migrating at the source alone, part of the keys at the target",
+    name: "migrating on the source only, some keys moved",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -89,7 +89,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "migrating at the source alone, all keys at the target",
+    name: "migrating on the source only, all keys moved",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -100,12 +100,12 @@ export const KINDS: readonly HalfDone[] = [
   },
   // --- Both sides open ----------------------------------------------------------------------------------------
   {
-    name: "open at both ends, no keys",
+    name: "open on both nodes, no keys",
     make: (scene) => scene.open("A", "B"),
     outcome: "mended",
   },
   {
-    name: "open at both ends, no key moved",
+    name: "open on both nodes, no keys moved",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -113,7 +113,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "open at both ends, part of the keys moved",
+    name: "open on both nodes, some keys moved",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -123,7 +123,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "open at both ends, all keys moved",
+    name: "open on both nodes, all keys moved",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -132,7 +132,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "open at both ends, big keys of all types",
+    name: "open on both nodes, large keys of all types",
     make: async (scene) => {
       await fillBig(scene);
       await scene.open("A", "B");
@@ -143,7 +143,7 @@ export const KINDS: readonly HalfDone[] = [
   },
   // --- Closed at one side -------------------------------------------------------------------------------------
   {
-    name: "given to the target at the target alone, all keys moved",
+    name: "SETSLOT NODE on the target only, all keys moved",
     make: async (scene) => {
       await settleEpochs(scene);
       await scene.fill("A");
@@ -157,7 +157,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "given to the target at the target alone, part of the keys moved",
+    name: "SETSLOT NODE on the target only, some keys moved",
     make: async (scene) => {
       await settleEpochs(scene);
       await scene.fill("A");
@@ -174,7 +174,7 @@ export const KINDS: readonly HalfDone[] = [
     lost: REST,
   },
   {
-    name: "given to the target at the source alone, no keys",
+    name: "SETSLOT NODE on the source only, no keys",
     make: async (scene) => {
       await scene.open("A", "B");
       await scene.set("A", "NODE", "B");
@@ -183,7 +183,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "given to the target at the source alone, all keys moved",
+    name: "SETSLOT NODE on the source only, all keys moved",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -194,7 +194,7 @@ export const KINDS: readonly HalfDone[] = [
   },
   // --- A fix that the bus overtook ------------------------------------------------------------------------------
   {
-    name: "a fix made the target the owner and broke off, part of the keys moved",
+    name: "an earlier fix made the target the owner and was interrupted, some keys moved",
     make: async (scene) => {
       await fillAndMovePart(scene);
       await makeOwner(scene, "B");
@@ -205,7 +205,7 @@ export const KINDS: readonly HalfDone[] = [
     lost: REST,
   },
   {
-    name: "a fix made the target the owner, and the source heard of it before it was told, part of the keys moved",
+    name: "an earlier fix made the target the owner, gossip reached the source before the fix did, some keys moved",
     make: async (scene) => {
       await fillAndMovePart(scene);
       await makeOwner(scene, "B");
@@ -220,7 +220,7 @@ export const KINDS: readonly HalfDone[] = [
   },
   // --- More than two nodes ------------------------------------------------------------------------------------
   {
-    name: "migrating at the source, importing at two nodes, no keys",
+    name: "migrating on the source, importing on two nodes, no keys",
     make: async (scene) => {
       await scene.open("A", "B");
       await scene.set("C", "IMPORTING", "A");
@@ -228,7 +228,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "migrating at the source, importing at two nodes, keys at the source",
+    name: "migrating on the source, importing on two nodes, keys on the source",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -237,7 +237,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "migrating at the source, importing at two nodes, keys at the source and at the target",
+    name: "migrating on the source, importing on two nodes, keys on the source and the target",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -247,7 +247,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "migrating at the source, importing at two nodes, keys at all of them",
+    name: "migrating on the source, importing on two nodes, keys on all three",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -258,7 +258,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "migrating to one node, importing at another, keys at both ends",
+    name: "migrating to one node, importing on another, keys on the source and the importing node",
     make: async (scene) => {
       await scene.fill("A");
       await scene.set("A", "MIGRATING", "B");
@@ -268,7 +268,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "migrating to one node, importing at two others",
+    name: "migrating to one node, importing on two others",
     make: async (scene) => {
       await scene.fill("A");
       await scene.set("A", "MIGRATING", "B");
@@ -278,7 +278,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "importing at two nodes, keys there and at the owner",
+    name: "importing on two nodes, keys on both and on the owner",
     make: async (scene) => {
       await scene.fill("A");
       await scene.set("B", "IMPORTING", "A");
@@ -290,7 +290,7 @@ export const KINDS: readonly HalfDone[] = [
   },
   // --- Keys in two places -------------------------------------------------------------------------------------
   {
-    name: "keys on both sides with equal values",
+    name: "keys on both nodes with equal values",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -300,7 +300,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "a key on both sides with different values",
+    name: "a key on both nodes with different values",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -309,7 +309,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "refused",
   },
   {
-    name: "a key on both sides with different values, and leave to replace",
+    name: "a key on both nodes with different values, with --cluster-replace",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -319,7 +319,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "keys on both sides of different types, and leave to replace",
+    name: "keys on both nodes with different types, with --cluster-replace",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -333,7 +333,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "importing at the target alone, equal values there and at the owner",
+    name: "importing on the target only, equal values on the target and the owner",
     make: async (scene) => {
       await scene.fill("A");
       await scene.set("B", "IMPORTING", "A");
@@ -343,13 +343,13 @@ export const KINDS: readonly HalfDone[] = [
   },
   // --- No owner -----------------------------------------------------------------------------------------------
   {
-    name: "nobody owns the slot, no keys",
+    name: "unassigned slot, no keys",
     make: unassign,
     anyOwner: true,
     outcome: "mended",
   },
   {
-    name: "nobody owns the slot, keys at one node",
+    name: "unassigned slot, keys on one node",
     make: async (scene) => {
       await scene.fill("A");
       await unassign(scene);
@@ -357,7 +357,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "nobody owns the slot, keys at another node than its last owner",
+    name: "unassigned slot, keys on a node other than its last owner",
     make: async (scene) => {
       await scene.fill("A");
       await scene.set("B", "IMPORTING", "A");
@@ -368,7 +368,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "nobody owns the slot, keys at two nodes",
+    name: "unassigned slot, keys on two nodes",
     make: async (scene) => {
       await scene.fill("A");
       await scene.set("B", "IMPORTING", "A");
@@ -380,7 +380,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "nobody owns the slot, equal keys at two nodes",
+    name: "unassigned slot, equal keys on two nodes",
     make: async (scene) => {
       await scene.fill("A");
       await scene.plant("A", "B", PART.slice(0, 3));
@@ -389,7 +389,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "nobody owns the slot, which the target still imports with keys",
+    name: "unassigned slot, still importing on the target, some keys moved",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -399,7 +399,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "nobody owns the slot, which the target still imports, no keys",
+    name: "unassigned slot, still importing on the target, no keys",
     make: async (scene) => {
       await scene.open("A", "B");
       await unassign(scene);
@@ -409,7 +409,7 @@ export const KINDS: readonly HalfDone[] = [
   },
   // --- Keys where nothing is open -----------------------------------------------------------------------------
   {
-    name: "keys at a node that neither owns nor imports the slot, migrating at the source",
+    name: "keys on a node that neither owns nor imports the slot, migrating on the source",
     make: async (scene) => {
       await scene.fill("A");
       await scene.plant("A", "C", PART);
@@ -420,7 +420,7 @@ export const KINDS: readonly HalfDone[] = [
   },
   // --- Several owners -----------------------------------------------------------------------------------------
   {
-    name: "two nodes own the slot, keys at the first",
+    name: "two nodes own the slot, keys on the first",
     make: async (scene) => {
       await scene.fill("A");
       await split(scene);
@@ -430,7 +430,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "two nodes own the slot, keys at the first, several owners not searched for",
+    name: "two nodes own the slot, keys on the first, without --cluster-search-multiple-owners",
     make: async (scene) => {
       await scene.fill("A");
       await split(scene);
@@ -442,7 +442,7 @@ export const KINDS: readonly HalfDone[] = [
   },
   // --- A node that was forgotten ------------------------------------------------------------------------------
   {
-    name: "the source forgot the target, keys at the source",
+    name: "the source forgot the target, keys on the source",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "D");
@@ -453,7 +453,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "the source forgot the target, part of the keys moved",
+    name: "the source forgot the target, some keys moved",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "D");
@@ -464,7 +464,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "the target forgot the source, part of the keys moved",
+    name: "the target forgot the source, some keys moved",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "D");
@@ -476,7 +476,7 @@ export const KINDS: readonly HalfDone[] = [
   },
   // --- After a restart ----------------------------------------------------------------------------------------
   {
-    name: "open at both ends, part of the keys moved, the source restarted",
+    name: "open on both nodes, some keys moved, the source restarted",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -487,7 +487,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "open at both ends, part of the keys moved, the target restarted",
+    name: "open on both nodes, some keys moved, the target restarted",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -497,7 +497,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "keys at a node that neither owns nor imports the slot, restarted",
+    name: "keys on a restarted node that neither owns nor imports the slot",
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
@@ -509,7 +509,7 @@ export const KINDS: readonly HalfDone[] = [
     outcome: "mended",
   },
   {
-    name: "nobody owns the slot, keys at a node that was restarted",
+    name: "unassigned slot, keys on a restarted node",
     make: async (scene) => {
       await scene.fill("A");
       await unassign(scene);
@@ -530,7 +530,7 @@ async function unassign({ stage, slot }: Scene): Promise<void> {
     const views = await Promise.all(stage.nodes.map(({ port }) => nodesOf(port)));
     return views.every((lines) => ownerIn(lines, slot) === undefined);
   };
-  await eventually(isNobodys, UNASSIGN_MS, `nobody owns slot ${slot}`);
+  await eventually(isNobodys, UNASSIGN_MS, `slot ${slot} is unassigned on every node`);
 }
 
 /**

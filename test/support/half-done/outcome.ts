@@ -154,7 +154,7 @@ export async function clear(scene: Scene, owner: string): Promise<void> {
     await stage.untilHeard();
     return isSettled(await standOf(scene));
   };
-  await eventually(isClear, CLEAR_MS, `slot ${slot} is ${owner}'s again`);
+  await eventually(isClear, CLEAR_MS, `${owner} owns slot ${slot} again`);
 }
 
 export async function mastersOf(stage: Stage): Promise<StageNode[]> {

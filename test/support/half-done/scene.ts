@@ -86,7 +86,8 @@ export class Scene {
       const key = this.key(suffix);
       const asked = [["ASKING"], ["PTTL", key], ["ASKING"], ["DUMP", key]];
       const [, left, , dumped] = (await source.pipeline(asked)).map(({ value }) => value);
-      if (dumped?.kind !== "bulk" || left?.kind !== "integer") throw new Error(`no ${key} at ${from}`);
+      if (dumped?.kind !== "bulk" || left?.kind !== "integer")
+        throw new Error(`${key} does not exist on ${from}`);
       const ttl = Math.max(0, Number(left.text));
       await insist(target, [["RESTORE-ASKING", key, ttl, dumped.bytes, "REPLACE"]]);
     }
@@ -111,7 +112,7 @@ export class Scene {
       if (views.every((lines) => ownerIn(lines, slot)?.id === stage.node(name).id)) return true;
       throw new Error(stage.named(views.map(viewOf).join("\n--\n"))); // shown if the wait times out
     };
-    await eventually(isOwner, HEARD_MS, `${name} owns slot ${slot} everywhere`);
+    await eventually(isOwner, HEARD_MS, `every node reports ${name} as the owner of slot ${slot}`);
   }
 
   /** Waits until a node has no keys in the slot. */
@@ -119,7 +120,7 @@ export class Scene {
     const { client } = this.stage.node(at);
     const isEmpty = async (): Promise<boolean> =>
       (await client.ask("CLUSTER", "COUNTKEYSINSLOT", this.slot)) === 0;
-    await eventually(isEmpty, EMPTY_MS, `${at} has no key of slot ${this.slot}`);
+    await eventually(isEmpty, EMPTY_MS, `${at} has no keys in slot ${this.slot}`);
   }
 
   /**

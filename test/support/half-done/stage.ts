@@ -103,7 +103,7 @@ export class Stage {
 
   node(name: string): StageNode {
     const node = this.nodes.find((each) => each.name === name);
-    if (node === undefined) throw new Error(`no node ${name}`);
+    if (node === undefined) throw new Error(`unknown node ${name}`);
     return node;
   }
 
@@ -143,7 +143,7 @@ export class Stage {
         async () =>
           (await Promise.all(this.running.map((node) => this.#hears(node, sinceMs)))).every(Boolean),
         HEARD_MS,
-        "every node hears every other",
+        "every node has a new PONG from every peer",
       );
     }
   }

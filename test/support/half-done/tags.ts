@@ -10,7 +10,8 @@ export async function slotsOfTags(client: Client, count: number): Promise<Tag[]>
   const tags = Array.from({ length: count }, (_, i) => `t${i}`);
   const replies = await client.pipeline(tags.map((tag) => ["CLUSTER", "KEYSLOT", tag]));
   return replies.map(({ value }, i) => {
-    if (value.kind !== "integer") throw new Error(`KEYSLOT gave ${value.kind}`);
+    if (value.kind !== "integer")
+      throw new Error(`CLUSTER KEYSLOT returned ${value.kind}, expected an integer`);
     return { tag: tags[i]!, slot: Number(value.text) };
   });
 }
