@@ -1,6 +1,6 @@
-// Masters that are killed or cut off under load, one after another, and clients that know what was acknowledged: with
-// `cluster-write-acks` none of it may be missing at the replica that takes over, and nothing may come back that was seen to
-// be gone. Without it, the same shows what is lost.
+// Tests write durability across failovers. Masters are repeatedly killed or partitioned under a self-checking
+// workload. With `cluster-write-acks`, the promoted replica must have every acknowledged write, and a write
+// that was observed as lost must not reappear. Without it, the report shows how many writes were lost.
 import { Scope } from "./cleanup.ts";
 import type { Report } from "./cluster-load.ts";
 import { nodesOf } from "./cluster.ts";
@@ -12,9 +12,12 @@ import { startOurs } from "./servers.ts";
 export type Blow = "killed" | "cut off";
 
 export interface Shard {
-  /** cluster-write-acks */
+  /** The value of `cluster-write-acks`. */
   readonly copies: number;
-  /** With more than `copies`, one may lack acknowledged writes, and a candidate has to ask its siblings. */
+  /**
+   * Replicas per master. With more than `requiredAcks`, a replica may lack acknowledged writes, so a failover
+   * candidate must consult its sibling replicas.
+   */
   readonly replicas: number;
 }
 
@@ -26,7 +29,7 @@ class AckedFailovers {
     private readonly random: Random,
   ) {}
 
-  /** Three masters with their replicas, and the load at work. */
+  /** Starts three masters, their replicas and the workload. */
   static async begin(scope: Scope, random: Random, { copies, replicas }: Shard): Promise<AckedFailovers> {
     const flags = {
       "cluster-enabled": "yes",
@@ -37,7 +40,7 @@ class AckedFailovers {
     return new AckedFailovers(await LoadedCluster.begin(scope, startOurs, random, flags, replicas), random);
   }
 
-  /** The cluster is whole again when it is done. */
+  /** Fails one random master. Returns when the cluster is healthy again. */
   async strike(blow: Blow): Promise<void> {
     await this.cluster.judged(`a master is ${blow}`, () => this.#strike(blow));
   }
@@ -70,13 +73,13 @@ class AckedFailovers {
     await eventually(() => load.report.writes >= before + count, LIMIT_MS, "clients write");
   }
 
-  /** Ends the load, and reads every key a last time. */
+  /** Stops the workload, verifies every key and returns the report. */
   end(): Promise<Report> {
     return this.cluster.load.stop();
   }
 }
 
-/** Strikes masters of a cluster of its own so many times. @returns what the clients saw */
+/** Starts a cluster, fails a master `rounds` times and returns the workload's report. */
 export async function strikeMasters(
   random: Random,
   shard: Shard,

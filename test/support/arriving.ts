@@ -1,4 +1,5 @@
-// What another node hands over, for tests of the end that takes it: keys of all types, and the copy they come in.
+// Helpers for testing the import side of atomic slot migration: keys of several types, an RDB snapshot of
+// them, and a client that plays the source's command stream.
 import { ARRIVING_DATABASE } from "../../assembly/abi.ts";
 import { unconnected } from "../../src/io/sockets.ts";
 import { Snapshot } from "../../src/rdb/snapshot.ts";
@@ -13,7 +14,7 @@ import { encodeRequest } from "./resp.ts";
 
 export type Words = readonly (string | number)[];
 
-/** Requests that make so many keys, of all types, and three long ones. */
+/** Yields requests that create `count` small keys of mixed types, and three large keys. */
 export function* mixedKeys(count: number, random: Random): Generator<Words> {
   for (let i = 0; i < count; i++) {
     const words = Array.from({ length: 1 + random.below(8) }, () => `${random.below(1e6)}`);
@@ -41,7 +42,10 @@ export function runAll(peer: Peer, requests: Iterable<Words>): void {
   peer.chunk(Buffer.concat(chunk));
 }
 
-/** Whose requests run among what arrives, as those of a source do; what cannot be run fails the test. */
+/**
+ * Returns a client whose requests run in the node's staging database, like those from a migration source. A
+ * request that cannot run fails the test.
+ */
 export function streamTo(node: Node): ClientConnection {
   const stream = adoptStream(node.clients, unconnected(), {
     failed: (text) => {
@@ -55,7 +59,7 @@ export function streamTo(node: Node): ClientConnection {
   return stream;
 }
 
-/** All that a node holds, as an RDB. */
+/** Returns an RDB snapshot of all the node's data. */
 export function rdbOf(node: Node): Buffer {
   const pieces: Uint8Array[] = [];
   const writer = new RdbWriter(

@@ -1,10 +1,10 @@
-// The engine's sources as AssemblyScript's own parser reads them, for tests that hold all of them to a rule.
+// Parses the engine's sources with the AssemblyScript parser, for tests that enforce coding rules on them.
 import { dirname, join } from "node:path";
 import { readFileSync } from "node:fs";
 import { ROOT } from "./servers.ts";
 import { sourcesBelow } from "./sources.ts";
 
-/** A node of the syntax tree; what else it has depends on its kind. */
+/** A syntax tree node. Its other fields depend on `kind`. */
 export interface SyntaxNode {
   readonly kind: number;
   readonly range: { readonly start: number; readonly end: number; readonly source: SourceFile };
@@ -24,21 +24,22 @@ interface Compiler {
   parse(program: unknown, text: string, path: string, isEntry: boolean): void;
 }
 
-/** A function or a static method, by the name it is called by: `resize`, `Entry.key`. */
+/** A function or a static method. `name` is the name used in calls, such as `resize` or `Entry.key`. */
 export interface SourceFunction {
   readonly name: string;
   readonly returns: string;
-  /** The types of its parameters. */
+  /** The parameter types. */
   readonly takes: readonly string[];
   readonly body: SyntaxNode;
 }
 
-// The package's own declarations describe the compiler's sources, which no other project can check.
+// The cast to string skips the package's type declarations, which describe the compiler's own sources and do
+// not type-check here.
 const compiler = (await import("assemblyscript" as string)) as Compiler;
 
 export const KIND = compiler.NodeKind;
 
-/** Every source file below a folder of the project. */
+/** Parses every source file under a project folder. */
 export function parseSources(folder: string): readonly SourceFile[] {
   const program = compiler.newProgram(compiler.newOptions());
   for (const file of sourcesBelow(folder))
@@ -60,7 +61,7 @@ export function functionsOf({ statements }: SourceFile): SourceFunction[] {
 
 function functionAt(node: SyntaxNode, prefix: string): SourceFunction[] {
   const body = node["body"];
-  if (!isNode(body)) return []; // declared only
+  if (!isNode(body)) return []; // a declaration without a body
   const signature = node["signature"] as SyntaxNode;
   const returns = textOf(signature["returnType"] as SyntaxNode);
   const parameters = signature["parameters"] as readonly SyntaxNode[];
@@ -68,7 +69,7 @@ function functionAt(node: SyntaxNode, prefix: string): SourceFunction[] {
   return [{ name: prefix + textOf(node["name"] as SyntaxNode), returns, takes, body }];
 }
 
-/** Visits a node and all below it, in the order of the text; `parent` is the node around. */
+/** Visits a node and all its descendants in source order. */
 export function visit(
   node: SyntaxNode,
   see: (node: SyntaxNode, parent: SyntaxNode | undefined) => void,
@@ -86,7 +87,10 @@ function isNode(value: unknown): value is SyntaxNode {
   return typeof value === "object" && value !== null && "kind" in value && "range" in value;
 }
 
-/** The file a name that is used in another comes from, `assembly/heap`; undefined = none of ours. */
+/**
+ * Returns the module from which a file imports `name`, such as `assembly/heap`. Returns undefined if the name
+ * is not imported.
+ */
 export function originOf(name: string, { text, normalizedPath }: SourceFile): string | undefined {
   const imports = text.matchAll(/import \{([^}]*)\} from "([^"]+)"/g);
   for (const [, names = "", from = ""] of imports)
@@ -98,7 +102,7 @@ export function textOf({ range }: SyntaxNode): string {
   return range.source.text.slice(range.start, range.end);
 }
 
-/** `assembly/heap.ts:12` */
+/** Returns a node's file and line, such as `assembly/heap.ts:12`. */
 export function placeOf({ range }: SyntaxNode): string {
   const line = range.source.text.slice(0, range.start).split("\n").length;
   return `${range.source.normalizedPath}:${line}`;

@@ -1,16 +1,23 @@
-// A keyspace with values of every kind and encoding, many of them around the sizes from which on they are written in steps.
+// A test keyspace with random values of every type and encoding. Many sizes are near the threshold above
+// which a value is serialized incrementally.
 import * as abi from "../../assembly/abi.ts";
 import { Rdb } from "../../src/engine/rdb.ts";
 import { Keyspace } from "./keyspace.ts";
 import type { Random } from "./random.ts";
 
-/** Longest string that is written at once, and what a piece of a hash or list may be near to. */
+/**
+ * Size in bytes of the longest string that is serialized in one step. Also the approximate size of one step
+ * of a hash or list.
+ */
 export const WHOLE = 65536;
 export const DATABASE = 3;
-/** Elements of the largest collections: some three times WHOLE in bytes. Filling a listpack takes their square. */
+/**
+ * Element count of the largest collections, which are about three times WHOLE in bytes. Filling a listpack
+ * takes quadratic time, which limits this number.
+ */
 export const MANY = 8000;
 
-/** A text of a length that is likely to be near a threshold; LZF can do much, little or nothing with it. */
+/** Returns a string of the given length. It may be highly, partly or not at all compressible with LZF. */
 export function textOf(random: Random, length: number): string {
   return random.pick([
     () => random.bytes(length).toString("latin1"),
@@ -47,7 +54,7 @@ export class BigValues extends Keyspace {
     for (const [at, value] of limits) this.memory.setU32(at, value);
   }
 
-  /** Adds to a value of a random kind, in portions. */
+  /** Creates a value of a random type and size at `key`, in batches of elements. */
   fill(key: string): void {
     const { random } = this;
     const kind = random.pick([
@@ -82,7 +89,7 @@ export class BigValues extends Keyspace {
     }
   }
 
-  /** Adds an entry for each text, some of which a consumer has pending then. */
+  /** Adds one stream entry per string, then reads some through a consumer group so that they are pending. */
   #addEntries(key: string, texts: readonly string[]): void {
     for (const text of texts) this.run("xadd", key, "*", "field", text);
     this.run("xgroupcreate", "CREATE", key, "group", "0");

@@ -1,4 +1,4 @@
-// Any message of the cluster bus, for tests that hold for all of them.
+// fast-check generators for arbitrary cluster bus messages, for property-based tests.
 import fc from "fast-check";
 import type { Body, BusMessage, GossipEntry, Header } from "../../src/cluster/bus/message.ts";
 

@@ -1,9 +1,9 @@
-// redis-cli --cluster as an operator uses it: questions answered once they are asked, and its output without the names
-// that differ from run to run, so that what it says to two clusters can be compared.
+// Runs `redis-cli --cluster` and answers its interactive prompts. Also normalizes its output, so that runs
+// against different clusters can be compared.
 import type { Scope } from "./cleanup.ts";
 import { spawn } from "./process.ts";
 
-/** A question, or its last words, and what is typed in answer. */
+/** A prompt, or the end of a prompt, and the text to type in response. */
 export type Answer = readonly [question: string, typed: string];
 
 export interface Said {
@@ -12,29 +12,34 @@ export interface Said {
 }
 
 export interface ManageOptions {
-  /** In the order of the questions; each is typed when its question is on the screen, never before. */
+  /** Answers in prompt order. Each is typed only after its prompt has appeared. */
   readonly answers?: readonly Answer[];
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** How long it may say nothing. 4000 slots take ten seconds or, on a busy machine, minutes; each of them is a line. */
+/**
+ * redis-cli is killed after this long without output. A total timeout would not work: moving 4000 slots takes
+ * from ten seconds to minutes, but prints a line per slot.
+ */
 const SILENCE_MS = 40_000;
-/** How long a question may let wait for itself. */
+/** Timeout for a prompt to appear. */
 const QUESTION_MS = 20_000;
-/** Characters of its output that a failure tells. */
+/** Number of output characters to include in a failure message. */
 const SHOWN_LENGTH = 3000;
 
 // oxlint-disable-next-line no-control-regex -- an escape sequence begins with a control character
 const COLOUR = /\u001B\[[0-9;]*m/g;
 
-/** `redis-cli --cluster …`; what it says and how it ends are for the caller to judge. */
+/**
+ * Runs `redis-cli --cluster …` and returns its exit code and output. Does not throw on a nonzero exit code.
+ */
 export async function manage(
   scope: Scope,
   args: readonly (string | number)[],
   options: ManageOptions = {},
 ): Promise<Said> {
   const { answers = [], ...rest } = options;
-  // Options of redis-cli itself may stand before `--cluster`.
+  // A caller that needs general redis-cli options passes them first, followed by `--cluster`.
   const whole = args.includes("--cluster") ? args : ["--cluster", ...args];
   const command = ["redis-cli", ...whole.map(String)];
   const child = spawn(scope, command, { ...rest, stdin: "open" });
@@ -44,7 +49,7 @@ export async function manage(
     else if (performance.now() - spokeAtMs > SILENCE_MS) child.kill("SIGKILL");
   }, 1000);
   try {
-    // What was on the screen at the last answer: the next question stands after it.
+    // Length of the output at the previous answer. The search for the next prompt starts there.
     let seen = 0;
     for (const [question, typed] of answers) {
       await child.waitForOutput(question, QUESTION_MS, seen);
@@ -57,7 +62,7 @@ export async function manage(
   }
 }
 
-/** As `manage`, for what must succeed. */
+/** Like `manage`, but throws on a nonzero exit code and returns only the output. */
 export async function managed(
   scope: Scope,
   args: readonly (string | number)[],
@@ -71,21 +76,24 @@ export async function managed(
   return output;
 }
 
-/** A plan shows its parts indented, yet each is a statement of its own. */
+/** Matches the lines of a reshard plan. They are indented, but each counts as a separate statement. */
 const PLAN_LINE = /^ +(Moving slot|M:|Source nodes:|Destination node:|Resharding plan:)/;
 
-/** What a node is called in a comparison, with the names it has in this run. */
+/** A node's stable name for comparisons, with its port and ID in this run. */
 export interface Named {
   readonly name: string;
   readonly port: number;
-  /** Absent for a node that is in no cluster. */
+  /** Absent if the node is not in a cluster. */
   readonly id?: string;
 }
 
 /**
- * Output of redis-cli with nodes by name, as a list of statements: a line and those beneath it that are indented.
- * They are sorted, since redis-cli goes through nodes in the order in which a node happens to list them. Left out are
- * the dots that stand for keys that moved, as others may write, and the sizes of RDB files, which hold offsets.
+ * Normalizes redis-cli output to a list of statements. A statement is a line together with the indented lines
+ * below it.
+ *
+ * Addresses and IDs are replaced with node names. The statements are sorted, because redis-cli visits nodes
+ * in arbitrary order. Progress dots and RDB file sizes are removed, because they vary with concurrent writes
+ * and replication offsets.
  */
 export function statements(output: string, nodes: readonly Named[]): string[] {
   let text = output;
@@ -99,7 +107,7 @@ export function statements(output: string, nodes: readonly Named[]): string[] {
       .replace(/^(Moving slot .*: )\.*/, "$1")
       .replace(/writing \d+ bytes/, "writing bytes")
       .trimEnd();
-    // Dots of its own stand for seconds of waiting.
+    // Skip lines of dots, which redis-cli prints while it waits, and the replica assignment, which is random.
     if (/^\.*$/.test(bare) || bare.startsWith("Adding replica ")) continue;
     const isPart = bare.startsWith(" ") && !PLAN_LINE.test(bare);
     if (isPart && found.length > 0) found[found.length - 1] += `\n${bare.trimStart()}`;

@@ -1,29 +1,31 @@
-// Keys of every type and form, with and without expiry, alone and with hash tags, spread over a whole cluster; and what
-// a cluster holds, each key in one place.
+// Test data for a cluster: writes keys of every type and encoding, with and without TTLs and hash tags. Also
+// reads back a cluster's contents and compares them with an earlier state.
 import { Client } from "./client.ts";
 import type { Argument, Plain } from "./resp.ts";
 import { RoutedClient } from "./routed-client.ts";
 
-/** What the keys of a ClusterLoad begin with: they change while the data is looked at. */
+/** Prefix of the keys of a `ClusterLoad`. They are ignored, because they change continuously. */
 const LOAD_PREFIX = "{load:";
 
 export interface Held {
-  /** Every key, with what DEBUG DIGEST-VALUE says of its value. */
+  /** The DEBUG DIGEST-VALUE of each key. */
   readonly digests: ReadonlyMap<string, string>;
-  /** Those that expire, with the unix milliseconds when. */
+  /** The expiry time of each key that has one, in Unix milliseconds. */
   readonly expiries: ReadonlyMap<string, number>;
 }
 
-/** Far enough for a test, and of different lengths. */
+/** Minimum TTL. Long enough that no key expires during a test. */
 const EXPIRY_MS = 3_600_000;
-/** What the way from node to node may add to a key's time to live: MIGRATE sends what is left, not when it ends. */
+/**
+ * Tolerance for a later expiry time. MIGRATE sends the remaining TTL, so the transfer time is added to it.
+ */
 const TRAVEL_MS = 10_000;
 const BATCH = 500;
 
 const words = (count: number, make: (i: number) => string): string[] =>
   Array.from({ length: count }, (_, i) => make(i));
 
-/** One form of one type each; sizes on both sides of where values change their encoding. */
+/** Commands that create each type, with sizes below and above the encoding thresholds. */
 const FORMS: readonly (readonly [name: string, command: (key: string) => readonly Argument[]])[] = [
   ["integer", (key) => ["SET", key, "1234567890"]],
   ["short", (key) => ["SET", key, `value of ${key}`]],
@@ -40,7 +42,10 @@ const FORMS: readonly (readonly [name: string, command: (key: string) => readonl
   ["largezset", (key) => ["ZADD", key, ...words(400, (i) => (i % 2 === 0 ? `${i / 3}` : `member${i}`))]],
 ];
 
-/** Writes the data through any one node: `count` keys of each form, a third of them with expiry. */
+/**
+ * Writes `count` keys of each form through the node on `port`, following redirections. A third of the keys
+ * get a TTL.
+ */
 export async function fill(port: number, count: number): Promise<void> {
   await Promise.all(FORMS.map(([name, command]) => fillForm(port, count, name, command)));
 }
@@ -54,7 +59,7 @@ async function fillForm(
   const client = new RoutedClient(port);
   try {
     for (let i = 0; i < count; i++) {
-      // Keys of a user are in one slot, and all forms of them lie side by side.
+      // Half of the keys have a hash tag, which puts one key of every form in the same slot.
       const key = i % 2 === 0 ? `{user:${i}}:${name}` : `${name}:${i}`;
       await insist(client.ask(...command(key)), key);
       if (i % 3 === 0) await insist(client.ask("PEXPIRE", key, EXPIRY_MS + i * 1000), key);
@@ -70,8 +75,9 @@ async function insist(asked: Promise<Plain>, key: string): Promise<void> {
 }
 
 /**
- * All that masters hold, or replicas, but the load's keys.
- * @throws when a key is on two of them, or on one that would not serve it
+ * Reads the digests and expiry times of all keys on the given masters or replicas, except the keys of a
+ * `ClusterLoad`.
+ * @throws if a key is on two of the nodes, or on a node that does not serve its slot
  */
 export async function held(ports: readonly number[], password?: string): Promise<Held> {
   const digests = new Map<string, string>();
@@ -112,7 +118,7 @@ async function keysOf(client: Client): Promise<string[]> {
   return [...found];
 }
 
-/** What is no longer as it was, key by key; nothing = all is there. */
+/** Describes each difference between two states. Returns an empty list if they match. */
 export function changes(before: Held, now: Held): string[] {
   const found: string[] = [];
   for (const [key, digest] of before.digests) {

@@ -1,7 +1,11 @@
-// Each state in which a crash can leave a directory, while this process writes to it. After every call that changes the disk
-// there are two: all of it stays, as when the process is killed; or of each file only what was synced, as when the machine
-// loses power. Names change in order, and a sync of anything brings all changes of names before it to the disk, as journaling
-// file systems have it.
+// Crash simulation for persistence tests. It intercepts node:fs and, after every call that changes the disk,
+// copies the directory as two kinds of crash would leave it:
+//
+// - "kill": the process dies, and all written data survives.
+// - "power": the machine loses power, and only the synced part of each file survives.
+//
+// Directory changes (create, rename, delete) are assumed to reach the disk in order, as on a journaling file
+// system, where any sync persists all earlier directory changes.
 import { mock } from "bun:test";
 import * as live from "node:fs";
 import { join } from "node:path";
@@ -10,20 +14,20 @@ import { tempDir } from "./temp.ts";
 
 export interface Crash {
   readonly cause: "kill" | "power";
-  /** The last call before it. */
+  /** The last file system call before the crash. */
   readonly after: string;
-  /** A copy of what is left. */
+  /** A copy of the directory as the crash would leave it. */
   readonly directory: string;
 }
 
 type Done = (error: Error | null) => void;
 
-/** The real calls, whatever stands in for them. */
+/** The real node:fs functions, captured before they are mocked. */
 const fs = { ...live };
 
 /**
- * Runs something that writes below a directory.
- * @param crashed told of each state that was not there before, at its time
+ * Runs a function that writes under `directory`.
+ * @param onCrash called synchronously for each distinct crash state, when that state arises
  */
 export async function withCrashes(
   scope: Scope,
@@ -37,15 +41,15 @@ export async function withCrashes(
   try {
     await run();
   } finally {
-    states.isOver = true; // a call on another thread may end late
+    states.isOver = true; // an asynchronous call may still complete later
     await mock.module("node:fs", () => fs);
   }
 }
 
-/** What a crash would leave of a directory, and left before. */
+/** Computes the crash states of a directory and skips those already reported. */
 class States {
   isOver = false;
-  /** Bytes on disk, by inode. */
+  /** Number of synced bytes, by inode. */
   readonly #synced = new Map<number, number>();
   readonly #seen = new Set<string>();
 
@@ -60,13 +64,13 @@ class States {
     }
   }
 
-  /** So much of an open file is on disk. */
+  /** Records that the first `size` bytes of an open file are synced. */
   synced(file: number, size: number): void {
     const { ino } = fs.fstatSync(file);
     this.#synced.set(ino, Math.max(this.#synced.get(ino) ?? 0, size));
   }
 
-  /** The disk has changed. */
+  /** Reports the crash states that follow the call described by `after`. */
   look(after: string): void {
     if (this.isOver) return;
     const left = this.#files().map((name) => {
@@ -106,10 +110,13 @@ class States {
   }
 }
 
-/** Linux names each run of a machine, and journals begin with the name. */
+/** The Linux boot ID, which changes on every boot. Journal files start with it. */
 const RUN = "/proc/sys/kernel/random/boot_id";
 
-/** What is left of a file, as it looks when the machine runs again: a journal is from another run then. */
+/**
+ * Simulates a reboot for one file. If the file starts with the current boot ID, returns a copy with a
+ * different ID.
+ */
 export function inNextRun(bytes: Buffer): Buffer {
   const run = fs.existsSync(RUN) ? fs.readFileSync(RUN, "latin1").trim() : "";
   if (run === "" || !bytes.toString("latin1", 0, run.length).startsWith(run)) return bytes;
@@ -126,7 +133,7 @@ const CHANGES = [
   "ftruncateSync",
 ] as const;
 
-/** node:fs, with a look at the directory after each call that changes the disk. */
+/** Returns node:fs wrapped so that each call that changes the disk captures the crash states. */
 function watchedCalls(states: States): Record<string, unknown> {
   const watched: Record<string, unknown> = { ...fs };
   const watch = (name: string, call: (...args: never[]) => unknown): void => {
@@ -148,7 +155,8 @@ function watchedCalls(states: States): Record<string, unknown> {
         done(error);
       });
     };
-  // Not on another thread, which would change the directory while it is looked at.
+  // Delete synchronously. On a worker thread, the deletion could change the directory while it is being
+  // copied.
   watched["rm"] = (path: string, options: live.RmOptions, done: Done): void => {
     fs.rmSync(path, options);
     states.look(`rm ${path}`);

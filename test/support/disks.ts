@@ -1,7 +1,7 @@
-// Disks of a test's own, each kept in a file: root alone may mount them.
+// Creates ext4 disk images and loop-mounts them for tests. Mounting requires root.
 import { run } from "./process.ts";
 
-/** Rejects with what the command says when it fails. */
+/** Runs a command. Throws with its output if it fails. */
 export async function command(...args: readonly string[]): Promise<void> {
   const { code, output } = await run(args);
   if (code !== 0) throw new Error(`${args.join(" ")}: ${output.trim()}`);

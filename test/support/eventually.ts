@@ -1,13 +1,13 @@
-// Waiting for a condition instead of for a length of time.
+// Polling helpers, so that tests wait for a condition instead of sleeping for a fixed time.
 
 const FIRST_PAUSE_MS = 2;
 const LONGEST_PAUSE_MS = 50;
-/** A busy machine may hold servers up for seconds. */
+/** Minimum timeout of `eventually`. A busy machine can stall servers for seconds. */
 const LEAST_LIMIT_MS = 30_000;
 
 /**
- * As `within`, for what must come true however busy the machine is: the limit only ends a wait in vain, and is never shorter
- * than LEAST_LIMIT_MS.
+ * Like `within`, but the timeout is at least MIN_TIMEOUT_MS. Use it when the test does not depend on how
+ * quickly the condition becomes true.
  */
 export function eventually<T>(
   condition: () => T | Promise<T>,
@@ -18,10 +18,10 @@ export function eventually<T>(
 }
 
 /**
- * Asks again and again until `condition` gives something other than false, undefined or an exception; once more when the
- * time is up, for this process may have been held up itself.
- * @returns what the condition gave
- * @throws after `timeoutMs`, with the last exception the condition threw, if it threw
+ * Polls `condition` until it returns a value other than false or undefined. An exception counts as false. The
+ * condition is checked once more after the timeout, because this process may itself have stalled.
+ * @returns the condition's value
+ * @throws after `timeoutMs`, with the exception from the last attempt as the cause
  */
 export async function within<T>(
   condition: () => T | Promise<T>,

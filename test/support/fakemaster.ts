@@ -1,17 +1,19 @@
-// A master that plays a part: it answers the handshake of one replica after another and then does what the test says.
+// A scripted fake master for replica tests. It completes the replication handshake and then lets the test
+// respond to PSYNC.
 import { createServer, type Socket } from "node:net";
 import type { AddressInfo } from "node:net";
 import type { Scope } from "./cleanup.ts";
 
 export interface FakeMaster {
   readonly port: number;
-  /** What replicas asked, one PSYNC line each. */
+  /** The PSYNC requests received so far, one string each. */
   readonly asked: string[];
 }
 
 /**
- * @param afterPsync is given the socket and how many replicas had come before
- * @param instead may answer what comes before PSYNC itself: true = it did
+ * Starts the fake master on a free port.
+ * @param afterPsync called on each PSYNC, with the socket and the number of earlier PSYNC requests
+ * @param intercept called for each other request; returns true to suppress the default reply
  */
 export async function startFakeMaster(
   scope: Scope,

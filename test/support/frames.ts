@@ -1,8 +1,11 @@
-// A link's bytes as messages, for tests that have the bytes.
+// Decodes raw cluster bus bytes into messages, for tests.
 import type { FrameDecoder } from "../../src/cluster/bus/frames.ts";
 import type { BusMessage } from "../../src/cluster/bus/message.ts";
 
-/** Adds a chunk and takes all messages it completes, and the fault that ends the link if there is one. */
+/**
+ * Feeds a chunk to the decoder. Returns the messages that it completes, and the error if a frame is
+ * malformed.
+ */
 export function feed(
   decoder: FrameDecoder,
   chunk: Uint8Array,

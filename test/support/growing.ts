@@ -1,5 +1,6 @@
-// A cluster of six that grows by a master and its replica and shrinks again, driven by redis-cli alone. Every step
-// leaves a table of who is what, as all nodes tell it alike, so that two kinds of clusters can be held to the same.
+// The cluster that growing-scenario.ts operates on: six nodes, plus a master and a replica that join and
+// leave through redis-cli. Each step returns the topology with node names instead of IDs and ports, so that
+// two clusters can be compared.
 import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Scope } from "./cleanup.ts";
@@ -22,22 +23,22 @@ import { tempDir } from "./temp.ts";
 export type Kind = "subject" | "redis";
 
 export interface Step {
-  /** Lines of CLUSTER NODES, by name: `8007 master 7 0-1332`, `8008 slave of 8007 7`. */
+  /** The topology, one line per node, such as `8007 master 7 0-1332` or `8008 slave of 8007 7`. */
   readonly table: readonly string[];
-  /** What redis-cli said; see `statements`. */
+  /** The normalized output of redis-cli. See `statements`. */
   readonly said: readonly string[];
-  /** Keys that are not as they were when the data was written. */
+  /** Descriptions of the keys that have changed since `write`. */
   readonly changes: readonly string[];
 }
 
-/** What a deleted node tells of itself. */
+/** The state of a node after its removal from the cluster. */
 export interface Alone {
-  /** All it knows: role, epoch and slots. */
+  /** The flags, configEpoch and slots of each node in its CLUSTER NODES reply. */
   readonly nodes: readonly string[];
   readonly keys: number;
 }
 
-/** The names the nodes of the story go by, whatever their ports. */
+/** Nodes are named 8001, 8002 and so on, regardless of their actual ports. */
 const FIRST_NAME = 8001;
 const SIX = 6;
 const KEYS_OF_A_FORM = 60;
@@ -49,10 +50,10 @@ export class GrowingCluster {
   readonly #servers = new Map<string, Server>();
   readonly #ids = new Map<string, string>();
   #data: Held | undefined;
-  /** Its members now, by name. */
+  /** Names of the current cluster members. */
   #members: string[] = [];
 
-  /** @param kinds what each of the eight nodes is */
+  /** @param kinds the server implementation of each of the eight nodes */
   constructor(
     private readonly scope: Scope,
     private readonly kinds: readonly Kind[],
@@ -78,7 +79,10 @@ export class GrowingCluster {
     return this.#members.map((name) => this.server(name).port);
   }
 
-  /** Six nodes, of which redis-cli makes a cluster; it serves and its replicas are in step. */
+  /**
+   * Starts six nodes and creates a cluster with redis-cli. Waits until the state is ok and the replicas are
+   * connected.
+   */
   async create(): Promise<Step> {
     const names = Array.from({ length: SIX }, (_, i) => String(FIRST_NAME + i));
     const ports = await freePorts(SIX);
@@ -104,7 +108,9 @@ export class GrowingCluster {
     return this.#data?.digests.size ?? 0;
   }
 
-  /** A node made as the story makes it: the directory of 8001 copied, what makes it 8001 deleted, another port. */
+  /**
+   * Starts a new node from a copy of 8001's directory, without nodes.conf and dump.rdb, on a different port.
+   */
   async startCopy(name: string): Promise<void> {
     const dir = tempDir(this.scope);
     cpSync(this.server("8001").dir, dir, { recursive: true });
@@ -113,7 +119,7 @@ export class GrowingCluster {
     await this.#start(name, dir, await freePort(), config);
   }
 
-  /** Runs redis-cli; the cluster has the given members afterwards. */
+  /** Runs `redis-cli --cluster` and waits until the nodes in `members` form a healthy cluster. */
   async run(
     args: readonly (string | number)[],
     members: readonly string[],
@@ -122,12 +128,12 @@ export class GrowingCluster {
     const output = await managed(this.scope, args, { answers });
     this.#members = [...members];
     const nodes = await untilAgreed(this.ports);
-    await untilOk(this.ports); // one that has just joined takes nothing yet
+    await untilOk(this.ports); // a node that has just joined does not accept requests yet
     await this.#untilCopied(nodes);
     return this.#step(output, nodes);
   }
 
-  /** A node that is in no cluster any more. */
+  /** Returns the state of a node that was removed from the cluster. */
   async alone(name: string): Promise<Alone> {
     const { port } = this.server(name);
     const nodes = (await nodesOf(port)).map(({ flags, configEpoch, slots }) =>
@@ -136,7 +142,7 @@ export class GrowingCluster {
     return { nodes, keys: (await held([port])).digests.size };
   }
 
-  /** What the replicas hold that is not what was written, once they have had time to catch up. */
+  /** Gives the replicas time to catch up, then describes how their keys differ from the written data. */
   async copiesChanged(): Promise<string[]> {
     const replicas = (await nodesOf(this.ports[0] ?? 0)).filter(({ flags }) => flags.includes("slave"));
     let found: string[] = [];
@@ -154,7 +160,10 @@ export class GrowingCluster {
     this.#servers.set(name, await start(this.scope, {}, { port, dir, config }));
   }
 
-  /** redis-cli draws lots who copies whom; the story's 8004 copies 8001, 8005 copies 8002, 8006 copies 8003. */
+  /**
+   * Renames the replicas so that 8004, 8005 and 8006 replicate 8001, 8002 and 8003. redis-cli assigns
+   * replicas randomly.
+   */
   #nameReplicas(nodes: readonly NodeLine[]): void {
     const servers = new Map(Array.from(this.#servers.values(), (server) => [server.port, server]));
     for (let i = 0; i < SIX / 2; i++) {

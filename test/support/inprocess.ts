@@ -1,5 +1,5 @@
-// Rows and handlers without a server around them: requests run in this process, replies come back as trees, and what
-// replicas would be told is noted.
+// Runs commands in the test process, using the real command table and engine but no server. Each call returns
+// the parsed reply and the commands that would be propagated to replicas.
 import * as abi from "../../assembly/abi.ts";
 import type { Client, Context, Server } from "../../src/commands/context.ts";
 import { commandTable } from "../../src/commands/families.ts";
@@ -20,13 +20,13 @@ import { ReplyError } from "../../src/resp/errors.ts";
 import { Reply } from "../../src/resp/reply.ts";
 import { type Argument, type Reply as Read, ReplyReader } from "./resp.ts";
 
-/** What replicas are told: a request, one character per byte. */
+/** A propagated command. Its arguments are decoded as Latin-1. */
 export type Record = readonly string[];
 
 export interface Ran {
   readonly reply: Read;
   readonly records: readonly Record[];
-  /** What it adds to the changes since the last save. */
+  /** The amount that the command adds to the count of changes since the last save. */
   readonly changes: number;
 }
 
@@ -35,9 +35,9 @@ export interface InProcessOptions {
   readonly protocol?: 2 | 3;
   readonly clusterEnabled?: boolean;
   readonly keepsExpired?: boolean;
-  /** A request that has a shortcut into the engine takes it. */
+  /** If true, a command that has a shortcut (a fast path in the engine) uses it instead of its handler. */
   readonly shortcuts?: boolean;
-  /** Ceiling of linear memory. */
+  /** Maximum size of the WebAssembly memory. */
   readonly limitBytes?: number;
 }
 
@@ -47,7 +47,7 @@ export class InProcess {
   readonly memory: Memory;
   readonly keys: Keys;
   readonly rdb: Rdb;
-  /** Requests that a shortcut left to their handler. */
+  /** Number of requests that the engine passed back to a TypeScript handler. */
   left = 0;
   readonly client = { id: 1, name: "", database: 0, protocol: 2 as const, cannotWait: true };
   readonly #args: Args;
@@ -81,7 +81,7 @@ export class InProcess {
     this.#isRewritten = false;
     this.#arena.reset();
     try {
-      const made = this.#execute(); // handlers count by themselves meanwhile
+      const made = this.#execute(); // not `+=`: handlers update #changes during the call
       this.#changes += made;
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
@@ -97,7 +97,10 @@ export class InProcess {
     return { reply, records: this.#records, changes: this.#changes };
   }
 
-  /** Lays the request out as the decoder does: bytes in the arena, places in the argv table. */
+  /**
+   * Writes a request to engine memory as the decoder does: the bytes to the request arena, and the pointers
+   * and lengths to the argv table.
+   */
   #bringIn(args: readonly Uint8Array[]): void {
     const { memory } = this;
     const size = args.reduce((sum, arg) => sum + arg.length, 0);
@@ -202,7 +205,7 @@ export class InProcess {
     };
   }
 
-  /** Whether the request that ran last still stands in memory as it was sent. */
+  /** True if the last request's arguments in engine memory still equal `args`. */
   isAsSent(args: readonly Argument[]): boolean {
     return args.every((arg, i) => {
       const sent = arg instanceof Uint8Array ? arg : Buffer.from(String(arg));

@@ -1,5 +1,6 @@
-// Real nodes, three masters with their replicas, and a load that checks what it reads: what is done to nodes in
-// the middle of a move is done to these, and judged by what they hold afterwards.
+// A cluster of real processes under a self-checking workload (`ClusterLoad`): three masters and their
+// replicas. Tests inject faults into it during migrations and failovers, and then check the data on each
+// node.
 import { expect } from "bun:test";
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,22 +15,22 @@ import { type Random } from "./random.ts";
 import { type Flags, type Server, type startOurs, type StartOptions, startRedis } from "./servers.ts";
 import { tempDir } from "./temp.ts";
 
-/** Half of the load's keys are in these, the lowest. */
+/** Number of hot slots. These are the lowest slots, and they hold half of the workload's keys. */
 export const FULL_SLOTS = 40;
-/** How long the nodes may take to hear of a change. */
+/** Timeout for a topology change to reach all nodes. */
 export const AGREE_MS = 20_000;
 export const LIMIT_MS = 40_000;
 const MASTERS = 3;
 const KEYS_PER_CLIENT = 512;
-/** Characters of each node's log that a failure shows. */
+/** Number of characters from the end of each node's log to include in a failure message. */
 const LOG_LENGTH = 1500;
 
 export class LoadedCluster {
   readonly servers: Server[] = [];
   load!: ClusterLoad;
-  /** Between the nodes, where `canBreakNetwork`. */
+  /** Partitions the network between the nodes. Undefined unless `canBreakNetwork` is true. */
   network: BreakableNetwork | undefined;
-  /** What happened, for whoever reads of a failure. */
+  /** Context to include in a failure message. */
   notes: string[] = [];
 
   private constructor(
@@ -38,7 +39,7 @@ export class LoadedCluster {
     private readonly flags: Flags,
   ) {}
 
-  /** In agreement, with the load at work. @param replicas of each master */
+  /** Creates the cluster with `replicas` replicas per master, and starts the workload. */
   static async begin(
     scope: Scope,
     start: typeof startOurs,
@@ -72,14 +73,14 @@ export class LoadedCluster {
     return this.servers.find((server) => server.port === port)!;
   }
 
-  /** Starts a node that was killed from its directory. */
+  /** Restarts a killed node from its directory. */
   async bringBack(port: number): Promise<void> {
     const { dir } = this.serverAt(port);
     const back = await this.#startNode({ port, dir });
     this.servers[this.servers.findIndex((server) => server.port === port)] = back;
   }
 
-  /** After so long without an answer the nodes that run take one of them for dead. */
+  /** Sets `cluster-node-timeout` on all running nodes. */
   async missAfter(ms: number): Promise<void> {
     for (const { port, child } of this.servers) {
       if (!child.isRunning) continue;
@@ -89,7 +90,7 @@ export class LoadedCluster {
     }
   }
 
-  /** Does one thing to the cluster; a failure shows the notes, and what the nodes logged. */
+  /** Runs `work`. If it fails, adds the notes and each node's log to the error. */
   async judged<T>(what: string, work: () => Promise<T>): Promise<T> {
     this.notes = [what];
     try {
@@ -100,7 +101,7 @@ export class LoadedCluster {
     }
   }
 
-  /** Ends the load; throws when it saw anything that must not be. */
+  /** Stops the workload. Throws if it saw an error or an inconsistency. */
   async end(): Promise<void> {
     await this.load.stop();
     this.expectClean();
@@ -118,7 +119,7 @@ export class LoadedCluster {
     });
   }
 
-  /** The load was held, and works again. */
+  /** Resumes the paused workload with reset counters, and waits until it makes progress. */
   async resumeLoad(): Promise<void> {
     this.load.beginAnew();
     this.load.resume();
@@ -135,8 +136,9 @@ export class LoadedCluster {
   }
 
   /**
-   * A dead source that comes back follows whoever claims the last of its slots: its heir, or the other end of the move,
-   * whichever it hears of later. As an operator would, gives a master that is left alone the replica another has to spare.
+   * Gives each master without a replica a spare replica of another master, as an operator would. The
+   * imbalance arises when a killed migration source restarts: it replicates the last node that it sees
+   * claiming its slots, which can be its own promoted replica or the migration target.
    */
   async spreadReplicas(): Promise<readonly NodeLine[]> {
     const nodes = await this.untilWhole();
@@ -156,12 +158,15 @@ export class LoadedCluster {
     return this.untilWhole();
   }
 
-  /** What a node holds of the load. @param startReader of the server that reads the node's RDB file */
+  /**
+   * Returns the versions of the workload's keys on a node. Saves an RDB file and loads it in a server started
+   * with `startReader`.
+   */
   copiesOf(scope: Scope, port: number, startReader: typeof startOurs): Promise<Copies> {
     return this.#readFile(scope, port, startReader, (reader) => this.load.copiesAt(reader.port));
   }
 
-  /** How many keys a redis-server finds in a node's RDB file. */
+  /** Saves a node's RDB file and returns the number of keys that redis-server loads from it. */
   countInFile(scope: Scope, port: number): Promise<number> {
     return this.#readFile(scope, port, startRedis, async (reader) =>
       Number(await (await reader.connect()).ask("DBSIZE")),
@@ -187,7 +192,7 @@ export class LoadedCluster {
     }
   }
 
-  /** By name of the load, the port of the master that holds it; each of them stands in one place. */
+  /** Maps each key to the port of the master that has it. Fails if a key is on more than one master. */
   async places(ports: readonly number[]): Promise<ReadonlyMap<string, number>> {
     const places = new Map<string, number>();
     const twice: string[] = [];
@@ -207,7 +212,10 @@ export class LoadedCluster {
     return places;
   }
 
-  /** Throws when a replica holds anything else than its master; what is on its way to them included. */
+  /**
+   * Throws if a replica's DEBUG DIGEST differs from its master's, which includes a replica that is still
+   * catching up.
+   */
   async expectReplicasAlike(): Promise<void> {
     const digests = new Map<string, unknown>();
     const nodes = await nodesOf(this.servers[0]!.port);
@@ -226,7 +234,7 @@ export class LoadedCluster {
 
 export const isMaster = (node: NodeLine): boolean => node.flags.includes("master");
 
-/** How many of the slots full of keys a node owns. */
+/** Returns the number of hot slots that a node owns. */
 export function fullSlots({ slots }: NodeLine): number {
   return slots.reduce((sum, text) => {
     const [from = 0, to = from] = text.split("-").map(Number);
@@ -234,7 +242,7 @@ export function fullSlots({ slots }: NodeLine): number {
   }, 0);
 }
 
-/** Whoever has most of the slots full of keys, and another master. */
+/** Picks the master with the most hot slots as the source, and a random other master as the target. */
 export function pickEnds(nodes: readonly NodeLine[], random: Random): { source: NodeLine; target: NodeLine } {
   const masters = nodes.filter(isMaster);
   const source = masters.toSorted((a, b) => fullSlots(b) - fullSlots(a))[0]!;

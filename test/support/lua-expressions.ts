@@ -1,7 +1,8 @@
-// Random calls of the libraries that scripts have, as Lua source: right ones, wrong ones, and data that was damaged.
+// Generates random Lua calls to the scripting libraries (cjson, cmsgpack, struct and bit), for comparison
+// with redis-server. The calls include invalid arguments and corrupted input.
 import type { Random } from "./random.ts";
 
-/** Bytes as a Lua string. */
+/** Formats bytes as a Lua string literal. */
 export function quoted(bytes: Iterable<number>): string {
   return `"${Array.from(bytes, (byte) => `\\${String(byte).padStart(3, "0")}`).join("")}"`;
 }
@@ -102,7 +103,8 @@ export class LuaExpressions {
     const { random } = this;
     const values = (): string[] =>
       Array.from({ length: random.below(random.chance(0.1) ? 40 : 6) }, () => this.value(depth));
-    // A field that is nil leaves a trace in the order of the others until memory is collected.
+    // Avoid nil fields: they affect the iteration order of the other fields until the next garbage
+    // collection.
     const fields = (): string[] =>
       values().map((value) => `[${this.key()}]=${value === "nil" ? "false" : value}`);
     return random.weighted([
@@ -114,7 +116,10 @@ export class LuaExpressions {
     ]);
   }
 
-  /** A key that is neither nil nor NaN; none that is hashed by its address, as the order of fields would be chance. */
+  /**
+   * Returns a table key that is not nil or NaN. Keys that are hashed by address are excluded, because they
+   * make the field order nondeterministic.
+   */
   key(): string {
     const { random } = this;
     return random.weighted([
@@ -193,7 +198,7 @@ export class LuaExpressions {
     ).join("");
   }
 
-  /** Bytes with a few of them changed, cut off, or left as they are. */
+  /** Returns a copy of `bytes` that is unchanged, truncated or has a few bytes replaced. */
   damaged(bytes: Buffer): Buffer {
     const { random } = this;
     const copy = Buffer.from(bytes);
@@ -206,7 +211,7 @@ export class LuaExpressions {
     return copy;
   }
 
-  /** MessagePack of every type, whether or not packing makes it. */
+  /** Returns a random MessagePack value, including encodings that cmsgpack.pack never produces. */
   msgpack(depth = 3): Buffer {
     const { random } = this;
     const head = (byte: number, length: number, size: number): Buffer => {
@@ -339,11 +344,11 @@ export class LuaExpressions {
     ]);
   }
 
-  /** Changes an option of cjson, which stays so for the calls that follow. */
+  /** Returns a call that changes a cjson option. The change also affects later calls. */
   private setting(): string {
     const { random } = this;
     const flag = (): string => random.pick(["true", "false", '"on"', '"off"', '"null"', "nil", "1", "{}"]);
-    // With 0 for the ratio, redis-server would write the two thousand million nulls of {[2^31-1]=1}.
+    // Never use 0: with a sparse ratio of 0, redis-server would encode two billion nulls for {[2^31-1]=1}.
     const count = (): string =>
       random.pick(["-1", "1", "2", "3", "14", "15", "20", "1000", "3000", "nil", "2^32+5", "'x'"]);
     return random.weighted([
@@ -374,8 +379,9 @@ export class LuaExpressions {
 }
 
 /**
- * A script that makes all the calls, each by itself, and returns what they gave or raised, a line each. Fields of tables
- * are sorted; their own order shows in what cjson and cmsgpack make of them.
+ * Returns a script that runs each call under pcall and returns one line per call, with its results or its
+ * error. Table fields are sorted. Their iteration order is still tested through the output of cjson and
+ * cmsgpack.
  */
 export function scriptOf(calls: readonly string[]): string {
   return `

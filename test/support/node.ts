@@ -1,5 +1,5 @@
-// A node in this process without its ports: clients are connections of the test's making, so that the test says where
-// chunks end, what a socket takes and when it closes.
+// Runs a server node in the test process without sockets. Clients are fake connections (`Peer`), so a test
+// controls chunk boundaries, backpressure and disconnects.
 import type { Connection, ConnectionUser } from "../../src/io/sockets.ts";
 import { Config } from "../../src/server/config/config.ts";
 import { applyLines } from "../../src/server/config/parse.ts";
@@ -9,8 +9,8 @@ import { type Argument, encodeRequest } from "./resp.ts";
 import { tempDir } from "./temp.ts";
 
 /**
- * A node that listens nowhere and does nothing by itself.
- * @param isLasting false = its directory goes with this process, and nothing is synced
+ * Creates a "bare" node, which does not listen on a port or run background tasks.
+ * @param isDurable if false, the node treats its directory as temporary and skips fsync
  */
 export function bareNode(
   scope: Scope,
@@ -23,7 +23,7 @@ export function bareNode(
   return node;
 }
 
-/** A node that is not started yet, in a directory that may hold what another left. */
+/** Creates a node without starting it. The directory may contain files from an earlier node. */
 export function nodeIn(dir: string, directives: Readonly<Record<string, string>>, isLasting = false): Node {
   const config = new Config();
   const settings = { ...directives, dir, logfile: "node.log" };
@@ -35,13 +35,15 @@ export function nodeIn(dir: string, directives: Readonly<Record<string, string>>
   return new Node(config, isLasting);
 }
 
-/** Has a bare node, a master, load the file in its directory. */
+/** Loads the RDB file in a bare node's directory, as a master would. */
 export function loadDump(node: Node): void {
   node.persistence.beginLoading(true, () => {});
   while (!node.persistence.goOnLoading());
 }
 
-/** One end of a connection to a bare node; the other end is the test. */
+/**
+ * A fake client connection to a bare node. The node uses it as a socket, and the test uses it as the client.
+ */
 export class Peer {
   readonly remoteAddress = "127.0.0.1";
   readonly remotePort: number;
@@ -52,10 +54,10 @@ export class Peer {
   queuedBytes = 0;
   isClosed = false;
   isFinished = false;
-  /** False = whatever is sent from now on waits. */
+  /** If false, the client stops reading: further output counts as queued until `drain`. */
   reads = true;
   readonly #user: ConnectionUser;
-  /** How often it was sent something, and how much in all. */
+  /** Number of writes from the node to this connection. `sentBytes` is their total size. */
   sendCount = 0;
   sentBytes = 0;
   #sent: Buffer[] = [];
@@ -72,7 +74,7 @@ export class Peer {
     return this.queuedBytes > 0 ? 1 : 0;
   }
 
-  /** Hands bytes to the node as one chunk and takes what it sent in return, one character per byte. */
+  /** Delivers bytes to the node as one chunk. Returns and clears the node's output, decoded as Latin-1. */
   chunk(bytes: Uint8Array | string): string {
     this.#give(typeof bytes === "string" ? Buffer.from(bytes, "latin1") : bytes);
     return this.taken();
@@ -82,7 +84,7 @@ export class Peer {
     if (!this.isClosed) this.#user.received(bytes);
   }
 
-  /** As `ask`, and what comes in return stays to be taken. */
+  /** Sends a request like `ask`, but leaves the reply for `takeOutput`. */
   say(...args: readonly Argument[]): void {
     this.#give(encodeRequest(args));
   }
@@ -91,14 +93,14 @@ export class Peer {
     return this.chunk(encodeRequest(args));
   }
 
-  /** What came since it was last asked. */
+  /** Returns and clears the output received so far. */
   taken(): string {
     const text = this.peek();
     this.#sent = [];
     return text;
   }
 
-  /** As `taken`, and it stays to be taken. */
+  /** Returns the output received so far without clearing it. */
   peek(): string {
     return Buffer.concat(this.#sent).toString("latin1");
   }
@@ -112,7 +114,7 @@ export class Peer {
     if (!this.reads) this.queuedBytes += bytes.length;
   }
 
-  /** Reads what waited for it; more may be sent at once. */
+  /** Empties the send queue and notifies the node, which may immediately send more. */
   drain(): void {
     if (this.queuedBytes === 0) return;
     this.queuedBytes = 0;

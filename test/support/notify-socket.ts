@@ -1,4 +1,5 @@
-// The socket on which systemd hears from its services. Bun has no sockets for datagrams between processes of a machine.
+// A stand-in for systemd's notification socket (sd_notify). It calls libc through FFI, because Bun does not
+// support Unix datagram sockets.
 import { dlopen, FFIType } from "bun:ffi";
 import type { Scope } from "./cleanup.ts";
 import { eventually } from "./eventually.ts";
@@ -9,7 +10,7 @@ const AT_ONCE = 0x40;
 
 const { i32, ptr, u64 } = FFIType;
 
-/** A message of its own for each time somebody sends. */
+/** A Unix datagram socket. `next` returns one message per call. */
 export class NotifySocket {
   readonly #libc = dlopen("libc.so.6", {
     socket: { args: [i32, i32, i32], returns: i32 },
@@ -19,7 +20,7 @@ export class NotifySocket {
   }).symbols;
   readonly #socket = this.#libc.socket(UNIX, DATAGRAM, 0);
 
-  /** @param name as in NOTIFY_SOCKET: a path, or @ and any name */
+  /** @param name a NOTIFY_SOCKET value: a path, or `@` followed by a name in the abstract namespace */
   constructor(
     scope: Scope,
     readonly name: string,

@@ -1,4 +1,5 @@
-// Shards that answer every request with their own number: so a proxy shows where it puts keys.
+// Fake shards that reply to every request with their own number. They reveal which shard a proxy routes each
+// key to.
 import { createServer, type Socket } from "node:net";
 import { encodeRequest } from "../../src/resp/encode.ts";
 import { ReplyReader } from "../../src/resp/reply-reader.ts";
@@ -6,7 +7,10 @@ import type { Scope } from "./cleanup.ts";
 
 const BATCH = 100;
 
-/** @param place a port of this machine, or the path of a unix socket. @returns what ends it, with all its connections */
+/**
+ * Starts a shard on a loopback port or a Unix socket path. Returns a function that stops it and closes its
+ * connections.
+ */
 export async function startShard(scope: Scope, place: number | string, number: number): Promise<() => void> {
   const reply = `$1\r\n${number}\r\n`;
   const sockets = new Set<Socket>();
@@ -34,7 +38,10 @@ export async function startShard(scope: Scope, place: number | string, number: n
   return stop;
 }
 
-/** Asks a proxy for each key. @returns the numbers of the shards that answered; NaN = an error */
+/**
+ * Sends GET for each key through a proxy. Returns the number of the shard that replied to each, or NaN for an
+ * error.
+ */
 export async function placesOf(port: number, keys: readonly Uint8Array[]): Promise<number[]> {
   const places: number[] = [];
   const reader = new ReplyReader();

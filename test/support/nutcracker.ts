@@ -1,4 +1,5 @@
-// The real Twemproxy, before servers of any make.
+// Starts Twemproxy (nutcracker), the reference implementation for the proxy tests. The backend servers can be
+// Redis or slotmesh.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Scope } from "./cleanup.ts";
@@ -8,10 +9,10 @@ import { freePorts } from "./ports.ts";
 import { type Child, spawn } from "./process.ts";
 import { tempDir } from "./temp.ts";
 
-/** Tests that compare with it are passed over where it is not installed. */
+/** True if Twemproxy is installed. Otherwise the tests that compare with it are skipped. */
 export const hasNutcracker = Bun.which("nutcracker") !== null;
 
-/** A pool as nutcracker.yml has it, `listen` left out. */
+/** The settings of one pool in nutcracker.yml. `listen` is optional. */
 export type PoolSettings = Readonly<Record<string, string | number | boolean | readonly string[]>>;
 
 export function poolText(name: string, settings: PoolSettings): string {
@@ -24,7 +25,7 @@ export function poolText(name: string, settings: PoolSettings): string {
 }
 
 export interface RunningNutcracker {
-  /** Of the pools, in order. */
+  /** The listening port of each pool, in order. */
   readonly ports: readonly number[];
   readonly statsPort: number;
   readonly child: Child;
@@ -50,7 +51,7 @@ export async function startNutcracker(
   return { ports, statsPort, child, file, command };
 }
 
-/** Starts it once more after it has ended, with its configuration as it is now. */
+/** Restarts Twemproxy after it has exited, with the current contents of its configuration file. */
 export const restartNutcracker = (scope: Scope, { command, ports }: RunningNutcracker): Promise<Child> =>
   begin(scope, command, ports);
 

@@ -1,20 +1,25 @@
-// Free ports for servers. A cluster node also takes port + 10000, so both are tried; both stay below the range
-// the kernel draws outgoing ports from, so that no connection of another test can sit on them. Of test processes that run
-// side by side each has a range of its own: a port must not go to another cluster while nodes still look for one there.
+// Allocates free TCP ports for test servers.
+//
+// A cluster node also uses port + 10000 for its bus, so both ports are checked. Both are below the kernel's
+// ephemeral range, so outgoing connections cannot occupy them. Each parallel test process has its own range,
+// so that a port is not reused while nodes of another cluster still try to connect to it.
 import { randomInt } from "node:crypto";
 import { createServer } from "node:net";
 import { BUS_OFFSET } from "../../src/cluster/options.ts";
 import { eventually } from "./eventually.ts";
 
 const LOWEST = 10_240;
-/** Up to here no port is the bus port of another. */
+/** Number of usable ports. With at most this many, no client port is another node's bus port. */
 const COUNT = BUS_OFFSET;
 const RANGES = 4;
 const RANGE_COUNT = COUNT / RANGES;
 
 const [FIRST, LAST] = rangeOf(process.env["BUN_TEST_WORKER_ID"]);
 
-/** @param worker which of the processes of `bun test --parallel` this is, from 1 on; absent where it is the only one */
+/**
+ * Returns the port range of a `bun test --parallel` worker. Workers are numbered from 1. Without a worker ID,
+ * returns the whole range.
+ */
 export function rangeOf(worker: string | undefined): readonly [first: number, last: number] {
   if (worker === undefined) return [LOWEST, LOWEST + COUNT - 1];
   const first = LOWEST + ((Number(worker) - 1) % RANGES) * RANGE_COUNT;
@@ -23,7 +28,7 @@ export function rangeOf(worker: string | undefined): readonly [first: number, la
 
 const given = new Set<number>();
 
-/** A port that is free now together with its bus port, not given before by this process. */
+/** Returns a port that is free, as is its bus port. This process never returns the same port twice. */
 export async function freePort(): Promise<number> {
   for (let attempt = 0; attempt < 1000; attempt++) {
     const port = randomInt(FIRST, LAST + 1);
@@ -34,7 +39,7 @@ export async function freePort(): Promise<number> {
   throw new Error("no free port found");
 }
 
-/** Waits until nobody has the port or its bus port any more. */
+/** Waits until the port and its bus port are free. */
 export async function untilFree(port: number): Promise<void> {
   await eventually(() => isFreeWithBus(port), 20_000, `port ${port} is free`);
 }
@@ -45,7 +50,7 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** `count` ports in a row, all free with their bus ports. */
+/** Finds `count` consecutive free ports whose bus ports are also free. Returns the first. */
 export async function freePortRun(count: number): Promise<number> {
   for (let attempt = 0; attempt < 1000; attempt++) {
     const first = randomInt(FIRST, LAST - count);
@@ -58,7 +63,10 @@ export async function freePortRun(count: number): Promise<number> {
   throw new Error(`no ${count} free ports in a row found`);
 }
 
-/** `text` with a node's port and bus port called by name. Digits within a longer number or within an id are no port. */
+/**
+ * Replaces a node's port and bus port in `text` with placeholders. Ignores digits inside a longer number or a
+ * node ID.
+ */
 export function namePorts(text: string, port: number, name = "PORT", busName = "BUS"): string {
   const called = (digits: number): RegExp => new RegExp(`(?<![\\da-f])${digits}(?![\\da-f])`, "g");
   return text.replaceAll(called(port + BUS_OFFSET), busName).replaceAll(called(port), name);

@@ -1,6 +1,8 @@
-// Prints the commands of redis-server as rows ready to be given a summary and a handler:
-//   bun test/support/print-rows.ts connection         a group
-//   bun test/support/print-rows.ts get config         commands by name
+// Developer tool that prints redis-server's commands as rows for slotmesh's command table. The summary and
+// the handler are left blank.
+//
+//   bun test/support/print-rows.ts connection    all commands of a group
+//   bun test/support/print-rows.ts get config    commands by name
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Command, KeySpec } from "../../src/commands/row.ts";
@@ -36,7 +38,7 @@ function printRow(row: Command, indent: string): string {
   const { keys, summary: _, subcommands, ...fields } = row;
   const lines = Object.entries(fields).map(([name, value]) => `${name}: ${JSON.stringify(value)}`);
   if (keys !== undefined) lines.splice(3, 0, `keys: [${keys.map(printKeySpec).join(", ")}]`);
-  lines.push('summary: ""'); // ours is in words of our own
+  lines.push('summary: ""'); // slotmesh does not copy Redis's summaries
   if (subcommands === undefined) lines.push("run: ");
   else {
     const sorted = subcommands.toSorted((a, b) => (a.name < b.name ? -1 : 1));

@@ -1,4 +1,5 @@
-// Queues of BullMQ for tests: what belongs to one is closed in the order that BullMQ wants.
+// Creates BullMQ queues, workers and event listeners for tests, and closes them in the order that BullMQ
+// requires.
 import {
   FlowProducer,
   type Job,
@@ -15,7 +16,7 @@ export class Queues {
   readonly #options: QueueOptions;
   #opened: { close(): Promise<void> }[] = [];
 
-  /** In a cluster all keys of a queue lie in one slot: the prefix is a hash tag. */
+  /** In a cluster, the key prefix is a hash tag, because all keys of a queue must be in one slot. */
   constructor(scope: Scope, place: Place) {
     const connection = ioredis(scope, place);
     this.#options = { connection, ...(place.isCluster ? { prefix: "{bull}" } : {}) };
@@ -48,13 +49,13 @@ export class Queues {
     return opened;
   }
 
-  /** Closes workers before the queues that they take from. */
+  /** Closes everything in reverse order of creation, so that workers close before their queues. */
   async close(): Promise<void> {
     for (const each of this.#opened.splice(0).toReversed()) await each.close();
   }
 }
 
-/** What jobs return, in their order; rejects when one fails for good. */
+/** Waits for the jobs and returns their results in order. Rejects if a job fails permanently. */
 export function results(jobs: readonly Job[], events: QueueEvents): Promise<unknown[]> {
   return Promise.all(jobs.map((job) => job.waitUntilFinished(events)));
 }

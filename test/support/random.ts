@@ -1,10 +1,11 @@
-// Chance that can be repeated: every draw follows from one 32-bit seed, and a failing test names that seed.
+// Seeded random numbers for reproducible tests. All values derive from one 32-bit seed, which a failing test
+// prints.
 import { randomInt } from "node:crypto";
 
 /**
- * The seed tests draw from: SLOTMESH_SEED when set. Otherwise the usual test command gives the same one each time (see
- * run.ts), and the long one, or a file that runs by itself, has a new one.
- * @param name draws apart where several tests of one file would draw the same
+ * Returns SLOTMESH_SEED if it is set. Otherwise returns a fixed seed in a default test run (see run.ts), and
+ * a random seed in the `long` group or when a file is run directly.
+ * @param name varies the fixed seed, so that tests in the same file get different sequences
  */
 export function pickSeed(name = ""): number {
   const seed = integerFrom("SLOTMESH_SEED");
@@ -13,7 +14,7 @@ export function pickSeed(name = ""): number {
   return usual === undefined ? randomInt(2 ** 31) : Bun.hash.crc32(name, usual) >>> 1;
 }
 
-/** Consecutive seeds that start at `pickSeed()`. SLOTMESH_RUNS overrides their number. */
+/** Returns `count` consecutive seeds, starting at `pickSeed()`. SLOTMESH_RUNS overrides `count`. */
 export function pickSeeds(count: number): number[] {
   const first = pickSeed();
   return Array.from({ length: integerFrom("SLOTMESH_RUNS") ?? count }, (_, i) => first + i);
@@ -27,7 +28,7 @@ function integerFrom(variable: string): number | undefined {
   return number;
 }
 
-/** A generator of the mulberry32 kind: one word of state, good enough to spread tests, not for secrets. */
+/** A mulberry32 generator with 32 bits of state. Suitable for tests, but not for cryptography. */
 export class Random {
   #state: number;
 
@@ -64,7 +65,7 @@ export class Random {
     return item;
   }
 
-  /** One of the makers, chosen by weight and run. */
+  /** Picks one function with a probability proportional to its weight, calls it and returns the result. */
   weighted<T>(choices: readonly (readonly [weight: number, make: () => T])[]): T {
     let left = this.unit() * choices.reduce((sum, [weight]) => sum + weight, 0);
     for (const [weight, make] of choices) {
@@ -91,7 +92,7 @@ export class Random {
   }
 }
 
-/** Runs `body` with a fresh generator; a failure is rethrown with the seed that repeats it. */
+/** Runs `body` with a new generator. On failure, adds the seed to the error message. */
 export async function seeded(
   body: (random: Random) => void | Promise<void>,
   seed = pickSeed(),

@@ -1,11 +1,15 @@
-// What holds of a node whatever was done to it: it serves, and what it saves can be loaded.
+// A health check for a node after a destructive test: it must still serve requests and save a loadable RDB
+// file.
 import { copyFileSync } from "node:fs";
 import { expect } from "bun:test";
 import type { Node } from "../../src/server/node/node.ts";
 import type { Scope } from "./cleanup.ts";
 import { bareNode, loadDump, Peer } from "./node.ts";
 
-/** A master answers reads and writes, and another node loads what it saves: as many keys, of the same digest. */
+/**
+ * Expects a master to serve reads and writes, and expects a second node to load its RDB file with the same
+ * digest.
+ */
 export function expectServes(scope: Scope, node: Node): void {
   const peer = new Peer(node);
   expect(peer.chunk("PING\r\nSET served yes\r\nGET served\r\nDEL served\r\n")).toBe(

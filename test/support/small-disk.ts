@@ -1,9 +1,9 @@
-// A file system that is soon full.
+// Mounts a small tmpfs, for tests of a full disk.
 import { run } from "./process.ts";
 import type { Scope } from "./cleanup.ts";
 import { tempDir } from "./temp.ts";
 
-/** @returns its directory; undefined, and a word on the console, where this user may mount none */
+/** Returns the mount point. Logs a message and returns undefined if mounting fails. */
 export async function smallDisk(scope: Scope, megabytes: number): Promise<string | undefined> {
   const dir = tempDir(scope);
   const mounted = await run(["mount", "-t", "tmpfs", "-o", `size=${megabytes}m`, "slotmesh-test", dir]);

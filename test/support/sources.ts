@@ -1,8 +1,11 @@
-// The project's own sources, for tests that hold all of them to a rule.
+// Lists the project's source files, for tests that enforce coding rules on them.
 import { readdirSync } from "node:fs";
 import { ROOT } from "./servers.ts";
 
-/** Every TypeScript file below a folder of the project, in order; paths begin there: `src/main.ts`. */
+/**
+ * Returns the sorted paths of all TypeScript files under a folder, relative to the project root, such as
+ * `src/main.ts`.
+ */
 export function sourcesBelow(folder: string): string[] {
   const files = readdirSync(`${ROOT}${folder}`, { recursive: true, encoding: "utf8" });
   return files

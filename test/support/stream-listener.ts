@@ -1,4 +1,4 @@
-// A replica of a test's making, which only listens: what a master tells its replicas, byte for byte.
+// A passive fake replica that captures the raw replication stream of a master.
 import { connect } from "node:net";
 import type { Scope } from "./cleanup.ts";
 import type { Client } from "./client.ts";
@@ -7,13 +7,16 @@ import { encodeRequest } from "./resp.ts";
 import type { Server } from "./servers.ts";
 
 export interface StreamListener {
-  /** A connection to the master. */
+  /** A normal client connection to the master. */
   readonly client: Client;
-  /** What came since it was last asked, up to a mark that is made for it. */
+  /** Writes a marker key on the master, and returns the stream between the previous marker and this one. */
   next(): Promise<string>;
 }
 
-/** @param markKey a key of the master's own, which marks are written to */
+/**
+ * Connects with PSYNC and skips the full sync. `markKey` is the marker key, which the master must be able to
+ * write.
+ */
 export async function listenToStream(
   scope: Scope,
   server: Server,

@@ -1,4 +1,4 @@
-// Temporary directories, removed with the scope that asked for them.
+// Creates temporary directories that are removed when their scope closes or the process exits.
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

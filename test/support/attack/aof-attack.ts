@@ -1,6 +1,9 @@
-// Attacks on an append-only file: a base, increments and their manifest, of which one was damaged after it was written. It is
-// refused and left as it is, or what it holds is served. A base with a checksum is never loaded with damage, and a last
-// increment that only ends too early always is, up to there.
+// Fuzzer for AOF loading. Each case corrupts one file of a multi-part AOF: the base, an incremental file or
+// the manifest.
+//
+// The node must either load the AOF and serve requests, or reject it and leave all files unchanged. A
+// corrupted base with a checksum must be rejected. A truncated last file must be loaded up to its last
+// complete command.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { StartError } from "../../../src/server/config/start-error.ts";
@@ -16,7 +19,7 @@ const STRIDE = 6007;
 const CHECKSUM = 8;
 const MANIFEST = "appendonly.aof.manifest";
 const LAST = "appendonly.aof.2.incr.aof";
-/** Each adds a key, so that it can be seen how many have run. */
+/** Number of commands in the last file. Each adds one key, so the keys show how many were replayed. */
 const COUNTED = 8;
 
 const counted = (i: number): readonly Argument[] => ["SET", `counted:${i}`, "value"];
@@ -47,7 +50,7 @@ export class AofAttack implements Attack {
   readonly #scope = new Scope();
   readonly #node: Node;
   readonly #directory: string;
-  /** With a base that is an RDB, and with one of requests. */
+  /** Two intact sets of files: one with an RDB base, and one with a base of commands. */
   readonly #wholes: readonly Files[];
 
   constructor(readonly seed: number) {
@@ -95,7 +98,7 @@ export class AofAttack implements Attack {
     return isLoaded;
   }
 
-  /** False = it was refused. */
+  /** Loads the AOF. Returns false if it is rejected with a one-line error and all files are unchanged. */
   #load(files: Files): boolean {
     const { aof } = this.#node;
     try {
@@ -133,7 +136,10 @@ export class AofAttack implements Attack {
   }
 }
 
-/** Whether the checksum tells: some damage is none, and some makes it a file without one. */
+/**
+ * True if the checksum can detect the mutation. A mutation may change nothing, or zero the checksum and so
+ * disable it.
+ */
 function isTold(whole: Uint8Array, damaged: Uint8Array): boolean {
   const isSame = Buffer.from(damaged).equals(whole);
   return !isSame && damaged.subarray(-CHECKSUM).some((byte) => byte !== 0);

@@ -1,18 +1,18 @@
-// Many cases of something wrong, each to be borne, in a process of their own: a case that never ends is ended from
-// outside, and what the memory lacks at the end is seen.
+// The common interface of the fuzzers, and the function that tests call to run one. A fuzzer runs in a child
+// process (main.ts), so that a case that hangs can be killed and memory leaks can be measured.
 import { fileURLToPath } from "node:url";
 import type { InProcess } from "../inprocess.ts";
 import { run } from "../process.ts";
 import { pickSeed } from "../random.ts";
 
 export interface Attack {
-  /** Runs one case; whether what is wrong was accepted. Throws what is not as it should be. */
+  /** Runs one case. Returns true if the mutated input was accepted. Throws if a check fails. */
   run(index: number): boolean;
-  /** Deletes all there is: bytes in use then. */
+  /** Deletes all keys and returns the number of bytes still in use. */
   end(): number;
 }
 
-/** Lets what was deleted be given back. */
+/** Frees all deleted values that are waiting for lazy freeing. */
 export function settle({ memory }: Pick<InProcess, "memory">): void {
   while (memory.wasm.releaseWaiting(1e6) !== 0);
 }
@@ -24,11 +24,14 @@ export function usedWhenEmpty(at: Pick<InProcess, "memory" | "keys">): number {
 }
 
 const PROGRAM = fileURLToPath(new URL("main.ts", import.meta.url));
-/** A case takes a millisecond or two. */
+/** The timeout is LONGEST_MS plus CASE_MS per case. A case normally takes a millisecond or two. */
 const LONGEST_MS = 60_000;
 const CASE_MS = 40;
 
-/** Runs `count` cases of an attack; a failure names seed and case. @returns how many were accepted */
+/**
+ * Runs `count` cases of a fuzzer and returns how many inputs were accepted. A failure reports the seed and
+ * the case.
+ */
 export async function attacked(name: "restore" | "file" | "damage" | "aof", count: number): Promise<number> {
   const seed = pickSeed();
   const command = [process.execPath, PROGRAM, name, String(seed), "0", String(count)];

@@ -1,6 +1,9 @@
-// Attacks on the reader of RDB files, in this process: files whose bytes are wrong in some place and whose checksum is
-// right. A file is refused with a reason, or what it holds is served; nothing else happens. And files that were damaged
-// after they were written: each is refused.
+// In-process fuzzers for the RDB file reader.
+//
+// - `RdbFileFuzzer` generates malformed files with a valid checksum. The reader must either reject a file
+//   with a proper error or load consistent values.
+// - `RdbChecksumFuzzer` corrupts valid files after the checksum is computed. The reader must reject every
+//   one.
 import { codecOf, KeyspaceSink } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../src/rdb/reader.ts";
 import { isRefusal } from "../../../src/server/persistence/rdb-refusal.ts";
@@ -16,7 +19,7 @@ const STRIDE = 6007;
 const DATABASES = 16;
 const CHECKSUM = 8;
 
-/** What stands before keys and between them, right or not. */
+/** RDB opcodes with valid and invalid operands, for insertion before keys. */
 const MARKS: readonly (readonly number[])[] = [
   [250, ...text("redis-ver"), ...text("7.0.15")],
   [250, ...text("repl-offset"), ...text("-99999999999999999999")],
@@ -49,7 +52,7 @@ export class FileAttack implements Attack {
     settle(this.at);
   }
 
-  /** The file of case `index`. */
+  /** Returns the file for case `index`. */
   file(index: number): Uint8Array {
     const random = new Random(this.seed + index * STRIDE);
     const other = this.body(random);
@@ -58,7 +61,7 @@ export class FileAttack implements Attack {
     return this.signed(Buffer.concat([wrong, random.chance(0.9) ? Buffer.from([255]) : Buffer.alloc(0)]));
   }
 
-  /** The same bytes with their checksum. */
+  /** Returns the bytes with their CRC-64 appended. */
   protected signed(whole: Uint8Array): Buffer {
     const all = Buffer.concat([whole, Buffer.alloc(CHECKSUM)]);
     all.writeBigUInt64LE(this.at.rdb.crc64(0n, whole), whole.length);
@@ -86,12 +89,12 @@ export class FileAttack implements Attack {
     return usedWhenEmpty(this.at);
   }
 
-  /** In pieces, as a file or a master sends it; false = it was refused. */
+  /** Feeds the file to the reader in chunks of random size. Returns false if it is rejected. */
   #load(file: Uint8Array, random: Random): boolean {
     const { memory, keys, rdb } = this.at;
     const parts = { memory, keys, rdb, loadedDatabases: DATABASES };
     const keeps = (): boolean => random.chance(0.9);
-    const keepsFromMs = random.chance(0.3) ? undefined : random.pick([0, this.at.memory.nowMs]); // with a moment, the engine takes what it can
+    const keepsFromMs = random.chance(0.3) ? undefined : random.pick([0, this.at.memory.nowMs]); // if set, the engine can load keys in bulk
     const sink = new KeyspaceSink(parts, { aux: () => {}, keeps, keepsFromMs });
     const reader = new RdbReader(sink, codecOf(rdb));
     const longest = random.pick([1, 7, 100, 1e6]);
@@ -128,10 +131,11 @@ export class DamageAttack extends FileAttack {
   override file(index: number): Uint8Array {
     const random = new Random(this.seed + index * STRIDE);
     const body = Buffer.concat([this.body(random), Buffer.from([255])]);
-    body.write("REDIS0010"); // older ones have no checksum
+    body.write("REDIS0010"); // old RDB versions have no checksum
     const whole = this.signed(body);
     const damaged = Buffer.from(mutated(random, whole, whole));
-    // Some damage is none, and some makes it a file without a checksum.
+    // A mutation may change nothing, or zero the checksum and so disable it. Truncate the file instead in
+    // those cases, or if the header changed.
     const isTold = !damaged.equals(whole) && damaged.subarray(-CHECKSUM).some((byte) => byte !== 0);
     return isTold && damaged.subarray(0, 9).equals(whole.subarray(0, 9)) ? damaged : whole.subarray(0, -1);
   }

@@ -1,5 +1,9 @@
-// Runs cases of an attack: `bun main.ts restore|file|damage|aof seed first count`. The last line tells how many were accepted; every
-// hundredth case is told on the way, so that one that never ends can be found.
+// Entry point of the fuzzer process.
+//
+//   bun main.ts restore|file|damage|aof SEED FIRST COUNT
+//
+// Prints every hundredth case number, to help locate a case that hangs. The last line has the number of
+// accepted inputs.
 import { chooseEngine } from "../../../src/engine/binary.ts";
 import { AofAttack } from "./aof-attack.ts";
 import { DamageAttack, FileAttack } from "./file-attack.ts";
@@ -7,8 +11,8 @@ import { RestoreAttack } from "./restore-attack.ts";
 
 const TOLD = 100;
 /**
- * So many cases, or that share of all, are run again so often. What is lost is lost each time; blocks that are kept for
- * the next use grow once or twice.
+ * The leak check reruns a tenth of the cases, at most REPEATED, for ROUNDS rounds. A leak grows memory use in
+ * every round, whereas reusable buffers grow only once or twice.
  */
 const REPEATED = 2000;
 const REPEATED_SHARE = 10;

@@ -1,8 +1,8 @@
-// Bytes made wrong by chance: what a disk, a broken tool or somebody with bad intent could make of them. The checksum is
-// put right afterwards by whoever frames them, or nothing of this would ever be looked at.
+// Random byte mutations for the fuzzers, such as bit flips, truncation and splicing. To test a parser rather
+// than its checksum verification, the caller must recompute the checksum afterwards.
 import type { Random } from "../random.ts";
 
-/** Bytes that mean something at an edge of one of the formats. */
+/** Boundary values of the RDB, listpack and ziplist formats. */
 const EDGES = [
   0x00, 0x01, 0x02, 0x04, 0x08, 0x0a, 0x0c, 0x3f, 0x40, 0x7f, 0x80, 0x81, 0xbf, 0xc0, 0xc1, 0xc2, 0xc3, 0xd0, 0xdf,
   0xe0, 0xef, 0xf0, 0xf1, 0xf2, 0xf3, 0xf4, 0xf5, 0xfd, 0xfe, 0xff,
@@ -26,7 +26,7 @@ const setByte: Mutation = (random, bytes) => {
   return bytes;
 };
 
-/** A length, a count or a back length that is off by little. */
+/** Changes a byte by 1 or 2, to make a length or a count slightly wrong. */
 const step: Mutation = (random, bytes) => {
   const at = random.below(bytes.length);
   bytes[at] = (bytes[at]! + random.pick([-2, -1, 1, 2])) & 255;
@@ -101,7 +101,7 @@ const MUTATIONS: readonly (readonly [number, Mutation])[] = [
   [5, insert],
 ];
 
-/** A copy that is wrong in one to four places. */
+/** Returns a copy with one to four mutations. `other` supplies the bytes for splicing. */
 export function mutated(random: Random, bytes: Uint8Array, other: Uint8Array): Uint8Array {
   let wrong: Uint8Array = Buffer.from(bytes);
   const count = random.pick([1, 1, 1, 2, 2, 3, 4]);

@@ -1,10 +1,10 @@
-// What is asked of a value that was restored: that it holds what it says it holds, by every way there is to read it, and
-// that every command which changes it leaves it so.
+// Consistency checks for values that a fuzzer has loaded. All the ways to read a value must agree with each
+// other, both initially and after random commands have modified it.
 import type { InProcess } from "../inprocess.ts";
 import type { Random } from "../random.ts";
 import { type Argument, plain, type Plain, type Value } from "../resp.ts";
 
-/** Values of more elements are only asked for some of them. */
+/** Maximum number of elements to look up individually in one value. */
 const MOST_ASKED = 12;
 
 class Probe {
@@ -89,7 +89,7 @@ function checkScored(probe: Probe): void {
   probe.same("ZREVRANGE", back.map(latin), members.map(latin));
 }
 
-/** IDs and fields as one text each. */
+/** Returns each stream entry, with its ID and fields, as one string. */
 const entriesOf = (value: Value): string[] => (plain(value) as Plain[]).map((entry) => JSON.stringify(entry));
 
 function checkStream(probe: Probe): void {
@@ -98,7 +98,10 @@ function checkStream(probe: Probe): void {
   probe.same("XREVRANGE", entriesOf(probe.ask("XREVRANGE", "+", "-")).toReversed(), all);
 }
 
-/** Reads all of a value in several ways, which must agree; and a copy by DUMP and RESTORE must be the same value. */
+/**
+ * Reads a value with several commands, which must agree. Also checks that DUMP and RESTORE produce an equal
+ * copy.
+ */
 export function checkValue(at: InProcess, key: Argument): void {
   const probe = new Probe(at, key);
   const type = probe.text("TYPE");
@@ -126,7 +129,7 @@ function contents(at: InProcess, key: Argument, type: string | undefined): strin
   return all.toSorted().join(",");
 }
 
-/** A score of -0 becomes 0 where what is loaded becomes a listpack, as in redis-server. */
+/** Normalizes a score of -0 to 0. As in redis-server, loading a sorted set into a listpack drops the sign. */
 function scored(cells: readonly string[]): string[] {
   return cells.map((text, i) => (i % 2 === 1 && text === "-0" ? "0" : text));
 }
@@ -239,7 +242,7 @@ const GENERAL: readonly Use[] = [
   () => ["SCAN", 0],
 ];
 
-/** Something the value holds. */
+/** Returns an element of the value at key `k`, or "none". */
 function somethingIn(at: InProcess, type: string): Buffer {
   const probe = new Probe(at, "k");
   const all =
@@ -255,7 +258,7 @@ function somethingIn(at: InProcess, type: string): Buffer {
   return all[Math.floor(all.length / 2)] ?? Buffer.from("none");
 }
 
-/** Uses a value by some commands of its type, looking at it now and then. */
+/** Runs random commands for the value's type. Checks the value after some of them and at the end. */
 export function useValue(at: InProcess, key: string, random: Random): void {
   const count = random.between(3, 10);
   for (let i = 0; i < count; i++) {

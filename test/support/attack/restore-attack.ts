@@ -1,6 +1,9 @@
-// Attacks on RESTORE, in this process: values that are wrong in some place, framed with a right checksum. Each case ends
-// with a reply; what is accepted is used by every command of its type, and must hold what it says it holds; its
-// neighbours stay as they were; and when all is deleted no memory is missing.
+// In-process fuzzer for RESTORE. Each case sends a malformed value with a valid checksum, and checks that:
+//
+// - RESTORE replies instead of crashing or hanging.
+// - An accepted value stays consistent under random commands for its type.
+// - Other keys ("neighbours"), which are allocated around the value, do not change.
+// - No memory has leaked after all keys are deleted.
 import * as abi from "../../../assembly/abi.ts";
 import { InProcess } from "../inprocess.ts";
 import { type Attack, settle, usedWhenEmpty } from "./attack.ts";
@@ -14,7 +17,10 @@ import { wrongMembers } from "./wrong-members.ts";
 const MARGIN = 256;
 const NEIGHBOURS = 48;
 const WATCHED = 3;
-/** Neighbours come and go, so that what is restored lies between others. */
+/**
+ * Probability of replacing a neighbour. Replacements fragment the heap, so that restored values land between
+ * other keys.
+ */
 const REPLACED = 0.1;
 const LIMITS: readonly (readonly [number, readonly number[]])[] = [
   [abi.STATE_LIST_MAX_LISTPACK_SIZE, [-2, -1, -5, 1, 4, 128]],
@@ -28,7 +34,7 @@ const LIMITS: readonly (readonly [number, readonly number[]])[] = [
   [abi.STATE_STREAM_MAX_BYTES, [4096, 0, 60, 300]],
 ];
 
-/** Between the seeds of two cases, so that one case can be run by itself. */
+/** Distance between the seeds of consecutive cases. Each case has its own seed, so it can be run alone. */
 const STRIDE = 7919;
 
 export class RestoreAttack implements Attack {
@@ -56,18 +62,19 @@ export class RestoreAttack implements Attack {
     ]);
   }
 
-  /** The payload of case `index`. */
+  /** Returns the payload for case `index`. */
   payload(index: number): Uint8Array {
     return this.#framed(this.#value(new Random(this.seed + index * STRIDE)));
   }
 
-  /** Runs case `index`; whether the payload was accepted. Throws what is not as it should be. */
+  /** Runs case `index`. Returns true if the payload was accepted. Throws if a check fails. */
   run(index: number): boolean {
     const random = new Random(this.seed + index * STRIDE + 1);
     const wrong = this.payload(index);
     if (random.chance(0.1)) this.#setLimits(random);
     const isAccepted = this.#restore("k", wrong, 0xaa);
-    // What was read beyond the payload would be something else the second time.
+    // Restore again with different bytes after the payload. An out-of-bounds read would give a different
+    // result.
     if (this.#restore("key 2", wrong, 0x55) !== isAccepted) throw new Error("refused and accepted");
     if (isAccepted) {
       if (this.#digest("key 2") !== this.#digest("k")) throw new Error("one payload is two values");
@@ -80,7 +87,7 @@ export class RestoreAttack implements Attack {
     return isAccepted;
   }
 
-  /** Looks at every neighbour, then deletes all: bytes in use. */
+  /** Checks every neighbour, deletes all keys and returns the number of bytes still in use. */
   end(): number {
     for (const [name, had] of this.#digests)
       if (had !== this.#digest(name)) throw new Error(`the value of ${name} has changed`);
@@ -96,7 +103,8 @@ export class RestoreAttack implements Attack {
   #wrongBlob(random: Random, value: Uint8Array, blob: Uint8Array, other: Uint8Array): Uint8Array {
     const wrong = Buffer.from(mutated(random, blob, blobOf(other) ?? other));
     const type = value[0]!;
-    // What says how long it is itself is right more often than not: the rest of it would not be looked at otherwise.
+    // Usually correct the blob's own size field. Otherwise the first check would reject it, and the rest
+    // would never be parsed.
     const tellsBytes = type === 10 || type === 12 || type === 13 || type === 16 || type === 17 || type === 20;
     if (tellsBytes && wrong.length >= 7 && random.chance(0.8)) {
       wrong.writeUInt32LE(wrong.length, 0);
@@ -113,7 +121,7 @@ export class RestoreAttack implements Attack {
       : withBlob(type, wrong);
   }
 
-  /** Whether a payload is accepted; its surroundings are bytes of this kind. */
+  /** Fills the request buffer with `byte`, then runs RESTORE. Returns true if the payload is accepted. */
   #restore(key: string, wrong: Uint8Array, byte: number): boolean {
     this.at.run("EXISTS", Buffer.alloc(wrong.length + MARGIN, byte));
     return this.at.run("RESTORE", key, 0, wrong, "REPLACE").reply.value.kind === "simple";
@@ -153,7 +161,7 @@ export class RestoreAttack implements Attack {
 
 const TYPES = [0, 1, 2, 3, 4, 5, 6, 7, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 24, 255];
 
-/** A count or length that lies. */
+/** Replaces the value's leading count or length with a wrong one. */
 function wrongCount(random: Random, value: Uint8Array): Uint8Array {
   const lies = [
     [0],
@@ -179,7 +187,7 @@ const length32 = (value: number): number[] => [
   0x80, (value >>> 24) & 255, (value >>> 16) & 255, (value >>> 8) & 255, value & 255,
 ]; // prettier-ignore
 
-/** The string as literals of LZF, some of which lie, as does what it says of its sizes. */
+/** Encodes the blob as LZF literal runs. Usually mutates the result, and sometimes declares wrong sizes. */
 function wrongLzf(random: Random, type: number, blob: Uint8Array): Uint8Array {
   const stream: number[] = [];
   for (let at = 0; at < blob.length; at += 32) {

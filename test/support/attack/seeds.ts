@@ -1,5 +1,6 @@
-// Valid values in every form RDB has for them, to be made wrong: what our DUMP gives, and what older and newer versions
-// of Redis write. Where all of a value is one string, that string can be had by itself.
+// The seed corpus of the RDB fuzzers: valid values in every RDB encoding, both from slotmesh's DUMP and as
+// various Redis versions write them. Also gives access to the blob of a value that is stored as one string,
+// such as a listpack.
 import type { InProcess } from "../inprocess.ts";
 import type { Random } from "../random.ts";
 import {
@@ -13,12 +14,17 @@ import {
   zsetForms,
 } from "../rdbforms.ts";
 
-/** Values of both kinds, made once: what is wrong with them is what matters. */
+/**
+ * A pool of values in slotmesh's encodings ("own") and Redis's ("foreign"). It is generated once, because the
+ * mutations supply the variety.
+ */
 export class Seeds {
   readonly #foreign: Uint8Array[] = [];
   readonly #own: Uint8Array[] = [];
 
-  /** @param vary called before each value of ours: other limits make other encodings */
+  /**
+   * @param vary called before each slotmesh value is created, to change the limits that select its encoding
+   */
   constructor(at: InProcess, random: Random, vary: () => void) {
     for (let i = 0; i < POOL; i++) {
       vary();
@@ -37,9 +43,9 @@ export class Seeds {
 }
 
 const POOL = 200;
-/** Types whose value is one string. */
+/** RDB types whose value is stored as one string. */
 const BLOBS = new Set([0, 9, 10, 11, 12, 13, 16, 17, 20]);
-/** Bytes of type, version and checksum around the value of a payload. */
+/** Size of a DUMP payload's footer: the RDB version and the checksum. */
 const FOOTER = 10;
 const LONG = 4200;
 
@@ -72,7 +78,7 @@ const SCORES = [
   1 / 3,
 ];
 
-/** A stream whose groups have some entries pending. */
+/** Returns a stream with consumer groups and pending entries, in each Redis encoding. */
 function foreignStream(random: Random, members: readonly string[]): number[][] {
   const entries = members.map((member, i): StreamEntry => [
     i + 1,
@@ -89,7 +95,7 @@ function foreignStream(random: Random, members: readonly string[]): number[][] {
   return streamForms(entries, groups);
 }
 
-/** A value as Redis writes or wrote it. */
+/** Returns a random value in one of Redis's current or former encodings. */
 function foreignValue(random: Random): Uint8Array {
   const count = random.pick([1, 2, 3, 5, 8, 20, 40]);
   const members = words(random, count);
@@ -106,13 +112,13 @@ function foreignValue(random: Random): Uint8Array {
   return Uint8Array.from(random.pick(forms));
 }
 
-/** Texts that take each form an element of a listpack has. */
+/** Strings that cover the integer and string encodings of listpack elements. */
 const ELEMENTS = [
   "0", "127", "128", "-1", "-4096", "4095", "32767", "-32768", "8388607", "-8388608", "2147483647", "-2147483648",
   "9223372036854775807", "-9223372036854775808", "", "a", "01", "x".repeat(63), "x".repeat(64), "z".repeat(500),
 ]; // prettier-ignore
 
-/** A value of ours, as DUMP gives it. */
+/** Creates a random value in slotmesh and returns its DUMP payload without the footer. */
 function ownValue(random: Random, at: InProcess): Uint8Array {
   const run = (...args: readonly (string | number)[]): void => void at.run(...args);
   const count = random.pick([1, 2, 4, 9, 30, 80]);
@@ -137,7 +143,7 @@ function ownValue(random: Random, at: InProcess): Uint8Array {
   return value.bytes.subarray(0, value.bytes.length - FOOTER);
 }
 
-/** A stream some of whose entries are deleted, with consumer groups. */
+/** Creates a stream, usually with consumer groups and sometimes with deleted entries. */
 function makeStream(random: Random, at: InProcess, elements: readonly string[]): void {
   for (const [i, element] of elements.entries())
     at.run("XADD", "seed", `${i + 1}-${i % 2}`, random.pick(["f", "f", "12"]), element);
@@ -151,7 +157,9 @@ function makeStream(random: Random, at: InProcess, elements: readonly string[]):
   if (random.chance(0.2)) at.run("XTRIM", "seed", "MAXLEN", random.below(5));
 }
 
-/** The string that is all of the value, if it is one that is not compressed. */
+/**
+ * Returns the blob of a value that is stored as one uncompressed string, or undefined for any other value.
+ */
 export function blobOf(value: Uint8Array): Uint8Array | undefined {
   const head = value[1] ?? 0xff;
   if (!BLOBS.has(value[0]!)) return undefined;
@@ -160,7 +168,7 @@ export function blobOf(value: Uint8Array): Uint8Array | undefined {
   return head === 0x80 ? value.subarray(6) : undefined;
 }
 
-/** A value of the same type with another string. */
+/** Builds an RDB value from a type and a blob. */
 export function withBlob(type: number, blob: Uint8Array): Uint8Array {
   return Uint8Array.from([type, ...string([...blob])]);
 }

@@ -1,5 +1,5 @@
-// Values whose bytes are whole and whose elements are not: members that come twice or in no order, fields without values,
-// scores that are no numbers.
+// Generates RDB values that are well-formed but have invalid contents: duplicate or unsorted members, fields
+// without values, and scores that are not numbers.
 import type { Random } from "../random.ts";
 import { listpack, string, text, ziplist, zipmap } from "../rdbforms.ts";
 
@@ -51,7 +51,7 @@ function unsortedIntset(random: Random): number[] {
   return [2, 0, 0, 0, count, 0, 0, 0, ...numbers.flatMap((value) => [value, 0])];
 }
 
-/** A value, maybe right by chance. */
+/** Returns a random RDB value, starting with its type byte. Some results happen to be valid. */
 export function wrongMembers(random: Random): Uint8Array {
   const all = flat(random);
   const members = pairs(all).map(([member]) => member);
