@@ -51,7 +51,7 @@ class AckedFailovers {
     const master = random.pick(nodes.filter(isMaster));
     const heirs = nodes.filter((node) => node.master === master.id);
     cluster.notes.push(
-      `the master is ${master.port}, its replicas ${heirs.map(({ port }) => port).join(" and ")}`,
+      `the master is ${master.port}, its replicas are ${heirs.map(({ port }) => port).join(" and ")}`,
     );
     await this.#untilWritten(random.between(50, 500));
     if (blow === "killed") await cluster.serverAt(master.port).stop("SIGKILL");
@@ -60,7 +60,7 @@ class AckedFailovers {
       (await nodesOf(heirs[0]!.port)).some(
         (node) => isMaster(node) && heirs.some(({ id }) => id === node.id),
       );
-    await eventually(hasTakenOver, LIMIT_MS, "a replica has taken over");
+    await eventually(hasTakenOver, LIMIT_MS, "a replica is promoted");
     if (blow === "killed") await cluster.bringBack(master.port);
     else await cluster.network!.mend();
     await cluster.untilWhole();
@@ -70,7 +70,7 @@ class AckedFailovers {
   async #untilWritten(count: number): Promise<void> {
     const { load } = this.cluster;
     const before = load.report.writes;
-    await eventually(() => load.report.writes >= before + count, LIMIT_MS, "clients write");
+    await eventually(() => load.report.writes >= before + count, LIMIT_MS, "the clients make progress");
   }
 
   /** Stops the workload, verifies every key and returns the report. */

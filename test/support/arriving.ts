@@ -49,10 +49,10 @@ export function runAll(peer: Peer, requests: Iterable<Words>): void {
 export function streamTo(node: Node): ClientConnection {
   const stream = adoptStream(node.clients, unconnected(), {
     failed: (text) => {
-      if (text !== NO_SUCH_KEY.message) throw new Error(`a request of the stream failed: ${text}`);
+      if (text !== NO_SUCH_KEY.message) throw new Error(`a command in the migration stream failed: ${text}`);
     },
     stopped: (what) => {
-      throw new Error(`the stream holds ${what}`);
+      throw new Error(`the migration stream contains ${what}`);
     },
   });
   stream.database = ARRIVING_DATABASE;

@@ -71,7 +71,7 @@ export async function managed(
   const { code, output } = await manage(scope, args, options);
   if (code !== 0) {
     const shown = output.replaceAll(/^ *Moving slot .*\n/gm, "").slice(-SHOWN_LENGTH);
-    throw new Error(`redis-cli --cluster ${args.join(" ")} ended with ${code}:\n${shown}`);
+    throw new Error(`redis-cli --cluster ${args.join(" ")} exited with ${code}:\n${shown}`);
   }
   return output;
 }

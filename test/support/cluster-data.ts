@@ -92,10 +92,10 @@ export async function held(ports: readonly number[], password?: string): Promise
         const values = (await client.ask("DEBUG", "DIGEST-VALUE", ...batch)) as string[];
         const ends = await client.pipeline(batch.map((key) => ["PEXPIRETIME", key]));
         for (const [i, key] of batch.entries()) {
-          if (digests.has(key)) throw new Error(`${key} is in two places, one of them port ${port}`);
+          if (digests.has(key)) throw new Error(`${key} is on two nodes, including port ${port}`);
           const end = ends[i]?.value;
           if (end?.kind !== "integer")
-            throw new Error(`port ${port} holds ${key}, PEXPIRETIME: ${JSON.stringify(end)}`);
+            throw new Error(`port ${port} has ${key}, but PEXPIRETIME replied ${JSON.stringify(end)}`);
           digests.set(key, values[i] ?? "");
           if (Number(end.text) >= 0) expiries.set(key, Number(end.text));
         }
@@ -123,10 +123,11 @@ export function changes(before: Held, now: Held): string[] {
   const found: string[] = [];
   for (const [key, digest] of before.digests) {
     const value = now.digests.get(key);
-    if (value === undefined) found.push(`${key} is gone`);
+    if (value === undefined) found.push(`${key} is missing`);
     else if (value !== digest) found.push(`${key} has another value`);
     const [then, end] = [before.expiries.get(key), now.expiries.get(key)];
-    if ((then === undefined) !== (end === undefined)) found.push(`${key} expired at ${then}, now at ${end}`);
+    if ((then === undefined) !== (end === undefined))
+      found.push(`${key} changed its expiry time from ${then} to ${end}`);
     else if (then !== undefined && end !== undefined && (end < then - 1 || end > then + TRAVEL_MS))
       found.push(`${key} expires ${end - then} ms later`);
   }

@@ -44,5 +44,5 @@ export async function within<T>(
     pauseMs = Math.min(pauseMs * 1.5, LONGEST_PAUSE_MS);
   }
   const reason = lastError instanceof Error ? `; the last attempt failed: ${lastError.message}` : "";
-  throw new Error(`not so within ${timeoutMs} ms: ${what}${reason}`, { cause: lastError });
+  throw new Error(`timed out after ${timeoutMs} ms waiting for: ${what}${reason}`, { cause: lastError });
 }

@@ -65,7 +65,7 @@ export class GrowingCluster {
 
   server(name: string): Server {
     const server = this.#servers.get(name);
-    if (server === undefined) throw new Error(`there is no node ${name}`);
+    if (server === undefined) throw new Error(`unknown node ${name}`);
     return server;
   }
 
@@ -150,7 +150,7 @@ export class GrowingCluster {
       found = await this.#changes(replicas.map(({ port }) => port));
       return found.length === 0;
     };
-    await eventually(areEqual, CATCH_UP_MS, "replicas hold what was written").catch(() => {});
+    await eventually(areEqual, CATCH_UP_MS, "the replicas have the written data").catch(() => {});
     return found;
   }
 

@@ -93,7 +93,8 @@ export class InProcess {
     const reader = new ReplyReader();
     reader.feed(this.#arena.written());
     const reply = reader.next();
-    if (reply === undefined || reader.rest.length > 0) throw new Error(`not one reply: ${String(args[0])}`);
+    if (reply === undefined || reader.rest.length > 0)
+      throw new Error(`expected exactly one reply to ${String(args[0])}`);
     return { reply, records: this.#records, changes: this.#changes };
   }
 
@@ -126,7 +127,7 @@ export class InProcess {
     if (first > 0) memory.setU32(abi.STATE_SLOT, memory.slotOf(this.#args.at(first)));
     const { command } = commandTable.rows[id]!;
     const run = this.#runOf(command);
-    if (run === undefined) throw new Error("a container was called without its subcommand");
+    if (run === undefined) throw new Error("a container command was called without a subcommand");
     if (typeof run === "function") return this.#handle(run);
     const outcome = bindCommand(memory.wasm, run)();
     if (outcome === abi.LEFT_TO_HANDLER) {

@@ -123,7 +123,7 @@ export class LoadedCluster {
   async resumeLoad(): Promise<void> {
     this.load.beginAnew();
     this.load.resume();
-    await eventually(() => this.load.report.requests > 200, LIMIT_MS, "the load goes on");
+    await eventually(() => this.load.report.requests > 200, LIMIT_MS, "the workload makes progress");
   }
 
   async untilWhole(): Promise<readonly NodeLine[]> {
@@ -154,7 +154,11 @@ export class LoadedCluster {
     }
     const moved = (views: readonly NodeLine[]): boolean =>
       alone.every(({ id }, i) => views.find((node) => node.id === spare[i]!.id)!.master === id);
-    await eventually(async () => moved(await nodesOf(nodes[0]!.port)), AGREE_MS, "the replicas are spread");
+    await eventually(
+      async () => moved(await nodesOf(nodes[0]!.port)),
+      AGREE_MS,
+      "the spare replicas have switched masters",
+    );
     return this.untilWhole();
   }
 

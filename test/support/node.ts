@@ -66,7 +66,7 @@ export class Peer {
   constructor(node: Node) {
     this.remotePort = ++Peer.#lastPort;
     const user = node.clients.accept(this as unknown as Connection);
-    if (user === undefined) throw new Error("the node refuses the connection");
+    if (user === undefined) throw new Error("the node refused the connection");
     this.#user = user;
   }
 

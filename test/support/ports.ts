@@ -60,7 +60,7 @@ export async function freePortRun(count: number): Promise<number> {
     const free = await Promise.all(run.map(isFreeWithBus));
     if (free.every(Boolean)) return first;
   }
-  throw new Error(`no ${count} free ports in a row found`);
+  throw new Error(`could not find ${count} consecutive free ports`);
 }
 
 /**

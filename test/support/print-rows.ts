@@ -22,7 +22,7 @@ try {
     client = await Client.open(port, { protocol: 3 });
     return true;
   };
-  await eventually(open, 10_000, "redis-server answers");
+  await eventually(open, 10_000, "redis-server accepts connections");
   for (const { group, rows } of await redisFamilies(client!)) {
     for (const row of rows.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
       if (wanted.has(group) || wanted.has(row.name)) console.log(printRow(row, "  "));
@@ -58,7 +58,7 @@ function printKeySpec({ flags, begin, find, notes }: KeySpec): string {
 function helperOf(begin: KeySpec["begin"], find: KeySpec["find"], names: string): string {
   if (begin === "unknown" || find === "unknown") return `keysUnknown(${names})`;
   if ("keyword" in begin) {
-    if (!("range" in find)) throw new Error(`no helper for a number of keys behind ${begin.keyword}`);
+    if (!("range" in find)) throw new Error(`no helper for a key count after the keyword ${begin.keyword}`);
     return `keysAfter(${JSON.stringify(begin.keyword)}, ${begin.startFrom}, ${JSON.stringify(find.range)}, ${names})`;
   }
   if ("keynum" in find) return `keysCounted(${begin.index}, ${names})`;

@@ -61,7 +61,7 @@ export class Random {
 
   pick<T>(items: readonly T[]): T {
     const item = items[this.below(items.length)];
-    if (item === undefined) throw new Error("nothing to pick from");
+    if (item === undefined) throw new Error("cannot pick from an empty list");
     return item;
   }
 
@@ -72,7 +72,7 @@ export class Random {
       left -= weight;
       if (left < 0) return make();
     }
-    throw new Error("nothing to choose from");
+    throw new Error("no choice has a positive weight");
   }
 
   bytes(length: number): Buffer {

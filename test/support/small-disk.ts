@@ -8,7 +8,7 @@ export async function smallDisk(scope: Scope, megabytes: number): Promise<string
   const dir = tempDir(scope);
   const mounted = await run(["mount", "-t", "tmpfs", "-o", `size=${megabytes}m`, "slotmesh-test", dir]);
   if (mounted.code !== 0) {
-    console.log(`skipped, no file system of a set size: ${mounted.output.trim()}`);
+    console.log(`skipped: cannot mount a tmpfs: ${mounted.output.trim()}`);
     return undefined;
   }
   scope.defer(async () => void (await run(["umount", "-l", dir])));

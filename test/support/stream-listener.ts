@@ -33,12 +33,12 @@ export async function listenToStream(
     const value = String(1000 + ++count);
     const mark = encodeRequest(["SET", markKey, value]).toString("latin1");
     await client.ok("SET", markKey, value);
-    await eventually(() => heard.includes(mark), 15_000, "the replica hears the mark");
+    await eventually(() => heard.includes(mark), 15_000, "the marker arrives in the replication stream");
     const told = heard.slice(0, heard.indexOf(mark));
     heard = heard.slice(told.length + mark.length);
     return told;
   };
-  await eventually(() => heard.includes("+FULLRESYNC"), 15_000, "a copy begins");
+  await eventually(() => heard.includes("+FULLRESYNC"), 15_000, "a full sync starts");
   await next();
   return { client, next };
 }

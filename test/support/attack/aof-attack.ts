@@ -93,7 +93,7 @@ export class AofAttack implements Attack {
 
     const isLoaded = this.#load(files);
     if (isLoaded && name.endsWith(".rdb") && isTold(bytes, damaged))
-      throw new Error("a base was loaded though its checksum is wrong");
+      throw new Error("a base file with a wrong checksum was loaded");
     if (isCut && name === LAST) this.#checkCut(isLoaded, damaged.length);
     return isLoaded;
   }
@@ -104,14 +104,11 @@ export class AofAttack implements Attack {
     try {
       aof.reload();
     } catch (error) {
-      if (
-        !(error instanceof StartError) ||
-        !/^cannot load \P{Cc}*; it is left as it is\P{Cc}*$/u.test(error.message)
-      )
+      if (!(error instanceof StartError) || !/^\P{Cc}*\. The file was not modified$/u.test(error.message))
         throw error;
       for (const [name, content] of files)
         if (!readFileSync(join(this.#directory, name)).equals(content))
-          throw new Error(`${name} was changed`, { cause: error });
+          throw new Error(`${name} was modified although the AOF was rejected`, { cause: error });
       return false;
     }
     const digest = new Peer(this.#node).ask("DBSIZE");
@@ -128,7 +125,9 @@ export class AofAttack implements Attack {
     const names = Array.from({ length: COUNTED }, (_, i) => `counted:${i}`);
     const found = new Peer(this.#node).ask("EXISTS", ...names);
     if (!isLoaded || found !== `:${wholeCount}\r\n`)
-      throw new Error(`cut to ${length} bytes: ${found} instead of ${wholeCount}`);
+      throw new Error(
+        `last file truncated to ${length} bytes: EXISTS replied ${found}, expected ${wholeCount}`,
+      );
   }
 
   end(): number {

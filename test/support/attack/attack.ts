@@ -38,6 +38,8 @@ export async function attacked(name: "restore" | "file" | "damage" | "aof", coun
   const { code, output } = await run(command, {}, LONGEST_MS + count * CASE_MS);
   const accepted = /^(\d+) of \d+ accepted/m.exec(output)?.[1];
   if (code !== 0 || accepted === undefined)
-    throw new Error(`it ended with ${code}; repeat with SLOTMESH_SEED=${seed}:\n${output.slice(-3000)}`);
+    throw new Error(
+      `the fuzzer exited with ${code}; repeat with SLOTMESH_SEED=${seed}:\n${output.slice(-3000)}`,
+    );
   return Number(accepted);
 }

@@ -141,7 +141,7 @@ export class DamageAttack extends FileAttack {
   }
 
   override run(index: number): boolean {
-    if (super.run(index)) throw new Error("a damaged file was loaded");
+    if (super.run(index)) throw new Error("a corrupted file was loaded");
     return false;
   }
 }

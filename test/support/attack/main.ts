@@ -47,6 +47,6 @@ for (let round = 0; round < ROUNDS; round++) {
 }
 if (used.slice(2).every((bytes, i) => bytes > used[i + 1]!))
   throw new Error(
-    `memory is not given back by ${repeated} cases: ${used.join(", ")} bytes in use without a key`,
+    `memory leak in ${repeated} repeated cases: ${used.join(", ")} bytes in use with an empty keyspace`,
   );
 console.log(`${accepted} of ${count} accepted`);

@@ -30,7 +30,8 @@ class Probe {
   }
 
   same(what: string, one: unknown, other: unknown): void {
-    if (String(one) !== String(other)) throw new Error(`${what}: ${String(one)} is not ${String(other)}`);
+    if (String(one) !== String(other))
+      throw new Error(`${what}: got ${String(one)}, expected ${String(other)}`);
   }
 }
 
@@ -113,9 +114,9 @@ export function checkValue(at: InProcess, key: Argument): void {
   else if (type === "string") probe.same("STRLEN", probe.text("STRLEN"), probe.text("GET")?.length);
   if (type === "none") return;
   const dumped = probe.ask("DUMP");
-  if (dumped.kind !== "bulk") throw new Error("DUMP gave nothing");
+  if (dumped.kind !== "bulk") throw new Error("DUMP returned no payload");
   const restored = at.run("RESTORE", "k3", 0, dumped.bytes, "REPLACE").reply.value;
-  if (restored.kind !== "simple") throw new Error("what was dumped cannot be restored");
+  if (restored.kind !== "simple") throw new Error("RESTORE rejected the output of DUMP");
   probe.same("a copy", contents(at, "k3", type), contents(at, key, type));
 }
 

@@ -75,9 +75,11 @@ export class RestoreAttack implements Attack {
     const isAccepted = this.#restore("k", wrong, 0xaa);
     // Restore again with different bytes after the payload. An out-of-bounds read would give a different
     // result.
-    if (this.#restore("key 2", wrong, 0x55) !== isAccepted) throw new Error("refused and accepted");
+    if (this.#restore("key 2", wrong, 0x55) !== isAccepted)
+      throw new Error("the same payload was both accepted and rejected");
     if (isAccepted) {
-      if (this.#digest("key 2") !== this.#digest("k")) throw new Error("one payload is two values");
+      if (this.#digest("key 2") !== this.#digest("k"))
+        throw new Error("the same payload produced two different values");
       checkValue(this.at, "k");
       if (random.chance(0.3)) this.#setLimits(random);
       useValue(this.at, "k", random);
@@ -135,7 +137,7 @@ export class RestoreAttack implements Attack {
         throw new Error(`the value of ${name} has changed`);
       if (had !== undefined && !random.chance(REPLACED)) continue;
       const restored = this.at.run("RESTORE", name, 0, this.#good(random), "REPLACE").reply.value;
-      if (restored.kind !== "simple") throw new Error("a valid payload was refused");
+      if (restored.kind !== "simple") throw new Error("a valid payload was rejected");
       this.#digests.set(name, this.#digest(name));
     }
   }

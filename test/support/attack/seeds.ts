@@ -139,7 +139,7 @@ function ownValue(random: Random, at: InProcess): Uint8Array {
   ]);
   const { value } = at.run("DUMP", "seed").reply;
   run("DEL", "seed");
-  if (value.kind !== "bulk") throw new Error("no payload");
+  if (value.kind !== "bulk") throw new Error("DUMP returned no payload");
   return value.bytes.subarray(0, value.bytes.length - FOOTER);
 }
 
