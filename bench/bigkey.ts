@@ -168,9 +168,9 @@ async function measure(fieldBytes: number, { isQuick, rounds }: Options): Promis
     ];
   });
   const table: Table = {
-    title: `a slot with one hash of ${Math.round(bytes / 2 ** 20)} MiB moves, ${fieldBytes} bytes a field`,
-    note: `what clients that send PING each millisecond wait, milliseconds: p99.9 before and meanwhile, the longest wait, the most that the node's event loop worked during one; processor time of the node, of one core; medians of ${2 * rounds} moves, the longest of all`,
-    columns: ["", "seconds", "idle", "moving", "ratio", "longest", "of it work", "core"],
+    title: `migration of a slot with one ${Math.round(bytes / 2 ** 20)} MiB hash, ${fieldBytes} bytes per field`,
+    note: `PING latency in ms, one PING per ms; idle, moving = p99.9 before and during the migration; longest = maximum; event loop = most event-loop CPU time during one PING; core = CPU usage of the node; medians of ${2 * rounds} migrations, except for the maxima`,
+    columns: ["", "seconds", "idle", "moving", "ratio", "longest", "event loop", "core"],
     rows,
   };
   return { tables: [table], figures };

@@ -141,10 +141,10 @@ interface Row {
 }
 
 export const run = (options: Options): Promise<Findings> =>
-  measureCases("commands of collections", CASES, options);
+  measureCases("collection commands", CASES, options);
 
 export const runBits = (options: Options): Promise<Findings> =>
-  measureCases("commands of whole strings", WHOLE_STRINGS, options);
+  measureCases("bitmap and HyperLogLog commands", WHOLE_STRINGS, options);
 
 async function measureCases(title: string, cases: readonly Case[], options: Options): Promise<Findings> {
   const { isQuick, rounds } = options;
@@ -215,7 +215,7 @@ function present(title: string, rows: readonly Row[], rounds: number): Findings 
     tables: [
       {
         title,
-        note: `redis-benchmark, medians of ${rounds} interleaved runs and of their ratios, cluster mode on, keys drawn of ${RANGE}; cpu = processor time of the server for a request`,
+        note: `redis-benchmark, medians of ${rounds} interleaved runs and of their ratios, cluster mode on, ${RANGE} random keys; cpu = server CPU time per request`,
         columns: [
           "requests/s",
           "redis-server",

@@ -39,7 +39,7 @@ function slotCase(length: number): MicroCase {
   if (inScript() !== inWasm()) throw new Error("TypeScript and WebAssembly computed different CRC16 values");
   return {
     title: `CRC16 of ${length}-byte keys`,
-    note: "one call per key; slot = CRC16 of the key, the scan for a hash tag included",
+    note: 'one call per key; "with hash tag" computes the slot, including the scan for a hash tag',
     operations: KEYS,
     unit: "key",
     contenders: [

@@ -109,8 +109,8 @@ export async function run(options: Options): Promise<Findings> {
   return {
     tables: [
       {
-        title: "longest wait while much is done",
-        note: `${elements} elements behind one key, then as many keys of one hash tag; the longest wait of a client that sends PING over and over, milliseconds (behind batches of 1000 requests while there are any)`,
+        title: "worst latency during bulk writes and deletions",
+        note: `${elements} elements in one key, then as many keys with one hash tag; worst PING latency in ms (during bulk writes, a PING waits behind a batch of 1000 requests)`,
         columns: ["what", "redis-server", "slotmesh"],
         rows: ours!.map(([name, ms], i) => [name, theirs![i]![1].toFixed(1), ms.toFixed(1)]),
       },

@@ -83,7 +83,7 @@ export async function run(options: Options): Promise<Findings> {
     tables: [
       {
         title: "process memory per element",
-        note: `growth of resident memory / elements (or hashes), medians of ${rounds} fresh servers each, cluster mode on`,
+        note: `growth of resident memory per element (per hash in the row of small hashes), medians of ${rounds} new servers each, cluster mode on`,
         columns: ["bytes", "redis-server", "slotmesh", "slotmesh/redis"],
         rows,
       },

@@ -94,9 +94,9 @@ export async function run({ isQuick }: Options): Promise<Findings> {
   return {
     tables: [
       {
-        title: "used keys that eviction keeps",
-        note: `${keys} keys, a tenth of them used; then ${Math.floor(keys * 1.5)} new ones with memory for none of them; maxmemory-samples 5`,
-        columns: ["policy", "redis-server", "slotmesh", "evicted there", "evicted here"],
+        title: "hot keys that survive eviction",
+        note: `${keys} keys, a tenth of them hot; then ${Math.floor(keys * 1.5)} more keys are written at the memory limit; maxmemory-samples 5`,
+        columns: ["policy", "redis-server", "slotmesh", "evicted by redis", "evicted by slotmesh"],
         rows: POLICIES.map((policy) => {
           const [theirs, ours] = found[policy]!;
           return [policy, percent(theirs!.share), percent(ours!.share), theirs!.evicted, ours!.evicted];

@@ -75,8 +75,8 @@ export async function run({ isQuick }: Options): Promise<Findings> {
   return {
     tables: [
       {
-        title: "expired keys that are still there",
-        note: `${keys} keys that expire within ${spanMs / 1000} s; the largest share of keys held that were dead; waits of PINGs in milliseconds`,
+        title: "expired keys that are not yet deleted",
+        note: `${keys} keys that expire within ${spanMs / 1000} s; dead = peak fraction of the stored keys that had expired; PING latency in ms`,
         columns: ["server", "dead", "p99.9", "worst"],
         rows,
       },

@@ -72,8 +72,8 @@ function present(samples: readonly Sample[]): Findings {
     tables: [
       {
         title: "JavaScript heap",
-        note: `INFO memory, redis-benchmark -c 50 -P 16 running; ${growth.toFixed(4)} bytes alive more per request after the first quarter`,
-        columns: ["requests served", "MiB alive", "MiB of blocks"],
+        note: `INFO memory during redis-benchmark -c 50 -P 16; after the first quarter, the live heap grows by ${growth.toFixed(4)} bytes per request`,
+        columns: ["requests served", "live MiB", "total MiB"],
         rows: samples.map(({ requests, used, total }) => [
           requests.toLocaleString("en"),
           mib(used),

@@ -115,7 +115,7 @@ async function speed(slots: number, rounds: number, figures: Record<string, numb
   });
   return {
     title: `${slots} slots moved from one master to another`,
-    note: `${KEYS_PER_SLOT} strings of ${VALUE_BYTES} bytes a slot; processor time of all nodes, microseconds a key; the most memory the source took beyond its data; medians of ${rounds}, fresh servers each`,
+    note: `${KEYS_PER_SLOT} strings of ${VALUE_BYTES} bytes per slot; µs/key = CPU time of all nodes; extra memory = peak on the source, relative to its data; medians of ${rounds} runs on new servers`,
     columns: ["", "keys", "seconds", "keys/s", "ratio", "µs/key", "extra memory"],
     rows,
   };
@@ -176,7 +176,7 @@ async function underLoad(
   });
   return {
     title: `${slots} slots moved from three masters to a fourth while 8 cluster clients write and read back`,
-    note: `milliseconds of one request, its redirections included, and for which slots were served to nobody, median and longest; ${KEYS_PER_SLOT} keys a slot; sums and the longest of ${rounds} moves, medians of the rest`,
+    note: `latency in ms, including redirections; pause = ms during which no node served the slots, median (maximum); ${KEYS_PER_SLOT} keys per slot; error and redirection counts are totals of ${rounds} migrations, longest is the maximum, the rest are medians`,
     columns: [
       "",
       "requests",
@@ -248,8 +248,8 @@ async function longHash(elements: number, rounds: number, figures: Record<string
     ]);
   }
   return {
-    title: `a slot with one hash of ${elements} fields moves`,
-    note: `longest wait of a client that sends PING to the source and of one that does to the target, milliseconds, of ${rounds}`,
+    title: `migration of a slot with one hash of ${elements} fields`,
+    note: `worst PING latency in ms on the source and on the target, over ${rounds} runs`,
     columns: ["", "seconds", "at the source", "at the target"],
     rows,
   };

@@ -170,8 +170,8 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
   return {
     tables: [
       {
-        title: "waits while keys of all types are read, written and expire",
-        note: `${keys} keys, ${CONNECTIONS} connections with one request each under way for ${loadMs / 1000} s; medians of ${rounds} fresh servers, the worst of all`,
+        title: "latency while keys of mixed types are read, written and expired",
+        note: `${keys} keys, ${CONNECTIONS} connections without pipelining for ${loadMs / 1000} s; medians of ${rounds} new servers; worst is the maximum of all runs`,
         columns: ["milliseconds", "requests/s", "p50", "p99.9", "ratio", "worst"],
         rows: [row("redis-server", theirs!), row("slotmesh", ours!)],
       },

@@ -176,13 +176,13 @@ async function measureFailovers(count: number): Promise<{ table: Table; figures:
   const failed = runs.reduce((sum, { otherFailed }) => sum + otherFailed, 0);
   const whole = (ms: number): string => ms.toFixed(1);
   const table = {
-    title: "a master is killed behind the proxy",
+    title: "failover of a master behind the proxy",
     note: `${count} times; sentinels with down-after-milliseconds 1000, redis-servers, one client writing to each shard every millisecond`,
     columns: ["", "median ms", "longest ms"],
     rows: [
       ["from +switch-master to the next write", whole(median(backMs)), whole(Math.max(...backMs))],
       ["slowest write to another shard", whole(median(otherMs)), whole(Math.max(...otherMs))],
-      ["slowest write to that one without the proxy", whole(median(directMs)), whole(Math.max(...directMs))],
+      ["slowest direct write to that shard", whole(median(directMs)), whole(Math.max(...directMs))],
       [`writes to another shard that failed: ${failed}`, "", ""],
     ],
   };
@@ -223,6 +223,6 @@ function present(cells: readonly (readonly (readonly Measured[])[])[], rounds: n
     "p50 ms nutcracker",
     "p50 ms slotmesh",
   ];
-  const note = `medians of ${rounds} interleaved runs; cpu = processor time of the proxy for a request; three redis-servers behind both`;
+  const note = `medians of ${rounds} interleaved runs; cpu = proxy CPU time per request; both proxies use the same three redis-servers`;
   return { tables: [{ title: "proxies", note, columns, rows }], figures };
 }

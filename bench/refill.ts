@@ -120,8 +120,8 @@ export async function run({ isQuick }: Options): Promise<Findings> {
   return {
     tables: [
       {
-        title: "memory after nine tenths are deleted and other sizes written",
-        note: `${keys} keys of mixed types, resident MiB of the process; fresh = what is there in the end, written to a new server`,
+        title: "memory after deleting 90% of the keys and refilling with other sizes",
+        note: `${keys} keys of mixed types, resident memory in MiB; fresh = a new server with an equivalent final dataset`,
         columns: ["server", "filled", "deleted", "refilled", "fresh", "ratio"],
         rows,
       },

@@ -80,7 +80,7 @@ async function speed(slots: number, rounds: number, figures: Record<string, numb
   }
   return {
     title: `${slots} slots moved from three masters to a fourth by redis-cli`,
-    note: `${KEYS_PER_SLOT} strings of ${VALUE_BYTES} bytes a slot; processor time of the three sources together and of the target, microseconds a key; medians of ${rounds}, fresh servers each`,
+    note: `${KEYS_PER_SLOT} strings of ${VALUE_BYTES} bytes per slot; µs/key = CPU time of the three sources together and of the target; medians of ${rounds} runs on new servers`,
     columns: ["", "keys", "seconds", "keys/s", "ratio", "source µs/key", "target µs/key"],
     rows,
   };
@@ -131,8 +131,8 @@ async function underLoad(slots: number, rounds: number, figures: Record<string, 
     ]);
   }
   return {
-    title: `the same while 8 cluster clients write and read back`,
-    note: `milliseconds of one request, its redirections included; ${LOADED_KEYS_PER_SLOT} keys a slot; sums and the longest of ${rounds} moves, medians of the rest`,
+    title: "resharding while 8 cluster clients write and read back",
+    note: `latency in ms, including redirections; ${LOADED_KEYS_PER_SLOT} keys per slot; error and redirection counts are totals of ${rounds} migrations, longest is the maximum, the rest are medians`,
     columns: [
       "",
       "requests",
@@ -219,8 +219,8 @@ async function hugeValues(elements: number, rounds: number, figures: Record<stri
     }
   }
   return {
-    title: `one value of ${elements} elements moves`,
-    note: `longest wait of a client that sends PING to the source and of one that does to the target, milliseconds, of ${rounds}`,
+    title: `migration of one value with ${elements} elements`,
+    note: `worst PING latency in ms on the source and on the target, over ${rounds} runs`,
     columns: ["", "seconds", "at the source", "at the target"],
     rows,
   };
@@ -237,8 +237,8 @@ async function steps(slots: number, rounds: number, figures: Record<string, numb
     rows.push([name, ...[...took, ...used].map((us) => us.toFixed(0))]);
   }
   return {
-    title: "what a slot costs beside its keys",
-    note: `microseconds from request to reply, one after the other, and of processor time for a slot; ${slots} empty slots, medians of ${rounds}`,
+    title: "fixed cost of migrating one slot",
+    note: `latency of each request and CPU time per slot, in microseconds; ${slots} empty slots, medians of ${rounds} runs`,
     columns: ["", ...STEPS, "source cpu", "target cpu", "others cpu"],
     rows,
   };

@@ -59,8 +59,8 @@ async function requests({ isQuick, rounds }: Options, figures: Record<string, nu
     }
     return {
       title: "the same server under each runtime",
-      note: `medians of ${rounds} interleaved runs and of their ratios to redis-server's; cpu = processor time of the server for a request`,
-      columns: ["", "requests/s", "/redis", "cpu us", "a cpu second /redis"],
+      note: `medians of ${rounds} interleaved runs and of their ratios to redis-server; cpu = server CPU time per request`,
+      columns: ["", "requests/s", "/redis", "cpu us", "per cpu second /redis"],
       rows,
     };
   } finally {
@@ -108,8 +108,8 @@ async function ready({ rounds }: Options, figures: Record<string, number>): Prom
     rows.push([name, ...Object.values(told).map(Math.round)]);
   }
   return {
-    title: "until it serves, ms",
-    note: `medians of ${rounds}; a server = from the start of its process to its first PONG; a cluster = startCluster() of six nodes in a process that runs already`,
+    title: "startup time, ms",
+    note: `medians of ${rounds} runs; server = from process start to the first PONG; cluster = startCluster() with six nodes in a running process`,
     columns: ["", "server", "first cluster", "later ones"],
     rows,
   };

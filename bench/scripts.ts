@@ -171,6 +171,6 @@ function present(rows: ReadonlyMap<string, readonly (readonly Figures[])[]>, war
     "per cpu second",
     "in the first run",
   ];
-  const note = `medians of interleaved runs and of their ratios, after ${warmRuns} of each server to warm up, cluster mode on; cpu = processor time of the server for each`;
+  const note = `medians of interleaved runs and of their ratios, after ${warmRuns} warm-up runs per server, cluster mode on; cpu = server CPU time per operation`;
   return { tables: [{ title: "scripts", note, columns, rows: shown }], figures };
 }

@@ -75,7 +75,7 @@ export async function run({ rounds }: Options): Promise<Findings> {
   }
   const note = `${rounds} starts each; the cluster's figure includes a redis-cli --cluster check, some 50 ms`;
   return {
-    tables: [{ title: "until it serves, ms", note, columns: ["", "least", "median", "most"], rows }],
+    tables: [{ title: "startup time, ms", note, columns: ["", "least", "median", "most"], rows }],
     figures,
   };
 }

@@ -113,6 +113,6 @@ function present(
     `cpu us ${ours}`,
   ].map(String);
   const example = benchmarkArgs(loads.at(-1) as Load).join(" ");
-  const note = `medians of ${rounds} interleaved runs and of their ratios, cluster mode on, all keys present; cpu = processor time of the server for a request; the last row is ${example}`;
+  const note = `medians of ${rounds} interleaved runs and of their ratios, cluster mode on, all keys present; cpu = server CPU time per request; the last row is ${example}`;
   return { tables: [{ title: "redis-benchmark", note, columns, rows }], figures };
 }

@@ -95,8 +95,8 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
       ];
     });
     tables.push({
-      title: `bus of ${size} nodes, each second and node`,
-      note: `${seconds} simulated seconds each, node timeout ${NODE_TIMEOUT_MS / 1000} s; processor time is that of writing and reading frames`,
+      title: `cluster bus with ${size} nodes, per node and second`,
+      note: `${seconds} simulated seconds per row, node timeout ${NODE_TIMEOUT_MS / 1000} s; µs = CPU time to encode and decode frames`,
       columns: ["", "messages", "bytes, Redis's", "compact", "", "µs, Redis's", "compact", ""],
       rows,
     });

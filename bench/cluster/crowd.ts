@@ -45,7 +45,7 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
     for (const [i, column] of COLUMNS.entries()) figures[`crowd.${size}: ${column}`] = medians[i]!;
     rows.push([String(size), ...medians.map((value) => value.toFixed(value < 100 ? 1 : 0))]);
   }
-  const note = `half masters and half replicas, medians of ${rounds} processes; the first ${stretchMs / 1000} s, and as many after them`;
+  const note = `half masters and half replicas, medians of ${rounds} processes; CPU usage in the first ${stretchMs / 1000} s and in the next period of the same length`;
   return {
     tables: [{ title: "many nodes in one process", note, columns: ["nodes", ...COLUMNS], rows }],
     figures,

@@ -137,8 +137,8 @@ export async function run({ isQuick, rounds }: Options, killsPerRound = KILLS_PE
   return {
     tables: [
       {
-        title: "from kill -9 of a master to the first write its replica takes",
-        note: `milliseconds; ${NODES / 2} masters with a replica each under load, cluster-node-timeout ${NODE_TIMEOUT_MS}, ${count} rounds; then the medians of each step`,
+        title: "time from kill -9 of a master to the first successful write on its replica",
+        note: `milliseconds; ${NODES / 2} masters with one replica each under load, cluster-node-timeout ${NODE_TIMEOUT_MS}, ${count} rounds; the last five columns are the medians of each step`,
         columns: ["", "median", "p90", "longest", ...steps, "to the write"],
         rows,
       },

@@ -59,12 +59,12 @@ export async function run({ isQuick }: Options): Promise<Findings> {
   });
   const title = "large clusters, half masters and half replicas, node timeout 15 s";
   const note =
-    "virtual time; of masters that are killed: seconds until all nodes know / until every slot is served again";
+    "virtual time; columns for killed masters: seconds until all nodes mark them as FAIL / until every slot is served again";
   const columns = [
     "nodes",
-    "agree after joining, s",
-    "bytes a node sends for it",
-    "bytes/s in the next minute",
+    "convergence after MEET, s",
+    "bytes per node to converge",
+    "idle bytes/s per node",
     ...STRIKES.map((percent) => `${percent} % die`),
   ];
   return { tables: [{ title, note, columns, rows }], figures };

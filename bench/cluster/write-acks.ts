@@ -35,7 +35,7 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
   return {
     tables: [
       {
-        title: "A master that waits for its replica",
+        title: "cost of cluster-write-acks",
         note: `50 clients, one replica on the same machine; medians of ${rounds} interleaved runs and of their ratios`,
         columns: ["requests/s", "acks 0", "acks 1", "1/0", "p50 ms, 0", "p50 ms, 1"],
         rows,

@@ -48,8 +48,8 @@ export async function appending({ isQuick, rounds }: Options): Promise<Findings>
     "cpu us slotmesh",
     "cpu/redis",
   ];
-  const note = `50 clients; medians of ${rounds} interleaved runs and of their ratios; cpu = processor time of the server for a request`;
-  const load = { title: "An append-only file under load", note, columns, rows };
+  const note = `50 clients; medians of ${rounds} interleaved runs and of their ratios; cpu = server CPU time per request`;
+  const load = { title: "AOF under load", note, columns, rows };
   return { tables: [load, await rewrites(KEYS * share, rounds, figures)], figures };
 }
 
@@ -96,7 +96,7 @@ async function rewrites(
   ];
   return {
     title: "A rewrite",
-    note: "nobody else asks for anything meanwhile; redis-server writes in a second process",
+    note: "no other load; redis-server rewrites in a child process",
     columns: ["", "redis", "slotmesh", "slotmesh/redis"],
     rows: [[...row, times(ratio)]],
   };
