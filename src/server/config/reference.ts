@@ -1,4 +1,4 @@
-// The tables of docs/configuration.md, made from that of the directives.
+// Generates the tables of docs/configuration.md from the directive table.
 import { ABOUT } from "./about.ts";
 import { type Directive, FOREIGN, GROUPS, type Name, RETIRED } from "./directives.ts";
 
@@ -21,7 +21,7 @@ function lineOf(name: Name, { initial, alias = "", change, built }: Directive): 
   return line([spellings.join(", "), code(initial.join(" ")), atRunTime, effect + ABOUT[name]]);
 }
 
-/** Markdown; its columns are not aligned. */
+/** Returns the tables as Markdown. Columns are not aligned. */
 export function directiveTables(): string {
   const tables = Object.entries(GROUPS).map(([title, directives]) => {
     const rows = Object.entries<Directive>(directives).map(([name, row]) => lineOf(name as Name, row));

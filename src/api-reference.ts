@@ -1,0 +1,75 @@
+// Generates the body of docs/api.md from the text of src/embed/api.ts. That file contains only declarations, each with a
+// docstring, and the formatter fixes their indentation. Splitting it at the docstrings is therefore enough.
+
+interface Declaration {
+  /** The docstring as Markdown. */
+  readonly doc: string;
+  /** The source text up to the next declaration. */
+  readonly code: string;
+}
+
+/** Splits source text at the docstrings that start in the first column. */
+function parseDeclarations(source: string): Declaration[] {
+  return source
+    .split(/^\/\*\*/m)
+    .slice(1)
+    .map((text) => {
+      const end = text.indexOf("*/");
+      const lines = text.slice(0, end).replaceAll(/^ \* ?/gm, "");
+      const doc = lines
+        .trim()
+        .replaceAll(/(?<!\n)\n(?![\n-]) */g, " ")
+        .replace(/(?<!\n)\n-/, "\n\n-");
+      return {
+        doc,
+        code: text
+          .slice(end + 2)
+          .trim()
+          .replace(/^export (declare )?/, ""),
+      };
+    });
+}
+
+const codeBlock = (code: string): string => "```ts\n" + code + "\n```\n";
+const tableRow = (cells: readonly string[]): string =>
+  `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |\n`;
+
+/** Matches a property's name, and its type or constant value. */
+const PROPERTY = /^(?:override )?readonly (\w+\??)(?::| =) (.*?)(?: \| undefined(?<=\?:.*))?;$/;
+
+function renderMembers(owner: string, body: string): string[] {
+  const members = parseDeclarations(body.replaceAll(/^ {2}/gm, ""));
+  const rows = members.flatMap(({ doc, code }) => {
+    const [, name, type] = PROPERTY.exec(code) ?? [];
+    return name === undefined ? [] : [tableRow([`\`${name}\``, `\`${type}\``, doc])];
+  });
+  const methods = members
+    .filter(({ code }) => !PROPERTY.test(code))
+    .map(
+      ({ doc, code }) =>
+        `#### \`${owner}${code.startsWith("[") ? "" : "."}${code.split("(")[0]}()\`\n\n${codeBlock(code)}\n${doc}\n`,
+    );
+  const head = tableRow(["property", "type", "description"]) + tableRow(["---", "---", "---"]);
+  return rows.length === 0 ? methods : [head + rows.join(""), ...methods];
+}
+
+function render({ doc, code }: Declaration): string {
+  const [, kind, name] = /^(\w+) (\w+)/.exec(code)!;
+  if (kind === "function" || kind === "type") return `### ${name}\n\n${codeBlock(code)}\n${doc}\n`;
+  const parent = /^\w+ \w+ extends (\w+)/.exec(code)?.[1];
+  const link = parent === "Error" ? "`Error`" : `[${parent}](#${parent?.toLowerCase()})`;
+  const intro = `### ${name}\n\n${doc}${parent === undefined ? "" : ` Extends ${link}.`}\n`;
+  return [intro, ...renderMembers(name!, code.slice(code.indexOf("{") + 1, -1))].join("\n");
+}
+
+/** Returns the reference as Markdown. Table columns are not aligned. */
+export function apiReference(source: string): string {
+  const declarations = parseDeclarations(source);
+  const section = (title: string, kind: RegExp): string =>
+    [`## ${title}\n`, ...declarations.filter(({ code }) => kind.test(code)).map(render)].join("\n");
+  return [
+    section("Functions", /^function /),
+    section("Interfaces and classes", /^(interface|class) /),
+    section("Type aliases", /^type /),
+  ].join("\n");
+}

@@ -1,0 +1,81 @@
+// Generates the body of docs/commands.md from the command tables of a server and of a sentinel.
+import { commandTable } from "./commands/families.ts";
+import type { Group } from "./commands/row.ts";
+import { type Argument, parseSyntax } from "./commands/syntax.ts";
+import type { Row } from "./commands/table.ts";
+import { sentinelTable } from "./sentinel/commands/rows.ts";
+
+const TITLES: Readonly<Record<Group, string>> = {
+  generic: "Keys",
+  string: "Strings",
+  bitmap: "Bitmaps",
+  list: "Lists",
+  hash: "Hashes",
+  set: "Sets",
+  "sorted-set": "Sorted sets",
+  stream: "Streams",
+  hyperloglog: "HyperLogLog",
+  geo: "Geospatial indexes",
+  pubsub: "Pub/Sub",
+  transactions: "Transactions",
+  scripting: "Scripts and functions",
+  connection: "Connections",
+  server: "Server",
+  cluster: "Cluster",
+  sentinel: "Sentinel",
+};
+
+/** Longer argument lists are omitted, because they would make the tables unreadable. */
+const MAX_SYNTAX_LENGTH = 140;
+
+const nameOf = (row: Row): string => row.fullName.replace("|", " ").toUpperCase();
+const byName = (a: Row, b: Row): number => (nameOf(a) < nameOf(b) ? -1 : 1);
+const tableRow = (cells: readonly string[]): string =>
+  `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |\n`;
+
+/** Formats an argument in the notation of the Redis command reference. */
+function formatArgument({ name, type, token, optional, multiple, multipleToken, parts }: Argument): string {
+  const inner = parts.map(formatArgument).join(type === "oneof" ? " | " : " ");
+  if (type === "pure-token") return optional ? `[${token}]` : token || name.toUpperCase();
+  const needsBrackets = type === "oneof" && (!optional || token !== undefined || multiple);
+  const value = needsBrackets ? `<${inner}>` : inner || name;
+  const once = token === undefined ? value : `${token} ${value}`;
+  const text = multiple ? `${once} [${multipleToken ? once : value} ...]` : once;
+  return optional ? `[${text}]` : text;
+}
+
+function formatSyntax({ command }: Row): string {
+  const parts = parseSyntax(command.syntax ?? "", command.keys?.length ?? 0);
+  const syntax = parts.map(formatArgument).join(" ");
+  if (syntax.length > MAX_SYNTAX_LENGTH) return "see `COMMAND DOCS`";
+  return syntax === "" ? "" : `\`${syntax}\``;
+}
+
+function formatRow(row: Row): string {
+  const { summary, since, deprecated } = row.command;
+  // In COMMAND DOCS, `!GET` marks an argument that has the same name as a command.
+  const note =
+    deprecated === undefined ? "" : ` Deprecated: use ${deprecated.replacedBy.replace("`!", "`")}.`;
+  return tableRow([`\`${nameOf(row)}\``, formatSyntax(row), summary + note, since]);
+}
+
+/** Returns the reference as Markdown. Table columns are not aligned. */
+export function commandReference(): string {
+  const sentinel = sentinelTable(() => {
+    throw new Error("generating the reference runs no command");
+  });
+  const rows = [...commandTable.rows, ...sentinel.rows.filter(({ group }) => group === "sentinel")]
+    .filter(({ command }) => command.run !== undefined)
+    .toSorted(byName);
+  const head =
+    tableRow(["command", "arguments", "summary", "since"]) + tableRow(["---", "---", "---", "---"]);
+  const sections = Object.entries(TITLES).map(
+    ([group, title]) =>
+      `## ${title}\n\n${head}${rows
+        .filter((row) => row.group === group)
+        .map(formatRow)
+        .join("")}\n`,
+  );
+  const shared = sentinel.commands.filter(({ group }) => group !== "sentinel").toSorted(byName);
+  return `${sections.join("")}A sentinel also accepts ${shared.map((row) => `\`${nameOf(row)}\``).join(", ")}.\n`;
+}
