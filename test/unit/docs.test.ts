@@ -1,0 +1,88 @@
+// Checks that the generated pages are up to date, that quoted messages exist, and that links resolve.
+import { expect, test } from "bun:test";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { apiReference } from "../../src/api-reference.ts";
+import { commandReference } from "../../src/command-reference.ts";
+import { commandTable } from "../../src/commands/families.ts";
+import { ROOT } from "../support/servers.ts";
+import { sourcesBelow } from "../support/sources.ts";
+
+const read = (file: string): string => readFileSync(`${ROOT}${file}`, "utf8");
+
+/** Removes the padding with which the formatter aligns table columns. */
+const unpadded = (text: string): string[] =>
+  text.replaceAll(/-{3,}/g, "---").replaceAll(/ +/g, " ").trim().split("\n");
+
+function generatedPart(page: string): string[] {
+  const text = read(page);
+  return unpadded(text.slice(text.indexOf("\n## ")));
+}
+
+test("docs/api.md is up to date; `bun run docs` regenerates it", () => {
+  expect(generatedPart("docs/api.md")).toEqual(unpadded(apiReference(read("src/embed/api.ts"))));
+});
+
+test("the API reference has every declaration, member and docstring", () => {
+  const source = read("src/embed/api.ts");
+  const reference = apiReference(source);
+  for (const [, name] of source.matchAll(/^export (?:declare )?\w+ (\w+)/gm))
+    expect(reference).toContain(`### ${name}\n`);
+  for (const [, name] of source.matchAll(/^ {2}readonly (\w+\??):/gm))
+    expect(reference).toContain(`| \`${name}\` |`);
+  for (const [, name] of source.matchAll(/^ {2}(\w+)\(/gm)) expect(reference).toContain(`.${name}()\`\n`);
+  const words = (text: string): string => text.replaceAll(/[\s*\\]+/g, "");
+  const allWords = words(reference);
+  for (const [, doc] of source.matchAll(/\/\*\*(.*?)\*\//gs)) expect(allWords).toContain(words(doc!));
+});
+
+test("docs/commands.md is up to date; `bun run docs` regenerates it", () => {
+  expect(generatedPart("docs/commands.md")).toEqual(unpadded(commandReference()));
+});
+
+test("the command reference has every command and subcommand", () => {
+  const reference = commandReference();
+  const names = commandTable.rows.filter((row) => row.subcommands.length === 0).map((row) => row.fullName);
+  for (const name of [...names, "sentinel|failover"])
+    expect(reference).toContain(`| \`${name.replace("|", " ").toUpperCase()}\` |`);
+});
+
+test("every message in docs/troubleshooting.md occurs in the sources", () => {
+  const sources = sourcesBelow("src").map((file) => read(file).replaceAll(/^\s*(\/\/|\/?\*).*$/gm, ""));
+  const messages = [...read("docs/troubleshooting.md").matchAll(/^\| `([^`]+)`/gm)].map(([, text]) => text!);
+  expect(messages.length).toBeGreaterThan(20);
+  const exists = (message: string): boolean =>
+    sources.some((source) => message.split("…").every((part) => source.includes(part)));
+  expect(messages.filter((message) => !exists(message))).toEqual([]);
+});
+
+const proseOf = (page: string): string => read(page).replaceAll(/^```.*?^```$/gms, "");
+
+/** Returns the anchors that GitHub gives to a page's headings. */
+function anchorsOf(page: string): string[] {
+  return [...proseOf(page).matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
+    title!
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, "")
+      .replaceAll(" ", "-"),
+  );
+}
+
+test("every relative link and anchor in the README and docs/ resolves", () => {
+  const files = readdirSync(`${ROOT}docs`, { recursive: true, encoding: "utf8" });
+  const pages = [
+    "README.md",
+    "CHANGELOG.md",
+    ...files.filter((file) => file.endsWith(".md")).map((file) => `docs/${file}`),
+  ];
+  const links = pages.flatMap((page) =>
+    [...proseOf(page).matchAll(/\]\((?!\w+:)([^)\s]+)\)/g)].map(([, target]) => ({ page, target: target! })),
+  );
+  expect(links.length).toBeGreaterThan(50);
+  const broken = links.filter(({ page, target }) => {
+    const [path = "", anchor] = target.split("#");
+    const file = path === "" ? page : join(dirname(page), path);
+    return !existsSync(`${ROOT}${file}`) || (anchor !== undefined && !anchorsOf(file).includes(anchor));
+  });
+  expect(broken).toEqual([]);
+});
