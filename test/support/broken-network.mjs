@@ -1,4 +1,5 @@
-// A cluster in this process whose network breaks and heals. Fails when nodes do not do what they are to do then. Runs under every runtime:
+// Tests network faults in an embedded cluster: delay, partition, failover and healing. Runs under Bun, Deno
+// and Node:
 //   node test/support/broken-network.mjs
 import assert from "node:assert";
 import { startCluster } from "../../dist/index.js";

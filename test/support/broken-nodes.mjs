@@ -1,5 +1,5 @@
-// Nodes in this process that are killed, paused, stopped and started again, and whose time is put forward. Fails when others do not see of it what they are to see.
-// Runs under every runtime:
+// Tests how clients and other nodes see an embedded node that is killed, paused, stopped or restarted, or whose
+// clock is advanced. Runs under Bun, Deno and Node:
 //   node test/support/broken-nodes.mjs
 import assert from "node:assert";
 import { once } from "node:events";
@@ -56,11 +56,11 @@ assert.equal(await ask(server, "INCR count"), ":1002\r\n");
 assert.equal(await ask(server, "EXPIRE count 3600"), ":1\r\n");
 await server.clock.advance(3_600_000);
 assert.equal(await ask(server, "EXISTS count"), ":0\r\n");
-// Neither a request that waits nor a script that never ends outlives its server.
+// Stopping the server must also end a delayed request and an endless script.
 server.slowOn({ command: "get", ms: 3_600_000 });
 assert.equal(await ask(server, "CONFIG SET busy-reply-threshold 50"), "+OK\r\n");
 const unanswered = Promise.allSettled([ask(server, "GET count"), ask(server, "EVAL 'while true do end' 0")]);
 while (!(await ask(server, "DBSIZE")).startsWith("-BUSY"));
 await server.stop();
 await unanswered;
-// Nothing ends the process: it ends by itself, unless something was left behind.
+// No process.exit() here: the process exits on its own unless a socket or a timer has leaked.

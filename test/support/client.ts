@@ -29,7 +29,9 @@ const RECORD_LIMIT = 16 * 1024 * 1024;
 /** Thrown when the connection has closed. `rest` holds the bytes after the last complete reply. */
 export class Closed extends Error {
   constructor(readonly rest: Buffer) {
-    super(`the server closed the connection${rest.length > 0 ? ` amid "${printable(rest)}"` : ""}`);
+    super(
+      `the server closed the connection${rest.length > 0 ? ` in the middle of "${printable(rest)}"` : ""}`,
+    );
   }
 }
 

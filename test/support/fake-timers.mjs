@@ -1,5 +1,5 @@
-// The clock of embedded nodes under `bun test`, with and without fake timers. test/e2e/virtual-time.test.ts runs this file in a process
-// of its own, where no node of another test is running.
+// Tests the clock of embedded nodes under `bun test`, with and without fake timers.
+// test/e2e/virtual-time.test.ts runs this file in its own process, so that no other test's nodes are running.
 import { afterEach, expect, jest, setSystemTime, test } from "bun:test";
 import { ask } from "./first-reply.mjs";
 
@@ -21,7 +21,7 @@ async function expectRealTime(node) {
   expect(seconds).toBeWithin(startedAtSec, startedAtSec + 600);
 }
 
-test("a start returns to real time, unless a node is running", async () => {
+test("starting a server resets the clock to real time, unless another node is running", async () => {
   const existsAfterSet = async (node) => {
     await ask(node, `SET key value PXAT ${Date.now() + 600_000}`);
     return ask(node, "EXISTS key");
@@ -39,7 +39,7 @@ test("a start returns to real time, unless a node is running", async () => {
   expect(await ask(third, "BLPOP list 0.01")).toBe("*-1\r\n");
 });
 
-test("keys do not expire by the fake date", async () => {
+test("a fake date does not expire keys", async () => {
   await using server = await startServer();
   await ask(server, "SET key value EX 3600");
   setSystemTime(new Date("2100-01-01"));
@@ -50,7 +50,7 @@ test("keys do not expire by the fake date", async () => {
   expect(await ask(server, "EXISTS key")).toBe(":1\r\n");
 });
 
-test("the timers of running nodes survive fake timers, and are not among them", async () => {
+test("the timers of running nodes keep working under fake timers and are not faked", async () => {
   await using cluster = await startCluster({ masters: 1, replicas: 0 });
   const node = cluster.ownerOf("key");
   for (const switchTimers of [() => jest.useFakeTimers(), () => jest.useRealTimers()]) {
@@ -72,5 +72,5 @@ test("a cluster starts, fails over and stops under fake timers", async () => {
   await ask(cluster.ownerOf("key"), "SET key value EX 1");
   await cluster.clock.advance(1000);
   expect(await ask(cluster.ownerOf("key"), "EXISTS key")).toBe(":0\r\n");
-  await expect(cluster.until(() => false, 20)).rejects.toThrow("within 20 ms");
+  await expect(cluster.until(() => false, 20)).rejects.toThrow("timed out after 20 ms");
 });

@@ -1,8 +1,8 @@
-// For stories that run under every runtime.
+// A minimal client for the plain JavaScript test scripts that run under Bun, Deno and Node.
 import { once } from "node:events";
 import { connect } from "node:net";
 
-/** The first reply that comes. */
+/** Sends an inline command on a new connection and returns the first chunk of the reply. */
 export async function ask({ host, port }, command) {
   const socket = connect({ host, port });
   socket.write(`${command}\r\n`);

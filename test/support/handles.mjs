@@ -1,4 +1,5 @@
-// Uses every handle of the library as plain data with detached methods. Exits with an error if that fails. Runs under every runtime:
+// Tests that the library's handles (server, cluster, node and sentinel objects) behave as plain data, and that
+// their methods work when destructured. Runs under Bun, Deno and Node:
 //   node test/support/handles.mjs
 import assert from "node:assert/strict";
 import { inspect } from "node:util";
@@ -68,7 +69,7 @@ drop(0.1);
 heal();
 await until((passed) => passed === cluster);
 await useDetached(added);
-cluster.nodes.reverse(); // the caller's array, which the cluster does not rely on
+cluster.nodes.reverse(); // a copy: changing it must not affect the cluster
 await reset();
 assertShows(cluster, { host, ports: [master.port, replica.port], nodes });
 // Jest and Bun wait for a `done` callback if a hook declares a parameter.

@@ -94,7 +94,7 @@ export class Reshards {
     const nodes = await cluster.spreadReplicas();
     await this.#checkAgreed(nodes.find(isMaster)!.port); // redis-cli refuses to reshard while the nodes disagree
     const masters = nodes.filter(isMaster);
-    const { source, target } = pickEnds(nodes, this.random); // redis-cli moves the lowest slots first, which are the hot slots
+    const { source, target } = pickEnds(nodes, this.random); // redis-cli first moves the lowest slots, which hold most keys
     const dying = victim === "source" ? source : target;
     const heir = nodes.find((node) => node.master === dying.id)!;
 

@@ -1,5 +1,6 @@
-// Starts and stops clusters of six nodes in this process, one after the other. Prints of each how long it took to be ready
-// and what the process holds after it: open files, and resident memory in bytes. Runs under every runtime:
+// Starts and stops embedded six-node clusters, one after another. For each cluster, prints a JSON line with its
+// startup time, and the process's open files and resident memory in bytes after it stopped. Runs under Bun, Deno
+// and Node:
 //   node --expose-gc test/support/many-clusters.mjs COUNT
 import { readdirSync } from "node:fs";
 import { startCluster } from "../../dist/index.js";
@@ -13,4 +14,4 @@ for (let left = Number(process.argv[2]); left > 0; left--) {
   const files = readdirSync("/proc/self/fd").length;
   console.log(JSON.stringify({ readyMs, files, bytes: process.memoryUsage.rss() }));
 }
-// Nothing ends the process: it ends by itself, unless something was left behind.
+// No process.exit() here: the process exits on its own unless a socket or a timer has leaked.

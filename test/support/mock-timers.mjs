@@ -1,4 +1,5 @@
-// An embedded server under the mock timers of Node's test runner, which also replace the exports of `node:timers`:
+// Tests an embedded server under the mock timers of Node's test runner, which also replace the exports of
+// `node:timers`:
 //   node --no-warnings test/support/mock-timers.mjs
 import assert from "node:assert/strict";
 import { createRequire } from "node:module";

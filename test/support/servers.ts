@@ -119,6 +119,7 @@ export function subjectIsRedis(): boolean {
 export const withOpenFiles = (count: number | undefined): readonly string[] =>
   count === undefined ? [] : ["sh", "-c", `ulimit -n ${count}; exec "$@"`, "sh"];
 
+/** Runs `command` with `flags` appended, and waits until the server replies to PING. Default port: a free one. */
 export async function start(
   scope: Scope,
   name: string,

@@ -1,4 +1,5 @@
-// A cluster in this process that is told what to do. Fails when it does not. Runs under every runtime:
+// Tests the control API of an embedded cluster: fill, failover, addNode, reshard, injected errors and reset. Runs
+// under Bun, Deno and Node:
 //   node test/support/steered-cluster.mjs
 import assert from "node:assert";
 import { startCluster } from "../../dist/index.js";

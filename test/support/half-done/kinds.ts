@@ -141,7 +141,7 @@ export const KINDS: readonly HalfDone[] = [
     mixed: true,
     outcome: "mended",
   },
-  // --- Closed at one side -------------------------------------------------------------------------------------
+  // --- Closed on one side -------------------------------------------------------------------------------------
   {
     name: "SETSLOT NODE on the target only, all keys moved",
     make: async (scene) => {
@@ -192,7 +192,7 @@ export const KINDS: readonly HalfDone[] = [
     },
     outcome: "mended",
   },
-  // --- A fix that the bus overtook ------------------------------------------------------------------------------
+  // --- Gossip raced with a fix --------------------------------------------------------------------------------
   {
     name: "an earlier fix made the target the owner and was interrupted, some keys moved",
     make: async (scene) => {
@@ -407,7 +407,7 @@ export const KINDS: readonly HalfDone[] = [
     anyOwner: true,
     outcome: "mended",
   },
-  // --- Keys where nothing is open -----------------------------------------------------------------------------
+  // --- Keys on an uninvolved node -----------------------------------------------------------------------------
   {
     name: "keys on a node that neither owns nor imports the slot, migrating on the source",
     make: async (scene) => {
