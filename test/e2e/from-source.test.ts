@@ -2,8 +2,9 @@
 import { beforeAll, expect, test } from "bun:test";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";
+import { daemonEnvironment } from "../support/daemons.ts";
 import { INSTALL_MS, NODE_ONLY, servesCluster, succeeds } from "../support/installs.ts";
-import { freePort } from "../support/ports.ts";
+import { freePort, freePortRun, untilFree } from "../support/ports.ts";
 import { spawn } from "../support/process.ts";
 import { provideDeno } from "../support/runtimes.ts";
 import { redisCli, ROOT } from "../support/servers.ts";
@@ -83,6 +84,40 @@ test(
     const { code, output } = await server.exited;
     expect(output).toContain("Received SIGTERM");
     expect(code).toBe(0);
+  },
+  2 * INSTALL_MS,
+);
+
+test(
+  "the README's first commands run a cluster in a fresh clone, with only Node and npm",
+  async () => {
+    const [, clone, start] = /^```sh\n(git clone .*)\n(npx .* cluster .*?) +#/m.exec(README)!;
+    const port = await freePortRun(6);
+    const script = `${clone!.replace("REPOSITORY", REPOSITORY)} && ${start!.replace("8001", String(port))}`;
+    // npx and Bun each start a child process. The scope finds all of them by their environment.
+    const env = { ...daemonEnvironment(scope), TMPDIR: dir };
+    const cluster = spawn(scope, [...NODE_ONLY, "sh", "-c", script], { cwd: dir, env, group: true });
+    await cluster.waitForOutput("next: redis-cli", INSTALL_MS);
+    expect(await redisCli(["-c", "-p", port, "set", "key", "value"])).toBe("OK\n");
+    await cluster.stop("SIGINT");
+    for (let i = 0; i < 6; i++) await untilFree(port + i);
+  },
+  2 * INSTALL_MS,
+);
+
+test(
+  "`bun run server` runs a server in a fresh clone",
+  async () => {
+    await succeeds(["git", "clone", REPOSITORY, "bun-clone"], dir);
+    const args = ["run", "server", "--port"];
+    expect(README).toContain(`bun ${args.join(" ")}`);
+    const port = await freePort();
+    const options = { cwd: `${dir}/bun-clone`, env: daemonEnvironment(scope), group: true };
+    const server = spawn(scope, [process.execPath, ...args, String(port)], options);
+    await server.waitForOutput("Ready to accept connections", INSTALL_MS);
+    expect(await redisCli(["-p", port, "mset", "a", 1, "b", 2])).toBe("OK\n");
+    await redisCli(["-p", port, "shutdown"]);
+    expect((await server.exited).code).toBe(0);
   },
   2 * INSTALL_MS,
 );

@@ -34,11 +34,9 @@ const asRequires = (imports: string): string =>
   imports.replaceAll(/import (.*) from (.*);/g, "const $1 = require($2);");
 const REQUIRES = asRequires(IMPORTS);
 
-/** The README's tests, as they stand there. */
-const README_TESTS = recipesOf("README.md", "vitest").map(
-  (text, i) => [`readme-${i + 1}.test.ts`, text] as const,
-);
-if (README_TESTS.length < 2) throw new Error("README.md has no tests of a cluster and of a queue");
+/** The BullMQ example of docs/clients.md. */
+const [QUEUE_TEST] = recipesOf("docs/clients.md", "vitest");
+if (QUEUE_TEST === undefined) throw new Error("docs/clients.md has no Vitest example");
 
 /** Files of docs/testing.md, by the names in their first lines: one cluster for all tests of vitest (`ts`), and of jest (`js`). */
 const shownFiles = (language: "js" | "ts"): Readonly<Record<string, string>> =>
@@ -222,7 +220,7 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
     packages: ["bullmq", "ioredis", "vitest"],
     files: {
       "cluster.test.ts": `import { test } from "vitest";${IMPORTS}${STORY}`,
-      ...Object.fromEntries(README_TESTS),
+      "queue.test.ts": QUEUE_TEST,
       "recipe.test.ts": recipeFor("vitest"),
       ...shownFiles("ts"),
     },

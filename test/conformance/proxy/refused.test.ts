@@ -15,7 +15,7 @@ test("the proxy refuses what its documentation names, and nothing else", async (
   const { table } = commandsWith((await (await shard.connect()).reply("COMMAND")).raw);
   const refused = new Map<string, string[]>([
     ["fan_out", []],
-    ["one server", []],
+    ["single server", []],
   ]);
   for (const { fullName, subcommands, command } of table.rows) {
     if (subcommands.length > 0) continue;
@@ -42,6 +42,6 @@ test("the proxy refuses what its documentation names, and nothing else", async (
   };
   const text = readFileSync(`${ROOT}docs/proxy/README.md`, "utf8").replaceAll("\n", " ");
   const named = (before: string): string[] => text.split(before)[1]!.split(".")[0]!.split(", ");
-  expect(named("with `fan_out: true` only, go ")).toEqual(shown(refused.get("fan_out")!));
-  expect(named("or a connection to one, are ")).toEqual(shown(refused.get("one server")!));
+  expect(named("need `fan_out: true`: ")).toEqual(shown(refused.get("fan_out")!));
+  expect(named("and are refused: ")).toEqual(shown(refused.get("single server")!));
 });
