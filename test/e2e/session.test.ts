@@ -1,4 +1,5 @@
-// The first session of an operator: six nodes, redis-cli makes a cluster of them, keys are set through any node.
+// An operator's first session: redis-cli creates a cluster from six nodes, and keys are then set through any
+// node.
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope, Scope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";

@@ -1,9 +1,10 @@
-// Projects as users have them: each installs the package from its file, and its own test runner starts a cluster.
+// Sample user projects. Each installs the packed package and starts a cluster from its own test runner or
+// bundler.
 import { readFileSync } from "node:fs";
 import { INJECTED_FAILURE, recipeFor, recipesOf, withFailure } from "./recipes.ts";
 import { ROOT } from "./servers.ts";
 
-/** What a package of the registry is pinned to, as none of these are in our lock file. */
+/** Pinned versions of the packages that the projects install. The lock file does not apply to them. */
 const VERSIONS = {
   bullmq: "6.7.12",
   esbuild: "0.28.2",
@@ -21,7 +22,7 @@ export interface Project {
   readonly name: string;
   readonly packages: readonly (keyof typeof VERSIONS)[];
   readonly files: Readonly<Record<string, string>>;
-  /** Runs its tests. */
+  /** The command that runs the project's tests. */
   readonly command: readonly string[];
 }
 
@@ -38,7 +39,10 @@ const REQUIRES = asRequires(IMPORTS);
 const [QUEUE_TEST] = recipesOf("docs/clients.md", "vitest");
 if (QUEUE_TEST === undefined) throw new Error("docs/clients.md has no Vitest example");
 
-/** Files of docs/testing.md, by the names in their first lines: one cluster for all tests of vitest (`ts`), and of jest (`js`). */
+/**
+ * Returns the files of the "One cluster for all files" example in docs/testing.md, keyed by the name in their
+ * first line. `ts` selects Vitest's files and `js` selects Jest's.
+ */
 const shownFiles = (language: "js" | "ts"): Readonly<Record<string, string>> =>
   Object.fromEntries(
     readFileSync(`${ROOT}docs/testing.md`, "utf8")
@@ -48,7 +52,10 @@ const shownFiles = (language: "js" | "ts"): Readonly<Record<string, string>> =>
       .map((match) => [match![2]!, match!.input.slice(language.length + 1)]),
   );
 
-/** For a runner whose tests are `test(name, run)`. It fails what leaves a socket or a timer behind, or does not end. */
+/**
+ * Tests for any runner with a `test(name, run)` function. A leaked socket or timer makes the runner fail or
+ * hang.
+ */
 const STORY = `
 test("a cluster keeps keys of all slots", async () => {
   const cluster = await startCluster({ masters: 3, replicas: 1 });
@@ -70,7 +77,7 @@ test("a port that is taken is told in words", async () => {
 });
 `;
 
-/** Of the cluster that jest's global setup has started. */
+/** A test that uses the cluster started by Jest's global setup. */
 const NODES_TEST = `
 const { Cluster } = require("ioredis");
 test("all files have a cluster", async () => {
@@ -168,7 +175,7 @@ match(stderr, /^Tests: +1 failed, 1 passed, 2 total$/m);
 match(stderr, /${INJECTED_FAILURE}/);
 `;
 
-/** Deno looks for what a test leaves behind where it is asked to. */
+/** Enables Deno's checks for leaked operations and resources. */
 const DENO_TEST = `
 const test = (name, fn) => Deno.test({ name, fn, sanitizeOps: true, sanitizeResources: true });
 `;
@@ -210,10 +217,10 @@ const JEST: Pick<Project, "packages" | "files"> = {
   },
 };
 
-/** How long a test may take on a busy machine, as vitest and jest are told. */
+/** The test timeout for Vitest and Jest, long enough for a busy machine. */
 const LIMIT = "--testTimeout=60000";
 
-/** @param deno, bun their programs */
+/** Returns all projects. `deno` and `bun` are the paths of those executables. */
 export const projects = (deno: string, bun: string): readonly Project[] => [
   {
     name: "vitest",
@@ -238,7 +245,7 @@ export const projects = (deno: string, bun: string): readonly Project[] => [
     name: "deno test",
     packages: ["ioredis"],
     files: { "cluster_test.js": `${DENO_TEST}${IMPORTS}${STORY}`, "recipe.test.mjs": recipeFor("node:test") },
-    command: [deno, "test", "-A", "--no-check"], // ioredis asks for the types of Node
+    command: [deno, "test", "-A", "--no-check"], // ioredis needs Node's type declarations
   },
   {
     name: "bun test",

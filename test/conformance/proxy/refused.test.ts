@@ -1,4 +1,4 @@
-// What docs/proxy/README.md says a proxy refuses, and what it does refuse.
+// Checks that the proxy refuses exactly the commands that docs/proxy/README.md lists.
 import { expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { commandsWith } from "../../../src/server/proxy/commands.ts";
@@ -29,7 +29,10 @@ test("the proxy refuses what its documentation names, and nothing else", async (
     const text = reply.value.kind === "error" ? reply.value.text : "";
     for (const [why, names] of refused) if (text.includes(why)) names.push(fullName);
   }
-  /** A container stands for its subcommands when all are refused, HELP aside. */
+  /**
+   * Returns the names as the page lists them. A container command replaces its subcommands if all but HELP
+   * are refused.
+   */
   const shown = (names: readonly string[]): string[] => {
     const whole = table.commands.filter(({ subcommands }) => {
       const others = subcommands.filter(({ command }) => command.name !== "help");
