@@ -35,11 +35,11 @@ describe("redis-cli --cluster create on six nodes", () => {
   const masters = (): NodeLine[] => nodes.filter(({ flags }) => flags.includes("master"));
   const ownerOf = (range: string): NodeLine => {
     const owner = masters().find(({ slots }) => slots.includes(range));
-    if (owner === undefined) throw new Error(`nobody owns ${range}`);
+    if (owner === undefined) throw new Error(`no node owns ${range}`);
     return owner;
   };
 
-  test("it shares out the slots and is content", () => {
+  test("assigns all slots and reports success", () => {
     for (const range of ["0-5460", "5461-10922", "10923-16383"])
       expect(created).toContain(`slots:[${range}]`);
     expect(created.match(/^M: /gm)?.length).toBeGreaterThanOrEqual(3);
@@ -67,7 +67,11 @@ describe("redis-cli --cluster create on six nodes", () => {
         const found = await clusterInfo(port);
         return ["sent", "received"].every((way) => Number(found[`cluster_stats_messages_ping_${way}`]) > 0);
       };
-      await eventually(hasPinged, 10_000, "it has pinged somebody, and been pinged: each does once a second");
+      await eventually(
+        hasPinged,
+        10_000,
+        "the node has sent and received a ping, which happens once per second",
+      );
       const info = await clusterInfo(port);
       expect(info).toMatchObject({
         cluster_state: "ok",
@@ -93,7 +97,7 @@ describe("redis-cli --cluster create on six nodes", () => {
     }
   });
 
-  test("CLUSTER NODES tells addresses, bus ports, roles and slots", async () => {
+  test("CLUSTER NODES lists addresses, bus ports, roles and slots", async () => {
     expect(nodes.map(({ port }) => port).toSorted()).toEqual(ports.toSorted());
     for (const node of nodes) {
       expect(node.id).toMatch(/^[0-9a-f]{40}$/);
@@ -119,7 +123,7 @@ describe("redis-cli --cluster create on six nodes", () => {
     client.close();
   });
 
-  test("keys spread over all masters and their replicas hold copies", async () => {
+  test("keys spread over all masters and reach their replicas", async () => {
     const replicas = nodes.filter(({ flags }) => flags.includes("slave"));
     await untilReplicating(replicas.map(({ port }) => port));
     const commands = Array.from({ length: 300 }, (_, i) => `set key:${i} value:${i}\n`).join("");
@@ -134,13 +138,13 @@ describe("redis-cli --cluster create on six nodes", () => {
       await eventually(
         async () => (await copy.ask("DBSIZE")) === held,
         10_000,
-        `replica ${replica.port} holds ${held} keys`,
+        `replica ${replica.port} has ${held} keys`,
       );
       await copy.ok("READONLY");
       const names = await theirs.reply("KEYS", "*");
-      if (names.value.kind !== "array") throw new Error("KEYS gave no array");
+      if (names.value.kind !== "array") throw new Error("KEYS did not return an array");
       for (const name of names.value.items) {
-        if (name.kind !== "bulk") throw new Error("a key is no bulk string");
+        if (name.kind !== "bulk") throw new Error("a key is not a bulk string");
         expect((await copy.reply("GET", name.bytes)).raw).toEqual(
           (await theirs.reply("GET", name.bytes)).raw,
         );
@@ -150,7 +154,7 @@ describe("redis-cli --cluster create on six nodes", () => {
     }
   });
 
-  test("a replica redirects what it may not serve", async () => {
+  test("a replica redirects writes, and reads without READONLY", async () => {
     const master = ownerOf("10923-16383");
     const replica = nodes.find((node) => node.master === master.id);
     if (replica === undefined) throw new Error("the master has no replica");
@@ -181,7 +185,7 @@ describe("redis-cli --cluster create on six nodes", () => {
   });
 });
 
-test("redis-cli --cluster create asks first, and a yes is enough", async () => {
+test("redis-cli --cluster create asks for confirmation and accepts yes", async () => {
   const scope = new Scope();
   try {
     const servers = await startNodes(scope, { ours: 3 });

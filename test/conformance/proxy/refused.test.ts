@@ -9,7 +9,7 @@ import { ROOT, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
 
-test("the proxy refuses what its documentation names, and nothing else", async () => {
+test("the proxy refuses exactly the commands that its documentation lists", async () => {
   const shard = await startRedis(scope);
   const proxy = await startProxy(scope, { servers: serverLines([shard]) });
   const { table } = commandsWith((await (await shard.connect()).reply("COMMAND")).raw);
