@@ -57,7 +57,7 @@ const shownFiles = (language: "js" | "ts"): Readonly<Record<string, string>> =>
  * hang.
  */
 const STORY = `
-test("a cluster keeps keys of all slots", async () => {
+test("a cluster stores keys on all masters", async () => {
   const cluster = await startCluster({ masters: 3, replicas: 1 });
   const client = new Cluster(cluster.ports.map((port) => ({ host: cluster.host, port })));
   const keys = Array.from({ length: 100 }, (_, i) => "key:" + i);
@@ -67,7 +67,7 @@ test("a cluster keeps keys of all slots", async () => {
   await cluster.stop();
 });
 
-test("a port that is taken is told in words", async () => {
+test("a port in use gives a clear error", async () => {
   const server = await startServer();
   await rejects(startServer({ port: server.port }), (error) => {
     match(error.message, /Address already in use/);
