@@ -5,7 +5,7 @@
 // keys.ts, each stage runs for all members before the next stage, so that the misses overlap. For a batch,
 // the member is guessed: it is the first argument after the key, or for a sorted set the second if there is
 // one (as in ZADD). A wrong guess only wastes a little time.
-import { ENCODING_RECORD, TYPE_LIST, TYPE_ZSET } from "../abi";
+import { ENCODING_RECORD, TYPE_HASH, TYPE_SET, TYPE_ZSET } from "../abi";
 import { Args } from "../wire/args";
 import { Bucket, bucketOf } from "../table/bucket";
 import { Entry } from "../table/entry";
@@ -80,7 +80,10 @@ function readItems(count: u32): u32 {
 }
 
 function hasBigTable(entry: usize): bool {
-  if (Entry.encoding(entry) != ENCODING_RECORD || Entry.type(entry) == TYPE_LIST) return false;
+  const type = Entry.type(entry);
+  // Lists and streams are records too, but have no hashtable.
+  if (type != TYPE_HASH && type != TYPE_SET && type != TYPE_ZSET) return false;
+  if (Entry.encoding(entry) != ENCODING_RECORD) return false;
   return isBigTable(Entry.value(entry));
 }
 

@@ -1,4 +1,5 @@
 import { expect, test } from "bun:test";
+import { STATE_STREAM_MAX_ENTRIES } from "../../../assembly/abi.ts";
 import { Keyspace } from "../../support/keyspace.ts";
 import { encodeRequest } from "../../support/resp.ts";
 
@@ -55,6 +56,19 @@ test("prefetching members of big collections, and what only looks like one, chan
   for (let i = 0; i < requests.length; i += 8) expect(lookAhead(space, ...requests.slice(i, i + 8))).toBe(1);
   expect(seen()).toEqual(before);
   expect(before.slice(0, 4)).toEqual([":1\r\n", ":20000\r\n", "$1\r\nv\r\n", "$1\r\n9\r\n"]);
+});
+
+test("prefetching does not read a large stream as a hashtable", () => {
+  const space = new Keyspace(2);
+  space.run("sadd", "set", ...members(20_000));
+  // One entry per listpack, so that the stream has as many listpacks as a large table has members.
+  space.memory.setU32(STATE_STREAM_MAX_ENTRIES, 1);
+  for (let i = 1; i <= 17_000; i++) space.run("xadd", "stream", `${i}-1`, "field", "value");
+  for (let i = 0; i < 100; i++) {
+    space.run("sismember", "set", "member 7"); // enables member prefetching
+    const request = ["XADD", "stream", `${20_000 + i}-1`, "field", "value"];
+    expect(lookAhead(space, request, request)).toBe(1);
+  }
 });
 
 test("members of a request whose last bytes have not come are not read", () => {
