@@ -62,7 +62,7 @@ export async function standOf({ stage, slot }: Scene): Promise<Stands> {
     const lines = await nodesOf(node.port);
     const owner = ownerIn(lines, slot);
     const open = lines.flatMap(({ slots }) => slots.filter((each) => each.startsWith(`[${slot}-`)));
-    return [node.name, stage.named([`owner ${owner?.id ?? "nobody"}`, ...open].join(" "))] as const;
+    return [node.name, stage.named([`owner ${owner?.id ?? "none"}`, ...open].join(" "))] as const;
   });
   return Object.fromEntries(await Promise.all(stands));
 }
@@ -70,7 +70,7 @@ export async function standOf({ stage, slot }: Scene): Promise<Stands> {
 /** True if all nodes report the same owner for the slot and none is importing or migrating it. */
 export function isSettled(stands: Stands): boolean {
   const told = new Set(Object.values(stands));
-  return told.size === 1 && ![...told].some((stand) => stand.includes("[") || stand.includes("nobody"));
+  return told.size === 1 && ![...told].some((stand) => stand.includes("[") || stand.includes("none"));
 }
 
 /**
