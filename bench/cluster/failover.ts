@@ -91,9 +91,9 @@ class Shards {
     const nodes = await this.#untilWhole();
     const masters = nodes.filter(isMaster);
     const master = masters[round % masters.length]!;
-    const heir = nodes.find((node) => node.master === master.id)!;
+    const replica = nodes.find((node) => node.master === master.id)!;
     const [tag] = tagsFor([Number.parseInt(master.slots[0]!, 10)]);
-    const client = await Client.open(heir.port);
+    const client = await Client.open(replica.port);
     const index = this.#servers.findIndex(({ port }) => port === master.port);
     const { port, dir, child } = this.#servers[index]!;
     // Kill at a random point between two PINGs.

@@ -59,13 +59,13 @@ export function hearClaims(turn: Turn, sender: ClusterNode, header: Header): voi
     sender.configEpoch = header.configEpoch;
     turn.saveSoon();
   }
-  const isHeir = state.isOfOurShard(sender);
+  const isPromotedReplica = state.isOfOurShard(sender);
   hearRole(turn, sender, header);
-  if (isHeir) noteMemberRole(turn, sender);
-  followMastersMaster(turn, isHeir);
+  if (isPromotedReplica) noteMemberRole(turn, sender);
+  followMastersMaster(turn, isPromotedReplica);
   const seat = state.mastersSeat(sender);
   if (seat !== undefined && !hasSlots(seat, header.slots)) {
-    if (isMaster(sender)) takeClaim(turn, sender, header.configEpoch, header.slots, isHeir);
+    if (isMaster(sender)) takeClaim(turn, sender, header.configEpoch, header.slots, isPromotedReplica);
     correct(turn, sender, header);
   }
   followSuccessor(turn);
@@ -91,7 +91,8 @@ function hearRole(turn: Turn, sender: ClusterNode, header: Header): void {
     if (!state.turnIntoMaster(sender)) return;
   } else {
     if (isReplica(sender) && sender.masterId === header.master) return;
-    if (state.nodes.get(header.master)?.masterId === sender.id) state.heirs.set(sender.id, header.master);
+    if (state.nodes.get(header.master)?.masterId === sender.id)
+      state.replacedBy.set(sender.id, header.master);
     const released = state.myself.masterId === sender.id ? slotsIn(slotRanges(sender.slots)) : [];
     state.turnIntoReplica(sender, header.master);
     markDeparted(turn, released);
@@ -110,7 +111,7 @@ export function takeClaim(
   claimant: ClusterNode,
   configEpoch: number,
   claimed: SlotBitmap,
-  isHeir: boolean,
+  isPromotedReplica: boolean,
 ): void {
   const { state, keyspace } = turn;
   const { myself, slots } = state;
@@ -127,7 +128,7 @@ export function takeClaim(
     const owner = slots.owner(slot);
     const isExpected = slots.leaving.get(slot) === claimant.id && state.isUnclaimed(slot);
     // A promoted replica wins a tie with its old master, which took the same epoch without a vote and failed before announcing it.
-    const winsTie = isHeir && owner === mySeat && owner?.configEpoch === configEpoch;
+    const winsTie = isPromotedReplica && owner === mySeat && owner?.configEpoch === configEpoch;
     const isOutranked = owner !== undefined && owner.configEpoch >= configEpoch && !winsTie;
     if (isOutranked && !slots.isDisowned(slot) && !isExpected) return;
     slots.migrating.delete(slot);
@@ -156,7 +157,7 @@ export function takeClaim(
   const isWholeClaim = countSlots(claimed) === lost.length;
   settleLoss(turn, {
     claimant,
-    isHeir,
+    isPromotedReplica,
     isWholeClaim,
     isLast: mySeat.slotCount === 0,
     lost,
@@ -169,7 +170,7 @@ export function takeClaim(
 interface Loss {
   readonly claimant: ClusterNode;
   /** True if the claimant was a replica in this shard. */
-  readonly isHeir: boolean;
+  readonly isPromotedReplica: boolean;
   /** True if the claimant claims no other slots. */
   readonly isWholeClaim: boolean;
   /** True if the shard's master has no slots left. */
@@ -187,14 +188,14 @@ interface Loss {
 function settleLoss(turn: Turn, loss: Loss): void {
   const { state } = turn;
   const { myself } = state;
-  const { claimant, isHeir, isWholeClaim, isLast, lost, handedOver, withKeys } = loss;
+  const { claimant, isPromotedReplica, isWholeClaim, isLast, lost, handedOver, withKeys } = loss;
   // A promoted replica has newer data for the slots it takes. This node stays a master if it also owns slots that the
   // replica never learned about.
-  const isReplaced = isHeir || (isLast && isWholeClaim);
-  if (isHeir && isMaster(myself)) noteReplaced(turn);
+  const isReplaced = isPromotedReplica || (isLast && isWholeClaim);
+  if (isPromotedReplica && isMaster(myself)) noteReplaced(turn);
   const wasAway = isMaster(myself) ? !state.current : !state.replication.masterLinkUp;
-  const isMigration = handedOver.length === lost.length && !isHeir;
-  if (isHeir || (wasAway && !isMigration) || isBeingReplaced(state))
+  const isMigration = handedOver.length === lost.length && !isPromotedReplica;
+  if (isPromotedReplica || (wasAway && !isMigration) || isBeingReplaced(state))
     noteTakenSlots(turn, claimant, lost.length);
   const isUpToDate = state.current && !isReplaced && state.replacedTicks === 0;
   const kept = withKeys.filter((slot) => isUpToDate || keepsKeys(turn, slot));
@@ -296,12 +297,12 @@ export function hearUpdate(turn: Turn, body: Extract<BusMessage["body"], { type:
   if (state.isLoading) return;
   const node = state.nodes.get(body.node);
   if (node === undefined || node === state.myself || node.configEpoch >= body.configEpoch) return;
-  const isHeir = state.isOfOurShard(node);
+  const isPromotedReplica = state.isOfOurShard(node);
   if (state.turnIntoMaster(node)) turn.noteTopology();
-  if (isHeir) noteMemberRole(turn, node);
+  if (isPromotedReplica) noteMemberRole(turn, node);
   node.configEpoch = body.configEpoch;
   turn.saveSoon();
-  takeClaim(turn, node, body.configEpoch, body.slots, isHeir);
+  takeClaim(turn, node, body.configEpoch, body.slots, isPromotedReplica);
   followSuccessor(turn);
 }
 

@@ -66,14 +66,14 @@ export interface ClusterNode {
   /** When FAIL was set. */
   failedAtMs: number;
   /** When a replica of this master last requested a vote while the master was marked FAIL. */
-  heirAskedAtMs: number;
+  candidateAskedAtMs: number;
   /** When the local node last voted for a replica of this master. */
   votedAtMs: number;
   /**
    * When a replica of this master was last denied a vote because the local node had voted for its own
    * replica.
    */
-  heirWaitsAtMs: number;
+  candidateDeferredAtMs: number;
   /** The replica of this master that the local node voted for. */
   votedFor: Favourite | undefined;
   /** Transfers of this node's slots that the local node has voted for (see requests/reservations.ts). */
@@ -153,9 +153,9 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     metAtMs: 0,
     dataReceivedAtMs: 0,
     failedAtMs: 0,
-    heirAskedAtMs: 0,
+    candidateAskedAtMs: 0,
     votedAtMs: 0,
-    heirWaitsAtMs: 0,
+    candidateDeferredAtMs: 0,
     votedFor: undefined,
     takers: NOBODY,
     vouchedEpoch: 0,

@@ -8,7 +8,7 @@ import { noteAnswer, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { admitPeer, completeHandshake, confirmJoin } from "./gossip/handshake.ts";
 import { hearExtensions, hearGossip } from "./gossip/hearsay.ts";
 import { isOurs, KINDS, type ModuleMessage } from "./failover/heirs/messages.ts";
-import { hearAsk, hearInquire, hearSucceed, hearTell } from "./failover/heirs/standing.ts";
+import { hearAsk, hearInquire, handleTakeOver, hearTell } from "./failover/heirs/standing.ts";
 import { release } from "./failover/heirs/withholding.ts";
 import { claimInbound } from "./links.ts";
 import { hearManualStart, hearPaused } from "./failover/manual-failover.ts";
@@ -20,7 +20,7 @@ import {
   hearGrant,
   hearReservationDenied,
   hearReserve,
-  yieldToHeir,
+  yieldToCandidate,
 } from "./requests/reservations.ts";
 import type { Link } from "./state.ts";
 import type { Turn } from "./turn.ts";
@@ -95,7 +95,7 @@ function hearFromKnown(turn: Turn, sender: ClusterNode, header: Header, body: Ot
     case "update":
       return hearUpdate(turn, body);
     case "authRequest":
-      yieldToHeir(turn, sender);
+      yieldToCandidate(turn, sender);
       return hearAuthRequest(turn, sender, header);
     case "authAck":
       return hearAuthAck(turn, sender, header);
@@ -129,8 +129,8 @@ function hearModule(turn: Turn, sender: ClusterNode, header: Header, message: Mo
     case KINDS.vouch:
       sender.vouchedEpoch = header.currentEpoch;
       return;
-    case KINDS.succeed:
-      return hearSucceed(turn, sender, text);
+    case KINDS.takeOver:
+      return handleTakeOver(turn, sender, text);
     case KINDS.reserve:
       return hearReserve(turn, sender, header, text);
     case KINDS.grant:

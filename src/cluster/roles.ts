@@ -16,7 +16,7 @@ import type { Turn } from "./turn.ts";
  * @param isPromotedReplica true if `master` took over from this node or its master, so the local data is an
  * earlier state of its data
  */
-export function becomeReplicaOf(turn: Turn, master: ClusterNode, isHeir = false): void {
+export function becomeReplicaOf(turn: Turn, master: ClusterNode, isPromotedReplica = false): void {
   const { state } = turn;
   endManual(turn); // resumes writes if this master was paused for a manual failover
   withdraw(turn);
@@ -41,7 +41,7 @@ export function becomeReplicaOf(turn: Turn, master: ClusterNode, isHeir = false)
   // Data from another master must not qualify this replica for a failover before its first sync. The same
   // applies if the stream's in-sync replicas exclude the promoted replica: the old master then kept writing
   // after it was replaced.
-  const sharesHistory = isHeir && state.replication.acked?.holders.includes(master.id) !== false;
+  const sharesHistory = isPromotedReplica && state.replication.acked?.holders.includes(master.id) !== false;
   if (!sharesHistory) state.replication = NOTHING_REPLICATED;
   turn.followed = undefined;
   followMaster(turn, sharesHistory);
@@ -83,7 +83,7 @@ export function becomeMaster(turn: Turn): void {
  * replicas.
  * @param isPromotedReplica see `becomeReplicaOf`
  */
-export function followMastersMaster(turn: Turn, isHeir = false): void {
+export function followMastersMaster(turn: Turn, isPromotedReplica = false): void {
   const { state } = turn;
   const master = isMaster(state.myself) ? undefined : state.masterOf(state.myself);
   if (master === undefined || isMaster(master)) return;
@@ -99,5 +99,5 @@ export function followMastersMaster(turn: Turn, isHeir = false): void {
     "notice",
     `I'm a sub-replica! Reconfiguring myself as a replica of grandmaster ${grandmaster.id} (my master ${master.id} is now a replica)`,
   );
-  becomeReplicaOf(turn, grandmaster, isHeir || state.heirs.get(master.id) === grandmaster.id);
+  becomeReplicaOf(turn, grandmaster, isPromotedReplica || state.replacedBy.get(master.id) === grandmaster.id);
 }

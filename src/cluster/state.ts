@@ -243,7 +243,7 @@ export class ClusterState {
    */
   readonly claimedForKeys = new Map<number, number>();
   /** Maps a former master to the replica that replaced it, and that it now replicates. */
-  readonly heirs = new Map<NodeId, NodeId>();
+  readonly replacedBy = new Map<NodeId, NodeId>();
   /**
    * Slots lost to another node that still contain keys, with the number of ticks until the keys are deleted
    * (see lost-slots.ts).
@@ -317,7 +317,7 @@ export class ClusterState {
   removeNode(node: ClusterNode): void {
     this.slots.dismiss(node);
     this.nodes.delete(node.id);
-    this.heirs.delete(node.id);
+    this.replacedBy.delete(node.id);
     this.expectedPeers.delete(node.id);
     this.expectedPeers.delete(addressKey(node));
     for (const other of this.nodes.values()) {
@@ -365,7 +365,7 @@ export class ClusterState {
    * Returns true if the node may be a replica of this shard: it replicates this node, an unknown master, or a
    * master without slots (which this node may have replaced).
    */
-  mayInherit(node: ClusterNode): boolean {
+  isPossibleCandidate(node: ClusterNode): boolean {
     if (!isReplica(node)) return false;
     const master = this.masterOf(node);
     return master === undefined || master === this.myself || master.slotCount === 0;

@@ -53,26 +53,26 @@ export class Conditions {
   }
 
   #failedOver(): Lack {
-    const heir = this.#running.find(
+    const promoted = this.#running.find(
       ({ cluster: { id, state } }) => this.#replicas.has(id) && state.myself.slotCount > 0,
     );
-    return heir === undefined ? "no replica has been promoted" : this.unaware(heir);
+    return promoted === undefined ? "no replica has been promoted" : this.unaware(promoted);
   }
 
   /**
    * Checks that every node that the promoted replica can reach is in the `ok` state and knows its new role
    * and slots.
    */
-  unaware(heir: EmbeddedNode): Lack {
+  unaware(promoted: EmbeddedNode): Lack {
     const unaware = this.#running.find((node) => {
       const { id, state } = node.cluster;
-      const seen = heir.cluster.state.nodes.get(id);
+      const seen = promoted.cluster.state.nodes.get(id);
       const isReached = seen !== undefined && !isSuspectedOrFailed(seen);
-      return isReached && !(state.ok && agree(node, heir));
+      return isReached && !(state.ok && agree(node, promoted));
     });
     return (
       unaware &&
-      `port ${unaware.port} does not accept port ${heir.port} as a master yet, or reports cluster_state:fail`
+      `port ${unaware.port} does not accept port ${promoted.port} as a master yet, or reports cluster_state:fail`
     );
   }
 
@@ -137,5 +137,5 @@ function agree({ cluster }: EmbeddedNode, { cluster: other }: EmbeddedNode): boo
  * Returns true if `promoted` has taken over the slots of `node`, which still claims them because it is
  * stopped or has not learned of the failover.
  */
-const hasReplaced = (heir: ClusterNode, node: ClusterNode): boolean =>
-  node.slotCount > 0 && heir.configEpoch > node.configEpoch && isSubset(node.slots, heir.slots);
+const hasReplaced = (promoted: ClusterNode, node: ClusterNode): boolean =>
+  node.slotCount > 0 && promoted.configEpoch > node.configEpoch && isSubset(node.slots, promoted.slots);

@@ -117,7 +117,7 @@ export class HeldWrites {
    */
   constructor(
     private readonly ownId: () => string | undefined,
-    private readonly mayInherit: (id: string) => boolean,
+    private readonly canBePromoted: (id: string) => boolean,
     private readonly epoch: () => number,
   ) {}
 
@@ -125,7 +125,7 @@ export class HeldWrites {
    * Initializes the state when this node is promoted.
    * @param inSyncReplicas the set that the old master announced last
    */
-  inherit(holders: Holders | undefined, offset: number): void {
+  onPromoted(holders: Holders | undefined, offset: number): void {
     this.#holders = holders ?? NOBODY;
     this.#former = [];
     // The old master and this node both have everything up to `offset`, which is enough when `requiredAcks`
@@ -220,7 +220,7 @@ export class HeldWrites {
    */
   #isOver({ holders, until }: Former, followers: readonly Follower[]): boolean {
     const own = this.ownId();
-    const ids = [...holders.sessions.keys()].filter((id) => id === own || this.mayInherit(id));
+    const ids = [...holders.sessions.keys()].filter((id) => id === own || this.canBePromoted(id));
     const having = ids.filter(
       (id) =>
         id === own || followers.some(({ member, ackOffset }) => member?.id === id && ackOffset >= until),

@@ -62,7 +62,7 @@ class Data {
     const mayInherit = (id: NodeId): boolean => {
       const { state } = node.machine;
       const other = state.nodes.get(id);
-      return other !== undefined && state.mayInherit(other);
+      return other !== undefined && state.isPossibleCandidate(other);
     };
     const epoch = (): number => node.machine.state.myself.configEpoch;
     this.writes = new HeldWrites(() => node.id, mayInherit, epoch);
@@ -244,7 +244,7 @@ export class AckedStreams extends Replication {
     this.unlink(node);
     node.following = undefined;
     data.history.shift(this.#newId(40), data.stream.length);
-    data.writes.inherit(data.holders, data.stream.length);
+    data.writes.onPromoted(data.holders, data.stream.length);
     data.holders = undefined;
     const { slots, myself } = node.machine.state;
     for (const slot of this.acknowledged.keys()) {
@@ -263,7 +263,7 @@ export class AckedStreams extends Replication {
     data.history.renew(replId);
     data.hasHistory = length > 0;
     data.holders = undefined;
-    data.writes.inherit(undefined, length);
+    data.writes.onPromoted(undefined, length);
     data.isWithheld = false;
     data.session = this.#newId(8);
     node.offset = length;
@@ -323,7 +323,7 @@ export class AckedStreams extends Replication {
     const { state } = node.machine;
     return [...this.#of(node).links].filter(({ replica }) => {
       const known = state.nodes.get(replica.id);
-      return known !== undefined && state.mayInherit(known);
+      return known !== undefined && state.isPossibleCandidate(known);
     });
   }
 

@@ -74,11 +74,12 @@ function killMasters(world: World, random: Random): void {
     ({ machine: { state } }) => isMaster(state.myself) && state.myself.slotCount > 0,
   );
   const most = Math.ceil(owners.length / 2) - 1;
-  const hasHeir = (master: SimNode): boolean =>
+  const hasConnectedReplica = (master: SimNode): boolean =>
     world.nodes.some(
       ({ following, machine }) => following === master.id && machine.state.replication.masterLinkUp,
     );
-  for (const master of random.shuffle(owners).filter(hasHeir).slice(0, most)) world.crash(master.name);
+  for (const master of random.shuffle(owners).filter(hasConnectedReplica).slice(0, most))
+    world.crash(master.name);
 }
 
 /**

@@ -237,10 +237,10 @@ describe("master failure", () => {
       world.crash("m0");
       const siblings = [world.node("r0"), world.node("r3")];
       world.runUntil(() => siblings.some((node) => takesOver(world, node.name)()), FAILOVER_MS + 1000);
-      const [heir, other] = takesOver(world, "r0")() ? siblings : siblings.toReversed();
-      world.cut(other!.name, heir!.name); // prevent the sync
-      world.runUntil(() => other!.following === heir!.id, 1000);
-      world.crash(heir!.name);
+      const [promoted, other] = takesOver(world, "r0")() ? siblings : siblings.toReversed();
+      world.cut(other!.name, promoted!.name); // prevent the sync
+      world.runUntil(() => other!.following === promoted!.id, 1000);
+      world.crash(promoted!.name);
       world.runUntil(takesOver(world, other!.name), 3 * FAILOVER_MS);
     }
   });
@@ -343,10 +343,10 @@ describe("with cluster-fast-fail", () => {
   test("a master and its replica that crash alternately replace each other each time", () => {
     const world = new World({ seed: 1, masters: 3, replicas: 3, ...FAST });
     world.node("m0").offset = 1000;
-    for (const [dying, heir] of ["m0 r0", "r0 m0", "m0 r0"].map((names) => names.split(" "))) {
+    for (const [dying, promoted] of ["m0 r0", "r0 m0", "m0 r0"].map((names) => names.split(" "))) {
       world.run(1500);
       world.crash(dying!);
-      world.runUntil(takesOver(world, heir!), 200);
+      world.runUntil(takesOver(world, promoted!), 200);
       world.restart(dying!);
       world.runUntil("agreed", 3000);
     }
@@ -455,7 +455,7 @@ describe("wall clocks", () => {
 });
 
 /** Returns the two replicas of a master, in a cluster of 5 masters and 10 replicas. */
-const heirsOf = (world: World, master: string): readonly SimNode[] =>
+const replicasOf = (world: World, master: string): readonly SimNode[] =>
   [0, 5].map((n) => world.node(`r${Number(master.slice(1)) + n}`));
 const isMasterNow = ({ machine }: SimNode): boolean => isMaster(machine.state.myself);
 
@@ -465,7 +465,7 @@ test("sibling replicas do not split the vote after waiting for another shard's e
     const world = new World({ seed, masters: 5, replicas: 10, delayMs: [1, 60], compact: true });
     world.crash("m0", false);
     world.crash("m1", false);
-    const isReplaced = (): boolean => ["m0", "m1"].every((name) => heirsOf(world, name).some(isMasterNow));
+    const isReplaced = (): boolean => ["m0", "m1"].every((name) => replicasOf(world, name).some(isMasterNow));
     waitsMs.push(world.runUntil(isReplaced, 20_000));
   }
   expect(Math.max(...waitsMs)).toBeLessThan(4000);
@@ -494,13 +494,16 @@ test.each([
       const world = new World({ seed, ...shape, delayMs: [1, 60] });
       world.run(1000);
       const { id } = world.node("m0");
-      const heirs = world.nodes.filter(({ following }) => following === id);
+      const replicas = world.nodes.filter(({ following }) => following === id);
       for (const [i, { machine }] of world.nodes.slice(1, shape.masters).entries()) {
         const { nodes, myself } = machine.state;
-        nodes.get(id)!.votedFor = { id: heirs[i % heirs.length]!.id, sinceMs: myself.createdAtMs + 3000 };
+        nodes.get(id)!.votedFor = {
+          id: replicas[i % replicas.length]!.id,
+          sinceMs: myself.createdAtMs + 3000,
+        };
       }
       world.crash("m0");
-      expect(world.runUntil(() => heirs.some(isMasterNow), 20_000)).toBeLessThan(withinMs);
+      expect(world.runUntil(() => replicas.some(isMasterNow), 20_000)).toBeLessThan(withinMs);
     }
   },
 );

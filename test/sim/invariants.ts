@@ -91,12 +91,12 @@ export class Invariants {
   }
 
   /** Checks that a promoted replica has its master's data, unless an operator forced the failover. */
-  tookOver(heir: SimNode, master: NodeId | undefined): void {
+  tookOver(promoted: SimNode, master: NodeId | undefined): void {
     const old = this.world.nodes.find((node) => node.id === master);
-    if (old === undefined || heir.machine.state.myself.slotCount === 0) return;
-    if (heir.origin !== old.origin && this.world.nowMs > heir.forcedUntilMs)
-      this.world.fail(`${heir.name} replaced ${old.name} with the dataset of ${heir.origin}`);
-    heir.origin = old.origin;
+    if (old === undefined || promoted.machine.state.myself.slotCount === 0) return;
+    if (promoted.origin !== old.origin && this.world.nowMs > promoted.forcedUntilMs)
+      this.world.fail(`${promoted.name} replaced ${old.name} with the dataset of ${promoted.origin}`);
+    promoted.origin = old.origin;
   }
 
   /**

@@ -147,19 +147,19 @@ export class Ledger {
   }
 
   /** Records a promotion. The promoted replica's dataset becomes the reference for its slots. */
-  tookOver(heir: SimNode, master: NodeId | undefined): void {
+  tookOver(promoted: SimNode, master: NodeId | undefined): void {
     const old = this.world.nodes.find((node) => node.id === master);
     if (old === undefined) return;
-    const { myself, slots: table } = heir.machine.state;
-    const hasLost = heir.keys.slots.some((slot) => old.taken.has(slot) && table.owner(slot) !== myself);
-    if (hasLost || this.uninformed.has(old)) this.uninformed.add(heir);
+    const { myself, slots: table } = promoted.machine.state;
+    const hasLost = promoted.keys.slots.some((slot) => old.taken.has(slot) && table.owner(slot) !== myself);
+    if (hasLost || this.uninformed.has(old)) this.uninformed.add(promoted);
     if (isMaster(old.machine.state.myself)) this.#deposed.add(old);
-    this.forcedClaims.notePromotion(heir, old, this.#endings.keys());
+    this.forcedClaims.notePromotion(promoted, old, this.#endings.keys());
     const inherited = new Set<number>();
-    this.#inheritedImports.set(heir, inherited);
-    const { slots } = heir.machine.state;
+    this.#inheritedImports.set(promoted, inherited);
+    const { slots } = promoted.machine.state;
     for (const [slot, keys] of this.#endings) {
-      const isOwner = slots.owner(slot) === heir.machine.state.myself;
+      const isOwner = slots.owner(slot) === promoted.machine.state.myself;
       // The old master may have completed the import without announcing it.
       const wasTarget =
         old.machine.state.slots.importing.has(slot) ||
@@ -169,11 +169,11 @@ export class Ledger {
       for (const [key, endings] of keys) {
         const theirs = old.keys.get(slot, key);
         if (!isOwner && !wasTarget && theirs === undefined) continue;
-        const own = heir.keys.get(slot, key);
+        const own = promoted.keys.get(slot, key);
         const others = this.holders(slot, key).filter(
           // The promoted replica of an import's target has the imported keys, but not the importing state.
           (node) =>
-            node !== heir &&
+            node !== promoted &&
             node !== old &&
             !this.#isReplacedOwner(node, slot) &&
             (node.machine.state.slots.importing.has(slot) || endings.has(node.keys.get(slot, key))),

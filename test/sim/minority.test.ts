@@ -11,10 +11,10 @@ import { World } from "./world.ts";
 function afterUnheardFailovers(): World {
   const world = new World({ seed: 1, masters: 5, replicas: 5, nodeTimeoutMs: 2000, compact: true });
   world.run(2000);
-  for (const heir of ["r0", "r1"]) {
-    world.cut(heir, "r2");
-    world.cut("r2", heir);
-    world.ask(heir, { type: "failover", how: "normal" });
+  for (const promoted of ["r0", "r1"]) {
+    world.cut(promoted, "r2");
+    world.cut("r2", promoted);
+    world.ask(promoted, { type: "failover", how: "normal" });
     world.run(1500);
   }
   expect(world.node("r2").machine.state.size).toBe(3);

@@ -35,8 +35,8 @@ describe("a master with cluster-write-acks 1", () => {
       untilWritten(shards, 0, 5000);
       world.run(1000);
       world.pause("m0");
-      const isHeir = (node: SimNode): boolean => node.name.startsWith("r") && isLeading(node);
-      world.runUntil(() => world.nodes.some(isHeir), FAILOVER_MS + 1000); // detection starts at the next PING
+      const isPromoted = (node: SimNode): boolean => node.name.startsWith("r") && isLeading(node);
+      world.runUntil(() => world.nodes.some(isPromoted), FAILOVER_MS + 1000); // detection starts at the next PING
       world.resume("m0");
       world.runUntil("agreed", 5000);
       untilWritten(shards, 0, 5000);

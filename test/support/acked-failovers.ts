@@ -49,16 +49,16 @@ class AckedFailovers {
     const { cluster, random } = this;
     const nodes = await cluster.untilWhole();
     const master = random.pick(nodes.filter(isMaster));
-    const heirs = nodes.filter((node) => node.master === master.id);
+    const candidates = nodes.filter((node) => node.master === master.id);
     cluster.notes.push(
-      `the master is ${master.port}, its replicas are ${heirs.map(({ port }) => port).join(" and ")}`,
+      `the master is ${master.port}, its replicas are ${candidates.map(({ port }) => port).join(" and ")}`,
     );
     await this.#untilWritten(random.between(50, 500));
     if (blow === "killed") await cluster.serverAt(master.port).stop("SIGKILL");
     else await cluster.network!.cutOff(master.port);
     const hasTakenOver = async (): Promise<boolean> =>
-      (await nodesOf(heirs[0]!.port)).some(
-        (node) => isMaster(node) && heirs.some(({ id }) => id === node.id),
+      (await nodesOf(candidates[0]!.port)).some(
+        (node) => isMaster(node) && candidates.some(({ id }) => id === node.id),
       );
     await eventually(hasTakenOver, LIMIT_MS, "a replica is promoted");
     if (blow === "killed") await cluster.bringBack(master.port);

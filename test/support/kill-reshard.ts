@@ -96,7 +96,7 @@ export class Reshards {
     const masters = nodes.filter(isMaster);
     const { source, target } = pickEnds(nodes, this.random); // redis-cli first moves the lowest slots, which hold most keys
     const dying = victim === "source" ? source : target;
-    const heir = nodes.find((node) => node.master === dying.id)!;
+    const candidate = nodes.find((node) => node.master === dying.id)!;
 
     await cluster.missAfter(CALM_MS);
     const moving = await keysInFullSlots(source.port);
@@ -116,7 +116,7 @@ export class Reshards {
     await load.hold();
     await reshard.exited;
     cluster.notes.push(
-      `reshard from ${source.port} to ${target.port}: ${arrived} of ${moving} keys had moved; the failover candidate is ${heir.port}`,
+      `reshard from ${source.port} to ${target.port}: ${arrived} of ${moving} keys had moved; the failover candidate is ${candidate.port}`,
       reshard.output.slice(-500),
     );
 
@@ -125,19 +125,20 @@ export class Reshards {
     const copies: Copies[] = [];
     let failoverMs = 0;
     const takesOver = async (): Promise<boolean> => {
-      if (!isMaster(await lineOf(heir.port, heir.id))) return false;
+      if (!isMaster(await lineOf(candidate.port, candidate.id))) return false;
       failoverMs = performance.now() - diedAtMs;
       return true;
     };
     const readCopies = async (): Promise<void> => {
-      for (const port of [heir.port, ...others]) copies.push(await cluster.copiesOf(scope, port, startRedis));
+      for (const port of [candidate.port, ...others])
+        copies.push(await cluster.copiesOf(scope, port, startRedis));
     };
     await Promise.all([eventually(takesOver, LIMIT_MS, "the replica is promoted"), readCopies()]);
-    const fixes = await this.#fix(heir.port);
+    const fixes = await this.#fix(candidate.port);
     await untilOk(living);
     const forgone = await load.settle(copies);
     cluster.expectClean();
-    const places = await cluster.places([heir.port, ...others]);
+    const places = await cluster.places([candidate.port, ...others]);
 
     await cluster.bringBack(dying.port);
     // If the restarted node is still a master, it must not have stale copies of keys that other masters now

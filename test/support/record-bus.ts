@@ -116,9 +116,9 @@ async function record(scope: Scope): Promise<void> {
   );
   a.child.kill("SIGSTOP");
   await eventually(() => packets.some((packet) => packet.readUInt16BE(12) === 3), LIMIT_MS, "a FAIL");
-  const hasHeir = async (): Promise<boolean> =>
+  const hasPromotedReplica = async (): Promise<boolean> =>
     /master/.test((await cli(e, "role")) + (await cli(d, "role")));
-  await eventually(hasHeir, LIMIT_MS, "a replica is promoted");
+  await eventually(hasPromotedReplica, LIMIT_MS, "a replica is promoted");
   a.child.kill("SIGCONT");
   // The old master still claims its slots, so another node sends it an UPDATE packet.
   await eventually(() => packets.some((packet) => packet.readUInt16BE(12) === 7), LIMIT_MS, "an UPDATE");

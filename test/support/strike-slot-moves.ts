@@ -126,7 +126,7 @@ export class StruckMoves {
     const isReplaced = blow.endsWith("replaced");
     const isKilled = blow.startsWith("killed");
     const isCutOff = blow.startsWith("cut off");
-    const heir = isReplaced ? nodes.find(({ master }) => master === struck.id) : undefined;
+    const candidate = isReplaced ? nodes.find(({ master }) => master === struck.id) : undefined;
     await this.#setTimeout(isReplaced ? PROMPT_MS : PATIENT_MS);
 
     const phase = await this.#moveUntilMoment(scope, source, target, random.below(PHASES.length));
@@ -138,13 +138,13 @@ export class StruckMoves {
     else if (isCutOff) await cluster.network!.cutOff(struck.port);
     else server.child.kill("SIGSTOP");
     try {
-      if (heir !== undefined) {
+      if (candidate !== undefined) {
         await load.hold(HUNG_MS);
-        const living = nodes.filter((node) => node === heir || (isMaster(node) && node !== struck));
+        const living = nodes.filter((node) => node === candidate || (isMaster(node) && node !== struck));
         // Load the RDB files with slotmesh, which discards the staged keys of an unfinished import.
         for (const { port } of living) copies.push(await cluster.copiesOf(scope, port, startOurs));
         const isAlive = async (): Promise<boolean> =>
-          isMaster((await nodesOf(heir.port)).find(({ id }) => id === heir.id)!);
+          isMaster((await nodesOf(candidate.port)).find(({ id }) => id === candidate.id)!);
         await eventually(isAlive, LIMIT_MS, "the replica is promoted");
       } else if (!isKilled) await Bun.sleep(random.below(LONGEST_STOP_MS)); // duration of the fault
     } finally {
@@ -166,7 +166,7 @@ export class StruckMoves {
     await eventually(() => this.#expectInPlace(masters), AGREE_MS, "every key is on the owner of its slot");
     await cluster.resumeLoad();
     const owner = masters.find((node) => ownsSlot(node, 0))!;
-    const hasMoved = owner.id === target.id || (victim === "target" && owner.id === heir?.id);
+    const hasMoved = owner.id === target.id || (victim === "target" && owner.id === candidate?.id);
     return { phase, hasMoved, endedAfterMs, forgone };
   }
 

@@ -436,7 +436,7 @@ const isVoteWithOurs = ({ state, nowMs }: Turn): boolean =>
 
 function noteWaiting(turn: Turn, candidate: ClusterNode): void {
   const master = turn.state.masterOf(candidate);
-  if (master !== undefined && isVoteWithOurs(turn)) master.heirWaitsAtMs = turn.nowMs;
+  if (master !== undefined && isVoteWithOurs(turn)) master.candidateDeferredAtMs = turn.nowMs;
 }
 
 /**
@@ -454,8 +454,8 @@ function doOthersGoFirst({ state, nowMs }: Turn): boolean {
       (node) =>
         isVoter(node) &&
         node.id < id &&
-        node.heirWaitsAtMs >= votedAtMs &&
-        nowMs - node.heirWaitsAtMs <= 2 * ASK_EVERY_MS,
+        node.candidateDeferredAtMs >= votedAtMs &&
+        nowMs - node.candidateDeferredAtMs <= 2 * ASK_EVERY_MS,
     );
 }
 

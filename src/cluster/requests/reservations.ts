@@ -136,8 +136,8 @@ function forgo(turn: Turn, epoch: number): void {
  * because its clients are waiting.
  */
 function isElectionDue({ state, nowMs }: Turn): boolean {
-  const isDue = ({ failedAtMs, heirAskedAtMs }: ClusterNode): boolean =>
-    nowMs - Math.max(failedAtMs, heirAskedAtMs) < ELECTION_MS;
+  const isDue = ({ failedAtMs, candidateAskedAtMs }: ClusterNode): boolean =>
+    nowMs - Math.max(failedAtMs, candidateAskedAtMs) < ELECTION_MS;
   for (const node of state.nodes.values()) if (hasFailed(node) && isVoter(node) && isDue(node)) return true;
   return false;
 }
@@ -147,10 +147,10 @@ function isElectionDue({ state, nowMs }: Turn): boolean {
  * reservations to take slots back from that master. The candidate has priority because it knows who owns the
  * slots. Otherwise the two nodes could split the votes forever.
  */
-export function yieldToHeir(turn: Turn, sender: ClusterNode): void {
+export function yieldToCandidate(turn: Turn, sender: ClusterNode): void {
   const master = turn.state.masterOf(sender);
   if (master === undefined || !hasFailed(master)) return;
-  master.heirAskedAtMs = turn.nowMs;
+  master.candidateAskedAtMs = turn.nowMs;
   for (const [epoch, { from, isGranted }] of turn.state.reservations)
     if (from === master.id && !isGranted) forgo(turn, epoch);
 }

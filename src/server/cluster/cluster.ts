@@ -175,7 +175,7 @@ export class Cluster implements ClusterFace {
 
   /** Whether a node may stand for election in our place. */
   mayStand(id: NodeId): boolean {
-    return this.mayInherit(id) && !isBarredFromFailover(this.state.nodes.get(id)!);
+    return this.isPossibleCandidate(id) && !isBarredFromFailover(this.state.nodes.get(id)!);
   }
 
   /** Whether nodes.conf says all that is known at this moment. */
@@ -184,9 +184,9 @@ export class Cluster implements ClusterFace {
   }
 
   /** See ClusterState. */
-  mayInherit(id: NodeId): boolean {
+  isPossibleCandidate(id: NodeId): boolean {
     const node = this.state.nodes.get(id);
-    return node !== undefined && this.state.mayInherit(node);
+    return node !== undefined && this.state.isPossibleCandidate(node);
   }
 
   holderOf(slot: number): SlotHolder {

@@ -5,7 +5,7 @@
 import type { ShutdownRequest } from "../../commands/administration.ts";
 import { every, nowMs, soon, type Timer } from "../../io/clock.ts";
 import type { Node } from "./node.ts";
-import { Succession } from "./succession.ts";
+import { ShutdownFailover } from "./succession.ts";
 
 /** As operators and tools know it from Redis. */
 const REFUSAL = "Errors trying to SHUTDOWN. Check logs.";
@@ -33,7 +33,7 @@ interface Wait {
   /** When it is over at the latest. */
   readonly untilMs: number;
   readonly answers: Answer[];
-  readonly succession?: Succession;
+  readonly failover?: ShutdownFailover;
 }
 
 export class Shutdown {
@@ -54,7 +54,7 @@ export class Shutdown {
       return void this.#wait.answers.push(answer);
     const answers = [...(this.#wait?.answers ?? []), answer];
     this.stop();
-    if (!this.#awaitsScript(request, answers)) this.#awaitHeir(request, answers);
+    if (!this.#awaitsScript(request, answers)) this.#awaitFailover(request, answers);
   }
 
   /** Returns true if a suspended script has written. The shutdown then starts over when the script has ended. */
@@ -62,7 +62,7 @@ export class Shutdown {
     const { scripting } = this.node;
     if (request.save === false || !scripting.isHalfDone) return false;
     const hasEnded = (): boolean => !scripting.isHalfDone;
-    this.#await({ untilMs: Infinity, answers }, hasEnded, () => this.#awaitHeir(request, answers));
+    this.#await({ untilMs: Infinity, answers }, hasEnded, () => this.#awaitFailover(request, answers));
     return true;
   }
 
@@ -77,13 +77,13 @@ export class Shutdown {
   }
 
   /** A replica takes over from a master before it ends, where that is wanted. */
-  #awaitHeir(request: ShutdownRequest, answers: Answer[]): void {
+  #awaitFailover(request: ShutdownRequest, answers: Answer[]): void {
     const { node } = this;
     const untilMs = nowMs() + node.config.number("shutdown-timeout") * 1000;
-    const succession = request.now ? undefined : Succession.begin(node);
-    if (succession === undefined) return this.#awaitOthers(request, answers, untilMs);
-    const isOver = (): boolean => succession.isOver || nowMs() >= untilMs;
-    this.#await({ untilMs, answers, succession }, isOver, () => this.#awaitOthers(request, answers, untilMs));
+    const failover = request.now ? undefined : ShutdownFailover.begin(node);
+    if (failover === undefined) return this.#awaitOthers(request, answers, untilMs);
+    const isOver = (): boolean => failover.isOver || nowMs() >= untilMs;
+    this.#await({ untilMs, answers, failover }, isOver, () => this.#awaitOthers(request, answers, untilMs));
   }
 
   #awaitOthers(request: ShutdownRequest, answers: Answer[], untilMs: number): void {
@@ -196,7 +196,7 @@ export class Shutdown {
 
   stop(): void {
     this.#wait?.timer.stop();
-    this.#wait?.succession?.end();
+    this.#wait?.failover?.end();
     this.#wait = undefined;
   }
 

@@ -15,7 +15,7 @@ const LONGEST_MS = 5000;
  * The replicas that may take over from this master; none if it has no slots. Those with a bus link come first, then those that receive the
  * stream, then those with most data. The offset of a disconnected replica may belong to another history.
  */
-function heirsOf(state: Readonly<ClusterState>, links: readonly ReplicaLink[]): ClusterNode[] {
+function failoverCandidates(state: Readonly<ClusterState>, links: readonly ReplicaLink[]): ClusterNode[] {
   const { myself } = state;
   const isOnline = ({ id, ip, port }: ClusterNode): boolean =>
     links.some(
@@ -33,17 +33,17 @@ function heirsOf(state: Readonly<ClusterState>, links: readonly ReplicaLink[]): 
     );
 }
 
-export class Succession {
+export class ShutdownFailover {
   /** The replica that is being asked; undefined = none is left. */
   #attempt: { readonly link: PeerLink; readonly timer: Timer } | undefined;
   readonly #asked = new Set<ClusterNode>();
 
   /** @returns undefined = nobody is to take over, or nobody can */
-  static begin(node: Node): Succession | undefined {
+  static begin(node: Node): ShutdownFailover | undefined {
     const { cluster, config } = node;
     if (cluster === undefined || !config.flag("auto-failover-on-shutdown")) return undefined;
-    const succession = new Succession(node, cluster.state);
-    return succession.isOver ? undefined : succession;
+    const failover = new ShutdownFailover(node, cluster.state);
+    return failover.isOver ? undefined : failover;
   }
 
   private constructor(
@@ -67,18 +67,18 @@ export class Succession {
   #askNext(): void {
     const { config, log, replication } = this.node;
     // Chosen anew each time: one that has moved to another master meanwhile would replace that one.
-    const heir = heirsOf(this.state, replication.master.replicas).find(
+    const candidate = failoverCandidates(this.state, replication.master.replicas).find(
       (replica) => !this.#asked.has(replica),
     );
-    if (heir === undefined) return;
-    this.#asked.add(heir);
-    log.write("notice", `Failover on shutdown: asking replica ${heir.id} to take over.`);
+    if (candidate === undefined) return;
+    this.#asked.add(candidate);
+    log.write("notice", `Failover on shutdown: asking replica ${candidate.id} to take over.`);
     const fail = (reason: string): void => {
-      log.write("warning", `Failover on shutdown: replica ${heir.id} did not take over: ${reason}`);
+      log.write("warning", `Failover on shutdown: replica ${candidate.id} did not take over: ${reason}`);
       this.end();
       this.#askNext();
     };
-    const link: PeerLink = new PeerLink(config, heir, LONGEST_MS, {
+    const link: PeerLink = new PeerLink(config, candidate, LONGEST_MS, {
       connected: () => link.request("CLUSTER", "FAILOVER"),
       heard: (line) => line.startsWith("-") && fail(line.slice(1)),
       closed: fail,

@@ -65,11 +65,11 @@ export class CoordinatedFailover {
     pauses.begin("failover", "write", Infinity);
     if (timeoutMs > 0) this.#timeout = after(timeoutMs, () => this.#timedOut(isForced));
     this.#stopWatching = master.watch(
-      () => this.#successor() !== undefined,
+      () => this.#syncedCandidate() !== undefined,
       () => {
-        const successor = this.#successor();
-        if (successor === undefined || this.state !== "waiting-for-sync") return; // aborted a moment ago
-        this.#target = { host: successor.ip, port: successor.port };
+        const candidate = this.#syncedCandidate();
+        if (candidate === undefined || this.state !== "waiting-for-sync") return; // aborted a moment ago
+        this.#target = { host: candidate.ip, port: candidate.port };
         log.notice(`Failover target ${this.#name} is synced, failing over.`);
         this.#handOver();
       },
@@ -102,7 +102,7 @@ export class CoordinatedFailover {
     return replicas.filter(({ ip, port }) => ip === target.host && port === target.port);
   }
 
-  #successor(): ReplicaLink | undefined {
+  #syncedCandidate(): ReplicaLink | undefined {
     return this.#candidates().find((link) => this.node.master.hasEverything(link));
   }
 

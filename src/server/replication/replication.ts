@@ -75,7 +75,7 @@ export class NodeReplication implements Replication {
     backlog.window = config.number("repl-backlog-size");
     this.master.keepBacklogFromNow();
     if (isMaster) {
-      this.master.acks.inherit();
+      this.master.acks.onPromoted();
       return this.history.shift(randomHex(20), offset);
     }
     this.replica.resume(database);
@@ -205,7 +205,7 @@ export class NodeReplication implements Replication {
   followNobody(): void {
     if (!this.isFollowing) return;
     this.replica.stop();
-    this.master.acks.inherit(this.replica.holders);
+    this.master.acks.onPromoted(this.replica.holders);
     this.replica.holders = undefined;
     this.master.keepBacklogFromNow();
     this.host.config.recordMaster(undefined);

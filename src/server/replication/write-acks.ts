@@ -53,7 +53,7 @@ export class WriteAcks implements OutputBuffer {
     const { clients, config } = host;
     this.#writes = new HeldWrites(
       () => host.cluster?.id,
-      (id) => host.cluster?.mayInherit(id) === true,
+      (id) => host.cluster?.isPossibleCandidate(id) === true,
       () => host.cluster?.state.myself.configEpoch ?? 0,
     );
     this.#copies = config.number("cluster-write-acks");
@@ -219,10 +219,10 @@ export class WriteAcks implements OutputBuffer {
   }
 
   /** This node is a master from here on. @param holders as its own master named them last */
-  inherit(holders?: Holders): void {
+  onPromoted(holders?: Holders): void {
     const { backlog, changes } = this.host;
     this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
-    this.#writes.inherit(holders, backlog.end);
+    this.#writes.onPromoted(holders, backlog.end);
     this.look();
   }
 }

@@ -25,7 +25,7 @@ describe("a master that was started anew", () => {
     tell(node, D, asked[0]!.text, "1 500 1");
     tell(node, E, asked[1]!.text, "2 300 1");
     node.wait(100);
-    expect(node.saidOurs("succeed")).toEqual([{ to: E, text: `${D} ${E}` }]);
+    expect(node.saidOurs("takeOver")).toEqual([{ to: E, text: `${D} ${E}` }]);
   });
 });
 

@@ -133,7 +133,7 @@ describe("a write", () => {
   test("of a new master waits for those who could still be elected without it", () => {
     const master = new Master(idOf("a"));
     const names = ["a", "b", "c"].map((digit) => [idOf(digit), "0".repeat(8)] as const);
-    master.writes.inherit({ copies: 2, epoch: 7, sessions: new Map(names) }, 100);
+    master.writes.onPromoted({ copies: 2, epoch: 7, sessions: new Map(names) }, 100);
     master.end = 100;
     const [d, e] = [replica("d", 200), replica("e", 200)]; // the old master, and one that is new
     expect(master.choose(2, [d, e])).toBe("de");

@@ -27,7 +27,7 @@ export const KINDS = {
    * A restarted master asks a replica to take over. Payload: the ids of the remaining in-sync replicas if all
    * replicas have replied, otherwise empty.
    */
-  succeed: 5,
+  takeOver: 5,
   /**
    * A master requests a vote to reserve its currentEpoch (see ../../requests/reservations.ts). Payload: the
    * source's id, then the slot bitmap.

@@ -20,27 +20,29 @@ export type Holdings = Map<NodeId, Holding>;
 /** Returns true if this node, at startup, may have lost writes that it acknowledged. */
 export function mustRecover(state: ClusterState): boolean {
   const { myself, options } = state;
-  return options.writeAcks > 0 && isMaster(myself) && myself.slotCount > 0 && heirsOf(state).length > 0;
+  return (
+    options.writeAcks > 0 && isMaster(myself) && myself.slotCount > 0 && possibleCandidates(state).length > 0
+  );
 }
 
-const heirsOf = (state: ClusterState): ClusterNode[] =>
-  [...state.nodes.values()].filter((node) => state.mayInherit(node));
+const possibleCandidates = (state: ClusterState): ClusterNode[] =>
+  [...state.nodes.values()].filter((node) => state.isPossibleCandidate(node));
 
 /** Advances the recovery. Called at every tick. */
 export function recover(turn: Turn): void {
   const { state } = turn;
   const { recovery } = state;
   if (recovery === undefined) return;
-  const heirs = heirsOf(state);
-  for (const heir of heirs) ask(turn, heir); // ask all again, because a replica may have restarted since its reply
-  const silent = heirs.filter((heir) => !recovery.has(heir.id) && !isForeign(state, heir));
+  const replicas = possibleCandidates(state);
+  for (const replica of replicas) ask(turn, replica); // ask all again, because a replica may have restarted since its reply
+  const silent = replicas.filter((replica) => !recovery.has(replica.id) && !isForeign(state, replica));
   const holders = [...recovery].filter(([, { isHolder }]) => isHolder);
   if (holders.length === 0) return silent.length === 0 ? endRecovery(turn) : undefined;
   if (silent.some(({ linkUp }) => linkUp)) return; // a connected replica that has not replied may have more data
   const [best] = holders.reduce((a, b) => (hasMore(b[1], a[1]) ? b : a));
-  const heir = state.nodes.get(best);
+  const replica = state.nodes.get(best);
   const ids = silent.length === 0 ? holders.map(([id]) => id) : [];
-  if (heir !== undefined) sendToPeer(turn, heir, "succeed", ids.join(" "));
+  if (replica !== undefined) sendToPeer(turn, replica, "takeOver", ids.join(" "));
 }
 
 const hasMore = (a: Holding, b: Holding): boolean =>

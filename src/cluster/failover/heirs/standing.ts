@@ -160,7 +160,7 @@ export function hearTell(turn: Turn, sender: ClusterNode, text: string): void {
 }
 
 /** Handles a restarted master's request that this replica take over (see recovery.ts). */
-export function hearSucceed(turn: Turn, sender: ClusterNode, text: string): void {
+export function handleTakeOver(turn: Turn, sender: ClusterNode, text: string): void {
   const { state } = turn;
   if (state.masterOf(state.myself) !== sender || state.manual.phase !== "idle") return;
   if (state.replication.acked?.isHolder === true)
