@@ -41,7 +41,8 @@ export function becomeReplicaOf(turn: Turn, master: ClusterNode, isPromotedRepli
   // Data from another master must not qualify this replica for a failover before its first sync. The same
   // applies if the stream's in-sync replicas exclude the promoted replica: the old master then kept writing
   // after it was replaced.
-  const sharesHistory = isPromotedReplica && state.replication.acked?.holders.includes(master.id) !== false;
+  const sharesHistory =
+    isPromotedReplica && state.replication.acked?.inSyncReplicas.includes(master.id) !== false;
   if (!sharesHistory) state.replication = NOTHING_REPLICATED;
   turn.followed = undefined;
   followMaster(turn, sharesHistory);

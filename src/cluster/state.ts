@@ -107,9 +107,9 @@ export interface AckedWrites {
   readonly epoch: number;
   /** Number of in-sync replicas that must have a write before it is acknowledged. */
   readonly copies: number;
-  readonly holders: readonly NodeId[];
+  readonly inSyncReplicas: readonly NodeId[];
   /** True if this replica is in sync: it still has every write that its master may have counted it for. */
-  readonly isHolder: boolean;
+  readonly isInSync: boolean;
   /** True if this replica has stopped sending acknowledgements, after a `fenceAcks` effect. */
   readonly isWithheld: boolean;
 }
@@ -175,7 +175,7 @@ export type ManualFailover =
        * The replicas that are still in sync, as reported by a restarted master (see
        * failover/write-acks/recovery.ts).
        */
-      readonly holders?: readonly NodeId[] | undefined;
+      readonly inSyncReplicas?: readonly NodeId[] | undefined;
     };
 
 export type MessageCounts = Map<BodyType, number>;

@@ -20,7 +20,7 @@
 //    full sync therefore stays in the set, even if its master fails in the meantime.
 import { REMARK } from "../log/record-stream.ts";
 
-export interface Holders {
+export interface InSyncReplicas {
   /** Number of in-sync replicas that must have a write before it is committed. */
   readonly copies: number;
   /**
@@ -38,8 +38,8 @@ export interface Member {
   readonly session: string;
 }
 
-export const isAmong = (holders: Holders | undefined, member: Member | undefined): boolean =>
-  member !== undefined && holders?.sessions.get(member.id) === member.session;
+export const isAmong = (inSyncReplicas: InSyncReplicas | undefined, member: Member | undefined): boolean =>
+  member !== undefined && inSyncReplicas?.sessions.get(member.id) === member.session;
 
 const NAME = `${REMARK}holders `;
 const MEMBER = /^([0-9a-f]{40})\/([0-9a-f]{8})$/;
@@ -60,14 +60,14 @@ export function parseMember(text: string): Member | undefined {
   return id === undefined || session === undefined ? undefined : { id, session };
 }
 
-export function formatHolders({ copies, epoch, sessions }: Holders): string {
+export function formatInSyncReplicas({ copies, epoch, sessions }: InSyncReplicas): string {
   return (
     NAME + [copies, epoch, ...Array.from(sessions, ([id, session]) => memberName(id, session))].join(" ")
   );
 }
 
 /** Parses a `slotmesh:holders` control record. Returns undefined for any other text. */
-export function parseHolders(text: string): Holders | undefined {
+export function parseInSyncReplicas(text: string): InSyncReplicas | undefined {
   if (!text.startsWith(NAME)) return undefined;
   const [copies = "", epoch = "", ...names] = text.slice(NAME.length).split(" ");
   const members = names.map(parseMember);
@@ -92,12 +92,12 @@ export interface Follower {
 
 /** An in-sync replica set that a later control record has replaced. */
 interface Former {
-  readonly holders: Holders;
+  readonly inSyncReplicas: InSyncReplicas;
   /** Offset of the end of the control record that replaced this set. */
   readonly until: number;
 }
 
-const NOBODY: Holders = { copies: 0, epoch: 0, sessions: new Map() };
+const NOBODY: InSyncReplicas = { copies: 0, epoch: 0, sessions: new Map() };
 
 /** Master-side state: the current in-sync replica set and the committed offset. */
 export class HeldWrites {
@@ -105,7 +105,7 @@ export class HeldWrites {
   heldTo = 0;
   /** The most recent offset range that contains no writes. */
   #idle = { from: 0, to: 0 };
-  #holders = NOBODY;
+  #inSyncReplicas = NOBODY;
   #former: Former[] = [];
   /** Replicas that a control record has listed since they connected. */
   readonly #named = new WeakSet<Follower>();
@@ -125,17 +125,17 @@ export class HeldWrites {
    * Initializes the state when this node is promoted.
    * @param inSyncReplicas the set that the old master announced last
    */
-  onPromoted(holders: Holders | undefined, offset: number): void {
-    this.#holders = holders ?? NOBODY;
+  onPromoted(inSyncReplicas: InSyncReplicas | undefined, offset: number): void {
+    this.#inSyncReplicas = inSyncReplicas ?? NOBODY;
     this.#former = [];
     // The old master and this node both have everything up to `offset`, which is enough when `requiredAcks`
     // is 1.
-    this.heldTo = this.#holders.copies > 1 ? 0 : offset;
+    this.heldTo = this.#inSyncReplicas.copies > 1 ? 0 : offset;
   }
 
   /** The set that was announced last; undefined if there is none. */
-  get holders(): Holders | undefined {
-    return this.#holders.copies > 0 ? this.#holders : undefined;
+  get inSyncReplicas(): InSyncReplicas | undefined {
+    return this.#inSyncReplicas.copies > 0 ? this.#inSyncReplicas : undefined;
   }
 
   isNamed(follower: Follower): boolean {
@@ -148,10 +148,10 @@ export class HeldWrites {
    * @returns the new set, or undefined if it is unchanged. The caller appends it to the stream and then calls
    * `onAnnounced`.
    */
-  choose(copies: number, followers: readonly Follower[]): Holders | undefined {
+  choose(copies: number, followers: readonly Follower[]): InSyncReplicas | undefined {
     const present = followers.filter(({ member }) => member !== undefined);
     const sessions = new Map(present.map(({ member }) => [member!.id, member!.session]));
-    const old = this.#holders;
+    const old = this.#inSyncReplicas;
     if (sessions.size < copies)
       for (const [id, session] of old.sessions) if (!sessions.has(id)) sessions.set(id, session);
     const isSame =
@@ -166,9 +166,10 @@ export class HeldWrites {
    * Records that a new set was appended to the stream.
    * @param end offset of the end of the control record
    */
-  named(holders: Holders, followers: readonly Follower[], end: number): void {
-    if (this.#holders.copies > 0) this.#former.push({ holders: this.#holders, until: end });
-    this.#holders = holders;
+  named(inSyncReplicas: InSyncReplicas, followers: readonly Follower[], end: number): void {
+    if (this.#inSyncReplicas.copies > 0)
+      this.#former.push({ inSyncReplicas: this.#inSyncReplicas, until: end });
+    this.#inSyncReplicas = inSyncReplicas;
     for (const follower of followers) this.#named.add(follower);
   }
 
@@ -190,9 +191,9 @@ export class HeldWrites {
   count(followers: readonly Follower[]): boolean {
     this.#former = this.#former.filter((former) => !this.#isOver(former, followers));
     if (this.#former.length > 0) return false;
-    const { copies } = this.#holders;
+    const { copies } = this.#inSyncReplicas;
     const offsets = followers
-      .filter(({ member }) => isAmong(this.#holders, member))
+      .filter(({ member }) => isAmong(this.#inSyncReplicas, member))
       .map(({ ackOffset }) => ackOffset)
       .toSorted((a, b) => b - a);
     const held = copies === 0 ? 0 : (offsets[copies - 1] ?? 0);
@@ -210,7 +211,7 @@ export class HeldWrites {
     const named = followers.filter((follower) => this.#named.has(follower));
     return (
       named.length >= copies &&
-      this.#former.every(({ holders }) => this.#isOver({ holders, until: 0 }, named))
+      this.#former.every(({ inSyncReplicas }) => this.#isOver({ inSyncReplicas, until: 0 }, named))
     );
   }
 
@@ -218,13 +219,13 @@ export class HeldWrites {
    * Returns true if a previous set is obsolete: a replica that lacks the record that replaced it can no
    * longer win an election.
    */
-  #isOver({ holders, until }: Former, followers: readonly Follower[]): boolean {
+  #isOver({ inSyncReplicas, until }: Former, followers: readonly Follower[]): boolean {
     const own = this.ownId();
-    const ids = [...holders.sessions.keys()].filter((id) => id === own || this.canBePromoted(id));
+    const ids = [...inSyncReplicas.sessions.keys()].filter((id) => id === own || this.canBePromoted(id));
     const having = ids.filter(
       (id) =>
         id === own || followers.some(({ member, ackOffset }) => member?.id === id && ackOffset >= until),
     );
-    return having.length >= Math.min(holders.copies, ids.length);
+    return having.length >= Math.min(inSyncReplicas.copies, ids.length);
   }
 }

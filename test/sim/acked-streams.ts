@@ -8,7 +8,7 @@ import type { NodeId } from "../../src/cluster/bus/message.ts";
 import { isMaster } from "../../src/cluster/node.ts";
 import type { ReplicationFacts } from "../../src/cluster/state.ts";
 import { History } from "../../src/replication/history.ts";
-import { type Follower, HeldWrites, type Holders } from "../../src/replication/holders.ts";
+import { type Follower, HeldWrites, type InSyncReplicas } from "../../src/replication/holders.ts";
 import { answerPsync } from "../../src/replication/psync.ts";
 import { Replication } from "./replication.ts";
 import type { SimNode } from "./sim-node.ts";
@@ -16,7 +16,7 @@ import type { World } from "./world.ts";
 import type { Wires } from "./wires.ts";
 
 /** A stream entry: the number of a client write, or a control record that lists the in-sync replicas. */
-type Entry = number | Holders;
+type Entry = number | InSyncReplicas;
 
 interface Link extends Follower {
   readonly replica: SimNode;
@@ -41,7 +41,7 @@ const epochOf = ({ machine: { state } }: SimNode): number => state.myself.config
 class Data {
   readonly history: History;
   stream: Entry[] = [];
-  holders: Holders | undefined;
+  holders: InSyncReplicas | undefined;
   hasHistory = true;
   /** True if the master's backlog no longer covers this replica's offset, so it needs a full sync. */
   isOverrun = false;
@@ -200,7 +200,7 @@ export class AckedStreams extends Replication {
   /**
    * Returns true if the node is a running in-sync replica, or a current master that has not lost its data.
    */
-  #isHolder(node: SimNode): boolean {
+  #isInSync(node: SimNode): boolean {
     const data = this.#of(node);
     if (!node.running) return false;
     const { myself, recovery } = node.machine.state;
@@ -221,7 +221,7 @@ export class AckedStreams extends Replication {
    * Stops requiring the writes that no running master or in-sync replica has. No protocol could recover them.
    */
   #forgo(): void {
-    const living = this.sim.nodes.filter((node) => this.#isHolder(node)).map((node) => this.#of(node).stream);
+    const living = this.sim.nodes.filter((node) => this.#isInSync(node)).map((node) => this.#of(node).stream);
     const left = new Set(living.flat());
     for (const writes of this.acknowledged.values())
       for (const write of writes) if (!left.has(write) && writes.delete(write)) this.forgone++;
@@ -302,8 +302,8 @@ export class AckedStreams extends Replication {
       replId: data.history.replId,
       epoch: data.holders.epoch,
       copies: data.holders.copies,
-      holders: [...data.holders.sessions.keys()],
-      isHolder: this.#isHolder(node),
+      inSyncReplicas: [...data.holders.sessions.keys()],
+      isInSync: this.#isInSync(node),
       isWithheld: data.isWithheld,
     };
     return {
@@ -368,7 +368,7 @@ export class AckedStreams extends Replication {
     const { origin } = master;
     const length = theirs.stream.length;
     const { stream } = theirs;
-    const { holders } = theirs.writes;
+    const { inSyncReplicas } = theirs.writes;
     const copy = answer.type === "full" ? stream.slice() : undefined;
     theirs.links.add(link);
     link.clearAtMs = this.sim.nowMs + this.net.delay();
@@ -379,7 +379,7 @@ export class AckedStreams extends Replication {
         if (data.source?.link !== link) return;
         if (copy !== undefined) {
           data.stream = copy;
-          data.holders = holders;
+          data.holders = inSyncReplicas;
           data.history.renew(newId);
           data.hasHistory = true;
           data.isOverrun = false;

@@ -236,15 +236,15 @@ function nodesOf(seen: readonly Seen[]): SimNode[] {
  * Moves the other masters' keys to the new owner.
  */
 function* cover(world: World, seen: readonly Seen[], slot: number): Script {
-  const holders: Seen[] = [];
-  for (const one of seen) if ((yield* count(world, one, slot)) > 0) holders.push(one);
-  if (holders.length < 2) {
-    const [taker = seen[Math.floor(world.random() * seen.length)]!] = holders;
+  const mastersWithKeys: Seen[] = [];
+  for (const one of seen) if ((yield* count(world, one, slot)) > 0) mastersWithKeys.push(one);
+  if (mastersWithKeys.length < 2) {
+    const [taker = seen[Math.floor(world.random() * seen.length)]!] = mastersWithKeys;
     return yield* setOwner(world, taker, slot, false);
   }
-  const owner = yield* withMostKeys(world, holders, slot);
+  const owner = yield* withMostKeys(world, mastersWithKeys, slot);
   yield* setOwner(world, owner, slot, true);
-  for (const one of holders) {
+  for (const one of mastersWithKeys) {
     if (one === owner) continue;
     yield* change(world, one.node, setSlot(slot, "node", owner.node));
     yield* change(world, one.node, setSlot(slot, "importing", owner.node));

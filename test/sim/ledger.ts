@@ -64,8 +64,8 @@ export class Ledger {
     // migration. A key that is deleted on that replica may therefore still exist on the target, and may
     // reappear.
     if (version !== undefined) return;
-    for (const holder of this.holders(slot, key))
-      if (holder !== node && !this.#isReplacedOwner(holder, slot)) endings.add(holder.keys.get(slot, key));
+    for (const master of this.mastersWithKey(slot, key))
+      if (master !== node && !this.#isReplacedOwner(master, slot)) endings.add(master.keys.get(slot, key));
   }
 
   /**
@@ -103,7 +103,7 @@ export class Ledger {
   #reviveDeleted(slot: number): void {
     for (const [key, endings] of this.#endings.get(slot) ?? []) {
       if (!endings.has(undefined)) continue;
-      for (const node of this.holders(slot, key))
+      for (const node of this.mastersWithKey(slot, key))
         if (this.#deposed.has(node) && this.forcedClaims.isParty(node, slot))
           endings.add(node.keys.get(slot, key));
     }
@@ -128,7 +128,7 @@ export class Ledger {
     for (const [key, endings] of this.#endings.get(slot) ?? []) {
       const own = loser.keys.get(slot, key);
       if (!endings.has(own)) continue;
-      const others = this.holders(slot, key).filter((node) => node !== loser);
+      const others = this.mastersWithKey(slot, key).filter((node) => node !== loser);
       for (const node of others) endings.add(node.keys.get(slot, key));
       if (others.length === 0) endings.add(undefined);
     }
@@ -170,7 +170,7 @@ export class Ledger {
         const theirs = old.keys.get(slot, key);
         if (!isOwner && !wasTarget && theirs === undefined) continue;
         const own = promoted.keys.get(slot, key);
-        const others = this.holders(slot, key).filter(
+        const others = this.mastersWithKey(slot, key).filter(
           // The promoted replica of an import's target has the imported keys, but not the importing state.
           (node) =>
             node !== promoted &&
@@ -196,7 +196,7 @@ export class Ledger {
   }
 
   /** Returns the masters that have the key, including masters that are down. */
-  holders(slot: number, key: string): SimNode[] {
+  mastersWithKey(slot: number, key: string): SimNode[] {
     return this.world.nodes.filter((node) => isMaster(node.machine.state.myself) && node.keys.has(slot, key));
   }
 
@@ -208,10 +208,10 @@ export class Ledger {
     for (const [slot, keys] of this.#endings) {
       const owner = this.ownerOf(slot);
       for (const [key, endings] of keys) {
-        const holders = this.holders(slot, key);
-        const at = holders.map(({ name }) => name).join(" and ");
-        if (holders.length > 1) return `${key} of slot ${slot} is duplicated on ${at}`;
-        if (holders.length === 1 && holders[0] !== owner)
+        const mastersWithKey = this.mastersWithKey(slot, key);
+        const at = mastersWithKey.map(({ name }) => name).join(" and ");
+        if (mastersWithKey.length > 1) return `${key} of slot ${slot} is duplicated on ${at}`;
+        if (mastersWithKey.length === 1 && mastersWithKey[0] !== owner)
           return `${key} of slot ${slot} is on ${at}, but the slot's owner is ${owner?.name}`;
         const version = owner?.keys.get(slot, key);
         if (!endings.has(version))

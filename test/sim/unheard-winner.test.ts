@@ -125,7 +125,7 @@ describe("a candidate that the master has removed from its in-sync replicas", ()
     world.run(11_000); // m0 resumes writes
     world.crash("m0");
     world.run(4000);
-    expect(stateOf(world, "r3").replication.acked?.holders).toEqual([world.node("r3").id]);
+    expect(stateOf(world, "r3").replication.acked?.inSyncReplicas).toEqual([world.node("r3").id]);
     expect(stateOf(world, "r3").election.phase).toBe("delayed");
     return shards;
   }

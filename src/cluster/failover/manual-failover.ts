@@ -40,13 +40,13 @@ export function startManual(turn: Turn): void {
  * @param inSyncReplicas all remaining in-sync replicas, if a restarted master has confirmed that none has
  * more data than this replica
  */
-export function startForced(turn: Turn, holders?: readonly NodeId[]): void {
+export function startForced(turn: Turn, inSyncReplicas?: readonly NodeId[]): void {
   endManual(turn);
   turn.state.manual = {
     phase: "ready",
     endAtMs: turn.nowMs + MANUAL_LIMIT_MS,
-    hasAll: holders !== undefined,
-    holders,
+    hasAll: inSyncReplicas !== undefined,
+    inSyncReplicas,
   };
 }
 

@@ -32,7 +32,7 @@ import type { Config } from "../config/config.ts";
 import { NodesFile } from "./nodes-file.ts";
 import { StartError } from "../config/start-error.ts";
 import type { NodeScripting } from "../scripting/scripting.ts";
-import type { SlotHolder } from "../subscribe/pubsub.ts";
+import type { SlotOwnership } from "../subscribe/pubsub.ts";
 import { SlotRouting, type SlotRoutingParts } from "./slot-routing.ts";
 
 /** What the cluster asks of the rest of the node. */
@@ -189,7 +189,7 @@ export class Cluster implements ClusterFace {
     return node !== undefined && this.state.isPossibleCandidate(node);
   }
 
-  holderOf(slot: number): SlotHolder {
+  holderOf(slot: number): SlotOwnership {
     const { state } = this;
     const owner = state.slots.owner(slot);
     if (owner === undefined) return "nobody";

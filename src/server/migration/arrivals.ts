@@ -24,7 +24,7 @@ import type { Dispatcher } from "../request/dispatch.ts";
 import type { ExecutionFrame } from "../request/frame.ts";
 import type { ArrivedKeys } from "../subscribe/arrived-keys.ts";
 import type { BlockedKeys } from "../subscribe/blocked-keys.ts";
-import type { SlotHolder } from "../subscribe/pubsub.ts";
+import type { SlotOwnership } from "../subscribe/pubsub.ts";
 import type { Cron } from "../upkeep/cron.ts";
 import type { Departures } from "./departures.ts";
 import type { Eviction } from "../writes/eviction.ts";
@@ -35,7 +35,7 @@ const CLEAR_US = 2000;
 export interface ArrivalsParts extends KeyspaceParts, SlotDeletionsParts {
   readonly arrivedKeys: ArrivedKeys;
   readonly blocking: BlockedKeys;
-  readonly cluster: { holderOf(slot: number): SlotHolder; noteImport(slot: number): void } | undefined;
+  readonly cluster: { holderOf(slot: number): SlotOwnership; noteImport(slot: number): void } | undefined;
   readonly cron: Cron;
   readonly departures: Departures;
   readonly dispatcher: Dispatcher;

@@ -11,10 +11,10 @@ import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { SlotDeletions, type SlotDeletionsParts } from "./slot-deletions.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import type { ExecutionFrame } from "../request/frame.ts";
-import type { SlotHolder } from "../subscribe/pubsub.ts";
+import type { SlotOwnership } from "../subscribe/pubsub.ts";
 
 export interface DeparturesParts extends SlotDeletionsParts {
-  readonly cluster: { holderOf(slot: number): SlotHolder } | undefined;
+  readonly cluster: { holderOf(slot: number): SlotOwnership } | undefined;
   readonly frame: ExecutionFrame;
   readonly slotDeletions: SlotDeletions;
   readonly snapshots: Snapshots;

@@ -131,20 +131,20 @@ async function movedKeys(
 ): Promise<Moved> {
   const { shards, redirects } = shardSet;
   const tellers = await Promise.all(shards.map(tellerOf));
-  const holders: (Teller | undefined)[] = Array.from({ length: SLOT_COUNT });
-  for (const teller of tellers) for (const slot of teller.own.served) holders[slot] = teller;
+  const owners: (Teller | undefined)[] = Array.from({ length: SLOT_COUNT });
+  for (const teller of tellers) for (const slot of teller.own.served) owners[slot] = teller;
   const isLost = (_: unknown, slot: number): boolean =>
-    slot >= stop.slot && holders[slot] === undefined && slots.masterOf(slot) !== undefined;
+    slot >= stop.slot && owners[slot] === undefined && slots.masterOf(slot) !== undefined;
   // What nobody has may have gone to a master that is not known yet: the next step will know it.
-  if (holders.some(isLost) && (await hasNews(shardSet))) return { keys: [], next: cursorOf(stop) };
+  if (owners.some(isLost) && (await hasNews(shardSet))) return { keys: [], next: cursorOf(stop) };
   const keys: string[] = [];
   let slot = stop.slot;
   for (let asked = 0; slot < SLOT_COUNT && keys.length < count && asked < SLOTS_A_STEP;) {
     const listings: Promise<readonly string[]>[] = [];
     for (; slot < SLOT_COUNT && listings.length < SLOTS_AT_ONCE; slot++) {
-      const holder = holders[slot];
-      if (holder === undefined) continue;
-      const { shard, own } = holder;
+      const owner = owners[slot];
+      if (owner === undefined) continue;
+      const { shard, own } = owner;
       const to = own.leaving.get(slot);
       if (shard === slots.masterOf(slot) && to === undefined && !hasMoved(slots, slot, stop.begun)) continue;
       const target = to === undefined ? undefined : redirects?.follow(`ASK ${slot} ${to}`)?.shard;

@@ -56,7 +56,7 @@ export class ReplicationMaster {
   ) {
     this.#copies = new ReplicaCopies(host, history, {
       streamDatabase,
-      holders: () => this.acks.holders,
+      inSyncReplicas: () => this.acks.inSyncReplicas,
       produced: () => this.flush(),
     });
     this.acks = new WriteAcks(host, this);

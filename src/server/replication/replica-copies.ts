@@ -7,7 +7,7 @@ import { monotonicUs, nowMs } from "../../io/clock.ts";
 import { behindReplies } from "../../io/turn.ts";
 import { randomHex } from "../../io/random.ts";
 import type { History } from "../../replication/history.ts";
-import { type Holders, isAmong } from "../../replication/holders.ts";
+import { type InSyncReplicas, isAmong } from "../../replication/holders.ts";
 import type { SnapshotSource } from "../../rdb/snapshot.ts";
 import { isRefusal } from "../persistence/rdb-refusal.ts";
 import { type CopyOrigin, ReplicaCopy } from "./replica-copy.ts";
@@ -39,7 +39,7 @@ export class ReplicaCopies {
       /** The database the stream of our own master is in; undefined = we have no master. */
       streamDatabase(): number | undefined;
       /** Whom our own stream has named last, with cluster-write-acks. */
-      holders(): Holders | undefined;
+      inSyncReplicas(): InSyncReplicas | undefined;
       /** There is more to be sent. */
       produced(): void;
     },
@@ -129,7 +129,7 @@ export class ReplicaCopies {
       replId: this.history.replId,
       offset: backlog.end,
       database: database ?? 0,
-      holders: database === undefined ? this.parts.holders() : undefined,
+      inSyncReplicas: database === undefined ? this.parts.inSyncReplicas() : undefined,
       createdAtMs: nowMs(),
       mark: randomHex(20),
       source,
@@ -138,8 +138,8 @@ export class ReplicaCopies {
 
   /** Whether a copy can still be had, and the log from its cut on. */
   #isShared(copy: ReplicaCopy, link: ReplicaLink): boolean {
-    const { replId, offset, holders, source } = copy.origin;
-    if (isAmong(holders, link.member)) return false; // it may have been counted for writes behind the cut
+    const { replId, offset, inSyncReplicas, source } = copy.origin;
+    if (isAmong(inSyncReplicas, link.member)) return false; // it may have been counted for writes behind the cut
     if (!copy.isOpen || source === NO_KEYS || replId !== this.history.replId) return false;
     return link.copyOnly || offset >= this.host.backlog.start;
   }

@@ -10,7 +10,7 @@ import { Spool } from "../../io/disk.ts";
 import { RdbWriter } from "../../rdb/writer.ts";
 import { SharedBytes, type LogReader } from "../../log/shared-bytes.ts";
 import { Snapshot, type SnapshotSource } from "../../rdb/snapshot.ts";
-import { formatHolders, type Holders } from "../../replication/holders.ts";
+import { formatInSyncReplicas, type InSyncReplicas } from "../../replication/holders.ts";
 import type { ReplicaLink } from "./replica-link.ts";
 import type { ReplicationHost } from "./host.ts";
 
@@ -43,7 +43,7 @@ export interface CopyOrigin {
   /** The database the stream goes on in. */
   readonly database: number;
   /** Whom the stream had named last, with cluster-write-acks. */
-  readonly holders: Holders | undefined;
+  readonly inSyncReplicas: InSyncReplicas | undefined;
   readonly createdAtMs: number;
   /** 40 characters that will not occur in the copy. */
   readonly mark: string;
@@ -69,7 +69,7 @@ export class ReplicaCopy {
     readonly origin: CopyOrigin,
   ) {
     const { rdb, memory } = host;
-    const { replId, offset, database, holders, createdAtMs } = origin;
+    const { replId, offset, database, inSyncReplicas, createdAtMs } = origin;
     const writer = new RdbWriter(
       (crc, bytes) => rdb.crc64(crc, bytes),
       (bytes) => this.bytes.write(bytes),
@@ -79,7 +79,10 @@ export class ReplicaCopy {
       usedMemory: memory.usedBytes,
       aofBase: false,
       replication: { database, replId, offset },
-      remarks: [...host.departures.remarks, ...(holders === undefined ? [] : [formatHolders(holders)])],
+      remarks: [
+        ...host.departures.remarks,
+        ...(inSyncReplicas === undefined ? [] : [formatInSyncReplicas(inSyncReplicas)]),
+      ],
       libraries: host.functions.saved,
     });
   }

@@ -8,7 +8,7 @@ import { hiddenDatabase } from "../../rdb/hidden-databases.ts";
 import { beyond, codecOf, isDatabase, KeyspaceSink } from "../../rdb/keyspace-sink.ts";
 import { HIDDEN_STREAM_FIELD, REMARK_FIELD } from "../../rdb/writer.ts";
 import { RdbReader } from "../../rdb/reader.ts";
-import { type Holders, parseHolders } from "../../replication/holders.ts";
+import { type InSyncReplicas, parseInSyncReplicas } from "../../replication/holders.ts";
 import type { ReceivedBase } from "../persistence/aof/received-base.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
 import { isRefusal } from "../persistence/rdb-refusal.ts";
@@ -26,7 +26,7 @@ export interface LoadListener {
    * @param database the one the stream goes on in
    * @param holders as the stream had named them last
    */
-  loaded(database: number, holders: Holders | undefined): void;
+  loaded(database: number, inSyncReplicas: InSyncReplicas | undefined): void;
   /** @param hadReplaced what was loaded so far is to be deleted */
   failed(reason: string, hadReplaced: boolean): void;
 }
@@ -43,7 +43,7 @@ export class ReplicaLoader {
   #hasReplaced = false;
   #isOver = false;
   #streamDatabase = 0;
-  #holders: Holders | undefined;
+  #inSyncReplicas: InSyncReplicas | undefined;
   #loadedBytes = 0;
   /** Bytes put aside. */
   #spooledBytes = 0;
@@ -133,7 +133,7 @@ export class ReplicaLoader {
   }
 
   #noteRemark(text: string): void {
-    this.#holders ??= parseHolders(text);
+    this.#inSyncReplicas ??= parseInSyncReplicas(text);
     const remark = parseRemark(text);
     if (remark?.type === "leaving") this.host.departures.leaving(remark.slots, remark.target);
   }
@@ -176,7 +176,7 @@ export class ReplicaLoader {
     if (this.#isOver) return;
     if (this.#aofBase !== undefined) this.host.aof.adoptBase(this.#aofBase, this.#reader.version);
     this.#end();
-    this.listener.loaded(this.#streamDatabase, this.#holders);
+    this.listener.loaded(this.#streamDatabase, this.#inSyncReplicas);
   }
 
   /** What the input, memory or the disk refuses ends the load. */

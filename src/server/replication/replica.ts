@@ -8,7 +8,7 @@ import { randomHex } from "../../io/random.ts";
 import { reasonOf } from "../../io/reason.ts";
 import { connect, type Connection } from "../../io/sockets.ts";
 import type { History } from "../../replication/history.ts";
-import { type Holders, isAmong, memberName, parseHolders } from "../../replication/holders.ts";
+import { type InSyncReplicas, isAmong, memberName, parseInSyncReplicas } from "../../replication/holders.ts";
 import { ReplicaMachine } from "../../replication/replica.ts";
 import type { ReplicaEffect, ReplicaEvent } from "../../replication/replica-events.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
@@ -58,7 +58,7 @@ export class ReplicationReplica {
   /** Drawn at the start: what this process holds in memory is gone with it. */
   readonly #session = randomHex(4);
   /** Who must have a write before our master acknowledges it, as its stream says; undefined = it does not wait for anybody. */
-  holders: Holders | undefined;
+  inSyncReplicas: InSyncReplicas | undefined;
   /** Nothing is acknowledged until the cluster says so: another replica may be taking our master's place. */
   withholdsAcks = false;
   /** A command of the stream that we cannot run at all. */
@@ -121,9 +121,9 @@ export class ReplicationReplica {
   }
 
   /** Whether the data has every write that our master may have counted us for. */
-  get isHolder(): boolean {
+  get isInSync(): boolean {
     const { cluster } = this.host;
-    return cluster !== undefined && isAmong(this.holders, { id: cluster.id, session: this.#session });
+    return cluster !== undefined && isAmong(this.inSyncReplicas, { id: cluster.id, session: this.#session });
   }
 
   /**
@@ -211,7 +211,7 @@ export class ReplicationReplica {
 
   /** The data is no longer what its history says. */
   forgetHistory(): void {
-    this.holders = undefined;
+    this.inSyncReplicas = undefined;
     if (this.isFollowing) this.#hasHistory = false;
     else this.history.renew(randomHex(20));
   }
@@ -324,7 +324,7 @@ export class ReplicationReplica {
 
   #copyBegins(replId: string | undefined, offset: number, size: number | undefined): void {
     const { backlog } = this.host;
-    const holdsData = this.host.keys.total() > 0 || this.isHolder;
+    const holdsData = this.host.keys.total() > 0 || this.isInSync;
     const senderId = this.#masterId;
     const listener = {
       replacing: (): void => {
@@ -332,22 +332,26 @@ export class ReplicationReplica {
         this.#loadingSinceMs = nowMs();
         this.host.frame.run(() => this.host.databases.discard(true));
         this.#hasHistory = false;
-        this.holders = undefined;
+        this.inSyncReplicas = undefined;
         this.listener.replicasMustReturn("this node is loading a full sync from its own master");
         this.listener.changed();
       },
-      loaded: (database: number, holders: Holders | undefined): void => {
+      loaded: (database: number, inSyncReplicas: InSyncReplicas | undefined): void => {
         this.#loader = undefined;
         this.isLoading = false;
         this.#database = database;
-        this.holders = holders;
+        this.inSyncReplicas = inSyncReplicas;
         // The copy is in memory only: to the save points it is as many changes.
         this.host.changes.sinceSave += this.host.keys.total();
         this.#hasHistory = replId !== undefined;
         this.history.renew(replId ?? randomHex(20));
         // Its sender was replaced meanwhile, and had gone on without the heir (as in cluster/roles.ts).
         const masterId = this.#masterId;
-        if (masterId !== undefined && masterId !== senderId && holders?.sessions.has(masterId) === false)
+        if (
+          masterId !== undefined &&
+          masterId !== senderId &&
+          inSyncReplicas?.sessions.has(masterId) === false
+        )
           this.forgetHistory();
         backlog.restart(offset);
         this.#synced.forget();
@@ -399,7 +403,7 @@ export class ReplicationReplica {
     this.#count(client.input.keptBytes + (client.transaction?.streamBytes ?? 0));
     this.listener.logged();
     if (!this.#mustAcknowledge) {
-      if (this.holders !== undefined) this.feed({ type: "acknowledge" }); // clients wait for it
+      if (this.inSyncReplicas !== undefined) this.feed({ type: "acknowledge" }); // clients wait for it
       return;
     }
     this.#mustAcknowledge = false;
@@ -444,9 +448,9 @@ export class ReplicationReplica {
       });
       client.database = this.#database;
       client.onRemark = (text) => {
-        const holders = parseHolders(text);
-        if (holders === undefined) this.host.arrivals.heard(client, text);
-        else this.holders = holders.copies === 0 ? undefined : holders;
+        const inSyncReplicas = parseInSyncReplicas(text);
+        if (inSyncReplicas === undefined) this.host.arrivals.heard(client, text);
+        else this.inSyncReplicas = inSyncReplicas.copies === 0 ? undefined : inSyncReplicas;
       };
       this.#client = client;
     }

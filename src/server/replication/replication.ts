@@ -205,8 +205,8 @@ export class NodeReplication implements Replication {
   followNobody(): void {
     if (!this.isFollowing) return;
     this.replica.stop();
-    this.master.acks.onPromoted(this.replica.holders);
-    this.replica.holders = undefined;
+    this.master.acks.onPromoted(this.replica.inSyncReplicas);
+    this.replica.inSyncReplicas = undefined;
     this.master.keepBacklogFromNow();
     this.host.config.recordMaster(undefined);
     this.master.dropReplicas("this node was promoted to master");
@@ -226,11 +226,18 @@ export class NodeReplication implements Replication {
 
   /** What this replica knows of acknowledged writes, for elections. */
   get acked(): AckedWrites | undefined {
-    const { holders, isHolder, withholdsAcks } = this.replica;
-    if (!this.isFollowing || holders === undefined) return undefined;
-    const { copies, epoch, sessions } = holders;
+    const { inSyncReplicas, isInSync, withholdsAcks } = this.replica;
+    if (!this.isFollowing || inSyncReplicas === undefined) return undefined;
+    const { copies, epoch, sessions } = inSyncReplicas;
     const { replId } = this.history;
-    return { replId, epoch, copies, holders: [...sessions.keys()], isHolder, isWithheld: withholdsAcks };
+    return {
+      replId,
+      epoch,
+      copies,
+      inSyncReplicas: [...sessions.keys()],
+      isInSync,
+      isWithheld: withholdsAcks,
+    };
   }
 
   get isFailingOver(): boolean {

@@ -4,7 +4,7 @@
 // A client's replies come this way from the first time it reads or writes a key. Whoever only asks how the node is never waits.
 import { nowMs, soon } from "../../io/clock.ts";
 import { GatheredOutput, type Outlet, type OutputBuffer } from "../../io/turn.ts";
-import { formatHolders, HeldWrites, type Holders } from "../../replication/holders.ts";
+import { formatInSyncReplicas, HeldWrites, type InSyncReplicas } from "../../replication/holders.ts";
 import type { ClientConnection } from "../client/client.ts";
 import { type Clients, outputOf } from "../client/clients.ts";
 import type { Gates } from "../client/gates.ts";
@@ -70,8 +70,8 @@ export class WriteAcks implements OutputBuffer {
   }
 
   /** See HeldWrites. */
-  get holders(): Holders | undefined {
-    return this.#writes.holders;
+  get inSyncReplicas(): InSyncReplicas | undefined {
+    return this.#writes.inSyncReplicas;
   }
 
   /** Writes are refused: their replies would wait for replicas that are not there. */
@@ -166,15 +166,15 @@ export class WriteAcks implements OutputBuffer {
   /** Replicas may have come or gone. To be called now and then too. */
   look(): void {
     const { backlog, changes, cluster, pauses } = this.host;
-    const isOff = this.#copies === 0 && this.holders === undefined && !this.hasTooFewReplicas;
+    const isOff = this.#copies === 0 && this.inSyncReplicas === undefined && !this.hasTooFewReplicas;
     if (isOff || !this.master.isLeading) return;
     const followers = this.master.followers;
-    const holders = this.#writes.choose(this.#copies, followers);
+    const inSyncReplicas = this.#writes.choose(this.#copies, followers);
     const mayTell = followers.length > 0 && !pauses.holdsWrites && !changes.isAmidUnit;
     // Were this process started anew, it would have to know whom to ask.
-    if (holders !== undefined && mayTell && cluster?.isOnDisk === true) {
-      this.master.say(["ECHO", formatHolders(holders)]);
-      this.#writes.named(holders, followers, backlog.end);
+    if (inSyncReplicas !== undefined && mayTell && cluster?.isOnDisk === true) {
+      this.master.say(["ECHO", formatInSyncReplicas(inSyncReplicas)]);
+      this.#writes.named(inSyncReplicas, followers, backlog.end);
       this.master.flush();
     }
     this.#count();
@@ -219,10 +219,10 @@ export class WriteAcks implements OutputBuffer {
   }
 
   /** This node is a master from here on. @param holders as its own master named them last */
-  onPromoted(holders?: Holders): void {
+  onPromoted(inSyncReplicas?: InSyncReplicas): void {
     const { backlog, changes } = this.host;
     this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
-    this.#writes.onPromoted(holders, backlog.end);
+    this.#writes.onPromoted(inSyncReplicas, backlog.end);
     this.look();
   }
 }

@@ -46,12 +46,12 @@ interface Pattern {
 }
 
 /** Who owns a slot, as one node sees it; nobody does where there is no cluster. */
-export type SlotHolder = "nobody" | "self" | "master" | "other";
+export type SlotOwnership = "nobody" | "self" | "master" | "other";
 
 /** Of a sharded channel: its slot, and who owned that when it was looked at last. */
 interface Home {
   readonly slot: number;
-  holder: SlotHolder;
+  ownership: SlotOwnership;
 }
 
 export interface PubSubParts {
@@ -61,7 +61,7 @@ export interface PubSubParts {
   readonly slotStats: NodeSlotStats;
 }
 
-function isLost(before: SlotHolder, now: SlotHolder): boolean {
+function isLost(before: SlotOwnership, now: SlotOwnership): boolean {
   switch (now) {
     case "self":
       return false;
@@ -92,7 +92,7 @@ export class NodePubSub implements PubSub {
 
   constructor(private readonly parts: PubSubParts) {}
 
-  #holderOf(slot: number): SlotHolder {
+  #ownershipOf(slot: number): SlotOwnership {
     return this.parts.cluster?.holderOf(slot) ?? "nobody";
   }
 
@@ -192,9 +192,9 @@ export class NodePubSub implements PubSub {
   /** Slots may have changed hands. */
   routesChanged(): void {
     for (const [name, home] of this.#homes) {
-      const before = home.holder;
-      home.holder = this.#holderOf(home.slot);
-      if (!isLost(before, home.holder)) continue;
+      const before = home.ownership;
+      home.ownership = this.#ownershipOf(home.slot);
+      if (!isLost(before, home.ownership)) continue;
       for (const client of this.#subscribers.shard.get(name) ?? [])
         this.push(client, this.unsubscribe(client, "shard", name));
     }
@@ -224,7 +224,7 @@ export class NodePubSub implements PubSub {
     this.#subscribers[kind].set(name, subscribers);
     if (kind === "shard") {
       const slot = this.parts.keys.slotOf(bytesOf(name));
-      this.#homes.set(name, { slot, holder: this.#holderOf(slot) });
+      this.#homes.set(name, { slot, ownership: this.#ownershipOf(slot) });
     }
     return subscribers;
   }

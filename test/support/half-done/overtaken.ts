@@ -21,8 +21,8 @@ export type Places = Readonly<Record<string, string>>;
  */
 export function deletersOf(before: Places, after: Places, output: string): string[] {
   const held = Object.entries(before).map(([suffix, places]) => ({ suffix, names: namesIn(places) }));
-  const holders = new Set(held.flatMap(({ names }) => names));
-  return [...holders].filter((name) => {
+  const nodeNames = new Set(held.flatMap(({ names }) => names));
+  return [...nodeNames].filter((name) => {
     const had = held.filter(({ names }) => names.includes(name));
     const lost = had.filter(({ suffix, names }) => names.length === 1 && !(suffix in after));
     return lost.length > 0 && lost.length <= had.length - countMoved(name, output);

@@ -41,7 +41,14 @@ describe("a replica whose master has failed", () => {
   /** We are D; E has as much. */
   function candidate(): Heard {
     const node = new Heard(withReplicas(AS_REPLICA, B), { writeAcks: 1 });
-    const acked = { replId: REPL_ID, epoch: 2, copies: 1, holders: [D, E], isHolder: true, isWithheld: true };
+    const acked = {
+      replId: REPL_ID,
+      epoch: 2,
+      copies: 1,
+      inSyncReplicas: [D, E],
+      isInSync: true,
+      isWithheld: true,
+    };
     const facts = { offset: 100, masterLinkUp: true, masterLastSeenAtMs: node.nowMs, writesPaused: false };
     node.feed({ type: "replication", facts: { ...facts, acked } });
     node.take("send");

@@ -1,5 +1,10 @@
 import { describe, expect, test } from "bun:test";
-import { type Follower, formatHolders, HeldWrites, parseHolders } from "../../../src/replication/holders.ts";
+import {
+  type Follower,
+  formatInSyncReplicas,
+  HeldWrites,
+  parseInSyncReplicas,
+} from "../../../src/replication/holders.ts";
 
 const idOf = (digit: string): string => digit.repeat(40);
 
@@ -44,10 +49,10 @@ class Master {
 describe("the remark", () => {
   test("says who the holders are, and is read back", () => {
     const holders = { copies: 2, epoch: 7, sessions: new Map([[idOf("a"), "12345678"]]) };
-    const text = formatHolders(holders);
+    const text = formatInSyncReplicas(holders);
     expect(text).toBe(`slotmesh:holders 2 7 ${idOf("a")}/12345678`);
-    expect(parseHolders(text)).toEqual(holders);
-    expect(parseHolders("slotmesh:holders 0 7")).toEqual({ copies: 0, epoch: 7, sessions: new Map() });
+    expect(parseInSyncReplicas(text)).toEqual(holders);
+    expect(parseInSyncReplicas("slotmesh:holders 0 7")).toEqual({ copies: 0, epoch: 7, sessions: new Map() });
   });
 
   test.each([
@@ -57,7 +62,7 @@ describe("the remark", () => {
     "slotmesh:holders 1 7 a/b",
     "slotmesh:arrived 1",
     "",
-  ])("is not %p", (text) => expect(parseHolders(text)).toBeUndefined());
+  ])("is not %p", (text) => expect(parseInSyncReplicas(text)).toBeUndefined());
 });
 
 describe("a write", () => {

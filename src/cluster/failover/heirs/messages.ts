@@ -65,7 +65,7 @@ export interface Holding {
   readonly epoch: number;
   readonly offset: number;
   /** True if the replica still has every write that its master may have counted it for. */
-  readonly isHolder: boolean;
+  readonly isInSync: boolean;
   /** When the request was sent, by the requester's clock. */
   readonly askedAtMs: number;
 }
@@ -76,17 +76,17 @@ export interface Holding {
  */
 export function tell(turn: Turn, node: ClusterNode, question: string, acked: AckedWrites | undefined): void {
   const { offset } = turn.state.replication;
-  const words = [question, acked?.replId ?? "-", acked?.epoch ?? 0, offset, acked?.isHolder === true ? 1 : 0];
+  const words = [question, acked?.replId ?? "-", acked?.epoch ?? 0, offset, acked?.isInSync === true ? 1 : 0];
   sendToPeer(turn, node, "tell", words.join(" "));
 }
 
 export function parseHolding(text: string): Holding {
-  const [askedAtMs, replId = "", epoch, offset, isHolder] = text.split(" ");
+  const [askedAtMs, replId = "", epoch, offset, isInSync] = text.split(" ");
   return {
     askedAtMs: Number(askedAtMs),
     replId,
     epoch: Number(epoch),
     offset: Number(offset),
-    isHolder: isHolder === "1",
+    isInSync: isInSync === "1",
   };
 }

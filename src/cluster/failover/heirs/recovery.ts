@@ -36,12 +36,12 @@ export function recover(turn: Turn): void {
   const replicas = possibleCandidates(state);
   for (const replica of replicas) ask(turn, replica); // ask all again, because a replica may have restarted since its reply
   const silent = replicas.filter((replica) => !recovery.has(replica.id) && !isForeign(state, replica));
-  const holders = [...recovery].filter(([, { isHolder }]) => isHolder);
-  if (holders.length === 0) return silent.length === 0 ? endRecovery(turn) : undefined;
+  const inSyncReplicas = [...recovery].filter(([, { isInSync }]) => isInSync);
+  if (inSyncReplicas.length === 0) return silent.length === 0 ? endRecovery(turn) : undefined;
   if (silent.some(({ linkUp }) => linkUp)) return; // a connected replica that has not replied may have more data
-  const [best] = holders.reduce((a, b) => (hasMore(b[1], a[1]) ? b : a));
+  const [best] = inSyncReplicas.reduce((a, b) => (hasMore(b[1], a[1]) ? b : a));
   const replica = state.nodes.get(best);
-  const ids = silent.length === 0 ? holders.map(([id]) => id) : [];
+  const ids = silent.length === 0 ? inSyncReplicas.map(([id]) => id) : [];
   if (replica !== undefined) sendToPeer(turn, replica, "takeOver", ids.join(" "));
 }
 
@@ -60,7 +60,7 @@ export function answerMaster(turn: Turn, sender: ClusterNode, question: string):
   if (master === sender) return tell(turn, sender, question, acked);
   // The sender asks the replicas of every master without slots, because it may have replaced one of them. If
   // this replica's master is simply a new, empty master, reply that there is no data from the sender.
-  const mayBeReplaced = !masterLinkUp && acked?.holders.includes(sender.id) === true;
+  const mayBeReplaced = !masterLinkUp && acked?.inSyncReplicas.includes(sender.id) === true;
   if (isMaster(master) && master.slotCount === 0 && !mayBeReplaced) tell(turn, sender, question, undefined);
 }
 

@@ -37,7 +37,7 @@ import { release, rivalsOf, withhold } from "./withholding.ts";
  */
 export function whyItMayLackWrites({ state }: Turn): string | undefined {
   const { options, replication } = state;
-  if (replication.acked === undefined ? options.writeAcks === 0 : replication.acked.isHolder)
+  if (replication.acked === undefined ? options.writeAcks === 0 : replication.acked.isInSync)
     return undefined;
   return "this replica may lack acknowledged writes; restart the master, or accept losing them with CLUSTER FAILOVER TAKEOVER";
 }
@@ -88,7 +88,7 @@ export function hasEveryWrite(turn: Turn): boolean {
  * replica. Undefined if there was no such comparison.
  */
 const chosenAmong = ({ manual }: ClusterState): readonly NodeId[] | undefined =>
-  manual.phase === "ready" ? manual.holders : undefined;
+  manual.phase === "ready" ? manual.inSyncReplicas : undefined;
 
 /**
  * The replies that a candidate needs: from all siblings in `each`, and from `someCount` of the siblings in
@@ -100,12 +100,13 @@ interface Asked {
   readonly someCount: number;
 }
 
-function whomToAsk(state: ClusterState, { holders, copies }: AckedWrites): Asked {
+function whomToAsk(state: ClusterState, { inSyncReplicas, copies }: AckedWrites): Asked {
   const isOther = (id: NodeId): boolean => id !== state.myself.id;
   const compared = chosenAmong(state);
   if (compared !== undefined) return { each: compared.filter(isOther), some: [], someCount: 0 };
-  const siblings = holders.filter(isOther);
-  const someCount = Math.max(1, holders.length - copies + 1) - (holders.length - siblings.length);
+  const siblings = inSyncReplicas.filter(isOther);
+  const someCount =
+    Math.max(1, inSyncReplicas.length - copies + 1) - (inSyncReplicas.length - siblings.length);
   // Also ask competing candidates that are not listed as in sync. One of them may have replaced the master
   // and acknowledged writes of its own.
   const each = rivalsOf(state).filter((id) => !siblings.includes(id));
@@ -121,7 +122,7 @@ export function withdraw(turn: Turn): void {
   if (state.askedSiblingsAtMs === 0) return;
   forgetStandings(turn);
   release(turn, state.myself.id);
-  for (const id of state.replication.acked?.holders ?? []) {
+  for (const id of state.replication.acked?.inSyncReplicas ?? []) {
     const node = state.nodes.get(id);
     if (node !== undefined && node !== state.myself) sendToPeer(turn, node, "withdraw");
   }
@@ -154,7 +155,7 @@ export function forgetStandings({ state, nowMs }: Turn): void {
 export function hearTell(turn: Turn, sender: ClusterNode, text: string): void {
   const { state } = turn;
   const holding = parseHolding(text);
-  if (holding.isHolder && holding.askedAtMs >= state.standingsSinceMs)
+  if (holding.isInSync && holding.askedAtMs >= state.standingsSinceMs)
     state.standings.set(sender.id, holding);
   hearHolding(turn, sender, holding);
 }
@@ -163,7 +164,7 @@ export function hearTell(turn: Turn, sender: ClusterNode, text: string): void {
 export function handleTakeOver(turn: Turn, sender: ClusterNode, text: string): void {
   const { state } = turn;
   if (state.masterOf(state.myself) !== sender || state.manual.phase !== "idle") return;
-  if (state.replication.acked?.isHolder === true)
+  if (state.replication.acked?.isInSync === true)
     startForced(turn, text === "" ? undefined : text.split(" "));
 }
 
@@ -176,7 +177,7 @@ export function hearAsk(turn: Turn, sender: ClusterNode, question: string): void
   if (!isReplica(state.myself)) return;
   if (isMaster(sender)) return answerMaster(turn, sender, question);
   if (sender.masterId !== state.myself.masterId) return;
-  if (state.replication.acked?.isHolder !== true || state.saveFault !== undefined) return;
+  if (state.replication.acked?.isInSync !== true || state.saveFault !== undefined) return;
   turn.promise(); // the fence must survive a restart
   withhold(turn, sender.id, question);
 }

@@ -59,7 +59,7 @@ test("a replica that gets a copy knows which slots are leaving, and forgets what
   replica.departures.leaving([5], TARGET);
   const [replId, mark] = ["1".repeat(40), "2".repeat(40)];
   const origin = { replId, mark, offset: 0, database: 0, createdAtMs: 0, source: master.snapshots.source };
-  const copy = new ReplicaCopy(master, { ...origin, holders: undefined });
+  const copy = new ReplicaCopy(master, { ...origin, inSyncReplicas: undefined });
   const reader = copy.bytes.open("test", 0)!;
   copy.snapshot.complete();
   const failed = (reason: string): never => {
