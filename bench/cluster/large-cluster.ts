@@ -296,7 +296,7 @@ export class LargeCluster {
 /**
  * Creates a cluster whose nodes have not met yet. The slots are divided among the first half of the nodes.
  */
-export function strangers(count: number, nodeTimeoutMs: number): LargeCluster {
+export function createUnjoined(count: number, nodeTimeoutMs: number): LargeCluster {
   const cluster = new LargeCluster(count, nodeTimeoutMs);
   const masters = count / 2;
   for (let i = 0; i < masters; i++) {

@@ -1,7 +1,7 @@
 // Benchmark: large simulated clusters, in virtual time. It measures the time to converge after CLUSTER MEET,
 // the idle bus traffic, and the time to recover when several masters fail at once.
 import { hasFailed } from "../../src/cluster/node.ts";
-import { type LargeCluster, sizesOr, strangers } from "./large-cluster.ts";
+import { type LargeCluster, sizesOr, createUnjoined } from "./large-cluster.ts";
 import { compact, type Findings, type Options } from "../report.ts";
 
 /**
@@ -36,7 +36,7 @@ function strike(cluster: LargeCluster, count: number): { detected: number; recov
 export async function run({ isQuick }: Options): Promise<Findings> {
   const figures: Record<string, number> = {};
   const rows = (isQuick ? SIZES.slice(0, 2) : sizesOr(SIZES)).map((size) => {
-    const cluster = strangers(size, NODE_TIMEOUT_MS);
+    const cluster = createUnjoined(size, NODE_TIMEOUT_MS);
     cluster.run(200);
     cluster.meet();
     const agreed = cluster.runUntil(() => cluster.isWhole(), LONGEST_MS);

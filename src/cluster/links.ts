@@ -20,7 +20,8 @@ const GIVE_WAY_MS = 200;
 export function connectInTurn(turn: Turn, node: ClusterNode): void {
   if (node.linkCreatedAtMs !== 0) return turn.openLink(node);
   for (const link of turn.state.links.values())
-    if (link.stranger === node.id && link.node === undefined) return claimInbound(turn, link, node, "ping");
+    if (link.unknownSenderId === node.id && link.node === undefined)
+      return claimInbound(turn, link, node, "ping");
   const isNew = turn.isStarting || turn.nowMs - node.createdAtMs < GIVE_WAY_MS;
   if (!isNew || node.id > turn.state.myself.id) turn.openLink(node);
 }

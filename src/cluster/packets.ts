@@ -44,7 +44,7 @@ export function hearPacket(turn: Turn, linkId: LinkId, message: BusMessage): voi
     claimInbound(turn, link, sender, body.type);
     hearHeader(turn, sender, header);
     hearPaused(turn, sender, header);
-  } else if (link.inbound) link.stranger = header.sender;
+  } else if (link.inbound) link.unknownSenderId = header.sender;
   if (link.node !== undefined) link.node.dataReceivedAtMs = turn.nowMs;
   dispatch(turn, link, sender, header, body);
 }

@@ -62,7 +62,7 @@ export interface Link {
    */
   isWelcomed?: true;
   /** Inbound link: the id of a sender that was unknown when its packet arrived. */
-  stranger?: NodeId;
+  unknownSenderId?: NodeId;
   /** True if both ends are slotmesh nodes, so that either end can use the link as its outbound link. */
   isShareable?: true;
   /**

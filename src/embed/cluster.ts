@@ -43,7 +43,7 @@ export class Cluster {
    */
   constructor(
     readonly members: Member[],
-    private readonly addStranger: () => Promise<Member>,
+    private readonly startExtraNode: () => Promise<Member>,
     private readonly end: () => Promise<void>,
   ) {
     this.#conditions = new Conditions(() => this.members.map(({ node }) => node));
@@ -119,7 +119,7 @@ export class Cluster {
     this.#requireStarted();
     if (master !== undefined && isReplica(master.cluster.state.myself))
       throw new Error(`port ${master.port} is a replica: replicaOf must be a master`);
-    const member = await this.addStranger();
+    const member = await this.startExtraNode();
     if (resetCount !== this.#resetCount) {
       await member.node.close();
       removeDirectory(member.node.dir);

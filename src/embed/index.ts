@@ -25,7 +25,7 @@ import { Cluster } from "./cluster.ts";
 import { addressOf, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
 import { makeWorkDirectory, startNode } from "./node-start.ts";
 import { ended, type EmbeddedNode } from "./node.ts";
-import { type Members, startMembers, startStranger } from "./members.ts";
+import { type Members, startMembers, startUnjoinedNode } from "./members.ts";
 import { READY_TIMEOUT_MS, untilWhole } from "./readiness.ts";
 import { startWatched } from "./sentinels.ts";
 import { readClusterOptions, readSentinelsOptions, readServerOptions } from "./start-options.ts";
@@ -84,15 +84,17 @@ async function launchCluster(options: ClusterOptions): Promise<EmbeddedCluster> 
     const started = await startMembers(dirs, masters, options);
     nodes.push(...started.nodes);
     await untilJoined(started, { masters, replicas, timeoutMs });
-    const addStranger = (): Promise<Member> => {
-      const member = startStranger(`${dir}/node-${dirs.length + added.length + 1}`, options).then((node) => {
-        nodes.push(node);
-        return createMember(node);
-      });
+    const startExtraNode = (): Promise<Member> => {
+      const member = startUnjoinedNode(`${dir}/node-${dirs.length + added.length + 1}`, options).then(
+        (node) => {
+          nodes.push(node);
+          return createMember(node);
+        },
+      );
       added.push(member);
       return member;
     };
-    return createClusterHandle(new Cluster(nodes.map(createMember), addStranger, stop));
+    return createClusterHandle(new Cluster(nodes.map(createMember), startExtraNode, stop));
   } catch (error) {
     await stop().catch(() => {}); // report the start error, not a cleanup error
     throw error;

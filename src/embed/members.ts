@@ -34,7 +34,7 @@ const forMember = ({ config = {} }: ClusterOptions): Directives => ({
  * Starts an additional node that has not met any other node yet. Rejects with a StartError if it cannot
  * start.
  */
-export const startStranger = (dir: string, options: ClusterOptions): Promise<EmbeddedNode> =>
+export const startUnjoinedNode = (dir: string, options: ClusterOptions): Promise<EmbeddedNode> =>
   startNode({
     dir,
     config: forMember(options),

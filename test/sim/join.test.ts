@@ -11,7 +11,7 @@ setDefaultTimeout(120_000);
 const SLOTS = 16_384;
 
 /** Creates nodes that have not met yet and divides the slots among the masters. */
-function strangers(
+function createUnjoined(
   masters: number,
   replicas: number,
   seed: number,
@@ -43,7 +43,7 @@ describe("convergence after CLUSTER MEET", () => {
     [30, 1000],
   ])("%d nodes converge within %d ms over 1 ms links", (count, withinMs) => {
     for (const seed of count > 12 ? [1] : [1, 2, 3, 4, 5]) {
-      const world = strangers(count, 0, seed, true);
+      const world = createUnjoined(count, 0, seed, true);
       world.run(150);
       world.meetAll();
       expect(world.runUntil("agreed", withinMs)).toBeLessThanOrEqual(withinMs);
@@ -53,7 +53,7 @@ describe("convergence after CLUSTER MEET", () => {
 
   test("six nodes converge when delays of 1 to 20 ms reorder packets across links", () => {
     for (let seed = 1; seed <= 20; seed++) {
-      const world = strangers(6, 0, seed, true, [1, 20]);
+      const world = createUnjoined(6, 0, seed, true, [1, 20]);
       world.run(150);
       world.meetAll();
       world.runUntil("agreed", 1500);
@@ -62,7 +62,7 @@ describe("convergence after CLUSTER MEET", () => {
 
   test("six nodes converge while links keep breaking", () => {
     for (let seed = 1; seed <= 20; seed++) {
-      const world = strangers(6, 0, seed, true, [1, 20]);
+      const world = createUnjoined(6, 0, seed, true, [1, 20]);
       world.run(150);
       world.meetAll();
       for (let n = 0; n < 60; n++) {
@@ -75,7 +75,7 @@ describe("convergence after CLUSTER MEET", () => {
 
   test("nodes converge when each meets only the previous node", () => {
     for (let seed = 1; seed <= 10; seed++) {
-      const world = strangers(6, 0, seed, true);
+      const world = createUnjoined(6, 0, seed, true);
       world.run(150);
       for (const [i, node] of world.nodes.slice(1).entries()) {
         const { ip, port } = world.nodes[i]!;
@@ -86,7 +86,7 @@ describe("convergence after CLUSTER MEET", () => {
   });
 
   test("three masters and three nodes that become their replicas converge", () => {
-    const world = strangers(3, 3, 5, true);
+    const world = createUnjoined(3, 3, 5, true);
     world.run(150);
     world.meetAll();
     world.runUntil("agreed", 300);
@@ -102,7 +102,7 @@ describe("convergence after CLUSTER MEET", () => {
 test("masters that start with the same epoch end up with distinct epochs", () => {
   for (const count of [2, 6, 12]) {
     for (let seed = 1; seed <= 5; seed++) {
-      const world = strangers(count, 0, seed, false, [1, 15]);
+      const world = createUnjoined(count, 0, seed, false, [1, 15]);
       world.run(150);
       world.meetAll();
       const settled = (): boolean =>
@@ -114,7 +114,7 @@ test("masters that start with the same epoch end up with distinct epochs", () =>
 
 test("the same seed reproduces a simulation exactly", () => {
   const run = (seed: number): string => {
-    const world = strangers(6, 3, seed, false, [1, 30]);
+    const world = createUnjoined(6, 3, seed, false, [1, 30]);
     world.meetAll();
     world.run(3000);
     const views = world.nodes.map((node) => formatNodesConf(node.machine.state));
@@ -125,7 +125,7 @@ test("the same seed reproduces a simulation exactly", () => {
 });
 
 test("the number of messages during and after a join is bounded", () => {
-  const world = strangers(12, 0, 3, true);
+  const world = createUnjoined(12, 0, 3, true);
   world.run(150);
   world.meetAll();
   world.runUntil("agreed", 500);
@@ -159,7 +159,7 @@ describe("CLUSTER FORGET", () => {
 
   test("is not undone by a reconnect, whichever node sent the original MEET", () => {
     for (const seed of [1, 2, 3, 4, 5, 6]) {
-      const world = strangers(3, 0, seed, true);
+      const world = createUnjoined(3, 0, seed, true);
       world.run(150);
       world.meetAll();
       world.runUntil("agreed", 1000);
@@ -275,7 +275,7 @@ test("the cluster converges after all nodes restart at once", () => {
 });
 
 test("a MEET between nodes of two clusters merges the clusters", () => {
-  const world = strangers(6, 0, 31, true);
+  const world = createUnjoined(6, 0, 31, true);
   world.run(150);
   const meet = (from: string, to: string): void => {
     const { ip, port } = world.node(to);

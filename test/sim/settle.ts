@@ -23,8 +23,8 @@ export function calm(world: World): void {
     world.restart(node.name);
   }
   for (const node of world.nodes) {
-    const stranger = world.nodes.find(({ machine }) => !machine.state.nodes.has(node.id));
-    if (stranger !== undefined) world.introduce(node.name, stranger.name);
+    const unawarePeer = world.nodes.find(({ machine }) => !machine.state.nodes.has(node.id));
+    if (unawarePeer !== undefined) world.introduce(node.name, unawarePeer.name);
   }
 }
 

@@ -10,8 +10,8 @@ setDefaultTimeout(120_000);
  * Creates nodes that have not met yet: `masters` nodes that divide all slots, and further nodes without
  * slots.
  */
-function withStrangers(masters: number, strangers: number, seed: number): World {
-  const world = new World({ seed, masters: masters + strangers, joined: false });
+function createUnjoined(masters: number, slotless: number, seed: number): World {
+  const world = new World({ seed, masters: masters + slotless, joined: false });
   for (let i = 0; i < masters; i++) {
     const start = Math.round((i * 16_384) / masters);
     const end = Math.round(((i + 1) * 16_384) / masters) - 1;
@@ -30,7 +30,7 @@ const importing = (world: World, name: string): (string | undefined)[] =>
   [...world.node(name).machine.state.slots.importing.values()].map((id) => world.nameOf(id));
 
 test("a solo node serves every slot until its first cluster configuration command", () => {
-  const world = withStrangers(0, 1, 1);
+  const world = createUnjoined(0, 1, 1);
   const { machine } = world.node("m0");
   expect(machine.state.solo).toBe(true);
   expect(machine.serveHere.every((here) => here === 1)).toBe(true);
@@ -40,7 +40,7 @@ test("a solo node serves every slot until its first cluster configuration comman
 });
 
 test("a node without peers claims the slots of its keys as soon as it leaves solo mode", () => {
-  const world = withStrangers(0, 1, 2);
+  const world = createUnjoined(0, 1, 2);
   const node = world.node("m0");
   node.keys.set(7, 1).set(9000, 3);
   expect(world.ask("m0", { type: "addSlots", ranges: [{ start: 7, end: 8 }] })).toEqual({ status: "OK" });
@@ -53,7 +53,7 @@ describe("keys in slots that other nodes own", () => {
       ["m3", "m1"],
       ["m1", "m3"],
     ] as const) {
-      const world = withStrangers(3, 1, 3);
+      const world = createUnjoined(3, 1, 3);
       world.node("m3").keys.set(0, 1).set(16_383, 2);
       meet(world, "m1", "m0");
       meet(world, "m2", "m0");
@@ -82,7 +82,7 @@ describe("keys in slots that other nodes own", () => {
 
 test("when several nodes join with keys in one slot, one node owns it and all keep their keys", () => {
   for (let seed = 1; seed <= 100; seed++) {
-    const world = withStrangers(0, 3, seed);
+    const world = createUnjoined(0, 3, seed);
     for (const node of world.nodes) node.keys.set(5, 1).set(1000 + node.port, 1);
     world.meetAll();
     world.run(8000);

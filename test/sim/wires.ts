@@ -75,7 +75,7 @@ export class Wires {
       soon: (run) => this.#later({ node, incarnation }, 0, run),
       connect: (ip, port, done) => this.#connect(node, ip, port, done),
       isFull: false,
-      mostStrangers: 256,
+      maxUnknownPeers: 256,
     };
   }
 

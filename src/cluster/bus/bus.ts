@@ -3,13 +3,13 @@
 // `BusHandlers`.
 import type { ClusterEffect, ClusterEvent } from "../events.ts";
 import { isAboutInterest } from "./compact/frame.ts";
-import { FRAME_LIMIT, type FrameDecoder, STRANGERS_FRAME_LIMIT } from "./frames.ts";
+import { FRAME_LIMIT, type FrameDecoder, UNKNOWN_PEER_FRAME_LIMIT } from "./frames.ts";
 import { LinkCodec, SharedCodec } from "./link-codec.ts";
 import type { ClusterMachine } from "../machine.ts";
 import type { BodyType, BusMessage, LinkId } from "./message.ts";
 import { isInHandshake } from "../node.ts";
 import type { ReplicationFacts } from "../state.ts";
-import { Strangers } from "./strangers.ts";
+import { UnknownPeers } from "./strangers.ts";
 import type { BusConnection, BusConnectionUser, Transport } from "./transport.ts";
 
 /** Interval between two ticks of the state machine. */
@@ -66,7 +66,7 @@ class BusLink implements BusConnectionUser {
     frames.add(chunk);
     for (;;) {
       // The previous message may have identified the peer, which raises the limit.
-      frames.frameLimit = bus.leadsToKnown(link) ? FRAME_LIMIT : STRANGERS_FRAME_LIMIT;
+      frames.frameLimit = bus.leadsToKnown(link) ? FRAME_LIMIT : UNKNOWN_PEER_FRAME_LIMIT;
       const next = codec.next();
       if (next === undefined) break;
       if ("malformed" in next) return this.refused(next.malformed);
@@ -98,7 +98,7 @@ export class ClusterBus {
   #isStopped = false;
   readonly #links = new Map<LinkId, BusLink>();
   /** Inbound links on which no known node has sent a packet. */
-  readonly #strangers = new Strangers<BusLink>();
+  readonly #unknownPeers = new UnknownPeers<BusLink>();
   /** Outbound links that are connecting. An id is removed if the state machine disconnects it meanwhile. */
   readonly #connecting = new Set<LinkId>();
   readonly #waiting: ClusterEvent[] = [];
@@ -237,13 +237,13 @@ export class ClusterBus {
 
   /** Called after a link has received data. Enforces the buffer limit for unknown peers. */
   wasHeard(link: BusLink): void {
-    if (!this.#strangers.has(link)) return;
-    if (this.machine.state.links.get(link.id)?.node !== undefined) this.#strangers.delete(link);
-    else if (this.#strangers.isGreedy(link)) link.connection.close();
+    if (!this.#unknownPeers.has(link)) return;
+    if (this.machine.state.links.get(link.id)?.node !== undefined) this.#unknownPeers.delete(link);
+    else if (this.#unknownPeers.isGreedy(link)) link.connection.close();
   }
 
   wasClosed(link: BusLink): void {
-    this.#strangers.delete(link);
+    this.#unknownPeers.delete(link);
     if (!this.#links.delete(link.id)) return;
     this.feed({ type: "unlinked", link: link.id });
   }
@@ -257,8 +257,8 @@ export class ClusterBus {
     this.#links.set(link.id, link);
     const { localAddress: localIp, remoteAddress: remoteIp } = connection;
     this.feed({ type: "accepted", link: link.id, localIp, remoteIp });
-    for (const stranger of this.#strangers.add(link, this.transport.mostStrangers))
-      stranger.connection.close();
+    for (const evicted of this.#unknownPeers.add(link, this.transport.maxUnknownPeers))
+      evicted.connection.close();
     return link;
   }
 

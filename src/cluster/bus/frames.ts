@@ -15,7 +15,7 @@ export const FRAME_LIMIT = 1 << 30;
  * Maximum frame size from an unknown peer, which only needs to send heartbeats: enough for gossip about
  * thousands of nodes.
  */
-export const STRANGERS_FRAME_LIMIT = 1 << 20;
+export const UNKNOWN_PEER_FRAME_LIMIT = 1 << 20;
 
 /** Size limit for all extensions of a heartbeat together, and for the body of a frame of an unknown type. */
 const SPARE_BYTES = 1 << 20;

@@ -9,12 +9,12 @@
 const KEPT_BYTES = 131_072;
 
 /** The buffer sizes of a cluster bus connection. */
-export interface StrangerLink {
+export interface UnknownPeerLink {
   readonly frames: { readonly pendingBytes: number };
   readonly connection: { readonly queuedBytes: number };
 }
 
-export class Strangers<L extends StrangerLink> {
+export class UnknownPeers<L extends UnknownPeerLink> {
   readonly #links = new Set<L>();
 
   get count(): number {

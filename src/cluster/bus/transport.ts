@@ -45,5 +45,5 @@ export interface Transport {
   /** True if no more connections can be opened. */
   readonly isFull: boolean;
   /** Maximum number of inbound connections from unknown peers. */
-  readonly mostStrangers: number;
+  readonly maxUnknownPeers: number;
 }

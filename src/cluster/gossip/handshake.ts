@@ -122,7 +122,8 @@ export function completeHandshake(
   node.metAtMs = nowMs;
   node.isJoinPending = true;
   confirmJoin(node, link, type);
-  for (const other of state.links.values()) if (other.stranger === node.id) confirmJoin(node, other, "ping");
+  for (const other of state.links.values())
+    if (other.unknownSenderId === node.id) confirmJoin(node, other, "ping");
   turn.log("verbose", `Handshake with node ${node.id} completed.`);
   hearHeader(turn, node, header);
   introduce(turn, node);

@@ -11,11 +11,11 @@ import { listenOnAll } from "../client/listen.ts";
 /** Milliseconds an attempt to connect to a peer may take. */
 const CONNECT_TIMEOUT_MS = 5_000;
 /** Strangers at a time, where the limit of open files is no hindrance: a large cluster introduces itself at once. */
-const MOST_STRANGERS = 256;
+const MAX_UNKNOWN_PEERS = 256;
 /** One in so many sockets may be a stranger's. */
-const STRANGERS_SHARE = 8;
+const SOCKETS_PER_UNKNOWN_PEER = 8;
 /** Strangers when all sockets are taken. */
-const FEWEST_STRANGERS = 4;
+const MIN_UNKNOWN_PEERS = 4;
 
 export const sockets: Transport = {
   nowMs,
@@ -28,11 +28,11 @@ export const sockets: Transport = {
   get isFull() {
     return openSockets.areAllTaken;
   },
-  get mostStrangers() {
-    if (openSockets.areAllTaken) return FEWEST_STRANGERS;
+  get maxUnknownPeers() {
+    if (openSockets.areAllTaken) return MIN_UNKNOWN_PEERS;
     return Math.max(
-      FEWEST_STRANGERS,
-      Math.min(MOST_STRANGERS, Math.floor(openSockets.limit / STRANGERS_SHARE)),
+      MIN_UNKNOWN_PEERS,
+      Math.min(MAX_UNKNOWN_PEERS, Math.floor(openSockets.limit / SOCKETS_PER_UNKNOWN_PEER)),
     );
   },
 };

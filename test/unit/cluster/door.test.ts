@@ -1,7 +1,7 @@
 // What packets may say, and what is refused although it is well formed; and how long strangers may hold a connection.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { encodeMessage } from "../../../src/cluster/bus/codec.ts";
-import { FrameDecoder, STRANGERS_FRAME_LIMIT } from "../../../src/cluster/bus/frames.ts";
+import { FrameDecoder, UNKNOWN_PEER_FRAME_LIMIT } from "../../../src/cluster/bus/frames.ts";
 import type { Body, BusMessage, GossipEntry, Header } from "../../../src/cluster/bus/message.ts";
 import { formatNodesConf, parseNodesConf } from "../../../src/cluster/nodes-conf.ts";
 import { describeInfo } from "../../../src/cluster/requests/replies.ts";
@@ -175,7 +175,7 @@ describe("a frame is refused before it has come", () => {
     return bytes;
   };
   test.each([
-    ["a stranger's publication of 2 MB", begun(4, 2 << 20), STRANGERS_FRAME_LIMIT],
+    ["a stranger's publication of 2 MB", begun(4, 2 << 20), UNKNOWN_PEER_FRAME_LIMIT],
     ["anything of 4 GB", begun(4, 0xffffffff), undefined],
     ["a PING of 100 MB with three entries", begun(0, 100 << 20, 3), undefined],
     ["a FAIL of 3000 bytes", begun(3, 3000), undefined],

@@ -24,8 +24,8 @@ export class SignedTransport implements Transport {
     return this.inner.isFull;
   }
 
-  get mostStrangers(): number {
-    return this.inner.mostStrangers;
+  get maxUnknownPeers(): number {
+    return this.inner.maxUnknownPeers;
   }
 
   connect(...[ip, port, done]: Parameters<Transport["connect"]>): void {

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { Profiles } from "../../../../src/cluster/bus/compact/profiles.ts";
 import { CompactReader } from "../../../../src/cluster/bus/compact/reader.ts";
-import { FrameDecoder, STRANGERS_FRAME_LIMIT } from "../../../../src/cluster/bus/frames.ts";
+import { FrameDecoder, UNKNOWN_PEER_FRAME_LIMIT } from "../../../../src/cluster/bus/frames.ts";
 import { formatNodesConf, parseNodesConf, type SavedNode } from "../../../../src/cluster/nodes-conf.ts";
 import { slotRanges } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { mutate, mutateCompact, recordedPackets } from "../../../support/mutate-bus.ts";
@@ -68,7 +68,7 @@ test.each(Array.from({ length: RUNS }, (_, i) => first + i))("seed %d", (seed) =
     if (link < 0)
       node.machine.step({ type: "accepted", link, localIp: "10.0.0.1", remoteIp: "10.0.0.77" }, node.nowMs);
     const decoder = decoders.get(link) ?? new FrameDecoder();
-    decoder.frameLimit = STRANGERS_FRAME_LIMIT;
+    decoder.frameLimit = UNKNOWN_PEER_FRAME_LIMIT;
     decoder.compact ??= new CompactReader(profiles);
     decoders.set(link, decoder);
     const bytes = random.chance(0.5) ? mutate(random, packets) : mutateCompact(random, packets);
@@ -83,7 +83,7 @@ test.each(Array.from({ length: RUNS }, (_, i) => first + i))("seed %d", (seed) =
       decoders.delete(link);
       break;
     }
-    expect(decoder.pendingBytes).toBeLessThan(STRANGERS_FRAME_LIMIT);
+    expect(decoder.pendingBytes).toBeLessThan(UNKNOWN_PEER_FRAME_LIMIT);
     if (random.chance(0.1)) node.wait(100);
     for (const effect of node.effects) if (effect.type === "disconnect") decoders.delete(effect.link);
     node.linkAll();
