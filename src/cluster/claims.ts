@@ -318,7 +318,7 @@ function settleCollision(turn: Turn, sender: ClusterNode, senderEpoch: number): 
   // In these cases a later heartbeat resolves the collision.
   if (mayBeReplaced(state)) return;
   if (state.saveFault !== undefined || !hasNextEpoch(state.currentEpoch)) return;
-  turn.promise();
+  turn.beginDurableChange();
   state.currentEpoch++;
   myself.configEpoch = state.currentEpoch;
   turn.notes.announce = true;

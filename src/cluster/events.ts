@@ -101,7 +101,7 @@ export type ClusterEffect =
    * Replica: stop or resume sending acknowledgements to the master, then send a `replication` event
    * immediately.
    */
-  | { readonly type: "withholdAcks"; readonly on: boolean }
+  | { readonly type: "fenceAcks"; readonly on: boolean }
   /** Deliver a Pub/Sub message from another node to local subscribers. */
   | {
       readonly type: "deliver";

@@ -1,5 +1,5 @@
 // Computes cluster_state (ok or fail), which decides whether this node serves requests.
-import { awaitsRivals } from "./failover/heirs/withholding.ts";
+import { isAwaitingCandidates } from "./failover/heirs/withholding.ts";
 import { hasFailed, isInHandshake, isMaster, isSuspectedOrFailed } from "./node.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { quorum } from "./failure.ts";
@@ -53,7 +53,7 @@ export class Health {
   update(turn: Turn): boolean {
     const { state, nowMs } = turn;
     const reachable = countMasters(turn);
-    if (this.#holdsBack(turn) || state.recovery !== undefined || awaitsRivals(state)) {
+    if (this.#holdsBack(turn) || state.recovery !== undefined || isAwaitingCandidates(state)) {
       state.current = false;
       if (state.ok) {
         state.ok = false;

@@ -39,7 +39,7 @@ import { broadcastPong, tellNews } from "./gossip/heartbeats.ts";
 import { Health } from "./health.ts";
 import { endRecovery, mustRecover } from "./failover/heirs/recovery.ts";
 import { forgetStandings } from "./failover/heirs/standing.ts";
-import { answerCandidates, endWithholding, withholdAgain } from "./failover/heirs/withholding.ts";
+import { answerCandidates, unfence, restoreFence } from "./failover/heirs/withholding.ts";
 import { connectInTurn, greet, loseLink } from "./links.ts";
 import { ageManual, catchUp, pingSuccessor } from "./failover/manual-failover.ts";
 import {
@@ -151,7 +151,8 @@ class Machine implements ClusterMachine {
     this.state.configure(options);
     this.state.solo = isAlone(this.state);
     if (mustRecover(this.state)) this.state.recovery = new Map();
-    if (saved.rivals !== undefined && options.writeAcks > 0) withholdAgain(this.#turn, saved.rivals);
+    if (saved.competingCandidates !== undefined && options.writeAcks > 0)
+      restoreFence(this.#turn, saved.competingCandidates);
     this.#routes.refresh(this.state);
     if (self === undefined) this.#turn.saveNow();
   }
@@ -174,7 +175,7 @@ class Machine implements ClusterMachine {
           "notice",
           "Replicas may have acknowledged writes that were lost in this restart. Waiting for every replica to reply before serving.",
         );
-      if (this.state.withholding !== undefined) this.#turn.do({ type: "withholdAcks", on: true });
+      if (this.state.fence !== undefined) this.#turn.do({ type: "fenceAcks", on: true });
     });
   }
 
@@ -226,7 +227,7 @@ class Machine implements ClusterMachine {
         state.configure(event.options);
         if (event.options.writeAcks === 0) {
           endRecovery(turn);
-          endWithholding(turn);
+          unfence(turn);
         }
         turn.saveSoon();
         turn.noteTopology();

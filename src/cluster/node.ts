@@ -24,7 +24,7 @@ export interface Favourite {
   /** When this node first voted for a replica of that master. */
   readonly sinceMs: number;
   /** The best-ranked sibling that was denied a vote and outranks this candidate. */
-  readonly rival?: NodeId;
+  readonly nextCandidate?: NodeId;
 }
 
 export interface ClusterNode {

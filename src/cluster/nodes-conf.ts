@@ -19,7 +19,7 @@
 //   number.
 //
 // The fields that newer Redis versions write after the hostname are ignored.
-import { rivalsOf } from "./failover/heirs/withholding.ts";
+import { competingCandidatesOf } from "./failover/heirs/withholding.ts";
 import {
   FLAG_FAIL,
   FLAG_HANDSHAKE,
@@ -114,9 +114,9 @@ export function describeNodes(state: ClusterState): string {
   return text;
 }
 
-function rivalsText(state: ClusterState): string {
-  const rivals = rivalsOf(state);
-  return rivals.length === 0 ? "" : ` rivals ${rivals.join(",")}`;
+function candidatesText(state: ClusterState): string {
+  const competingCandidates = competingCandidatesOf(state);
+  return competingCandidates.length === 0 ? "" : ` rivals ${competingCandidates.join(",")}`;
 }
 
 /** Returns the contents of nodes.conf. */
@@ -124,7 +124,7 @@ export function formatNodesConf(state: ClusterState): string {
   let text = "";
   for (const node of state.nodes.values()) if (!isInHandshake(node)) text += `${describeNode(state, node)}\n`;
   const { currentEpoch, lastVoteEpoch } = state;
-  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${givenText(state)}${rivalsText(state)}${successorText(state)}\n`;
+  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${givenText(state)}${candidatesText(state)}${successorText(state)}\n`;
 }
 
 function successorText(state: ClusterState): string {
@@ -179,7 +179,7 @@ export interface NodesConf {
   readonly disowned?: readonly SlotRange[];
   readonly given?: readonly SlotRange[];
   /** The candidates for which this replica was fenced (see failover/write-acks/fencing.ts). */
-  readonly rivals?: readonly NodeId[];
+  readonly competingCandidates?: readonly NodeId[];
   readonly successor?: NodeId;
 }
 
@@ -205,7 +205,7 @@ export function parseNodesConf(text: string): NodesConf {
   let leaving: ReadonlyMap<number, NodeId> = new Map();
   let disowned: readonly SlotRange[] = [];
   let given: readonly SlotRange[] = [];
-  let rivals: readonly NodeId[] = [];
+  let competingCandidates: readonly NodeId[] = [];
   let successor: NodeId | undefined;
   for (const [index, raw] of text.split("\n").entries()) {
     const line = raw.trim();
@@ -226,7 +226,7 @@ export function parseNodesConf(text: string): NodesConf {
           continue;
         }
         if (fields[i] === "rivals") {
-          rivals = fields[i + 1]!.split(",").map((id) => readId(index + 1, id));
+          competingCandidates = fields[i + 1]!.split(",").map((id) => readId(index + 1, id));
           continue;
         }
         const value = readNumber(index + 1, fields[i + 1], `variable ${fields[i]}`);
@@ -250,7 +250,7 @@ export function parseNodesConf(text: string): NodesConf {
     leaving,
     ...(disowned.length > 0 ? { disowned } : {}),
     ...(given.length > 0 ? { given } : {}),
-    ...(rivals.length > 0 ? { rivals } : {}),
+    ...(competingCandidates.length > 0 ? { competingCandidates } : {}),
     ...(successor === undefined ? {} : { successor }),
   };
 }

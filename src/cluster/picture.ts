@@ -12,14 +12,14 @@ import type { ClusterState } from "./state.ts";
  */
 export function takePicture(state: ClusterState): () => void {
   const { currentEpoch, lastVoteEpoch, ok, current, size, solo, unsettledSinceMs, election, manual } = state;
-  const { epochSetAside, replacedTicks, askedSiblingsAtMs, withholding, recovery, peersDueAtMs } = state;
+  const { epochSetAside, replacedTicks, askedSiblingsAtMs, fence, recovery, peersDueAtMs } = state;
   const plain = {
     currentEpoch,
     lastVoteEpoch,
     epochSetAside,
     replacedTicks,
     askedSiblingsAtMs,
-    withholding,
+    withholding: fence,
     recovery,
     peersDueAtMs,
     ok,

@@ -111,14 +111,14 @@ export interface AckedWrites {
   /** True if this replica is in sync: it still has every write that its master may have counted it for. */
   readonly isInSync: boolean;
   /** True if this replica has stopped sending acknowledgements, after a `fenceAcks` effect. */
-  readonly isWithheld: boolean;
+  readonly isFenced: boolean;
 }
 
 /**
  * While fenced, a replica sends no acknowledgements to its master, because a candidate may be replacing that
  * master.
  */
-export interface Withholding {
+export interface Fence {
   /**
    * The candidates, each with the token of its unanswered status request, if any. Never modified in place,
    * because a step may be rolled back (see checkpoint.ts).
@@ -284,7 +284,7 @@ export class ClusterState {
   askedSiblingsAtMs = 0;
   /** Replies to status requests sent before this time are ignored. */
   standingsSinceMs = 0;
-  withholding: Withholding | undefined;
+  fence: Fence | undefined;
   /**
    * Set while a restarted master collects its replicas' statuses before it serves (see
    * failover/write-acks/recovery.ts).

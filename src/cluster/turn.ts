@@ -113,7 +113,7 @@ export class Turn {
    * saved, everything that the step does after this call is rolled back. Call it before the first
    * modification.
    */
-  promise(): void {
+  beginDurableChange(): void {
     this.beginVenture();
     this.saveNow();
   }

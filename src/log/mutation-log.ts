@@ -50,7 +50,7 @@ export class MutationLog {
   #all: readonly RecordReader[] = [];
   /** The readers that are not currently excluded. */
   #readers: readonly RecordReader[] = [];
-  #withheld: readonly Audience[] = [];
+  #excluded: readonly Audience[] = [];
   /**
    * The readers that have received a record of the current unit. A reader can start accepting records in the
    * middle of a unit.
@@ -67,20 +67,20 @@ export class MutationLog {
     this.#choose();
   }
 
-  get withheld(): readonly Audience[] {
-    return this.#withheld;
+  get excluded(): readonly Audience[] {
+    return this.#excluded;
   }
 
   /** Excludes these readers from the records that follow. */
-  withhold(audiences: readonly Audience[]): void {
-    if (audiences === this.#withheld) return;
-    this.#withheld = audiences;
+  exclude(audiences: readonly Audience[]): void {
+    if (audiences === this.#excluded) return;
+    this.#excluded = audiences;
     this.#choose();
   }
 
   #choose(): void {
     this.#readers = this.#all.filter(
-      ({ audience }) => audience === undefined || !this.#withheld.includes(audience),
+      ({ audience }) => audience === undefined || !this.#excluded.includes(audience),
     );
     this.bySlot = this.#readers.some(({ bySlot }) => bySlot);
   }

@@ -26,7 +26,7 @@ export interface ReplicaSurroundings {
    */
   readonly masterId: string | undefined;
   /** True while this replica sends no acknowledgements, because a sibling replica is about to be promoted. */
-  readonly withholdsAcks: boolean;
+  readonly isFenced: boolean;
   /**
    * True during a FAILOVER: the new master is still this server's replica, and `PSYNC … FAILOVER` promotes
    * it.

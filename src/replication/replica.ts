@@ -359,8 +359,8 @@ export class ReplicaMachine {
 
   #acknowledge(): void {
     this.#ackAtMs = this.#nowMs;
-    const { offset, syncedOffset, withholdsAcks } = this.around;
-    if (withholdsAcks) return void this.#effects.push({ type: "send", bytes: Uint8Array.of(LF) }); // keepalive
+    const { offset, syncedOffset, isFenced } = this.around;
+    if (isFenced) return void this.#effects.push({ type: "send", bytes: Uint8Array.of(LF) }); // keepalive
     // Masters older than Redis 7.2 ignore the arguments after the offset.
     if (syncedOffset === undefined) this.#send("REPLCONF", "ACK", offset);
     else this.#send("REPLCONF", "ACK", offset, "FACK", syncedOffset);

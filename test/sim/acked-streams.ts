@@ -45,7 +45,7 @@ class Data {
   hasHistory = true;
   /** True if the master's backlog no longer covers this replica's offset, so it needs a full sync. */
   isOverrun = false;
-  isWithheld = false;
+  isFenced = false;
   source: Source | undefined;
   readonly links = new Set<Link>();
   readonly writes: HeldWrites;
@@ -145,7 +145,7 @@ export class AckedStreams extends Replication {
       if (typeof entry !== "number") data.holders = entry;
     }
     replica.offset = data.stream.length;
-    if (!data.isWithheld) this.#acknowledge(replica, master, link, data.stream.length);
+    if (!data.isFenced) this.#acknowledge(replica, master, link, data.stream.length);
   }
 
   #acknowledge(replica: SimNode, master: SimNode, link: Link, offset: number): void {
@@ -264,7 +264,7 @@ export class AckedStreams extends Replication {
     data.hasHistory = length > 0;
     data.holders = undefined;
     data.writes.onPromoted(undefined, length);
-    data.isWithheld = false;
+    data.isFenced = false;
     data.session = this.#newId(8);
     node.offset = length;
     this.#forgo();
@@ -282,8 +282,8 @@ export class AckedStreams extends Replication {
     this.#of(master).links.delete(link);
   }
 
-  override withholdAcks(node: SimNode, on: boolean): void {
-    this.#of(node).isWithheld = on;
+  override fenceAcks(node: SimNode, on: boolean): void {
+    this.#of(node).isFenced = on;
   }
 
   override report(node: SimNode, nodeNowMs: number): ReplicationFacts {
@@ -304,7 +304,7 @@ export class AckedStreams extends Replication {
       copies: data.holders.copies,
       inSyncReplicas: [...data.holders.sessions.keys()],
       isInSync: this.#isInSync(node),
-      isWithheld: data.isWithheld,
+      isFenced: data.isFenced,
     };
     return {
       offset: data.hasHistory || node.following === undefined ? data.stream.length : 0,

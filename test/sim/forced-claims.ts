@@ -33,14 +33,14 @@ export class ForcedClaims {
    * @returns true if another master contests the slot
    */
   noteCommand(node: SimNode, slot: number, isNewOwner: boolean): boolean {
-    const rivals = this.#masters().filter((other) => {
+    const competitors = this.#masters().filter((other) => {
       if (other === node) return false;
       const hasKeys = other.keys.countIn(slot) > 0;
       if (!claims(other, slot)) return isNewOwner && hasKeys;
       return hasKeys || other.machine.state.slots.migrating.get(slot) !== node.id;
     });
-    if (rivals.length > 0) this.#open(slot, [node, ...rivals]);
-    return rivals.length > 0;
+    if (competitors.length > 0) this.#open(slot, [node, ...competitors]);
+    return competitors.length > 0;
   }
 
   /**

@@ -56,7 +56,7 @@ export class Invariants {
   speaks(node: SimNode): void {
     for (const message of node.speaking.splice(0)) {
       this.#noteVote(node, message);
-      this.#checkPromise(node, message);
+      this.#checkEpochSaved(node, message);
     }
   }
 
@@ -170,7 +170,7 @@ export class Invariants {
   }
 
   /** Checks that a node has saved an epoch that it created before it sends that epoch. */
-  #checkPromise(node: SimNode, { header, body }: BusMessage): void {
+  #checkEpochSaved(node: SimNode, { header, body }: BusMessage): void {
     const text = node.syncedDisk;
     if (node.parsed?.text !== text) node.parsed = { text, conf: parseNodesConf(text) };
     const saved = node.parsed.conf;

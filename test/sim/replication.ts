@@ -96,7 +96,7 @@ export class Replication {
   }
 
   /** Does nothing: asynchronous replication has no acknowledgements to fence. */
-  withholdAcks(_node: SimNode, _on: boolean): void {}
+  fenceAcks(_node: SimNode, _on: boolean): void {}
 
   empty(node: SimNode): void {
     node.origin = node.name;

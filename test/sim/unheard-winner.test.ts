@@ -5,7 +5,7 @@
 // The protocol prevents this by fencing: a replica that has replied to a sibling candidate stops
 // acknowledging the old master's writes until it knows the outcome.
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
-import { rivalsOf } from "../../src/cluster/failover/heirs/withholding.ts";
+import { competingCandidatesOf } from "../../src/cluster/failover/heirs/withholding.ts";
 import { isMaster } from "../../src/cluster/node.ts";
 import { begin, settled, type Shards, untilWritten } from "./acked-chaos.ts";
 import type { World } from "./world.ts";
@@ -101,7 +101,7 @@ describe("a candidate that crashes before it wins", () => {
     const { world } = died();
     const sibling = world.node("r3");
     world.feed(sibling, { type: "configured", options: { ...sibling.machine.state.options, writeAcks: 0 } });
-    world.runUntil(() => sibling.machine.state.replication.acked?.isWithheld === false, 1000);
+    world.runUntil(() => sibling.machine.state.replication.acked?.isFenced === false, 1000);
   });
 
   test("no longer fences its sibling after CLUSTER FORGET", () => {
@@ -231,7 +231,7 @@ test("the candidate chosen by a restarted master fences the remaining in-sync re
   world.run(200);
   world.restart("m0");
   world.runUntil(() => replicas.some((name) => stateOf(world, name).election.phase === "voting"), 3000);
-  expect(replicas.filter((name) => stateOf(world, name).withholding === undefined)).toEqual([]);
+  expect(replicas.filter((name) => stateOf(world, name).fence === undefined)).toEqual([]);
 });
 
 test("a fence survives an automatic change of master but not CLUSTER REPLICATE", () => {
@@ -246,7 +246,7 @@ test("a fence survives an automatic change of master but not CLUSTER REPLICATE",
     world.ask("m1", { type: "setSlot", slot, to: "node", node: id });
   world.ask("m1", { type: "bumpEpoch" });
   world.runUntil(() => state.myself.masterId === machine.state.myself.id, 5000);
-  expect(rivalsOf(state)).toEqual([world.node("r0").id]);
+  expect(competingCandidatesOf(state)).toEqual([world.node("r0").id]);
   world.ask("r3", { type: "replicate", node: world.node("m2").id });
-  expect(rivalsOf(state)).toEqual([]);
+  expect(competingCandidatesOf(state)).toEqual([]);
 });

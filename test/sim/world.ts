@@ -536,8 +536,8 @@ export class World implements Surroundings {
         node.writesPaused = true;
         this.#queue.add(this.nowMs, () => this.#reportReplication(node));
         return;
-      case "withholdAcks":
-        this.replication.withholdAcks(node, effect.on);
+      case "fenceAcks":
+        this.replication.fenceAcks(node, effect.on);
         return this.#reportReplication(node);
       case "resumeWrites":
         node.writesPaused = false;

@@ -72,12 +72,12 @@ class Writer {
   async check(client: Client, untilMs: number): Promise<void> {
     const found = await client.ask("MGET", ...["set", "sum", "count"].map((name) => `{${this.id}}${name}`));
     const [set, sum, count] = (found as (string | null)[]).map(Number) as [number, number, number];
-    const promised = this.#history.findLast(({ atMs }) => atMs <= untilMs)?.acknowledged ?? 0;
-    const what = `of writer ${this.id}: found ${String(found)}, required ${promised}, sent ${this.sent}`;
+    const required = this.#history.findLast(({ atMs }) => atMs <= untilMs)?.acknowledged ?? 0;
+    const what = `of writer ${this.id}: found ${String(found)}, required ${required}, sent ${this.sent}`;
     expect(sum, `transaction atomicity ${what}`).toBe(set);
     for (const value of [set, count]) {
       expect(value, `recovered value ${what}`).toBeLessThanOrEqual(this.sent);
-      expect(value, `recovered value ${what}`).toBeGreaterThanOrEqual(promised);
+      expect(value, `recovered value ${what}`).toBeGreaterThanOrEqual(required);
     }
     this.#history = [{ atMs: -Infinity, acknowledged: Math.min(set, count) }];
     // Set the keys to the last value sent, so that the next round starts from a known state.
@@ -90,17 +90,17 @@ export async function killUnderLoad(scope: Scope, options: KillOptions): Promise
   const { policies, rounds, random, disk } = options;
   const dir = disk?.directory ?? tempDir(scope);
   const writers = Array.from({ length: WRITERS }, (_, id) => new Writer(id));
-  let promisedUntilMs = Infinity;
+  let durableUntilMs = Infinity;
   for (let round = 0; round <= rounds; round++) {
     const policy = policies[round % policies.length]!;
     const server = await startOurs(scope, { appendonly: "yes", appendfsync: policy }, { dir });
     const client = await server.connect();
-    for (const writer of writers) await writer.check(client, promisedUntilMs);
+    for (const writer of writers) await writer.check(client, durableUntilMs);
     if (round === rounds) break;
     const leastMs = policy === "everysec" && random.chance(0.3) ? LONG_MS : 0;
     const killedAtMs = await killAmid(server, writers, random, leastMs, disk);
     await disk?.restart();
-    promisedUntilMs = policy === "everysec" ? killedAtMs - PUT_OFF_MS : Infinity;
+    durableUntilMs = policy === "everysec" ? killedAtMs - PUT_OFF_MS : Infinity;
   }
 }
 

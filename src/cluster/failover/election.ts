@@ -237,7 +237,7 @@ function awaitTurn(turn: Turn, master: ClusterNode, sinceMs: number, manual: boo
 
 function requestVotes(turn: Turn, master: ClusterNode, manual: boolean): void {
   const { state, nowMs } = turn;
-  turn.promise();
+  turn.beginDurableChange();
   state.currentEpoch++;
   const votes = new Set<NodeId>();
   const endAtMs = nowMs + electionMs(state.options);
@@ -313,7 +313,7 @@ export function hearAuthAck(turn: Turn, sender: ClusterNode, header: Header): vo
   if (!isVoter(sender) || header.currentEpoch < election.epoch) return;
   election.votes.add(sender.id);
   if (election.votes.size < votesNeeded(turn) || turn.state.saveFault !== undefined) return;
-  turn.promise();
+  turn.beginDurableChange();
   turn.log("notice", `Failover election won: I'm the new master.`);
   takeOver(turn, election.epoch);
 }
@@ -355,7 +355,7 @@ export function takeOver(turn: Turn, configEpoch: number): void {
   const { myself } = state;
   const old = state.masterOf(myself);
   if (old === undefined) return;
-  turn.promise();
+  turn.beginDurableChange();
   if (configEpoch > myself.configEpoch) myself.configEpoch = configEpoch;
   // The old master may have voted in this epoch. Its slots must not get a second vote.
   state.lastVoteEpoch = state.currentEpoch;
@@ -382,7 +382,7 @@ export function hearAuthRequest(turn: Turn, sender: ClusterNode, header: Header)
     return denySpent(turn, sender, header);
   }
   if (sender.link === undefined || !sender.linkUp) return; // do not spend a vote that cannot be sent
-  turn.promise();
+  turn.beginDurableChange();
   const master = state.masterOf(sender);
   if (master !== undefined) {
     master.votedAtMs = turn.nowMs;
@@ -422,7 +422,7 @@ function reasonToRefuse(turn: Turn, sender: ClusterNode, header: Header): string
   const chosen = favourite(turn, master);
   if (chosen === undefined) return undefined;
   master.votedFor = reconsider(turn, chosen, sender);
-  return chosen.id === sender.id && chosen.rival === undefined
+  return chosen.id === sender.id && chosen.nextCandidate === undefined
     ? undefined
     : "can't vote about this master again so soon";
 }
@@ -474,11 +474,11 @@ function favourite({ state, nowMs }: Turn, { votedFor }: ClusterNode): Favourite
  * passes to the best-ranked sibling that outranks it and was denied meanwhile.
  */
 function reconsider(turn: Turn, chosen: Favourite, candidate: ClusterNode): Favourite {
-  const { id, sinceMs, rival = id } = chosen;
-  if (id === candidate.id) return { id: rival, sinceMs };
-  const first = turn.state.nodes.get(rival);
+  const { id, sinceMs, nextCandidate = id } = chosen;
+  if (id === candidate.id) return { id: nextCandidate, sinceMs };
+  const first = turn.state.nodes.get(nextCandidate);
   const isFirst = first === undefined || goesBefore(candidate, first);
-  return isFirst ? { ...chosen, rival: candidate.id } : chosen;
+  return isFirst ? { ...chosen, nextCandidate: candidate.id } : chosen;
 }
 
 const goesBefore = (one: ClusterNode, other: ClusterNode): boolean =>

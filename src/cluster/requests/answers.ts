@@ -1,6 +1,6 @@
 // Handlers for the requests that change the cluster, mostly CLUSTER subcommands. Each handler validates the
 // request before its first change. Error texts match Redis's where Redis has the same error.
-import { endWithholding } from "../failover/heirs/withholding.ts";
+import { unfence } from "../failover/heirs/withholding.ts";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { holdsImported } from "../claims.ts";
 import { takeOver, driveElection } from "../failover/election.ts";
@@ -134,7 +134,7 @@ function replicate(turn: Turn, id: string): Answer {
     return refuse("To set a master the node must be empty and without assigned slots.");
   }
   endSolo(turn);
-  endWithholding(turn);
+  unfence(turn);
   becomeReplicaOf(turn, node);
   // Announce immediately: this node lost no slots, so there is no other claim to wait for.
   turn.notes.announceLater = false;
@@ -148,7 +148,7 @@ function reset(turn: Turn, hard: boolean): Answer {
   if (isMaster(myself) && !keyspace.isEmpty()) {
     return refuse("CLUSTER RESET can't be called with master nodes containing keys");
   }
-  endWithholding(turn);
+  unfence(turn);
   if (isReplica(myself)) {
     becomeMaster(turn);
     turn.do({ type: "emptyKeyspace" });
@@ -363,7 +363,7 @@ function failover(turn: Turn, how: "normal" | "force" | "takeover"): Answer {
   if (how === "takeover") {
     turn.log("notice", "Taking over the master (user request).");
     bumpWithoutConsensus(turn);
-    endWithholding(turn);
+    unfence(turn);
     takeOver(turn, myself.configEpoch);
     return OK;
   }

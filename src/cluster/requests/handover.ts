@@ -99,7 +99,7 @@ export function releaseSlots(turn: Turn, { slots, isDoubtful }: Request<"release
   if (isDoubtful) {
     const reserved = reserveEpoch(turn, kept, leaving.get(first)!);
     if ("error" in reserved) return reserved;
-    turn.promise();
+    turn.beginDurableChange();
     useEpoch(turn, Number(reserved.status));
   }
   for (const slot of kept) leaving.delete(slot);
@@ -136,7 +136,7 @@ export function takeSlots(turn: Turn, { slots, source, epoch }: Request<"takeSlo
   // The reservation has expired, or this node has taken a later epoch for other slots.
   if (!isReserved(turn, epoch)) return SPENT;
   // The source deletes its keys once it learns of this, so the new ownership must survive a power failure.
-  turn.promise();
+  turn.beginDurableChange();
   useEpoch(turn, epoch);
   for (const slot of slots) {
     state.slots.close(slot);

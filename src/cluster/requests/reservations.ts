@@ -98,7 +98,7 @@ export function reserveEpoch(turn: Turn, moved: readonly number[], from: NodeId)
   if (state.saveFault !== undefined || !hasNextEpoch(greatest))
     return refuse("A new epoch cannot be saved to the cluster configuration file");
   if (mayBeReplaced(turn, myself) || isElectionDue(turn)) return WAITING;
-  turn.promise();
+  turn.beginDurableChange();
   const epoch = greatest + 1;
   state.currentEpoch = epoch;
   const votes = new Set<NodeId>();
@@ -200,7 +200,7 @@ export function hearReserve(turn: Turn, sender: ClusterNode, header: Header, wan
     return denySpent(turn, sender, header);
   }
   if (!sender.linkUp) return; // do not spend a vote that cannot be sent
-  turn.promise();
+  turn.beginDurableChange();
   state.lastVoteEpoch = epoch;
   const from = state.nodes.get(wanted.slice(0, ID_LENGTH));
   if (from !== undefined) noteTaker(turn, from, sender.id, epoch);

@@ -12,7 +12,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import type { Config } from "../config/config.ts";
 import { OutputLimits } from "./output-limits.ts";
 import type { Stats } from "../node/stats.ts";
-import { WithheldOutput } from "./withheld-output.ts";
+import { SubscribeOutputBuffer } from "./withheld-output.ts";
 
 const PROTECTED =
   "-DENIED slotmesh is running in protected mode because protected mode is enabled and no password is set for the " +
@@ -37,11 +37,11 @@ export interface ClientsParts extends ClientHost {
 
 /** Where what a client is sent goes on to, once its subscriptions are known. */
 export function outputOf({ connection: { output } }: ClientConnection): OutputBuffer {
-  return output instanceof WithheldOutput ? output.next : output;
+  return output instanceof SubscribeOutputBuffer ? output.next : output;
 }
 
 function setOutputOf({ connection }: ClientConnection, output: OutputBuffer): void {
-  if (connection.output instanceof WithheldOutput) connection.output.next = output;
+  if (connection.output instanceof SubscribeOutputBuffer) connection.output.next = output;
   else connection.output = output;
 }
 

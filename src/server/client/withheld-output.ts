@@ -8,7 +8,7 @@ interface Part {
 }
 
 /** Stands before the output that a client had. */
-export class WithheldOutput implements OutputBuffer {
+export class SubscribeOutputBuffer implements OutputBuffer {
   /** The client's last subscription. */
   number = 0;
   #parts: Part[] = [];

@@ -75,8 +75,8 @@ export class ClusterEffects {
         slotMigrations.wake(); // the masters are to vote for the replica, not for slots that move
         // Nothing written after this moment can be acknowledged any more: the offset is final.
         return this.tellReplication();
-      case "withholdAcks":
-        replication.replica.withholdsAcks = effect.on;
+      case "fenceAcks":
+        replication.replica.isFenced = effect.on;
         return this.tellReplication(); // what was acknowledged so far is all there is
       case "resumeWrites":
         return pauses.end("failover");

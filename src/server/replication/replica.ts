@@ -60,7 +60,7 @@ export class ReplicationReplica {
   /** Who must have a write before our master acknowledges it, as its stream says; undefined = it does not wait for anybody. */
   inSyncReplicas: InSyncReplicas | undefined;
   /** Nothing is acknowledged until the cluster says so: another replica may be taking our master's place. */
-  withholdsAcks = false;
+  isFenced = false;
   /** A command of the stream that we cannot run at all. */
   #fault: string | undefined;
 
@@ -74,7 +74,7 @@ export class ReplicationReplica {
     host.aof.syncBegins = () => synced.note();
     const hasHistory = (): boolean => this.#hasHistory;
     const session = this.#session;
-    const isWithholding = (): boolean => this.withholdsAcks || this.#awaitsDisk;
+    const suppressesAcks = (): boolean => this.isFenced || this.#awaitsDisk;
     const masterId = (): string | undefined => this.#masterId;
     const filled = (value: string): Uint8Array | undefined => (value === "" ? undefined : bytesOf(value));
     this.machine = new ReplicaMachine({
@@ -111,8 +111,8 @@ export class ReplicationReplica {
       get masterId() {
         return masterId();
       },
-      get withholdsAcks() {
-        return isWithholding();
+      get isFenced() {
+        return suppressesAcks();
       },
       get isHandingOver() {
         return listener.isHandingOver;

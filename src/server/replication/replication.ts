@@ -226,18 +226,11 @@ export class NodeReplication implements Replication {
 
   /** What this replica knows of acknowledged writes, for elections. */
   get acked(): AckedWrites | undefined {
-    const { inSyncReplicas, isInSync, withholdsAcks } = this.replica;
+    const { inSyncReplicas, isInSync, isFenced } = this.replica;
     if (!this.isFollowing || inSyncReplicas === undefined) return undefined;
     const { copies, epoch, sessions } = inSyncReplicas;
     const { replId } = this.history;
-    return {
-      replId,
-      epoch,
-      copies,
-      inSyncReplicas: [...sessions.keys()],
-      isInSync,
-      isWithheld: withholdsAcks,
-    };
+    return { replId, epoch, copies, inSyncReplicas: [...sessions.keys()], isInSync, isFenced };
   }
 
   get isFailingOver(): boolean {

@@ -56,7 +56,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   /** What runs the commands of the script at hand; undefined = no script runs. */
   #calls: ScriptCalls | undefined;
   /** Readers of the log that the script has excluded with `redis.set_repl`. */
-  #withheld: readonly Audience[] = [];
+  #excludedReaders: readonly Audience[] = [];
   allowsAll = false;
   #protocol: 2 | 3 = 2;
   readonly #long: LongScripts;
@@ -190,13 +190,13 @@ export class NodeScripting implements Scripting, ScriptHost {
   #leave(calls: ScriptCalls, stop: ScriptStop | undefined): void {
     const { changes } = this.node;
     changes.handleEvents();
-    if (this.#withheld.length > 0) changes.withhold([]);
+    if (this.#excludedReaders.length > 0) changes.excludeReaders([]);
     calls.end();
     this.#calls = undefined;
     if (stop === SUSPENDED) {
       changes.suspendUnit();
       calls.pinRoutes();
-    } else if (this.#withheld.length > 0) this.#withheld = [];
+    } else if (this.#excludedReaders.length > 0) this.#excludedReaders = [];
   }
 
   /** The request at hand has failed by an error that was counted when it arose. */
@@ -215,7 +215,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     calls.resume(client);
     this.protocol = protocol;
     changes.resumeUnit();
-    if (this.#withheld.length > 0) changes.withhold(this.#withheld);
+    if (this.#excludedReaders.length > 0) changes.excludeReaders(this.#excludedReaders);
     const stop = engine.resume();
     this.#leave(calls, stop);
     if (stop === SUSPENDED) return false;
@@ -265,11 +265,11 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   replicateTo(readers: number): void {
-    const withheld: Audience[] = [];
-    if ((readers & REPLICATE_AOF) === 0) withheld.push("file");
-    if ((readers & REPLICATE_REPLICAS) === 0) withheld.push("replicas");
-    this.#withheld = withheld;
-    this.node.changes.withhold(withheld);
+    const excludedReaders: Audience[] = [];
+    if ((readers & REPLICATE_AOF) === 0) excludedReaders.push("file");
+    if ((readers & REPLICATE_REPLICAS) === 0) excludedReaders.push("replicas");
+    this.#excludedReaders = excludedReaders;
+    this.node.changes.excludeReaders(excludedReaders);
   }
 
   log(level: number, text: string): void {

@@ -1,16 +1,18 @@
 // Clients whose subscriptions are not known yet to every node that publishes. Whatever such a client is sent waits, in its order, until
 // they are: one that knows it is subscribed may rely on it (see cluster/bus/publications.ts).
 import type { ClientConnection } from "../client/client.ts";
-import { WithheldOutput } from "../client/withheld-output.ts";
+import { SubscribeOutputBuffer } from "../client/withheld-output.ts";
 
 export class Confirmations {
   readonly #clients = new Set<ClientConnection>();
 
   /** What this client is sent from now on waits until this subscription is known. */
-  withhold(client: ClientConnection, number: number): void {
+  bufferUntilConfirmed(client: ClientConnection, number: number): void {
     const { connection } = client;
     const output =
-      connection.output instanceof WithheldOutput ? connection.output : new WithheldOutput(connection.output);
+      connection.output instanceof SubscribeOutputBuffer
+        ? connection.output
+        : new SubscribeOutputBuffer(connection.output);
     output.number = number;
     connection.output = output;
     this.#clients.add(client);
@@ -20,7 +22,7 @@ export class Confirmations {
   release(known: number): void {
     for (const client of this.#clients) {
       const { output } = client.connection;
-      if (!(output instanceof WithheldOutput) || !output.release(known)) continue;
+      if (!(output instanceof SubscribeOutputBuffer) || !output.release(known)) continue;
       client.connection.output = output.next;
       this.#clients.delete(client);
     }

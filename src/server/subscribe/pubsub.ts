@@ -171,7 +171,7 @@ export class NodePubSub implements PubSub {
   #awaitPublishers(client: ClientConnection): void {
     const state = this.parts.cluster?.state;
     if (state === undefined || state.knownSubscription === state.lastSubscription) return;
-    this.#confirmations.withhold(client, state.lastSubscription);
+    this.#confirmations.bufferUntilConfirmed(client, state.lastSubscription);
   }
 
   subscriptionsKnown(): void {

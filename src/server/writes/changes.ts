@@ -188,9 +188,9 @@ export class Changes {
   }
 
   /** Readers of these kinds are not told of what follows. */
-  withhold(audiences: readonly Audience[]): void {
+  excludeReaders(audiences: readonly Audience[]): void {
     this.flush();
-    this.log.withhold(audiences);
+    this.log.exclude(audiences);
   }
 
   /** What is logged from here to `apart` takes effect at once on whoever reads the log. */

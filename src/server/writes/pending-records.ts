@@ -11,7 +11,7 @@ interface Entry {
   readonly slot: number;
   readonly isMessage: boolean;
   /** Readers that `redis.set_repl` excluded when the records were added. */
-  readonly withheld: readonly Audience[];
+  readonly excludedReaders: readonly Audience[];
   /** A block, of which the entry is the range `from` to `to`; or a long request, which is kept without a copy. */
   readonly source: Uint8Array | LongRequest;
   readonly from: number;
@@ -28,10 +28,10 @@ export class PendingRecords {
   constructor(private readonly log: MutationLog) {}
 
   add(database: number, slot: number, record: LogRecord, isMessage: boolean, isSeveral: boolean): void {
-    const { bySlot, withheld } = this.log;
+    const { bySlot, excluded: excludedReaders } = this.log;
     this.count += isSeveral ? 2 : 1;
     if (!(record instanceof Uint8Array)) {
-      this.#entries.push({ database, slot, isMessage, withheld, source: record, from: 0, to: 0 });
+      this.#entries.push({ database, slot, isMessage, excludedReaders, source: record, from: 0, to: 0 });
       return;
     }
     const from = this.#copy(record);
@@ -41,19 +41,19 @@ export class PendingRecords {
       last?.source === this.#block &&
       last.database === database &&
       last.isMessage === isMessage &&
-      last.withheld === withheld &&
+      last.excludedReaders === excludedReaders &&
       (last.slot === slot || !bySlot);
     if (continuesLast) last.to = to;
-    else this.#entries.push({ database, slot, isMessage, withheld, source: this.#block, from, to });
+    else this.#entries.push({ database, slot, isMessage, excludedReaders, source: this.#block, from, to });
   }
 
   /** Appends all records to the log, each for the readers that it was meant for. */
   drain(): void {
     if (this.count === 0) return;
     const { log } = this;
-    const current = log.withheld;
-    for (const { database, slot, isMessage, withheld, source, from, to } of this.#entries) {
-      log.withhold(withheld);
+    const current = log.excluded;
+    for (const { database, slot, isMessage, excludedReaders, source, from, to } of this.#entries) {
+      log.exclude(excludedReaders);
       log.append(
         database,
         slot,
@@ -61,7 +61,7 @@ export class PendingRecords {
         isMessage,
       );
     }
-    log.withhold(current);
+    log.exclude(current);
     this.#entries = [];
     this.count = this.#usedBytes = 0;
     if (this.#block.length > BLOCK_BYTES) this.#block = NO_BLOCK;

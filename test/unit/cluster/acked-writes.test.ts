@@ -47,7 +47,7 @@ describe("a replica whose master has failed", () => {
       copies: 1,
       inSyncReplicas: [D, E],
       isInSync: true,
-      isWithheld: true,
+      isFenced: true,
     };
     const facts = { offset: 100, masterLinkUp: true, masterLastSeenAtMs: node.nowMs, writesPaused: false };
     node.feed({ type: "replication", facts: { ...facts, acked } });

@@ -18,7 +18,7 @@ class Bench {
     syncedOffset: undefined as number | undefined,
     member: undefined as string | undefined,
     masterId: undefined,
-    withholdsAcks: false,
+    isFenced: false,
     isHandingOver: false,
     port: 7001,
     announceIp: undefined as string | undefined,

@@ -27,7 +27,7 @@ import type { AckedWrites, ClusterState } from "../../state.ts";
 import type { Turn } from "../../turn.ts";
 import { ask, ASK_EVERY_MS, type Holding, parseHolding, sendToPeer } from "./messages.ts";
 import { answerMaster, hearHolding } from "./recovery.ts";
-import { release, rivalsOf, withhold } from "./withholding.ts";
+import { release, competingCandidatesOf, addFence } from "./withholding.ts";
 
 // --- The candidate --------------------------------------------------------------------------------------------
 
@@ -70,12 +70,12 @@ export function hasEveryWrite(turn: Turn): boolean {
     return told.epoch < acked.epoch || (told.epoch === acked.epoch && chosenAmong(state) !== undefined);
   };
   const isEnough =
-    acked.isWithheld &&
+    acked.isFenced &&
     each.every((id) => isBehindUs(id) || hasOlderStream(id)) &&
     some.filter(isBehindUs).length >= someCount;
   if (nowMs - state.askedSiblingsAtMs < ASK_EVERY_MS) return isEnough;
   state.askedSiblingsAtMs = nowMs;
-  withhold(turn, state.myself.id);
+  addFence(turn, state.myself.id);
   for (const id of [...each, ...some]) {
     const node = state.nodes.get(id);
     if (node !== undefined) ask(turn, node);
@@ -109,7 +109,7 @@ function whomToAsk(state: ClusterState, { inSyncReplicas, copies }: AckedWrites)
     Math.max(1, inSyncReplicas.length - copies + 1) - (inSyncReplicas.length - siblings.length);
   // Also ask competing candidates that are not listed as in sync. One of them may have replaced the master
   // and acknowledged writes of its own.
-  const each = rivalsOf(state).filter((id) => !siblings.includes(id));
+  const each = competingCandidatesOf(state).filter((id) => !siblings.includes(id));
   return { each, some: someCount > 0 ? siblings : [], someCount };
 }
 
@@ -178,6 +178,6 @@ export function hearAsk(turn: Turn, sender: ClusterNode, question: string): void
   if (isMaster(sender)) return answerMaster(turn, sender, question);
   if (sender.masterId !== state.myself.masterId) return;
   if (state.replication.acked?.isInSync !== true || state.saveFault !== undefined) return;
-  turn.promise(); // the fence must survive a restart
-  withhold(turn, sender.id, question);
+  turn.beginDurableChange(); // the fence must survive a restart
+  addFence(turn, sender.id, question);
 }

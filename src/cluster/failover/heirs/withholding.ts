@@ -5,7 +5,7 @@
 import type { NodeId } from "../../bus/message.ts";
 import { isMaster } from "../../node.ts";
 import { electionMs } from "../../options.ts";
-import type { ClusterState, Withholding } from "../../state.ts";
+import type { ClusterState, Fence } from "../../state.ts";
 import type { Turn } from "../../turn.ts";
 import { ASK_EVERY_MS, sendToPeer, tell } from "./messages.ts";
 
@@ -13,20 +13,20 @@ import { ASK_EVERY_MS, sendToPeer, tell } from "./messages.ts";
  * Fences this replica on behalf of a candidate.
  * @param requestToken the token of the candidate's status request, if it needs a reply
  */
-export function withhold(turn: Turn, candidate: NodeId, question?: string): void {
+export function addFence(turn: Turn, candidate: NodeId, question?: string): void {
   const { state, nowMs } = turn;
-  const candidates = new Map(state.withholding?.candidates).set(candidate, question);
+  const candidates = new Map(state.fence?.candidates).set(candidate, question);
   const first = { inquireAtMs: nowMs + 2 * electionMs(state.options), isOverdue: false };
-  state.withholding = { ...(state.withholding ?? first), candidates };
-  turn.do({ type: "withholdAcks", on: true });
+  state.fence = { ...(state.fence ?? first), candidates };
+  turn.do({ type: "fenceAcks", on: true });
 }
 
 export function release(turn: Turn, candidate: NodeId): void {
-  const { withholding } = turn.state;
-  if (withholding?.candidates.has(candidate) !== true) return;
-  const candidates = new Map([...withholding.candidates].filter(([id]) => id !== candidate));
-  if (candidates.size === 0) endWithholding(turn);
-  else turn.state.withholding = { ...withholding, candidates };
+  const { fence } = turn.state;
+  if (fence?.candidates.has(candidate) !== true) return;
+  const candidates = new Map([...fence.candidates].filter(([id]) => id !== candidate));
+  if (candidates.size === 0) unfence(turn);
+  else turn.state.fence = { ...fence, candidates };
 }
 
 /**
@@ -34,29 +34,29 @@ export function release(turn: Turn, candidate: NodeId): void {
  * that acknowledgements have stopped, because only then can candidates rely on the offset.
  */
 export function answerCandidates(turn: Turn): void {
-  const { nodes, replication, saveFault, withholding } = turn.state;
-  if (withholding === undefined || replication.acked?.isWithheld !== true || saveFault !== undefined) return;
-  for (const [id, question] of withholding.candidates) {
+  const { nodes, replication, saveFault, fence } = turn.state;
+  if (fence === undefined || replication.acked?.isFenced !== true || saveFault !== undefined) return;
+  for (const [id, question] of fence.candidates) {
     const node = nodes.get(id);
     if (node !== undefined && question !== undefined) tell(turn, node, question, replication.acked);
   }
-  turn.state.withholding = {
-    ...withholding,
-    candidates: withoutQuestions([...withholding.candidates.keys()]),
+  turn.state.fence = {
+    ...fence,
+    candidates: withoutQuestions([...fence.candidates.keys()]),
   };
 }
 
-const withoutQuestions = (ids: readonly NodeId[]): Withholding["candidates"] =>
+const withoutQuestions = (ids: readonly NodeId[]): Fence["candidates"] =>
   new Map(ids.map((id) => [id, undefined]));
 
 /** Returns the other candidates for which this node is fenced. */
-export function rivalsOf({ myself, withholding }: ClusterState): NodeId[] {
-  return [...(withholding?.candidates.keys() ?? [])].filter((id) => id !== myself.id);
+export function competingCandidatesOf({ myself, fence }: ClusterState): NodeId[] {
+  return [...(fence?.candidates.keys() ?? [])].filter((id) => id !== myself.id);
 }
 
 /** Restores the fence that was saved in nodes.conf. */
-export function withholdAgain({ state }: Turn, rivals: readonly NodeId[]): void {
-  state.withholding = { candidates: withoutQuestions(rivals), inquireAtMs: 0, isOverdue: false };
+export function restoreFence({ state }: Turn, candidateIds: readonly NodeId[]): void {
+  state.fence = { candidates: withoutQuestions(candidateIds), inquireAtMs: 0, isOverdue: false };
 }
 
 /**
@@ -65,18 +65,18 @@ export function withholdAgain({ state }: Turn, rivals: readonly NodeId[]): void 
  */
 export function inquire(turn: Turn): void {
   const { state, nowMs } = turn;
-  const { myself, nodes, withholding } = state;
-  if (withholding === undefined || nowMs <= withholding.inquireAtMs) return;
-  if (isMaster(myself) && myself.slotCount === 0) return endWithholding(turn); // another candidate has taken the slots
-  state.withholding = { ...withholding, inquireAtMs: nowMs + ASK_EVERY_MS, isOverdue: true };
+  const { myself, nodes, fence } = state;
+  if (fence === undefined || nowMs <= fence.inquireAtMs) return;
+  if (isMaster(myself) && myself.slotCount === 0) return unfence(turn); // another candidate has taken the slots
+  state.fence = { ...fence, inquireAtMs: nowMs + ASK_EVERY_MS, isOverdue: true };
   if (state.election.phase === "idle") release(turn, myself.id);
-  for (const id of rivalsOf(state)) {
+  for (const id of competingCandidatesOf(state)) {
     const node = nodes.get(id);
     if (node === undefined) {
       release(turn, id);
       continue;
     }
-    if (!withholding.isOverdue)
+    if (!fence.isOverdue)
       turn.log(
         "warning",
         `Replica ${id} may have taken over: no writes are acknowledged until it replies. If it is permanently gone, remove it with CLUSTER FORGET on all nodes.`,
@@ -93,21 +93,20 @@ export function releaseWinner(turn: Turn, winner: NodeId): void {
   const { state, nowMs } = turn;
   release(turn, winner);
   release(turn, state.myself.id);
-  if (state.withholding !== undefined)
-    state.withholding = { ...state.withholding, inquireAtMs: nowMs + ASK_EVERY_MS };
+  if (state.fence !== undefined) state.fence = { ...state.fence, inquireAtMs: nowMs + ASK_EVERY_MS };
 }
 
 /**
  * Returns true if this master may still be replaced by a candidate that it replied to while it was a replica.
  */
-export const awaitsRivals = ({ myself, withholding }: ClusterState): boolean =>
-  withholding !== undefined && isMaster(myself);
+export const isAwaitingCandidates = ({ myself, fence }: ClusterState): boolean =>
+  fence !== undefined && isMaster(myself);
 
 /** Removes the fence. Called when no candidate is left, or when an operator's command overrides it. */
-export function endWithholding(turn: Turn): void {
-  if (turn.state.withholding === undefined) return;
-  turn.state.withholding = undefined;
+export function unfence(turn: Turn): void {
+  if (turn.state.fence === undefined) return;
+  turn.state.fence = undefined;
   turn.notes.health = true;
   turn.saveSoon();
-  turn.do({ type: "withholdAcks", on: false });
+  turn.do({ type: "fenceAcks", on: false });
 }

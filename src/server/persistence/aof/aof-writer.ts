@@ -139,13 +139,13 @@ export class AofWriter {
 
   #leave(file: AppendFile): void {
     this.#append(file);
-    if (this.#policy === "always") this.#syncPromised(file);
+    if (this.#policy === "always") this.#syncOrFail(file);
     else this.#syncFormer(file);
     file.close();
   }
 
   /** The system tells once of what it could not write: the next sync would pass, and replies with it. Throws DiskError. */
-  #syncPromised(file: AppendFile): void {
+  #syncOrFail(file: AppendFile): void {
     const problem = problemOf(() => file.syncNow());
     if (problem === undefined) return;
     this.#failed(problem);
