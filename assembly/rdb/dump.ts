@@ -30,7 +30,7 @@ import { hashOf } from "../base/siphash";
 import { alloc, free } from "../heap/heap";
 import { RDB_DUMP_GONE, RDB_DUMP_OPEN, RDB_DUMP_WHOLE } from "./format";
 import { LongText } from "./text";
-import { Standing, endWriting, isWriting, rdbTypeOf, writeMore, writeValue } from "./value";
+import { WriteCursor, endWriting, isWriting, rdbTypeOf, writeMore, writeValue } from "./value";
 import {
   Out,
   beginWriting,
@@ -46,7 +46,7 @@ import { TableRecord } from "../table/record";
 const SMALL_BYTES: u32 = 16384;
 
 const CRC: usize = 32;
-const STANDING: usize = 40;
+const CURSOR: usize = 40;
 const KEY: u32 = 80;
 
 /**
@@ -153,7 +153,7 @@ export function rdbDumpMore(dump: usize, enough: u32): i32 {
   beginWriting(u32.MAX_VALUE);
   const isWritten = load<u8>(dump, 12) == 0 ? begin(dump, entry) : goOn(dump, entry, enough);
   const isOpen = isWriting();
-  Standing.save(dump + STANDING);
+  WriteCursor.save(dump + CURSOR);
   setRdbCompression(compressed);
   if (!isWritten || !sum(dump, isOpen)) return REFUSED_OUT_OF_MEMORY;
   publishWritten();
@@ -167,7 +167,7 @@ function begin(dump: usize, entry: usize): bool {
 }
 
 function goOn(dump: usize, entry: usize, enough: u32): bool {
-  Standing.resume(dump + STANDING, entry);
+  WriteCursor.resume(dump + CURSOR, entry);
   return writeMore(enough);
 }
 
@@ -181,7 +181,7 @@ function sum(dump: usize, isOpen: bool): bool {
 
 /** Frees the state of a finished or abandoned dump. */
 export function rdbDumpClose(dump: usize): void {
-  const job = Standing.job(dump + STANDING);
+  const job = WriteCursor.job(dump + CURSOR);
   if (job != 0) free(job);
   free(dump);
 }

@@ -41,14 +41,14 @@ import {
   RDB_SLOT_WHOLE,
 } from "./format";
 import { LongText, WHOLE_TEXT } from "./text";
-import { Standing, endWriting, isWriting, rdbTypeOf, writeMore, writeValue } from "./value";
+import { WriteCursor, endWriting, isWriting, rdbTypeOf, writeMore, writeValue } from "./value";
 import { Out, beginWriting, publishWritten, reserve, writeLength, writeString } from "./write";
 
 const SIZE: u32 = 80;
 const RANK: usize = 8;
 const EARLY: usize = 16;
 const ENTRY: usize = 32;
-const STANDING: usize = 40;
+const CURSOR: usize = 40;
 /** A rank greater than that of any key: the scan is finished. */
 const ALL: u64 = 0x100000000;
 
@@ -174,7 +174,7 @@ export function rdbSlotEnd(writer: usize): void {
 
 /** Frees a finished or abandoned writer. */
 export function rdbSlotClose(writer: usize): void {
-  const job = Standing.job(writer + STANDING);
+  const job = WriteCursor.job(writer + CURSOR);
   if (job != 0) free(job);
   letGo(writer);
   while (!releaseMembers(writer + EARLY, SMALL_BYTES)) {}
@@ -187,7 +187,7 @@ function isInside(): bool {
 }
 
 function goOn(writer: usize, enough: u32): bool {
-  Standing.resume(writer + STANDING, load<u32>(writer, ENTRY));
+  WriteCursor.resume(writer + CURSOR, load<u32>(writer, ENTRY));
   const isWritten = writeMore(enough);
   if (isWritten && !isInside()) letGo(writer);
   return isWritten;
@@ -202,7 +202,7 @@ function letGo(writer: usize): void {
 
 function endStep(writer: usize, isWritten: bool): i32 {
   const isOpen = isInside();
-  Standing.save(writer + STANDING);
+  WriteCursor.save(writer + CURSOR);
   if (!isWritten) return REFUSED_OUT_OF_MEMORY;
   publishWritten();
   if (isOpen) return RDB_SLOT_INSIDE;

@@ -145,7 +145,7 @@ export function endWriting(): void {
 }
 
 /** Size of a saved `WriteCursor` in bytes. */
-export const STANDING: u32 = 40;
+export const CURSOR_BYTES: u32 = 40;
 const PLACE: usize = 12;
 
 /**
@@ -154,7 +154,7 @@ const PLACE: usize = 12;
  *
  *   | long string phase u32 | its job u32 | its bytes copied u32 | type-specific position, up to 28 bytes |
  */
-export abstract class Standing {
+export abstract class WriteCursor {
   static save(to: usize): void {
     store<u32>(to, LongText.phase());
     store<u32>(to, <u32>LongText.job(), 4);
@@ -170,8 +170,8 @@ export abstract class Standing {
   }
 
   /** Returns the compression job (text.ts) owned by a saved cursor, or 0 if there is none. */
-  @inline static job(standing: usize): usize {
-    return load<u32>(standing, 4);
+  @inline static job(cursor: usize): usize {
+    return load<u32>(cursor, 4);
   }
 
   /** Resumes writing the unfinished value of `entry` from a saved cursor. */

@@ -38,7 +38,7 @@ import type { ClusterEffect, ClusterEvent } from "./events.ts";
 import { broadcastPong, tellNews } from "./gossip/heartbeats.ts";
 import { Health } from "./health.ts";
 import { endRecovery, mustRecover } from "./failover/heirs/recovery.ts";
-import { forgetStandings } from "./failover/heirs/standing.ts";
+import { clearSiblingStatuses } from "./failover/heirs/standing.ts";
 import { answerCandidates, unfence, restoreFence } from "./failover/heirs/withholding.ts";
 import { connectInTurn, greet, loseLink } from "./links.ts";
 import { ageManual, catchUp, pingSuccessor } from "./failover/manual-failover.ts";
@@ -346,7 +346,7 @@ class Machine implements ClusterMachine {
     turn.venture = undefined;
     if (this.#clock.sleptMs > this.state.options.nodeTimeoutMs) this.#health.wake(turn);
     if (this.#clock.sleptMs > 0) {
-      forgetStandings(turn);
+      clearSiblingStatuses(turn);
       this.state.reservations.clear(); // the clock skipped the stall, so they may have expired
       this.state.delayedFails.clear(); // the failed nodes may have recovered during the stall
       ageElection(turn, this.#clock.sleptMs);

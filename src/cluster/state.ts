@@ -280,10 +280,10 @@ export class ClusterState {
    * The replication status reported by each sibling replica, and when siblings were last asked; 0 = not asked
    * (see failover/write-acks/eligibility.ts).
    */
-  readonly standings: Holdings = new Map();
+  readonly siblingStatuses: Holdings = new Map();
   askedSiblingsAtMs = 0;
   /** Replies to status requests sent before this time are ignored. */
-  standingsSinceMs = 0;
+  siblingStatusesSinceMs = 0;
   fence: Fence | undefined;
   /**
    * Set while a restarted master collects its replicas' statuses before it serves (see

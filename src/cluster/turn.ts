@@ -6,7 +6,7 @@ import type { SteadyClock } from "./clock.ts";
 import type { ClusterEffect, LogLevel } from "./events.ts";
 import type { Body, BusMessage, Header, LinkId } from "./bus/message.ts";
 import { removeSlot } from "./bus/slot-bitmap.ts";
-import { standsStill } from "./failover/manual-failover.ts";
+import { isOffsetFinal } from "./failover/manual-failover.ts";
 import { useInbound } from "./links.ts";
 import { hasNoAddress, type ClusterNode } from "./node.ts";
 import type { KeyspaceView } from "./options.ts";
@@ -189,7 +189,7 @@ export class Turn {
       busPort: myself.busPort,
       flags: myself.flags,
       clusterOk: state.ok,
-      paused: standsStill(state),
+      paused: isOffsetFinal(state),
       forceAck: marks.forceAck ?? false,
     };
   }

@@ -10,19 +10,19 @@ import type { Member } from "./cluster-handle.ts";
 /** Polling interval. A change that is reverted between two polls is not reported. */
 const LOOK_EVERY_MS = 5;
 
-interface Standing {
+interface MemberState {
   readonly role: ClusterMember["role"];
   readonly masterPort: number | undefined;
   readonly slots: SlotBitmap;
   readonly state: "ok" | "fail" | "down";
 }
 
-export type Picture = ReadonlyMap<ClusterMember, Standing>;
+export type Picture = ReadonlyMap<ClusterMember, MemberState>;
 
 export const pictureOf = (members: readonly Member[]): Picture =>
-  new Map(members.map((member) => [member.handle, standingOf(member)]));
+  new Map(members.map((member) => [member.handle, stateOf(member)]));
 
-function standingOf({ handle: { role, masterPort }, node }: Member): Standing {
+function stateOf({ handle: { role, masterPort }, node }: Member): MemberState {
   const { ok, myself } = node.cluster.state;
   return {
     role,

@@ -110,7 +110,9 @@ export class Conditions {
   }
 
   #offsets(): ReadonlyMap<NodeId, number> {
-    return new Map(this.#running.map(({ cluster, running }) => [cluster.id, running.replication.standing]));
+    return new Map(
+      this.#running.map(({ cluster, running }) => [cluster.id, running.replication.electionOffset]),
+    );
   }
 
   #laggard(written: ReadonlyMap<NodeId, number>): Lack {

@@ -154,8 +154,8 @@ function separate(args: readonly string[]): { own: ReadonlyMap<Own, string>; res
       rest.push(arg);
       continue;
     }
-    const standsAlone = !("value" in COMMANDS.cluster.flags[flag]);
-    const said = standsAlone ? "yes" : (value ?? args[++i]);
+    const isBoolean = !("value" in COMMANDS.cluster.flags[flag]);
+    const said = isBoolean ? "yes" : (value ?? args[++i]);
     if (said === undefined || said === "") throw new StartError(`--${flag} needs a value; ${SEE}`);
     own.set(flag, said);
   }

@@ -10,10 +10,10 @@ import {
   mastersOf,
   mend,
   said,
-  standOf,
+  slotViewsOf,
   type Outcome,
   type Said,
-  type Stands,
+  type SlotViews,
 } from "../support/half-done/outcome.ts";
 import { ATTEMPTS, unlessOvertaken } from "../support/half-done/overtaken.ts";
 import { Scene } from "../support/half-done/scene.ts";
@@ -105,7 +105,7 @@ interface End {
   readonly mended: Outcome;
   /** The same once the dead node is back. */
   readonly keys: Readonly<Record<string, string>>;
-  readonly slot: Stands;
+  readonly slot: SlotViews;
 }
 
 async function endOf(
@@ -126,7 +126,7 @@ async function endOf(
   const options = former.isRunning ? [] : [UNREACHABLE];
   const { outcome: mended, wasOvertaken } = await mend(scene, ENTRY, { options, outcome: "mended" });
   await comeBack(stage, former);
-  const [slotAfter, keys] = [await standOf(scene), await scene.places()];
+  const [slotAfter, keys] = [await slotViewsOf(scene), await scene.places()];
   await clear(scene, (await pairOf(stage, "A")).master.name);
   return { end: { refused, mended, keys, slot: slotAfter }, wasOvertaken };
 }

@@ -34,7 +34,7 @@ function subscribe(world: World, at: string, name: string, confirmed: () => void
  */
 const SHORT_MS = 3000;
 
-function standStill(world: World, random: Random): void {
+function pauseRandomNode(world: World, random: Random): void {
   const { name } = random.pick(world.nodes);
   if (!world.node(name).awake) return;
   world.pause(name);
@@ -166,7 +166,7 @@ describe("a subscribing client", () => {
         random.weighted<() => void>([
           [100, () => publishSome],
           [5, () => change],
-          [1, () => () => standStill(world, random)],
+          [1, () => () => pauseRandomNode(world, random)],
           [1, () => () => keepApart(world, random)],
         ])();
         world.run(random.between(0, 20));

@@ -76,7 +76,7 @@ export function hearManualStart(turn: Turn, sender: ClusterNode): void {
  * false during an ownership transfer (see ../requests/ownership-transfer.ts), because the promoted replica
  * would claim those slots too.
  */
-export function standsStill({ myself, manual, replication, slots }: Readonly<ClusterState>): boolean {
+export function isOffsetFinal({ myself, manual, replication, slots }: Readonly<ClusterState>): boolean {
   return (
     isMaster(myself) && manual.phase === "yielding" && replication.writesPaused && slots.leaving.size === 0
   );
@@ -88,7 +88,7 @@ export function standsStill({ myself, manual, replication, slots }: Readonly<Clu
  */
 export function pingSuccessor(turn: Turn): void {
   const { state } = turn;
-  if (state.manual.phase !== "yielding" || !standsStill(state)) return;
+  if (state.manual.phase !== "yielding" || !isOffsetFinal(state)) return;
   const node = state.nodes.get(state.manual.replica);
   if (node !== undefined) ping(turn, node);
 }

@@ -174,7 +174,7 @@ export class Cluster implements ClusterFace {
   }
 
   /** Whether a node may stand for election in our place. */
-  mayStand(id: NodeId): boolean {
+  isEligibleCandidate(id: NodeId): boolean {
     return this.isPossibleCandidate(id) && !isBarredFromFailover(this.state.nodes.get(id)!);
   }
 
@@ -201,7 +201,7 @@ export class Cluster implements ClusterFace {
     const { migration, pauses, replication, scripting } = this.parts;
     const { acked } = replication;
     return {
-      offset: replication.standing,
+      offset: replication.electionOffset,
       masterLinkUp: replication.isFollowing && !replication.isCutOff,
       masterLastSeenAtMs: replication.masterSeenAtMs,
       // Keys in flight may still be deleted here, and a script that runs may write.

@@ -25,11 +25,11 @@ export function rewriteConfiguration(
   { sentinelLines = [], isWhole = false }: RewriteOptions = {},
 ): string {
   const lines = fileLines(old);
-  const standing = lines.map(directiveOn);
-  const lastInclude = standing.lastIndexOf("include");
+  const lineDirectives = lines.map(directiveOn);
+  const lastInclude = lineDirectives.lastIndexOf("include");
   const left = new Map<string, string[]>();
   for (const name of Object.keys(DIRECTIVES) as Name[]) {
-    if (isWhole || standing.includes(name) || !config.isDefault(name) || config.included.has(name))
+    if (isWhole || lineDirectives.includes(name) || !config.isDefault(name) || config.included.has(name))
       left.set(name, [...config.lines(name)]);
   }
   for (const [name = "", ...words] of sentinelLines) {
@@ -38,7 +38,7 @@ export function rewriteConfiguration(
   }
   const output: string[] = [];
   for (const [i, line] of lines.entries()) {
-    const name = standing[i];
+    const name = lineDirectives[i];
     if (name === undefined || name === "include") {
       output.push(line);
       continue;
@@ -48,7 +48,7 @@ export function rewriteConfiguration(
     const replacement = left.get(name)?.shift();
     if (replacement !== undefined) output.push(replacement);
     // The rest of a many-line directive follows its last standing line, so that it stays together.
-    if (standing.lastIndexOf(name) === i) output.push(...(left.get(name)?.splice(0) ?? []));
+    if (lineDirectives.lastIndexOf(name) === i) output.push(...(left.get(name)?.splice(0) ?? []));
   }
   const added = [...left.values()].flat();
   if (added.length > 0 && !lines.includes(MARKER)) output.push(MARKER);

@@ -67,7 +67,7 @@ export class ReplicationMaster {
     const { cluster } = this.host;
     if (!this.isLeading || cluster === undefined) return [];
     const counts = ({ member, phase }: ReplicaLink): boolean =>
-      phase === "online" && member !== undefined && cluster.mayStand(member.id);
+      phase === "online" && member !== undefined && cluster.isEligibleCandidate(member.id);
     return [...this.#links.values()].filter(counts);
   }
 

@@ -30,7 +30,7 @@ export class NodeReplication implements Replication {
   /** The data is a former master's of ours, in its history, until we know whether we still follow it. */
   #isHeldOver = false;
   /** What this replica said of its offset last was that it has nothing. */
-  #stoodAtZero = true;
+  #reportedZeroOffset = true;
 
   constructor(private readonly host: ReplicationHost) {
     this.master = new ReplicationMaster(host, this.history, () => this.replica.streamDatabase);
@@ -119,9 +119,9 @@ export class NodeReplication implements Replication {
   /** More of the master's stream was applied. That there is any data at all is told at once. */
   #streamed(): void {
     this.master.flush();
-    if (!this.#stoodAtZero) return;
-    this.#stoodAtZero = this.standing === 0;
-    if (!this.#stoodAtZero) this.host.replicationChanged();
+    if (!this.#reportedZeroOffset) return;
+    this.#reportedZeroOffset = this.electionOffset === 0;
+    if (!this.#reportedZeroOffset) this.host.replicationChanged();
   }
 
   get isFollowing(): boolean {
@@ -171,7 +171,7 @@ export class NodeReplication implements Replication {
   }
 
   /** How much of the master's data this node would bring into an election. */
-  get standing(): number {
+  get electionOffset(): number {
     const hasData = this.replica.holdsMastersData && !this.host.persistence.isLoading;
     return this.isFollowing && !hasData ? 0 : this.offset;
   }
@@ -197,7 +197,7 @@ export class NodeReplication implements Replication {
     this.master.dropReplicas("this node now replicates a different master");
     this.master.acks.retire();
     this.host.waiting.disconnect();
-    this.#stoodAtZero = true;
+    this.#reportedZeroOffset = true;
     this.host.replicationChanged();
     return true;
   }

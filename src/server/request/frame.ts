@@ -16,7 +16,7 @@ import type { KeyTracking } from "../subscribe/tracking.ts";
 import type { Changes } from "../writes/changes.ts";
 
 /** Nothing has run for so long: the process may have been stopped, or its machine asleep, unless the node was only idle. */
-const STANDSTILL_MS = 1000;
+const STALL_MS = 1000;
 
 export interface FrameParts {
   readonly cluster: { tellReplication(): void } | undefined;
@@ -72,7 +72,7 @@ export class ExecutionFrame {
     memory.nowMs = nowMs();
     // Requests that waited in sockets meanwhile come before any timer: the cluster looks at the clock first, for this node may
     // have been replaced.
-    if (memory.nowMs - lastMs > STANDSTILL_MS) cluster?.tellReplication();
+    if (memory.nowMs - lastMs > STALL_MS) cluster?.tellReplication();
   }
 
   /** To be called after `flushLog`: whoever hears of a change can find it on a replica soon. */

@@ -4,7 +4,7 @@
 import { nodesOf } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { ENTRY } from "./judge.ts";
-import { isSettled, said, standOf, type Said, type Stands } from "./outcome.ts";
+import { isSettled, said, slotViewsOf, type Said, type SlotViews } from "./outcome.ts";
 import { Scene } from "./scene.ts";
 import type { Stage } from "./stage.ts";
 import { slotsOfTags } from "./tags.ts";
@@ -31,7 +31,7 @@ export interface DeadEnd {
 }
 
 interface Held {
-  readonly slot: Stands;
+  readonly slot: SlotViews;
   readonly keys: Readonly<Record<string, string>>;
 }
 
@@ -77,12 +77,12 @@ export async function endOfDeadNode(stage: Stage): Promise<DeadEnd> {
 }
 
 async function holdOf(scene: Scene): Promise<Held> {
-  return { slot: await standOf(scene), keys: await scene.places() };
+  return { slot: await slotViewsOf(scene), keys: await scene.places() };
 }
 
 async function areSettled(scenes: readonly Scene[]): Promise<boolean> {
-  const stands = await Promise.all(scenes.map(standOf));
-  return stands.every(isSettled);
+  const views = await Promise.all(scenes.map(slotViewsOf));
+  return views.every(isSettled);
 }
 
 async function hasFailedEverywhere(stage: Stage, id: string): Promise<boolean> {

@@ -17,11 +17,11 @@ export interface Outcome {
   readonly fix: Said;
   readonly after: Said;
   /** For each node, the slot's owner in that node's view, and any importing or migrating state. */
-  readonly slot: Stands;
+  readonly slot: SlotViews;
   readonly keys: Places;
 }
 
-export type Stands = Readonly<Record<string, string>>;
+export type SlotViews = Readonly<Record<string, string>>;
 
 export interface Said {
   readonly code: number;
@@ -57,20 +57,20 @@ function sortNames(line: string): string {
 }
 
 /** Returns each node's view of the slot: its owner, and any importing or migrating state. */
-export async function standOf({ stage, slot }: Scene): Promise<Stands> {
-  const stands = stage.running.map(async (node) => {
+export async function slotViewsOf({ stage, slot }: Scene): Promise<SlotViews> {
+  const views = stage.running.map(async (node) => {
     const lines = await nodesOf(node.port);
     const owner = ownerIn(lines, slot);
     const open = lines.flatMap(({ slots }) => slots.filter((each) => each.startsWith(`[${slot}-`)));
     return [node.name, stage.named([`owner ${owner?.id ?? "none"}`, ...open].join(" "))] as const;
   });
-  return Object.fromEntries(await Promise.all(stands));
+  return Object.fromEntries(await Promise.all(views));
 }
 
 /** True if all nodes report the same owner for the slot and none is importing or migrating it. */
-export function isSettled(stands: Stands): boolean {
-  const told = new Set(Object.values(stands));
-  return told.size === 1 && ![...told].some((stand) => stand.includes("[") || stand.includes("none"));
+export function isSettled(views: SlotViews): boolean {
+  const told = new Set(Object.values(views));
+  return told.size === 1 && ![...told].some((view) => view.includes("[") || view.includes("none"));
 }
 
 /**
@@ -93,7 +93,7 @@ export async function mend(
   const keys = await scene.places();
   const deleters = ran.code === 0 ? deletersOf(keysBefore, keys, ran.output) : [];
   return {
-    outcome: { before, fix, after, slot: await standOf(scene), keys },
+    outcome: { before, fix, after, slot: await slotViewsOf(scene), keys },
     output: ran.output,
     wasOvertaken: gaveUp(ran.output) || deleters.some((name) => isRedis(stage.node(name))),
   };
@@ -116,7 +116,7 @@ function isRedis({ role }: StageNode): boolean {
 
 async function settles(scene: Scene): Promise<boolean> {
   try {
-    return await within(async () => isSettled(await standOf(scene)), SETTLE_MS);
+    return await within(async () => isSettled(await slotViewsOf(scene)), SETTLE_MS);
   } catch {
     return false;
   }
@@ -131,7 +131,7 @@ export function forAnyOwner(outcome: Outcome): Outcome {
     before: maskAll(before),
     fix: maskAll(fix),
     after: maskAll(after),
-    slot: Object.fromEntries(Object.entries(slot).map(([name, stand]) => [name, mask(stand)])),
+    slot: Object.fromEntries(Object.entries(slot).map(([name, view]) => [name, mask(view)])),
     keys,
   };
 }
@@ -144,7 +144,7 @@ export async function clear(scene: Scene, owner: string): Promise<void> {
   const { stage, slot } = scene;
   const masters = await mastersOf(stage);
   await Promise.all(masters.map(({ client }) => client.ok("FLUSHALL")));
-  if (isSettled(await standOf(scene))) return;
+  if (isSettled(await slotViewsOf(scene))) return;
   const isClear = async (): Promise<boolean> => {
     for (const { client, name } of masters) {
       await client.ok("CLUSTER", "SETSLOT", slot, "STABLE");
@@ -152,7 +152,7 @@ export async function clear(scene: Scene, owner: string): Promise<void> {
       if (name === owner) await client.ask("CLUSTER", "BUMPEPOCH");
     }
     await stage.untilHeard();
-    return isSettled(await standOf(scene));
+    return isSettled(await slotViewsOf(scene));
   };
   await eventually(isClear, CLEAR_MS, `${owner} owns slot ${slot} again`);
 }

@@ -54,7 +54,7 @@ export function hasEveryWrite(turn: Turn): boolean {
   if (acked === undefined) return state.options.writeAcks === 0 || !hasSibling(state);
   const { each, some, someCount } = whomToAsk(state, acked);
   const answerOf = (id: NodeId): Holding | undefined => {
-    const told = state.standings.get(id);
+    const told = state.siblingStatuses.get(id);
     return told !== undefined && nowMs - told.askedAtMs <= electionMs(state.options) / 2 ? told : undefined;
   };
   const isBehindUs = (id: NodeId): boolean => {
@@ -120,7 +120,7 @@ const hasSibling = (state: ClusterState): boolean =>
 export function withdraw(turn: Turn): void {
   const { state } = turn;
   if (state.askedSiblingsAtMs === 0) return;
-  forgetStandings(turn);
+  clearSiblingStatuses(turn);
   release(turn, state.myself.id);
   for (const id of state.replication.acked?.inSyncReplicas ?? []) {
     const node = state.nodes.get(id);
@@ -137,15 +137,15 @@ export function hearInquire(turn: Turn, sender: ClusterNode, masterId: NodeId): 
   const isUnreplaced = (nodes.get(masterId)?.slotCount ?? 0) > 0;
   if (election.phase !== "idle" || !isUnreplaced) return;
   withdraw(turn);
-  forgetStandings(turn); // the sibling is about to unfence, so its earlier status is invalid
+  clearSiblingStatuses(turn); // the sibling is about to unfence, so its earlier status is invalid
   sendToPeer(turn, sender, "withdraw");
 }
 
 /** Discards the siblings' statuses and any vote in progress. Called after a withdrawal or a process stall. */
-export function forgetStandings({ state, nowMs }: Turn): void {
+export function clearSiblingStatuses({ state, nowMs }: Turn): void {
   if (state.replication.acked === undefined) return;
-  state.standings.clear();
-  state.standingsSinceMs = nowMs; // also ignore replies that are still in flight
+  state.siblingStatuses.clear();
+  state.siblingStatusesSinceMs = nowMs; // also ignore replies that are still in flight
   state.askedSiblingsAtMs = 0;
   if (state.election.phase === "voting") state.election = { phase: "idle" };
 }
@@ -155,8 +155,8 @@ export function forgetStandings({ state, nowMs }: Turn): void {
 export function hearTell(turn: Turn, sender: ClusterNode, text: string): void {
   const { state } = turn;
   const holding = parseHolding(text);
-  if (holding.isInSync && holding.askedAtMs >= state.standingsSinceMs)
-    state.standings.set(sender.id, holding);
+  if (holding.isInSync && holding.askedAtMs >= state.siblingStatusesSinceMs)
+    state.siblingStatuses.set(sender.id, holding);
   hearHolding(turn, sender, holding);
 }
 

@@ -38,11 +38,11 @@ test.each([
   // A small one is put in place in one go: until then nobody finds the node loading.
   expect(node.replication.isLoading).toBe(whole === LARGE);
   expect(node.replication.masterSeenAtMs).toBe(0);
-  expect(node.replication.standing).toBe(0);
+  expect(node.replication.electionOffset).toBe(0);
   turns[0]?.();
   await eventually(() => !node.replication.isLoading, 5000, "the copy is given up");
   expect(node.replication.masterSeenAtMs).toBe(0);
-  expect(node.replication.standing).toBe(0);
+  expect(node.replication.electionOffset).toBe(0);
 });
 
 test("a copy of one master's data counts for nothing in an election for another", async () => {
@@ -52,12 +52,12 @@ test("a copy of one master's data counts for nothing in an election for another"
   const follow = { type: "replicateFrom", node: ID, ip: "127.0.0.1", sharesHistory: false } as const;
   node.cluster!.bus.perform([{ ...follow, port: first.port }]);
   await eventually(() => isOnline(node), 5000, "the copy is in place");
-  expect(node.replication.standing).toBe(100);
+  expect(node.replication.electionOffset).toBe(100);
   node.cluster!.bus.perform([{ ...follow, port: first.port }]);
-  expect(node.replication.standing).toBe(100); // it is followed already
+  expect(node.replication.electionOffset).toBe(100); // it is followed already
   node.cluster!.bus.perform([{ ...follow, port: second.port }]);
   expect(node.replication.masterSeenAtMs).toBe(0);
-  expect(node.replication.standing).toBe(0);
+  expect(node.replication.electionOffset).toBe(0);
   await eventually(() => second.asked.length > 0, 5000, "the other is asked for its data");
   expect(second.asked).toEqual(["PSYNC ? -1"]);
 });
@@ -126,7 +126,7 @@ test("what memory has no room for breaks the link: data that differ must not be 
   node.memory.setF64(STATE_MEMORY_LIMIT, node.memory.bytes.length);
   full.socket(encodeRequest(["SET", "new", Buffer.alloc(40_000_000)]));
   await eventually(() => !isOnline(node), 5000, "the link is broken");
-  expect(node.replication.standing).toBe(0);
+  expect(node.replication.electionOffset).toBe(0);
 });
 
 /** A copy that says something of itself before it holds a key. */
