@@ -21,7 +21,7 @@ import { TableRecord } from "../table/record";
 const RELEASE_STEP: u32 = 64;
 
 /** Database of the last random eviction. */
-let turn: u32 = 0;
+let lastDatabase: u32 = 0;
 
 /**
  * Frees memory until at most `ceiling` bytes are in use, for up to `steps` steps. Pending lazy frees are
@@ -48,11 +48,11 @@ function evictOne(): bool {
 /** Evicts a random key, visiting the databases round-robin. */
 function evictAny(): bool {
   for (let tries: u32 = 0; tries < <u32>DATABASE_COUNT; tries++) {
-    turn = (turn + 1) % <u32>DATABASE_COUNT;
-    const db = Database.at(turn);
+    lastDatabase = (lastDatabase + 1) % <u32>DATABASE_COUNT;
+    const db = Database.at(lastDatabase);
     if (candidatesIn(db) == 0) continue;
     forgetCandidates();
-    sampleKeys(turn, 1);
+    sampleKeys(lastDatabase, 1);
     if (evictTaken()) return true;
   }
   return false;

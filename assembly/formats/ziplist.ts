@@ -19,7 +19,7 @@ const DIGITS: usize = memory.data(48);
 let at: usize = 0;
 let end: usize = 0;
 let before: u32 = 0;
-let turn: u32 = 0;
+let digitsIndex: u32 = 0;
 /** The entry read by `nextInZiplist`. */
 export let ziplistPtr: usize = 0;
 export let ziplistLength: u32 = 0;
@@ -71,8 +71,8 @@ function readBody(head: usize): usize {
   else if (size == 2) value = load<i16>(body);
   else if (size == 3) value = ((<i32>load<i8>(body, 2)) << 16) | load<u16>(body);
   else value = size == 4 ? <i64>load<i32>(body) : load<i64>(body);
-  turn ^= 1;
-  ziplistPtr = DIGITS + turn * 24;
+  digitsIndex ^= 1;
+  ziplistPtr = DIGITS + digitsIndex * 24;
   ziplistLength = render(value, ziplistPtr);
   return body + size;
 }

@@ -41,7 +41,7 @@ export function expireCycle(budget: f64): i32 {
   expired = 0;
   examined = 0;
   let left = budget;
-  for (let turns = 0; left > 0 && turns <= DATABASE_COUNT;) {
+  for (let databasesVisited = 0; left > 0 && databasesVisited <= DATABASE_COUNT;) {
     store<u32>(STATE_DB, database);
     const db = Database.at(database);
     ttlSum = 0;
@@ -52,7 +52,7 @@ export function expireCycle(budget: f64): i32 {
     database = (database + 1) % DATABASE_COUNT;
     slot = 0;
     bucket = 0;
-    turns++;
+    databasesVisited++;
   }
   store<u32>(STATE_DB, selected);
   store<f64>(STATE_RESULT_NUMBER, examined);

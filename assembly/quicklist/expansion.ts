@@ -8,7 +8,7 @@ import { alloc, free, sizeOf } from "../heap/heap";
 
 const EXPANSIONS: u32 = 4;
 const expansions: usize = memory.data(32);
-let turn: u32 = 0;
+let nextVictim: u32 = 0;
 
 /**
  * Returns a node's cached listpack, or 0 if it is not cached. The listpack stays valid while up to three
@@ -19,7 +19,7 @@ export function expansionOf(node: usize): usize {
     const expansion = expansions + (i << 3);
     if (load<u32>(expansion) != <u32>node) continue;
     // The caller may still hold pointers into this listpack, so make it the last entry to be replaced.
-    turn = (i + 1) & (EXPANSIONS - 1);
+    nextVictim = (i + 1) & (EXPANSIONS - 1);
     return load<u32>(expansion, 4);
   }
   return 0;
@@ -30,7 +30,7 @@ export function expansionOf(node: usize): usize {
  * @returns a buffer of at least `bytes` for the caller to decompress into, or 0 if out of memory
  */
 export function expansionFor(node: usize, bytes: u32): usize {
-  const expansion = expansions + (turn << 3);
+  const expansion = expansions + (nextVictim << 3);
   let block: usize = load<u32>(expansion, 4);
   if (block == 0 || sizeOf(block) < bytes) {
     release(expansion);
@@ -39,7 +39,7 @@ export function expansionFor(node: usize, bytes: u32): usize {
     store<u32>(expansion, <u32>block, 4);
   }
   store<u32>(expansion, <u32>node);
-  turn = (turn + 1) & (EXPANSIONS - 1);
+  nextVictim = (nextVictim + 1) & (EXPANSIONS - 1);
   return block;
 }
 

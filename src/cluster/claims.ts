@@ -33,22 +33,22 @@ import {
   slotsIn,
 } from "./bus/slot-bitmap.ts";
 import type { ClusterState, Link } from "./state.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /** Applies the currentEpoch and replication offset from any packet of a known node. */
-export function hearHeader(turn: Turn, sender: ClusterNode, header: Header): void {
-  const { state } = turn;
+export function hearHeader(step: StepContext, sender: ClusterNode, header: Header): void {
+  const { state } = step;
   if (header.currentEpoch > state.currentEpoch) {
     state.currentEpoch = header.currentEpoch;
-    turn.saveSoon();
+    step.saveSoon();
   }
   sender.replicationOffset = header.offset;
-  sender.replicationOffsetAtMs = turn.nowMs;
+  sender.replicationOffsetAtMs = step.nowMs;
 }
 
 /** Applies the flags, role and slots that a heartbeat reports for its sender. */
-export function hearClaims(turn: Turn, sender: ClusterNode, header: Header): void {
-  const { state } = turn;
+export function hearClaims(step: StepContext, sender: ClusterNode, header: Header): void {
+  const { state } = step;
   dropFlags(sender, FLAG_NOFAILOVER);
   addFlags(sender, header.flags & FLAG_NOFAILOVER);
   if (state.isLoading) return;
@@ -57,21 +57,21 @@ export function hearClaims(turn: Turn, sender: ClusterNode, header: Header): voi
   // recorded.
   if (header.master === null && header.configEpoch > sender.configEpoch) {
     sender.configEpoch = header.configEpoch;
-    turn.saveSoon();
+    step.saveSoon();
   }
   const isPromotedReplica = state.isOfOurShard(sender);
-  hearRole(turn, sender, header);
-  if (isPromotedReplica) noteMemberRole(turn, sender);
-  followMastersMaster(turn, isPromotedReplica);
+  hearRole(step, sender, header);
+  if (isPromotedReplica) noteMemberRole(step, sender);
+  followMastersMaster(step, isPromotedReplica);
   const seat = state.mastersSeat(sender);
   if (seat !== undefined && !hasSlots(seat, header.slots)) {
-    if (isMaster(sender)) takeClaim(turn, sender, header.configEpoch, header.slots, isPromotedReplica);
-    correct(turn, sender, header);
+    if (isMaster(sender)) takeClaim(step, sender, header.configEpoch, header.slots, isPromotedReplica);
+    correct(step, sender, header);
   }
-  followSuccessor(turn);
+  followSuccessor(step);
   if (!isMaster(sender)) return;
-  checkClaims(turn, sender, header);
-  settleCollision(turn, sender, header.configEpoch);
+  checkClaims(step, sender, header);
+  settleCollision(step, sender, header.configEpoch);
 }
 
 /**
@@ -85,8 +85,8 @@ function hasSlots(node: ClusterNode, claimed: SlotBitmap): boolean {
   return true;
 }
 
-function hearRole(turn: Turn, sender: ClusterNode, header: Header): void {
-  const { state } = turn;
+function hearRole(step: StepContext, sender: ClusterNode, header: Header): void {
+  const { state } = step;
   if (header.master === null) {
     if (!state.turnIntoMaster(sender)) return;
   } else {
@@ -95,10 +95,10 @@ function hearRole(turn: Turn, sender: ClusterNode, header: Header): void {
       state.replacedBy.set(sender.id, header.master);
     const released = state.myself.masterId === sender.id ? slotsIn(slotRanges(sender.slots)) : [];
     state.turnIntoReplica(sender, header.master);
-    markDeparted(turn, released);
+    markDeparted(step, released);
   }
-  turn.saveSoon();
-  turn.noteTopology();
+  step.saveSoon();
+  step.noteTopology();
 }
 
 /**
@@ -107,13 +107,13 @@ function hearRole(turn: Turn, sender: ClusterNode, header: Header): void {
  * @param isPromotedReplica true if the claimant was a replica in this node's shard until now
  */
 export function takeClaim(
-  turn: Turn,
+  step: StepContext,
   claimant: ClusterNode,
   configEpoch: number,
   claimed: SlotBitmap,
   isPromotedReplica: boolean,
 ): void {
-  const { state, keyspace } = turn;
+  const { state, keyspace } = step;
   const { myself, slots } = state;
   if (claimant === myself) return;
   const mySeat = state.mastersSeat(myself);
@@ -124,7 +124,7 @@ export function takeClaim(
   slots.confirmAll(claimant, claimed);
   forEachSlotBeyond(claimed, claimant.slots, (slot) => {
     const isImported = slots.importing.has(slot);
-    if (isImported && !replacesSource(turn, slot, claimed)) return;
+    if (isImported && !replacesSource(step, slot, claimed)) return;
     const owner = slots.owner(slot);
     const isExpected = slots.leaving.get(slot) === claimant.id && state.isUnclaimed(slot);
     // A promoted replica wins a tie with its old master, which took the same epoch without a vote and failed before announcing it.
@@ -137,25 +137,25 @@ export function takeClaim(
     if (owner !== undefined && owner === mySeat) lost.push(slot);
     slots.assign(slot, claimant);
     if (claimant === mySeat) slots.unmarkGiven(slot);
-    if (isImported || holdsStray(turn, slot, owner)) openImport(turn, slot, claimant.id);
+    if (isImported || holdsStray(step, slot, owner)) openImport(step, slot, claimant.id);
     changed = true;
   });
   // Mark the slots that the claimant owns but no longer claims. Ignore packets with an outdated configEpoch.
   if (configEpoch >= claimant.configEpoch)
     forEachSlotBeyond(claimant.slots, claimed, (slot) => {
-      if (!slots.isDisowned(slot)) turn.saveSoon();
+      if (!slots.isDisowned(slot)) step.saveSoon();
       slots.disown(slot);
     });
   if (changed) {
     // Other shards' slots can be learned again after a crash, but the loss of this shard's slots must be
     // saved first. Slots lost in an atomic migration are already saved as `leaving`.
-    if (lost.length > handedOver.length) turn.saveBriefly();
-    else turn.saveSoon();
-    turn.noteTopology();
+    if (lost.length > handedOver.length) step.saveBriefly();
+    else step.saveSoon();
+    step.noteTopology();
   }
   if (mySeat === undefined || lost.length === 0) return;
   const isWholeClaim = countSlots(claimed) === lost.length;
-  settleLoss(turn, {
+  settleLoss(step, {
     claimant,
     isPromotedReplica,
     isWholeClaim,
@@ -185,36 +185,36 @@ interface Loss {
  * Decides what happens to the keys in lost slots, and which master this node replicates once the last slot is
  * lost.
  */
-function settleLoss(turn: Turn, loss: Loss): void {
-  const { state } = turn;
+function settleLoss(step: StepContext, loss: Loss): void {
+  const { state } = step;
   const { myself } = state;
   const { claimant, isPromotedReplica, isWholeClaim, isLast, lost, handedOver, withKeys } = loss;
   // A promoted replica has newer data for the slots it takes. This node stays a master if it also owns slots that the
   // replica never learned about.
   const isReplaced = isPromotedReplica || (isLast && isWholeClaim);
-  if (isPromotedReplica && isMaster(myself)) noteReplaced(turn);
+  if (isPromotedReplica && isMaster(myself)) noteReplaced(step);
   const wasAway = isMaster(myself) ? !state.current : !state.replication.masterLinkUp;
   const isMigration = handedOver.length === lost.length && !isPromotedReplica;
   if (isPromotedReplica || (wasAway && !isMigration) || isBeingReplaced(state))
-    noteTakenSlots(turn, claimant, lost.length);
+    noteTakenSlots(step, claimant, lost.length);
   const isUpToDate = state.current && !isReplaced && state.replacedTicks === 0;
-  const kept = withKeys.filter((slot) => isUpToDate || keepsKeys(turn, slot));
-  const mustStay = kept.length > 0 || (isUpToDate && holdsImported(turn));
+  const kept = withKeys.filter((slot) => isUpToDate || keepsKeys(step, slot));
+  const mustStay = kept.length > 0 || (isUpToDate && holdsImported(step));
   if (isLast && !mustStay) {
-    if (isBeingReplaced(state)) rejoinShard(turn);
+    if (isBeingReplaced(state)) rejoinShard(step);
     else if (state.options.allowReplicaMigration || isWholeClaim) {
-      turn.log(
+      step.log(
         "notice",
         "Configuration change detected. Reconfiguring myself as a replica of " + claimant.id,
       );
-      becomeReplicaOf(turn, claimant);
+      becomeReplicaOf(step, claimant);
     }
   }
-  if (isMaster(myself)) settleLost(turn, claimant, withKeys, new Set(kept));
-  markDeparted(turn, lost);
+  if (isMaster(myself)) settleLost(step, claimant, withKeys, new Set(kept));
+  markDeparted(step, lost);
   if (isMaster(myself) && handedOver.length > 0) {
-    turn.do({ type: "disownSlotKeys", slots: handedOver });
-    turn.do({ type: "deleteSlotKeys", slots: handedOver }); // the claimant has all of their keys
+    step.do({ type: "disownSlotKeys", slots: handedOver });
+    step.do({ type: "deleteSlotKeys", slots: handedOver }); // the claimant has all of their keys
   }
 }
 
@@ -224,7 +224,7 @@ function settleLoss(turn: Turn, loss: Loss): void {
  * or by any claimant once the source has stopped claiming the slot. redis-server 7.0 ignores all such claims,
  * so it reports the cluster as down until an operator fixes the slot.
  */
-function replacesSource({ state }: Turn, slot: number, claimed: SlotBitmap): boolean {
+function replacesSource({ state }: StepContext, slot: number, claimed: SlotBitmap): boolean {
   const owner = state.slots.owner(slot);
   if (owner === undefined || state.slots.isDisowned(slot)) return true;
   return owner.id === state.slots.importing.get(slot) && isSubset(owner.slots, claimed);
@@ -234,13 +234,13 @@ function replacesSource({ state }: Turn, slot: number, claimed: SlotBitmap): boo
  * Returns true if this master has keys in a slot that had no owner. The caller sets the slot to importing, as
  * at a restart, so that the keys can be found.
  */
-function holdsStray({ state, keyspace }: Turn, slot: number, owner: ClusterNode | undefined): boolean {
+function holdsStray({ state, keyspace }: StepContext, slot: number, owner: ClusterNode | undefined): boolean {
   if (owner !== undefined || state.slots.unverified.has(slot)) return false;
   return isMaster(state.myself) && !state.solo && keyspace.countKeysInSlot(slot) > 0;
 }
 
 /** Returns true if an importing slot contains keys. This node would lose them by becoming a replica. */
-export function holdsImported({ state, keyspace }: Turn): boolean {
+export function holdsImported({ state, keyspace }: StepContext): boolean {
   for (const slot of state.slots.importing.keys()) if (keyspace.countKeysInSlot(slot) > 0) return true;
   return false;
 }
@@ -252,18 +252,18 @@ export function holdsImported({ state, keyspace }: Turn): boolean {
  * deletes them after a short delay.
  */
 function settleLost(
-  turn: Turn,
+  step: StepContext,
   claimant: ClusterNode,
   withKeys: readonly number[],
   kept: ReadonlySet<number>,
 ): void {
-  for (const slot of kept) openImport(turn, slot, claimant.id);
+  for (const slot of kept) openImport(step, slot, claimant.id);
   // Notify the replicas now. A promoted replica keeps the keys only if it has received a heartbeat without
   // the slot (see stale-keys.ts).
-  if (kept.size > 0) broadcastPong(turn, turn.state.replicasOf(turn.state.myself));
-  if (withKeys.length > 0) turn.do({ type: "disownSlotKeys", slots: withKeys });
+  if (kept.size > 0) broadcastPong(step, step.state.replicasOf(step.state.myself));
+  if (withKeys.length > 0) step.do({ type: "disownSlotKeys", slots: withKeys });
   noteLost(
-    turn,
+    step,
     withKeys.filter((slot) => !kept.has(slot)),
   );
 }
@@ -272,38 +272,38 @@ function settleLost(
  * If the sender claims a slot with an outdated configEpoch, sends it an UPDATE about the owner of the first
  * such slot.
  */
-function correct(turn: Turn, sender: ClusterNode, header: Header): void {
-  const { state } = turn;
+function correct(step: StepContext, sender: ClusterNode, header: Header): void {
+  const { state } = step;
   if (sender.link === undefined || !sender.linkUp) return;
   const { link } = sender;
   forEachSlotBeyond(header.slots, sender.slots, (slot) => {
     const owner = state.slots.owner(slot);
     if (owner === undefined || owner.configEpoch <= header.configEpoch) return true;
     if (state.slots.isDisowned(slot)) return true;
-    sendUpdate(turn, link, owner);
+    sendUpdate(step, link, owner);
     return false;
   });
 }
 
-function sendUpdate(turn: Turn, link: number, owner: ClusterNode): void {
-  turn.log("verbose", `A node has old slots configuration, sending an UPDATE message about ${owner.id}`);
+function sendUpdate(step: StepContext, link: number, owner: ClusterNode): void {
+  step.log("verbose", `A node has old slots configuration, sending an UPDATE message about ${owner.id}`);
   const { id, configEpoch } = owner;
-  turn.send(link, { type: "update", node: id, configEpoch, slots: turn.state.slots.claimedBy(owner) });
+  step.send(link, { type: "update", node: id, configEpoch, slots: step.state.slots.claimedBy(owner) });
 }
 
 /** Handles an UPDATE message, which carries a node's newer configEpoch and slots. */
-export function hearUpdate(turn: Turn, body: Extract<BusMessage["body"], { type: "update" }>): void {
-  const { state } = turn;
+export function hearUpdate(step: StepContext, body: Extract<BusMessage["body"], { type: "update" }>): void {
+  const { state } = step;
   if (state.isLoading) return;
   const node = state.nodes.get(body.node);
   if (node === undefined || node === state.myself || node.configEpoch >= body.configEpoch) return;
   const isPromotedReplica = state.isOfOurShard(node);
-  if (state.turnIntoMaster(node)) turn.noteTopology();
-  if (isPromotedReplica) noteMemberRole(turn, node);
+  if (state.turnIntoMaster(node)) step.noteTopology();
+  if (isPromotedReplica) noteMemberRole(step, node);
   node.configEpoch = body.configEpoch;
-  turn.saveSoon();
-  takeClaim(turn, node, body.configEpoch, body.slots, isPromotedReplica);
-  followSuccessor(turn);
+  step.saveSoon();
+  takeClaim(step, node, body.configEpoch, body.slots, isPromotedReplica);
+  followSuccessor(step);
 }
 
 /**
@@ -311,18 +311,18 @@ export function hearUpdate(turn: Turn, body: Extract<BusMessage["body"], { type:
  * vote is needed, because neither claims the other's slots. The result is the same whichever master detects
  * the collision first.
  */
-function settleCollision(turn: Turn, sender: ClusterNode, senderEpoch: number): void {
-  const { state } = turn;
+function settleCollision(step: StepContext, sender: ClusterNode, senderEpoch: number): void {
+  const { state } = step;
   const { myself } = state;
   if (!isMaster(myself) || senderEpoch !== myself.configEpoch || sender.id <= myself.id) return;
   // In these cases a later heartbeat resolves the collision.
   if (mayBeReplaced(state)) return;
   if (state.saveFault !== undefined || !hasNextEpoch(state.currentEpoch)) return;
-  turn.beginDurableChange();
+  step.beginDurableChange();
   state.currentEpoch++;
   myself.configEpoch = state.currentEpoch;
-  turn.notes.announce = true;
-  turn.log(
+  step.notes.announce = true;
+  step.log(
     "verbose",
     `WARNING: configEpoch collision with node ${sender.id}. configEpoch set to ${state.currentEpoch}`,
   );
@@ -343,19 +343,19 @@ export function mayBeReplaced(state: Readonly<ClusterState>): boolean {
  * the link used to send to it.
  * @returns true if the address changed
  */
-export function updateAddress(turn: Turn, sender: ClusterNode, link: Link, header: Header): boolean {
+export function updateAddress(step: StepContext, sender: ClusterNode, link: Link, header: Header): boolean {
   const address = senderAddress(link, header);
   if (sender.ip === address.ip && sender.port === address.port && sender.busPort === address.busPort)
     return false;
   if (address.ip === "") return false;
   const isReached = link.id === sender.link;
-  if (!isReached) turn.dropLink(sender);
+  if (!isReached) step.dropLink(sender);
   setAddress(sender, address);
   dropFlags(sender, FLAG_NOADDR);
-  turn.log("notice", `Address updated for node ${sender.id}, now ${address.ip}:${address.port}`);
-  turn.saveSoon();
-  turn.noteTopology();
-  if (!isReached) turn.openLink(sender);
-  if (turn.state.masterOf(turn.state.myself) === sender) followMaster(turn);
+  step.log("notice", `Address updated for node ${sender.id}, now ${address.ip}:${address.port}`);
+  step.saveSoon();
+  step.noteTopology();
+  if (!isReached) step.openLink(sender);
+  if (step.state.masterOf(step.state.myself) === sender) followMaster(step);
   return true;
 }

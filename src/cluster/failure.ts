@@ -17,7 +17,7 @@ import {
   isSuspectedOrFailed,
   type ClusterNode,
 } from "./node.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /**
  * In node timeouts: how long a failure report is valid, and how long a master with slots stays FAIL at least.
@@ -30,34 +30,34 @@ const WINDOW_IN_TIMEOUTS = 2;
  */
 const OLD_NEWS_MS = 1000;
 
-function windowMs(turn: Turn): number {
-  return turn.state.options.nodeTimeoutMs * WINDOW_IN_TIMEOUTS;
+function windowMs(step: StepContext): number {
+  return step.state.options.nodeTimeoutMs * WINDOW_IN_TIMEOUTS;
 }
 
 /**
  * Returns the number of masters needed to agree on a failure or to keep serving: a majority of the masters
  * that own slots.
  */
-export function quorum(turn: Turn): number {
-  return Math.floor(turn.state.size / 2) + 1;
+export function quorum(step: StepContext): number {
+  return Math.floor(step.state.size / 2) + 1;
 }
 
 /** Records a master's report that the node is unreachable. */
-export function addFailureReport(turn: Turn, node: ClusterNode, reporter: ClusterNode): void {
+export function addFailureReport(step: StepContext, node: ClusterNode, reporter: ClusterNode): void {
   const reports = (node.reports ??= new Map());
   const isNew = !reports.has(reporter.id);
-  reports.set(reporter.id, turn.nowMs);
-  if (isNew) turn.log("verbose", `Node ${reporter.id} reported node ${node.id} as not reachable.`);
+  reports.set(reporter.id, step.nowMs);
+  if (isNew) step.log("verbose", `Node ${reporter.id} reported node ${node.id} as not reachable.`);
 }
 
-export function dropFailureReport(turn: Turn, node: ClusterNode, reporter: ClusterNode): void {
+export function dropFailureReport(step: StepContext, node: ClusterNode, reporter: ClusterNode): void {
   if (node.reports?.delete(reporter.id) === true) {
-    turn.log("verbose", `Node ${reporter.id} reported node ${node.id} is back online.`);
+    step.log("verbose", `Node ${reporter.id} reported node ${node.id} is back online.`);
   }
 }
 
-export function countFailureReports(turn: Turn, node: ClusterNode): number {
-  return countFailureReportsOf(node, turn.state.options.nodeTimeoutMs, turn.nowMs);
+export function countFailureReports(step: StepContext, node: ClusterNode): number {
+  return countFailureReportsOf(node, step.state.options.nodeTimeoutMs, step.nowMs);
 }
 
 /** Drops the node's expired failure reports and returns the number that remain. */
@@ -71,11 +71,11 @@ export function countFailureReportsOf(node: ClusterNode, nodeTimeoutMs: number, 
 /**
  * Marks a node PFAIL if a PING is outstanding and nothing has been received for longer than the node timeout.
  */
-export function suspectIfSilent(turn: Turn, node: ClusterNode): void {
-  const { nowMs } = turn;
+export function suspectIfSilent(step: StepContext, node: ClusterNode): void {
+  const { nowMs } = step;
   if (node.pingSentAtMs === 0 || isSuspectedOrFailed(node)) return;
   const silentMs = Math.min(nowMs - node.pingSentAtMs, nowMs - node.dataReceivedAtMs);
-  if (silentMs > turn.state.options.nodeTimeoutMs) suspect(turn, node);
+  if (silentMs > step.state.options.nodeTimeoutMs) suspect(step, node);
 }
 
 /**
@@ -85,76 +85,79 @@ export function suspectIfSilent(turn: Turn, node: ClusterNode): void {
  * 2. a replica with data can replace it (otherwise a quick restart is the best outcome, and FAIL would
  *    prolong the outage).
  */
-export function suspectIfDead(turn: Turn, node: ClusterNode): void {
-  const { state } = turn;
+export function suspectIfDead(step: StepContext, node: ClusterNode): void {
+  const { state } = step;
   if (!state.options.fastFail || node.dataReceivedAtMs === 0 || isSuspectedOrFailed(node)) return;
   const mayReplace = (replica: ClusterNode): boolean =>
     replica.replicationOffset > 0 && !isSuspectedOrFailed(replica) && !isBarredFromFailover(replica);
-  if (state.replicasOf(node).some(mayReplace)) suspect(turn, node);
+  if (state.replicasOf(node).some(mayReplace)) suspect(step, node);
 }
 
-function suspect(turn: Turn, node: ClusterNode): void {
+function suspect(step: StepContext, node: ClusterNode): void {
   addFlags(node, FLAG_PFAIL);
-  turn.log("debug", `*** NODE ${node.id} possibly failing`);
-  turn.noteTopology();
-  turn.notes.announce = true; // send the failure report now instead of with the next heartbeat
-  failIfAgreed(turn, node);
+  step.log("debug", `*** NODE ${node.id} possibly failing`);
+  step.noteTopology();
+  step.notes.announce = true; // send the failure report now instead of with the next heartbeat
+  failIfAgreed(step, node);
 }
 
 /** Changes PFAIL to FAIL if enough masters report the failure, and arranges the FAIL broadcast. */
-export function failIfAgreed(turn: Turn, node: ClusterNode): void {
-  const { state } = turn;
+export function failIfAgreed(step: StepContext, node: ClusterNode): void {
+  const { state } = step;
   if (!isSuspected(node) || hasFailed(node)) return;
-  const needed = quorum(turn) - (isMaster(state.myself) ? 1 : 0);
+  const needed = quorum(step) - (isMaster(state.myself) ? 1 : 0);
   // This runs for every report and counting is O(n), so check the map's size first.
-  if ((node.reports?.size ?? 0) < needed || countFailureReports(turn, node) < needed) return;
-  turn.log("notice", `Marking node ${node.id} as failing (quorum reached).`);
-  markFailed(turn, node);
-  spreadFail(turn, node);
+  if ((node.reports?.size ?? 0) < needed || countFailureReports(step, node) < needed) return;
+  step.log("notice", `Marking node ${node.id} as failing (quorum reached).`);
+  markFailed(step, node);
+  spreadFail(step, node);
 }
 
 /** Handles a FAIL message. */
-export function hearFail(turn: Turn, sender: ClusterNode, failing: NodeId): void {
-  cancelDelayedFail(turn, sender, failing);
-  const node = turn.state.nodes.get(failing);
-  if (node === undefined || node === turn.state.myself || hasFailed(node)) return;
+export function hearFail(step: StepContext, sender: ClusterNode, failing: NodeId): void {
+  cancelDelayedFail(step, sender, failing);
+  const node = step.state.nodes.get(failing);
+  if (node === undefined || node === step.state.myself || hasFailed(node)) return;
   // Ignore a replica's FAIL about its own master if that master was seen recently. The replica may have
   // stalled or be cut off.
-  if (sender.masterId === failing && isHeard(turn, node)) return;
+  if (sender.masterId === failing && isHeard(step, node)) return;
   // After a stall, a replica reads old messages. Its master may have recovered long ago.
-  const isOldNews = turn.nowMs - turn.state.wokeAtMs < OLD_NEWS_MS;
-  if (isOldNews && turn.state.masterOf(turn.state.myself) === node) return;
-  turn.log("notice", `FAIL message received from ${sender.id} about ${failing}`);
-  markFailed(turn, node);
+  const isOldNews = step.nowMs - step.state.wokeAtMs < OLD_NEWS_MS;
+  if (isOldNews && step.state.masterOf(step.state.myself) === node) return;
+  step.log("notice", `FAIL message received from ${sender.id} about ${failing}`);
+  markFailed(step, node);
 }
 
 /**
  * Returns true if the node was seen alive recently, directly or through gossip. A live node replies at least
  * every half node timeout, and the extra quarter allows for latency.
  */
-function isHeard({ nowMs, state }: Turn, { dataReceivedAtMs, pongReceivedAtMs }: ClusterNode): boolean {
+function isHeard(
+  { nowMs, state }: StepContext,
+  { dataReceivedAtMs, pongReceivedAtMs }: ClusterNode,
+): boolean {
   return nowMs - Math.max(dataReceivedAtMs, pongReceivedAtMs) < state.options.nodeTimeoutMs * 0.75;
 }
 
-function markFailed(turn: Turn, node: ClusterNode): void {
+function markFailed(step: StepContext, node: ClusterNode): void {
   dropFlags(node, FLAG_PFAIL);
   addFlags(node, FLAG_FAIL);
-  node.failedAtMs = turn.nowMs;
-  turn.saveSoon();
-  turn.noteTopology();
+  node.failedAtMs = step.nowMs;
+  step.saveSoon();
+  step.noteTopology();
 }
 
 /** Called when a node replies to a PING. Clears PFAIL, or clears FAIL if that is allowed. */
-export function trustAgain(turn: Turn, node: ClusterNode): void {
+export function trustAgain(step: StepContext, node: ClusterNode): void {
   if (isSuspected(node)) {
     dropFlags(node, FLAG_PFAIL);
-    turn.saveSoon();
-    turn.noteTopology();
-  } else if (hasFailed(node) && mayClearFailure(turn, node)) {
+    step.saveSoon();
+    step.noteTopology();
+  } else if (hasFailed(node) && mayClearFailure(step, node)) {
     dropFlags(node, FLAG_FAIL);
-    turn.log("notice", `Clear FAIL state for node ${node.id}: node is reachable again.`);
-    turn.saveSoon();
-    turn.noteTopology();
+    step.log("notice", `Clear FAIL state for node ${node.id}: node is reachable again.`);
+    step.saveSoon();
+    step.noteTopology();
   }
 }
 
@@ -163,7 +166,7 @@ export function trustAgain(turn: Turn, node: ClusterNode): void {
  * 1. Immediately for replicas and masters without slots, which are never failed over.
  * 2. Only after the window for a master with slots, because an election for its slots may be in progress.
  */
-function mayClearFailure(turn: Turn, node: ClusterNode): boolean {
+function mayClearFailure(step: StepContext, node: ClusterNode): boolean {
   if (isReplica(node) || node.slotCount === 0) return true;
-  return turn.nowMs - node.failedAtMs > windowMs(turn);
+  return step.nowMs - node.failedAtMs > windowMs(step);
 }

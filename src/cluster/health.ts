@@ -3,7 +3,7 @@ import { isAwaitingCandidates } from "./failover/heirs/withholding.ts";
 import { hasFailed, isInHandshake, isMaster, isSuspectedOrFailed } from "./node.ts";
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { quorum } from "./failure.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /**
  * Maximum time that a restarted master waits before serving, so that it can learn whether another node has
@@ -32,17 +32,17 @@ export class Health {
    * or its host was suspended). A master may have been replaced meanwhile, so it waits for its peers as after
    * a restart. It also reconnects all links, because the data buffered in them is outdated.
    */
-  wake(turn: Turn): void {
-    const { state } = turn;
-    state.wokeAtMs = turn.nowMs;
+  wake(step: StepContext): void {
+    const { state } = step;
+    state.wokeAtMs = step.nowMs;
     if (!isMaster(state.myself) || state.myself.slotCount === 0 || state.nodes.size === 1) return;
-    this.startedAtMs = turn.nowMs;
+    this.startedAtMs = step.nowMs;
     this.#holding = true;
     state.current = false;
-    turn.notes.health = true;
+    step.notes.health = true;
     for (const node of state.peers()) {
-      turn.dropLink(node);
-      turn.openLink(node);
+      step.dropLink(node);
+      step.openLink(node);
     }
   }
 
@@ -50,33 +50,33 @@ export class Health {
    * Recomputes cluster_state.
    * @returns true if it must be recomputed at the next tick
    */
-  update(turn: Turn): boolean {
-    const { state, nowMs } = turn;
-    const reachable = countMasters(turn);
-    if (this.#holdsBack(turn) || state.recovery !== undefined || isAwaitingCandidates(state)) {
+  update(step: StepContext): boolean {
+    const { state, nowMs } = step;
+    const reachable = countMasters(step);
+    if (this.#holdsBack(step) || state.recovery !== undefined || isAwaitingCandidates(state)) {
       state.current = false;
       if (state.ok) {
         state.ok = false;
-        turn.notes.routes = true;
-        turn.log(
+        step.notes.routes = true;
+        step.log(
           "notice",
           "Cluster state changed: fail (waiting for other nodes to confirm the cluster configuration)",
         );
       }
       return true;
     }
-    const hasQuorum = reachable >= quorum(turn);
+    const hasQuorum = reachable >= quorum(step);
     // If no master owns a slot, this node cannot be in a minority partition.
     if (!hasQuorum && state.size > 0) this.#minorityAtMs = nowMs;
-    const ok = hasQuorum && (!state.options.requireFullCoverage || isCovered(turn));
+    const ok = hasQuorum && (!state.options.requireFullCoverage || isCovered(step));
     const rejoinMs = Math.min(REJOIN_MAX_MS, Math.max(REJOIN_MIN_MS, state.options.nodeTimeoutMs));
     const isBack = nowMs - this.#minorityAtMs >= rejoinMs;
     state.current = hasQuorum && isBack;
     if (ok === state.ok) return !ok;
     if (ok && isMaster(state.myself) && !isBack) return true;
     state.ok = ok;
-    turn.notes.routes = true;
-    turn.log("notice", `Cluster state changed: ${ok ? "ok" : "fail"}`);
+    step.notes.routes = true;
+    step.log("notice", `Cluster state changed: ${ok ? "ok" : "fail"}`);
     return !ok;
   }
 
@@ -85,9 +85,9 @@ export class Health {
    * when every known node that has not failed has replied (a new owner would be among them), or after
    * RESTART_DELAY_MS.
    */
-  #holdsBack(turn: Turn): boolean {
+  #holdsBack(step: StepContext): boolean {
     if (!this.#holding) return false;
-    const { state, nowMs } = turn;
+    const { state, nowMs } = step;
     let allSpoke = true;
     for (const node of state.peers()) {
       if (node.pongReceivedAtMs < this.startedAtMs && !hasFailed(node)) allSpoke = false;
@@ -101,8 +101,8 @@ export class Health {
  * Sets `state.size` to the number of masters that own slots.
  * @returns how many of them are reachable
  */
-function countMasters(turn: Turn): number {
-  const { state } = turn;
+function countMasters(step: StepContext): number {
+  const { state } = step;
   let size = 0;
   let reachable = 0;
   for (const node of state.nodes.values()) {
@@ -115,8 +115,8 @@ function countMasters(turn: Turn): number {
 }
 
 /** Returns true if every slot has an owner that is not marked FAIL. PFAIL does not count as a failure. */
-function isCovered(turn: Turn): boolean {
-  const { state } = turn;
+function isCovered(step: StepContext): boolean {
+  const { state } = step;
   if (state.slots.assigned < SLOT_COUNT) return false;
   for (const node of state.nodes.values()) if (node.slotCount > 0 && hasFailed(node)) return false;
   return true;

@@ -7,7 +7,7 @@ import { suspectIfDead } from "./failure.ts";
 import { isInHandshake, dropFlags, type ClusterNode } from "./node.ts";
 import { ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import type { Link } from "./state.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /** How long a node waits for a new peer to connect before it connects itself. */
 const GIVE_WAY_MS = 200;
@@ -17,26 +17,26 @@ const GIVE_WAY_MS = 200;
  * starting, it is probably connecting too. To avoid a duplicate connection, the node with the smaller id
  * connects immediately and the other waits.
  */
-export function connectInTurn(turn: Turn, node: ClusterNode): void {
-  if (node.linkCreatedAtMs !== 0) return turn.openLink(node);
-  for (const link of turn.state.links.values())
+export function connectOrWait(step: StepContext, node: ClusterNode): void {
+  if (node.linkCreatedAtMs !== 0) return step.openLink(node);
+  for (const link of step.state.links.values())
     if (link.unknownSenderId === node.id && link.node === undefined)
-      return claimInbound(turn, link, node, "ping");
-  const isNew = turn.isStarting || turn.nowMs - node.createdAtMs < GIVE_WAY_MS;
-  if (!isNew || node.id > turn.state.myself.id) turn.openLink(node);
+      return claimInbound(step, link, node, "ping");
+  const isNew = step.isStarting || step.nowMs - node.createdAtMs < GIVE_WAY_MS;
+  if (!isNew || node.id > step.state.myself.id) step.openLink(node);
 }
 
 /** Sends the first PING or MEET when an outbound link comes up. */
-export function greet(turn: Turn, id: number, localIp: string): void {
-  const { state } = turn;
+export function greet(step: StepContext, id: number, localIp: string): void {
+  const { state } = step;
   const link = state.links.get(id);
   const node = link?.node;
   if (link === undefined || node === undefined || (node.link !== id && node.earlierLink !== id)) return;
   state.links.set(id, { ...link, localIp });
   const type = (node.flags & FLAG_MEET) !== 0 ? "meet" : "ping";
-  if (id === node.earlierLink) return sendHeartbeat(turn, link, type, node);
+  if (id === node.earlierLink) return sendHeartbeat(step, link, type, node);
   node.linkUp = true;
-  ping(turn, node, type);
+  ping(step, node, type);
 }
 
 /**
@@ -49,23 +49,23 @@ const LASTING_MS = 1000;
  * Handles a closed link. A link that was stable is reopened immediately, to find out quickly whether the node
  * is still up.
  */
-export function loseLink(turn: Turn, id: number, isRefused = false): void {
-  const { state } = turn;
+export function loseLink(step: StepContext, id: number, isRefused = false): void {
+  const { state } = step;
   const link = state.links.get(id);
   state.links.delete(id);
   const node = link?.node;
   if (link === undefined || node === undefined) return;
   if (node.link === id) {
-    const hasLasted = node.linkUp && turn.nowMs - node.linkCreatedAtMs >= LASTING_MS;
+    const hasLasted = node.linkUp && step.nowMs - node.linkCreatedAtMs >= LASTING_MS;
     state.unlink(node);
     if (isInHandshake(node)) return;
-    if (node.pingSentAtMs === 0) node.pingSentAtMs = turn.nowMs;
-    if (hasLasted) turn.openLink(node);
-    if (isRefused) suspectIfDead(turn, node);
+    if (node.pingSentAtMs === 0) node.pingSentAtMs = step.nowMs;
+    if (hasLasted) step.openLink(node);
+    if (isRefused) suspectIfDead(step, node);
   } else if (link.isShareable) {
     // The peer closed its link in favor of this node's. Its packets there are older but may have been read
     // later, so request its current state.
-    ping(turn, node);
+    ping(step, node);
   }
   if (node.inbound === id) node.inbound = undefined;
 }
@@ -75,7 +75,7 @@ export function loseLink(turn: Turn, id: number, isRefused = false): void {
  * older inbound link. An outbound link also serves as the inbound link if it is shareable or the sender pings
  * on it.
  */
-export function claimInbound(turn: Turn, link: Link, sender: ClusterNode, type: BodyType): void {
+export function claimInbound(step: StepContext, link: Link, sender: ClusterNode, type: BodyType): void {
   if (!link.inbound && link.id === sender.link && (type === "ping" || link.isShareable)) {
     sender.inbound ??= link.id;
     if (type === "ping") dropFlags(sender, FLAG_MEET); // a PING proves that the peer knows this node
@@ -85,27 +85,27 @@ export function claimInbound(turn: Turn, link: Link, sender: ClusterNode, type: 
   const { inbound } = sender;
   // Close only a link that the peer opened (negative id). Keep this node's own link: the packets on the new
   // link may be older.
-  if (inbound !== undefined && inbound !== link.id && inbound < 0) turn.dropInbound(sender);
+  if (inbound !== undefined && inbound !== link.id && inbound < 0) step.dropInbound(sender);
   // The peer has received our MEET, so new links start with PING. Its own handshake may still be in progress.
   dropFlags(sender, FLAG_MEET);
   link.node = sender;
   sender.inbound = link.id;
-  if (link.isShareable && (!sender.linkUp || sender.id < turn.state.myself.id))
-    useInbound(turn, sender, link);
-  else turn.openLink(sender); // in case this node was waiting for the peer to connect first
+  if (link.isShareable && (!sender.linkUp || sender.id < step.state.myself.id))
+    useInbound(step, sender, link);
+  else step.openLink(sender); // in case this node was waiting for the peer to connect first
 }
 
 /** Switches to the link that the peer opened, and closes this node's own link to it. */
-export function useInbound(turn: Turn, node: ClusterNode, link: Link): void {
-  turn.dropLink(node, true);
+export function useInbound(step: StepContext, node: ClusterNode, link: Link): void {
+  step.dropLink(node, true);
   node.link = link.id;
   node.linkUp = true;
-  node.linkCreatedAtMs = turn.nowMs;
+  node.linkCreatedAtMs = step.nowMs;
   // Skip the PING if the peer has just sent a packet and is known from nodes.conf. With a new peer, both
   // sides need the gossip.
   const isRemembered = node.knownSinceMs === 0;
-  const hasSpoken = node.pingSentAtMs === 0 && link.heardAtMs === turn.nowMs;
-  if (!isRemembered || !hasSpoken) ping(turn, node);
+  const hasSpoken = node.pingSentAtMs === 0 && link.heardAtMs === step.nowMs;
+  if (!isRemembered || !hasSpoken) ping(step, node);
 }
 
 /** Returns the sender's announced address. Without an announced IP, uses the link's remote IP. */

@@ -6,7 +6,7 @@
 // The deletion is canceled if the slot becomes importing, returns to this node or becomes unassigned during
 // the delay.
 import { isMaster } from "./node.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /**
  * The delay, comfortably longer than the time between two steps of a fix. It is counted in ticks because a
@@ -19,26 +19,26 @@ const KEEP_TICKS = 20;
  * its clock shows no gap (a suspended host). For the next KEEP_TICKS, any other claimant is also assumed to
  * have newer data, migrated from the promoted replica.
  */
-export function noteReplaced({ state }: Turn): void {
+export function noteReplaced({ state }: StepContext): void {
   state.replacedTicks = KEEP_TICKS;
 }
 
-export function noteLost(turn: Turn, lost: readonly number[]): void {
-  for (const slot of lost) turn.state.lostSlots.set(slot, KEEP_TICKS);
+export function noteLost(step: StepContext, lost: readonly number[]): void {
+  for (const slot of lost) step.state.lostSlots.set(slot, KEEP_TICKS);
 }
 
 /**
  * Replica: called once it has caught up with a master that lost this slot. If keys remain after the master
  * has had time to delete them, the master is keeping them and they are not stale (see stale-keys.ts).
  */
-export function watchRemainingKeys({ state, keyspace }: Turn, slot: number): void {
+export function watchRemainingKeys({ state, keyspace }: StepContext, slot: number): void {
   if (keyspace.countKeysInSlot(slot) > 0) state.lostSlots.set(slot, 2 * KEEP_TICKS);
 }
 
 /** Called at every tick. Deletes the remaining keys of lost slots whose delay has expired. */
-export function deleteLostKeys(turn: Turn): void {
-  const { lostSlots, slots, myself } = turn.state;
-  if (turn.state.replacedTicks > 0) turn.state.replacedTicks--;
+export function deleteLostKeys(step: StepContext): void {
+  const { lostSlots, slots, myself } = step.state;
+  if (step.state.replacedTicks > 0) step.state.replacedTicks--;
   const due: number[] = [];
   for (const [slot, ticks] of lostSlots) {
     if (ticks > 0) {
@@ -46,11 +46,11 @@ export function deleteLostKeys(turn: Turn): void {
       continue;
     }
     lostSlots.delete(slot);
-    if (turn.keyspace.countKeysInSlot(slot) === 0 || slots.unverified.has(slot)) continue;
+    if (step.keyspace.countKeysInSlot(slot) === 0 || slots.unverified.has(slot)) continue;
     const owner = slots.owner(slot);
     const stays = !isMaster(myself) || owner === undefined || owner === myself || slots.importing.has(slot);
     if (!stays) due.push(slot);
-    else if (slots.unmarkGiven(slot)) turn.saveSoon();
+    else if (slots.unmarkGiven(slot)) step.saveSoon();
   }
-  if (due.length > 0) turn.do({ type: "deleteSlotKeys", slots: due });
+  if (due.length > 0) step.do({ type: "deleteSlotKeys", slots: due });
 }

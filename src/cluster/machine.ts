@@ -40,7 +40,7 @@ import { Health } from "./health.ts";
 import { endRecovery, mustRecover } from "./failover/heirs/recovery.ts";
 import { clearSiblingStatuses } from "./failover/heirs/standing.ts";
 import { answerCandidates, unfence, restoreFence } from "./failover/heirs/withholding.ts";
-import { connectInTurn, greet, loseLink } from "./links.ts";
+import { connectOrWait, greet, loseLink } from "./links.ts";
 import { ageManual, catchUp, pingSuccessor } from "./failover/manual-failover.ts";
 import {
   FLAG_FAIL,
@@ -65,7 +65,7 @@ import { noteReplicatedImports, noteResync, suspectDepartedKeys, verifyDeparture
 import { ClusterState, randomId, type ReplicationFacts } from "./state.ts";
 import { ageShardChange, recallSuccessor } from "./failover/successor.ts";
 import { tick } from "./tick.ts";
-import { Turn, UNASKED_PER_TICK } from "./turn.ts";
+import { StepContext, UNASKED_PER_TICK } from "./turn.ts";
 
 export interface ClusterMachine {
   /** The current state, read by CLUSTER replies and by routing. */
@@ -115,7 +115,7 @@ const START_TICKS = 3;
 
 class Machine implements ClusterMachine {
   readonly state: ClusterState;
-  readonly #turn: Turn;
+  readonly #step: StepContext;
   readonly #routes = new RouteTable();
   readonly #clock: SteadyClock;
   readonly #health: Health;
@@ -124,7 +124,8 @@ class Machine implements ClusterMachine {
   /**
    * The effects and rollback of the last step, if it requested a synchronous save. Used if that save fails.
    */
-  #unsaved: { readonly effects: readonly ClusterEffect[]; readonly venture: Turn["venture"] } | undefined;
+  #unsaved:
+    { readonly effects: readonly ClusterEffect[]; readonly venture: StepContext["venture"] } | undefined;
   /**
    * The tick at which the last announcement is repeated, or a delayed announcement is first sent; 0 = none is
    * due.
@@ -145,16 +146,16 @@ class Machine implements ClusterMachine {
     const self = saved.nodes.find((node) => (node.flags & FLAG_MYSELF) !== 0);
     this.state = recall(saved, self, random, options, nowMs);
     this.#clock = new SteadyClock(nowMs);
-    this.#turn = new Turn(this.state, keyspace, this.#clock);
+    this.#step = new StepContext(this.state, keyspace, this.#clock);
     const wasServing = isMaster(this.state.myself) && this.state.myself.slotCount > 0;
     this.#health = new Health(nowMs, wasServing && this.state.nodes.size > 1);
     this.state.configure(options);
     this.state.solo = isAlone(this.state);
     if (mustRecover(this.state)) this.state.recovery = new Map();
     if (saved.competingCandidates !== undefined && options.writeAcks > 0)
-      restoreFence(this.#turn, saved.competingCandidates);
+      restoreFence(this.#step, saved.competingCandidates);
     this.#routes.refresh(this.state);
-    if (self === undefined) this.#turn.saveNow();
+    if (self === undefined) this.#step.saveNow();
   }
 
   get serveHere(): Uint8Array {
@@ -163,60 +164,60 @@ class Machine implements ClusterMachine {
 
   start(nowMs: number): readonly ClusterEffect[] {
     return this.#run(nowMs, () => {
-      this.#turn.isStarting = true;
+      this.#step.isStarting = true;
       for (const node of this.state.peers()) {
         const wasHeard = node.pongReceivedAtMs !== 0;
-        if (wasHeard) this.#turn.openLink(node);
-        else connectInTurn(this.#turn, node);
+        if (wasHeard) this.#step.openLink(node);
+        else connectOrWait(this.#step, node);
       }
-      followMaster(this.#turn);
+      followMaster(this.#step);
       if (this.state.recovery !== undefined)
-        this.#turn.log(
+        this.#step.log(
           "notice",
           "Replicas may have acknowledged writes that were lost in this restart. Waiting for every replica to reply before serving.",
         );
-      if (this.state.fence !== undefined) this.#turn.do({ type: "fenceAcks", on: true });
+      if (this.state.fence !== undefined) this.#step.do({ type: "fenceAcks", on: true });
     });
   }
 
   step(event: ClusterEvent, nowMs: number): readonly ClusterEffect[] {
     return this.#run(nowMs, () => {
       this.#handle(event);
-      if (!this.state.isLoading) driveElection(this.#turn);
+      if (!this.state.isLoading) driveElection(this.#step);
     });
   }
 
   ask(request: ClusterRequest, nowMs: number): { answer: Answer; effects: readonly ClusterEffect[] } {
     let answer: Answer = { error: "ERR" };
     const effects = this.#run(nowMs, () => {
-      answer = answerRequest(this.#turn, request);
+      answer = answerRequest(this.#step, request);
     });
     return { answer, effects };
   }
 
   #handle(event: ClusterEvent): void {
-    const turn = this.#turn;
+    const step = this.#step;
     const { state } = this;
     switch (event.type) {
       case "tick":
         if (event.facts !== undefined) this.#hearReplication(event.facts);
-        turn.allowance = UNASKED_PER_TICK;
-        if (this.#healthPending) turn.notes.health = true;
-        turn.isStarting &&= this.#ticks < START_TICKS;
-        tick(turn, ++this.#ticks);
+        step.allowance = UNASKED_PER_TICK;
+        if (this.#healthPending) step.notes.health = true;
+        step.isStarting &&= this.#ticks < START_TICKS;
+        tick(step, ++this.#ticks);
         if (state.isLoading) return;
-        verifyDepartures(turn);
-        return ageShardChange(turn);
+        verifyDepartures(step);
+        return ageShardChange(step);
       case "linked":
-        return greet(turn, event.link, event.localIp);
+        return greet(step, event.link, event.localIp);
       case "accepted":
         return this.#accept(event.link, event.localIp, event.remoteIp);
       case "unlinked":
-        return loseLink(turn, event.link, event.isRefused);
+        return loseLink(step, event.link, event.isRefused);
       case "heard": {
         const link = state.links.get(event.link);
         if (link?.node === undefined) return; // only a complete message keeps an unknown peer's link alive
-        link.heardAtMs = link.node.dataReceivedAtMs = turn.nowMs;
+        link.heardAtMs = link.node.dataReceivedAtMs = step.nowMs;
         return;
       }
       case "received":
@@ -226,26 +227,26 @@ class Machine implements ClusterMachine {
       case "configured":
         state.configure(event.options);
         if (event.options.writeAcks === 0) {
-          endRecovery(turn);
-          unfence(turn);
+          endRecovery(step);
+          unfence(step);
         }
-        turn.saveSoon();
-        turn.noteTopology();
-        turn.notes.announce = true;
+        step.saveSoon();
+        step.noteTopology();
+        step.notes.announce = true;
         return;
       case "saveFailed":
         return this.#hearSaveFailed(event.reason, event.ofStep);
       case "saved":
         if (state.saveFault === undefined) return;
         state.saveFault = undefined;
-        return turn.log("notice", "The cluster configuration file can be saved again.");
+        return step.log("notice", "The cluster configuration file can be saved again.");
       case "subscribed":
-        return addSubscription(turn, event.mark);
+        return addSubscription(step, event.mark);
       case "replication":
         return this.#hearReplication(event.facts);
       case "imported":
         this.#hearReplication(event.facts);
-        return noteReplicatedImports(turn, event.slots);
+        return noteReplicatedImports(step, event.slots);
       case "loading":
         state.isLoading = true;
         return;
@@ -257,37 +258,37 @@ class Machine implements ClusterMachine {
   }
 
   #hearReplication(facts: ReplicationFacts): void {
-    const turn = this.#turn;
+    const step = this.#step;
     const { state } = this;
     // CLUSTER SLOTS omits replicas with offset 0, so announce immediately when that changes.
     const hasData = facts.offset > 0;
-    if (isReplica(state.myself) && hasData !== state.replication.offset > 0) turn.notes.announce = true;
-    if (facts.masterLinkUp && !state.replication.masterLinkUp) noteResync(turn);
+    if (isReplica(state.myself) && hasData !== state.replication.offset > 0) step.notes.announce = true;
+    if (facts.masterLinkUp && !state.replication.masterLinkUp) noteResync(step);
     const masterLastSeenAtMs =
       facts.masterLastSeenAtMs === 0 ? 0 : this.#clock.inner(facts.masterLastSeenAtMs);
     state.replication = { ...facts, masterLastSeenAtMs };
-    catchUp(turn);
-    answerCandidates(turn);
-    if (facts.writesPaused) pingSuccessor(turn);
+    catchUp(step);
+    answerCandidates(step);
+    if (facts.writesPaused) pingSuccessor(step);
   }
 
   /**
    * Handles `loaded`. A long load is treated like a restart: a master waits for its peers before it serves.
    */
   #hearLoaded(): void {
-    const turn = this.#turn;
+    const step = this.#step;
     const { state } = this;
     if (state.isLoading) {
       state.isLoading = false;
-      this.#health.wake(turn);
-      if (state.unsettledSinceMs !== undefined) state.unsettledSinceMs = turn.nowMs;
+      this.#health.wake(step);
+      if (state.unsettledSinceMs !== undefined) state.unsettledSinceMs = step.nowMs;
     }
-    suspectDepartedKeys(turn);
-    if (state.unsettledSinceMs === undefined) settleSlotsWithKeys(turn);
+    suspectDepartedKeys(step);
+    if (state.unsettledSinceMs === undefined) settleSlotsWithKeys(step);
   }
 
   #accept(id: LinkId, localIp: string, remoteIp: string): void {
-    const { nowMs } = this.#turn;
+    const { nowMs } = this.#step;
     const times = { createdAtMs: nowMs, heardAtMs: nowMs };
     this.state.links.set(id, { id, inbound: true, node: undefined, ...times, remoteIp, localIp });
   }
@@ -295,7 +296,7 @@ class Machine implements ClusterMachine {
   #receive(link: LinkId, message: BusMessage): void {
     if (!this.state.links.has(link)) return; // the link was closed before this message was processed
     const flaw = packetFlaw(this.state, message);
-    if (flaw === undefined) hearPacket(this.#turn, link, message);
+    if (flaw === undefined) hearPacket(this.#step, link, message);
     else this.#refuseLink(link, flaw);
   }
 
@@ -304,16 +305,16 @@ class Machine implements ClusterMachine {
    * are kept.
    */
   #hearSaveFailed(reason: string, ofStep: boolean): void {
-    const turn = this.#turn;
+    const step = this.#step;
     const { state } = this;
     const last = ofStep ? this.#unsaved : undefined;
     last?.venture?.undo();
-    turn.effects.push(...(last?.effects.slice(0, last.venture?.effectsBefore) ?? []));
-    turn.saveSoon();
+    step.effects.push(...(last?.effects.slice(0, last.venture?.effectsBefore) ?? []));
+    step.saveSoon();
     if (state.saveFault === undefined) {
       const meanwhile =
         "until it can be saved, this node does not vote and rejects changes to the cluster configuration";
-      turn.log("warning", `Cannot save the cluster configuration file: ${reason}; ${meanwhile}.`);
+      step.log("warning", `Cannot save the cluster configuration file: ${reason}; ${meanwhile}.`);
     }
     state.saveFault = reason;
   }
@@ -325,8 +326,8 @@ class Machine implements ClusterMachine {
     const { node, remoteIp } = link;
     const peer = node === undefined ? remoteIp : `${node.ip}:${node.port}`;
     this.#complain(`Closing cluster bus link with ${peer}: ${reason}`);
-    loseLink(this.#turn, id);
-    this.#turn.do({ type: "disconnect", link: id });
+    loseLink(this.#step, id);
+    this.#step.do({ type: "disconnect", link: id });
   }
 
   /** Logs each distinct warning once, because a rejected peer reconnects ten times per second. */
@@ -334,27 +335,27 @@ class Machine implements ClusterMachine {
     if (this.#complaints.has(text)) return;
     if (this.#complaints.size === MOST_COMPLAINTS) this.#complaints.clear();
     this.#complaints.add(text);
-    this.#turn.log("warning", text);
+    this.#step.log("warning", text);
   }
 
   // --- End of a step: pending work becomes effects ---------------------------------------------------------
 
   #run(outerMs: number, work: () => void): readonly ClusterEffect[] {
-    const turn = this.#turn;
-    turn.nowMs = this.#clock.advance(outerMs, this.state.options.nodeTimeoutMs);
-    turn.effects = [];
-    turn.venture = undefined;
-    if (this.#clock.sleptMs > this.state.options.nodeTimeoutMs) this.#health.wake(turn);
+    const step = this.#step;
+    step.nowMs = this.#clock.advance(outerMs, this.state.options.nodeTimeoutMs);
+    step.effects = [];
+    step.venture = undefined;
+    if (this.#clock.sleptMs > this.state.options.nodeTimeoutMs) this.#health.wake(step);
     if (this.#clock.sleptMs > 0) {
-      clearSiblingStatuses(turn);
+      clearSiblingStatuses(step);
       this.state.reservations.clear(); // the clock skipped the stall, so they may have expired
       this.state.delayedFails.clear(); // the failed nodes may have recovered during the stall
-      ageElection(turn, this.#clock.sleptMs);
-      ageManual(turn, this.#clock.sleptMs);
+      ageElection(step, this.#clock.sleptMs);
+      ageManual(step, this.#clock.sleptMs);
     }
     this.#refreshOffset();
     work();
-    settleWhenDue(turn);
+    settleWhenDue(step);
     this.#updateHealth();
     this.#speak();
     this.#updateRoutes();
@@ -363,16 +364,16 @@ class Machine implements ClusterMachine {
 
   #refreshOffset(): void {
     const { state } = this;
-    const offset = isMaster(state.myself) ? this.#turn.keyspace.replicationOffset?.() : undefined;
+    const offset = isMaster(state.myself) ? this.#step.keyspace.replicationOffset?.() : undefined;
     if (offset !== undefined && offset !== state.replication.offset)
       state.replication = { ...state.replication, offset };
   }
 
   #updateHealth(): void {
-    const { notes } = this.#turn;
+    const { notes } = this.#step;
     if (!notes.health) return;
     notes.health = false;
-    this.#healthPending = this.#health.update(this.#turn);
+    this.#healthPending = this.#health.update(this.#step);
   }
 
   /**
@@ -380,9 +381,9 @@ class Machine implements ClusterMachine {
    * per peer.
    */
   #speak(): void {
-    const turn = this.#turn;
-    const { notes } = turn;
-    if (turn.allowance <= 0) return;
+    const step = this.#step;
+    const { notes } = step;
+    if (step.allowance <= 0) return;
     if (notes.announceLater) {
       notes.announceLater = false;
       this.#isHeldBack = true;
@@ -391,26 +392,26 @@ class Machine implements ClusterMachine {
     if (notes.announce && !this.#isHeldBack) {
       notes.announce = false;
       this.#echoAtTick = this.#ticks + ECHO_TICKS;
-      broadcastPong(turn);
+      broadcastPong(step);
     } else if (this.#echoAtTick !== 0 && this.#ticks >= this.#echoAtTick) {
       notes.announce = false;
-      broadcastPong(turn, this.#isHeldBack ? undefined : withTwoLinks(this.state));
+      broadcastPong(step, this.#isHeldBack ? undefined : withTwoLinks(this.state));
       this.#isHeldBack = false;
       this.#echoAtTick = 0;
-    } else if (notes.news) tellNews(turn);
+    } else if (notes.news) tellNews(step);
     notes.news = false;
   }
 
   #updateRoutes(): void {
-    const turn = this.#turn;
-    if (!turn.notes.routes) return;
-    turn.notes.routes = false;
+    const step = this.#step;
+    if (!step.notes.routes) return;
+    step.notes.routes = false;
     this.#routes.refresh(this.state);
-    turn.do({ type: "routesChanged" });
+    step.do({ type: "routesChanged" });
   }
 
   #save(): readonly ClusterEffect[] {
-    const { notes, effects, venture } = this.#turn;
+    const { notes, effects, venture } = this.#step;
     const { save } = notes;
     notes.save = "no";
     const sync = save === "sync" || save === "brief";

@@ -23,90 +23,96 @@ import {
   yieldToCandidate,
 } from "./requests/reservations.ts";
 import type { Link } from "./state.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 type Heartbeat = Extract<Body, { type: "ping" | "pong" | "meet" }>;
 
-export function hearPacket(turn: Turn, linkId: LinkId, message: BusMessage): void {
-  const { state } = turn;
+export function hearPacket(step: StepContext, linkId: LinkId, message: BusMessage): void {
+  const { state } = step;
   const link = state.links.get(linkId);
   if (link === undefined) return;
-  link.heardAtMs = turn.nowMs;
+  link.heardAtMs = step.nowMs;
   link.receivedCount = (link.receivedCount ?? 0) + 1;
   const { header, body } = message;
   state.received.set(body.type, (state.received.get(body.type) ?? 0) + 1);
-  const sender = senderOf(turn, link, header);
-  if (sender === state.myself) return hearOurselves(turn, link, body);
+  const sender = senderOf(step, link, header);
+  if (sender === state.myself) return hearOurselves(step, link, body);
   if ("gossip" in body && body.extensions.readsCompact) link.isShareable = true;
   if (sender !== undefined) {
-    sender.dataReceivedAtMs = turn.nowMs;
+    sender.dataReceivedAtMs = step.nowMs;
     if (sender.isJoinPending) confirmJoin(sender, link, body.type);
-    claimInbound(turn, link, sender, body.type);
-    hearHeader(turn, sender, header);
-    hearPaused(turn, sender, header);
+    claimInbound(step, link, sender, body.type);
+    hearHeader(step, sender, header);
+    hearPaused(step, sender, header);
   } else if (link.inbound) link.unknownSenderId = header.sender;
-  if (link.node !== undefined) link.node.dataReceivedAtMs = turn.nowMs;
-  dispatch(turn, link, sender, header, body);
+  if (link.node !== undefined) link.node.dataReceivedAtMs = step.nowMs;
+  dispatch(step, link, sender, header, body);
 }
 
 /** Handles a packet that this node sent to itself, after a CLUSTER MEET with its own address. */
-function hearOurselves(turn: Turn, link: Link, body: Body): void {
-  if (body.type === "ping" || body.type === "meet") sendHeartbeat(turn, link, "pong", undefined);
-  else if (link.node !== undefined && isInHandshake(link.node)) turn.removeNode(link.node);
+function hearOurselves(step: StepContext, link: Link, body: Body): void {
+  if (body.type === "ping" || body.type === "meet") sendHeartbeat(step, link, "pong", undefined);
+  else if (link.node !== undefined && isInHandshake(link.node)) step.removeNode(link.node);
 }
 
 /**
  * Returns the sender of a packet if it is a known node. On an outbound link, a sender other than the link's
  * node counts as unknown.
  */
-function senderOf(turn: Turn, link: Link, header: Header): ClusterNode | undefined {
-  const node = turn.state.nodes.get(header.sender);
+function senderOf(step: StepContext, link: Link, header: Header): ClusterNode | undefined {
+  const node = step.state.nodes.get(header.sender);
   if (node === undefined || isInHandshake(node)) return undefined;
   if (!link.inbound && link.node !== undefined && !isInHandshake(link.node) && link.node !== node)
     return undefined;
   return node;
 }
 
-function dispatch(turn: Turn, link: Link, sender: ClusterNode | undefined, header: Header, body: Body): void {
+function dispatch(
+  step: StepContext,
+  link: Link,
+  sender: ClusterNode | undefined,
+  header: Header,
+  body: Body,
+): void {
   switch (body.type) {
     case "ping":
     case "pong":
     case "meet":
-      return hearHeartbeat(turn, link, sender, header, body);
+      return hearHeartbeat(step, link, sender, header, body);
     case "unknown":
       return;
     case "interestAsked":
     case "interestTold":
     case "interestAdded":
     case "interestHeard":
-      if (sender !== undefined) hearInterest(turn, link, body);
+      if (sender !== undefined) hearInterest(step, link, body);
       return;
     default:
-      if (sender !== undefined) hearFromKnown(turn, sender, header, body);
+      if (sender !== undefined) hearFromKnown(step, sender, header, body);
   }
 }
 
 type Other = Exclude<Body, Heartbeat | InterestBody | { type: "unknown" }>;
 
-function hearFromKnown(turn: Turn, sender: ClusterNode, header: Header, body: Other): void {
+function hearFromKnown(step: StepContext, sender: ClusterNode, header: Header, body: Other): void {
   switch (body.type) {
     case "fail":
-      return hearFail(turn, sender, body.node);
+      return hearFail(step, sender, body.node);
     case "update":
-      return hearUpdate(turn, body);
+      return hearUpdate(step, body);
     case "authRequest":
-      yieldToCandidate(turn, sender);
-      return hearAuthRequest(turn, sender, header);
+      yieldToCandidate(step, sender);
+      return hearAuthRequest(step, sender, header);
     case "authAck":
-      return hearAuthAck(turn, sender, header);
+      return hearAuthAck(step, sender, header);
     case "mfStart":
-      return hearManualStart(turn, sender);
+      return hearManualStart(step, sender);
     case "module":
-      return hearModule(turn, sender, header, body);
+      return hearModule(step, sender, header, body);
     case "publish":
     case "publishShard": {
       const { channel, payload } = body;
-      return turn.do({ type: "deliver", shard: body.type === "publishShard", channel, payload });
+      return step.do({ type: "deliver", shard: body.type === "publishShard", channel, payload });
     }
     default:
       body satisfies never;
@@ -114,58 +120,58 @@ function hearFromKnown(turn: Turn, sender: ClusterNode, header: Header, body: Ot
 }
 
 /** Dispatches the messages that only slotmesh nodes send (see failover/write-acks/messages.ts). */
-function hearModule(turn: Turn, sender: ClusterNode, header: Header, message: ModuleMessage): void {
+function hearModule(step: StepContext, sender: ClusterNode, header: Header, message: ModuleMessage): void {
   if (!isOurs(message)) return;
   const text = byteText(message.payload);
   switch (message.kind) {
     case KINDS.ask:
-      return hearAsk(turn, sender, text);
+      return hearAsk(step, sender, text);
     case KINDS.tell:
-      return hearTell(turn, sender, text);
+      return hearTell(step, sender, text);
     case KINDS.withdraw:
-      return release(turn, sender.id);
+      return release(step, sender.id);
     case KINDS.inquire:
-      return hearInquire(turn, sender, text);
+      return hearInquire(step, sender, text);
     case KINDS.vouch:
       sender.vouchedEpoch = header.currentEpoch;
       return;
     case KINDS.takeOver:
-      return handleTakeOver(turn, sender, text);
+      return handleTakeOver(step, sender, text);
     case KINDS.reserve:
-      return hearReserve(turn, sender, header, text);
+      return hearReserve(step, sender, header, text);
     case KINDS.grant:
-      return hearGrant(turn, sender, Number(text));
+      return hearGrant(step, sender, Number(text));
     case KINDS.forgo:
-      return hearForgone(turn, sender, Number(text));
+      return hearForgone(step, sender, Number(text));
     case KINDS.deny:
-      hearElectionDenied(turn, sender, Number(text));
-      return hearReservationDenied(turn, sender, Number(text));
+      hearElectionDenied(step, sender, Number(text));
+      return hearReservationDenied(step, sender, Number(text));
     default: // ignore kinds added by a newer version
   }
 }
 
 function hearHeartbeat(
-  turn: Turn,
+  step: StepContext,
   link: Link,
   known: ClusterNode | undefined,
   header: Header,
   body: Heartbeat,
 ): void {
-  if (body.type !== "pong") answer(turn, link, known, header, body.type);
-  const sender = link.inbound ? known : identify(turn, link, known, header, body.type);
+  if (body.type !== "pong") answer(step, link, known, header, body.type);
+  const sender = link.inbound ? known : identify(step, link, known, header, body.type);
   if (sender === undefined) return;
-  if (body.type === "ping") updateAddress(turn, sender, link, header);
+  if (body.type === "ping") updateAddress(step, sender, link, header);
   // On a shared link with no PING outstanding, the peer's own PING proves liveness as well as a PONG does.
   const isAnswer = body.type === "pong" || (link.isShareable && sender.pingSentAtMs === 0);
   if (sender.link === link.id && isAnswer) {
-    sender.pongReceivedAtMs = turn.nowMs;
+    sender.pongReceivedAtMs = step.nowMs;
     sender.pingSentAtMs = 0;
-    trustAgain(turn, sender);
-    noteAnswer(turn, sender);
+    trustAgain(step, sender);
+    noteAnswer(step, sender);
   }
-  hearClaims(turn, sender, header);
-  hearGossip(turn, sender, body.gossip);
-  hearExtensions(turn, sender, body.extensions);
+  hearClaims(step, sender, header);
+  hearGossip(step, sender, body.gossip);
+  hearExtensions(step, sender, body.extensions);
 }
 
 /**
@@ -173,29 +179,29 @@ function hearHeartbeat(
  * handshakes are in progress, the MEET gets no reply and the sender retries it.
  */
 function answer(
-  turn: Turn,
+  step: StepContext,
   link: Link,
   sender: ClusterNode | undefined,
   header: Header,
   type: "ping" | "meet",
 ): void {
-  learnOwnIp(turn, link, type);
-  if (sender === undefined && !admitPeer(turn, link, header, type)) return;
-  sendHeartbeat(turn, link, "pong", sender);
+  learnOwnIp(step, link, type);
+  if (sender === undefined && !admitPeer(step, link, header, type)) return;
+  sendHeartbeat(step, link, "pong", sender);
   // A PONG does not prove that the sender is known, because unknown peers get one too. Send a PING, or the
   // sender repeats MEET on every new link.
-  if (type === "meet" && sender !== undefined) ping(turn, sender);
+  if (type === "meet" && sender !== undefined) ping(step, sender);
 }
 
 /** Learns this node's IP address from the local address of the link, unless cluster-announce-ip is set. */
-function learnOwnIp(turn: Turn, link: Link, type: "ping" | "meet"): void {
-  const { myself, options } = turn.state;
+function learnOwnIp(step: StepContext, link: Link, type: "ping" | "meet"): void {
+  const { myself, options } = step.state;
   if (options.announceIp !== "" || link.localIp === "" || myself.ip === link.localIp) return;
   if (type !== "meet" && myself.ip !== "") return;
   myself.ip = link.localIp;
-  turn.log("notice", `IP address for this node updated to ${myself.ip}`);
-  turn.saveSoon();
-  turn.noteTopology();
+  step.log("notice", `IP address for this node updated to ${myself.ip}`);
+  step.saveSoon();
+  step.noteTopology();
 }
 
 /**
@@ -204,30 +210,30 @@ function learnOwnIp(turn: Turn, link: Link, type: "ping" | "meet"): void {
  * 2. Otherwise, an unexpected id means that another node now has this address.
  */
 function identify(
-  turn: Turn,
+  step: StepContext,
   link: Link,
   known: ClusterNode | undefined,
   header: Header,
   type: Heartbeat["type"],
 ): ClusterNode | undefined {
-  const { state } = turn;
+  const { state } = step;
   const { node } = link;
   if (node === undefined) return known;
   if (isInHandshake(node)) {
     if (known !== undefined) {
-      updateAddress(turn, known, link, header);
-      turn.removeNode(node);
+      updateAddress(step, known, link, header);
+      step.removeNode(node);
       return undefined;
     }
-    completeHandshake(turn, node, link, header, type);
+    completeHandshake(step, node, link, header, type);
     return node;
   }
   if (node.id === header.sender) return node;
   if (!hasNoAddress(node))
-    turn.log("debug", `PONG contains mismatching sender ID at ${node.ip}:${node.port}`);
-  turn.dropLink(node);
+    step.log("debug", `PONG contains mismatching sender ID at ${node.ip}:${node.port}`);
+  step.dropLink(node);
   state.loseAddress(node);
-  turn.saveSoon();
-  turn.noteTopology();
+  step.saveSoon();
+  step.noteTopology();
   return undefined;
 }

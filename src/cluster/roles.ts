@@ -7,7 +7,7 @@ import { type ClusterNode, hasFailed, isMaster } from "./node.ts";
 import { markDeparted, suspectDepartedKeys } from "./stale-keys.ts";
 import { NOTHING_REPLICATED } from "./state.ts";
 import { isBeingReplaced, successorOf } from "./failover/successor.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /**
  * Makes this node a replica of `master`, and drops its slots and open migrations. The announcement is delayed
@@ -16,11 +16,11 @@ import type { Turn } from "./turn.ts";
  * @param isPromotedReplica true if `master` took over from this node or its master, so the local data is an
  * earlier state of its data
  */
-export function becomeReplicaOf(turn: Turn, master: ClusterNode, isPromotedReplica = false): void {
-  const { state } = turn;
-  endManual(turn); // resumes writes if this master was paused for a manual failover
-  withdraw(turn);
-  releaseWinner(turn, master.id);
+export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromotedReplica = false): void {
+  const { state } = step;
+  endManual(step); // resumes writes if this master was paused for a manual failover
+  withdraw(step);
+  releaseWinner(step, master.id);
   state.recovery = undefined;
   state.election = { phase: "idle" }; // any votes were for replacing the previous master
   state.askedSiblingsAtMs = 0;
@@ -36,47 +36,47 @@ export function becomeReplicaOf(turn: Turn, master: ClusterNode, isPromotedRepli
   state.replacedTicks = 0;
   state.shardChange = undefined;
   forEachSlot(master.slots, (slot) => void state.slots.unmarkGiven(slot));
-  suspectDepartedKeys(turn);
-  markDeparted(turn, formerSlots);
+  suspectDepartedKeys(step);
+  markDeparted(step, formerSlots);
   // Data from another master must not qualify this replica for a failover before its first sync. The same
   // applies if the stream's in-sync replicas exclude the promoted replica: the old master then kept writing
   // after it was replaced.
   const sharesHistory =
     isPromotedReplica && state.replication.acked?.inSyncReplicas.includes(master.id) !== false;
   if (!sharesHistory) state.replication = NOTHING_REPLICATED;
-  turn.followed = undefined;
-  followMaster(turn, sharesHistory);
-  turn.saveNow();
-  turn.noteTopology();
-  turn.notes.announceLater = true;
+  step.followed = undefined;
+  followMaster(step, sharesHistory);
+  step.saveNow();
+  step.noteTopology();
+  step.notes.announceLater = true;
 }
 
 /**
  * Starts replicating from this node's master once its address is known, and again whenever the address
  * changes.
  */
-export function followMaster(turn: Turn, sharesHistory = true): void {
-  const { state } = turn;
+export function followMaster(step: StepContext, sharesHistory = true): void {
+  const { state } = step;
   const { myself } = state;
   const master = isMaster(myself) ? undefined : state.masterOf(myself);
   if (master === undefined || master.ip === "" || master.port === 0) return;
   const target = `${master.id} ${master.ip} ${master.port}`;
-  if (turn.followed === target) return;
-  turn.followed = target;
-  turn.do({ type: "replicateFrom", node: master.id, ip: master.ip, port: master.port, sharesHistory });
+  if (step.followed === target) return;
+  step.followed = target;
+  step.do({ type: "replicateFrom", node: master.id, ip: master.ip, port: master.port, sharesHistory });
 }
 
 /** Makes this node a master. The caller assigns its slots. */
-export function becomeMaster(turn: Turn): void {
-  const { state } = turn;
+export function becomeMaster(step: StepContext): void {
+  const { state } = step;
   if (!state.turnIntoMaster(state.myself)) return;
-  turn.followed = undefined;
+  step.followed = undefined;
   state.shardChange = undefined;
-  releaseWinner(turn, state.myself.id);
-  turn.do({ type: "promote" });
-  turn.saveNow();
-  turn.noteTopology();
-  turn.notes.announce = true;
+  releaseWinner(step, state.myself.id);
+  step.do({ type: "promote" });
+  step.saveNow();
+  step.noteTopology();
+  step.notes.announce = true;
 }
 
 /**
@@ -84,8 +84,8 @@ export function becomeMaster(turn: Turn): void {
  * replicas.
  * @param isPromotedReplica see `becomeReplicaOf`
  */
-export function followMastersMaster(turn: Turn, isPromotedReplica = false): void {
-  const { state } = turn;
+export function followMastersMaster(step: StepContext, isPromotedReplica = false): void {
+  const { state } = step;
   const master = isMaster(state.myself) ? undefined : state.masterOf(state.myself);
   if (master === undefined || isMaster(master)) return;
   // Prefer the shard's successor. A replaced redis-server replicates the node that took its last slot, which
@@ -96,9 +96,9 @@ export function followMastersMaster(turn: Turn, isPromotedReplica = false): void
   // The role came from an outdated packet. The master has just replaced this failed node and will announce
   // that again.
   if (hasFailed(grandmaster) && grandmaster.slotCount === 0) return;
-  turn.log(
+  step.log(
     "notice",
     `I'm a sub-replica! Reconfiguring myself as a replica of grandmaster ${grandmaster.id} (my master ${master.id} is now a replica)`,
   );
-  becomeReplicaOf(turn, grandmaster, isPromotedReplica || state.replacedBy.get(master.id) === grandmaster.id);
+  becomeReplicaOf(step, grandmaster, isPromotedReplica || state.replacedBy.get(master.id) === grandmaster.id);
 }

@@ -10,7 +10,7 @@ import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { isMaster } from "./node.ts";
 import { openImport } from "./stale-keys.ts";
 import type { ClusterState } from "./state.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /** Time to wait for other nodes' slot claims, counted from when the most recent node was added. */
 const SETTLE_MS = 2000;
@@ -36,21 +36,21 @@ export function isAlone(state: ClusterState): boolean {
 /**
  * Ends solo mode. Call it after the change that makes this node part of a cluster, such as MEET or ADDSLOTS.
  */
-export function endSolo(turn: Turn): void {
-  const { state } = turn;
+export function endSolo(step: StepContext): void {
+  const { state } = step;
   if (!state.solo) return;
   state.solo = false;
-  turn.noteTopology();
-  turn.saveSoon();
-  state.unsettledSinceMs = turn.nowMs;
+  step.noteTopology();
+  step.saveSoon();
+  state.unsettledSinceMs = step.nowMs;
 }
 
 /**
  * Called at the end of every step. Settles the slots that contain keys once the wait for other nodes' claims
  * is over.
  */
-export function settleWhenDue(turn: Turn): void {
-  const { state, nowMs } = turn;
+export function settleWhenDue(step: StepContext): void {
+  const { state, nowMs } = step;
   if (state.unsettledSinceMs === undefined || state.isLoading) return;
   let latestMs = state.unsettledSinceMs;
   if (state.nodes.size > 1) {
@@ -59,15 +59,15 @@ export function settleWhenDue(turn: Turn): void {
     if (nowMs - latestMs < SETTLE_MS) return;
   }
   state.unsettledSinceMs = undefined;
-  settleSlotsWithKeys(turn);
+  settleSlotsWithKeys(step);
 }
 
 /**
  * Handles slots that contain keys but that this node does not own: claims unassigned slots and sets the
  * others to importing from their owner. Stale keys from an older file are handled by stale-keys.ts.
  */
-export function settleSlotsWithKeys(turn: Turn): void {
-  const { state, keyspace } = turn;
+export function settleSlotsWithKeys(step: StepContext): void {
+  const { state, keyspace } = step;
   const { myself, slots } = state;
   if (!isMaster(myself) || state.solo || keyspace.isEmpty()) return;
   let changed = 0;
@@ -78,27 +78,27 @@ export function settleSlotsWithKeys(turn: Turn): void {
     changed++;
     if (owner === undefined) {
       slots.assign(slot, myself);
-      state.claimedForKeys.set(slot, turn.nowMs + KEEP_MS);
-      turn.log("warning", `I have keys for unassigned slot ${slot}. Taking responsibility for it.`);
+      state.claimedForKeys.set(slot, step.nowMs + KEEP_MS);
+      step.log("warning", `I have keys for unassigned slot ${slot}. Taking responsibility for it.`);
     } else {
-      openImport(turn, slot, owner.id);
-      turn.log(
+      openImport(step, slot, owner.id);
+      step.log(
         "warning",
         `I have keys for slot ${slot}, but the slot is assigned to another node (${owner.id}). Setting it to importing state.`,
       );
     }
   }
   if (changed === 0) return;
-  turn.saveNow();
-  turn.noteTopology();
-  turn.notes.announce = true;
+  step.saveNow();
+  step.noteTopology();
+  step.notes.announce = true;
 }
 
 /**
  * Returns true if this node recently claimed the slot because it contained keys. Those keys may be the only
  * copy, so they are kept when another node takes the slot.
  */
-export function keepsKeys(turn: Turn, slot: number): boolean {
-  const untilMs = turn.state.claimedForKeys.get(slot);
-  return untilMs !== undefined && turn.nowMs < untilMs;
+export function keepsKeys(step: StepContext, slot: number): boolean {
+  const untilMs = step.state.claimedForKeys.get(slot);
+  return untilMs !== undefined && step.nowMs < untilMs;
 }

@@ -18,13 +18,13 @@ import { hasNeverSynced } from "./failover/manual-failover.ts";
 import { ping } from "./gossip/heartbeats.ts";
 import { watchRemainingKeys } from "./lost-slots.ts";
 import { type ClusterNode, isMaster, isReplica } from "./node.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /** The offset of an unverified slot until a heartbeat of the master supplies one. */
 const UNKNOWN_OFFSET = Infinity;
 
 /** Records that these slots left this node's shard. Call it after the slot table and this node's role are updated. */
-export function markDeparted({ state }: Turn, departed: Iterable<number>): void {
+export function markDeparted({ state }: StepContext, departed: Iterable<number>): void {
   const { myself, slots } = state;
   const seat = state.mastersSeat(myself);
   for (const slot of departed) {
@@ -39,28 +39,28 @@ export function markDeparted({ state }: Turn, departed: Iterable<number>): void 
  * Marks the departed slots that contain keys as unverified. Called when the keys come from a file or from
  * another master's stream.
  */
-export function suspectDepartedKeys({ state: { slots }, keyspace }: Turn): void {
+export function suspectDepartedKeys({ state: { slots }, keyspace }: StepContext): void {
   for (const slot of slots.given)
     if (!slots.importing.has(slot) && keyspace.countKeysInSlot(slot) > 0)
       slots.unverified.set(slot, UNKNOWN_OFFSET);
 }
 
 /** Master: sets a slot to importing. Its keys are kept from now on. */
-export function openImport(turn: Turn, slot: number, source: NodeId): void {
-  const { slots } = turn.state;
+export function openImport(step: StepContext, slot: number, source: NodeId): void {
+  const { slots } = step.state;
   slots.importing.set(slot, source);
   if (!slots.unmarkGiven(slot)) return;
   // With the AOF enabled, fsync first: if the departed mark survived a power failure, newly imported keys
   // would be deleted as stale.
-  if (turn.keyspace.isDurable?.() === true) turn.saveNow();
-  else turn.saveBriefly();
+  if (step.keyspace.isDurable?.() === true) step.saveNow();
+  else step.saveBriefly();
 }
 
 /** Replica: records that the replication stream has imported keys into these slots. */
-export function noteReplicatedImports(turn: Turn, imported: readonly number[]): void {
-  const { myself, replication, slots } = turn.state;
+export function noteReplicatedImports(step: StepContext, imported: readonly number[]): void {
+  const { myself, replication, slots } = step.state;
   for (const slot of imported) {
-    if (slots.unmarkGiven(slot)) turn.saveBriefly();
+    if (slots.unmarkGiven(slot)) step.saveBriefly();
     if (isReplica(myself)) slots.replicatedImports.add(slot);
   }
   slots.lastImportOffset = replication.offset;
@@ -69,28 +69,28 @@ export function noteReplicatedImports(turn: Turn, imported: readonly number[]): 
 /**
  * Replica: called when the link to the master comes up. A full sync may have included the keys of an import.
  */
-export function noteResync(turn: Turn): void {
-  const { given, unverified } = turn.state.slots;
-  for (const slot of given) if (!unverified.has(slot)) watchRemainingKeys(turn, slot);
+export function noteResync(step: StepContext): void {
+  const { given, unverified } = step.state.slots;
+  for (const slot of given) if (!unverified.has(slot)) watchRemainingKeys(step, slot);
 }
 
 /**
  * Checks unverified slots against a master's heartbeat. The heartbeat's slot claims must already be applied.
  */
-export function checkClaims(turn: Turn, sender: ClusterNode, header: Header): void {
-  const { myself } = turn.state;
-  if (isMaster(myself)) deleteClaimed(turn, sender, header.slots);
-  else if (myself.masterId === sender.id) compareWithMaster(turn, header);
+export function checkClaims(step: StepContext, sender: ClusterNode, header: Header): void {
+  const { myself } = step.state;
+  if (isMaster(myself)) deleteClaimed(step, sender, header.slots);
+  else if (myself.masterId === sender.id) compareWithMaster(step, header);
 }
 
-function deleteClaimed(turn: Turn, claimant: ClusterNode, claimed: SlotBitmap): void {
-  const { slots } = turn.state;
+function deleteClaimed(step: StepContext, claimant: ClusterNode, claimed: SlotBitmap): void {
+  const { slots } = step.state;
   if (slots.unverified.size === 0) return;
   const isClaimed = (slot: number): boolean => slots.owner(slot) === claimant && hasSlot(claimed, slot);
-  deleteStaleKeys(turn, [...slots.unverified.keys()].filter(isClaimed));
+  deleteStaleKeys(step, [...slots.unverified.keys()].filter(isClaimed));
 }
 
-function compareWithMaster({ state: { slots } }: Turn, { offset, slots: claimed }: Header): void {
+function compareWithMaster({ state: { slots } }: StepContext, { offset, slots: claimed }: Header): void {
   // The lowest offset counts: a master that restarted may never reach an earlier one again.
   for (const [slot, neededOffset] of slots.unverified)
     if (!hasSlot(claimed, slot)) slots.unverified.set(slot, Math.min(neededOffset, offset));
@@ -104,26 +104,26 @@ function compareWithMaster({ state: { slots } }: Turn, { offset, slots: claimed 
  * Replica, called at every tick. Verifies the slots for which this node has caught up, and pings the master
  * if the remaining slots need a new heartbeat.
  */
-export function verifyDepartures(turn: Turn): void {
-  const { state } = turn;
+export function verifyDepartures(step: StepContext): void {
+  const { state } = step;
   const { replication, slots } = state;
   const master = state.masterOf(state.myself);
   if (master === undefined || !replication.masterLinkUp) return;
   slots.lastImportOffset = Math.min(slots.lastImportOffset, replication.offset); // a full sync may lower the offset
   if (slots.unverified.size + slots.replicatedImports.size === 0) return;
-  verifyCaughtUp(turn);
+  verifyCaughtUp(step);
   const needsHeartbeat =
     [...slots.unverified.values()].includes(UNKNOWN_OFFSET) ||
     [...slots.replicatedImports].some((slot) => slots.owner(slot) === master);
-  if (needsHeartbeat && master.pingSentAtMs === 0) ping(turn, master);
+  if (needsHeartbeat && master.pingSentAtMs === 0) ping(step, master);
 }
 
-function verifyCaughtUp(turn: Turn): void {
-  const { replication, slots } = turn.state;
+function verifyCaughtUp(step: StepContext): void {
+  const { replication, slots } = step.state;
   for (const [slot, neededOffset] of slots.unverified) {
     if (replication.offset < neededOffset) continue;
     slots.unverified.delete(slot);
-    watchRemainingKeys(turn, slot);
+    watchRemainingKeys(step, slot);
   }
 }
 
@@ -131,24 +131,24 @@ function verifyCaughtUp(turn: Turn): void {
  * Deletes stale keys after this replica was promoted and took its former master's slots. A slot without a
  * known owner keeps its keys until a master claims it.
  */
-export function settleAfterPromotion(turn: Turn): void {
-  const { keyspace, state } = turn;
+export function settleAfterPromotion(step: StepContext): void {
+  const { keyspace, state } = step;
   const { slots } = state;
-  if (!hasNeverSynced(state)) verifyCaughtUp(turn);
+  if (!hasNeverSynced(state)) verifyCaughtUp(step);
   state.lostSlots.clear();
   slots.replicatedImports.clear();
   for (const slot of slots.given)
     if (!slots.unverified.has(slot) && keyspace.countKeysInSlot(slot) > 0) slots.unmarkGiven(slot);
   deleteStaleKeys(
-    turn,
+    step,
     [...slots.unverified.keys()].filter((slot) => slots.owner(slot) !== undefined),
   );
 }
 
-function deleteStaleKeys(turn: Turn, stale: readonly number[]): void {
-  for (const slot of stale) turn.state.slots.unverified.delete(slot);
-  const slots = stale.filter((slot) => turn.keyspace.countKeysInSlot(slot) > 0);
+function deleteStaleKeys(step: StepContext, stale: readonly number[]): void {
+  for (const slot of stale) step.state.slots.unverified.delete(slot);
+  const slots = stale.filter((slot) => step.keyspace.countKeysInSlot(slot) > 0);
   if (slots.length === 0) return;
-  turn.log("notice", `Deleting stale keys in ${slots.length} slot(s) that another master owns.`);
-  turn.do({ type: "deleteSlotKeys", slots });
+  step.log("notice", `Deleting stale keys in ${slots.length} slot(s) that another master owns.`);
+  step.do({ type: "deleteSlotKeys", slots });
 }

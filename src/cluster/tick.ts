@@ -7,7 +7,7 @@ import { repeatMeet, tendHandshake } from "./gossip/handshake.ts";
 import { hasNews, ping, tellNews } from "./gossip/heartbeats.ts";
 import { recover } from "./failover/heirs/recovery.ts";
 import { inquire } from "./failover/heirs/withholding.ts";
-import { connectInTurn } from "./links.ts";
+import { connectOrWait } from "./links.ts";
 import { deleteLostKeys } from "./lost-slots.ts";
 import { driveManual, pingSuccessor } from "./failover/manual-failover.ts";
 import { hasNoAddress, isInHandshake, isReplica, isSuspectedOrFailed, type ClusterNode } from "./node.ts";
@@ -15,7 +15,7 @@ import { endAnswers } from "./bus/publications.ts";
 import { moveToOrphan } from "./failover/replica-migration.ts";
 import { followMaster, followMastersMaster } from "./roles.ts";
 import { type ClusterState, isForeign } from "./state.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 const SILENCE_MIN_MS = 10_000;
 /** Work that scans all nodes and is not urgent runs once per second. */
@@ -23,38 +23,38 @@ const TICKS_PER_SECOND = 10;
 /** Once per second, this many nodes are sampled and the one with the oldest PONG is pinged. */
 const PING_CANDIDATES = 5;
 
-export function tick(turn: Turn, tickNumber: number): void {
+export function tick(step: StepContext, tickNumber: number): void {
   const isSecondOver = tickNumber % TICKS_PER_SECOND === 0;
-  if (isSecondOver || turn.nowMs >= turn.state.peersDueAtMs) tendPeers(turn, isSecondOver);
-  sendDelayedFails(turn);
-  endAnswers(turn);
-  if (turn.state.isLoading) return;
-  pingSuccessor(turn);
-  driveManual(turn);
-  inquire(turn);
-  recover(turn);
-  if (isReplica(turn.state.myself)) {
-    followMastersMaster(turn);
-    followMaster(turn);
+  if (isSecondOver || step.nowMs >= step.state.peersDueAtMs) tendPeers(step, isSecondOver);
+  sendDelayedFails(step);
+  endAnswers(step);
+  if (step.state.isLoading) return;
+  pingSuccessor(step);
+  driveManual(step);
+  inquire(step);
+  recover(step);
+  if (isReplica(step.state.myself)) {
+    followMastersMaster(step);
+    followMaster(step);
   }
-  if (isSecondOver) moveToOrphan(turn);
-  deleteLostKeys(turn);
+  if (isSecondOver) moveToOrphan(step);
+  deleteLostKeys(step);
 }
 
 /**
  * Checks every node. In a large cluster this is most of the cost of a tick, so most ticks skip it unless a
  * node is due.
  */
-function tendPeers(turn: Turn, isSecondOver: boolean): void {
-  const { state } = turn;
-  tendLinks(turn);
+function tendPeers(step: StepContext, isSecondOver: boolean): void {
+  const { state } = step;
+  tendLinks(step);
   if (isSecondOver) {
-    closeSilent(turn);
-    pingRandom(turn);
+    closeSilent(step);
+    pingRandom(step);
   }
-  for (const node of state.peers()) (hasNoAddress(node) ? tendAddressless : tendNode)(turn, node);
-  tellNews(turn);
-  state.peersDueAtMs = firstDueAtMs(state, turn.nowMs);
+  for (const node of state.peers()) (hasNoAddress(node) ? tendAddressless : tendNode)(step, node);
+  tellNews(step);
+  state.peersDueAtMs = firstDueAtMs(state, step.nowMs);
 }
 
 /**
@@ -76,11 +76,11 @@ export function firstDueAtMs(state: Readonly<ClusterState>, nowMs: number): numb
 }
 
 /** Retries or expires handshakes, and opens missing links. */
-function tendLinks(turn: Turn): void {
-  const { state } = turn;
+function tendLinks(step: StepContext): void {
+  const { state } = step;
   for (const node of state.nodes.all) {
-    if (isInHandshake(node)) tendHandshake(turn, node);
-    else if (node.link === undefined && node !== state.myself) connectInTurn(turn, node);
+    if (isInHandshake(node)) tendHandshake(step, node);
+    else if (node.link === undefined && node !== state.myself) connectOrWait(step, node);
   }
 }
 
@@ -88,18 +88,18 @@ function tendLinks(turn: Turn): void {
  * Closes idle inbound links on which no known node has sent a packet. A real node never leaves its link idle
  * for so long.
  */
-function closeSilent(turn: Turn): void {
-  const { state, nowMs } = turn;
+function closeSilent(step: StepContext): void {
+  const { state, nowMs } = step;
   const longestMs = Math.max(SILENCE_MIN_MS, 2 * state.options.nodeTimeoutMs);
   for (const link of state.links.values()) {
     if (!link.inbound || link.node !== undefined || nowMs - link.heardAtMs <= longestMs) continue;
     state.links.delete(link.id);
-    turn.do({ type: "disconnect", link: link.id });
+    step.do({ type: "disconnect", link: link.id });
   }
 }
 
-function pingRandom(turn: Turn): void {
-  const { state } = turn;
+function pingRandom(step: StepContext): void {
+  const { state } = step;
   const { all } = state.nodes;
   let chosen: ClusterNode | undefined;
   for (let i = 0; i < PING_CANDIDATES; i++) {
@@ -108,7 +108,7 @@ function pingRandom(turn: Turn): void {
     if (!node.linkUp || node.pingSentAtMs !== 0) continue;
     if (chosen === undefined || node.pongReceivedAtMs < chosen.pongReceivedAtMs) chosen = node;
   }
-  if (chosen !== undefined) ping(turn, chosen);
+  if (chosen !== undefined) ping(step, chosen);
 }
 
 /**
@@ -119,22 +119,22 @@ function pingRandom(turn: Turn): void {
  *    link may be broken. The PING stays outstanding.
  * 3. If the peer stays silent, marks it PFAIL.
  */
-function tendNode(turn: Turn, node: ClusterNode): void {
-  const { nowMs } = turn;
-  const { nodeTimeoutMs } = turn.state.options;
+function tendNode(step: StepContext, node: ClusterNode): void {
+  const { nowMs } = step;
+  const { nodeTimeoutMs } = step.state.options;
   const halfMs = nodeTimeoutMs / 2;
-  if (node.isJoinPending) repeatMeet(turn, node);
+  if (node.isJoinPending) repeatMeet(step, node);
   if (node.pingSentAtMs === 0) {
-    if (node.linkUp && (nowMs - node.pongReceivedAtMs > halfMs || owesOffset(turn, node))) ping(turn, node);
+    if (node.linkUp && (nowMs - node.pongReceivedAtMs > halfMs || owesOffset(step, node))) ping(step, node);
     return;
   }
   const isLate = nowMs - node.pingSentAtMs > halfMs && nowMs - node.linkCreatedAtMs > nodeTimeoutMs;
-  const link = isLate && node.link !== undefined ? turn.state.links.get(node.link) : undefined;
+  const link = isLate && node.link !== undefined ? step.state.links.get(node.link) : undefined;
   if (link !== undefined && nowMs - link.heardAtMs > halfMs) {
-    turn.dropLink(node);
-    turn.openLink(node);
+    step.dropLink(node);
+    step.openLink(node);
   }
-  suspectIfSilent(turn, node);
+  suspectIfSilent(step, node);
 }
 
 /**
@@ -142,9 +142,9 @@ function tendNode(turn: Turn, node: ClusterNode): void {
  * unless the cluster includes a redis-server. In that case its replica may have synced from the other node,
  * and must not be promoted.
  */
-function tendAddressless(turn: Turn, node: ClusterNode): void {
-  const { state, nowMs } = turn;
+function tendAddressless(step: StepContext, node: ClusterNode): void {
+  const { state, nowMs } = step;
   if (isSuspectedOrFailed(node) || state.peers().some((peer) => isForeign(state, peer))) return;
   node.pingSentAtMs ||= nowMs;
-  suspectIfSilent(turn, node);
+  suspectIfSilent(step, node);
 }

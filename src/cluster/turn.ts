@@ -46,7 +46,7 @@ export const UNASKED_PER_TICK = 256;
 
 export type HeaderMarks = Partial<Pick<Header, "forceAck">>;
 
-export class Turn {
+export class StepContext {
   nowMs = 0;
   /** Effects of the current step. */
   effects: ClusterEffect[] = [];

@@ -5,7 +5,7 @@ import { makeDirectory, removeDirectory } from "../io/disk.ts";
 import type { FaultDomain } from "../io/fault-domain.ts";
 import { printError } from "../io/process.ts";
 import { socketsReleased } from "../io/sockets.ts";
-import { turn } from "../io/turn.ts";
+import { writeBatch } from "../io/turn.ts";
 import { passwordOf, reachableHost } from "../launch/cluster-plan.ts";
 import type { LinkTarget } from "../launch/command-link.ts";
 import type { Cluster } from "../server/cluster/cluster.ts";
@@ -208,7 +208,7 @@ export class EmbeddedNode {
   /** Flushes pending replies, then pauses the node. Throws an Error if the node is not running. */
   pause(): void {
     const { domain } = this.running;
-    turn.flush();
+    writeBatch.flush();
     domain.pause();
   }
 

@@ -8,7 +8,7 @@ import { after, monotonicMs, type Timer } from "./clock.ts";
 import { FaultDomain } from "./fault-domain.ts";
 import { randomFraction } from "./random.ts";
 import { Connection, faultyNetworks, type SocketUser } from "./sockets.ts";
-import { type Outlet, type OutputBuffer, turn } from "./turn.ts";
+import { type Outlet, type OutputBuffer, writeBatch } from "./turn.ts";
 
 export interface NetworkNode {
   /**
@@ -125,7 +125,7 @@ export class Network {
 
   forget(way: Way): void {
     way.connection.socketUser = way.connection;
-    if (way.connection.output === way) way.connection.output = turn;
+    if (way.connection.output === way) way.connection.output = writeBatch;
     this.#ways.delete(way);
   }
 
@@ -187,7 +187,7 @@ class Way implements SocketUser, OutputBuffer {
   ) {
     const peer = this.#findPeer();
     if (peer === undefined || peer.domain !== undefined) return;
-    turn.flush();
+    writeBatch.flush();
     connection.output = this;
   }
 

@@ -21,14 +21,14 @@ const THREADS = "/proc/self/task";
 const COMPILER = "JITWorker\n";
 const NICE = 10;
 /** Longest time slice that the kernel accepts, in nanoseconds. */
-const LONGEST_TURN = 100_000_000n;
+const MAX_TIME_SLICE_NS = 100_000_000n;
 /** Interval between scans for compiler threads, which exit when idle and are started again on demand. */
 const LOOK_EVERY_MS = 250;
 
 /** `struct sched_attr`, and the offsets of its nice value and its time slice. */
 const attributes = new DataView(new ArrayBuffer(56));
 const NICE_AT = 16;
-const TURN_AT = 24;
+const TIME_SLICE_AT = 24;
 
 let lookedAtMs = -Infinity;
 let known: readonly string[] = [];
@@ -56,6 +56,6 @@ function weaken(thread: string): void {
   const at = addressOf(new Uint8Array(attributes.buffer));
   if (libc?.syscall(calls!.get, Number(thread), at, attributes.byteLength, 0, 0) !== 0) return;
   attributes.setInt32(NICE_AT, Math.max(attributes.getInt32(NICE_AT, true), NICE), true);
-  attributes.setBigUint64(TURN_AT, LONGEST_TURN, true);
+  attributes.setBigUint64(TIME_SLICE_AT, MAX_TIME_SLICE_NS, true);
   libc.syscall(calls!.set, Number(thread), at, 0, 0, 0);
 }

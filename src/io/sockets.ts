@@ -21,7 +21,7 @@ import type {
 import { bunTransport } from "./transport/bun.ts";
 import { nodeTransport } from "./transport/node.ts";
 import { type RealTimeout, setImmediate, startTimeout } from "./time/real-time.ts";
-import { type Outlet, type OutputBuffer, turn } from "./turn.ts";
+import { type Outlet, type OutputBuffer, writeBatch } from "./turn.ts";
 
 const transport: Transport = runtimeName === "Bun" ? bunTransport : nodeTransport;
 
@@ -62,7 +62,7 @@ export const openSockets = {
  * most TIME_SLICE_US before yielding, so that one heavy pipeline does not block all other clients.
  */
 const PIECE_BYTES = 16_384;
-const TURN_US = 1000;
+const TIME_SLICE_US = 1000;
 
 /** The address reported for both ends of a Unix socket, as in redis-server. */
 const UNIX_ADDRESS = "/unixsocket";
@@ -114,7 +114,7 @@ export class Connection implements Outlet, Resource, SocketUser {
    * Buffers output before it is written. By default this is the write batch of the current event-loop
    * iteration.
    */
-  output: OutputBuffer = turn;
+  output: OutputBuffer = writeBatch;
   /**
    * True while an injected network partition blocks the connection. Output is queued until `onDrain` is
    * called.
@@ -254,7 +254,7 @@ export class Connection implements Outlet, Resource, SocketUser {
    */
   close(): void {
     if (this.#closed) return;
-    turn.flush();
+    writeBatch.flush();
     this.socket.end();
     this.wasClosed();
   }
@@ -294,7 +294,7 @@ export class Connection implements Outlet, Resource, SocketUser {
   }
 
   readonly #handOn = (): void => {
-    const endUs = monotonicUs() + TURN_US;
+    const endUs = monotonicUs() + TIME_SLICE_US;
     for (let chunk = this.#unread[0]; chunk !== undefined; chunk = this.#unread[0]) {
       if (this.#isHeldBack) return;
       if (monotonicUs() >= endUs) return this.#handOnLater();

@@ -101,7 +101,7 @@ export class GatheredOutput {
   }
 }
 
-export class Turn implements OutputBuffer {
+export class WriteBatch implements OutputBuffer {
   /** Hooks that run before any output is written. */
   #preparations: readonly (() => void)[] = [];
   readonly #gathered = new GatheredOutput();
@@ -174,7 +174,7 @@ export class Turn implements OutputBuffer {
 }
 
 /** The write batch of this process, shared by all its nodes. */
-export const turn = new Turn();
+export const writeBatch = new WriteBatch();
 
 /**
  * Calls `step` after the I/O events that are ready now have been handled and their replies written. Use it
@@ -183,7 +183,7 @@ export const turn = new Turn();
  */
 export function behindReplies(step: () => void): void {
   soon(() => {
-    turn.flush();
+    writeBatch.flush();
     letOthersRun(); // with few cores, a client that was just answered may be waiting for this core
     step();
   });

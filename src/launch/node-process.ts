@@ -21,7 +21,7 @@ import {
   tellSystemd,
   tellUpstart,
 } from "../io/service-manager.ts";
-import { turn } from "../io/turn.ts";
+import { writeBatch } from "../io/turn.ts";
 import { toUnicode } from "../resp/byte-text.ts";
 import type { Config } from "../server/config/config.ts";
 import { StartError } from "../server/config/start-error.ts";
@@ -135,7 +135,7 @@ function endWithSignals(node: Node, removePidFile: () => void): void {
   onRelayedSignal((signal) => {
     if (signal === "SIGTERM") return node.domain.run(told, signal, undefined);
     if (signal === "SIGCONT") return node.domain.resume();
-    turn.flush();
+    writeBatch.flush();
     node.domain.pause();
   });
   onAbandoned(() => {

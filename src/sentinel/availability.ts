@@ -3,7 +3,7 @@
 // failover.
 import { dropCommands, dropHellos, askInfo } from "./connections.ts";
 import { type Instance, type Master, masterOf } from "./instance.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /**
  * A master that reports the replica role becomes SDOWN after `down-after-milliseconds` plus this many INFO
@@ -16,22 +16,22 @@ const INFO_PERIODS = 2;
  */
 const HELLO_PERIODS = 3;
 
-export function checkDown(turn: Turn, instance: Instance): void {
-  renewLink(turn, instance);
-  const { nowMs } = turn;
-  const isDown = seemsDown(turn, instance);
+export function checkDown(step: StepContext, instance: Instance): void {
+  renewLink(step, instance);
+  const { nowMs } = step;
+  const isDown = seemsDown(step, instance);
   if (isDown === instance.isDown) return;
   instance.isDown = isDown;
-  turn.tell("warning", isDown ? "+sdown" : "-sdown", instance);
+  step.tell("warning", isDown ? "+sdown" : "-sdown", instance);
   if (isDown) instance.downSinceMs = nowMs;
   else if (instance.kind !== "sentinel") instance.isScriptKilled = false;
   // The replicas' offsets are final now. Refresh them, because a failover may soon need them to select a
   // replica.
   if (isDown && instance.kind === "master")
-    for (const replica of instance.replicas.values()) askInfo(turn, replica);
+    for (const replica of instance.replicas.values()) askInfo(step, replica);
 }
 
-function seemsDown({ nowMs, state }: Turn, instance: Instance): boolean {
+function seemsDown({ nowMs, state }: StepContext, instance: Instance): boolean {
   const { waitsSinceMs } = instance.link;
   const { downAfterMs } = masterOf(instance).settings;
   if (waitsSinceMs !== 0 && nowMs - waitsSinceMs > downAfterMs) return true;
@@ -43,26 +43,26 @@ function seemsDown({ nowMs, state }: Turn, instance: Instance): boolean {
 }
 
 /** Closes connections that are open but unresponsive, so that they are re-established. */
-function renewLink(turn: Turn, instance: Instance): void {
-  const { nowMs, state } = turn;
+function renewLink(step: StepContext, instance: Instance): void {
+  const { nowMs, state } = step;
   const { link } = instance;
   const { minLinkReconnectPeriod, publishPeriod } = state.timings;
   const halfMs = masterOf(instance).settings.downAfterMs / 2;
   const isOld = (sinceMs: number): boolean => nowMs - sinceMs > minLinkReconnectPeriod;
   const isSilent =
     link.waitsSinceMs !== 0 && nowMs - link.waitsSinceMs > halfMs && nowMs - link.answeredAtMs > halfMs;
-  if (isSilent && isOld(link.commandsSinceMs)) dropCommands(turn, link);
+  if (isSilent && isOld(link.commandsSinceMs)) dropCommands(step, link);
   if (isOld(link.hellosSinceMs) && nowMs - link.helloHeardAtMs > publishPeriod * HELLO_PERIODS)
-    dropHellos(turn, link);
+    dropHellos(step, link);
 }
 
-export function checkObjectivelyDown(turn: Turn, master: Master): void {
+export function checkObjectivelyDown(step: StepContext, master: Master): void {
   const { quorum } = master.settings;
   const agreed = 1 + [...master.sentinels.values()].filter(({ saysDown }) => saysDown).length;
   const isDown = master.isDown && agreed >= quorum;
   if (isDown === master.isObjectivelyDown) return;
   master.isObjectivelyDown = isDown;
-  if (!isDown) return turn.tell("warning", "-odown", master);
-  master.objectivelyDownSinceMs = turn.nowMs;
-  turn.tell("warning", "+odown", master, ` #quorum ${agreed}/${quorum}`);
+  if (!isDown) return step.tell("warning", "-odown", master);
+  master.objectivelyDownSinceMs = step.nowMs;
+  step.tell("warning", "+odown", master, ` #quorum ${agreed}/${quorum}`);
 }

@@ -7,7 +7,7 @@ import { isIpAddress } from "../cluster/ip-address.ts";
 import { currentAddress } from "./phase.ts";
 import { type Instance, type Master, masterOf, type Server } from "./instance.ts";
 import { type Awaited, isConnected, type Link } from "./link.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 export const HELLO_CHANNEL = "__sentinel__:hello";
 
@@ -21,39 +21,39 @@ const WATCH_MS = 1000;
  * Opens an instance's missing connections and sends their handshakes. Makes at most one attempt per
  * `ping-period`.
  */
-export function reconnect(turn: Turn, instance: Instance): void {
-  const { state, nowMs } = turn;
+export function reconnect(step: StepContext, instance: Instance): void {
+  const { state, nowMs } = step;
   const { link, address } = instance;
   if (isConnected(instance) || address.port === 0) return;
   if (nowMs - link.triedAtMs < state.timings.pingPeriod) return;
   link.triedAtMs = nowMs;
   // Resolve the hostname again: a changed IP address may be the reason for the disconnection.
   if (state.settings.resolvesHostnames && !isIpAddress(address.host))
-    turn.do({ type: "resolve", host: address.host });
+    step.do({ type: "resolve", host: address.host });
   if (state.ipOf(address) === "") return;
   if (link.commands === undefined) {
-    link.commands = open(turn, instance);
+    link.commands = open(step, instance);
     link.commandsSinceMs = nowMs;
-    for (const request of greeting(turn, instance, "cmd")) send(turn, instance, request);
-    sendPing(turn, instance);
+    for (const request of greeting(step, instance, "cmd")) send(step, instance, request);
+    sendPing(step, instance);
   }
   if (instance.kind !== "sentinel" && link.hellos === undefined) {
-    link.hellos = open(turn, instance);
+    link.hellos = open(step, instance);
     link.hellosSinceMs = nowMs;
     link.helloHeardAtMs = nowMs;
     const requests = [
-      ...greeting(turn, instance, "pubsub"),
+      ...greeting(step, instance, "pubsub"),
       [commandOf(instance, "SUBSCRIBE"), HELLO_CHANNEL],
     ];
     link.helloRepliesDue = requests.length;
-    for (const request of requests) turn.do({ type: "send", channel: link.hellos, request });
+    for (const request of requests) step.do({ type: "send", channel: link.hellos, request });
   }
 }
 
-function open(turn: Turn, { address, link }: Instance): number {
-  const channel = turn.nextChannel();
-  turn.state.channels.set(channel, link);
-  turn.do({ type: "connect", channel, ip: turn.state.ipOf(address), port: address.port });
+function open(step: StepContext, { address, link }: Instance): number {
+  const channel = step.nextChannel();
+  step.state.channels.set(channel, link);
+  step.do({ type: "connect", channel, ip: step.state.ipOf(address), port: address.port });
   return channel;
 }
 
@@ -61,16 +61,20 @@ function open(turn: Turn, { address, link }: Instance): number {
  * Returns the handshake: AUTH if credentials are configured, and CLIENT SETNAME to identify this sentinel in
  * CLIENT LIST.
  */
-function greeting(turn: Turn, instance: Instance, purpose: "cmd" | "pubsub"): readonly (readonly string[])[] {
-  const { id } = turn.state;
-  const credentials = credentialsFor(turn, instance);
+function greeting(
+  step: StepContext,
+  instance: Instance,
+  purpose: "cmd" | "pubsub",
+): readonly (readonly string[])[] {
+  const { id } = step.state;
+  const credentials = credentialsFor(step, instance);
   return [
     ...(credentials.length === 0 ? [] : [[commandOf(instance, "AUTH"), ...credentials]]),
     [commandOf(instance, "CLIENT"), "SETNAME", `sentinel-${id.slice(0, 8)}-${purpose}`],
   ];
 }
 
-function credentialsFor({ state }: Turn, instance: Instance): readonly string[] {
+function credentialsFor({ state }: StepContext, instance: Instance): readonly string[] {
   const { settings, environment } = state;
   const given = instance.kind === "sentinel" ? settings : masterOf(instance).settings;
   if (given.password !== "") return given.user === "" ? [given.password] : [given.user, given.password];
@@ -87,30 +91,30 @@ function commandOf(instance: Instance, command: string): string {
 
 /** Sends a request on the command connection, after applying `rename-command`. */
 export function ask(
-  turn: Turn,
+  step: StepContext,
   instance: Instance,
   [command = "", ...words]: readonly string[],
   awaited: Awaited = { type: "ignored" },
 ): void {
-  send(turn, instance, [commandOf(instance, command), ...words], awaited);
+  send(step, instance, [commandOf(instance, command), ...words], awaited);
 }
 
 function send(
-  turn: Turn,
+  step: StepContext,
   { link }: Instance,
   request: readonly string[],
   awaited: Awaited = { type: "ignored" },
 ): void {
   if (link.commands === undefined) return;
   link.awaited.push(awaited);
-  turn.do({ type: "send", channel: link.commands, request });
+  step.do({ type: "send", channel: link.commands, request });
 }
 
 /**
  * Closes the command connection and discards its pending replies. `isClosed` is true if the socket is already
  * closed.
  */
-export function dropCommands({ state, effects }: Turn, link: Link, isClosed = false): void {
+export function dropCommands({ state, effects }: StepContext, link: Link, isClosed = false): void {
   if (link.commands === undefined) return;
   state.channels.delete(link.commands);
   if (!isClosed) effects.push({ type: "disconnect", channel: link.commands });
@@ -120,47 +124,47 @@ export function dropCommands({ state, effects }: Turn, link: Link, isClosed = fa
   link.awaited = [];
 }
 
-export function dropHellos({ state, effects }: Turn, link: Link, isClosed = false): void {
+export function dropHellos({ state, effects }: StepContext, link: Link, isClosed = false): void {
   if (link.hellos === undefined) return;
   state.channels.delete(link.hellos);
   if (!isClosed) effects.push({ type: "disconnect", channel: link.hellos });
   link.hellos = undefined;
 }
 
-export function disconnect(turn: Turn, link: Link): void {
-  dropCommands(turn, link);
-  dropHellos(turn, link);
+export function disconnect(step: StepContext, link: Link): void {
+  dropCommands(step, link);
+  dropHellos(step, link);
 }
 
 /** Detaches a removed instance from its link. Closes the link if no other instance shares it. */
-export function release(turn: Turn, instance: Instance): void {
+export function release(step: StepContext, instance: Instance): void {
   const { link } = instance;
   link.owners.delete(instance);
-  if (link.owners.size === 0) return disconnect(turn, link);
+  if (link.owners.size === 0) return disconnect(step, link);
   const isOurs = (awaited: Awaited): boolean =>
     (awaited.type === "state" && awaited.peer === instance) ||
     ("instance" in awaited && awaited.instance === instance);
   link.awaited = link.awaited.map((awaited) => (isOurs(awaited) ? { type: "ignored" } : awaited));
 }
 
-function sendPing(turn: Turn, instance: Instance): void {
+function sendPing(step: StepContext, instance: Instance): void {
   const { link } = instance;
-  ask(turn, instance, ["PING"], { type: "ping", instance });
-  link.pingSentAtMs = turn.nowMs;
-  if (link.waitsSinceMs === 0) link.waitsSinceMs = turn.nowMs;
+  ask(step, instance, ["PING"], { type: "ping", instance });
+  link.pingSentAtMs = step.nowMs;
+  if (link.waitsSinceMs === 0) link.waitsSinceMs = step.nowMs;
 }
 
-export function askInfo(turn: Turn, instance: Server): void {
+export function askInfo(step: StepContext, instance: Server): void {
   if (instance.link.awaited.some(({ type }) => type === "info")) return;
-  ask(turn, instance, ["INFO"], { type: "info", instance });
+  ask(step, instance, ["INFO"], { type: "info", instance });
 }
 
 /**
  * Publishes a hello through an instance. The hello contains this sentinel's identity and its view of the
  * master.
  */
-export function sendHello(turn: Turn, instance: Instance): void {
-  const { state, nowMs } = turn;
+export function sendHello(step: StepContext, instance: Instance): void {
+  const { state, nowMs } = step;
   const { settings, environment } = state;
   const ip = settings.announceIp || instance.link.localIp;
   if (ip === "" || instance.link.commands === undefined) {
@@ -179,7 +183,7 @@ export function sendHello(turn: Turn, instance: Instance): void {
     address.port,
     master.configEpoch,
   ];
-  ask(turn, instance, ["PUBLISH", HELLO_CHANNEL, hello.join()], { type: "hello", instance });
+  ask(step, instance, ["PUBLISH", HELLO_CHANNEL, hello.join()], { type: "hello", instance });
   instance.helloSentAtMs = nowMs;
 }
 
@@ -187,25 +191,25 @@ export function sendHello(turn: Turn, instance: Instance): void {
  * Sends hellos through the master and all its replicas and sentinels now, so that a new configuration spreads
  * without delay.
  */
-export function sendHellos(turn: Turn, master: Master): void {
+export function sendHellos(step: StepContext, master: Master): void {
   for (const instance of [master, ...master.replicas.values(), ...master.sentinels.values()])
-    sendHello(turn, instance);
+    sendHello(step, instance);
 }
 
 /** Sends the PING, INFO and hello messages that are due. */
-export function sendPeriodically(turn: Turn, instance: Instance): void {
-  const { nowMs, state } = turn;
+export function sendPeriodically(step: StepContext, instance: Instance): void {
+  const { nowMs, state } = step;
   const { link } = instance;
   if (link.commands === undefined || link.awaited.length >= MOST_AWAITED * link.owners.size) return;
   const { publishPeriod, pingPeriod } = state.timings;
-  if (instance.kind !== "sentinel" && nowMs - instance.infoAtMs > infoPeriod(turn, instance))
-    askInfo(turn, instance);
+  if (instance.kind !== "sentinel" && nowMs - instance.infoAtMs > infoPeriod(step, instance))
+    askInfo(step, instance);
   const period = Math.min(pingPeriod, masterOf(instance).settings.downAfterMs);
-  if (nowMs - link.answeredAtMs > period && nowMs - link.pingSentAtMs > period / 2) sendPing(turn, instance);
-  if (nowMs - instance.helloSentAtMs > publishPeriod) sendHello(turn, instance);
+  if (nowMs - link.answeredAtMs > period && nowMs - link.pingSentAtMs > period / 2) sendPing(step, instance);
+  if (nowMs - instance.helloSentAtMs > publishPeriod) sendHello(step, instance);
 }
 
-function infoPeriod({ state }: Turn, server: Server): number {
+function infoPeriod({ state }: StepContext, server: Server): number {
   const { infoPeriod: usual } = state.timings;
   // A master without replicas cannot be failed over, so poll it more often to discover a new replica quickly.
   if (server.kind === "master") return server.replicas.size === 0 ? Math.min(WATCH_MS, usual) : usual;

@@ -5,7 +5,7 @@ import { ask } from "./connections.ts";
 import type { Master, Peer } from "./instance.ts";
 import { isConnected } from "./link.ts";
 import { numberOf } from "./number.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /**
  * Maximum random delay added to the failover backoff after voting for another sentinel, so that voters do not
@@ -42,24 +42,24 @@ export interface Vote {
  * Votes for `candidate`, unless this sentinel has already voted in `epoch` or is in a later epoch. Returns
  * its latest vote.
  */
-export function vote(turn: Turn, master: Master, epoch: number, candidate: string): Vote {
-  const { state, nowMs } = turn;
-  if (epoch > state.currentEpoch) raiseEpoch(turn, master, epoch);
+export function vote(step: StepContext, master: Master, epoch: number, candidate: string): Vote {
+  const { state, nowMs } = step;
+  if (epoch > state.currentEpoch) raiseEpoch(step, master, epoch);
   if (master.voteEpoch < epoch && state.currentEpoch <= epoch) {
     master.votedFor = candidate;
     master.voteEpoch = epoch;
-    turn.save();
-    turn.announce("warning", "+vote-for-leader", `${candidate} ${epoch}`, master);
+    step.save();
+    step.announce("warning", "+vote-for-leader", `${candidate} ${epoch}`, master);
     // Delay our own failover attempt, to give the candidate time to complete its failover.
-    if (candidate !== state.id) master.triedAtMs = nowMs + turn.random() * DESYNC_MS;
+    if (candidate !== state.id) master.triedAtMs = nowMs + step.random() * DESYNC_MS;
   }
   return { leader: master.votedFor, epoch: master.voteEpoch };
 }
 
-export function raiseEpoch(turn: Turn, master: Master, epoch: number): void {
-  turn.state.currentEpoch = epoch;
-  turn.save();
-  turn.announce("warning", "+new-epoch", String(epoch), master);
+export function raiseEpoch(step: StepContext, master: Master, epoch: number): void {
+  step.state.currentEpoch = epoch;
+  step.save();
+  step.announce("warning", "+new-epoch", String(epoch), master);
 }
 
 export type Outcome =
@@ -77,14 +77,14 @@ export type Outcome =
  * Counts the votes of an election in which this sentinel is a candidate. If it has not voted yet, it votes
  * for the candidate with the most votes, or for itself if there are no votes.
  */
-export function countVotes(turn: Turn, master: Master, epoch: number): Outcome {
-  const { state } = turn;
+export function countVotes(step: StepContext, master: Master, epoch: number): Outcome {
+  const { state } = step;
   const peers = [...master.sentinels.values()];
   const votes = new Map<string, number>();
   const add = (leader: string): void => void votes.set(leader, (votes.get(leader) ?? 0) + 1);
   for (const peer of peers) if (hasVoted(peer, epoch)) add(peer.votedFor ?? "");
   const [favourite] = [...votes].toSorted(([, a], [, b]) => b - a)[0] ?? [state.id];
-  const own = vote(turn, master, epoch, favourite);
+  const own = vote(step, master, epoch, favourite);
   if (state.currentEpoch !== epoch) return own.leader === state.id ? "overtaken" : "lost";
   if (own.leader !== undefined && own.epoch === epoch) add(own.leader);
   const needed = votesNeeded(master);
@@ -111,8 +111,8 @@ const hasVoted = ({ votedFor, voteEpoch }: Peer, epoch: number): boolean =>
  * votes.
  * @param isUrgent true to query all of them now, even those that replied recently
  */
-export function askPeers(turn: Turn, master: Master, isUrgent = false): void {
-  const { state, nowMs } = turn;
+export function askPeers(step: StepContext, master: Master, isUrgent = false): void {
+  const { state, nowMs } = step;
   const { askPeriod } = state.timings;
   const isUndecided = !master.isObjectivelyDown && nowMs - master.downSinceMs < CLOSE_ASKING_MS;
   for (const peer of master.sentinels.values()) {
@@ -127,7 +127,7 @@ export function askPeers(turn: Turn, master: Master, isUrgent = false): void {
     const candidate = master.failover.phase === "none" ? "*" : state.id;
     const address = [state.announced(master.address), String(master.address.port)];
     const request = ["SENTINEL", "is-master-down-by-addr", ...address, String(state.currentEpoch), candidate];
-    ask(turn, peer, request, { type: "state", peer });
+    ask(step, peer, request, { type: "state", peer });
     peer.isAsked = true;
   }
 }

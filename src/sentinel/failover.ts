@@ -8,7 +8,7 @@ import { isConnected } from "./link.ts";
 import { beginConfigEpoch, changeAddress } from "./masters.ts";
 import type { Failover } from "./phase.ts";
 import { bestReplica } from "./promotion.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /** Delay per rank (see `rankOf`) before starting a failover. Staggering the candidates avoids split votes. */
 const STAGGER_MS = 100;
@@ -17,60 +17,60 @@ const OFFSETS_MS = 500;
 /** Maximum random delay before a retry after a split vote. */
 const RETRY_MS = 1000;
 
-export function startFailover(turn: Turn, master: Master, isForced: boolean): void {
-  const { state, nowMs } = turn;
+export function startFailover(step: StepContext, master: Master, isForced: boolean): void {
+  const { state, nowMs } = step;
   const epoch = ++state.currentEpoch;
   master.failover = { phase: "electing", epoch, isForced, isTold: false, sinceMs: nowMs };
   master.triedAtMs = nowMs;
   master.awaitsVoters = false;
-  turn.save();
-  turn.announce("warning", "+new-epoch", String(epoch), master);
-  turn.tell("warning", "+try-failover", master);
+  step.save();
+  step.announce("warning", "+new-epoch", String(epoch), master);
+  step.tell("warning", "+try-failover", master);
 }
 
 /**
  * Starts a failover if the master is ODOWN. After an attempt, waits for twice the `failover-timeout`, unless
  * the sentinel that we voted for is down or the missing voters are back.
  */
-export function startWhenDue(turn: Turn, master: Master): void {
-  const { nowMs, state } = turn;
+export function startWhenDue(step: StepContext, master: Master): void {
+  const { nowMs, state } = step;
   if (!master.isObjectivelyDown || master.failover.phase !== "none" || !state.isSaved) return;
-  const lostLeader = leaderLost(turn, master);
+  const lostLeader = leaderLost(step, master);
   const openSinceMs = Math.max(master.objectivelyDownSinceMs, lostLeader?.downSinceMs ?? 0);
-  if (nowMs - openSinceMs < rankOf(turn, master) * STAGGER_MS) return;
+  if (nowMs - openSinceMs < rankOf(step, master) * STAGGER_MS) return;
   const waitMs = master.settings.failoverTimeoutMs * 2;
   const haveVotersReturned = master.awaitsVoters && canElect(master);
   if (nowMs - master.triedAtMs < waitMs && lostLeader === undefined && !haveVotersReturned) {
     if (master.delayToldForMs === master.triedAtMs) return;
     master.delayToldForMs = master.triedAtMs;
     const seconds = Math.ceil((master.triedAtMs + waitMs - nowMs) / 1000);
-    return turn.log("warning", `Next failover delay: I will not start a failover for ${seconds} seconds`);
+    return step.log("warning", `Next failover delay: I will not start a failover for ${seconds} seconds`);
   }
-  startFailover(turn, master, false);
+  startFailover(step, master, false);
 }
 
 /** Returns this sentinel's rank: the number of reachable sentinels with a smaller ID. */
-function rankOf({ state }: Turn, master: Master): number {
+function rankOf({ state }: StepContext, master: Master): number {
   return [...master.sentinels.values()].filter(({ name, isDown }) => !isDown && name < state.id).length;
 }
 
 /** Returns the sentinel that we voted for if it is down, which means that its failover will not complete. */
-function leaderLost({ state }: Turn, { votedFor = state.id, sentinels }: Master): Peer | undefined {
+function leaderLost({ state }: StepContext, { votedFor = state.id, sentinels }: Master): Peer | undefined {
   const leader = sentinels.get(votedFor);
   return leader?.isDown === true ? leader : undefined;
 }
 
-export function advanceFailover(turn: Turn, master: Master): void {
+export function advanceFailover(step: StepContext, master: Master): void {
   const { failover } = master;
   switch (failover.phase) {
     case "none":
       return;
     case "electing":
-      return elect(turn, master, failover);
+      return elect(step, master, failover);
     case "promoting":
-      return promote(turn, master, failover);
+      return promote(step, master, failover);
     case "promoted":
-      return reconfigure(turn, master, failover);
+      return reconfigure(step, master, failover);
     default:
       failover satisfies never;
   }
@@ -78,39 +78,39 @@ export function advanceFailover(turn: Turn, master: Master): void {
 
 type In<Phase extends Failover["phase"]> = Extract<Failover, { readonly phase: Phase }>;
 
-function elect(turn: Turn, master: Master, failover: In<"electing">): void {
-  const { state, nowMs } = turn;
+function elect(step: StepContext, master: Master, failover: In<"electing">): void {
+  const { state, nowMs } = step;
   const { epoch, isForced, isTold, sinceMs } = failover;
-  const outcome = countVotes(turn, master, epoch);
+  const outcome = countVotes(step, master, epoch);
   if (outcome === "overtaken") {
     master.failover = { ...failover, epoch: state.currentEpoch, isTold: false };
-    return advanceFailover(turn, master);
+    return advanceFailover(step, master);
   }
   // Our own vote counts only once it is on disk. Otherwise we could vote again in the same epoch after a
   // crash.
   if (!state.isSaved) return;
   if (!isTold) {
     master.failover = { ...failover, isTold: true };
-    askPeers(turn, master, true);
+    askPeers(step, master, true);
   }
   if (outcome !== "won" && !isForced) {
     const timeoutMs = Math.min(state.timings.electionTimeout, master.settings.failoverTimeoutMs);
     if (outcome !== "split" && nowMs - sinceMs <= timeoutMs) return;
     if (outcome === "split")
-      master.triedAtMs = nowMs + turn.random() * RETRY_MS - master.settings.failoverTimeoutMs * 2;
+      master.triedAtMs = nowMs + step.random() * RETRY_MS - master.settings.failoverTimeoutMs * 2;
     master.awaitsVoters = !canElect(master);
-    return abort(turn, master, "-failover-abort-not-elected");
+    return abort(step, master, "-failover-abort-not-elected");
   }
   if (awaitsOffsets(master) && nowMs - sinceMs < OFFSETS_MS) return;
-  turn.tell("warning", "+elected-leader", master);
-  if (state.crashes.has("crash-after-election")) return turn.do({ type: "crash" });
-  turn.tell("warning", "+failover-state-select-slave", master);
-  const replica = bestReplica(turn, master);
-  if (replica === undefined) return abort(turn, master, "-failover-abort-no-good-slave");
-  turn.tell("warning", "+selected-slave", replica);
+  step.tell("warning", "+elected-leader", master);
+  if (state.crashes.has("crash-after-election")) return step.do({ type: "crash" });
+  step.tell("warning", "+failover-state-select-slave", master);
+  const replica = bestReplica(step, master);
+  if (replica === undefined) return abort(step, master, "-failover-abort-no-good-slave");
+  step.tell("warning", "+selected-slave", replica);
   master.failover = { phase: "promoting", epoch, isForced, replica, isTold: false, sinceMs: nowMs };
-  turn.tell("notice", "+failover-state-send-slaveof-noone", replica);
-  advanceFailover(turn, master);
+  step.tell("notice", "+failover-state-send-slaveof-noone", replica);
+  advanceFailover(step, master);
 }
 
 /** Returns true if a reachable replica has a pending INFO request, whose reply will update its offset. */
@@ -120,41 +120,41 @@ function awaitsOffsets({ replicas }: Master): boolean {
   );
 }
 
-function promote(turn: Turn, master: Master, failover: In<"promoting">): void {
-  const { nowMs } = turn;
+function promote(step: StepContext, master: Master, failover: In<"promoting">): void {
+  const { nowMs } = step;
   const { replica, isTold, sinceMs } = failover;
   if (!isTold && isConnected(replica)) {
-    follow(turn, replica, undefined);
-    turn.tell("notice", "+failover-state-wait-promotion", replica);
+    follow(step, replica, undefined);
+    step.tell("notice", "+failover-state-wait-promotion", replica);
     master.failover = { ...failover, isTold: true, sinceMs: nowMs };
-    return ask(turn, replica, ["INFO"], { type: "info", instance: replica });
+    return ask(step, replica, ["INFO"], { type: "info", instance: replica });
   }
   if (nowMs - sinceMs > master.settings.failoverTimeoutMs)
-    abort(turn, master, "-failover-abort-slave-timeout");
+    abort(step, master, "-failover-abort-slave-timeout");
 }
 
 /**
  * Called when the selected replica reports the master role. Saves the new configuration and announces it to
  * the other sentinels.
  */
-export function confirmPromotion(turn: Turn, replica: Replica): void {
+export function confirmPromotion(step: StepContext, replica: Replica): void {
   const { master } = replica;
   const { failover } = master;
   if (failover.phase !== "promoting" || failover.replica !== replica) return;
   const { epoch, isForced } = failover;
   beginConfigEpoch(master, epoch);
-  master.failover = { phase: "promoted", epoch, isForced, replica, sinceMs: turn.nowMs };
-  turn.save();
-  turn.tell("warning", "+promoted-slave", replica);
-  if (turn.state.crashes.has("crash-after-promotion")) return turn.do({ type: "crash" });
-  turn.tell("warning", "+failover-state-reconf-slaves", master);
-  tellClients(turn, master, "leader", master.address, replica.address);
-  sendHellos(turn, master);
+  master.failover = { phase: "promoted", epoch, isForced, replica, sinceMs: step.nowMs };
+  step.save();
+  step.tell("warning", "+promoted-slave", replica);
+  if (step.state.crashes.has("crash-after-promotion")) return step.do({ type: "crash" });
+  step.tell("warning", "+failover-state-reconf-slaves", master);
+  tellClients(step, master, "leader", master.address, replica.address);
+  sendHellos(step, master);
 }
 
 /** Queues the `client-reconfig-script`, which redirects clients to the new master. */
 export function tellClients(
-  turn: Turn,
+  step: StepContext,
   master: Master,
   role: "leader" | "observer",
   from: Address,
@@ -162,13 +162,17 @@ export function tellClients(
 ): void {
   const { reconfigScript } = master.settings;
   if (reconfigScript === "") return;
-  const { state } = turn;
+  const { state } = step;
   const place = (address: Address): string[] => [state.announced(address), String(address.port)];
   state.scripts.add([reconfigScript, master.name, role, "start", ...place(from), ...place(to)]);
 }
 
-function reconfigure(turn: Turn, master: Master, { replica: promoted, sinceMs }: In<"promoted">): void {
-  const { nowMs, state } = turn;
+function reconfigure(
+  step: StepContext,
+  master: Master,
+  { replica: promoted, sinceMs }: In<"promoted">,
+): void {
+  const { nowMs, state } = step;
   const others = [...master.replicas.values()].filter((replica) => replica !== promoted);
   const isUnderWay = ({ reconfiguration: at }: Replica): boolean => at === "asked" || at === "synchronising";
   for (const replica of others) {
@@ -179,14 +183,14 @@ function reconfigure(turn: Turn, master: Master, { replica: promoted, sinceMs }:
       nowMs - replica.askedAtMs <= state.timings.replicaReconfTimeout
     )
       continue;
-    turn.tell("notice", "-slave-reconf-sent-timeout", replica);
+    step.tell("notice", "-slave-reconf-sent-timeout", replica);
     replica.reconfiguration = "done";
   }
   let room = master.settings.parallelSyncs - others.filter(isUnderWay).length;
   for (const replica of others) {
     if (room <= 0) break;
     if (replica.reconfiguration !== "not asked" || !isConnected(replica)) continue;
-    followPromoted(turn, replica, promoted, "+slave-reconf-sent");
+    followPromoted(step, replica, promoted, "+slave-reconf-sent");
     room--;
   }
   const isLate = nowMs - sinceMs > master.settings.failoverTimeoutMs;
@@ -194,46 +198,46 @@ function reconfigure(turn: Turn, master: Master, { replica: promoted, sinceMs }:
   // If the promoted replica is down too, finish now, so that it becomes the master and can be failed over in
   // turn.
   if (isLeft && !isLate && !promoted.isDown) return;
-  if (isLate) turn.tell("warning", "+failover-end-for-timeout", master);
-  turn.tell("warning", "+failover-end", master);
+  if (isLate) step.tell("warning", "+failover-end-for-timeout", master);
+  step.tell("warning", "+failover-end", master);
   for (const replica of isLate ? others : []) {
     if (replica.reconfiguration === "not asked" && isConnected(replica))
-      followPromoted(turn, replica, promoted, "+slave-reconf-sent-be");
+      followPromoted(step, replica, promoted, "+slave-reconf-sent-be");
   }
-  switchMaster(turn, master, master.address, promoted.address);
+  switchMaster(step, master, master.address, promoted.address);
 }
 
-function followPromoted(turn: Turn, replica: Replica, promoted: Replica, event: string): void {
-  follow(turn, replica, promoted.address);
+function followPromoted(step: StepContext, replica: Replica, promoted: Replica, event: string): void {
+  follow(step, replica, promoted.address);
   replica.reconfiguration = "asked";
-  replica.askedAtMs = turn.nowMs;
-  turn.tell("notice", event, replica);
-  askInfo(turn, replica);
+  replica.askedAtMs = step.nowMs;
+  step.tell("notice", event, replica);
+  askInfo(step, replica);
 }
 
 /**
  * Emits +switch-master and changes the master's address. The old master is monitored as a replica from now
  * on.
  */
-export function switchMaster(turn: Turn, master: Master, from: Address, to: Address): void {
-  const { state } = turn;
+export function switchMaster(step: StepContext, master: Master, from: Address, to: Address): void {
+  const { state } = step;
   const place = (address: Address): string => `${state.announced(address)} ${address.port}`;
   const text = `${master.name} ${place(from)} ${place(to)}`;
-  turn.announce("warning", "+switch-master", text, master);
-  changeAddress(turn, master, to);
+  step.announce("warning", "+switch-master", text, master);
+  changeAddress(step, master, to);
 }
 
 /**
  * Abandons the election because our vote could not be saved. Remaining a candidate would only take votes from
  * other sentinels.
  */
-export function withdraw(turn: Turn, master: Master): void {
-  if (master.failover.phase === "electing") abort(turn, master, "-failover-abort-not-elected");
+export function withdraw(step: StepContext, master: Master): void {
+  if (master.failover.phase === "electing") abort(step, master, "-failover-abort-not-elected");
 }
 
 /** Aborts the failover. Allowed only before the promotion is confirmed. */
-function abort(turn: Turn, master: Master, event: string): void {
-  turn.tell("warning", event, master);
+function abort(step: StepContext, master: Master, event: string): void {
+  step.tell("warning", event, master);
   master.failover = { phase: "none" };
 }
 
@@ -242,8 +246,8 @@ function abort(turn: Turn, master: Master, event: string): void {
  * configuration file and disconnects its clients, so that they look up the master again. The replies are
  * ignored: a later INFO shows the result.
  */
-export function follow(turn: Turn, server: Server, master: Address | undefined): void {
-  const { state } = turn;
+export function follow(step: StepContext, server: Server, master: Address | undefined): void {
+  const { state } = step;
   const whom = master === undefined ? ["NO", "ONE"] : [state.announced(master), String(master.port)];
   for (const request of [
     ["MULTI"],
@@ -253,5 +257,5 @@ export function follow(turn: Turn, server: Server, master: Address | undefined):
     ["CLIENT", "KILL", "TYPE", "pubsub"],
     ["EXEC"],
   ])
-    ask(turn, server, request);
+    ask(step, server, request);
 }

@@ -7,7 +7,7 @@ import { switchMaster, tellClients } from "./failover.ts";
 import { addPeer, beginConfigEpoch, removePeer } from "./masters.ts";
 import { currentAddress } from "./phase.ts";
 import { addressOf, type SentinelState } from "./state.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 const FIELDS = 8;
 const ID = /^[0-9a-f]{40}$/i;
@@ -48,27 +48,27 @@ function readHello(state: SentinelState, text: string): Hello | undefined {
  * Handles a hello message.
  * @param text `ip,port,id,current-epoch,master-name,master-host,master-port,master-config-epoch`
  */
-export function hearHello(turn: Turn, text: string): void {
-  const { state, nowMs } = turn;
+export function hearHello(step: StepContext, text: string): void {
+  const { state, nowMs } = step;
   const hello = readHello(state, text);
   if (hello === undefined) return;
   const { id, address, epoch, master, masterAddress: current, configEpoch } = hello;
   if (!master.sentinels.has(id) && master.sentinels.size >= MOST_SENTINELS) return;
-  const peer = meet(turn, master, id, address);
+  const peer = meet(step, master, id, address);
   peer.heardAtMs = nowMs;
-  if (epoch > state.currentEpoch) raiseEpoch(turn, master, epoch);
+  if (epoch > state.currentEpoch) raiseEpoch(step, master, epoch);
   // Resolve the master's hostname before comparing addresses. The next hello will repeat this configuration.
-  if (state.ipOf(current) === "") return turn.do({ type: "resolve", host: current.host });
-  if (isNewer(turn, master, id, current, configEpoch)) {
+  if (state.ipOf(current) === "") return step.do({ type: "resolve", host: current.host });
+  if (isNewer(step, master, id, current, configEpoch)) {
     if (configEpoch > master.configEpoch) beginConfigEpoch(master, configEpoch);
-    turn.save();
+    step.save();
     // The newer configuration overrides any failover that we have in progress, even if it names the original
     // master.
     const before = currentAddress(master);
     if (!state.isSame(before, current)) {
-      turn.tell("warning", "+config-update-from", peer);
-      switchMaster(turn, master, before, current);
-      tellClients(turn, master, "observer", before, current);
+      step.tell("warning", "+config-update-from", peer);
+      switchMaster(step, master, before, current);
+      tellClients(step, master, "observer", before, current);
     }
   }
 }
@@ -78,8 +78,14 @@ export function hearHello(turn: Turn, text: string): void {
  * are forced on two sentinels at the same time; the higher sentinel ID then wins. The address from before the
  * failover never wins such a tie, because a sentinel that reports it has lost its failover state midway.
  */
-function isNewer(turn: Turn, master: Master, id: string, address: Address, configEpoch: number): boolean {
-  const { state } = turn;
+function isNewer(
+  step: StepContext,
+  master: Master,
+  id: string,
+  address: Address,
+  configEpoch: number,
+): boolean {
+  const { state } = step;
   if (configEpoch !== master.configEpoch || configEpoch === 0) return configEpoch > master.configEpoch;
   const before = currentAddress(master);
   if (master.formerAddress !== undefined && state.isSame(master.formerAddress, address)) return false;
@@ -87,32 +93,32 @@ function isNewer(turn: Turn, master: Master, id: string, address: Address, confi
 }
 
 /** Returns the sentinel with this ID, after adding it or updating its address if necessary. */
-function meet(turn: Turn, master: Master, id: string, address: Address): Peer {
-  const { state, nowMs } = turn;
+function meet(step: StepContext, master: Master, id: string, address: Address): Peer {
+  const { state, nowMs } = step;
   const known = master.sentinels.get(id);
   if (known !== undefined && state.isSame(known.address, address)) return known;
-  turn.save();
+  step.save();
   if (known !== undefined) {
     const text = ` ip ${address.host} port ${address.port} for ${id}`;
-    turn.tell("notice", "+sentinel-address-switch", master, text);
-    return move(turn, known, address);
+    step.tell("notice", "+sentinel-address-switch", master, text);
+    return move(step, known, address);
   }
   const other = [...master.sentinels.values()].find((peer) => state.isSame(peer.address, address));
   if (other !== undefined) {
     // A new sentinel has taken over a known sentinel's address. Remove the old one from all masters.
-    turn.tell("notice", "+sentinel-invalid-addr", other);
+    step.tell("notice", "+sentinel-invalid-addr", other);
     for (const { sentinels } of state.masters.values()) {
       const same = sentinels.get(other.name);
-      if (same !== undefined) removePeer(turn, same);
+      if (same !== undefined) removePeer(step, same);
     }
   }
   const peer = addPeer(state, master, id, address, nowMs)!;
-  turn.tell("notice", "+sentinel", peer);
+  step.tell("notice", "+sentinel", peer);
   return peer;
 }
 
-function move(turn: Turn, peer: Peer, address: Address): Peer {
-  disconnect(turn, peer.link);
+function move(step: StepContext, peer: Peer, address: Address): Peer {
+  disconnect(step, peer.link);
   peer.link.triedAtMs = 0;
   let others = 0;
   for (const owner of peer.link.owners) {
@@ -120,6 +126,6 @@ function move(turn: Turn, peer: Peer, address: Address): Peer {
     if (owner !== peer) others++;
   }
   if (others > 0)
-    turn.tell("notice", "+sentinel-address-update", peer, ` ${others} additional matching instances`);
+    step.tell("notice", "+sentinel-address-update", peer, ` ${others} additional matching instances`);
   return peer;
 }

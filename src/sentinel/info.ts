@@ -6,7 +6,7 @@ import type { Master, Replica, Role, Server } from "./instance.ts";
 import { addReplica } from "./masters.ts";
 import { isPromoted } from "./phase.ts";
 import { addressOf } from "./state.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /**
  * Number of hello periods to wait before correcting a server's role, in case a hello brings a newer
@@ -17,29 +17,29 @@ const HELLO_PERIODS = 4;
 const SANE_PERIODS = 2;
 
 /** Handles the INFO reply `text` from a master or replica. */
-export function hearInfo(turn: Turn, server: Server, text: string): void {
-  const { nowMs } = turn;
+export function hearInfo(step: StepContext, server: Server, text: string): void {
+  const { nowMs } = step;
   const fields = infoFields(text);
   server.info = text;
   server.infoAtMs = nowMs;
-  hearRunId(turn, server, fields.get("run_id") ?? "");
-  if (server.kind === "master") hearReplicas(turn, server, fields);
+  hearRunId(step, server, fields.get("run_id") ?? "");
+  if (server.kind === "master") hearReplicas(step, server, fields);
   server.linkDownMs = Number(fields.get("master_link_down_since_seconds") ?? 0) * 1000;
   const role = fields.get("role") === "slave" ? "replica" : "master";
-  if (role === "replica") hearPlace(turn, server, fields);
-  if (role !== server.reportedRole) hearRole(turn, server, role);
-  if (turn.state.tiltSinceMs !== undefined) return;
-  if (server.kind === "master") hearDemotion(turn, server);
-  else if (role === "master") hearPromotion(turn, server);
-  else hearFollower(turn, server);
+  if (role === "replica") hearPlace(step, server, fields);
+  if (role !== server.reportedRole) hearRole(step, server, role);
+  if (step.state.tiltSinceMs !== undefined) return;
+  if (server.kind === "master") hearDemotion(step, server);
+  else if (role === "master") hearPromotion(step, server);
+  else hearFollower(step, server);
 }
 
-function hearRunId(turn: Turn, server: Server, runId: string): void {
+function hearRunId(step: StepContext, server: Server, runId: string): void {
   if (runId.length !== 40 || runId === server.runId) return;
   if (server.runId !== undefined) {
-    turn.tell("notice", "+reboot", server);
+    step.tell("notice", "+reboot", server);
     if (server.kind === "master" && server.settings.rebootDownAfterMs !== 0)
-      server.rebootSinceMs = turn.nowMs;
+      server.rebootSinceMs = step.nowMs;
   }
   server.runId = runId;
 }
@@ -48,27 +48,27 @@ function hearRunId(turn: Turn, server: Server, runId: string): void {
  * Adds the replicas that a master lists in INFO, in lines such as
  * `slave0:ip=127.0.0.1,port=6380,state=online,…`.
  */
-function hearReplicas(turn: Turn, master: Master, fields: ReadonlyMap<string, string>): void {
+function hearReplicas(step: StepContext, master: Master, fields: ReadonlyMap<string, string>): void {
   for (const [name, value] of fields) {
     if (!/^slave\d/.test(name)) continue;
     const { ip, port } = Object.fromEntries(value.split(",").map((pair) => pair.split("=", 2))) as Partial<
       Record<string, string>
     >;
     if (ip === undefined || port === undefined) continue;
-    const address = addressOf(turn.state, ip, port);
+    const address = addressOf(step.state, ip, port);
     if (typeof address === "string") continue;
-    const replica = addReplica(turn.state, master, address, turn.nowMs);
+    const replica = addReplica(step.state, master, address, step.nowMs);
     if (replica === undefined) continue;
-    turn.tell("notice", "+slave", replica);
-    turn.save();
+    step.tell("notice", "+slave", replica);
+    step.save();
   }
 }
 
-function hearPlace(turn: Turn, server: Server, fields: ReadonlyMap<string, string>): void {
+function hearPlace(step: StepContext, server: Server, fields: ReadonlyMap<string, string>): void {
   const host = fields.get("master_host") ?? server.followsHost;
   const port = Number(fields.get("master_port") ?? server.followsPort);
   if (host?.toLowerCase() !== server.followsHost?.toLowerCase() || port !== server.followsPort)
-    server.followsSinceMs = turn.nowMs;
+    server.followsSinceMs = step.nowMs;
   server.followsHost = host;
   server.followsPort = port;
   server.isLinkedToMaster = fields.get("master_link_status") === "up";
@@ -77,12 +77,12 @@ function hearPlace(turn: Turn, server: Server, fields: ReadonlyMap<string, strin
   server.isAnnounced = fields.get("replica_announced") !== "0";
 }
 
-function hearRole(turn: Turn, server: Server, role: Role): void {
+function hearRole(step: StepContext, server: Server, role: Role): void {
   server.reportedRole = role;
-  server.reportedRoleAtMs = turn.nowMs;
-  if (role === "replica") server.followsSinceMs = turn.nowMs;
+  server.reportedRoleAtMs = step.nowMs;
+  if (role === "replica") server.followsSinceMs = step.nowMs;
   const name = server.kind === role ? "+role-change" : "-role-change";
-  turn.tell("verbose", name, server, ` new reported role is ${role === "master" ? "master" : "slave"}`);
+  step.tell("verbose", name, server, ` new reported role is ${role === "master" ? "master" : "slave"}`);
 }
 
 /**
@@ -90,8 +90,8 @@ function hearRole(turn: Turn, server: Server, role: Role): void {
  * master, no replica can ever qualify for promotion, so the master is promoted again. In other cases, a
  * master that reports the replica role becomes SDOWN and is failed over.
  */
-function hearDemotion(turn: Turn, master: Master): void {
-  const { nowMs, state } = turn;
+function hearDemotion(step: StepContext, master: Master): void {
+  const { nowMs, state } = step;
   const { reportedRole, reportedRoleAtMs, followsHost: host = "", followsPort: port } = master;
   const waitMs = state.timings.publishPeriod * HELLO_PERIODS;
   if (reportedRole === "master" || nowMs - reportedRoleAtMs <= waitMs) return;
@@ -99,49 +99,49 @@ function hearDemotion(turn: Turn, master: Master): void {
   if (!replicas.some(({ address }) => state.isSame(address, { host, port }))) return;
   if (master.failover.phase !== "none" || replicas.some((replica) => replica.reportedRole === "master"))
     return;
-  follow(turn, master, undefined);
-  turn.tell("notice", "+convert-to-master", master);
+  follow(step, master, undefined);
+  step.tell("notice", "+convert-to-master", master);
 }
 
 /**
  * Handles a replica that reports the master role. Confirms the promotion if we requested it, and otherwise
  * converts the server back to a replica.
  */
-function hearPromotion(turn: Turn, replica: Replica): void {
-  if (isPromoted(replica)) return confirmPromotion(turn, replica);
-  const waitMs = turn.state.timings.publishPeriod * HELLO_PERIODS;
-  if (!isSane(turn, replica.master) || !hasBeenUp(turn, replica, waitMs)) return;
-  if (turn.nowMs - replica.reportedRoleAtMs <= waitMs) return;
-  follow(turn, replica, replica.master.address);
-  turn.tell("notice", "+convert-to-slave", replica);
+function hearPromotion(step: StepContext, replica: Replica): void {
+  if (isPromoted(replica)) return confirmPromotion(step, replica);
+  const waitMs = step.state.timings.publishPeriod * HELLO_PERIODS;
+  if (!isSane(step, replica.master) || !hasBeenUp(step, replica, waitMs)) return;
+  if (step.nowMs - replica.reportedRoleAtMs <= waitMs) return;
+  follow(step, replica, replica.master.address);
+  step.tell("notice", "+convert-to-slave", replica);
 }
 
-function hearFollower(turn: Turn, replica: Replica): void {
-  const { state, nowMs } = turn;
+function hearFollower(step: StepContext, replica: Replica): void {
+  const { state, nowMs } = step;
   const { master, followsHost: host = "", followsPort: port } = replica;
   const followed = { host, port };
-  if (state.mayName(host) && state.ipOf(followed) === "") return turn.do({ type: "resolve", host });
+  if (state.mayName(host) && state.ipOf(followed) === "") return step.do({ type: "resolve", host });
   if (!state.isSame(master.address, followed)) {
     const waitMs = master.settings.failoverTimeoutMs;
-    if (isSane(turn, master) && hasBeenUp(turn, replica, waitMs) && nowMs - replica.followsSinceMs > waitMs) {
-      follow(turn, replica, master.address);
-      turn.tell("notice", "+fix-slave-config", replica);
+    if (isSane(step, master) && hasBeenUp(step, replica, waitMs) && nowMs - replica.followsSinceMs > waitMs) {
+      follow(step, replica, master.address);
+      step.tell("notice", "+fix-slave-config", replica);
     }
   }
   const { failover } = master;
   if (failover.phase !== "promoted") return;
   if (replica.reconfiguration === "asked" && state.isSame(failover.replica.address, followed)) {
     replica.reconfiguration = "synchronising";
-    turn.tell("notice", "+slave-reconf-inprog", replica);
+    step.tell("notice", "+slave-reconf-inprog", replica);
   }
   if (replica.reconfiguration === "synchronising" && replica.isLinkedToMaster) {
     replica.reconfiguration = "done";
-    turn.tell("notice", "+slave-reconf-done", replica);
+    step.tell("notice", "+slave-reconf-done", replica);
   }
 }
 
 /** Returns true if the master is up and has recently reported the master role. */
-function isSane({ nowMs, state }: Turn, master: Master): boolean {
+function isSane({ nowMs, state }: StepContext, master: Master): boolean {
   return (
     master.reportedRole === "master" &&
     !master.isDown &&
@@ -150,5 +150,5 @@ function isSane({ nowMs, state }: Turn, master: Master): boolean {
   );
 }
 
-const hasBeenUp = ({ nowMs }: Turn, { downSinceMs }: Replica, forMs: number): boolean =>
+const hasBeenUp = ({ nowMs }: StepContext, { downSinceMs }: Replica, forMs: number): boolean =>
   downSinceMs === 0 || nowMs - downSinceMs > forMs;

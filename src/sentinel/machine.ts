@@ -21,13 +21,13 @@ import type { Instance, Master } from "./instance.ts";
 import type { ChannelId } from "./link.ts";
 import { hearMessage, hearReply } from "./replies.ts";
 import type { SentinelState } from "./state.ts";
-import { Turn } from "./turn.ts";
+import { StepContext } from "./turn.ts";
 
 /** Delay before retrying a failed save of the configuration file. */
 const SAVE_AGAIN_MS = 1000;
 
 export class SentinelMachine {
-  readonly #turn: Turn;
+  readonly #turn: StepContext;
   #lastTickMs: number;
   #saveFailedAtMs = 0;
 
@@ -36,61 +36,64 @@ export class SentinelMachine {
     random: Random,
     nowMs: number,
   ) {
-    this.#turn = new Turn(state, random);
+    this.#turn = new StepContext(state, random);
     this.#lastTickMs = nowMs;
   }
 
   /** Starts monitoring. Must be called before any other method. */
   start(nowMs: number): readonly SentinelEffect[] {
-    return this.#run(nowMs, (turn) => {
-      turn.save(); // check that the file is writable: a sentinel must be able to persist its votes
-      for (const master of turn.state.masters.values())
-        turn.tell("warning", "+monitor", master, ` quorum ${master.settings.quorum}`);
+    return this.#run(nowMs, (step) => {
+      step.save(); // check that the file is writable: a sentinel must be able to persist its votes
+      for (const master of step.state.masters.values())
+        step.tell("warning", "+monitor", master, ` quorum ${master.settings.quorum}`);
     }).effects;
   }
 
   step(event: SentinelEvent, nowMs: number): readonly SentinelEffect[] {
-    return this.#run(nowMs, (turn) => this.#handle(turn, event)).effects;
+    return this.#run(nowMs, (step) => this.#handle(step, event)).effects;
   }
 
   /** Runs a client's request as one step. Returns the request's result and the effects to execute. */
   ask<Answer>(
-    decide: (turn: Turn) => Answer,
+    decide: (step: StepContext) => Answer,
     nowMs: number,
   ): { readonly answer: Answer; readonly effects: readonly SentinelEffect[] } {
     return this.#run(nowMs, decide);
   }
 
-  #run<Answer>(nowMs: number, work: (turn: Turn) => Answer): { answer: Answer; effects: SentinelEffect[] } {
-    const turn = this.#turn;
-    turn.nowMs = nowMs;
-    turn.effects = [];
-    turn.mustSave = false;
-    const answer = work(turn);
-    this.#runScripts(turn);
-    const { effects } = turn;
-    return { answer, effects: turn.mustSave ? [{ type: "persist" }, ...effects] : effects };
+  #run<Answer>(
+    nowMs: number,
+    work: (step: StepContext) => Answer,
+  ): { answer: Answer; effects: SentinelEffect[] } {
+    const step = this.#turn;
+    step.nowMs = nowMs;
+    step.effects = [];
+    step.mustSave = false;
+    const answer = work(step);
+    this.#runScripts(step);
+    const { effects } = step;
+    return { answer, effects: step.mustSave ? [{ type: "persist" }, ...effects] : effects };
   }
 
-  #handle(turn: Turn, event: SentinelEvent): void {
-    const { state, nowMs } = turn;
+  #handle(step: StepContext, event: SentinelEvent): void {
+    const { state, nowMs } = step;
     switch (event.type) {
       case "tick":
-        return this.#tick(turn);
+        return this.#tick(step);
       case "connected": {
         const link = state.channels.get(event.channel);
         if (link?.commands === event.channel) link.localIp = event.localIp;
         return;
       }
       case "closed":
-        return this.#lose(turn, event.channel);
+        return this.#lose(step, event.channel);
       case "replied": {
         const link = state.channels.get(event.channel);
         if (link === undefined) return; // the connection was closed before this reply arrived
         const { owners } = link;
-        if (link.commands === event.channel) hearReply(turn, link, event.value);
-        else hearMessage(turn, link, event.value);
-        return this.#decideAll(turn, owners);
+        if (link.commands === event.channel) hearReply(step, link, event.value);
+        else hearMessage(step, link, event.value);
+        return this.#decideAll(step, owners);
       }
       case "resolved":
         state.learnAddress(event.host, event.ip);
@@ -99,12 +102,12 @@ export class SentinelMachine {
         return;
       case "saved":
         state.isSaved = true;
-        for (const master of state.masters.values()) this.#decide(turn, master);
+        for (const master of state.masters.values()) this.#decide(step, master);
         return;
       case "saveFailed":
         this.#saveFailedAtMs = nowMs;
-        for (const master of state.masters.values()) withdraw(turn, master);
-        return turn.log(
+        for (const master of state.masters.values()) withdraw(step, master);
+        return step.log(
           "warning",
           `WARNING: Sentinel was not able to save the new configuration on disk!!!: ${fromUnicode(event.reason)}`,
         );
@@ -114,7 +117,7 @@ export class SentinelMachine {
         const { job: id, ending } = event;
         const failed = state.scripts.ended(id, ending, nowMs, state.timings.scriptRetryDelay);
         if (failed !== undefined)
-          turn.announce("warning", "-script-error", `${failed.command[0]} ${ending.signal} ${ending.code}`);
+          step.announce("warning", "-script-error", `${failed.command[0]} ${ending.signal} ${ending.code}`);
         return;
       }
       default:
@@ -122,66 +125,66 @@ export class SentinelMachine {
     }
   }
 
-  #tick(turn: Turn): void {
-    const { state, nowMs } = turn;
-    this.#checkClock(turn);
-    if (!state.isSaved && nowMs - this.#saveFailedAtMs >= SAVE_AGAIN_MS) turn.save();
+  #tick(step: StepContext): void {
+    const { state, nowMs } = step;
+    this.#checkClock(step);
+    if (!state.isSaved && nowMs - this.#saveFailedAtMs >= SAVE_AGAIN_MS) step.save();
     for (const instance of state.instances()) {
-      reconnect(turn, instance);
-      sendPeriodically(turn, instance);
+      reconnect(step, instance);
+      sendPeriodically(step, instance);
     }
     if (state.tiltSinceMs !== undefined) {
       if (nowMs - state.tiltSinceMs < state.timings.tiltPeriod) return;
       state.tiltSinceMs = undefined;
-      turn.announce("warning", "-tilt", "#tilt mode exited");
+      step.announce("warning", "-tilt", "#tilt mode exited");
     }
-    for (const instance of state.instances()) checkDown(turn, instance);
-    for (const master of state.masters.values()) this.#decide(turn, master);
+    for (const instance of state.instances()) checkDown(step, instance);
+    for (const master of state.masters.values()) this.#decide(step, master);
   }
 
   /**
    * Enters TILT mode if a tick is late or the clock went backwards. After a clock jump or a process stall,
    * healthy instances would appear to have timed out.
    */
-  #checkClock(turn: Turn): void {
-    const { state, nowMs } = turn;
+  #checkClock(step: StepContext): void {
+    const { state, nowMs } = step;
     const sinceMs = nowMs - this.#lastTickMs;
     this.#lastTickMs = nowMs;
     if (sinceMs >= 0 && sinceMs <= state.timings.tiltTrigger) return;
     state.tiltSinceMs = nowMs;
-    turn.announce("warning", "+tilt", "#tilt mode entered");
+    step.announce("warning", "+tilt", "#tilt mode entered");
   }
 
-  #lose(turn: Turn, channel: ChannelId): void {
-    const link = turn.state.channels.get(channel);
+  #lose(step: StepContext, channel: ChannelId): void {
+    const link = step.state.channels.get(channel);
     if (link === undefined) return;
-    if (link.commands !== channel) return dropHellos(turn, link, true);
-    dropCommands(turn, link, true);
+    if (link.commands !== channel) return dropHellos(step, link, true);
+    dropCommands(step, link, true);
     // No PING can be sent without a connection, so treat the disconnection as an unanswered PING.
-    if (link.waitsSinceMs === 0) link.waitsSinceMs = turn.nowMs;
+    if (link.waitsSinceMs === 0) link.waitsSinceMs = step.nowMs;
   }
 
-  #decideAll(turn: Turn, owners: ReadonlySet<Instance>): void {
+  #decideAll(step: StepContext, owners: ReadonlySet<Instance>): void {
     const masters = new Set([...owners].map((owner) => (owner.kind === "master" ? owner : owner.master)));
-    for (const master of masters) this.#decide(turn, master);
+    for (const master of masters) this.#decide(step, master);
   }
 
   /** Updates a master's ODOWN state, starts or advances its failover, and queries the other sentinels. */
-  #decide(turn: Turn, master: Master): void {
-    if (turn.state.tiltSinceMs !== undefined || turn.state.masters.get(master.name) !== master) return;
-    checkObjectivelyDown(turn, master);
-    startWhenDue(turn, master);
-    advanceFailover(turn, master);
-    askPeers(turn, master);
+  #decide(step: StepContext, master: Master): void {
+    if (step.state.tiltSinceMs !== undefined || step.state.masters.get(master.name) !== master) return;
+    checkObjectivelyDown(step, master);
+    startWhenDue(step, master);
+    advanceFailover(step, master);
+    askPeers(step, master);
   }
 
-  #runScripts(turn: Turn): void {
-    const { nowMs, state } = turn;
+  #runScripts(step: StepContext): void {
+    const { nowMs, state } = step;
     for (const { id, command } of state.scripts.begin(nowMs))
-      turn.do({ type: "runScript", job: id, command });
+      step.do({ type: "runScript", job: id, command });
     for (const { id, command, running } of state.scripts.overrun(nowMs, state.timings.scriptMaxRuntime)) {
-      turn.announce("warning", "-script-timeout", `${command[0]} ${running?.pid ?? 0}`);
-      turn.do({ type: "killScript", job: id });
+      step.announce("warning", "-script-timeout", `${command[0]} ${running?.pid ?? 0}`);
+      step.do({ type: "killScript", job: id });
     }
   }
 }

@@ -15,7 +15,7 @@ import {
 import { createLink, type Link } from "./link.ts";
 import { currentAddress } from "./phase.ts";
 import type { SentinelState } from "./state.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 function own<I extends Instance>(instance: I): I {
   instance.link.owners.add(instance);
@@ -93,20 +93,20 @@ function linkOf({ masters }: SentinelState, id: string): Link | undefined {
   return undefined;
 }
 
-export function removePeer(turn: Turn, peer: Peer): void {
+export function removePeer(step: StepContext, peer: Peer): void {
   peer.master.sentinels.delete(peer.name);
-  release(turn, peer);
+  release(step, peer);
 }
 
-export function removeMaster(turn: Turn, master: Master): void {
-  forgetReplicas(turn, master);
-  for (const peer of master.sentinels.values()) removePeer(turn, peer);
-  release(turn, master);
-  turn.state.masters.delete(master.name);
+export function removeMaster(step: StepContext, master: Master): void {
+  forgetReplicas(step, master);
+  for (const peer of master.sentinels.values()) removePeer(step, peer);
+  release(step, master);
+  step.state.masters.delete(master.name);
 }
 
-function forgetReplicas(turn: Turn, { replicas }: Master): void {
-  for (const replica of replicas.values()) release(turn, replica);
+function forgetReplicas(step: StepContext, { replicas }: Master): void {
+  for (const replica of replicas.values()) release(step, replica);
   replicas.clear();
 }
 
@@ -115,16 +115,16 @@ function forgetReplicas(turn: Turn, { replicas }: Master): void {
  * replica has already been promoted, it becomes the master, because other sentinels may have learned of the
  * promotion.
  */
-export function resetMaster(turn: Turn, master: Master): void {
-  for (const peer of master.sentinels.values()) removePeer(turn, peer);
-  beginAnew(turn, master, currentAddress(master));
-  turn.tell("warning", "+reset-master", master);
+export function resetMaster(step: StepContext, master: Master): void {
+  for (const peer of master.sentinels.values()) removePeer(step, peer);
+  beginAnew(step, master, currentAddress(master));
+  step.tell("warning", "+reset-master", master);
 }
 
-function beginAnew(turn: Turn, master: Master, address: Address): void {
-  const { nowMs } = turn;
-  forgetReplicas(turn, master);
-  disconnect(turn, master.link);
+function beginAnew(step: StepContext, master: Master, address: Address): void {
+  const { nowMs } = step;
+  forgetReplicas(step, master);
+  disconnect(step, master.link);
   const { name, settings, replicas, sentinels, configEpoch, formerAddress, voteEpoch } = master;
   const fresh = createMaster(name, address, settings, createLink(nowMs), nowMs);
   Object.assign(master, { ...fresh, replicas, sentinels, configEpoch, formerAddress, voteEpoch });
@@ -141,14 +141,14 @@ export function beginConfigEpoch(master: Master, epoch: number): void {
 }
 
 /** Changes the master's address. All other known servers, including the old master, become its replicas. */
-export function changeAddress(turn: Turn, master: Master, to: Address): void {
-  const { state, nowMs } = turn;
+export function changeAddress(step: StepContext, master: Master, to: Address): void {
+  const { state, nowMs } = step;
   const addresses = [...Array.from(master.replicas.values(), ({ address }) => address), master.address];
-  beginAnew(turn, master, to);
+  beginAnew(step, master, to);
   for (const address of addresses) {
     if (state.isSame(address, to)) continue;
     const replica = addReplica(state, master, address, nowMs);
-    if (replica !== undefined) turn.tell("notice", "+slave", replica);
+    if (replica !== undefined) step.tell("notice", "+slave", replica);
   }
-  turn.save();
+  step.save();
 }

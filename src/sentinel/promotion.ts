@@ -3,7 +3,7 @@
 // offset.
 import type { Master, Replica } from "./instance.ts";
 import { isConnected } from "./link.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /** Maximum age of an eligible replica's last PING and INFO replies, in PING and INFO periods. */
 const PING_PERIODS = 5;
@@ -14,9 +14,9 @@ const INFO_PERIODS = 3;
  */
 const DOWN_AFTER_TIMES = 10;
 
-export function bestReplica(turn: Turn, master: Master): Replica | undefined {
+export function bestReplica(step: StepContext, master: Master): Replica | undefined {
   return [...master.replicas.values()]
-    .filter((replica) => isFit(turn, replica))
+    .filter((replica) => isFit(step, replica))
     .toSorted(
       (a, b) =>
         // Prefer a replica that is already a master. Another sentinel may have promoted it and then failed,
@@ -35,7 +35,7 @@ function byRunId({ runId: a = "~" }: Replica, { runId: b = "~" }: Replica): numb
   return a < b ? -1 : Number(a > b);
 }
 
-function isFit({ state, nowMs }: Turn, replica: Replica): boolean {
+function isFit({ state, nowMs }: StepContext, replica: Replica): boolean {
   const { master, link, priority, infoAtMs, linkDownMs } = replica;
   const { pingPeriod, infoPeriod } = state.timings;
   if (replica.isDown || !isConnected(replica) || priority === 0) return false;

@@ -7,7 +7,7 @@ import { hearHello } from "./hello.ts";
 import { hearInfo } from "./info.ts";
 import type { Instance, Peer } from "./instance.ts";
 import type { Awaited, Link } from "./link.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 /**
  * PING replies that count as valid. LOADING and MASTERDOWN mean that the instance is alive but cannot serve
@@ -15,37 +15,37 @@ import type { Turn } from "./turn.ts";
  */
 const AVAILABLE = /^(PONG|LOADING|MASTERDOWN)/;
 
-export function hearReply(turn: Turn, link: Link, value: ReplyValue): void {
+export function hearReply(step: StepContext, link: Link, value: ReplyValue): void {
   const awaited = link.awaited.shift();
-  if (awaited !== undefined) hear(turn, awaited, value);
+  if (awaited !== undefined) hear(step, awaited, value);
 }
 
-function hear(turn: Turn, awaited: Awaited, value: ReplyValue): void {
+function hear(step: StepContext, awaited: Awaited, value: ReplyValue): void {
   switch (awaited.type) {
     case "ignored":
       return;
     case "ping":
-      return hearPong(turn, awaited.instance, value instanceof ReplyError ? value.message : String(value));
+      return hearPong(step, awaited.instance, value instanceof ReplyError ? value.message : String(value));
     case "info":
       if (typeof value === "string" && awaited.instance.kind !== "sentinel")
-        hearInfo(turn, awaited.instance, value);
+        hearInfo(step, awaited.instance, value);
       return;
     case "hello":
       // The hello was not published, so send the next one without waiting for the hello period.
       if (value instanceof ReplyError) awaited.instance.helloSentAtMs = 0;
       return;
     case "state":
-      return hearState(turn, awaited.peer, value);
+      return hearState(step, awaited.peer, value);
     default:
       awaited satisfies never;
   }
 }
 
-function hearPong(turn: Turn, instance: Instance, text: string): void {
+function hearPong(step: StepContext, instance: Instance, text: string): void {
   const { link } = instance;
-  link.answeredAtMs = turn.nowMs;
+  link.answeredAtMs = step.nowMs;
   if (AVAILABLE.test(text)) {
-    link.availableAtMs = turn.nowMs;
+    link.availableAtMs = step.nowMs;
     link.waitsSinceMs = 0;
     if (instance.kind === "master" && text.startsWith("PONG")) instance.rebootSinceMs = undefined;
   } else if (
@@ -54,33 +54,33 @@ function hearPong(turn: Turn, instance: Instance, text: string): void {
     instance.isDown &&
     !instance.isScriptKilled
   ) {
-    ask(turn, instance, ["SCRIPT", "KILL"]);
+    ask(step, instance, ["SCRIPT", "KILL"]);
     instance.isScriptKilled = true;
   }
 }
 
 /** Handles a reply to IS-MASTER-DOWN-BY-ADDR: `[1 if the master is down, voted leader or *, vote epoch]`. */
-function hearState(turn: Turn, peer: Peer, value: ReplyValue): void {
+function hearState(step: StepContext, peer: Peer, value: ReplyValue): void {
   peer.isAsked = false;
   if (!Array.isArray(value)) return;
   const [isDown, leader, epoch] = value as readonly ReplyValue[];
   if (value.length !== 3 || typeof leader !== "string" || typeof epoch !== "number") return;
-  peer.answeredAtMs = turn.nowMs;
+  peer.answeredAtMs = step.nowMs;
   peer.saysDown = isDown === 1;
   if (leader === "*") return;
-  if (peer.voteEpoch !== epoch) turn.log("warning", `${peer.name} voted for ${leader} ${epoch}`);
+  if (peer.voteEpoch !== epoch) step.log("warning", `${peer.name} voted for ${leader} ${epoch}`);
   peer.votedFor = leader;
   peer.voteEpoch = epoch;
 }
 
 /** Handles a value from the Pub/Sub connection: a handshake reply, or `["message", channel, hello]`. */
-export function hearMessage(turn: Turn, link: Link, value: ReplyValue): void {
-  link.helloHeardAtMs = turn.nowMs;
+export function hearMessage(step: StepContext, link: Link, value: ReplyValue): void {
+  link.helloHeardAtMs = step.nowMs;
   // SUBSCRIBE was rejected, for example with NOAUTH. The instance is flagged `disconnected` until a later
   // attempt succeeds.
   if (link.helloRepliesDue > 0 && --link.helloRepliesDue === 0 && value instanceof ReplyError)
-    return dropHellos(turn, link);
+    return dropHellos(step, link);
   if (!Array.isArray(value)) return;
   const [kind, channel, text] = value as readonly ReplyValue[];
-  if (kind === "message" && channel === HELLO_CHANNEL && typeof text === "string") hearHello(turn, text);
+  if (kind === "message" && channel === HELLO_CHANNEL && typeof text === "string") hearHello(step, text);
 }

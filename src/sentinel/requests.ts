@@ -9,7 +9,7 @@ import { addMaster, removeMaster, resetMaster } from "./masters.ts";
 import { type MasterOption, SENTINEL_OPTIONS, setMasterOption, setSentinelOption } from "./options.ts";
 import { bestReplica } from "./promotion.ts";
 import { addressOf, type SentinelState } from "./state.ts";
-import type { Turn } from "./turn.ts";
+import type { StepContext } from "./turn.ts";
 
 export interface MasterView {
   readonly isDown: boolean;
@@ -26,18 +26,18 @@ export interface MasterView {
  * @param candidate ID of the sentinel that requests our vote, or undefined if no vote is requested
  */
 export function viewOfMaster(
-  turn: Turn,
+  step: StepContext,
   host: string,
   port: number,
   epoch: number,
   candidate: string | undefined,
 ): MasterView {
-  const { state } = turn;
+  const { state } = step;
   const master = state.masterAt({ host, port });
   const isDown = state.tiltSinceMs === undefined && master?.isDown === true;
   const isVote = candidate !== undefined && isEpoch(epoch);
   if (master === undefined || !isVote) return { isDown, leader: undefined, epoch: 0 };
-  return { isDown, ...vote(turn, master, epoch, candidate) };
+  return { isDown, ...vote(step, master, epoch, candidate) };
 }
 
 /**
@@ -52,38 +52,38 @@ export function asTold({ isSaved }: SentinelState, view: MasterView): MasterView
  * SENTINEL FAILOVER: starts a failover that needs no votes, even if the master is up. Throws a ReplyError if
  * it cannot start.
  */
-export function failOver(turn: Turn, master: Master): void {
+export function failOver(step: StepContext, master: Master): void {
   if (master.failover.phase !== "none") throw new ReplyError("INPROG Failover already in progress");
-  if (bestReplica(turn, master) === undefined)
+  if (bestReplica(step, master) === undefined)
     throw new ReplyError("NOGOODSLAVE No suitable replica to promote");
-  turn.log("warning", `Executing user requested FAILOVER of '${master.name}'`);
-  startFailover(turn, master, true);
+  step.log("warning", `Executing user requested FAILOVER of '${master.name}'`);
+  startFailover(step, master, true);
 }
 
 /** SENTINEL MONITOR. Throws a ReplyError for invalid arguments or a duplicate name. */
-export function monitor(turn: Turn, name: string, host: string, port: string, quorum: number): void {
-  const { state, nowMs } = turn;
+export function monitor(step: StepContext, name: string, host: string, port: string, quorum: number): void {
+  const { state, nowMs } = step;
   if (quorum <= 0) throw new ReplyError("ERR Quorum must be 1 or greater.");
   if (!state.mayName(host)) throw new ReplyError("ERR Invalid IP address or hostname specified");
   const address = addressOf(state, host, port);
   if (typeof address === "string") throw new ReplyError(`ERR ${address}`);
   const master = addMaster(state, name, address, quorum, nowMs);
   if (master === undefined) throw new ReplyError("ERR Duplicate master name.");
-  turn.save();
-  turn.tell("warning", "+monitor", master, ` quorum ${quorum}`);
+  step.save();
+  step.tell("warning", "+monitor", master, ` quorum ${quorum}`);
 }
 
 /** SENTINEL REMOVE. */
-export function forget(turn: Turn, master: Master): void {
-  turn.tell("warning", "-monitor", master);
-  removeMaster(turn, master);
-  turn.save();
+export function forget(step: StepContext, master: Master): void {
+  step.tell("warning", "-monitor", master);
+  removeMaster(step, master);
+  step.save();
 }
 
 /** SENTINEL RESET. */
-export function reset(turn: Turn, masters: readonly Master[]): void {
-  for (const master of masters) resetMaster(turn, master);
-  if (masters.length > 0) turn.save();
+export function reset(step: StepContext, masters: readonly Master[]): void {
+  for (const master of masters) resetMaster(step, master);
+  if (masters.length > 0) step.save();
 }
 
 /**
@@ -92,7 +92,7 @@ export function reset(turn: Turn, masters: readonly Master[]): void {
  * @returns the index of the invalid value, or undefined on success
  */
 export function changeMaster(
-  turn: Turn,
+  step: StepContext,
   master: Master,
   option: MasterOption,
   typed: string,
@@ -100,11 +100,11 @@ export function changeMaster(
 ): number | undefined {
   const wrong = setMasterOption(master, option, values);
   if (wrong !== undefined) return wrong;
-  turn.save();
+  step.save();
   if (option.type === "credential")
-    for (const { link } of [master, ...master.replicas.values()]) disconnect(turn, link);
+    for (const { link } of [master, ...master.replicas.values()]) disconnect(step, link);
   const shown = option.name === "auth-pass" ? ["******"] : values;
-  turn.tell("warning", "+set", master, ` ${[typed, ...shown].join(" ")}`);
+  step.tell("warning", "+set", master, ` ${[typed, ...shown].join(" ")}`);
   return undefined;
 }
 
@@ -112,14 +112,14 @@ export function changeMaster(
  * SENTINEL CONFIG SET. Returns true on success, false for an invalid value, and undefined for an unknown
  * option.
  */
-export function changeOwn(turn: Turn, name: string, value: string): boolean | undefined {
-  const { state } = turn;
+export function changeOwn(step: StepContext, name: string, value: string): boolean | undefined {
+  const { state } = step;
   const option = SENTINEL_OPTIONS.find((known) => known.name === name);
   if (option === undefined) return undefined;
   if (!setSentinelOption(state, option, value)) return false;
-  turn.save();
+  step.save();
   if (name === "sentinel-user" || name === "sentinel-pass") {
-    for (const { kind, link } of state.instances()) if (kind === "sentinel") disconnect(turn, link);
+    for (const { kind, link } of state.instances()) if (kind === "sentinel") disconnect(step, link);
   }
   return true;
 }

@@ -7,7 +7,7 @@ import { type Instance, masterOf } from "./instance.ts";
 import type { ChannelId } from "./link.ts";
 import type { SentinelState } from "./state.ts";
 
-export class Turn {
+export class StepContext {
   nowMs = 0;
   effects: SentinelEffect[] = [];
   /** True if this step changed state that must be saved to the configuration file. */

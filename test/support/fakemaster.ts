@@ -17,7 +17,7 @@ export interface FakeMaster {
  */
 export async function startFakeMaster(
   scope: Scope,
-  afterPsync: (socket: Socket, turn: number) => void,
+  afterPsync: (socket: Socket, attempt: number) => void,
   instead: (socket: Socket, words: readonly string[]) => boolean = () => false,
 ): Promise<FakeMaster> {
   const asked: string[] = [];

@@ -13,9 +13,9 @@ export function readAll(restore: SteppedRestore, budgetBytes = 2 ** 31): Incomin
 
 /** Cycles through step budgets of very different sizes. */
 export class Budgets {
-  #turn = 0;
+  #index = 0;
 
   next(): number {
-    return [1, 2 ** 31, 3, 40, 500][this.#turn++ % 5]!;
+    return [1, 2 ** 31, 3, 40, 500][this.#index++ % 5]!;
   }
 }

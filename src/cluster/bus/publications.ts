@@ -16,7 +16,7 @@
 import type { BusMessage, InterestBody } from "./message.ts";
 import { covers, type Interest, type Mark, markOfChannel, withMark } from "./interest.ts";
 import type { Link } from "../state.ts";
-import type { Turn } from "../turn.ts";
+import type { StepContext } from "../turn.ts";
 
 /** How long the publisher may use a summary, counted from its request. */
 const HOLDS_MS = 1000;
@@ -66,11 +66,11 @@ export interface Publication {
  * Sends a Pub/Sub message to the nodes that may have subscribers. A shard channel's message goes only to
  * nodes in this shard.
  */
-export function publish(turn: Turn, { shard, channel, payload }: Publication): void {
-  const { state } = turn;
+export function publish(step: StepContext, { shard, channel, payload }: Publication): void {
+  const { state } = step;
   const seat = state.mastersSeat(state.myself);
   const hash = markOfChannel(channel, shard);
-  const nowMs = turn.clock.outer(turn.nowMs); // use wall-clock time, so that leases also expire during a process stall
+  const nowMs = step.clock.outer(step.nowMs); // use wall-clock time, so that leases also expire during a process stall
   let message: BusMessage | undefined;
   for (const node of state.peers()) {
     const link = node.linkUp ? state.links.get(node.link!) : undefined;
@@ -80,7 +80,7 @@ export function publish(turn: Turn, { shard, channel, payload }: Publication): v
     if (wanted.bytes >= ASK_BYTES && !isWithin(ASK_AGAIN_MS, wanted.askedAtMs, nowMs)) {
       wanted.askedAtMs = nowMs;
       wanted.bytes = 0;
-      turn.send(link.id, { type: "interestAsked", askedAtMs: nowMs });
+      step.send(link.id, { type: "interestAsked", askedAtMs: nowMs });
     }
     const { answer } = wanted;
     if (answer !== undefined && isWithin(HOLDS_MS, answer.askedAtMs, nowMs)) {
@@ -88,10 +88,10 @@ export function publish(turn: Turn, { shard, channel, payload }: Publication): v
       if (!covers(interest, hash) && (shard || !covers(interest, channel))) continue;
     }
     message ??= {
-      header: turn.header(),
+      header: step.header(),
       body: { type: shard ? "publishShard" : "publish", channel, payload },
     };
-    turn.sendMessage(link.id, message);
+    step.sendMessage(link.id, message);
   }
 }
 
@@ -108,45 +108,45 @@ const isWithin = (ms: number, fromMs: number, nowMs: number): boolean =>
  * Called when a channel or pattern gets its first local subscriber. Notifies the peers whose summary does not
  * cover it.
  */
-export function addSubscription(turn: Turn, mark: Mark): void {
-  const { state } = turn;
+export function addSubscription(step: StepContext, mark: Mark): void {
+  const { state } = step;
   const number = ++state.lastSubscription;
   for (const { id, told } of state.links.values()) {
     if (told === undefined || covers(told.interest, mark)) continue;
     told.addedNumber = number;
-    turn.send(id, { type: "interestAdded", number, mark });
+    step.send(id, { type: "interestAdded", number, mark });
   }
-  noteKnown(turn);
+  noteKnown(step);
 }
 
 /** Called at every tick. Expires the leases that this node has granted. */
-export function endAnswers(turn: Turn): void {
-  const { state } = turn;
+export function endAnswers(step: StepContext): void {
+  const { state } = step;
   if (state.answerTicksLeft > 0) {
     state.answerTicksLeft--;
     for (const link of state.links.values())
       if (link.told !== undefined && --link.told.ticksLeft === 0) delete link.told;
   }
-  noteKnown(turn);
+  noteKnown(step);
 }
 
 /** Advances `knownSubscription` to the latest subscription that all peers with a lease have acknowledged. */
-function noteKnown(turn: Turn): void {
-  const { state } = turn;
+function noteKnown(step: StepContext): void {
+  const { state } = step;
   let known = state.lastSubscription;
   if (state.knownSubscription === known) return;
   for (const { told } of state.links.values())
     if (told !== undefined && told.heardNumber < told.addedNumber) known = Math.min(known, told.heardNumber);
   state.knownSubscription = known;
-  turn.do({ type: "subscriptionsKnown" });
+  step.do({ type: "subscriptionsKnown" });
 }
 
 // --- Both -----------------------------------------------------------------------------------------------------
 
-export function hearInterest(turn: Turn, link: Link, body: InterestBody): void {
+export function hearInterest(step: StepContext, link: Link, body: InterestBody): void {
   switch (body.type) {
     case "interestAsked":
-      return tellInterest(turn, link, body.askedAtMs);
+      return tellInterest(step, link, body.askedAtMs);
     case "interestTold":
       if (link.wanted !== undefined) link.wanted.answer = body;
       return;
@@ -154,11 +154,11 @@ export function hearInterest(turn: Turn, link: Link, body: InterestBody): void {
       const { wanted } = link;
       if (wanted?.answer !== undefined)
         wanted.answer = { ...wanted.answer, interest: withMark(wanted.answer.interest, body.mark) };
-      return turn.send(link.id, { type: "interestHeard", number: body.number });
+      return step.send(link.id, { type: "interestHeard", number: body.number });
     }
     case "interestHeard":
       if (link.told !== undefined) link.told.heardNumber = body.number;
-      return noteKnown(turn);
+      return noteKnown(step);
     default:
       body satisfies never;
   }
@@ -168,10 +168,10 @@ export function hearInterest(turn: Turn, link: Link, body: InterestBody): void {
  * Replies with the subscription summary, which starts a new lease. A peer with unacknowledged subscriptions
  * gets no reply, because it could otherwise delay their confirmation forever.
  */
-function tellInterest(turn: Turn, link: Link, askedAtMs: number): void {
-  const { lastSubscription } = turn.state;
+function tellInterest(step: StepContext, link: Link, askedAtMs: number): void {
+  const { lastSubscription } = step.state;
   const { told } = link;
-  const interest = turn.keyspace.interest?.();
+  const interest = step.keyspace.interest?.();
   if (interest === undefined || (told !== undefined && told.heardNumber < told.addedNumber)) return;
   link.told = {
     interest,
@@ -179,6 +179,6 @@ function tellInterest(turn: Turn, link: Link, askedAtMs: number): void {
     addedNumber: lastSubscription,
     heardNumber: lastSubscription,
   };
-  turn.state.answerTicksLeft = HOLDS_TICKS;
-  turn.send(link.id, { type: "interestTold", askedAtMs, interest });
+  step.state.answerTicksLeft = HOLDS_TICKS;
+  step.send(link.id, { type: "interestTold", askedAtMs, interest });
 }

@@ -28,7 +28,7 @@ import { becomeMaster } from "../roles.ts";
 import { forEachSlot } from "../bus/slot-bitmap.ts";
 import { settleAfterPromotion } from "../stale-keys.ts";
 import { type ClusterState, isForeign } from "../state.ts";
-import type { Turn } from "../turn.ts";
+import type { StepContext } from "../turn.ts";
 
 /**
  * Redis's election delays. A redis-server replica waits 500 ms for FAIL to reach the voters, a random time of
@@ -37,8 +37,8 @@ import type { Turn } from "../turn.ts";
 const FIXED_DELAY_MS = 500;
 const RANK_DELAY_MS = 1000;
 /** Maximum interval by which simultaneous slotmesh candidates stagger their vote requests. */
-const TURN_MAX_MS = 500;
-const TURNS_IN_TIMEOUT = 30;
+const STAGGER_MAX_MS = 500;
+const STAGGER_TIMEOUT_DIVISOR = 30;
 /** Maximum random delay before retrying in a new epoch after a split vote. */
 const MOST_BACKOFF_MS = 300;
 /**
@@ -51,57 +51,57 @@ const SPREAD_MS = 1000;
 // --- The candidate --------------------------------------------------------------------------------------------
 
 /** Advances this replica's election. Called after every event, because any event may unblock it. */
-export function driveElection(turn: Turn): void {
-  const { state } = turn;
+export function driveElection(step: StepContext): void {
+  const { state } = step;
   const { myself } = state;
   const master = isReplica(myself) ? state.masterOf(myself) : undefined;
   const manual = mayElectManually(state);
   if (master === undefined || master.slotCount === 0 || !(manual || hasFailed(master))) {
-    withdraw(turn);
+    withdraw(step);
     state.election = { phase: "idle" };
     return;
   }
   const { election } = state;
-  const reason = reasonToStay(turn, manual);
+  const reason = reasonToStay(step, manual);
   if (reason !== undefined) {
     const isNews = election.phase !== "idle" || election.reason !== reason;
-    if (isNews) turn.log("warning", `Currently unable to failover: ${reason}.`);
+    if (isNews) step.log("warning", `Currently unable to failover: ${reason}.`);
     state.election = { phase: "idle", reason };
     return;
   }
   switch (election.phase) {
     case "idle":
-      return scheduleElection(turn, master, manual);
+      return scheduleElection(step, master, manual);
     case "resting":
-      if (turn.nowMs >= election.untilMs || manual) scheduleElection(turn, master, manual);
+      if (step.nowMs >= election.untilMs || manual) scheduleElection(step, master, manual);
       return;
     case "delayed": {
       // A master ranked ahead has been replaced. Restart the delay, so that siblings that waited for it stay
       // staggered.
       const isNext = mastersAhead(state, master) < election.mastersAhead;
-      if (isNext) beginToWait(turn, master);
-      return awaitTurn(turn, master, isNext ? turn.nowMs : election.sinceMs, manual);
+      if (isNext) beginToWait(step, master);
+      return requestVotesWhenDue(step, master, isNext ? step.nowMs : election.sinceMs, manual);
     }
     case "voting":
       // Retry in a new epoch if the master's configEpoch has reached this one (it imported slots meanwhile),
       // or if the vote was split.
-      if (master.configEpoch >= election.epoch || turn.nowMs >= election.againAtMs) {
-        if (hasEveryWrite(turn)) requestVotes(turn, master, manual);
-      } else if (turn.nowMs > election.endAtMs) {
-        turn.log("notice", `Failover attempt expired for epoch ${election.epoch}.`);
-        state.election = { phase: "resting", untilMs: election.endAtMs + restMs(turn, master) };
-      } else if (turn.nowMs - election.askedAtMs < ASK_EVERY_MS) return;
+      if (master.configEpoch >= election.epoch || step.nowMs >= election.againAtMs) {
+        if (hasEveryWrite(step)) requestVotes(step, master, manual);
+      } else if (step.nowMs > election.endAtMs) {
+        step.log("notice", `Failover attempt expired for epoch ${election.epoch}.`);
+        state.election = { phase: "resting", untilMs: election.endAtMs + restMs(step, master) };
+      } else if (step.nowMs - election.askedAtMs < ASK_EVERY_MS) return;
       // Retry if another node has won this epoch or a later epoch has started. Its voters can vote again in
       // the next epoch.
-      else if (isTaken(state, election.epoch) || isPast(turn, election.epoch)) {
-        if (hasEveryWrite(turn)) requestVotes(turn, master, manual);
+      else if (isTaken(state, election.epoch) || isPast(step, election.epoch)) {
+        if (hasEveryWrite(step)) requestVotes(step, master, manual);
       } else if (
         state.currentEpoch === election.epoch &&
         election.againAtMs === Infinity && // this epoch can still be won
-        turn.nowMs < election.endAtMs - ASK_EVERY_MS // a later vote could arrive after the deadline and bind the voter for nothing
+        step.nowMs < election.endAtMs - ASK_EVERY_MS // a later vote could arrive after the deadline and bind the voter for nothing
       ) {
-        state.election = { ...election, askedAtMs: turn.nowMs };
-        askVoters(turn, master, manual, election.votes);
+        state.election = { ...election, askedAtMs: step.nowMs };
+        askVoters(step, master, manual, election.votes);
       }
       return;
     default:
@@ -114,20 +114,21 @@ export function driveElection(turn: Turn): void {
  * vote for the first candidate to ask. Simultaneous requests would split the vote again, so the best-ranked
  * candidate gets a head start and jitter separates the others.
  */
-function restMs(turn: Turn, master: ClusterNode): number {
-  const chance = turn.state.random();
-  return turn.state.options.nodeTimeoutMs * (delayOf(turn, master) === 0 ? chance / 4 : 0.5 + chance);
+function restMs(step: StepContext, master: ClusterNode): number {
+  const chance = step.state.random();
+  return step.state.options.nodeTimeoutMs * (delayOf(step, master) === 0 ? chance / 4 : 0.5 + chance);
 }
 
 /** Returns true if the cluster has moved past this epoch, so that it is better to retry in a new one. */
-const isPast = (turn: Turn, epoch: number): boolean =>
-  turn.state.currentEpoch > epoch && !hasForeignVoter(turn);
+const isPast = (step: StepContext, epoch: number): boolean =>
+  step.state.currentEpoch > epoch && !hasForeignVoter(step);
 
 /**
  * Returns true if a voter is a redis-server. After one vote, it would not vote for this shard again soon,
  * even in a new epoch.
  */
-const hasForeignVoter = (turn: Turn): boolean => votersOf(turn).some((node) => isForeign(turn.state, node));
+const hasForeignVoter = (step: StepContext): boolean =>
+  votersOf(step).some((node) => isForeign(step.state, node));
 
 /** Returns true if a known node has this epoch as its configEpoch. */
 function isTaken({ nodes }: ClusterState, epoch: number): boolean {
@@ -143,17 +144,17 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
  * 4. Its data is too old: the link to the master was down for too long before the failure, or was never up
  *    (automatic failover only).
  */
-function reasonToStay(turn: Turn, manual: boolean): string | undefined {
-  const { options, replication, saveFault } = turn.state;
-  const lack = hasAll(turn) ? undefined : whyItMayLackWrites(turn);
-  if (saveFault !== undefined || !hasNextEpoch(turn.state.currentEpoch))
+function reasonToStay(step: StepContext, manual: boolean): string | undefined {
+  const { options, replication, saveFault } = step.state;
+  const lack = hasAll(step) ? undefined : whyItMayLackWrites(step);
+  if (saveFault !== undefined || !hasNextEpoch(step.state.currentEpoch))
     return "a new epoch cannot be saved to the cluster configuration file";
   if (lack !== undefined) return lack;
   if (manual) return undefined;
   if (options.noFailover) return "cluster-replica-no-failover is enabled";
   if (options.validityFactor === 0) return undefined;
-  const sinceMs = replication.masterLinkUp ? turn.nowMs : replication.masterLastSeenAtMs;
-  const ageMs = Math.max(0, turn.nowMs - sinceMs - options.nodeTimeoutMs);
+  const sinceMs = replication.masterLinkUp ? step.nowMs : replication.masterLastSeenAtMs;
+  const ageMs = Math.max(0, step.nowMs - sinceMs - options.nodeTimeoutMs);
   const limitMs = options.replicationPingPeriodSec * 1000 + options.nodeTimeoutMs * options.validityFactor;
   if (ageMs <= limitMs) return undefined;
   return "Disconnected from master for longer than allowed by cluster-replica-validity-factor; restart the master, or accept losing its newer writes with CLUSTER FAILOVER FORCE";
@@ -163,20 +164,20 @@ function reasonToStay(turn: Turn, manual: boolean): string | undefined {
  * Returns true if a manual failover has established that this replica has all the data, and no full sync is
  * replacing that data.
  */
-const hasAll = ({ state: { manual, replication } }: Turn): boolean =>
+const hasAll = ({ state: { manual, replication } }: StepContext): boolean =>
   manual.phase === "ready" && manual.hasAll && replication.isLoadingCopy !== true;
 
-function scheduleElection(turn: Turn, master: ClusterNode, manual: boolean): void {
-  const { state, nowMs } = turn;
-  beginToWait(turn, master);
-  const delayMs = manual ? 0 : Math.ceil(delayOf(turn, master));
-  turn.log("notice", `Start of election delayed for ${delayMs} milliseconds.`);
+function scheduleElection(step: StepContext, master: ClusterNode, manual: boolean): void {
+  const { state, nowMs } = step;
+  beginToWait(step, master);
+  const delayMs = manual ? 0 : Math.ceil(delayOf(step, master));
+  step.log("notice", `Start of election delayed for ${delayMs} milliseconds.`);
   // Send this replica's offset to its siblings, so that they can compute their rank.
-  broadcastPong(turn, state.replicasOf(master));
-  awaitTurn(turn, master, nowMs, manual);
+  broadcastPong(step, state.replicasOf(master));
+  requestVotesWhenDue(step, master, nowMs, manual);
 }
 
-function beginToWait({ state, nowMs }: Turn, master: ClusterNode): void {
+function beginToWait({ state, nowMs }: StepContext, master: ClusterNode): void {
   state.election = { phase: "delayed", sinceMs: nowMs, mastersAhead: mastersAhead(state, master) };
 }
 
@@ -199,11 +200,11 @@ function mastersAhead(state: ClusterState, master: ClusterNode): number {
  * 3. One stagger step for each other failed master with a smaller id. A voter has one vote per epoch, so two
  *    candidates in the same epoch would split the votes.
  */
-function delayOf({ state }: Turn, master: ClusterNode): number {
+function delayOf({ state }: StepContext, master: ClusterNode): number {
   const { myself, options, replication } = state;
   const lacksData = hasNeverSynced(state);
   let rank = 0;
-  let turns = mastersAhead(state, master);
+  let staggerSteps = mastersAhead(state, master);
   for (const node of state.peers()) {
     if (node.masterId !== master.id || isBarredFromFailover(node)) continue;
     const leadBytes = node.replicationOffset - replication.offset;
@@ -211,17 +212,17 @@ function delayOf({ state }: Turn, master: ClusterNode): number {
     // Count two ranks, because this replica's offset may make the sibling wait one rank as well.
     if (lacksData && !isSuspectedOrFailed(node)) rank += 2;
     else if (leadBytes > 0 && !isSuspectedOrFailed(node)) rank++;
-    else if (leadBytes > 0 || isUnheard || (leadBytes === 0 && node.id < myself.id)) turns++;
+    else if (leadBytes > 0 || isUnheard || (leadBytes === 0 && node.id < myself.id)) staggerSteps++;
   }
-  const turnMs = Math.min(TURN_MAX_MS, options.nodeTimeoutMs / TURNS_IN_TIMEOUT);
-  return turns * turnMs + (rank === 0 ? 0 : FIXED_DELAY_MS + rank * RANK_DELAY_MS);
+  const staggerMs = Math.min(STAGGER_MAX_MS, options.nodeTimeoutMs / STAGGER_TIMEOUT_DIVISOR);
+  return staggerSteps * staggerMs + (rank === 0 ? 0 : FIXED_DELAY_MS + rank * RANK_DELAY_MS);
 }
 
 /**
  * Returns true if the node is a sibling that has not reported its offset since the master had been silent for
  * half the node timeout. The offsets decide the order of candidates if the master fails.
  */
-export function owesOffset({ state, nowMs }: Turn, node: ClusterNode): boolean {
+export function owesOffset({ state, nowMs }: StepContext, node: ClusterNode): boolean {
   if (node.masterId === null || node.masterId !== state.myself.masterId) return false; // called for every peer, so check this first
   const master = state.masterOf(node);
   if (master === undefined || master.pingSentAtMs === 0) return false;
@@ -229,15 +230,15 @@ export function owesOffset({ state, nowMs }: Turn, node: ClusterNode): boolean {
   return nowMs >= quietAtMs && node.replicationOffsetAtMs < quietAtMs;
 }
 
-function awaitTurn(turn: Turn, master: ClusterNode, sinceMs: number, manual: boolean): void {
-  if (votersOf(turn).length < votesNeeded(turn)) return; // too few reachable voters to win
-  if (!hasEveryWrite(turn)) return; // waiting for the siblings' statuses
-  if (manual || turn.nowMs - sinceMs >= delayOf(turn, master)) requestVotes(turn, master, manual);
+function requestVotesWhenDue(step: StepContext, master: ClusterNode, sinceMs: number, manual: boolean): void {
+  if (votersOf(step).length < votesNeeded(step)) return; // too few reachable voters to win
+  if (!hasEveryWrite(step)) return; // waiting for the siblings' statuses
+  if (manual || step.nowMs - sinceMs >= delayOf(step, master)) requestVotes(step, master, manual);
 }
 
-function requestVotes(turn: Turn, master: ClusterNode, manual: boolean): void {
-  const { state, nowMs } = turn;
-  turn.beginDurableChange();
+function requestVotes(step: StepContext, master: ClusterNode, manual: boolean): void {
+  const { state, nowMs } = step;
+  step.beginDurableChange();
   state.currentEpoch++;
   const votes = new Set<NodeId>();
   const endAtMs = nowMs + electionMs(state.options);
@@ -250,8 +251,8 @@ function requestVotes(turn: Turn, master: ClusterNode, manual: boolean): void {
     askedAtMs: nowMs,
     againAtMs: Infinity,
   };
-  turn.log("notice", `Starting a failover election for epoch ${state.currentEpoch}.`);
-  askVoters(turn, master, manual, votes);
+  step.log("notice", `Starting a failover election for epoch ${state.currentEpoch}.`);
+  askVoters(step, master, manual, votes);
 }
 
 /** Returns true for a master that owns slots. Only these nodes vote. */
@@ -262,7 +263,7 @@ export const isVoter = (node: ClusterNode): boolean => isMaster(node) && node.sl
  * failover, this node may see the old master as a replica before it sees the promoted replica's claim. If
  * neither were counted, a minority could win an election.
  */
-export function votesNeeded({ state }: Turn): number {
+export function votesNeeded({ state }: StepContext): number {
   const unheard =
     state.slots.assigned === SLOT_COUNT ? 0 : state.nodes.all.filter((node) => leadsRing(state, node)).length;
   return Math.floor((state.size + unheard) / 2) + 1;
@@ -280,18 +281,23 @@ function leadsRing(state: ClusterState, first: ClusterNode): boolean {
 }
 
 /** Returns the other voters whose link is up. */
-export function votersOf({ state }: Turn): ClusterNode[] {
+export function votersOf({ state }: StepContext): ClusterNode[] {
   return state.peers().filter((node) => isVoter(node) && node.linkUp);
 }
 
-function askVoters(turn: Turn, master: ClusterNode, manual: boolean, votes: ReadonlySet<NodeId>): void {
-  for (const voter of votersOf(turn)) {
+function askVoters(
+  step: StepContext,
+  master: ClusterNode,
+  manual: boolean,
+  votes: ReadonlySet<NodeId>,
+): void {
+  for (const voter of votersOf(step)) {
     const { id, link } = voter;
     if (link === undefined || votes.has(id)) continue;
     // Send FAIL first on the same link, so that the voter knows of the failure before it sees the request.
-    if (hasFailed(master)) turn.send(link, { type: "fail", node: master.id });
-    if (turn.state.options.writeAcks > 0) sendToPeer(turn, voter, "vouch");
-    turn.send(link, { type: "authRequest" }, { forceAck: manual });
+    if (hasFailed(master)) step.send(link, { type: "fail", node: master.id });
+    if (step.state.options.writeAcks > 0) sendToPeer(step, voter, "vouch");
+    step.send(link, { type: "authRequest" }, { forceAck: manual });
   }
 }
 
@@ -299,7 +305,7 @@ function askVoters(turn: Turn, master: ClusterNode, manual: boolean, votes: Read
  * Subtracts a process stall, which the steady clock skips, from the election's remaining time. Votes sent
  * during the stall may be outdated, because the master may have recovered since.
  */
-export function ageElection({ state }: Turn, sleptMs: number): void {
+export function ageElection({ state }: StepContext, sleptMs: number): void {
   const { election } = state;
   if (election.phase === "voting") state.election = { ...election, endAtMs: election.endAtMs - sleptMs };
 }
@@ -307,90 +313,90 @@ export function ageElection({ state }: Turn, sleptMs: number): void {
 /**
  * Handles a vote. It counts if it comes from a master with slots and its epoch is at least the election's.
  */
-export function hearAuthAck(turn: Turn, sender: ClusterNode, header: Header): void {
-  const { election } = turn.state;
-  if (election.phase !== "voting" || turn.nowMs > election.endAtMs) return;
+export function hearAuthAck(step: StepContext, sender: ClusterNode, header: Header): void {
+  const { election } = step.state;
+  if (election.phase !== "voting" || step.nowMs > election.endAtMs) return;
   if (!isVoter(sender) || header.currentEpoch < election.epoch) return;
   election.votes.add(sender.id);
-  if (election.votes.size < votesNeeded(turn) || turn.state.saveFault !== undefined) return;
-  turn.beginDurableChange();
-  turn.log("notice", `Failover election won: I'm the new master.`);
-  takeOver(turn, election.epoch);
+  if (election.votes.size < votesNeeded(step) || step.state.saveFault !== undefined) return;
+  step.beginDurableChange();
+  step.log("notice", `Failover election won: I'm the new master.`);
+  takeOver(step, election.epoch);
 }
 
 /**
  * Handles a slotmesh voter's notice that its vote for this epoch is spent. Schedules a retry in a new epoch
  * once a majority is impossible.
  */
-export function hearElectionDenied(turn: Turn, sender: ClusterNode, epoch: number): void {
-  const { state } = turn;
+export function hearElectionDenied(step: StepContext, sender: ClusterNode, epoch: number): void {
+  const { state } = step;
   const { election } = state;
   if (election.phase !== "voting" || election.epoch !== epoch) return;
   if (election.votes.has(sender.id)) return; // the denial answers a repeated request
   // A second denial means that a full retry interval has passed. Stop waiting for voters that have not
   // replied.
-  if (election.denials.has(sender.id) && !hasForeignVoter(turn))
-    for (const { id } of votersOf(turn)) if (!election.votes.has(id)) election.denials.add(id);
+  if (election.denials.has(sender.id) && !hasForeignVoter(step))
+    for (const { id } of votersOf(step)) if (!election.votes.has(id)) election.denials.add(id);
   election.denials.add(sender.id);
   const master = state.masterOf(state.myself);
-  if (master === undefined || canStillWin(turn, election.denials)) return;
+  if (master === undefined || canStillWin(step, election.denials)) return;
   // Stagger the siblings again, because each voter keeps preferring the candidate that it voted for.
-  const waitMs = hasFailed(master) ? delayOf(turn, master) : backoffMs(turn);
-  state.election = { ...election, againAtMs: turn.nowMs + waitMs };
+  const waitMs = hasFailed(master) ? delayOf(step, master) : backoffMs(step);
+  state.election = { ...election, againAtMs: step.nowMs + waitMs };
 }
 
-export const canStillWin = (turn: Turn, denials: ReadonlySet<NodeId>): boolean =>
-  votersOf(turn).filter(({ id }) => !denials.has(id)).length + (isVoter(turn.state.myself) ? 1 : 0) >=
-  votesNeeded(turn);
+export const canStillWin = (step: StepContext, denials: ReadonlySet<NodeId>): boolean =>
+  votersOf(step).filter(({ id }) => !denials.has(id)).length + (isVoter(step.state.myself) ? 1 : 0) >=
+  votesNeeded(step);
 
 /** Returns a random delay, so that two candidates that split the vote do not retry at the same time. */
-export const backoffMs = ({ state }: Turn): number => state.random() * MOST_BACKOFF_MS;
+export const backoffMs = ({ state }: StepContext): number => state.random() * MOST_BACKOFF_MS;
 
 /**
  * Promotes this replica and takes over its master's slots, under an epoch that it won or chose without a vote
  * (TAKEOVER).
  */
-export function takeOver(turn: Turn, configEpoch: number): void {
-  const { state } = turn;
+export function takeOver(step: StepContext, configEpoch: number): void {
+  const { state } = step;
   const { myself } = state;
   const old = state.masterOf(myself);
   if (old === undefined) return;
-  turn.beginDurableChange();
+  step.beginDurableChange();
   if (configEpoch > myself.configEpoch) myself.configEpoch = configEpoch;
   // The old master may have voted in this epoch. Its slots must not get a second vote.
   state.lastVoteEpoch = state.currentEpoch;
   state.askedSiblingsAtMs = 0; // skip the withdrawal, so that the siblings stay fenced from the old master
   const claimed = old.slots.slice();
-  becomeMaster(turn);
+  becomeMaster(step);
   forEachSlot(claimed, (slot) => state.slots.assign(slot, myself));
-  settleAfterPromotion(turn);
+  settleAfterPromotion(step);
   state.election = { phase: "idle" };
-  endManual(turn);
-  turn.noteTopology();
-  turn.notes.announce = true;
+  endManual(step);
+  step.noteTopology();
+  step.notes.announce = true;
 }
 
 // --- The voter ------------------------------------------------------------------------------------------------
 
-export function hearAuthRequest(turn: Turn, sender: ClusterNode, header: Header): void {
-  const { state } = turn;
+export function hearAuthRequest(step: StepContext, sender: ClusterNode, header: Header): void {
+  const { state } = step;
   if (!isVoter(state.myself)) return;
-  const refusal = reasonToRefuse(turn, sender, header);
+  const refusal = reasonToRefuse(step, sender, header);
   if (refusal !== undefined) {
-    turn.log("warning", `Failover auth denied to ${sender.id} for epoch ${header.currentEpoch}: ${refusal}`);
-    noteWaiting(turn, sender);
-    return denySpent(turn, sender, header);
+    step.log("warning", `Failover auth denied to ${sender.id} for epoch ${header.currentEpoch}: ${refusal}`);
+    noteWaiting(step, sender);
+    return denySpent(step, sender, header);
   }
   if (sender.link === undefined || !sender.linkUp) return; // do not spend a vote that cannot be sent
-  turn.beginDurableChange();
+  step.beginDurableChange();
   const master = state.masterOf(sender);
   if (master !== undefined) {
-    master.votedAtMs = turn.nowMs;
-    if (favourite(turn, master) === undefined) master.votedFor = { id: sender.id, sinceMs: turn.nowMs };
+    master.votedAtMs = step.nowMs;
+    if (favourite(step, master) === undefined) master.votedFor = { id: sender.id, sinceMs: step.nowMs };
   }
   state.lastVoteEpoch = state.currentEpoch;
-  turn.log("notice", `Failover auth granted to ${sender.id} for epoch ${state.currentEpoch}`);
-  turn.send(sender.link, { type: "authAck" });
+  step.log("notice", `Failover auth granted to ${sender.id} for epoch ${state.currentEpoch}`);
+  step.send(sender.link, { type: "authAck" });
 }
 
 /**
@@ -398,12 +404,12 @@ export function hearAuthRequest(turn: Turn, sender: ClusterNode, header: Header)
  * Checks 1 to 4 are in `reasonNotToVote`. See "Replica election and promotion" in the Redis Cluster
  * specification.
  */
-function reasonToRefuse(turn: Turn, sender: ClusterNode, header: Header): string | undefined {
-  const { state } = turn;
+function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header): string | undefined {
+  const { state } = step;
   const master = state.masterOf(sender);
-  const reason = reasonToKeepVote(turn, header, master === state.myself);
+  const reason = reasonToKeepVote(step, header, master === state.myself);
   if (reason !== undefined) return reason;
-  if (master === state.myself && doOthersGoFirst(turn)) return "a replica of another master has priority";
+  if (master === state.myself && doOthersGoFirst(step)) return "a replica of another master has priority";
   // 5. The sender must be a replica of a failed master, unless the failover is manual.
   if (isMaster(sender)) return "it is a master node";
   if (master === undefined) return "I don't know its master";
@@ -416,12 +422,12 @@ function reasonToRefuse(turn: Turn, sender: ClusterNode, header: Header): string
   if (state.options.writeAcks > 0 && sender.vouchedEpoch !== header.currentEpoch)
     return "it has not confirmed that it has every acknowledged write (cluster-write-acks)";
   // 8. No other node may be taking slots from the master in an atomic migration.
-  if (master.takers.some((taker) => mayTake(turn, taker)))
+  if (master.takers.some((taker) => mayTake(step, taker)))
     return "slots of its master are being transferred to another node";
   // 9. A winner needs time to announce itself before a sibling gets a vote for the same slots.
-  const chosen = favourite(turn, master);
+  const chosen = favourite(step, master);
   if (chosen === undefined) return undefined;
-  master.votedFor = reconsider(turn, chosen, sender);
+  master.votedFor = reconsider(step, chosen, sender);
   return chosen.id === sender.id && chosen.nextCandidate === undefined
     ? undefined
     : "can't vote about this master again so soon";
@@ -431,12 +437,12 @@ function reasonToRefuse(turn: Turn, sender: ClusterNode, header: Header): string
  * Returns true if this master recently voted for its own replica. That replica may now own the slots, and the
  * vote that goes with them.
  */
-const isVoteWithOurs = ({ state, nowMs }: Turn): boolean =>
+const isVoteWithOurs = ({ state, nowMs }: StepContext): boolean =>
   state.myself.votedAtMs !== 0 && nowMs - state.myself.votedAtMs < MANUAL_LIMIT_MS;
 
-function noteWaiting(turn: Turn, candidate: ClusterNode): void {
-  const master = turn.state.masterOf(candidate);
-  if (master !== undefined && isVoteWithOurs(turn)) master.candidateDeferredAtMs = turn.nowMs;
+function noteWaiting(step: StepContext, candidate: ClusterNode): void {
+  const master = step.state.masterOf(candidate);
+  if (master !== undefined && isVoteWithOurs(step)) master.candidateDeferredAtMs = step.nowMs;
 }
 
 /**
@@ -445,7 +451,7 @@ function noteWaiting(turn: Turn, candidate: ClusterNode): void {
  * voted for its replica once gives priority to the replicas of masters with smaller ids, as long as they keep
  * asking.
  */
-function doOthersGoFirst({ state, nowMs }: Turn): boolean {
+function doOthersGoFirst({ state, nowMs }: StepContext): boolean {
   const { id, votedAtMs } = state.myself;
   if (votedAtMs === 0 || nowMs - votedAtMs >= 2 * MANUAL_LIMIT_MS) return false;
   return state
@@ -463,7 +469,7 @@ function doOthersGoFirst({ state, nowMs }: Turn): boolean {
  * Returns the replica of this master that this node voted for recently. That replica may get another vote in
  * a later epoch. Its siblings must wait for two node timeouts.
  */
-function favourite({ state, nowMs }: Turn, { votedFor }: ClusterNode): Favourite | undefined {
+function favourite({ state, nowMs }: StepContext, { votedFor }: ClusterNode): Favourite | undefined {
   const isLately = votedFor !== undefined && nowMs - votedFor.sinceMs < state.options.nodeTimeoutMs * 2;
   return isLately ? votedFor : undefined;
 }
@@ -473,10 +479,10 @@ function favourite({ state, nowMs }: Turn, { votedFor }: ClusterNode): Favourite
  * sibling, none would win. So when the preferred candidate asks again without having won, the preference
  * passes to the best-ranked sibling that outranks it and was denied meanwhile.
  */
-function reconsider(turn: Turn, chosen: Favourite, candidate: ClusterNode): Favourite {
+function reconsider(step: StepContext, chosen: Favourite, candidate: ClusterNode): Favourite {
   const { id, sinceMs, nextCandidate = id } = chosen;
   if (id === candidate.id) return { id: nextCandidate, sinceMs };
-  const first = turn.state.nodes.get(nextCandidate);
+  const first = step.state.nodes.get(nextCandidate);
   const isFirst = first === undefined || goesBefore(candidate, first);
   return isFirst ? { ...chosen, nextCandidate: candidate.id } : chosen;
 }
@@ -486,9 +492,9 @@ const goesBefore = (one: ClusterNode, other: ClusterNode): boolean =>
   (one.replicationOffset === other.replicationOffset && one.id < other.id);
 
 /** Records this node's vote for node `id` to take slots from `sourceNode`. */
-export function noteTaker(turn: Turn, giver: ClusterNode, id: NodeId, epoch: number): void {
-  const others = giver.takers.filter((taker) => mayTake(turn, taker));
-  giver.takers = [...others, { id, epoch, votedAtMs: turn.nowMs }];
+export function noteTaker(step: StepContext, giver: ClusterNode, id: NodeId, epoch: number): void {
+  const others = giver.takers.filter((taker) => mayTake(step, taker));
+  giver.takers = [...others, { id, epoch, votedAtMs: step.nowMs }];
 }
 
 /**
@@ -496,7 +502,7 @@ export function noteTaker(turn: Turn, giver: ClusterNode, id: NodeId, epoch: num
  * this node knowing. A promoted replica of the source would claim the same slots. Once the target's
  * configEpoch reaches the reserved epoch, its slots are known.
  */
-function mayTake({ state, nowMs }: Turn, { id, epoch, votedAtMs }: Taker): boolean {
+function mayTake({ state, nowMs }: StepContext, { id, epoch, votedAtMs }: Taker): boolean {
   const configEpoch = state.nodes.get(id)?.configEpoch ?? 0;
   return configEpoch < epoch && nowMs - votedAtMs < handoverMs(state);
 }
@@ -520,9 +526,9 @@ export function usableMs(state: ClusterState): number {
  * Sends `deny` if this node can no longer vote in the requested epoch, so that the sender does not wait for
  * the vote.
  */
-export function denySpent(turn: Turn, sender: ClusterNode, { currentEpoch }: Header): void {
-  if (currentEpoch <= turn.state.lastVoteEpoch || currentEpoch < turn.state.currentEpoch)
-    sendToPeer(turn, sender, "deny", String(currentEpoch));
+export function denySpent(step: StepContext, sender: ClusterNode, { currentEpoch }: Header): void {
+  if (currentEpoch <= step.state.lastVoteEpoch || currentEpoch < step.state.currentEpoch)
+    sendToPeer(step, sender, "deny", String(currentEpoch));
 }
 
 /**
@@ -530,8 +536,8 @@ export function denySpent(turn: Turn, sender: ClusterNode, { currentEpoch }: Hea
  * apply to both elections and epoch reservations.
  * @param isForOwnReplica true if the request comes from this master's own replica
  */
-export function reasonToKeepVote(turn: Turn, header: Header, isForOurs: boolean): string | undefined {
-  const { state } = turn;
+export function reasonToKeepVote(step: StepContext, header: Header, isForOurs: boolean): string | undefined {
+  const { state } = step;
   // 1. The request's epoch must not be outdated.
   if (header.currentEpoch < state.currentEpoch)
     return `reqEpoch (${header.currentEpoch}) < curEpoch(${state.currentEpoch})`;
@@ -539,7 +545,7 @@ export function reasonToKeepVote(turn: Turn, header: Header, isForOurs: boolean)
   if (state.lastVoteEpoch >= state.currentEpoch) return `already voted for epoch ${state.currentEpoch}`;
   if (state.saveFault !== undefined) return `the vote cannot be saved (${state.saveFault})`;
   // 3. A master whose replica may have taken over leaves the voting to that replica.
-  if (!isForOurs && isVoteWithOurs(turn)) return "my own replica is taking over";
+  if (!isForOurs && isVoteWithOurs(step)) return "my own replica is taking over";
   // 4. No claimed slot may have an owner with a greater configEpoch.
   let refusal: string | undefined;
   forEachSlot(header.slots, (slot) => {

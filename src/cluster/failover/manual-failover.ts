@@ -5,7 +5,7 @@ import type { Header, NodeId } from "../bus/message.ts";
 import { ping } from "../gossip/heartbeats.ts";
 import { isMaster, isReplica, type ClusterNode } from "../node.ts";
 import type { ClusterState } from "../state.ts";
-import type { Turn } from "../turn.ts";
+import type { StepContext } from "../turn.ts";
 
 /** Timeout of a manual failover. */
 export const MANUAL_LIMIT_MS = 5000;
@@ -30,9 +30,9 @@ export function hasNeverSynced({ replication }: ClusterState): boolean {
 }
 
 /** Replica: starts a failover that is coordinated with the master. */
-export function startManual(turn: Turn): void {
-  endManual(turn);
-  askMaster(turn, turn.nowMs + MANUAL_LIMIT_MS);
+export function startManual(step: StepContext): void {
+  endManual(step);
+  askMaster(step, step.nowMs + MANUAL_LIMIT_MS);
 }
 
 /**
@@ -40,35 +40,35 @@ export function startManual(turn: Turn): void {
  * @param inSyncReplicas all remaining in-sync replicas, if a restarted master has confirmed that none has
  * more data than this replica
  */
-export function startForced(turn: Turn, inSyncReplicas?: readonly NodeId[]): void {
-  endManual(turn);
-  turn.state.manual = {
+export function startForced(step: StepContext, inSyncReplicas?: readonly NodeId[]): void {
+  endManual(step);
+  step.state.manual = {
     phase: "ready",
-    endAtMs: turn.nowMs + MANUAL_LIMIT_MS,
+    endAtMs: step.nowMs + MANUAL_LIMIT_MS,
     hasAll: inSyncReplicas !== undefined,
     inSyncReplicas,
   };
 }
 
-function askMaster(turn: Turn, endAtMs: number): void {
-  const { state, nowMs } = turn;
+function askMaster(step: StepContext, endAtMs: number): void {
+  const { state, nowMs } = step;
   state.manual = { phase: "waiting", endAtMs, askedAtMs: nowMs };
   const master = state.masterOf(state.myself);
-  if (master?.link !== undefined) turn.send(master.link, { type: "mfStart" });
+  if (master?.link !== undefined) step.send(master.link, { type: "mfStart" });
 }
 
 /** Master: handles MFSTART, a replica's request to pause writes. */
-export function hearManualStart(turn: Turn, sender: ClusterNode): void {
-  const { state, nowMs } = turn;
+export function hearManualStart(step: StepContext, sender: ClusterNode): void {
+  const { state, nowMs } = step;
   if (!isMaster(state.myself) || state.masterOf(sender) !== state.myself || state.isLoading) return;
   if (state.recovery !== undefined) return; // a recovering master may lack acknowledged writes
   const { manual } = state;
   const isKnown = manual.phase === "yielding" && manual.replica === sender.id;
   if (isKnown && manual.endAtMs - nowMs >= ASK_EVERY_MS / 2) return; // a repeated request
-  endManual(turn);
+  endManual(step);
   state.manual = { phase: "yielding", replica: sender.id, endAtMs: nowMs + MANUAL_LIMIT_MS };
-  turn.do({ type: "pauseWrites", untilMs: turn.clock.outer(nowMs + PAUSE_MS) });
-  turn.log("notice", `Manual failover requested by replica ${sender.id}.`);
+  step.do({ type: "pauseWrites", untilMs: step.clock.outer(nowMs + PAUSE_MS) });
+  step.log("notice", `Manual failover requested by replica ${sender.id}.`);
 }
 
 /**
@@ -86,50 +86,50 @@ export function isOffsetFinal({ myself, manual, replication, slots }: Readonly<C
  * Master: sends the final offset to the replica in a PING. Called when the server reports that writes are
  * paused, and at every tick.
  */
-export function pingSuccessor(turn: Turn): void {
-  const { state } = turn;
+export function pingSuccessor(step: StepContext): void {
+  const { state } = step;
   if (state.manual.phase !== "yielding" || !isOffsetFinal(state)) return;
   const node = state.nodes.get(state.manual.replica);
-  if (node !== undefined) ping(turn, node);
+  if (node !== undefined) ping(step, node);
 }
 
 /** Replica: takes the final offset from a packet of the paused master. */
-export function hearPaused(turn: Turn, sender: ClusterNode, header: Header): void {
-  const { state } = turn;
+export function hearPaused(step: StepContext, sender: ClusterNode, header: Header): void {
+  const { state } = step;
   const { manual } = state;
   if (manual.phase !== "waiting" || !header.paused || !isReplica(state.myself)) return;
   if (state.masterOf(state.myself) !== sender) return;
   state.manual = { phase: "catchingUp", offset: header.offset, endAtMs: manual.endAtMs };
-  turn.log("notice", `Received replication offset for paused master manual failover: ${header.offset}`);
-  catchUp(turn);
+  step.log("notice", `Received replication offset for paused master manual failover: ${header.offset}`);
+  catchUp(step);
 }
 
 /**
  * Replica: allows the election once it has reached the master's final offset. Offsets are comparable only
  * while the link is up, which shows that both nodes share a replication history.
  */
-export function catchUp(turn: Turn): void {
-  const { state } = turn;
+export function catchUp(step: StepContext): void {
+  const { state } = step;
   const { manual } = state;
   const { masterLinkUp, offset } = state.replication;
   if (manual.phase !== "catchingUp" || !masterLinkUp || offset !== manual.offset) return;
   state.manual = { phase: "ready", endAtMs: manual.endAtMs, hasAll: true };
-  turn.log("notice", "All master replication stream processed, manual failover can start.");
+  step.log("notice", "All master replication stream processed, manual failover can start.");
 }
 
 /** Called at every tick. Times out the failover, or repeats MFSTART. */
-export function driveManual(turn: Turn): void {
-  expireManual(turn);
-  const { manual } = turn.state;
-  if (manual.phase === "waiting" && turn.nowMs - manual.askedAtMs >= ASK_EVERY_MS)
-    askMaster(turn, manual.endAtMs);
+export function driveManual(step: StepContext): void {
+  expireManual(step);
+  const { manual } = step.state;
+  if (manual.phase === "waiting" && step.nowMs - manual.askedAtMs >= ASK_EVERY_MS)
+    askMaster(step, manual.endAtMs);
 }
 
-function expireManual(turn: Turn): void {
-  const { manual } = turn.state;
-  if (manual.phase === "idle" || turn.nowMs <= manual.endAtMs) return;
-  turn.log("warning", "Manual failover timed out.");
-  endManual(turn);
+function expireManual(step: StepContext): void {
+  const { manual } = step.state;
+  if (manual.phase === "idle" || step.nowMs <= manual.endAtMs) return;
+  step.log("warning", "Manual failover timed out.");
+  endManual(step);
 }
 
 /**
@@ -137,18 +137,18 @@ function expireManual(turn: Turn): void {
  * master kept running and may have resumed writes. A stalled master keeps waiting instead, because it may
  * have been replaced.
  */
-export function ageManual(turn: Turn, sleptMs: number): void {
-  const { state } = turn;
+export function ageManual(step: StepContext, sleptMs: number): void {
+  const { state } = step;
   const { manual } = state;
   if (manual.phase === "idle" || manual.phase === "yielding") return;
   state.manual = { ...manual, endAtMs: manual.endAtMs - sleptMs };
-  expireManual(turn);
+  expireManual(step);
   if (!mayElectManually(state)) state.election = { phase: "idle" }; // discard the votes of the expired failover
 }
 
 /** Ends the manual failover, whatever its outcome. A master resumes writes. */
-export function endManual(turn: Turn): void {
-  const { state } = turn;
-  if (state.manual.phase === "yielding") turn.do({ type: "resumeWrites" });
+export function endManual(step: StepContext): void {
+  const { state } = step;
+  if (state.manual.phase === "yielding") step.do({ type: "resumeWrites" });
   state.manual = { phase: "idle" };
 }

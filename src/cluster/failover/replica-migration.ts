@@ -4,7 +4,7 @@ import { FLAG_MIGRATE_TO } from "../bus/message.ts";
 import { hasFailed, isMaster, isReplica, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import { becomeReplicaOf } from "../roles.ts";
 import type { ClusterState } from "../state.ts";
-import type { Turn } from "../turn.ts";
+import type { StepContext } from "../turn.ts";
 
 /** How long a master must be orphaned before a replica migrates to it. */
 const ORPHAN_DELAY_MS = 5000;
@@ -17,12 +17,12 @@ const ORPHAN_DELAY_MS = 5000;
  *    moves.
  * 4. cluster-write-acks is 0. Otherwise the master relies on this replica's data.
  */
-export function moveToOrphan(turn: Turn): void {
-  const { state, nowMs } = turn;
+export function moveToOrphan(step: StepContext): void {
+  const { state, nowMs } = step;
   const { myself, options } = state;
   if (!hasSibling(state)) return state.orphanedAtMs.clear();
   const counts = countWorkingReplicas(state);
-  const orphan = noteOrphans(turn, counts);
+  const orphan = noteOrphans(step, counts);
   if (orphan === undefined || !state.ok || !options.allowReplicaMigration || options.writeAcks > 0) return;
   const most = Math.max(...counts.values());
   const master = state.masterOf(myself);
@@ -34,8 +34,8 @@ export function moveToOrphan(turn: Turn): void {
     const other = state.masterOf(node);
     if (other !== undefined && counts.get(other) === most) return;
   }
-  turn.log("notice", `Migrating to orphaned master ${orphan.id}`);
-  becomeReplicaOf(turn, orphan);
+  step.log("notice", `Migrating to orphaned master ${orphan.id}`);
+  becomeReplicaOf(step, orphan);
 }
 
 /**
@@ -58,7 +58,10 @@ function countWorkingReplicas(state: ClusterState): Map<ClusterNode, number> {
  * Updates `orphanedAtMs`.
  * @returns the first working master with slots that once had replicas and now has none
  */
-function noteOrphans({ state, nowMs }: Turn, counts: Map<ClusterNode, number>): ClusterNode | undefined {
+function noteOrphans(
+  { state, nowMs }: StepContext,
+  counts: Map<ClusterNode, number>,
+): ClusterNode | undefined {
   const isOrphan = (node: ClusterNode): boolean =>
     isMaster(node) &&
     node.slotCount > 0 &&

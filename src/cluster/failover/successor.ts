@@ -10,7 +10,7 @@ import { RESTART_DELAY_MS } from "../health.ts";
 import { type ClusterNode, hasFailed, isMaster } from "../node.ts";
 import { becomeReplicaOf } from "../roles.ts";
 import type { ClusterState } from "../state.ts";
-import type { Turn } from "../turn.ts";
+import type { StepContext } from "../turn.ts";
 
 /** A replaced master deletes the keys of lost slots after about 2 s (../lost-slots.ts). Before that, its data set is complete. */
 const COMPLETE_DATA_MS = 1500;
@@ -29,7 +29,7 @@ export interface ShardChange {
   readonly pending?: { readonly replicas: readonly NodeId[]; readonly untilMs: number };
 }
 
-const changeOf = ({ state, nowMs }: Turn): ShardChange =>
+const changeOf = ({ state, nowMs }: StepContext): ShardChange =>
   state.shardChange ?? { sinceMs: nowMs, members: [], takers: new Map() };
 
 /** Restores the promoted replica that nodes.conf names. */
@@ -50,10 +50,10 @@ export const isBeingReplaced = ({ shardChange }: ClusterState): boolean =>
  * Called after applying the current role of a node that was a replica in this shard. Records whether it has
  * left the old master, and stops waiting for its reply.
  */
-export function noteMemberRole(turn: Turn, node: ClusterNode): void {
-  const { state } = turn;
+export function noteMemberRole(step: StepContext, node: ClusterNode): void {
+  const { state } = step;
   if (!state.isOfOurShard(node)) {
-    const change = changeOf(turn);
+    const change = changeOf(step);
     state.shardChange = { ...change, members: [...change.members.filter((id) => id !== node.id), node.id] };
   }
   const change = state.shardChange;
@@ -63,33 +63,33 @@ export function noteMemberRole(turn: Turn, node: ClusterNode): void {
 }
 
 /** Records that a node took `count` slots from the shard's master, which was offline or has been replaced. */
-export function noteTakenSlots(turn: Turn, taker: ClusterNode, count: number): void {
-  const { state, nowMs } = turn;
-  const change = changeOf(turn);
+export function noteTakenSlots(step: StepContext, taker: ClusterNode, count: number): void {
+  const { state, nowMs } = step;
+  const change = changeOf(step);
   const isFirst = change.takers.size === 0;
   const takers = new Map(change.takers).set(taker.id, (change.takers.get(taker.id) ?? 0) + count);
   state.shardChange = { ...change, takers, sinceMs: isFirst ? nowMs : change.sinceMs };
   // Other masters may own the remaining slots. Ping them instead of waiting for their next heartbeats.
   const hasSlotsLeft = (state.mastersSeat(state.myself)?.slotCount ?? 0) > 0;
-  if (isFirst && hasSlotsLeft) for (const node of state.peers()) ping(turn, node);
+  if (isFirst && hasSlotsLeft) for (const node of state.peers()) ping(step, node);
 }
 
 /**
  * Called when the shard's master has lost its last slot. Replicates its successor now, or once the shard's
  * replicas have reported their roles.
  */
-export function rejoinShard(turn: Turn): void {
-  const { state, nowMs } = turn;
+export function rejoinShard(step: StepContext): void {
+  const { state, nowMs } = step;
   const replicas = state.peers().filter((node) => state.isOfOurShard(node) && !hasFailed(node));
   const pending = { replicas: replicas.map(({ id }) => id), untilMs: nowMs + RESTART_DELAY_MS };
-  state.shardChange = { ...changeOf(turn), pending };
-  followSuccessor(turn);
-  if (state.shardChange?.pending !== undefined) for (const node of replicas) ping(turn, node);
+  state.shardChange = { ...changeOf(step), pending };
+  followSuccessor(step);
+  if (state.shardChange?.pending !== undefined) for (const node of replicas) ping(step, node);
 }
 
 /** Completes `rejoinShard` when the successor is known, or when no replica is left to wait for. */
-export function followSuccessor(turn: Turn): void {
-  const { state, nowMs } = turn;
+export function followSuccessor(step: StepContext): void {
+  const { state, nowMs } = step;
   const change = state.shardChange;
   if (change?.pending === undefined) return;
   const successor = successorOf(state);
@@ -101,9 +101,9 @@ export function followSuccessor(turn: Turn): void {
   if (master === undefined) return;
   const tookNothingElse = master.slotCount <= (change.takers.get(master.id) ?? 0);
   if (successor === undefined && !tookNothingElse && !state.options.allowReplicaMigration) return;
-  turn.log("notice", `Configuration change detected. Reconfiguring myself as a replica of ${master.id}`);
+  step.log("notice", `Configuration change detected. Reconfiguring myself as a replica of ${master.id}`);
   const isComplete = change.takers.size === 1 || nowMs - change.sinceMs < COMPLETE_DATA_MS;
-  becomeReplicaOf(turn, master, isPromoted && change.takers.has(master.id) && isComplete);
+  becomeReplicaOf(step, master, isPromoted && change.takers.has(master.id) && isComplete);
 }
 
 /**
@@ -137,13 +137,13 @@ function mostSlotsTaken(nodes: readonly ClusterNode[], { takers }: ShardChange):
  * Called at every tick. Discards the record if the master still serves slots two node timeouts after the
  * change, because it then remains a separate shard.
  */
-export function ageShardChange(turn: Turn): void {
-  const { state, nowMs } = turn;
-  followSuccessor(turn);
+export function ageShardChange(step: StepContext): void {
+  const { state, nowMs } = step;
+  followSuccessor(step);
   const change = state.shardChange;
   if (change === undefined || change.pending !== undefined) return;
   const isServing = isMaster(state.myself) ? state.current : state.replication.masterLinkUp;
   if (!isServing || nowMs - change.sinceMs <= 2 * state.options.nodeTimeoutMs) return;
   state.shardChange = undefined;
-  turn.saveSoon();
+  step.saveSoon();
 }

@@ -7,7 +7,7 @@
 // its gossip shows only PFAIL.
 import type { NodeId } from "../bus/message.ts";
 import { hasFailed, isMaster, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
-import type { Turn } from "../turn.ts";
+import type { StepContext } from "../turn.ts";
 import { addNews } from "./heartbeats.ts";
 
 /**
@@ -24,36 +24,36 @@ const WAIT_STEP_MS = 100;
 const SPREAD_MS = 1000;
 
 /** Broadcasts FAIL for a node, immediately or after a delay that depends on this node's rank. */
-export function spreadFail(turn: Turn, node: ClusterNode): void {
+export function spreadFail(step: StepContext, node: ClusterNode): void {
   const fail = { type: "fail", node: node.id } as const;
-  const steps = Math.ceil(Math.log2(rankFor(turn, node.id) / FIRST_RANKS));
-  if (steps <= 0) return turn.broadcast(fail);
-  turn.state.delayedFails.set(node.id, turn.nowMs + steps * WAIT_STEP_MS);
+  const steps = Math.ceil(Math.log2(rankFor(step, node.id) / FIRST_RANKS));
+  if (steps <= 0) return step.broadcast(fail);
+  step.state.delayedFails.set(node.id, step.nowMs + steps * WAIT_STEP_MS);
   // Notify the failed node's replicas now, because another node's broadcast may not reach them. If they can
   // still reach their master, only a FAIL message starts their election.
-  for (const { link, linkUp } of turn.state.replicasOf(node))
-    if (link !== undefined && linkUp) turn.send(link, fail);
+  for (const { link, linkUp } of step.state.replicasOf(node))
+    if (link !== undefined && linkUp) step.send(link, fail);
 }
 
 /**
  * Cancels the delayed broadcast because another node has sent FAIL. A FAIL from a replica of the failed node
  * does not count, since it may have gone to the voters only.
  */
-export function cancelDelayedFail({ state }: Turn, sender: ClusterNode, failed: NodeId): void {
+export function cancelDelayedFail({ state }: StepContext, sender: ClusterNode, failed: NodeId): void {
   if (sender.masterId !== failed) state.delayedFails.delete(failed);
 }
 
 /**
  * Sends the delayed broadcasts that are due, unless the failed node has sent data since it was marked FAIL.
  */
-export function sendDelayedFails(turn: Turn): void {
-  const { nodes, delayedFails } = turn.state;
+export function sendDelayedFails(step: StepContext): void {
+  const { nodes, delayedFails } = step.state;
   for (const [id, dueAtMs] of delayedFails) {
-    if (turn.nowMs < dueAtMs) continue;
+    if (step.nowMs < dueAtMs) continue;
     delayedFails.delete(id);
     const node = nodes.get(id);
     const isStillSilent = node !== undefined && hasFailed(node) && node.dataReceivedAtMs <= node.failedAtMs;
-    if (isStillSilent) turn.broadcast({ type: "fail", node: id });
+    if (isStillSilent) step.broadcast({ type: "fail", node: id });
   }
 }
 
@@ -62,17 +62,17 @@ export function sendDelayedFails(turn: Turn): void {
  * broadcast and needs reports from a majority of the masters. Random gossip would take minutes to deliver
  * them in a large cluster, so each master that still cannot reach the node sends its report directly.
  */
-export function confirmSuspicion(turn: Turn, peer: ClusterNode, node: ClusterNode): void {
-  const { state, nowMs } = turn;
+export function confirmSuspicion(step: StepContext, peer: ClusterNode, node: ClusterNode): void {
+  const { state, nowMs } = step;
   const isOldFailure = hasFailed(node) && nowMs - node.failedAtMs >= SPREAD_MS;
-  if (isOldFailure && node.pingSentAtMs !== 0 && isMaster(state.myself)) addNews(turn, peer, node);
+  if (isOldFailure && node.pingSentAtMs !== 0 && isMaster(state.myself)) addNews(step, peer, node);
 }
 
 /**
  * Returns this node's rank, from 1, among the healthy nodes. The ids are ordered in a ring that starts after
  * the failed node, so different nodes go first for each failure.
  */
-function rankFor({ state }: Turn, failed: NodeId): number {
+function rankFor({ state }: StepContext, failed: NodeId): number {
   const ours = state.myself.id;
   const isAhead = (id: NodeId): boolean =>
     failed < ours ? failed < id && id < ours : failed < id || id < ours;

@@ -18,7 +18,7 @@ import { senderAddress } from "../links.ts";
 import { addressKey, type ClusterNode, dropFlags, isMaster, type NodeAddress, setAddress } from "../node.ts";
 import { endSolo } from "../solo.ts";
 import type { Link } from "../state.ts";
-import type { Turn } from "../turn.ts";
+import type { StepContext } from "../turn.ts";
 import { FORGET_SPREADS_MS } from "./hearsay.ts";
 import { broadcastPong, introduce, ping } from "./heartbeats.ts";
 
@@ -30,45 +30,45 @@ const MAX_HANDSHAKES = 128;
 /** Limit of `ClusterState.expectedPeers`. The oldest entry is dropped first. */
 const MAX_EXPECTED_PEERS = 1024;
 
-const timeoutMs = ({ state }: Turn): number => Math.max(state.options.nodeTimeoutMs, MIN_TIMEOUT_MS);
+const timeoutMs = ({ state }: StepContext): number => Math.max(state.options.nodeTimeoutMs, MIN_TIMEOUT_MS);
 
 /**
  * Handles CLUSTER MEET. A handshake in progress with the same address is not restarted.
  * @returns false if the limit on known nodes has been reached
  */
-export function introduceOurselves(turn: Turn, ip: string, port: number, busPort: number): boolean {
-  return startHandshake(turn, { ip, port, otherPort: 0, busPort }, FLAG_MEET);
+export function introduceOurselves(step: StepContext, ip: string, port: number, busPort: number): boolean {
+  return startHandshake(step, { ip, port, otherPort: 0, busPort }, FLAG_MEET);
 }
 
 /**
  * Handles a PING or MEET from an unknown peer.
  * @returns false when the packet must stay unanswered because too many handshakes are in progress
  */
-export function admitPeer(turn: Turn, link: Link, header: Header, type: "ping" | "meet"): boolean {
-  const { state } = turn;
+export function admitPeer(step: StepContext, link: Link, header: Header, type: "ping" | "meet"): boolean {
+  const { state } = step;
   const address = senderAddress(link, header);
   // The address entry is used once. From then on the peer is recognized by its id.
-  if (type === "meet" || state.expectedPeers.delete(addressKey(address))) remember(turn, header.sender);
+  if (type === "meet" || state.expectedPeers.delete(addressKey(address))) remember(step, header.sender);
   else if (!state.expectedPeers.has(header.sender)) return true;
   if (state.handshakeCount >= MAX_HANDSHAKES) return false;
-  endSolo(turn);
-  startHandshake(turn, address, 0);
+  endSolo(step);
+  startHandshake(step, address, 0);
   return true;
 }
 
-function remember({ state: { expectedPeers } }: Turn, idOrAddress: string): void {
+function remember({ state: { expectedPeers } }: StepContext, idOrAddress: string): void {
   expectedPeers.add(idOrAddress);
   if (expectedPeers.size > MAX_EXPECTED_PEERS) expectedPeers.delete(expectedPeers.values().next().value!);
 }
 
 /** Adds a node that is known by its address only, and connects to it. */
-function startHandshake(turn: Turn, address: NodeAddress, flags: number): boolean {
-  const { state } = turn;
+function startHandshake(step: StepContext, address: NodeAddress, flags: number): boolean {
+  const { state } = step;
   if (state.handshakeInProgress(address.ip, address.busPort)) return true;
   if (!state.hasRoom) return false;
-  const node = state.addNode(state.randomId(), FLAG_HANDSHAKE | flags, turn.nowMs);
+  const node = state.addNode(state.randomId(), FLAG_HANDSHAKE | flags, step.nowMs);
   setAddress(node, address);
-  turn.openLink(node);
+  step.openLink(node);
   return true;
 }
 
@@ -76,46 +76,46 @@ function startHandshake(turn: Turn, address: NodeAddress, flags: number): boolea
  * Called at each tick for a node in handshake: expires the handshake, or retries it on a new link. The oldest link stays open
  * during retries, because a slow peer replies there first.
  */
-export function tendHandshake(turn: Turn, node: ClusterNode): void {
-  const { state, nowMs } = turn;
+export function tendHandshake(step: StepContext, node: ClusterNode): void {
+  const { state, nowMs } = step;
   const ageMs = nowMs - node.createdAtMs;
-  if (ageMs > timeoutMs(turn)) {
+  if (ageMs > timeoutMs(step)) {
     const address = `${node.ip}:${node.port} (bus port ${node.busPort})`;
-    turn.log(
+    step.log(
       "warning",
       `Cluster bus handshake timeout: no reply from ${address} after ${Math.round(ageMs)} ms.`,
     );
-    turn.removeNode(node);
-    if ((node.flags & FLAG_MEET) !== 0) remember(turn, addressKey(node));
+    step.removeNode(node);
+    if ((node.flags & FLAG_MEET) !== 0) remember(step, addressKey(node));
     return;
   }
   const retryAfterMs = Math.max(FIRST_RETRY_MS, node.linkCreatedAtMs - node.createdAtMs);
   if (nowMs - node.linkCreatedAtMs > retryAfterMs) {
-    if (node.earlierLink !== undefined && state.links.has(node.earlierLink)) turn.dropLink(node);
+    if (node.earlierLink !== undefined && state.links.has(node.earlierLink)) step.dropLink(node);
     else {
       node.earlierLink = node.link;
       state.unlink(node);
     }
   }
-  turn.openLink(node);
+  step.openLink(node);
 }
 
 /** Completes a handshake after the peer has replied on `link` with an id that is new to this node. */
 export function completeHandshake(
-  turn: Turn,
+  step: StepContext,
   node: ClusterNode,
   link: Link,
   header: Header,
   type: BodyType,
 ): void {
-  const { state, nowMs } = turn;
+  const { state, nowMs } = step;
   if (link.id === node.earlierLink) {
-    turn.dropLink(node);
+    step.dropLink(node);
     node.earlierLink = undefined;
     node.link = link.id;
     node.linkUp = true;
     node.linkCreatedAtMs = link.createdAtMs;
-  } else turn.dropEarlierLink(node);
+  } else step.dropEarlierLink(node);
   state.endHandshake(node, header.sender, (header.flags & FLAG_REPLICA) === 0 ? FLAG_MASTER : FLAG_REPLICA);
   if (!isMaster(node) && header.master !== null) node.masterId = header.master;
   node.knownSinceMs = nowMs + FORGET_SPREADS_MS; // met directly, not through gossip
@@ -124,14 +124,14 @@ export function completeHandshake(
   confirmJoin(node, link, type);
   for (const other of state.links.values())
     if (other.unknownSenderId === node.id) confirmJoin(node, other, "ping");
-  turn.log("verbose", `Handshake with node ${node.id} completed.`);
-  hearHeader(turn, node, header);
-  introduce(turn, node);
-  broadcastPong(turn, [node]); // the second packet on this link, which confirms the join to the peer
+  step.log("verbose", `Handshake with node ${node.id} completed.`);
+  hearHeader(step, node, header);
+  introduce(step, node);
+  broadcastPong(step, [node]); // the second packet on this link, which confirms the join to the peer
   // After a crash, gossip restores every peer but the first.
-  if (state.peerCount === 1) turn.saveBriefly();
-  else turn.saveSoon();
-  turn.noteTopology();
+  if (state.peerCount === 1) step.saveBriefly();
+  else step.saveSoon();
+  step.noteTopology();
 }
 
 /**
@@ -146,10 +146,10 @@ export function confirmJoin(peer: ClusterNode, link: Link, type: BodyType): void
 }
 
 /** Called at each tick for a peer whose join is pending: repeats MEET once per handshake timeout. */
-export function repeatMeet(turn: Turn, peer: ClusterNode): void {
+export function repeatMeet(step: StepContext, peer: ClusterNode): void {
   // Only a reply on the current link shows that the address still belongs to this peer.
   if (!peer.linkUp || peer.pongReceivedAtMs < peer.linkCreatedAtMs) return;
-  if (turn.nowMs - peer.metAtMs <= timeoutMs(turn)) return;
-  peer.metAtMs = turn.nowMs;
-  ping(turn, peer, "meet");
+  if (step.nowMs - peer.metAtMs <= timeoutMs(step)) return;
+  peer.metAtMs = step.nowMs;
+  ping(step, peer, "meet");
 }

@@ -18,7 +18,7 @@ import {
   failIfAgreed,
   suspectIfSilent,
 } from "../failure.ts";
-import { connectInTurn } from "../links.ts";
+import { connectOrWait } from "../links.ts";
 import { confirmSuspicion } from "./fail-broadcast.ts";
 import { addNews } from "./heartbeats.ts";
 import {
@@ -30,7 +30,7 @@ import {
   type ClusterNode,
 } from "../node.ts";
 import { BLACKLIST_MS } from "../state.ts";
-import type { Turn } from "../turn.ts";
+import type { StepContext } from "../turn.ts";
 
 /** Number of peers to which a node learned through gossip is forwarded. */
 const RUMOUR_FANOUT = 8;
@@ -43,28 +43,28 @@ export const FORGET_SPREADS_MS = 2000;
 const CLOCK_SLACK_MS = 500;
 
 /** Applies a gossip section. */
-export function hearGossip(turn: Turn, sender: ClusterNode, gossip: readonly GossipEntry[]): void {
+export function hearGossip(step: StepContext, sender: ClusterNode, gossip: readonly GossipEntry[]): void {
   for (const entry of gossip) {
     sender.untold?.delete(entry.id);
-    const node = turn.state.nodes.get(entry.id);
-    if (node === undefined) learnOf(turn, sender, entry);
-    else if (node !== turn.state.myself) hearOfKnown(turn, sender, node, entry);
+    const node = step.state.nodes.get(entry.id);
+    if (node === undefined) learnOf(step, sender, entry);
+    else if (node !== step.state.myself) hearOfKnown(step, sender, node, entry);
   }
 }
 
-function hearOfKnown(turn: Turn, sender: ClusterNode, node: ClusterNode, entry: GossipEntry): void {
-  const { nowMs } = turn;
+function hearOfKnown(step: StepContext, sender: ClusterNode, node: ClusterNode, entry: GossipEntry): void {
+  const { nowMs } = step;
   const saysFailing = (entry.flags & (FLAG_PFAIL | FLAG_FAIL)) !== 0;
   if (saysFailing) {
-    if (isMaster(sender)) addFailureReport(turn, node, sender);
-    suspectIfSilent(turn, node); // check the local timeout now instead of at the next tick
-    failIfAgreed(turn, node);
-    if (!hasFailed(entry)) confirmSuspicion(turn, sender, node);
-  } else if (isMaster(sender)) dropFailureReport(turn, node, sender);
+    if (isMaster(sender)) addFailureReport(step, node, sender);
+    suspectIfSilent(step, node); // check the local timeout now instead of at the next tick
+    failIfAgreed(step, node);
+    if (!hasFailed(entry)) confirmSuspicion(step, sender, node);
+  } else if (isMaster(sender)) dropFailureReport(step, node, sender);
   // Adopt the gossiped PONG time, which saves a PING, if the node has no failure reports and no PING is
   // outstanding. Only the node's own reply can clear a local PFAIL or FAIL.
   const isTrusted = !saysFailing && !isSuspectedOrFailed(node) && node.pingSentAtMs === 0;
-  if (isTrusted && countFailureReports(turn, node) === 0) {
+  if (isTrusted && countFailureReports(step, node) === 0) {
     const pongAtMs = entry.pongReceivedAtSec * 1000;
     if (pongAtMs <= nowMs + CLOCK_SLACK_MS && pongAtMs > node.pongReceivedAtMs)
       node.pongReceivedAtMs = pongAtMs;
@@ -78,12 +78,12 @@ function hearOfKnown(turn: Turn, sender: ClusterNode, node: ClusterNode, entry: 
     moved &&
     isReachable(entry)
   ) {
-    turn.dropLink(node);
+    step.dropLink(node);
     setAddress(node, entry);
     dropFlags(node, FLAG_NOADDR);
-    turn.saveSoon();
-    turn.noteTopology();
-    turn.openLink(node);
+    step.saveSoon();
+    step.noteTopology();
+    step.openLink(node);
   }
 }
 
@@ -96,8 +96,8 @@ function isReachable({ ip, port, busPort }: GossipEntry): boolean {
 }
 
 /** Adds an unknown node from a gossip entry. No handshake is needed, because the sender is trusted. */
-function learnOf(turn: Turn, sender: ClusterNode, entry: GossipEntry): void {
-  const { state, nowMs } = turn;
+function learnOf(step: StepContext, sender: ClusterNode, entry: GossipEntry): void {
+  const { state, nowMs } = step;
   if ((entry.flags & FLAG_NOADDR) !== 0 || !isReachable(entry) || !state.hasRoom) return;
   if (state.isBlacklisted(entry.id, nowMs)) {
     sender.isToForget = true;
@@ -106,10 +106,10 @@ function learnOf(turn: Turn, sender: ClusterNode, entry: GossipEntry): void {
   const role = (entry.flags & FLAG_REPLICA) !== 0 ? FLAG_REPLICA : FLAG_MASTER;
   const node = state.addNode(entry.id, role, nowMs);
   setAddress(node, entry);
-  passOn(turn, node, sender);
-  turn.saveSoon();
-  turn.noteTopology();
-  connectInTurn(turn, node);
+  passOn(step, node, sender);
+  step.saveSoon();
+  step.noteTopology();
+  connectOrWait(step, node);
 }
 
 /**
@@ -119,16 +119,16 @@ function learnOf(turn: Turn, sender: ClusterNode, entry: GossipEntry): void {
  * 3. owns slots and has not failed. An operator's mistake would otherwise cost the cluster that node's data.
  *    Gossip later restores the node at the sender.
  */
-function hearForgotten(turn: Turn, { id, forSec }: Forgotten): void {
-  const { state, nowMs } = turn;
+function hearForgotten(step: StepContext, { id, forSec }: Forgotten): void {
+  const { state, nowMs } = step;
   const node = state.nodes.get(id);
   if (node === undefined || node === state.myself || node === state.masterOf(state.myself)) return;
   if (node.slotCount > 0 && !hasFailed(node)) return;
   const forMs = Math.min(forSec * 1000, BLACKLIST_MS);
   const forgottenAtMs = nowMs + forMs - BLACKLIST_MS;
   if (node.knownSinceMs > forgottenAtMs + FORGET_SPREADS_MS) return;
-  turn.log("notice", `Removing node ${id}: CLUSTER FORGET was run on another node.`);
-  turn.removeNode(node);
+  step.log("notice", `Removing node ${id}: CLUSTER FORGET was run on another node.`);
+  step.removeNode(node);
   state.forget(id, nowMs, forMs);
 }
 
@@ -136,23 +136,23 @@ function hearForgotten(turn: Turn, { id, forSec }: Forgotten): void {
  * Applies a heartbeat's extensions: forgotten nodes and the sender's hostname. An absent hostname clears the
  * stored one.
  */
-export function hearExtensions(turn: Turn, sender: ClusterNode, extensions: Extensions): void {
-  for (const one of extensions.forgotten ?? []) hearForgotten(turn, one);
+export function hearExtensions(step: StepContext, sender: ClusterNode, extensions: Extensions): void {
+  for (const one of extensions.forgotten ?? []) hearForgotten(step, one);
   const hostname = extensions.hostname ?? "";
   if (sender.hostname === hostname) return;
   sender.hostname = hostname;
-  turn.saveSoon();
-  turn.noteTopology();
+  step.saveSoon();
+  step.noteTopology();
 }
 
-function passOn(turn: Turn, newcomer: ClusterNode, teller: ClusterNode): void {
-  const peers = turn.state.peers();
-  const start = Math.floor(turn.state.random() * peers.length);
+function passOn(step: StepContext, newcomer: ClusterNode, teller: ClusterNode): void {
+  const peers = step.state.peers();
+  const start = Math.floor(step.state.random() * peers.length);
   let left = RUMOUR_FANOUT;
   for (let i = 0; i < peers.length && left > 0; i++) {
     const node = peers[(start + i) % peers.length]!;
     if (node === newcomer || node === teller) continue;
-    addNews(turn, node, newcomer);
+    addNews(step, node, newcomer);
     left--;
   }
 }

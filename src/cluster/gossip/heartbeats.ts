@@ -11,7 +11,7 @@
 import { FLAG_MEET, type Extensions, type GossipEntry, type Header, type NodeId } from "../bus/message.ts";
 import { hasNoAddress, isInHandshake, isSuspected, isSuspectedOrFailed, type ClusterNode } from "../node.ts";
 import type { ClusterState, Link } from "../state.ts";
-import type { Turn } from "../turn.ts";
+import type { StepContext } from "../turn.ts";
 
 /** Minimum number of random entries in a gossip section. */
 const RANDOM_ENTRIES = 3;
@@ -26,34 +26,34 @@ const NEWCOMER_MS = 2000;
  * @param header a prebuilt header, shared by heartbeats that are sent together
  */
 export function sendHeartbeat(
-  turn: Turn,
+  step: StepContext,
   link: Link,
   type: "ping" | "pong" | "meet",
   to: ClusterNode | undefined,
-  header = turn.header(),
+  header = step.header(),
 ): void {
   const told = to === undefined || isInHandshake(to) ? undefined : to;
-  const gossip = selectGossip(turn, told, isToWelcome(turn, link, type, told) ? WELCOME_ENTRIES : 0);
-  const { hostname } = turn.state.options;
-  const forgotten = told?.isToForget ? turn.state.forgotten(turn.nowMs) : [];
+  const gossip = selectGossip(step, told, isToWelcome(step, link, type, told) ? WELCOME_ENTRIES : 0);
+  const { hostname } = step.state.options;
+  const forgotten = told?.isToForget ? step.state.forgotten(step.nowMs) : [];
   if (told !== undefined) told.isToForget = false;
   const extensions: Extensions = {
     ...(hostname === "" ? {} : { hostname }),
     ...(forgotten.length === 0 ? {} : { forgotten }),
   };
-  if (type === "ping" && link.node?.link === link.id) link.node.pingSentAtMs = turn.nowMs;
-  turn.sendMessage(link.id, { header, body: { type, gossip, extensions } });
+  if (type === "ping" && link.node?.link === link.id) link.node.pingSentAtMs = step.nowMs;
+  step.sendMessage(link.id, { header, body: { type, gossip, extensions } });
 }
 
 /**
  * Sends a PING or MEET to a node if its link is up. An outstanding PING keeps its send time, so that failure
  * detection is not delayed.
  */
-export function ping(turn: Turn, node: ClusterNode, type: "ping" | "meet" = "ping"): void {
-  const link = node.link === undefined ? undefined : turn.state.links.get(node.link);
+export function ping(step: StepContext, node: ClusterNode, type: "ping" | "meet" = "ping"): void {
+  const link = node.link === undefined ? undefined : step.state.links.get(node.link);
   if (link === undefined || !node.linkUp) return;
   const waitingSinceMs = node.pingSentAtMs;
-  sendHeartbeat(turn, link, type, node);
+  sendHeartbeat(step, link, type, node);
   if (waitingSinceMs !== 0) node.pingSentAtMs = waitingSinceMs;
 }
 
@@ -62,16 +62,16 @@ export function ping(turn: Turn, node: ClusterNode, type: "ping" | "meet" = "pin
  * An unknown peer always gets them, and a new node once per link. Nodes loaded from nodes.conf are not new. A
  * PING to a known node never carries them, because the first PING on a link uses Redis's larger format.
  */
-function isToWelcome(turn: Turn, link: Link, type: string, to: ClusterNode | undefined): boolean {
+function isToWelcome(step: StepContext, link: Link, type: string, to: ClusterNode | undefined): boolean {
   if (to === undefined) return true;
-  const isNewcomer = to.knownSinceMs !== 0 && turn.nowMs - to.createdAtMs < NEWCOMER_MS;
+  const isNewcomer = to.knownSinceMs !== 0 && step.nowMs - to.createdAtMs < NEWCOMER_MS;
   if (type === "ping" || link.isWelcomed || !isNewcomer) return false;
   link.isWelcomed = true;
   return true;
 }
 
-function selectGossip(turn: Turn, to: ClusterNode | undefined, atLeast: number): GossipEntry[] {
-  const { state } = turn;
+function selectGossip(step: StepContext, to: ClusterNode | undefined, atLeast: number): GossipEntry[] {
+  const { state } = step;
   const { all } = state.nodes;
   const chosen = new Set<ClusterNode>();
   const choose = (ids: Iterable<NodeId>): void => {
@@ -85,7 +85,7 @@ function selectGossip(turn: Turn, to: ClusterNode | undefined, atLeast: number):
     to.untold = undefined;
   }
   // A node that has just started has only its saved state, which is not worth gossiping.
-  const usual = turn.isStarting ? 0 : usualEntries(state);
+  const usual = step.isStarting ? 0 : usualEntries(state);
   const wanted = chosen.size + Math.min(all.length - 2, Math.max(usual, atLeast));
   if (usual > 0) choose(state.lastAnswered);
   const start = Math.floor(state.random() * all.length);
@@ -99,8 +99,8 @@ function selectGossip(turn: Turn, to: ClusterNode | undefined, atLeast: number):
     chosen.add(node);
   }
   // Always include the PFAIL nodes.
-  turn.suspects ??= all.filter((node) => isSuspected(node) && isWorthTelling(node));
-  for (const node of turn.suspects) chosen.add(node);
+  step.suspects ??= all.filter((node) => isSuspected(node) && isWorthTelling(node));
+  for (const node of step.suspects) chosen.add(node);
   return Array.from(chosen, toEntry);
 }
 
@@ -108,7 +108,7 @@ const usualEntries = ({ nodes }: ClusterState): number =>
   Math.max(RANDOM_ENTRIES, Math.floor(nodes.size / 10));
 
 /** Records that a node has replied, so that the next heartbeats gossip about it. */
-export function noteAnswer({ state }: Turn, { id }: ClusterNode): void {
+export function noteAnswer({ state }: StepContext, { id }: ClusterNode): void {
   const { lastAnswered } = state;
   lastAnswered.push(id);
   while (lastAnswered.length > usualEntries(state) - RANDOM_ENTRIES) lastAnswered.shift();
@@ -144,14 +144,14 @@ function toEntry(node: ClusterNode): GossipEntry {
 }
 
 /** Sends an unsolicited PONG with this node's current state to the given nodes. Default: all peers. */
-export function broadcastPong(turn: Turn, among?: Iterable<ClusterNode>): void {
+export function broadcastPong(step: StepContext, among?: Iterable<ClusterNode>): void {
   let header: Header | undefined;
-  for (const node of among ?? turn.state.peers()) {
-    const link = node.link === undefined ? undefined : turn.state.links.get(node.link);
-    if (link === undefined || !node.linkUp || node === turn.state.myself) continue;
-    header ??= turn.header();
-    sendHeartbeat(turn, link, "pong", node, header);
-    turn.allowance--;
+  for (const node of among ?? step.state.peers()) {
+    const link = node.link === undefined ? undefined : step.state.links.get(node.link);
+    if (link === undefined || !node.linkUp || node === step.state.myself) continue;
+    header ??= step.header();
+    sendHeartbeat(step, link, "pong", node, header);
+    step.allowance--;
   }
 }
 
@@ -160,7 +160,7 @@ export function broadcastPong(turn: Turn, among?: Iterable<ClusterNode>): void {
 /**
  * Queues `node` for the next gossip section sent to `peer`, which goes out as soon as the peer's link is up.
  */
-export function addNews({ state }: Turn, peer: ClusterNode, node: ClusterNode): void {
+export function addNews({ state }: StepContext, peer: ClusterNode, node: ClusterNode): void {
   (peer.untold ??= new Set()).add(node.id);
   state.peersDueAtMs = 0;
 }
@@ -171,22 +171,22 @@ export const hasNews = ({ untold }: ClusterNode): boolean => untold !== undefine
  * Called after a handshake. Queues the new node as news for every peer, and every peer as news for the new
  * node.
  */
-export function introduce(turn: Turn, newcomer: ClusterNode): void {
-  for (const node of turn.state.peers()) {
+export function introduce(step: StepContext, newcomer: ClusterNode): void {
+  for (const node of step.state.peers()) {
     if (node === newcomer) continue;
-    addNews(turn, node, newcomer);
-    addNews(turn, newcomer, node);
+    addNews(step, node, newcomer);
+    addNews(step, newcomer, node);
   }
-  turn.notes.news = true;
+  step.notes.news = true;
 }
 
 /**
  * Sends a PONG to the connected peers that have pending news. Peers beyond the PONG budget wait for the next
  * tick.
  */
-export function tellNews(turn: Turn): void {
+export function tellNews(step: StepContext): void {
   const eager: ClusterNode[] = [];
-  for (const node of turn.state.peers())
-    if (hasNews(node) && node.linkUp && eager.length < turn.allowance) eager.push(node);
-  broadcastPong(turn, eager);
+  for (const node of step.state.peers())
+    if (hasNews(node) && node.linkUp && eager.length < step.allowance) eager.push(node);
+  broadcastPong(step, eager);
 }

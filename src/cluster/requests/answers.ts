@@ -15,32 +15,32 @@ import { forgoEpoch, greatestEpoch, reserveEpoch } from "./reservations.ts";
 import { becomeMaster, becomeReplicaOf } from "../roles.ts";
 import { endSolo, isAlone } from "../solo.ts";
 import { markDeparted, openImport } from "../stale-keys.ts";
-import type { Turn } from "../turn.ts";
+import type { StepContext } from "../turn.ts";
 
 type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
 
-export function answerRequest(turn: Turn, request: ClusterRequest): Answer {
+export function answerRequest(step: StepContext, request: ClusterRequest): Answer {
   if (request.type === "publish") {
-    publish(turn, request);
+    publish(step, request);
     return OK;
   }
-  if (request.type === "meet") return meet(turn, request);
+  if (request.type === "meet") return meet(step, request);
   // These requests, from atomic slot migration, are handled even if nodes.conf cannot be saved: the target's
   // outcome is final either way.
-  if (request.type === "giveSlots") return giveSlots(turn, request);
-  if (request.type === "reserveEpoch") return reserveEpoch(turn, request.slots, request.from);
-  if (request.type === "forgoEpoch") return forgoEpoch(turn, request.slots, request.from);
-  if (request.type === "releaseSlots" && !request.isDoubtful) return releaseSlots(turn, request);
+  if (request.type === "giveSlots") return giveSlots(step, request);
+  if (request.type === "reserveEpoch") return reserveEpoch(step, request.slots, request.from);
+  if (request.type === "forgoEpoch") return forgoEpoch(step, request.slots, request.from);
+  if (request.type === "releaseSlots" && !request.isDoubtful) return releaseSlots(step, request);
   // An error reply must mean that nothing changed, so take a checkpoint to roll back to if the save fails.
-  const { saveFault } = turn.state;
+  const { saveFault } = step.state;
   if (saveFault !== undefined) return unsaved(saveFault);
-  if (request.type !== "setSlot" || turn.state.solo) turn.beginVenture();
-  else if (request.to !== "unreadable") turn.beginSlotVenture(request.slot);
-  return answerChange(turn, request);
+  if (request.type !== "setSlot" || step.state.solo) step.beginVenture();
+  else if (request.to !== "unreadable") step.beginSlotVenture(request.slot);
+  return answerChange(step, request);
 }
 
 function answerChange(
-  turn: Turn,
+  step: StepContext,
   request: Exclude<
     ClusterRequest,
     { type: "publish" | "meet" | "giveSlots" | "reserveEpoch" | "forgoEpoch" }
@@ -48,33 +48,33 @@ function answerChange(
 ): Answer {
   switch (request.type) {
     case "forget":
-      return forget(turn, request.node);
+      return forget(step, request.node);
     case "replicate":
-      return replicate(turn, request.node);
+      return replicate(step, request.node);
     case "reset":
-      return reset(turn, request.hard);
+      return reset(step, request.hard);
     case "addSlots":
     case "delSlots":
-      return changeSlots(turn, request);
+      return changeSlots(step, request);
     case "flushSlots":
-      return flushSlots(turn);
+      return flushSlots(step);
     case "bumpEpoch":
-      return bumpEpoch(turn);
+      return bumpEpoch(step);
     case "saveConfig":
-      turn.saveNow();
+      step.saveNow();
       return OK;
     case "setConfigEpoch":
-      return setConfigEpoch(turn, request.epoch);
+      return setConfigEpoch(step, request.epoch);
     case "setSlot":
-      return setSlot(turn, request);
+      return setSlot(step, request);
     case "failover":
-      return failover(turn, request.how);
+      return failover(step, request.how);
     case "holdSlots":
-      return holdSlots(turn, request);
+      return holdSlots(step, request);
     case "releaseSlots":
-      return releaseSlots(turn, request);
+      return releaseSlots(step, request);
     case "takeSlots":
-      return takeSlots(turn, request);
+      return takeSlots(step, request);
     default:
       return request satisfies never;
   }
@@ -85,9 +85,9 @@ function answerChange(
  * --cluster fix` updates one node after another, and an immediate announcement would make the nodes not yet
  * updated delete their keys in the slot.
  */
-function changed(turn: Turn): void {
-  turn.saveNow();
-  turn.noteTopology();
+function changed(step: StepContext): void {
+  step.saveNow();
+  step.noteTopology();
 }
 
 /**
@@ -95,36 +95,36 @@ function changed(turn: Turn): void {
  * reply would let a heartbeat reach the next node before the tool's next command. The cluster converges again
  * if a power failure loses the change.
  */
-function changedSlots(turn: Turn): void {
-  turn.saveBriefly();
-  turn.noteTopology();
+function changedSlots(step: StepContext): void {
+  step.saveBriefly();
+  step.noteTopology();
 }
 
-function meet(turn: Turn, { ip, port, busPort }: Request<"meet">): Answer {
-  if (!introduceOurselves(turn, ip, port, busPort)) return refuse("Too many known nodes");
-  endSolo(turn);
+function meet(step: StepContext, { ip, port, busPort }: Request<"meet">): Answer {
+  if (!introduceOurselves(step, ip, port, busPort)) return refuse("Too many known nodes");
+  endSolo(step);
   return OK;
 }
 
-function forget(turn: Turn, id: string): Answer {
-  const { state } = turn;
+function forget(step: StepContext, id: string): Answer {
+  const { state } = step;
   const node = state.nodes.get(id);
   // FORGET propagates over the bus, so it may arrive before the command from a tool that runs it on every
   // node.
-  if (node === undefined && state.isBlacklisted(id, turn.nowMs)) return OK;
+  if (node === undefined && state.isBlacklisted(id, step.nowMs)) return OK;
   if (node === undefined) return refuse(`Unknown node ${shown(id)}`);
   if (node === state.myself) return refuse("I tried hard but I can't forget myself...");
   if (isReplica(state.myself) && state.masterOf(state.myself) === node)
     return refuse("Can't forget my master!");
-  turn.removeNode(node);
-  state.forget(id, turn.nowMs);
-  turn.saveNow();
-  turn.notes.announce = true;
+  step.removeNode(node);
+  state.forget(id, step.nowMs);
+  step.saveNow();
+  step.notes.announce = true;
   return OK;
 }
 
-function replicate(turn: Turn, id: string): Answer {
-  const { state, keyspace } = turn;
+function replicate(step: StepContext, id: string): Answer {
+  const { state, keyspace } = step;
   const { myself } = state;
   const node = state.nodes.get(id);
   if (node === undefined) return refuse(`Unknown node ${shown(id)}`);
@@ -133,34 +133,34 @@ function replicate(turn: Turn, id: string): Answer {
   if (isMaster(myself) && (myself.slotCount > 0 || !keyspace.isEmpty())) {
     return refuse("To set a master the node must be empty and without assigned slots.");
   }
-  endSolo(turn);
-  unfence(turn);
-  becomeReplicaOf(turn, node);
+  endSolo(step);
+  unfence(step);
+  becomeReplicaOf(step, node);
   // Announce immediately: this node lost no slots, so there is no other claim to wait for.
-  turn.notes.announceLater = false;
-  turn.notes.announce = true;
+  step.notes.announceLater = false;
+  step.notes.announce = true;
   return OK;
 }
 
-function reset(turn: Turn, hard: boolean): Answer {
-  const { state, keyspace } = turn;
+function reset(step: StepContext, hard: boolean): Answer {
+  const { state, keyspace } = step;
   const { myself, slots } = state;
   if (isMaster(myself) && !keyspace.isEmpty()) {
     return refuse("CLUSTER RESET can't be called with master nodes containing keys");
   }
-  unfence(turn);
+  unfence(step);
   if (isReplica(myself)) {
-    becomeMaster(turn);
-    turn.do({ type: "emptyKeyspace" });
+    becomeMaster(step);
+    step.do({ type: "emptyKeyspace" });
   }
-  endManual(turn);
+  endManual(step);
   slots.migrating.clear();
   slots.importing.clear();
   slots.leaving.clear();
   slots.clearHistory();
   for (const node of state.nodes.values()) {
     slots.clear(node);
-    if (node !== myself) turn.removeNode(node);
+    if (node !== myself) step.removeNode(node);
   }
   state.election = { phase: "idle" };
   state.unsettledSinceMs = undefined;
@@ -174,15 +174,15 @@ function reset(turn: Turn, hard: boolean): Answer {
     state.lastVoteEpoch = 0;
     myself.configEpoch = 0;
     state.renameNode(myself, state.randomId());
-    turn.log("notice", `Node hard reset, now I'm ${myself.id}`);
+    step.log("notice", `Node hard reset, now I'm ${myself.id}`);
     state.solo = isAlone(state);
   }
-  changed(turn);
+  changed(step);
   return OK;
 }
 
-function changeSlots(turn: Turn, request: Request<"addSlots" | "delSlots">): Answer {
-  const { state } = turn;
+function changeSlots(step: StepContext, request: Request<"addSlots" | "delSlots">): Answer {
+  const { state } = step;
   const adding = request.type === "addSlots";
   const isChosen = new Uint8Array(SLOT_COUNT);
   for (const { start, end } of request.ranges) {
@@ -204,15 +204,15 @@ function changeSlots(turn: Turn, request: Request<"addSlots" | "delSlots">): Ans
     state.slots.importing.delete(slot);
     if (adding) state.slots.assign(slot, state.myself);
   }
-  if (adding) endSolo(turn);
-  changedSlots(turn);
+  if (adding) endSolo(step);
+  changedSlots(step);
   return OK;
 }
 
-function flushSlots(turn: Turn): Answer {
-  if (!turn.keyspace.isEmpty()) return refuse("DB must be empty to perform CLUSTER FLUSHSLOTS.");
-  turn.state.slots.clear(turn.state.myself);
-  changed(turn);
+function flushSlots(step: StepContext): Answer {
+  if (!step.keyspace.isEmpty()) return refuse("DB must be empty to perform CLUSTER FLUSHSLOTS.");
+  step.state.slots.clear(step.state.myself);
+  changed(step);
   return OK;
 }
 
@@ -220,44 +220,44 @@ function flushSlots(turn: Turn): Answer {
  * Takes a new greatest configEpoch without a vote. Safe only if no other node claims this node's slots.
  * @returns false if this node already has the greatest epoch, or no epoch is left
  */
-function bumpWithoutConsensus(turn: Turn): boolean {
-  const { state } = turn;
+function bumpWithoutConsensus(step: StepContext): boolean {
+  const { state } = step;
   const { myself } = state;
   const greatest = greatestEpoch(state);
   if (myself.configEpoch !== 0 && myself.configEpoch === greatest) return false;
   if (!hasNextEpoch(greatest)) return false;
-  turn.beginVenture();
+  step.beginVenture();
   state.currentEpoch = greatest + 1;
   myself.configEpoch = state.currentEpoch;
-  turn.log("warning", `New configEpoch set to ${myself.configEpoch}`);
-  changed(turn);
+  step.log("warning", `New configEpoch set to ${myself.configEpoch}`);
+  changed(step);
   return true;
 }
 
-function bumpEpoch(turn: Turn): Answer {
-  const bumped = bumpWithoutConsensus(turn);
-  endSolo(turn);
-  return { status: `${bumped ? "BUMPED" : "STILL"} ${turn.state.myself.configEpoch}` };
+function bumpEpoch(step: StepContext): Answer {
+  const bumped = bumpWithoutConsensus(step);
+  endSolo(step);
+  return { status: `${bumped ? "BUMPED" : "STILL"} ${step.state.myself.configEpoch}` };
 }
 
-function setConfigEpoch(turn: Turn, epoch: number): Answer {
-  const { state } = turn;
+function setConfigEpoch(step: StepContext, epoch: number): Answer {
+  const { state } = step;
   if (state.nodes.size > 1) {
     return refuse("The user can assign a config epoch only when the node does not know any other node.");
   }
   if (state.myself.configEpoch !== 0) return refuse("Node config epoch is already non-zero");
   state.myself.configEpoch = epoch;
   state.currentEpoch = Math.max(state.currentEpoch, epoch);
-  turn.log("warning", `configEpoch set to ${epoch} via CLUSTER SET-CONFIG-EPOCH`);
-  endSolo(turn);
-  changed(turn);
+  step.log("warning", `configEpoch set to ${epoch} via CLUSTER SET-CONFIG-EPOCH`);
+  endSolo(step);
+  changed(step);
   return OK;
 }
 
 // --- CLUSTER SETSLOT ---------------------------------------------------------------------------------------
 
-function setSlot(turn: Turn, request: Request<"setSlot">): Answer {
-  const { state } = turn;
+function setSlot(step: StepContext, request: Request<"setSlot">): Answer {
+  const { state } = step;
   if (isReplica(state.myself)) return refuse("Please use SETSLOT only with masters.");
   if (request.to === "unreadable") return request.refusal;
   const { slot } = request;
@@ -267,25 +267,30 @@ function setSlot(turn: Turn, request: Request<"setSlot">): Answer {
       break;
     case "migrating":
     case "importing": {
-      const refusal = openSlot(turn, slot, request.to, request.node);
+      const refusal = openSlot(step, slot, request.to, request.node);
       if (refusal !== undefined) return refusal;
       break;
     }
     case "node": {
-      const refusal = closeSlot(turn, slot, request.node);
+      const refusal = closeSlot(step, slot, request.node);
       if (refusal !== undefined) return refusal;
       break;
     }
     default:
       request satisfies never;
   }
-  endSolo(turn);
-  changedSlots(turn); // a new epoch or role, if any, has already requested an fsync
+  endSolo(step);
+  changedSlots(step); // a new epoch or role, if any, has already requested an fsync
   return OK;
 }
 
-function openSlot(turn: Turn, slot: number, to: "migrating" | "importing", id: string): Answer | undefined {
-  const { slots, nodes, myself } = turn.state;
+function openSlot(
+  step: StepContext,
+  slot: number,
+  to: "migrating" | "importing",
+  id: string,
+): Answer | undefined {
+  const { slots, nodes, myself } = step.state;
   const isOurs = slots.owner(slot) === myself;
   if (to === "migrating" && !isOurs) return refuse(`I'm not the owner of hash slot ${slot}`);
   if (to === "importing" && isOurs) return refuse(`I'm already the owner of hash slot ${slot}`);
@@ -293,13 +298,13 @@ function openSlot(turn: Turn, slot: number, to: "migrating" | "importing", id: s
   if (node === undefined) return refuse(`I don't know about node ${shown(id)}`);
   if (isReplica(node)) return refuse("Target node is not a master");
   if (to === "migrating") slots.migrating.set(slot, id);
-  else openImport(turn, slot, id);
+  else openImport(step, slot, id);
   return undefined;
 }
 
 /** Handles SETSLOT NODE: assigns the slot to node `id`, which ends its migration. */
-function closeSlot(turn: Turn, slot: number, id: string): Answer | undefined {
-  const { state, keyspace } = turn;
+function closeSlot(step: StepContext, slot: number, id: string): Answer | undefined {
+  const { state, keyspace } = step;
   const { slots, myself } = state;
   const node = state.nodes.get(id);
   if (node === undefined) return refuse(`Unknown node ${shown(id)}`);
@@ -315,39 +320,39 @@ function closeSlot(turn: Turn, slot: number, id: string): Answer | undefined {
   slots.assign(slot, node);
   // Keys remain in another node's slot. Set it to importing, as at a restart, so that the keys can be found.
   if (node !== myself && keys > 0 && !slots.importing.has(slot) && !slots.unverified.has(slot))
-    openImport(turn, slot, id);
-  if (wasOurs) markDeparted(turn, [slot]);
-  if (node === myself && slots.importing.has(slot)) takeImported(turn, slot);
-  else if (wasOurs && node !== myself) followIfSlotless(turn, node);
+    openImport(step, slot, id);
+  if (wasOurs) markDeparted(step, [slot]);
+  if (node === myself && slots.importing.has(slot)) takeImported(step, slot);
+  else if (wasOurs && node !== myself) followIfSlotless(step, node);
   return undefined;
 }
 
 /** Completes an import. The new epoch makes this node's claim beat the former owner's on every node. */
-function takeImported(turn: Turn, slot: number): void {
-  bumpWithoutConsensus(turn);
-  turn.state.slots.importing.delete(slot);
-  turn.notes.announce = true;
+function takeImported(step: StepContext, slot: number): void {
+  bumpWithoutConsensus(step);
+  step.state.slots.importing.delete(slot);
+  step.notes.announce = true;
 }
 
 /**
  * Makes a master that has lost its last slot a replica of the slot's new owner, unless it has keys in
  * importing slots.
  */
-function followIfSlotless(turn: Turn, node: ClusterNode): void {
-  const { state } = turn;
-  if (state.myself.slotCount > 0 || !state.options.allowReplicaMigration || holdsImported(turn)) return;
-  turn.log(
+function followIfSlotless(step: StepContext, node: ClusterNode): void {
+  const { state } = step;
+  if (state.myself.slotCount > 0 || !state.options.allowReplicaMigration || holdsImported(step)) return;
+  step.log(
     "notice",
     `Configuration change detected: lost my last slot during slot migration. Reconfiguring myself as a replica of ${node.id}`,
   );
-  turn.beginVenture();
-  becomeReplicaOf(turn, node);
+  step.beginVenture();
+  becomeReplicaOf(step, node);
 }
 
 // --- CLUSTER FAILOVER --------------------------------------------------------------------------------------
 
-function failover(turn: Turn, how: "normal" | "force" | "takeover"): Answer {
-  const { state } = turn;
+function failover(step: StepContext, how: "normal" | "force" | "takeover"): Answer {
+  const { state } = step;
   const { myself } = state;
   if (isMaster(myself)) return refuse("You should send CLUSTER FAILOVER to a replica");
   const master = state.masterOf(myself);
@@ -361,14 +366,14 @@ function failover(turn: Turn, how: "normal" | "force" | "takeover"): Answer {
     );
   }
   if (how === "takeover") {
-    turn.log("notice", "Taking over the master (user request).");
-    bumpWithoutConsensus(turn);
-    unfence(turn);
-    takeOver(turn, myself.configEpoch);
+    step.log("notice", "Taking over the master (user request).");
+    bumpWithoutConsensus(step);
+    unfence(step);
+    takeOver(step, myself.configEpoch);
     return OK;
   }
-  if (how === "force") startForced(turn);
-  else startManual(turn);
-  driveElection(turn);
+  if (how === "force") startForced(step);
+  else startManual(step);
+  driveElection(step);
   return OK;
 }

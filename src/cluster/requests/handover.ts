@@ -23,7 +23,7 @@ import { hasFailed, isMaster, isReplica } from "../node.ts";
 import { OK, refuse, shown, type Answer, type ClusterRequest, type Refusal } from "./request.ts";
 import { isReserved, reserveEpoch } from "./reservations.ts";
 import type { ClusterState } from "../state.ts";
-import type { Turn } from "../turn.ts";
+import type { StepContext } from "../turn.ts";
 
 type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly type: T };
 
@@ -69,8 +69,8 @@ function refusalToHold(
  * from a restarted source or a promoted replica that does not know whether the target took the slots. It
  * freezes them regardless of the target's state, even before this node is up to date.
  */
-export function holdSlots(turn: Turn, { slots, node, epoch }: Request<"holdSlots">): Answer {
-  const { state } = turn;
+export function holdSlots(step: StepContext, { slots, node, epoch }: Request<"holdSlots">): Answer {
+  const { state } = step;
   const refusal = (epoch === undefined ? refusalToHold : refusalToHandOver)(state, slots, node);
   if (refusal !== undefined) return refusal;
   if (state.slots.leaving.size === 0) state.epochSetAside = Infinity;
@@ -81,8 +81,8 @@ export function holdSlots(turn: Turn, { slots, node, epoch }: Request<"holdSlots
     state.epochSetAside = Math.min(state.epochSetAside, epoch);
   }
   for (const slot of slots) state.slots.leaving.set(slot, node);
-  turn.saveBriefly(); // a source that is killed and restarts must not serve the slots either
-  turn.noteTopology();
+  step.saveBriefly(); // a source that is killed and restarts must not serve the slots either
+  step.noteTopology();
   return OK;
 }
 
@@ -90,21 +90,21 @@ export function holdSlots(turn: Turn, { slots, node, epoch }: Request<"holdSlots
  * Source: keeps the slots and serves them again.
  * @param request `isInDoubt` is true if the target may have taken the slots before it failed
  */
-export function releaseSlots(turn: Turn, { slots, isDoubtful }: Request<"releaseSlots">): Answer {
-  const { state } = turn;
+export function releaseSlots(step: StepContext, { slots, isDoubtful }: Request<"releaseSlots">): Answer {
+  const { state } = step;
   const { leaving } = state.slots;
   const kept = slots.filter((slot) => leaving.has(slot));
   const [first] = kept;
   if (first === undefined) return OK;
   if (isDoubtful) {
-    const reserved = reserveEpoch(turn, kept, leaving.get(first)!);
+    const reserved = reserveEpoch(step, kept, leaving.get(first)!);
     if ("error" in reserved) return reserved;
-    turn.beginDurableChange();
-    useEpoch(turn, Number(reserved.status));
+    step.beginDurableChange();
+    useEpoch(step, Number(reserved.status));
   }
   for (const slot of kept) leaving.delete(slot);
-  turn.saveSoon();
-  turn.noteTopology();
+  step.saveSoon();
+  step.noteTopology();
   return OK;
 }
 
@@ -129,26 +129,26 @@ export function refusalToTake(
 }
 
 /** Target: takes ownership of the slots, if the source still owns them. */
-export function takeSlots(turn: Turn, { slots, source, epoch }: Request<"takeSlots">): Answer {
-  const { state } = turn;
+export function takeSlots(step: StepContext, { slots, source, epoch }: Request<"takeSlots">): Answer {
+  const { state } = step;
   const refusal = refusalToTake(state, slots, source);
   if (refusal !== undefined) return refusal;
   // The reservation has expired, or this node has taken a later epoch for other slots.
-  if (!isReserved(turn, epoch)) return SPENT;
+  if (!isReserved(step, epoch)) return SPENT;
   // The source deletes its keys once it learns of this, so the new ownership must survive a power failure.
-  turn.beginDurableChange();
-  useEpoch(turn, epoch);
+  step.beginDurableChange();
+  useEpoch(step, epoch);
   for (const slot of slots) {
     state.slots.close(slot);
     state.slots.assign(slot, state.myself);
   }
-  turn.noteTopology();
+  step.noteTopology();
   return OK;
 }
 
 /** Source: applies the target's confirmation that it has taken the slots. */
-export function giveSlots(turn: Turn, { slots, node: id, epoch }: Request<"giveSlots">): Answer {
-  const { state } = turn;
+export function giveSlots(step: StepContext, { slots, node: id, epoch }: Request<"giveSlots">): Answer {
+  const { state } = step;
   const node = state.nodes.get(id);
   const given = slots.filter((slot) => state.slots.leaving.get(slot) === id);
   if (node === undefined || given.length === 0) return OK; // the target's claim has already arrived over the bus
@@ -157,7 +157,7 @@ export function giveSlots(turn: Turn, { slots, node: id, epoch }: Request<"giveS
   // be exporting right now.
   const claimed = state.slots.claimedBy(node);
   for (const slot of given) addSlot(claimed, slot);
-  takeClaim(turn, node, epoch, claimed, false);
+  takeClaim(step, node, epoch, claimed, false);
   return OK;
 }
 
@@ -207,11 +207,11 @@ export function fateOf(
 }
 
 /** Makes a reserved epoch this node's configEpoch and announces it immediately. */
-function useEpoch(turn: Turn, epoch: number): void {
-  const { state } = turn;
+function useEpoch(step: StepContext, epoch: number): void {
+  const { state } = step;
   state.reservations.delete(epoch);
   state.currentEpoch = Math.max(state.currentEpoch, epoch);
   state.myself.configEpoch = epoch;
-  turn.notes.announce = true;
-  turn.log("warning", `New configEpoch set to ${epoch}`);
+  step.notes.announce = true;
+  step.log("warning", `New configEpoch set to ${epoch}`);
 }

@@ -32,7 +32,7 @@ import { sendToPeer } from "../failover/heirs/messages.ts";
 import { hasFailed, isMaster, type ClusterNode, type Taker } from "../node.ts";
 import { OK, refuse, type Answer } from "./request.ts";
 import { type ClusterState, isForeign } from "../state.ts";
-import type { Turn } from "../turn.ts";
+import type { StepContext } from "../turn.ts";
 
 /** An epoch that this node has requested, and may use once a majority has voted for it. */
 export interface Reservation {
@@ -76,8 +76,8 @@ export function greatestEpoch({ currentEpoch, nodes }: Readonly<ClusterState>): 
  * @param moved the slots that this node wants to take, or take back
  * @param from the node that owns them, or may have taken them
  */
-export function reserveEpoch(turn: Turn, moved: readonly number[], from: NodeId): Answer {
-  const { state, nowMs } = turn;
+export function reserveEpoch(step: StepContext, moved: readonly number[], from: NodeId): Answer {
+  const { state, nowMs } = step;
   const { myself, reservations } = state;
   const slots = bitmapOf(moved);
   const source = state.nodes.get(from);
@@ -97,45 +97,45 @@ export function reserveEpoch(turn: Turn, moved: readonly number[], from: NodeId)
   const greatest = greatestEpoch(state);
   if (state.saveFault !== undefined || !hasNextEpoch(greatest))
     return refuse("A new epoch cannot be saved to the cluster configuration file");
-  if (mayBeReplaced(turn, myself) || isElectionDue(turn)) return WAITING;
-  turn.beginDurableChange();
+  if (mayBeReplaced(step, myself) || isElectionDue(step)) return WAITING;
+  step.beginDurableChange();
   const epoch = greatest + 1;
   state.currentEpoch = epoch;
   const votes = new Set<NodeId>();
   if (isVoter(myself)) {
     state.lastVoteEpoch = epoch;
     votes.add(myself.id);
-    if (source !== undefined) noteTaker(turn, source, myself.id, epoch);
+    if (source !== undefined) noteTaker(step, source, myself.id, epoch);
   }
-  const isGranted = votes.size >= votesNeeded(turn) || !canBeElected(turn);
+  const isGranted = votes.size >= votesNeeded(step) || !canBeElected(step);
   const againAtMs = nowMs + limitMs * ASKED_AGAIN_AFTER;
   const denials = new Set<NodeId>();
   reservations.set(epoch, { slots, from, votes, denials, askedAtMs: nowMs, againAtMs, isGranted });
   if (isGranted) return { status: String(epoch) };
-  for (const voter of votersOf(turn)) sendToPeer(turn, voter, "reserve", `${from}${byteText(slots)}`);
+  for (const voter of votersOf(step)) sendToPeer(step, voter, "reserve", `${from}${byteText(slots)}`);
   return WAITING;
 }
 
 /** Cancels the reservations for these slots, so that replicas of their owner can be elected again. */
-export function forgoEpoch(turn: Turn, moved: readonly number[], from: NodeId): Answer {
+export function forgoEpoch(step: StepContext, moved: readonly number[], from: NodeId): Answer {
   const slots = bitmapOf(moved);
-  for (const [epoch, { from: giver, slots: others }] of turn.state.reservations)
-    if (giver === from && bitmapsEqual(others, slots)) forgo(turn, epoch);
+  for (const [epoch, { from: giver, slots: others }] of step.state.reservations)
+    if (giver === from && bitmapsEqual(others, slots)) forgo(step, epoch);
   return OK;
 }
 
-function forgo(turn: Turn, epoch: number): void {
-  const { reservations, myself } = turn.state;
+function forgo(step: StepContext, epoch: number): void {
+  const { reservations, myself } = step.state;
   reservations.delete(epoch);
-  hearForgone(turn, myself, epoch);
-  for (const voter of votersOf(turn)) sendToPeer(turn, voter, "forgo", String(epoch));
+  hearForgone(step, myself, epoch);
+  for (const voter of votersOf(step)) sendToPeer(step, voter, "forgo", String(epoch));
 }
 
 /**
  * Returns true if a failover election is likely to be in progress. It needs the same votes and has priority,
  * because its clients are waiting.
  */
-function isElectionDue({ state, nowMs }: Turn): boolean {
+function isElectionDue({ state, nowMs }: StepContext): boolean {
   const isDue = ({ failedAtMs, candidateAskedAtMs }: ClusterNode): boolean =>
     nowMs - Math.max(failedAtMs, candidateAskedAtMs) < ELECTION_MS;
   for (const node of state.nodes.values()) if (hasFailed(node) && isVoter(node) && isDue(node)) return true;
@@ -147,75 +147,80 @@ function isElectionDue({ state, nowMs }: Turn): boolean {
  * reservations to take slots back from that master. The candidate has priority because it knows who owns the
  * slots. Otherwise the two nodes could split the votes forever.
  */
-export function yieldToCandidate(turn: Turn, sender: ClusterNode): void {
-  const master = turn.state.masterOf(sender);
+export function yieldToCandidate(step: StepContext, sender: ClusterNode): void {
+  const master = step.state.masterOf(sender);
   if (master === undefined || !hasFailed(master)) return;
-  master.candidateAskedAtMs = turn.nowMs;
-  for (const [epoch, { from, isGranted }] of turn.state.reservations)
-    if (from === master.id && !isGranted) forgo(turn, epoch);
+  master.candidateAskedAtMs = step.nowMs;
+  for (const [epoch, { from, isGranted }] of step.state.reservations)
+    if (from === master.id && !isGranted) forgo(step, epoch);
 }
 
 /** Returns true if the slotmesh masters that have not failed can form a majority. */
-function canBeElected(turn: Turn): boolean {
-  const { state } = turn;
+function canBeElected(step: StepContext): boolean {
+  const { state } = step;
   let mute = 0;
   for (const node of state.nodes.values())
     if (isVoter(node) && (hasFailed(node) || isForeign(state, node))) mute++;
-  return state.size - mute >= quorum(turn);
+  return state.size - mute >= quorum(step);
 }
 
 /** Returns true if the epoch has been granted and is still usable. */
-export function isReserved({ state, nowMs }: Turn, epoch: number): boolean {
+export function isReserved({ state, nowMs }: StepContext, epoch: number): boolean {
   const reservation = state.reservations.get(epoch);
   if (reservation?.isGranted !== true || epoch <= state.myself.configEpoch) return false;
   return nowMs - reservation.askedAtMs < usableMs(state);
 }
 
-export function hearGrant(turn: Turn, sender: ClusterNode, epoch: number): void {
-  const reservation = turn.state.reservations.get(epoch);
+export function hearGrant(step: StepContext, sender: ClusterNode, epoch: number): void {
+  const reservation = step.state.reservations.get(epoch);
   if (reservation === undefined || reservation.isGranted || !isVoter(sender)) return;
   reservation.votes.add(sender.id);
-  if (reservation.votes.size < votesNeeded(turn)) return;
+  if (reservation.votes.size < votesNeeded(step)) return;
   reservation.isGranted = true;
-  turn.do({ type: "epochReserved" });
+  step.do({ type: "epochReserved" });
 }
 
-export function hearReservationDenied(turn: Turn, sender: ClusterNode, epoch: number): void {
-  const reservation = turn.state.reservations.get(epoch);
+export function hearReservationDenied(step: StepContext, sender: ClusterNode, epoch: number): void {
+  const reservation = step.state.reservations.get(epoch);
   if (reservation === undefined || reservation.isGranted) return;
   if (reservation.votes.has(sender.id)) return; // the denial answers a repeated request
   reservation.denials.add(sender.id);
-  if (!canStillWin(turn, reservation.denials)) reservation.againAtMs = turn.nowMs + backoffMs(turn);
+  if (!canStillWin(step, reservation.denials)) reservation.againAtMs = step.nowMs + backoffMs(step);
 }
 
 // --- The voter --------------------------------------------------------------------------------------------------
 
-export function hearReserve(turn: Turn, sender: ClusterNode, header: Header, wanted: string): void {
-  const { state } = turn;
+export function hearReserve(step: StepContext, sender: ClusterNode, header: Header, wanted: string): void {
+  const { state } = step;
   if (!isVoter(state.myself) || wanted.length !== ID_LENGTH + BITMAP_BYTES) return;
-  const refusal = reasonToRefuse(turn, sender, header, wanted);
+  const refusal = reasonToRefuse(step, sender, header, wanted);
   const epoch = header.currentEpoch;
   if (refusal !== undefined) {
-    turn.log("verbose", `Epoch ${epoch} denied to ${sender.id}: ${refusal}`);
-    return denySpent(turn, sender, header);
+    step.log("verbose", `Epoch ${epoch} denied to ${sender.id}: ${refusal}`);
+    return denySpent(step, sender, header);
   }
   if (!sender.linkUp) return; // do not spend a vote that cannot be sent
-  turn.beginDurableChange();
+  step.beginDurableChange();
   state.lastVoteEpoch = epoch;
   const from = state.nodes.get(wanted.slice(0, ID_LENGTH));
-  if (from !== undefined) noteTaker(turn, from, sender.id, epoch);
-  sendToPeer(turn, sender, "grant", String(epoch));
+  if (from !== undefined) noteTaker(step, from, sender.id, epoch);
+  sendToPeer(step, sender, "grant", String(epoch));
 }
 
 /** Returns the reason to deny a reservation, for the log, or undefined to grant it. */
-function reasonToRefuse(turn: Turn, sender: ClusterNode, header: Header, wanted: string): string | undefined {
-  const { state } = turn;
+function reasonToRefuse(
+  step: StepContext,
+  sender: ClusterNode,
+  header: Header,
+  wanted: string,
+): string | undefined {
+  const { state } = step;
   if (!isMaster(sender)) return "it is a replica";
-  const reason = reasonToKeepVote(turn, header, false);
+  const reason = reasonToKeepVote(step, header, false);
   if (reason !== undefined) return reason;
   const from = state.nodes.get(wanted.slice(0, ID_LENGTH));
   // A replica that this node voted for may have replaced the sender or the source without their knowing.
-  if ([sender, from].some((node) => node !== undefined && mayBeReplaced(turn, node)))
+  if ([sender, from].some((node) => node !== undefined && mayBeReplaced(step, node)))
     return "a promoted replica may own the slots";
   let refusal: string | undefined;
   forEachSlot(bytesOf(wanted.slice(ID_LENGTH)), (slot) => {
@@ -231,7 +236,7 @@ function reasonToRefuse(turn: Turn, sender: ClusterNode, header: Header, wanted:
  * Returns true if this node recently voted for a replica of the given master and has not yet seen that
  * replica take the slots.
  */
-function mayBeReplaced({ state, nowMs }: Turn, { votedAtMs, slotCount }: ClusterNode): boolean {
+function mayBeReplaced({ state, nowMs }: StepContext, { votedAtMs, slotCount }: ClusterNode): boolean {
   return votedAtMs !== 0 && slotCount > 0 && nowMs - votedAtMs < state.options.nodeTimeoutMs * 2;
 }
 
@@ -239,7 +244,7 @@ function mayBeReplaced({ state, nowMs }: Turn, { votedAtMs, slotCount }: Cluster
  * Handles a canceled reservation: removes its pending transfer, which unblocks elections in the source's
  * shard.
  */
-export function hearForgone({ state }: Turn, { id }: ClusterNode, epoch: number): void {
+export function hearForgone({ state }: StepContext, { id }: ClusterNode, epoch: number): void {
   const isOther = (taker: Taker): boolean => taker.id !== id || taker.epoch !== epoch;
   for (const node of state.nodes.values())
     if (!node.takers.every(isOther)) node.takers = node.takers.filter(isOther);

@@ -1,7 +1,7 @@
 // All clients of a node: who is connected, who may connect, and who waits for a pause to end.
 import { openSockets, type Connection, type ConnectionUser } from "../../io/sockets.ts";
 import { nowMs } from "../../io/clock.ts";
-import { type OutputBuffer, turn } from "../../io/turn.ts";
+import { type OutputBuffer, writeBatch } from "../../io/turn.ts";
 import { isLocal } from "./addresses.ts";
 import { ClientEviction } from "./client-eviction.ts";
 import { ClientConnection, type ClientHost } from "./client.ts";
@@ -56,7 +56,7 @@ export class Clients {
   readonly outputLimits: OutputLimits;
   readonly eviction: ClientEviction;
   /** Where replies of clients wait. */
-  output: OutputBuffer = turn;
+  output: OutputBuffer = writeBatch;
   /** Where they wait before, those of clients that have used a key. */
   #untilHeld: OutputBuffer | undefined;
 

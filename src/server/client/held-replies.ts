@@ -3,7 +3,7 @@
 // anything else.
 //
 //   taken -> covered by the sync that is under way, or by the offset that replicas must have -> written
-import { GatheredOutput, type Outlet, type OutputBuffer, turn } from "../../io/turn.ts";
+import { GatheredOutput, type Outlet, type OutputBuffer, writeBatch } from "../../io/turn.ts";
 
 /** What is longer gets a buffer of its own. */
 const LONG_BYTES = 16_384;
@@ -85,7 +85,7 @@ export class HeldReplies implements OutputBuffer {
   /** @param next where they go from here; undefined = to their sockets */
   write(parts: readonly HeldPart[], next?: OutputBuffer): void {
     if (parts.length === 0) return;
-    if (next === undefined) turn.flush(); // what was sent before it had to wait
+    if (next === undefined) writeBatch.flush(); // what was sent before it had to wait
     for (const part of parts) {
       if (!(part instanceof GatheredOutput)) {
         if (next === undefined) part();

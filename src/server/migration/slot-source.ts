@@ -33,7 +33,7 @@ const BUDGET_US = 1000;
 /** Bytes written ahead of what the socket takes. */
 const AHEAD_BYTES = 1 << 18;
 /** Bytes handed to the socket before everybody else has a turn. */
-const TURN_BYTES = 1 << 20;
+const BYTES_PER_ITERATION = 1 << 20;
 
 const FLUSHED = "the source was flushed";
 const HELD = "writes are paused on the source";
@@ -312,7 +312,7 @@ export class SlotSource {
   #pump(): void {
     const link = this.#link;
     if (link === undefined || this.#logReader === undefined || this.machine.phase === "doubting") return;
-    for (let left = TURN_BYTES; link.isFree;) {
+    for (let left = BYTES_PER_ITERATION; link.isFree;) {
       const isCopy = !this.#hasToldCopied;
       const [bytes, reader] = isCopy ? [this.#copy, this.#copyReader] : [this.#log, this.#logReader];
       const run = bytes.peek(reader);

@@ -19,7 +19,7 @@ import type { Packing, Shipment } from "./packing.ts";
 import { NO_DATABASE, type TargetLink, type TargetLinks } from "./target-links.ts";
 
 /** Bytes handed to the socket before everybody else has a turn: a target that reads as fast as we send takes all at once. */
-export const TURN_BYTES = 1 << 20;
+export const BYTES_PER_ITERATION = 1 << 20;
 /** Handed over at a time: what the socket does not take of it is copied. */
 const PIECE_BYTES = 131_072;
 
@@ -143,7 +143,7 @@ export class Transfer implements Deadline {
   #send(connection: Connection): void {
     if (this.#isResting) return;
     this.#hasProgress = true;
-    for (let left = TURN_BYTES; connection.queuedBytes === 0 && !connection.isClosed;) {
+    for (let left = BYTES_PER_ITERATION; connection.queuedBytes === 0 && !connection.isClosed;) {
       const block = this.#unsent[0];
       if (block === undefined) return this.#unpack();
       if (left <= 0) return this.#rest(connection);

@@ -16,7 +16,7 @@ import type { ReplicationHost } from "./host.ts";
 import { WriteAcks } from "./write-acks.ts";
 
 /** Bytes that go to replicas, whoever they are, before everybody else has a turn. */
-export const TURN_BYTES = 1 << 20;
+export const BYTES_PER_ITERATION = 1 << 20;
 
 const encoder = new TextEncoder();
 
@@ -44,7 +44,7 @@ export class ReplicationMaster {
   readonly #copies: ReplicaCopies;
   readonly acks: WriteAcks;
   /** Bytes that may still be sent in this turn. */
-  #allowance = TURN_BYTES;
+  #allowance = BYTES_PER_ITERATION;
   /** They are used up: it goes on in the next. */
   #isResting = false;
 
@@ -266,7 +266,7 @@ export class ReplicationMaster {
     this.#isResting = true;
     soon(() => {
       this.#isResting = false;
-      this.#allowance = TURN_BYTES;
+      this.#allowance = BYTES_PER_ITERATION;
       this.#flushAfter(link.client.id);
     });
     return false;

@@ -13,7 +13,7 @@ import type { SentinelEffect, SentinelEvent } from "../../sentinel/events.ts";
 import { SentinelMachine } from "../../sentinel/machine.ts";
 import { ScriptQueue } from "../../sentinel/scripts.ts";
 import { SentinelState } from "../../sentinel/state.ts";
-import type { Turn } from "../../sentinel/turn.ts";
+import type { StepContext } from "../../sentinel/turn.ts";
 import { lineNames, readingOrder, readLine, savedId, writeLines } from "../../sentinel/configuration.ts";
 import type { Config } from "../config/config.ts";
 import { endAtOnce, FatalConfigError, type Line, type Refuse } from "../config/lines.ts";
@@ -73,7 +73,7 @@ export class Sentinel implements SentinelFace {
     this.#scripts.clear(); // they run on to their end: half a move of an address is worse than none
   }
 
-  ask<Answer>(decide: (turn: Turn) => Answer): Answer {
+  ask<Answer>(decide: (step: StepContext) => Answer): Answer {
     const { answer, effects } = this.#machine.ask(decide, nowMs());
     this.#carryOut(effects);
     return answer;

@@ -13,7 +13,7 @@ export type BackgroundTask = () => boolean;
 export class BackgroundTasks {
   #timer: Timer | undefined;
   /** Each slice begins with another task, so that none waits for the end of the others. */
-  #turn = 0;
+  #firstTask = 0;
 
   /** @param run runs a slice, and tells whoever is to know what it changed */
   constructor(
@@ -39,10 +39,10 @@ export class BackgroundTasks {
   #slice(): void {
     const endUs = monotonicUs() + SLICE_US;
     const { tasks } = this;
-    this.#turn = (this.#turn + 1) % tasks.length;
+    this.#firstTask = (this.#firstTask + 1) % tasks.length;
     const hasMore = this.run(() => {
       for (let i = 0; i < tasks.length; i++)
-        if (worksUntil(tasks[(this.#turn + i) % tasks.length]!, endUs)) return true;
+        if (worksUntil(tasks[(this.#firstTask + i) % tasks.length]!, endUs)) return true;
       return false;
     });
     this.#timer = hasMore ? after(REST_MS, () => this.#slice()) : undefined;

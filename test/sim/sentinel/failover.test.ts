@@ -125,8 +125,8 @@ test.each([1, 2, 3, 4, 5, 6])(
 test("a restarted sentinel does not vote twice in one epoch", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 1 });
   const ask = (candidate: string) => {
-    const view = world.ask(world.sentinels[0]!, (turn) =>
-      viewOfMaster(turn, "127.0.0.1", 6379, 5, candidate),
+    const view = world.ask(world.sentinels[0]!, (step) =>
+      viewOfMaster(step, "127.0.0.1", 6379, 5, candidate),
     );
     return asTold(world.sentinels[0]!.machine.state, view).leader;
   };
@@ -140,7 +140,7 @@ test("a restarted sentinel does not vote twice in one epoch", () => {
 test("SENTINEL FAILOVER promotes a replica without an election", () => {
   const world = new SentinelWorld({ seed: 1, sentinels: 3, replicas: 1 });
   const [first] = world.sentinels;
-  world.ask(first!, (turn) => failOver(turn, turn.state.masters.get(MASTER)!));
+  world.ask(first!, (step) => failOver(step, step.state.masters.get(MASTER)!));
   world.runUntil(() => world.master?.name === "s1", 2000);
   settled(world, 30_000);
 });
@@ -152,10 +152,10 @@ test.each([0, 1, 2])(
     const sentinel = world.sentinels[leader]!;
     world.run(2000);
     const masterSeen = (): Master => sentinel.machine.state.masters.get(MASTER)!;
-    world.ask(sentinel, (turn) => failOver(turn, masterSeen()));
+    world.ask(sentinel, (step) => failOver(step, masterSeen()));
     world.runUntil(() => masterSeen().failover.phase === "promoted", 5000);
     const promoted = currentAddress(masterSeen());
-    world.ask(sentinel, (turn) => reset(turn, [masterSeen()]));
+    world.ask(sentinel, (step) => reset(step, [masterSeen()]));
     settled(world, 60_000);
     expect(masterSeen().address).toEqual(promoted);
   },
@@ -167,7 +167,7 @@ test("the sentinels converge on one master after two concurrent SENTINEL FAILOVE
   world.cut("w1", "s2");
   world.run(2000);
   for (const sentinel of world.sentinels.slice(0, 2))
-    world.ask(sentinel, (turn) => failOver(turn, turn.state.masters.get(MASTER)!));
+    world.ask(sentinel, (step) => failOver(step, step.state.masters.get(MASTER)!));
   world.heal();
   settled(world, 60_000);
 });

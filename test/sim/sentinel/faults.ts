@@ -28,7 +28,7 @@ function injectFault(world: SentinelWorld, random: Random): void {
 function orderFailover(world: SentinelWorld, sentinel: SimSentinel, random: Random): void {
   if (!sentinel.isRunning) return;
   try {
-    world.ask(sentinel, (turn) => failOver(turn, turn.state.masters.get(random.pick(world.names))!));
+    world.ask(sentinel, (step) => failOver(step, step.state.masters.get(random.pick(world.names))!));
   } catch (error) {
     if (!(error instanceof ReplyError)) throw error; // expected: a failover is in progress, or no replica is eligible
   }

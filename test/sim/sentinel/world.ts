@@ -19,7 +19,7 @@ import { currentAddress } from "../../../src/sentinel/phase.ts";
 import { asTold, viewOfMaster } from "../../../src/sentinel/requests.ts";
 import { ScriptQueue } from "../../../src/sentinel/scripts.ts";
 import { SentinelState } from "../../../src/sentinel/state.ts";
-import type { Turn } from "../../../src/sentinel/turn.ts";
+import type { StepContext } from "../../../src/sentinel/turn.ts";
 import type { ReplyValue } from "../../../src/resp/reply-reader.ts";
 import { Random } from "../../support/random.ts";
 import { EventQueue } from "../event-queue.ts";
@@ -313,7 +313,7 @@ export class SentinelWorld {
   }
 
   /** Runs an external request on a sentinel's state machine, executes the effects and returns the result. */
-  ask<Answer>(sentinel: SimSentinel, decide: (turn: Turn) => Answer): Answer {
+  ask<Answer>(sentinel: SimSentinel, decide: (step: StepContext) => Answer): Answer {
     const { answer, effects } = sentinel.machine.ask(decide, this.#clock(sentinel));
     this.#carryOut(sentinel, effects);
     return answer;
@@ -461,12 +461,12 @@ export class SentinelWorld {
       case "PING":
         return "PONG";
       case "PUBLISH":
-        if (request[1] === HELLO_CHANNEL) this.ask(sentinel, (turn) => hearHello(turn, request[2] ?? ""));
+        if (request[1] === HELLO_CHANNEL) this.ask(sentinel, (step) => hearHello(step, request[2] ?? ""));
         return 1;
       case "SENTINEL": {
         const [, , ip = "", at = "", wanted = "", who = "*"] = request;
-        const view = this.ask(sentinel, (turn) =>
-          viewOfMaster(turn, ip, Number(at), Number(wanted), who === "*" ? undefined : who),
+        const view = this.ask(sentinel, (step) =>
+          viewOfMaster(step, ip, Number(at), Number(wanted), who === "*" ? undefined : who),
         );
         const { isDown, leader, epoch } = asTold(sentinel.machine.state, view);
         const master = sentinel.machine.state.masterAt({ host: ip, port: Number(at) });

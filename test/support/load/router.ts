@@ -44,7 +44,7 @@ export class Router {
   readonly #owners = new Uint16Array(SLOT_COUNT);
   readonly #connections = new Map<number, LoadConnection>();
   readonly #ports: number[];
-  #turn = 0;
+  #nextPortIndex = 0;
   /** Start time of the current round trip, or 0 if there is none. */
   #sinceMs = 0;
   #current: LoadConnection | undefined;
@@ -140,7 +140,7 @@ export class Router {
   }
 
   #anyPort(): number {
-    return this.#ports[this.#turn++ % this.#ports.length] ?? 0;
+    return this.#ports[this.#nextPortIndex++ % this.#ports.length] ?? 0;
   }
 
   #connection(port: number): LoadConnection {

@@ -1,6 +1,6 @@
 // What is gathered during a turn of the event loop, and in which order it is written.
 import { expect, test } from "bun:test";
-import { type Outlet, Turn } from "../../../src/io/turn.ts";
+import { type Outlet, WriteBatch } from "../../../src/io/turn.ts";
 
 const endOfTurn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));
 
@@ -11,14 +11,14 @@ class Peer implements Outlet {
   }
 }
 
-function send(turn: Turn, peer: Peer, text: string): void {
+function send(turn: WriteBatch, peer: Peer, text: string): void {
   const bytes = Buffer.from(`<<${text}>>`);
   const [from, to] = [2, bytes.length - 2];
   if (!turn.take(peer, bytes, from, to)) peer.write(bytes, from, to);
 }
 
 test("nothing is written before the end of the turn, and what one peer is sent in a row goes in one write", async () => {
-  const turn = new Turn();
+  const turn = new WriteBatch();
   const [a, b] = [new Peer(), new Peer()];
   send(turn, a, "1");
   send(turn, a, "2");
@@ -37,7 +37,7 @@ test("nothing is written before the end of the turn, and what one peer is sent i
 });
 
 test("bytes may be reused at once", async () => {
-  const turn = new Turn();
+  const turn = new WriteBatch();
   const peer = new Peer();
   const bytes = Buffer.from("first");
   turn.take(peer, bytes, 0, bytes.length);
@@ -47,7 +47,7 @@ test("bytes may be reused at once", async () => {
 });
 
 test("a long run, and more than there is room for, stay in order", async () => {
-  const turn = new Turn();
+  const turn = new WriteBatch();
   const [a, b] = [new Peer(), new Peer()];
   const long = "l".repeat(20_000);
   send(turn, a, "before");
@@ -62,7 +62,7 @@ test("a long run, and more than there is room for, stay in order", async () => {
 });
 
 test("flush writes what there is, once", async () => {
-  const turn = new Turn();
+  const turn = new WriteBatch();
   const peer = new Peer();
   send(turn, peer, "now");
   turn.flush();
@@ -72,7 +72,7 @@ test("flush writes what there is, once", async () => {
 });
 
 test("a peer that talks alone does not wait, until another one talks too", async () => {
-  const turn = new Turn();
+  const turn = new WriteBatch();
   const [a, b] = [new Peer(), new Peer()];
   send(turn, a, "0");
   await endOfTurn();

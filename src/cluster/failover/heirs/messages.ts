@@ -5,7 +5,7 @@ import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import type { Body } from "../../bus/message.ts";
 import type { ClusterNode } from "../../node.ts";
 import type { AckedWrites } from "../../state.ts";
-import type { Turn } from "../../turn.ts";
+import type { StepContext } from "../../turn.ts";
 
 export type ModuleMessage = Extract<Body, { type: "module" }>;
 
@@ -50,12 +50,13 @@ export function isOurs({ moduleId }: ModuleMessage): boolean {
   return byteText(moduleId) === byteText(MODULE_ID);
 }
 
-export const ask = (turn: Turn, node: ClusterNode): void => sendToPeer(turn, node, "ask", `${turn.nowMs}`);
+export const ask = (step: StepContext, node: ClusterNode): void =>
+  sendToPeer(step, node, "ask", `${step.nowMs}`);
 
-export function sendToPeer(turn: Turn, node: ClusterNode, kind: keyof typeof KINDS, text = ""): void {
+export function sendToPeer(step: StepContext, node: ClusterNode, kind: keyof typeof KINDS, text = ""): void {
   if (node.link === undefined || !node.linkUp) return;
   const body = { type: "module", moduleId: MODULE_ID, kind: KINDS[kind], payload: bytesOf(text) } as const;
-  turn.send(node.link, body);
+  step.send(node.link, body);
 }
 
 /** A replica's report of how much of its master's replication stream it has. */
@@ -74,10 +75,15 @@ export interface Holding {
  * Replies to a `statusRequest`.
  * @param acked this replica's state in the stream that the request is about; undefined if it has none
  */
-export function tell(turn: Turn, node: ClusterNode, question: string, acked: AckedWrites | undefined): void {
-  const { offset } = turn.state.replication;
+export function tell(
+  step: StepContext,
+  node: ClusterNode,
+  question: string,
+  acked: AckedWrites | undefined,
+): void {
+  const { offset } = step.state.replication;
   const words = [question, acked?.replId ?? "-", acked?.epoch ?? 0, offset, acked?.isInSync === true ? 1 : 0];
-  sendToPeer(turn, node, "tell", words.join(" "));
+  sendToPeer(step, node, "tell", words.join(" "));
 }
 
 export function parseHolding(text: string): Holding {

@@ -12,7 +12,7 @@
 import type { NodeId } from "../../bus/message.ts";
 import { isMaster, type ClusterNode } from "../../node.ts";
 import { type ClusterState, isForeign } from "../../state.ts";
-import type { Turn } from "../../turn.ts";
+import type { StepContext } from "../../turn.ts";
 import { ask, type Holding, sendToPeer, tell } from "./messages.ts";
 
 export type Holdings = Map<NodeId, Holding>;
@@ -29,20 +29,20 @@ const possibleCandidates = (state: ClusterState): ClusterNode[] =>
   [...state.nodes.values()].filter((node) => state.isPossibleCandidate(node));
 
 /** Advances the recovery. Called at every tick. */
-export function recover(turn: Turn): void {
-  const { state } = turn;
+export function recover(step: StepContext): void {
+  const { state } = step;
   const { recovery } = state;
   if (recovery === undefined) return;
   const replicas = possibleCandidates(state);
-  for (const replica of replicas) ask(turn, replica); // ask all again, because a replica may have restarted since its reply
+  for (const replica of replicas) ask(step, replica); // ask all again, because a replica may have restarted since its reply
   const silent = replicas.filter((replica) => !recovery.has(replica.id) && !isForeign(state, replica));
   const inSyncReplicas = [...recovery].filter(([, { isInSync }]) => isInSync);
-  if (inSyncReplicas.length === 0) return silent.length === 0 ? endRecovery(turn) : undefined;
+  if (inSyncReplicas.length === 0) return silent.length === 0 ? endRecovery(step) : undefined;
   if (silent.some(({ linkUp }) => linkUp)) return; // a connected replica that has not replied may have more data
   const [best] = inSyncReplicas.reduce((a, b) => (hasMore(b[1], a[1]) ? b : a));
   const replica = state.nodes.get(best);
   const ids = silent.length === 0 ? inSyncReplicas.map(([id]) => id) : [];
-  if (replica !== undefined) sendToPeer(turn, replica, "takeOver", ids.join(" "));
+  if (replica !== undefined) sendToPeer(step, replica, "takeOver", ids.join(" "));
 }
 
 const hasMore = (a: Holding, b: Holding): boolean =>
@@ -52,26 +52,26 @@ const hasMore = (a: Holding, b: Holding): boolean =>
  * Replica: replies to a recovering master's status request. Sends nothing if the status is not known yet,
  * because the master retries.
  */
-export function answerMaster(turn: Turn, sender: ClusterNode, question: string): void {
-  const { state } = turn;
+export function answerMaster(step: StepContext, sender: ClusterNode, question: string): void {
+  const { state } = step;
   const { acked, isLoadingCopy, masterLinkUp } = state.replication;
   const master = state.masterOf(state.myself);
   if (master === undefined || isLoadingCopy === true) return;
-  if (master === sender) return tell(turn, sender, question, acked);
+  if (master === sender) return tell(step, sender, question, acked);
   // The sender asks the replicas of every master without slots, because it may have replaced one of them. If
   // this replica's master is simply a new, empty master, reply that there is no data from the sender.
   const mayBeReplaced = !masterLinkUp && acked?.inSyncReplicas.includes(sender.id) === true;
-  if (isMaster(master) && master.slotCount === 0 && !mayBeReplaced) tell(turn, sender, question, undefined);
+  if (isMaster(master) && master.slotCount === 0 && !mayBeReplaced) tell(step, sender, question, undefined);
 }
 
-export function hearHolding(turn: Turn, sender: ClusterNode, holding: Holding): void {
-  const { recovery } = turn.state;
+export function hearHolding(step: StepContext, sender: ClusterNode, holding: Holding): void {
+  const { recovery } = step.state;
   if (recovery === undefined) return;
   recovery.set(sender.id, holding);
 }
 
-export function endRecovery(turn: Turn): void {
-  if (turn.state.recovery === undefined) return;
-  turn.state.recovery = undefined;
-  turn.noteTopology();
+export function endRecovery(step: StepContext): void {
+  if (step.state.recovery === undefined) return;
+  step.state.recovery = undefined;
+  step.noteTopology();
 }

@@ -24,7 +24,7 @@ import { startForced } from "../manual-failover.ts";
 import { isMaster, isReplica, type ClusterNode } from "../../node.ts";
 import { electionMs } from "../../options.ts";
 import type { AckedWrites, ClusterState } from "../../state.ts";
-import type { Turn } from "../../turn.ts";
+import type { StepContext } from "../../turn.ts";
 import { ask, ASK_EVERY_MS, type Holding, parseHolding, sendToPeer } from "./messages.ts";
 import { answerMaster, hearHolding } from "./recovery.ts";
 import { release, competingCandidatesOf, addFence } from "./withholding.ts";
@@ -35,7 +35,7 @@ import { release, competingCandidatesOf, addFence } from "./withholding.ts";
  * Returns the reason why this replica must not run regardless of its siblings' offsets, or undefined if there
  * is none.
  */
-export function whyItMayLackWrites({ state }: Turn): string | undefined {
+export function whyItMayLackWrites({ state }: StepContext): string | undefined {
   const { options, replication } = state;
   if (replication.acked === undefined ? options.writeAcks === 0 : replication.acked.isInSync)
     return undefined;
@@ -46,8 +46,8 @@ export function whyItMayLackWrites({ state }: Turn): string | undefined {
  * Returns true if this replica is known to have every acknowledged write. Also fences this replica and
  * requests the siblings' statuses, at most once per ASK_EVERY_MS.
  */
-export function hasEveryWrite(turn: Turn): boolean {
-  const { state, nowMs } = turn;
+export function hasEveryWrite(step: StepContext): boolean {
+  const { state, nowMs } = step;
   const { acked, offset } = state.replication;
   // Without the list of in-sync replicas, no sibling can be asked. A master that is paused for a manual
   // failover does not send the list.
@@ -75,10 +75,10 @@ export function hasEveryWrite(turn: Turn): boolean {
     some.filter(isBehindUs).length >= someCount;
   if (nowMs - state.askedSiblingsAtMs < ASK_EVERY_MS) return isEnough;
   state.askedSiblingsAtMs = nowMs;
-  addFence(turn, state.myself.id);
+  addFence(step, state.myself.id);
   for (const id of [...each, ...some]) {
     const node = state.nodes.get(id);
-    if (node !== undefined) ask(turn, node);
+    if (node !== undefined) ask(step, node);
   }
   return isEnough;
 }
@@ -117,14 +117,14 @@ const hasSibling = (state: ClusterState): boolean =>
   state.peers().some(({ masterId }) => masterId === state.myself.masterId);
 
 /** Ends this replica's candidacy and notifies the siblings, so that they can release their fences. */
-export function withdraw(turn: Turn): void {
-  const { state } = turn;
+export function withdraw(step: StepContext): void {
+  const { state } = step;
   if (state.askedSiblingsAtMs === 0) return;
-  clearSiblingStatuses(turn);
-  release(turn, state.myself.id);
+  clearSiblingStatuses(step);
+  release(step, state.myself.id);
   for (const id of state.replication.acked?.inSyncReplicas ?? []) {
     const node = state.nodes.get(id);
-    if (node !== undefined && node !== state.myself) sendToPeer(turn, node, "withdraw");
+    if (node !== undefined && node !== state.myself) sendToPeer(step, node, "withdraw");
   }
 }
 
@@ -132,17 +132,17 @@ export function withdraw(turn: Turn): void {
  * Handles a fenced sibling's request for the outcome of this node's election. Replies `withdraw` if the
  * election is over and the master was not replaced. If this node won, its heartbeats report that.
  */
-export function hearInquire(turn: Turn, sender: ClusterNode, masterId: NodeId): void {
-  const { election, nodes } = turn.state;
+export function hearInquire(step: StepContext, sender: ClusterNode, masterId: NodeId): void {
+  const { election, nodes } = step.state;
   const isUnreplaced = (nodes.get(masterId)?.slotCount ?? 0) > 0;
   if (election.phase !== "idle" || !isUnreplaced) return;
-  withdraw(turn);
-  clearSiblingStatuses(turn); // the sibling is about to unfence, so its earlier status is invalid
-  sendToPeer(turn, sender, "withdraw");
+  withdraw(step);
+  clearSiblingStatuses(step); // the sibling is about to unfence, so its earlier status is invalid
+  sendToPeer(step, sender, "withdraw");
 }
 
 /** Discards the siblings' statuses and any vote in progress. Called after a withdrawal or a process stall. */
-export function clearSiblingStatuses({ state, nowMs }: Turn): void {
+export function clearSiblingStatuses({ state, nowMs }: StepContext): void {
   if (state.replication.acked === undefined) return;
   state.siblingStatuses.clear();
   state.siblingStatusesSinceMs = nowMs; // also ignore replies that are still in flight
@@ -152,32 +152,32 @@ export function clearSiblingStatuses({ state, nowMs }: Turn): void {
 
 // --- Its siblings ---------------------------------------------------------------------------------------------
 
-export function hearTell(turn: Turn, sender: ClusterNode, text: string): void {
-  const { state } = turn;
+export function hearTell(step: StepContext, sender: ClusterNode, text: string): void {
+  const { state } = step;
   const holding = parseHolding(text);
   if (holding.isInSync && holding.askedAtMs >= state.siblingStatusesSinceMs)
     state.siblingStatuses.set(sender.id, holding);
-  hearHolding(turn, sender, holding);
+  hearHolding(step, sender, holding);
 }
 
 /** Handles a restarted master's request that this replica take over (see recovery.ts). */
-export function handleTakeOver(turn: Turn, sender: ClusterNode, text: string): void {
-  const { state } = turn;
+export function handleTakeOver(step: StepContext, sender: ClusterNode, text: string): void {
+  const { state } = step;
   if (state.masterOf(state.myself) !== sender || state.manual.phase !== "idle") return;
   if (state.replication.acked?.isInSync === true)
-    startForced(turn, text === "" ? undefined : text.split(" "));
+    startForced(step, text === "" ? undefined : text.split(" "));
 }
 
 /**
  * Handles a status request. For a sibling's request, this replica first fences itself, and `answerCandidates`
  * replies once acknowledgements have stopped.
  */
-export function hearAsk(turn: Turn, sender: ClusterNode, question: string): void {
-  const { state } = turn;
+export function hearAsk(step: StepContext, sender: ClusterNode, question: string): void {
+  const { state } = step;
   if (!isReplica(state.myself)) return;
-  if (isMaster(sender)) return answerMaster(turn, sender, question);
+  if (isMaster(sender)) return answerMaster(step, sender, question);
   if (sender.masterId !== state.myself.masterId) return;
   if (state.replication.acked?.isInSync !== true || state.saveFault !== undefined) return;
-  turn.beginDurableChange(); // the fence must survive a restart
-  addFence(turn, sender.id, question);
+  step.beginDurableChange(); // the fence must survive a restart
+  addFence(step, sender.id, question);
 }

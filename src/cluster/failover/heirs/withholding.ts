@@ -6,41 +6,41 @@ import type { NodeId } from "../../bus/message.ts";
 import { isMaster } from "../../node.ts";
 import { electionMs } from "../../options.ts";
 import type { ClusterState, Fence } from "../../state.ts";
-import type { Turn } from "../../turn.ts";
+import type { StepContext } from "../../turn.ts";
 import { ASK_EVERY_MS, sendToPeer, tell } from "./messages.ts";
 
 /**
  * Fences this replica on behalf of a candidate.
  * @param requestToken the token of the candidate's status request, if it needs a reply
  */
-export function addFence(turn: Turn, candidate: NodeId, question?: string): void {
-  const { state, nowMs } = turn;
+export function addFence(step: StepContext, candidate: NodeId, question?: string): void {
+  const { state, nowMs } = step;
   const candidates = new Map(state.fence?.candidates).set(candidate, question);
   const first = { inquireAtMs: nowMs + 2 * electionMs(state.options), isOverdue: false };
   state.fence = { ...(state.fence ?? first), candidates };
-  turn.do({ type: "fenceAcks", on: true });
+  step.do({ type: "fenceAcks", on: true });
 }
 
-export function release(turn: Turn, candidate: NodeId): void {
-  const { fence } = turn.state;
+export function release(step: StepContext, candidate: NodeId): void {
+  const { fence } = step.state;
   if (fence?.candidates.has(candidate) !== true) return;
   const candidates = new Map([...fence.candidates].filter(([id]) => id !== candidate));
-  if (candidates.size === 0) unfence(turn);
-  else turn.state.fence = { ...fence, candidates };
+  if (candidates.size === 0) unfence(step);
+  else step.state.fence = { ...fence, candidates };
 }
 
 /**
  * Called when the replication status changes. Replies to pending status requests once the server confirms
  * that acknowledgements have stopped, because only then can candidates rely on the offset.
  */
-export function answerCandidates(turn: Turn): void {
-  const { nodes, replication, saveFault, fence } = turn.state;
+export function answerCandidates(step: StepContext): void {
+  const { nodes, replication, saveFault, fence } = step.state;
   if (fence === undefined || replication.acked?.isFenced !== true || saveFault !== undefined) return;
   for (const [id, question] of fence.candidates) {
     const node = nodes.get(id);
-    if (node !== undefined && question !== undefined) tell(turn, node, question, replication.acked);
+    if (node !== undefined && question !== undefined) tell(step, node, question, replication.acked);
   }
-  turn.state.fence = {
+  step.state.fence = {
     ...fence,
     candidates: withoutQuestions([...fence.candidates.keys()]),
   };
@@ -55,7 +55,7 @@ export function competingCandidatesOf({ myself, fence }: ClusterState): NodeId[]
 }
 
 /** Restores the fence that was saved in nodes.conf. */
-export function restoreFence({ state }: Turn, candidateIds: readonly NodeId[]): void {
+export function restoreFence({ state }: StepContext, candidateIds: readonly NodeId[]): void {
   state.fence = { candidates: withoutQuestions(candidateIds), inquireAtMs: 0, isOverdue: false };
 }
 
@@ -63,25 +63,25 @@ export function restoreFence({ state }: Turn, candidateIds: readonly NodeId[]): 
  * Called at every tick. Once the candidates' elections must have ended, asks them for the outcome, because a
  * `withdraw` may have been lost.
  */
-export function inquire(turn: Turn): void {
-  const { state, nowMs } = turn;
+export function inquire(step: StepContext): void {
+  const { state, nowMs } = step;
   const { myself, nodes, fence } = state;
   if (fence === undefined || nowMs <= fence.inquireAtMs) return;
-  if (isMaster(myself) && myself.slotCount === 0) return unfence(turn); // another candidate has taken the slots
+  if (isMaster(myself) && myself.slotCount === 0) return unfence(step); // another candidate has taken the slots
   state.fence = { ...fence, inquireAtMs: nowMs + ASK_EVERY_MS, isOverdue: true };
-  if (state.election.phase === "idle") release(turn, myself.id);
+  if (state.election.phase === "idle") release(step, myself.id);
   for (const id of competingCandidatesOf(state)) {
     const node = nodes.get(id);
     if (node === undefined) {
-      release(turn, id);
+      release(step, id);
       continue;
     }
     if (!fence.isOverdue)
-      turn.log(
+      step.log(
         "warning",
         `Replica ${id} may have taken over: no writes are acknowledged until it replies. If it is permanently gone, remove it with CLUSTER FORGET on all nodes.`,
       );
-    sendToPeer(turn, node, "inquire", myself.masterId ?? myself.id);
+    sendToPeer(step, node, "inquire", myself.masterId ?? myself.id);
   }
 }
 
@@ -89,10 +89,10 @@ export function inquire(turn: Turn): void {
  * Called when the shard has a new master, which may be this node. Releases the fence for the winner and for
  * this node. The fence remains for other candidates, which are polled soon.
  */
-export function releaseWinner(turn: Turn, winner: NodeId): void {
-  const { state, nowMs } = turn;
-  release(turn, winner);
-  release(turn, state.myself.id);
+export function releaseWinner(step: StepContext, winner: NodeId): void {
+  const { state, nowMs } = step;
+  release(step, winner);
+  release(step, state.myself.id);
   if (state.fence !== undefined) state.fence = { ...state.fence, inquireAtMs: nowMs + ASK_EVERY_MS };
 }
 
@@ -103,10 +103,10 @@ export const isAwaitingCandidates = ({ myself, fence }: ClusterState): boolean =
   fence !== undefined && isMaster(myself);
 
 /** Removes the fence. Called when no candidate is left, or when an operator's command overrides it. */
-export function unfence(turn: Turn): void {
-  if (turn.state.fence === undefined) return;
-  turn.state.fence = undefined;
-  turn.notes.health = true;
-  turn.saveSoon();
-  turn.do({ type: "fenceAcks", on: false });
+export function unfence(step: StepContext): void {
+  if (step.state.fence === undefined) return;
+  step.state.fence = undefined;
+  step.notes.health = true;
+  step.saveSoon();
+  step.do({ type: "fenceAcks", on: false });
 }

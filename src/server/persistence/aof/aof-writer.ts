@@ -8,7 +8,7 @@
 import { after, holdMs, soon, type Timer } from "../../../io/clock.ts";
 import type { AppendFile } from "../../../io/append-file/append-file.ts";
 import { DiskError, problemOf } from "../../../io/disk.ts";
-import { turn } from "../../../io/turn.ts";
+import { writeBatch } from "../../../io/turn.ts";
 import type { MutationLog } from "../../../log/mutation-log.ts";
 import type { AofStream } from "../../../log/aof-stream.ts";
 import { HeldReplies } from "../../client/held-replies.ts";
@@ -368,7 +368,7 @@ export class AofWriter {
     if (!isHolding) this.#release();
     this.#endPreparing?.();
     const isPreparing = this.#file !== undefined && !isHolding;
-    this.#endPreparing = isPreparing ? turn.prepareBy(() => this.write()) : undefined;
+    this.#endPreparing = isPreparing ? writeBatch.prepareBy(() => this.write()) : undefined;
   }
 
   #failed(error: unknown, isSyncFault = false): void {

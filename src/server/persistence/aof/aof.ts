@@ -11,7 +11,7 @@ import type { AppendOnly } from "../../../commands/administration.ts";
 import { monotonicMs } from "../../../io/clock.ts";
 import { AppendFile } from "../../../io/append-file/append-file.ts";
 import { DiskError, problemOf, remove, sizeOf } from "../../../io/disk.ts";
-import { type OutputBuffer, turn } from "../../../io/turn.ts";
+import { type OutputBuffer, writeBatch } from "../../../io/turn.ts";
 import {
   type AofManifest,
   type AofPart,
@@ -101,7 +101,7 @@ export class NodeAof implements AppendOnly {
     this.#writer = new AofWriter(this.#stream, {
       mutations: host.mutations,
       nowMs: monotonicMs,
-      setOutput: (output: OutputBuffer = turn) => host.clients.setOutput(output),
+      setOutput: (output: OutputBuffer = writeBatch) => host.clients.setOutput(output),
       get hasPeers() {
         return (host.cluster?.bus.connectionCount ?? 0) > 0;
       },

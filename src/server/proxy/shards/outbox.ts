@@ -14,21 +14,21 @@ const LONG_BYTES = 16_384;
 export const SHARD_ROOM = 65_536;
 
 /** So many turns what goes out may wait for more that is on its way: a pipeline is answered by several shards. */
-const PATIENCE_TURNS = 4;
+const MAX_DELAY_ITERATIONS = 4;
 
 let waiting: Outbox[] = [];
 
-function endTurn(): void {
+function endIteration(): void {
   const boxes = waiting;
   waiting = [];
-  for (const box of boxes) box.endTurn();
+  for (const box of boxes) box.endIteration();
 }
 
 export class Outbox {
   #bytes = new Uint8Array(FIRST_BYTES);
   #end = 0;
   #isWaiting = false;
-  #turns = 0;
+  #iterations = 0;
 
   /**
    * @param expectsMore whether more will soon follow what is there
@@ -54,17 +54,17 @@ export class Outbox {
 
   #wait(): void {
     this.#isWaiting = true;
-    if (waiting.push(this) === 1) soon(endTurn);
+    if (waiting.push(this) === 1) soon(endIteration);
   }
 
-  endTurn(): void {
+  endIteration(): void {
     this.#isWaiting = false;
-    if (this.#end > 0 && this.expectsMore() && ++this.#turns < PATIENCE_TURNS) this.#wait();
+    if (this.#end > 0 && this.expectsMore() && ++this.#iterations < MAX_DELAY_ITERATIONS) this.#wait();
     else this.flush();
   }
 
   flush(): void {
-    this.#turns = 0;
+    this.#iterations = 0;
     const end = this.#end;
     this.#end = 0;
     if (end > 0) this.connection.write(this.#bytes, 0, end);

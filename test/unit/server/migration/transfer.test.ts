@@ -6,7 +6,7 @@ import type { Connection, ConnectionUser } from "../../../../src/io/sockets.ts";
 import type { MigrateRequest } from "../../../../src/commands/generic/migrate.ts";
 import type { Packing } from "../../../../src/server/migration/packing.ts";
 import type { TargetLink, TargetLinks } from "../../../../src/server/migration/target-links.ts";
-import { type Outcome, Transfer, TURN_BYTES } from "../../../../src/server/migration/transfer.ts";
+import { type Outcome, Transfer, BYTES_PER_ITERATION } from "../../../../src/server/migration/transfer.ts";
 
 /** The longest piece, which the last one of a turn may be. */
 const PIECE_BYTES = 131_072;
@@ -79,8 +79,8 @@ test("a socket that takes all it is given is given a part in each turn", async (
   const whole = Buffer.concat(blocks);
   const { socket, sent, outcomes } = stage([...blocks]);
   const turns = await sent(whole.length);
-  expect(Math.max(...turns)).toBeLessThanOrEqual(TURN_BYTES + PIECE_BYTES);
-  expect(turns.length).toBeGreaterThan(whole.length / (TURN_BYTES + PIECE_BYTES));
+  expect(Math.max(...turns)).toBeLessThanOrEqual(BYTES_PER_ITERATION + PIECE_BYTES);
+  expect(turns.length).toBeGreaterThan(whole.length / (BYTES_PER_ITERATION + PIECE_BYTES));
   expect(Buffer.concat(socket.pieces).equals(whole)).toBe(true);
   socket.user?.received(Buffer.from("+OK\r\n"));
   expect(outcomes).toEqual([{ arrived: [true], error: undefined }]);
@@ -94,7 +94,7 @@ test("of one long block no more is given than can be copied when it is not taken
   expect(socket.sentBytes).toBe(2 * PIECE_BYTES);
   socket.takes = true;
   socket.drain();
-  expect(Math.max(...(await sent(whole.length)))).toBeLessThanOrEqual(TURN_BYTES + 3 * PIECE_BYTES);
+  expect(Math.max(...(await sent(whole.length)))).toBeLessThanOrEqual(BYTES_PER_ITERATION + 3 * PIECE_BYTES);
   expect(Buffer.concat(socket.pieces).equals(whole)).toBe(true);
 });
 

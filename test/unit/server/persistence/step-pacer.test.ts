@@ -1,7 +1,7 @@
 // Long work rests between two of its steps while clients ask for something, and not too often; no answer waits for a step.
 import { expect, test } from "bun:test";
 import { untilSoon } from "../../../../src/io/clock.ts";
-import { type Outlet, turn } from "../../../../src/io/turn.ts";
+import { type Outlet, writeBatch } from "../../../../src/io/turn.ts";
 import { Stats } from "../../../../src/server/node/stats.ts";
 import { StepPacer } from "../../../../src/server/persistence/step-pacer.ts";
 
@@ -47,6 +47,6 @@ test("what clients were answered since the last step goes out before the next", 
   const pong = Buffer.from("+PONG");
   const atStep = Promise.withResolvers<readonly string[]>();
   new StepPacer(new Stats(0), Infinity).next(() => atStep.resolve([...written]));
-  if (!turn.take(client, pong, 0, pong.length)) client.write(pong, 0, pong.length);
+  if (!writeBatch.take(client, pong, 0, pong.length)) client.write(pong, 0, pong.length);
   expect(await atStep.promise).toEqual(["+PONG"]);
 });

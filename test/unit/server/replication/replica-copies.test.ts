@@ -6,7 +6,7 @@ import { RdbReader } from "../../../../src/rdb/reader.ts";
 import type { Node } from "../../../../src/server/node/node.ts";
 import { codecOf } from "../../../../src/rdb/keyspace-sink.ts";
 import { COPY_WINDOW } from "../../../../src/server/replication/replica-copy.ts";
-import { TURN_BYTES } from "../../../../src/server/replication/master.ts";
+import { BYTES_PER_ITERATION } from "../../../../src/server/replication/master.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
 import { Random } from "../../../support/random.ts";
@@ -111,7 +111,7 @@ test("twenty that ask and do not read cost a window, and no turn more than its s
   const asked: Asked[] = [{ request: ["SYNC"] }, {}, { capabilities: ["eof"] }];
   const peers = Array.from({ length: 20 }, (_, i) => replica(node, { ...asked[i % 3], reads: false }));
   const most = await quiet(node, peers);
-  expect(most).toBeLessThanOrEqual(TURN_BYTES + 20 * 65536);
+  expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 20 * 65536);
   expect(node.replication.master.copyBytes).toBeLessThan(COPY_WINDOW + (2 << 20));
   for (const { queuedBytes } of peers) expect(queuedBytes).toBeLessThanOrEqual(2 * 65536);
   // As much was serialised as the window holds, once: a quarter of the values.
@@ -132,7 +132,7 @@ test("who reads is not held up by those who do not, and all read the same", asyn
   later(node, 0); // looks at who takes nothing
   later(node, 2000);
   const most = await quiet(node, readers);
-  expect(most).toBeLessThanOrEqual(TURN_BYTES + 65536);
+  expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 65536);
   expect(piecesOf(node)).toBe(240);
   const sent = readers.map((reader) => reader.taken());
   expect(read(node, sent[0] as string).keys).toBe(240);
@@ -234,7 +234,7 @@ test("those that must know the size share a file", async () => {
     replica(node, { reads: i % 2 === 0, capabilities: [], request: i < 6 ? ["SYNC"] : ["PSYNC", "?", -1] }),
   );
   const most = await quiet(node, all);
-  expect(most).toBeLessThanOrEqual(TURN_BYTES + 12 * 65536);
+  expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 12 * 65536);
   expect(piecesOf(node)).toBe(200);
   expect(node.replication.master.copyBytes).toBeLessThan(3 << 20);
   for (const [i, peer] of all.entries()) {
@@ -311,7 +311,7 @@ test("many that come back to an old offset share the backlog", async () => {
   const stuck = Array.from({ length: 50 }, () => replica(node, { reads: false, request }));
   const readers = Array.from({ length: 2 }, () => replica(node, { request }));
   const most = await quiet(node, [...stuck, ...readers]);
-  expect(most).toBeLessThanOrEqual(TURN_BYTES + 65536);
+  expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 65536);
   for (const { queuedBytes } of stuck) expect(queuedBytes).toBeLessThanOrEqual(2 * 65536);
   const sets = readers.map(
     (peer) => peer.taken().split(encodeRequest(["SET"]).toString().slice(4)).length - 1,

@@ -5,7 +5,7 @@ import { AppendFile } from "../../../../../src/io/append-file/append-file.ts";
 import { soon } from "../../../../../src/io/clock.ts";
 import { DiskError } from "../../../../../src/io/disk.ts";
 import type { Outlet, OutputBuffer } from "../../../../../src/io/turn.ts";
-import { turn } from "../../../../../src/io/turn.ts";
+import { writeBatch } from "../../../../../src/io/turn.ts";
 import { MutationLog } from "../../../../../src/log/mutation-log.ts";
 import { AofStream } from "../../../../../src/log/aof-stream.ts";
 import {
@@ -92,7 +92,7 @@ class World implements AofWriterHost {
   isSaving = false;
   skipsSync = false;
   readonly mutations = new MutationLog();
-  output: OutputBuffer = turn;
+  output: OutputBuffer = writeBatch;
   faults = 0;
   /** Where the log was on disk up to, each time that was told. */
   readonly syncedTo: number[] = [];
@@ -113,7 +113,7 @@ class World implements AofWriterHost {
   nowMs(): number {
     return this.ms;
   }
-  setOutput(output: OutputBuffer = turn): void {
+  setOutput(output: OutputBuffer = writeBatch): void {
     this.output = output;
   }
   faultChanged(): void {
@@ -256,7 +256,7 @@ test("always: while a disk that was quick stalls the event loop goes on, and wha
   await ask();
   expect([file.syncsWithin, a.seen]).toEqual([1, "+"]);
   const told = Buffer.from("PONG");
-  if (!turn.take(peer, told, 0, told.length)) peer.write(told, 0, told.length); // the cluster's bus has no part in it
+  if (!writeBatch.take(peer, told, 0, told.length)) peer.write(told, 0, told.length); // the cluster's bus has no part in it
   world.answer(b, "read");
   await ask();
   expect([peer.seen, a.seen, b.seen, file.appends]).toEqual(["PONG", "+", "", 2]);
@@ -544,7 +544,7 @@ test("replies are held no longer once the policy is another", async () => {
   world.set("2");
   world.answer(client, "OK");
   world.writer.policy = "no";
-  expect([client.seen, world.output]).toEqual(["OKOK", turn]);
+  expect([client.seen, world.output]).toEqual(["OKOK", writeBatch]);
   expect([world.stream.length, world.file.syncsNow]).toEqual([0, 1]); // before they were sent
   world.file.synced();
   await turnOver();
