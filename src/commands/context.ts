@@ -162,7 +162,7 @@ export interface Client {
    * Receives the argument of each ECHO. Replication streams use ECHO to carry control records for slot
    * migration. Undefined for ordinary clients.
    */
-  readonly onRemark?: ((text: string) => void) | undefined;
+  readonly onControlRecord?: ((text: string) => void) | undefined;
   /** Closes the connection after the pending replies have been sent. */
   finish(): void;
   /** Closes the connection immediately and logs `reason`. */

@@ -147,7 +147,7 @@ function endWithSignals(node: Node, removePidFile: () => void): void {
 }
 
 function tellMoot({ config, log }: Node): void {
-  for (const remark of config.mootRemarks()) log.warn(remark);
+  for (const warning of config.ignoredDirectiveWarnings()) log.warn(warning);
 }
 
 /**

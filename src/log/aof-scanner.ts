@@ -25,7 +25,7 @@ const LINE_LIMIT = 1024;
 const LONGEST = 2 ** 32;
 
 /** What the scanner expects next. `end` is the CRLF after an argument. */
-type Place = "request" | "remark" | "count" | "length" | "argument" | "end";
+type Place = "request" | "annotation" | "count" | "length" | "argument" | "end";
 
 export class AofScanner {
   /** Offset of the end of the last complete command or transaction. */
@@ -73,8 +73,8 @@ export class AofScanner {
       if (this.#place === "request" && byte === HASH) {
         handOn(i);
         taken = i + 1;
-        this.#enter("remark");
-      } else if (this.#place === "remark") {
+        this.#enter("annotation");
+      } else if (this.#place === "annotation") {
         taken = i + 1;
         if (byte === LF) this.#endRequest();
         else if (++this.#lineLength > LINE_LIMIT) throw this.#error("annotation line is too long");
@@ -160,7 +160,7 @@ export class AofScanner {
 
   /** Finishes the command or annotation that ends with the current byte. */
   #endRequest(): void {
-    const word = this.#place === "remark" ? undefined : this.#word?.toUpperCase();
+    const word = this.#place === "annotation" ? undefined : this.#word?.toUpperCase();
     if (word === "MULTI") this.#isInTransaction = true;
     if (word === "EXEC") this.#isInTransaction = false;
     if (!this.#isInTransaction) this.wholeTo = this.#at + 1;

@@ -11,13 +11,16 @@ import type { LogRecord, RecordReader } from "./mutation-log.ts";
 import { SharedBytes } from "./shared-bytes.ts";
 
 /** Prefix of all control records: the ECHO commands that carry slotmesh metadata in the stream. */
-export const REMARK = "slotmesh:";
+export const CONTROL_RECORD_PREFIX = "slotmesh:";
 
 /** Encodes the commands that select a database. */
 export function selecting(database: number): Uint8Array {
   const hidden = hiddenName(database);
   if (hidden === undefined) return encodeRequest(["SELECT", database]);
-  return joinBytes([encodeRequest(["SELECT", 0]), encodeRequest(["ECHO", `${REMARK}${hidden}`])]);
+  return joinBytes([
+    encodeRequest(["SELECT", 0]),
+    encodeRequest(["ECHO", `${CONTROL_RECORD_PREFIX}${hidden}`]),
+  ]);
 }
 
 export abstract class RecordStream extends SharedBytes implements RecordReader {

@@ -11,24 +11,26 @@
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { NodeId } from "../cluster/bus/message.ts";
 import { rangesOf, rangeText } from "../cluster/bus/slot-bitmap.ts";
-import { REMARK } from "../log/record-stream.ts";
+import { CONTROL_RECORD_PREFIX } from "../log/record-stream.ts";
 import { hiddenDatabase } from "../rdb/hidden-databases.ts";
 
-export type Remark =
+export type ControlRecord =
   | { readonly type: "database"; readonly database: number }
   | { readonly type: "arrived" | "left" | "staying"; readonly slots: readonly number[] }
   | { readonly type: "leaving"; readonly slots: readonly number[]; readonly target: NodeId };
 
 const PATTERN = /^slotmesh:(?:(arrived|left|staying)|leaving ([0-9a-f]{40}))((?: \d{1,5}(?:-\d{1,5})?)+)$/;
 
-export function formatRemark(remark: Exclude<Remark, { type: "database" }>): string {
-  const target = remark.type === "leaving" ? ` ${remark.target}` : "";
-  return `${REMARK}${remark.type}${target} ${formatSlots(remark.slots)}`;
+export function formatControlRecord(record: Exclude<ControlRecord, { type: "database" }>): string {
+  const target = record.type === "leaving" ? ` ${record.target}` : "";
+  return `${CONTROL_RECORD_PREFIX}${record.type}${target} ${formatSlots(record.slots)}`;
 }
 
 /** Parses a control record. Returns undefined if the text is not one of these records. */
-export function parseRemark(text: string): Remark | undefined {
-  const database = text.startsWith(REMARK) ? hiddenDatabase(text.slice(REMARK.length)) : undefined;
+export function parseControlRecord(text: string): ControlRecord | undefined {
+  const database = text.startsWith(CONTROL_RECORD_PREFIX)
+    ? hiddenDatabase(text.slice(CONTROL_RECORD_PREFIX.length))
+    : undefined;
   if (database !== undefined) return { type: "database", database };
   const [, type, target, ranges] = PATTERN.exec(text) ?? [];
   if (ranges === undefined) return undefined;

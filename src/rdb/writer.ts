@@ -33,7 +33,7 @@ export const HIDDEN_STREAM_FIELD = "slotmesh-stream-database";
  * snapshot. It describes slots that are being exported (migration/control-records.ts) or the in-sync replicas
  * (replication/in-sync-replicas.ts).
  */
-export const REMARK_FIELD = "slotmesh-remark";
+export const CONTROL_RECORD_FIELD = "slotmesh-remark";
 
 /** Updates the CRC-64 `crc` with `bytes`. Implemented by the engine. */
 export type Checksum = (crc: bigint, bytes: Uint8Array) => bigint;
@@ -48,7 +48,7 @@ export interface RdbOrigin {
   readonly replication?: { readonly database: number; readonly replId: string; readonly offset: number };
   /** Identifies an AOF in the same directory that is older than this RDB. */
   readonly newerThan?: string;
-  readonly remarks?: readonly string[];
+  readonly controlRecords?: readonly string[];
   /** Source code of the function libraries, each already encoded as an RDB string. */
   readonly libraries?: readonly Uint8Array[];
 }
@@ -86,7 +86,7 @@ export class RdbWriter {
     }
     this.#aux("aof-base", origin.aofBase ? 1 : 0);
     if (origin.newerThan !== undefined) this.#aux(NEWER_THAN, origin.newerThan);
-    for (const remark of origin.remarks ?? []) this.#aux(REMARK_FIELD, remark);
+    for (const record of origin.controlRecords ?? []) this.#aux(CONTROL_RECORD_FIELD, record);
     for (const library of origin.libraries ?? []) {
       this.#put(Uint8Array.of(RDB_FUNCTION2));
       this.#put(library);

@@ -18,7 +18,7 @@
 //    master had when the replica connected.
 // 4. The RDB of a full sync includes the last record before the snapshot. An in-sync replica that needs a
 //    full sync therefore stays in the set, even if its master fails in the meantime.
-import { REMARK } from "../log/record-stream.ts";
+import { CONTROL_RECORD_PREFIX } from "../log/record-stream.ts";
 
 export interface InSyncReplicas {
   /** Number of in-sync replicas that must have a write before it is committed. */
@@ -41,7 +41,7 @@ export interface Member {
 export const isAmong = (inSyncReplicas: InSyncReplicas | undefined, member: Member | undefined): boolean =>
   member !== undefined && inSyncReplicas?.sessions.get(member.id) === member.session;
 
-const NAME = `${REMARK}holders `;
+const NAME = `${CONTROL_RECORD_PREFIX}holders `;
 const MEMBER = /^([0-9a-f]{40})\/([0-9a-f]{8})$/;
 
 /**

@@ -33,7 +33,7 @@ export function ping({ client }: Context, args: Args, reply: Reply): void {
 }
 
 export function echo(ctx: Context, args: Args, reply: Reply): void {
-  ctx.client.onRemark?.(args.latin1(1));
+  ctx.client.onControlRecord?.(args.latin1(1));
   reply.bulk(args.at(1));
 }
 

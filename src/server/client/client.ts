@@ -91,7 +91,7 @@ export class ClientConnection implements Client, ConnectionUser {
   /** Asked about commands that do not exist; true = it was dealt with. */
   onUnknown: ((name: string) => boolean) | undefined;
   /** Told what it says by ECHO. */
-  onRemark: ((text: string) => void) | undefined;
+  onControlRecord: ((text: string) => void) | undefined;
 
   readonly decoder = new Decoder();
   readonly input: Input;

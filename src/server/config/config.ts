@@ -186,7 +186,7 @@ export class Config implements Configuration {
   }
 
   /** For the log: what is said of them, or of those among them that CONFIG SET named. */
-  mootRemarks(names?: readonly string[]): readonly string[] {
+  ignoredDirectiveWarnings(names?: readonly string[]): readonly string[] {
     const meant = names?.map(findDirective);
     return this.moot()
       .filter((name) => meant?.includes(name) ?? true)

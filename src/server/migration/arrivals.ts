@@ -10,7 +10,7 @@ import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { bitmapOf } from "../../cluster/bus/slot-bitmap.ts";
 import type { Client } from "../../commands/context.ts";
 import { monotonicUs } from "../../io/clock.ts";
-import { formatRemark, parseRemark } from "../../migration/remarks.ts";
+import { formatControlRecord, parseControlRecord } from "../../migration/remarks.ts";
 import { RequestSink } from "../../rdb/as-requests.ts";
 import { codecOf, KeyspaceSink, type KeyspaceParts } from "../../rdb/keyspace-sink.ts";
 import { RdbReader, type RdbKey, type RdbPiece, type RdbSink } from "../../rdb/reader.ts";
@@ -134,30 +134,30 @@ export class Arrivals {
       arrivedKeys.add(slots);
       blocking.arrived(bitmapOf(slots));
       cron.wake();
-      changes.remark(formatRemark({ type: "arrived", slots }), slots[0]!);
+      changes.logControlRecord(formatControlRecord({ type: "arrived", slots }), slots[0]!);
     });
   }
 
   /** What our master's stream, or an append-only file, says besides its changes. */
   heard(client: Client, text: string): void {
-    const remark = parseRemark(text);
-    switch (remark?.type) {
+    const record = parseControlRecord(text);
+    switch (record?.type) {
       case undefined:
         return;
       case "database":
-        client.database = remark.database;
+        client.database = record.database;
         return;
       case "arrived":
-        for (const slot of remark.slots) this.parts.cluster?.noteImport(slot);
-        return this.adopt(remark.slots);
+        for (const slot of record.slots) this.parts.cluster?.noteImport(slot);
+        return this.adopt(record.slots);
       case "leaving":
-        return this.parts.departures.leaving(remark.slots, remark.target);
+        return this.parts.departures.leaving(record.slots, record.target);
       case "left":
-        return this.parts.departures.heardLeft(remark.slots);
+        return this.parts.departures.heardLeft(record.slots);
       case "staying":
-        return this.parts.departures.staying(remark.slots);
+        return this.parts.departures.staying(record.slots);
       default:
-        remark satisfies never;
+        record satisfies never;
     }
   }
 

@@ -6,7 +6,7 @@
 // masters finds each key once.
 import { DEPARTED_DATABASE } from "../../../assembly/abi.ts";
 import type { NodeId } from "../../cluster/bus/message.ts";
-import { formatRemark, slotsByTarget } from "../../migration/remarks.ts";
+import { formatControlRecord, slotsByTarget } from "../../migration/remarks.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { SlotDeletions, type SlotDeletionsParts } from "./slot-deletions.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
@@ -29,7 +29,7 @@ export class Departures {
   /** Another node may have the slots at any moment from here on. */
   leaving(slots: readonly number[], target: NodeId): void {
     for (const slot of slots) this.#targets.set(slot, target);
-    this.#tell(formatRemark({ type: "leaving", slots, target }), slots);
+    this.#tell(formatControlRecord({ type: "leaving", slots, target }), slots);
   }
 
   /**
@@ -38,7 +38,7 @@ export class Departures {
    */
   staying(slots: readonly number[]): void {
     for (const slot of slots) this.#targets.delete(slot);
-    if (!this.parts.pauses.holdsWrites) this.#tell(formatRemark({ type: "staying", slots }), slots);
+    if (!this.parts.pauses.holdsWrites) this.#tell(formatControlRecord({ type: "staying", slots }), slots);
   }
 
   /** This slot is being imported again. Its keys may be the only copy, so `settle` must not delete them. */
@@ -61,7 +61,7 @@ export class Departures {
   }
 
   tellLeft(slots: readonly number[]): void {
-    this.#tell(formatRemark({ type: "left", slots }), slots);
+    this.#tell(formatControlRecord({ type: "left", slots }), slots);
   }
 
   /** @returns those whose keys are still to be deleted */
@@ -92,9 +92,9 @@ export class Departures {
   }
 
   /** What those that follow us from here on have to know, and would have read in the log before. */
-  get remarks(): readonly string[] {
+  get controlRecords(): readonly string[] {
     return [...slotsByTarget(this.#targets)].map(([target, slots]) =>
-      formatRemark({ type: "leaving", slots, target }),
+      formatControlRecord({ type: "leaving", slots, target }),
     );
   }
 
@@ -111,8 +111,8 @@ export class Departures {
     return doubtful;
   }
 
-  #tell(remark: string, slots: readonly number[]): void {
+  #tell(record: string, slots: readonly number[]): void {
     const { changes, frame } = this.parts;
-    frame.run(() => changes.remark(remark, slots[0] ?? 0));
+    frame.run(() => changes.logControlRecord(record, slots[0] ?? 0));
   }
 }

@@ -41,7 +41,7 @@ export function configure(node: Node, client: Client, pairs: Pairs, answer: Answ
   const set = (): SettingRefused | undefined => {
     const refused = config.set(pairs, isFromHere);
     if (refused === undefined)
-      for (const remark of config.mootRemarks(pairs.map(([name]) => name))) log.warn(remark);
+      for (const warning of config.ignoredDirectiveWarnings(pairs.map(([name]) => name))) log.warn(warning);
     return refused;
   };
   if (JSON.stringify(next) === JSON.stringify(before)) return answer(node.reply, set());

@@ -79,8 +79,8 @@ export class ReplicaCopy {
       usedMemory: memory.usedBytes,
       aofBase: false,
       replication: { database, replId, offset },
-      remarks: [
-        ...host.departures.remarks,
+      controlRecords: [
+        ...host.departures.controlRecords,
         ...(inSyncReplicas === undefined ? [] : [formatInSyncReplicas(inSyncReplicas)]),
       ],
       libraries: host.functions.saved,

@@ -2,11 +2,11 @@
 // a moment's work: a small one is put in place in one go, and nobody finds the server loading. A server that holds
 // data keeps it, and serves it where that is allowed, until the copy is complete on disk and known to be good: a master
 // that dies half-way through a copy, or holds what we cannot, must not cost its replica all it had.
-import { parseRemark } from "../../migration/remarks.ts";
+import { parseControlRecord } from "../../migration/remarks.ts";
 import { Spool } from "../../io/disk.ts";
 import { hiddenDatabase } from "../../rdb/hidden-databases.ts";
 import { beyond, codecOf, isDatabase, KeyspaceSink } from "../../rdb/keyspace-sink.ts";
-import { HIDDEN_STREAM_FIELD, REMARK_FIELD } from "../../rdb/writer.ts";
+import { HIDDEN_STREAM_FIELD, CONTROL_RECORD_FIELD } from "../../rdb/writer.ts";
 import { RdbReader } from "../../rdb/reader.ts";
 import { type InSyncReplicas, parseInSyncReplicas } from "../../replication/holders.ts";
 import type { ReceivedBase } from "../persistence/aof/received-base.ts";
@@ -126,16 +126,16 @@ export class ReplicaLoader {
 
   #noteFact(name: string, value: string): void {
     if (name === HIDDEN_STREAM_FIELD) this.#streamDatabase = hiddenDatabase(value) ?? 0;
-    if (name === REMARK_FIELD) this.#noteRemark(value);
+    if (name === CONTROL_RECORD_FIELD) this.#onControlRecord(value);
     if (name !== "repl-stream-db") return;
     this.#streamDatabase = Number(value);
     if (!isDatabase(this.host, this.#streamDatabase)) throw beyond(this.host, this.#streamDatabase);
   }
 
-  #noteRemark(text: string): void {
+  #onControlRecord(text: string): void {
     this.#inSyncReplicas ??= parseInSyncReplicas(text);
-    const remark = parseRemark(text);
-    if (remark?.type === "leaving") this.host.departures.leaving(remark.slots, remark.target);
+    const record = parseControlRecord(text);
+    if (record?.type === "leaving") this.host.departures.leaving(record.slots, record.target);
   }
 
   #replace(): void {

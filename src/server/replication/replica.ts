@@ -447,7 +447,7 @@ export class ReplicationReplica {
         stopped: (what) => (this.#fault ??= `the replication stream contains ${what}`),
       });
       client.database = this.#database;
-      client.onRemark = (text) => {
+      client.onControlRecord = (text) => {
         const inSyncReplicas = parseInSyncReplicas(text);
         if (inSyncReplicas === undefined) this.host.arrivals.heard(client, text);
         else this.inSyncReplicas = inSyncReplicas.copies === 0 ? undefined : inSyncReplicas;

@@ -127,7 +127,7 @@ export class Changes {
   }
 
   /** Logs what is no change, for those that know what it means: see migration/remarks.ts. @param slot one it is about */
-  remark(text: string, slot: number): void {
+  logControlRecord(text: string, slot: number): void {
     this.flush();
     if (this.isLogged) this.#unit.append(0, slot, encodeRequest(["ECHO", text]), false);
   }

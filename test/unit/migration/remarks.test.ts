@@ -1,25 +1,28 @@
 import { expect, test } from "bun:test";
 import { ARRIVING_DATABASE, DEPARTED_DATABASE } from "../../../assembly/abi.ts";
 import { selecting } from "../../../src/log/record-stream.ts";
-import { formatRemark, parseRemark } from "../../../src/migration/remarks.ts";
+import { formatControlRecord, parseControlRecord } from "../../../src/migration/remarks.ts";
 
 const NODE = "0123456789abcdef".repeat(3).slice(0, 40);
 
 test("remarks about slots are read as they were written", () => {
   const slots = [0, 1, 2, 7, 16382, 16383];
-  const text = formatRemark({ type: "arrived", slots });
+  const text = formatControlRecord({ type: "arrived", slots });
   expect(text).toBe("slotmesh:arrived 0-2 7 16382-16383");
-  expect(parseRemark(text)).toEqual({ type: "arrived", slots });
+  expect(parseControlRecord(text)).toEqual({ type: "arrived", slots });
   const leaving = { type: "leaving", slots, target: NODE } as const;
-  expect(formatRemark(leaving)).toBe(`slotmesh:leaving ${NODE} 0-2 7 16382-16383`);
-  expect(parseRemark(formatRemark(leaving))).toEqual(leaving);
-  expect(parseRemark(formatRemark({ type: "left", slots: [5] }))).toEqual({ type: "left", slots: [5] });
+  expect(formatControlRecord(leaving)).toBe(`slotmesh:leaving ${NODE} 0-2 7 16382-16383`);
+  expect(parseControlRecord(formatControlRecord(leaving))).toEqual(leaving);
+  expect(parseControlRecord(formatControlRecord({ type: "left", slots: [5] }))).toEqual({
+    type: "left",
+    slots: [5],
+  });
 });
 
 test("databases that no client gets into are read as they were selected", () => {
   for (const database of [ARRIVING_DATABASE, DEPARTED_DATABASE]) {
     const [, text = ""] = /(slotmesh:\w+)\r\n$/.exec(Buffer.from(selecting(database)).toString()) ?? [];
-    expect(parseRemark(text)).toEqual({ type: "database", database });
+    expect(parseControlRecord(text)).toEqual({ type: "database", database });
   }
 });
 
@@ -32,8 +35,11 @@ test.each([
   "slotmesh:gone 1",
   "slotmesh:arrived 1 ",
   "slotmesh:leaving 1",
-])("'%s' is no remark", (text) => expect(parseRemark(text)).toBe(undefined));
+])("'%s' is no remark", (text) => expect(parseControlRecord(text)).toBe(undefined));
 
 test("slots that are none are passed over", () => {
-  expect(parseRemark("slotmesh:staying 16383-99999 99999")).toEqual({ type: "staying", slots: [16383] });
+  expect(parseControlRecord("slotmesh:staying 16383-99999 99999")).toEqual({
+    type: "staying",
+    slots: [16383],
+  });
 });

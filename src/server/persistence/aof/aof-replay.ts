@@ -142,7 +142,7 @@ export class AofReplay implements DataReader {
         this.#fault ??= { what, beforeEnd: client.input.end - client.decoder.start };
       },
     });
-    client.onRemark = (text) => this.host.arrivals.heard(client, text);
+    client.onControlRecord = (text) => this.host.arrivals.heard(client, text);
     return client;
   }
 }

@@ -31,10 +31,10 @@ describe("CONFIG GET and SET", () => {
       ["primaryauth", ""],
     ]);
     accept(config, [["set-max-listpack-value", "32"]]);
-    expect(config.mootRemarks(["hz", "SET-max-listpack-value"])).toEqual([
+    expect(config.ignoredDirectiveWarnings(["hz", "SET-max-listpack-value"])).toEqual([
       "The directive 'set-max-listpack-value' has no effect here: '32' is passed over (small sets of strings are kept as in Redis 7.0)",
     ]);
-    expect(config.mootRemarks(["hz"])).toEqual([]);
+    expect(config.ignoredDirectiveWarnings(["hz"])).toEqual([]);
   });
 
   test("all pairs are set or none", () => {

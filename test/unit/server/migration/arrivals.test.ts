@@ -184,7 +184,7 @@ test.each(["its own", "its master's"])(
     ["watched", "{watched}", "expired", "absent"].forEach((key, i) => watchers[i]!.ask("WATCH", key));
     node.arrivals.open(streamTo(node)).feed(rdbOf(source));
     const stream = streamTo(node);
-    stream.onRemark = (text) => node.arrivals.heard(stream, text);
+    stream.onControlRecord = (text) => node.arrivals.heard(stream, text);
     if (whose === "its own") node.arrivals.adopt(ALL);
     else node.dispatcher.receive(stream, encodeRequest(["ECHO", "slotmesh:arrived 0-16383"]));
     expect(waiter!.taken()).toContain("1-1");

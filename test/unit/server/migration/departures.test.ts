@@ -34,7 +34,7 @@ test("a replica that is promoted deletes what its master had handed over, and no
   });
   Object.defineProperty(replica, "departures", { value: departures });
   const stream = streamTo(replica);
-  stream.onRemark = (text) => replica.arrivals.heard(stream, text);
+  stream.onControlRecord = (text) => replica.arrivals.heard(stream, text);
   for (const run of master.backlog.peekAll(reader)) replica.dispatcher.receive(stream, run.slice());
   expect(slots.map((slot) => replica.keys.countInSlot(slot, 0))).toEqual([1, 1, 1, 1]);
   expect(departures.settle()).toEqual(new Map([[b, TARGET]]));
@@ -50,7 +50,7 @@ test("while writes are held the log stays as it is", () => {
   master.pauses.begin("failover", "write", Date.now() + 60_000);
   master.departures.staying([1]);
   expect(master.backlog.end).toBe(end);
-  expect(master.departures.remarks).toEqual([`slotmesh:leaving ${TARGET} 2`]);
+  expect(master.departures.controlRecords).toEqual([`slotmesh:leaving ${TARGET} 2`]);
 });
 
 test("a replica that gets a copy knows which slots are leaving, and forgets what it knew", () => {
@@ -73,5 +73,5 @@ test("a replica that gets a copy knows which slots are leaving, and forgets what
   );
   for (const bytes of copy.bytes.peekAll(reader)) loader.take(bytes.slice());
   loader.end();
-  expect(replica.departures.remarks).toEqual([`slotmesh:leaving ${TARGET} 1-2 9`]);
+  expect(replica.departures.controlRecords).toEqual([`slotmesh:leaving ${TARGET} 1-2 9`]);
 });
