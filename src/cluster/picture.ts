@@ -10,7 +10,7 @@ import type { ClusterState } from "./state.ts";
  * @returns a function that restores it; call it only right after the same step, before the step's effects are
  * executed
  */
-export function takePicture(state: ClusterState): () => void {
+export function takeCheckpoint(state: ClusterState): () => void {
   const { currentEpoch, lastVoteEpoch, ok, current, size, solo, unsettledSinceMs, election, manual } = state;
   const { epochSetAside, replacedTicks, askedSiblingsAtMs, fence, recovery, peersDueAtMs } = state;
   const plain = {
@@ -58,7 +58,7 @@ export function takePicture(state: ClusterState): () => void {
  * Takes a checkpoint that covers a change to one slot's owner or migration state, but no change of epoch or
  * role. Thousands of slots may change in a row, and a full checkpoint costs more than each change.
  */
-export function takeSlotPicture(state: ClusterState, slot: number): () => void {
+export function takeSlotCheckpoint(state: ClusterState, slot: number): () => void {
   const { slots, ok, size } = state;
   const owner = slots.owner(slot);
   const isDisowned = slots.isDisowned(slot);

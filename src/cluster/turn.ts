@@ -10,7 +10,7 @@ import { isOffsetFinal } from "./failover/manual-failover.ts";
 import { useInbound } from "./links.ts";
 import { hasNoAddress, type ClusterNode } from "./node.ts";
 import type { KeyspaceView } from "./options.ts";
-import { takePicture, takeSlotPicture } from "./picture.ts";
+import { takeCheckpoint, takeSlotCheckpoint } from "./picture.ts";
 import { shareSlots } from "./slot-table.ts";
 import type { ClusterState } from "./state.ts";
 
@@ -121,7 +121,7 @@ export class StepContext {
   /** Takes a checkpoint. If this step's save fails, all later changes are rolled back together. */
   beginVenture(): void {
     if (this.venture?.scope === "everything") return;
-    this.#remember("everything", takePicture(this.state));
+    this.#remember("everything", takeCheckpoint(this.state));
   }
 
   /**
@@ -129,7 +129,7 @@ export class StepContext {
    * anything else.
    */
   beginSlotVenture(slot: number): void {
-    this.#remember("slot", takeSlotPicture(this.state, slot));
+    this.#remember("slot", takeSlotCheckpoint(this.state, slot));
   }
 
   #remember(scope: "everything" | "slot", putBack: () => void): void {

@@ -17,9 +17,9 @@ interface MemberState {
   readonly state: "ok" | "fail" | "down";
 }
 
-export type Picture = ReadonlyMap<ClusterMember, MemberState>;
+export type TopologySnapshot = ReadonlyMap<ClusterMember, MemberState>;
 
-export const pictureOf = (members: readonly Member[]): Picture =>
+export const snapshotOf = (members: readonly Member[]): TopologySnapshot =>
   new Map(members.map((member) => [member.handle, stateOf(member)]));
 
 function stateOf({ handle: { role, masterPort }, node }: Member): MemberState {
@@ -32,7 +32,7 @@ function stateOf({ handle: { role, masterPort }, node }: Member): MemberState {
   };
 }
 
-function* changesBetween(before: Picture, now: Picture): Generator<ClusterEvent> {
+function* changesBetween(before: TopologySnapshot, now: TopologySnapshot): Generator<ClusterEvent> {
   for (const [node, { role, masterPort, state }] of now) {
     const last = before.get(node);
     if (state !== last?.state) yield { type: "state", node, state };
@@ -41,7 +41,11 @@ function* changesBetween(before: Picture, now: Picture): Generator<ClusterEvent>
   }
 }
 
-function* gainsOf(to: ClusterMember, before: Picture, now: Picture): Generator<ClusterEvent> {
+function* gainsOf(
+  to: ClusterMember,
+  before: TopologySnapshot,
+  now: TopologySnapshot,
+): Generator<ClusterEvent> {
   const gained = new Map<ClusterMember | undefined, number[]>();
   forEachSlotBeyond(now.get(to)!.slots, before.get(to)?.slots ?? emptyBitmap(), (slot) => {
     const [from] = [...before].find(([, { slots }]) => hasSlot(slots, slot)) ?? [];
@@ -59,8 +63,8 @@ function* gainsOf(to: ClusterMember, before: Picture, now: Picture): Generator<C
  * @param takeSnapshot returns the current snapshot, or undefined to end the iteration
  */
 export function changesSince(
-  before: Picture,
-  look: () => Picture | undefined,
+  before: TopologySnapshot,
+  look: () => TopologySnapshot | undefined,
 ): AsyncGenerator<ClusterEvent, void, void> {
   const told: ClusterEvent[] = [];
   let last = before;

@@ -17,7 +17,7 @@ import type {
   EmbeddedCluster,
   SlotRange,
 } from "./api.ts";
-import { changesSince, pictureOf } from "./changes.ts";
+import { changesSince, snapshotOf } from "./changes.ts";
 import type { Member } from "./cluster-handle.ts";
 import { Conditions } from "./conditions.ts";
 import { fill } from "./fill.ts";
@@ -168,8 +168,8 @@ export class Cluster {
   }
 
   events(): AsyncIterableIterator<ClusterEvent> {
-    return changesSince(pictureOf(this.members), () =>
-      this.#isStopped ? undefined : pictureOf(this.members),
+    return changesSince(snapshotOf(this.members), () =>
+      this.#isStopped ? undefined : snapshotOf(this.members),
     );
   }
 

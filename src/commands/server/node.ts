@@ -80,8 +80,8 @@ export function lolwut(ctx: Context, args: Args, reply: Reply): void {
   const sizes = Array.from({ length: Math.min(most, args.count - 3) }, (_, i) =>
     Number(integerAt(args, 3 + i)),
   );
-  const picture = drawMesh(ctx.nowMs, version, sizes[0], sizes[most - 1]);
-  reply.verbatim("txt", `${picture}\nslotmesh ver. ${ctx.server.admin.version}\n`);
+  const image = drawMesh(ctx.nowMs, version, sizes[0], sizes[most - 1]);
+  reply.verbatim("txt", `${image}\nslotmesh ver. ${ctx.server.admin.version}\n`);
 }
 
 export function slowlogGet(ctx: Context, args: Args, reply: Reply): void {

@@ -6,7 +6,7 @@ import { FLAG_MASTER } from "../../../src/cluster/bus/message.ts";
 import { type ClusterNode, isMaster } from "../../../src/cluster/node.ts";
 import { describeNodes } from "../../../src/cluster/nodes-conf.ts";
 import { DEFAULT_OPTIONS } from "../../../src/cluster/options.ts";
-import { takePicture, takeSlotPicture } from "../../../src/cluster/picture.ts";
+import { takeCheckpoint, takeSlotCheckpoint } from "../../../src/cluster/picture.ts";
 import { RouteTable } from "../../../src/cluster/route.ts";
 import { addSlot, countSlots, hasSlot, removeSlot } from "../../../src/cluster/bus/slot-bitmap.ts";
 import { ClusterState } from "../../../src/cluster/state.ts";
@@ -56,7 +56,8 @@ test("the text of slots and the table of slots served are those of the moment, w
     const slot = anySlot(random);
     const what = random.below(8);
     // What a promise that could not be saved leaves behind.
-    const undo = what === 0 ? takePicture(state) : what === 1 ? takeSlotPicture(state, slot) : undefined;
+    const undo =
+      what === 0 ? takeCheckpoint(state) : what === 1 ? takeSlotCheckpoint(state, slot) : undefined;
     if (what === 0 || what === 2) changeMany();
     changeOne(slot);
     if (undo !== undefined && random.below(2) === 0) describeNodes(state);
