@@ -234,7 +234,7 @@ export const NO_SLOT = 16384;
 /** Number of databases that clients can select. */
 export const DATABASE_COUNT = 16;
 /** Staging database for the keys of slots being imported, until this node owns the slots. */
-export const ARRIVING_DATABASE = DATABASE_COUNT;
+export const IMPORTING_DATABASE = DATABASE_COUNT;
 /** Staging database for the keys of slots that another node has taken over, until the keys are deleted. */
 export const DEPARTED_DATABASE = DATABASE_COUNT + 1;
 /** Number of databases, including the two staging databases. */

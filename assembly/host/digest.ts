@@ -4,7 +4,7 @@
 //   mix:  digest = SHA-1(digest xor SHA-1(bytes))    for ordered data
 //   add:  digest = digest xor SHA-1(bytes)           for unordered data, such as keys and set members
 import {
-  ARRIVING_DATABASE,
+  IMPORTING_DATABASE,
   DATABASE_COUNT,
   DEPARTED_DATABASE,
   SLOT_COUNT,
@@ -128,16 +128,16 @@ export function digestKey(key: usize, length: u32): void {
  */
 export function digestAll(): void {
   memory.fill(ALL, 0, BYTES);
-  const arriving = Database.at(ARRIVING_DATABASE);
+  const importing = Database.at(IMPORTING_DATABASE);
   const departed = Database.at(DEPARTED_DATABASE);
   for (let index: u32 = 0; index < <u32>DATABASE_COUNT; index++) {
     const db = Database.at(index);
-    const hidden = index == 0 ? Database.keys(arriving) + Database.keys(departed) : 0;
+    const hidden = index == 0 ? Database.keys(importing) + Database.keys(departed) : 0;
     if (Database.keys(db) + hidden == 0) continue;
     mixNumber(ALL, index);
     addSlots(db);
     if (hidden == 0) continue;
-    addSlots(arriving);
+    addSlots(importing);
     addSlots(departed);
   }
   publish(ALL);

@@ -85,10 +85,10 @@ export class MovingKeys {
    * Excludes from deletion the sent keys that the target did not acknowledge.
    * @param acknowledged one entry per sent key, in order; a missing entry counts as false
    */
-  keepUnless(arrived: readonly boolean[]): void {
+  keepUnless(acknowledged: readonly boolean[]): void {
     let sent = 0;
     this.#each(FATE_SENT, (key) => {
-      if (arrived[sent++] !== true) this.memory.wasm.keepMoving(key);
+      if (acknowledged[sent++] !== true) this.memory.wasm.keepMoving(key);
     });
   }
 

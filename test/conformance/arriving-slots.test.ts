@@ -2,7 +2,7 @@
 // slots and after, and when they leave, each holds what it holds, whoever dies.
 import { cpSync } from "node:fs";
 import { afterEach, beforeEach, expect, test } from "bun:test";
-import { ARRIVING_DATABASE, SLOT_COUNT } from "../../assembly/abi.ts";
+import { IMPORTING_DATABASE, SLOT_COUNT } from "../../assembly/abi.ts";
 import type { Node } from "../../src/server/node/node.ts";
 import { mixedKeys, rdbOf, runAll, streamTo } from "../support/arriving.ts";
 import { fileScope, Scope } from "../support/cleanup.ts";
@@ -148,19 +148,19 @@ function arrive(
   target: Target,
   from: number,
   to: number,
-  copy = target.node.arrivals.open(streamTo(target.node)),
+  copy = target.node.importStaging.open(streamTo(target.node)),
 ): typeof copy {
   for (let at = from; at < to; at += 10_007) copy.feed(rdb.subarray(at, Math.min(at + 10_007, to)));
   return copy;
 }
 
 function change(target: Target): void {
-  const { arrivals, dispatcher } = target.node;
+  const { importStaging, dispatcher } = target.node;
   const stream = streamTo(target.node);
   const peer = new Peer(source);
   for (const words of CHANGES.filter(isArriving)) {
     peer.ask(...words);
-    arrivals.run(() => dispatcher.receive(stream, encodeRequest(words)));
+    importStaging.run(() => dispatcher.receive(stream, encodeRequest(words)));
   }
 }
 
@@ -169,7 +169,7 @@ test("followers of every kind hold the same at every moment, whenever they come"
   const early = await followersOf(target);
   const half = Math.floor(rdb.length / 2);
   const copy = arrive(target, 0, half);
-  expect(target.node.keys.size(ARRIVING_DATABASE)).toBeGreaterThan(100);
+  expect(target.node.keys.size(IMPORTING_DATABASE)).toBeGreaterThan(100);
   const late = await followersOf(target);
   expect(await target.client.ask("BGREWRITEAOF")).toContain("started");
   arrive(target, half, rdb.length, copy);
@@ -180,7 +180,7 @@ test("followers of every kind hold the same at every moment, whenever they come"
   const own = await sized(target.client);
   const all = own + source.keys.size(0);
   await expectSizes(followers, [all, own, all, own]);
-  target.node.arrivals.adopt(ARRIVING);
+  target.node.importStaging.adopt(ARRIVING);
   await expectSame(target, followers);
   await expectSizes(followers, [all, all, all, all]);
   await eventually(() => !target.node.aof.isRewriting, 10_000, "the file is rewritten");
@@ -199,7 +199,7 @@ test("killed before it has the slots, it comes back without them, and so does wh
   await expectSame(target, followers);
   await target.restart();
   await eventually(
-    () => target.node.keys.size(ARRIVING_DATABASE) === 0,
+    () => target.node.keys.size(IMPORTING_DATABASE) === 0,
     10_000,
     "nothing half-moved is left",
   );
@@ -215,7 +215,7 @@ test("killed when it has the slots and not taken their keys over, it does so whe
   const digest = await target.client.ask("DEBUG", "DIGEST");
   await target.client.ok("CLUSTER", "ADDSLOTSRANGE", HALF, SLOT_COUNT - 1);
   await target.restart();
-  expect(target.node.keys.size(ARRIVING_DATABASE)).toBe(0);
+  expect(target.node.keys.size(IMPORTING_DATABASE)).toBe(0);
   expect(await target.client.ask("DEBUG", "DIGEST")).toEqual(digest);
   await expectSame(target, followers);
   await expectSizes([followers[1]], [await sized(target.client)]);
@@ -234,7 +234,7 @@ test("replicas of a replica that come amid what arrives go on there", async () =
   change(target);
   await expectSame(target, [replica, redis!, ours!]);
   await expectSizes([ours!], [await sized(target.client)]);
-  target.node.arrivals.adopt(ARRIVING);
+  target.node.importStaging.adopt(ARRIVING);
   await expectSame(target, [replica, redis!, ours!]);
   await expectSizes([ours!], [await sized(target.client)]);
 }, 120_000);
@@ -252,7 +252,7 @@ test("a link that breaks amid what arrives goes on there", async () => {
   await expectSame(target, followers);
   expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
   await expectSizes([followers[1]], [await sized(target.client)]);
-  target.node.arrivals.adopt(ARRIVING);
+  target.node.importStaging.adopt(ARRIVING);
   await expectSame(target, followers);
 }, 120_000);
 
@@ -272,7 +272,7 @@ test("a replica that is restarted amid what arrives goes on there", async () => 
   await expectSame(target, [replica]);
   expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
   await expectSizes([replica], [await sized(target.client)]);
-  target.node.arrivals.adopt(ARRIVING);
+  target.node.importStaging.adopt(ARRIVING);
   await expectSame(target, [replica]);
   await expectSizes([replica], [await sized(target.client)]);
 }, 120_000);
@@ -281,7 +281,7 @@ test("while slots leave, followers of every kind keep what is still to be delete
   const target = await Target.start();
   const own = await sized(target.client);
   arrive(target, 0, rdb.length);
-  target.node.arrivals.adopt(ARRIVING);
+  target.node.importStaging.adopt(ARRIVING);
   const all = await sized(target.client);
   const early = await followersOf(target);
   const { slotDeletions } = target.node;
@@ -299,7 +299,7 @@ test("killed before all keys of slots that left are deleted, it deletes them whe
   const target = await Target.start();
   const digest = await target.client.ask("DEBUG", "DIGEST");
   arrive(target, 0, rdb.length);
-  target.node.arrivals.adopt(ARRIVING);
+  target.node.importStaging.adopt(ARRIVING);
   const followers = await followersOf(target);
   target.node.slotDeletions.step = () => false;
   target.node.departures.left(ARRIVING);
@@ -319,7 +319,7 @@ test.each(["FLUSHALL", "FLUSHDB"])(
     arrive(target, 0, rdb.length);
     await expectSame(target, followers);
     await target.client.ok(flush);
-    target.node.arrivals.discard(ARRIVING);
+    target.node.importStaging.discard(ARRIVING);
     expect(target.node.keys.total()).toBe(0);
     await target.fill();
     await expectSame(target, followers);
@@ -342,7 +342,7 @@ test.each(["yes", "no"])(
     await eventually(() => !target.node.aof.isRewriting, 10_000, "the file is rewritten");
     arrive(target, half, rdb.length, copy);
     change(target);
-    target.node.arrivals.adopt(ARRIVING.slice(0, 5000));
+    target.node.importStaging.adopt(ARRIVING.slice(0, 5000));
     const digest = await target.client.ask("DEBUG", "DIGEST");
     target.node.vanish();
     const dir = tempDir(scope);
@@ -351,7 +351,7 @@ test.each(["yes", "no"])(
     await eventually(async () => (await redis.ask("DEBUG", "DIGEST")) === digest, 5000, "it holds the same");
     await target.start();
     await eventually(
-      () => target.node.keys.size(ARRIVING_DATABASE) === 0,
+      () => target.node.keys.size(IMPORTING_DATABASE) === 0,
       10_000,
       "nothing half-moved is left",
     );
@@ -384,7 +384,7 @@ test.each([
     );
     await heir.client.ok("CLUSTER", "FAILOVER", "TAKEOVER");
     await eventually(
-      () => heir.node.keys.size(ARRIVING_DATABASE) === 0,
+      () => heir.node.keys.size(IMPORTING_DATABASE) === 0,
       10_000,
       "nothing half-moved is left",
     );

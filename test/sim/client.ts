@@ -82,13 +82,13 @@ export class SimClient {
    */
   *#ask(node: SimNode, job: Job, asking: boolean): Script<Done | Verdict | undefined> {
     for (;;) {
-      const answer = yield* call(this.world, node, () => this.#arrive(node, job, asking));
+      const answer = yield* call(this.world, node, () => this.#handle(node, job, asking));
       if (answer !== "held") return answer;
       yield HELD_MS;
     }
   }
 
-  #arrive(node: SimNode, job: Job, asking: boolean): Done | Verdict | "held" {
+  #handle(node: SimNode, job: Job, asking: boolean): Done | Verdict | "held" {
     const { slot, keys, does } = job;
     const { state } = node.machine;
     const verdict = route(state, plainRequest(node, slot, { keys, asking }));

@@ -72,7 +72,7 @@ export class Ledger {
    * Records that MIGRATE stored a key on the target. A target that was already replaced may lose the key,
    * like any other write.
    */
-  arrived(target: SimNode, slot: number, key: string): void {
+  onKeyMigrated(target: SimNode, slot: number, key: string): void {
     if (this.#deposed.has(target)) this.endings(slot, key).add(undefined);
   }
 

@@ -96,7 +96,7 @@ function store(
   const refusal = refusalText(verdict);
   if (refusal !== undefined) return refusal;
   if (target.keys.has(slot, key) && !replace) return BUSY;
-  world.ledger.arrived(target, slot, key);
+  world.ledger.onKeyMigrated(target, slot, key);
   world.replication.write(target, { slot, key, version, isRestored: true });
   return undefined;
 }

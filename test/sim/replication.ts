@@ -14,7 +14,7 @@ export interface Change {
   readonly key: string;
   readonly version: Version | undefined;
   /** True if the key is in the staging database of an atomic slot import. */
-  readonly arriving?: boolean;
+  readonly staged?: boolean;
   /** True if RESTORE-ASKING wrote the key. */
   readonly isRestored?: boolean;
 }
@@ -101,7 +101,7 @@ export class Replication {
   empty(node: SimNode): void {
     node.origin = node.name;
     node.keys.clear();
-    node.arriving.clear();
+    node.staged.clear();
     node.leaving.clear();
     for (const follower of this.#followers(node)) this.unlink(follower);
   }
@@ -150,12 +150,12 @@ export class Replication {
       if (!master.awake || master.incarnation !== incarnation || !this.wires.reach(node, master))
         return this.unlink(node);
       const keys = master.keys.copy();
-      const arriving = master.arriving.copy();
+      const staged = master.staged.copy();
       const leaving = [...master.leaving];
       const { offset, origin } = master;
       this.#ship(node, () => {
         node.keys.replaceBy(keys);
-        node.arriving.replaceBy(arriving);
+        node.staged.replaceBy(staged);
         node.leaving.clear();
         for (const [slot, target] of leaving) node.leaving.set(slot, target);
         node.offset = offset;
@@ -170,7 +170,7 @@ export class Replication {
     if ("note" in record) applyNote(node, record);
     else {
       const { slot, key, version } = record;
-      const keys = record.arriving === true ? node.arriving : node.keys;
+      const keys = record.staged === true ? node.staged : node.keys;
       if (version === undefined) keys.remove(slot, key);
       else keys.put(slot, key, version);
     }
@@ -216,7 +216,7 @@ export class Replication {
 
 function applyNote(node: SimNode, { note, slots, target = "" }: SlotsNote): void {
   for (const slot of slots) {
-    if (note === "arrived") node.keys.adopt(slot, node.arriving);
+    if (note === "arrived") node.keys.adopt(slot, node.staged);
     else if (note === "leaving") node.leaving.set(slot, target);
     else node.leaving.delete(slot);
   }

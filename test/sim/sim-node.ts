@@ -37,7 +37,7 @@ export class SimNode {
   /** The dataset. It survives a crash, as if every write were durable immediately. */
   readonly keys = new SimKeys();
   /** The staging database: keys of atomic slot imports in progress, invisible to clients. */
-  readonly arriving = new SimKeys();
+  readonly staged = new SimKeys();
   /** The target of each slot whose ownership transfer is pending, as recorded in the replication stream. */
   readonly leaving = new Map<number, NodeId>();
   /** All slots that this node has ever imported atomically. */

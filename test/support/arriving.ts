@@ -1,6 +1,6 @@
 // Helpers for testing the import side of atomic slot migration: keys of several types, an RDB snapshot of
 // them, and a client that plays the source's command stream.
-import { ARRIVING_DATABASE } from "../../assembly/abi.ts";
+import { IMPORTING_DATABASE } from "../../assembly/abi.ts";
 import { unconnected } from "../../src/io/sockets.ts";
 import { Snapshot } from "../../src/rdb/snapshot.ts";
 import { RdbWriter } from "../../src/rdb/writer.ts";
@@ -55,7 +55,7 @@ export function streamTo(node: Node): ClientConnection {
       throw new Error(`the migration stream contains ${what}`);
     },
   });
-  stream.database = ARRIVING_DATABASE;
+  stream.database = IMPORTING_DATABASE;
   return stream;
 }
 

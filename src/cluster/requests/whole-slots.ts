@@ -116,7 +116,7 @@ function readRanges(args: readonly string[], from: number, { slots }: State): Ra
 export function parseImport(
   args: readonly string[],
   { myself, slots }: State,
-  arriving: SlotBitmap,
+  importing: SlotBitmap,
 ): readonly SlotRange[] | Refusal {
   if (args.length === 0 || args.length % 2 === 1) return wrongArgumentCount("migration");
   const numbers = args.map(parseSlot);
@@ -136,7 +136,7 @@ export function parseImport(
   let source: ClusterNode | undefined;
   for (const range of ranges) {
     const { start, end } = range;
-    if (firstShared(arriving, [range]) !== undefined)
+    if (firstShared(importing, [range]) !== undefined)
       return refuse(`overlapping import exists for slot range: ${start}-${end}`);
     for (let slot = start; slot <= end; slot++) {
       const node = slots.owner(slot);

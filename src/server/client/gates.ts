@@ -61,7 +61,7 @@ export const NEEDS_CLIENT = 8192;
  * Closed while keys are on their way to another server: a request that writes one of them waits until it is known
  * whether it stays.
  */
-export const NEEDS_ARRIVAL = 16384;
+export const NEEDS_KEYS_NOT_IN_FLIGHT = 16384;
 
 /** Always closed: a request that takes long is prepared in steps first. */
 const NEEDS_STEPS = 32768;
@@ -101,7 +101,7 @@ export interface GateFacts {
   /** As `prepareSnapshot`, unless that takes long: then the request is held. */
   waitsForSnapshot(id: number, client: ClientConnection): boolean;
   /** Whether the request at hand would change a key that is on its way to another server; it is held then. */
-  waitsForArrival(id: number, client: ClientConnection): boolean;
+  postponeForKeysInFlight(id: number, client: ClientConnection): boolean;
   /** Whether the request at hand is prepared first; its client is blocked then. */
   prepares(client: ClientConnection): boolean;
   /** Forgets keys that clients cache, where they are too many. */
@@ -140,7 +140,7 @@ export class Gates {
       needsOf(flags) |
       (command.tellsDiskFaults === true ? NEEDS_DISK : 0) |
       (command.inSteps === true ? NEEDS_STEPS : 0) |
-      (command.runs === undefined ? 0 : NEEDS_SNAPSHOT | NEEDS_ARRIVAL | NEEDS_ACKS) |
+      (command.runs === undefined ? 0 : NEEDS_SNAPSHOT | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_ACKS) |
       (command.whileSubscribed === true ? 0 : NEEDS_UNSUBSCRIBED) |
       (command.inStream === true || (this.table.flags[id]! & REPLICATES) !== 0 ? 0 : NEEDS_CLIENT)
     );
@@ -212,7 +212,7 @@ export class Gates {
     if (this.seesStale(shut)) return MASTER_DOWN;
     if ((shut & NEEDS_LOADED) !== 0 && facts.isLoading) return LOADING;
     if ((shut & (NEEDS_GO | NEEDS_WRITE_GO)) !== 0) return HOLD;
-    if ((shut & NEEDS_ARRIVAL) !== 0 && facts.waitsForArrival(id, client)) return HOLD;
+    if ((shut & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && facts.postponeForKeysInFlight(id, client)) return HOLD;
     const fault = (shut & NEEDS_NO_FAULT) === 0 ? undefined : facts.meetFault(id, client);
     if (fault !== undefined) return fault;
     if ((shut & NEEDS_STEPS) !== 0 && facts.prepares(client)) return LATER;
@@ -266,7 +266,7 @@ function needsOf(flags: number): number {
     ((flags & flagBit.protected) !== 0 ? NEEDS_ASSENT : 0) |
     ((flags & flagBit.denyoom) !== 0 ? NEEDS_MEMORY : 0) |
     NEEDS_ROOM |
-    (writes ? NEEDS_WRITABLE | NEEDS_SNAPSHOT | NEEDS_DISK | NEEDS_ARRIVAL : 0) |
+    (writes ? NEEDS_WRITABLE | NEEDS_SNAPSHOT | NEEDS_DISK | NEEDS_KEYS_NOT_IN_FLIGHT : 0) |
     (writes || (flags & flagBit.readonly) !== 0 ? NEEDS_ACKS : 0) |
     ((flags & flagBit.stale) === 0 ? NEEDS_FRESH : 0) |
     ((flags & flagBit.loading) === 0 ? NEEDS_LOADED : 0) |

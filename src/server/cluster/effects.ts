@@ -7,7 +7,7 @@ import { soon } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import type { Log } from "../node/log.ts";
 import type { Pauses } from "../node/pauses.ts";
-import type { Arrivals } from "../migration/arrivals.ts";
+import type { ImportStaging } from "../migration/arrivals.ts";
 import type { Departures } from "../migration/departures.ts";
 import type { NodeSlotMigrations } from "../migration/slot-migrations.ts";
 import type { NodeReplication } from "../replication/replication.ts";
@@ -22,7 +22,7 @@ import type { SlotDeletions } from "../migration/slot-deletions.ts";
 import type { NodeSlotStats } from "./slot-stats.ts";
 
 export interface EffectParts {
-  readonly arrivals: Arrivals;
+  readonly importStaging: ImportStaging;
   readonly blocking: BlockedKeys;
   readonly cluster: Cluster | undefined;
   readonly cron: Cron;
@@ -116,10 +116,10 @@ export class ClusterEffects {
 
   /** What is still to be deleted of slots that may be served here from now on: it is not to be taken for what is written then. */
   #deleteServed(served: SlotBitmap): void {
-    const { arrivals, frame, slotDeletions } = this.parts;
+    const { importStaging, frame, slotDeletions } = this.parts;
     frame.run(() => {
       slotDeletions.finish(served);
-      arrivals.finishDeletions(served);
+      importStaging.finishDeletions(served);
     });
   }
 

@@ -5,7 +5,7 @@
 //
 // All that is logged, so that replicas and the append-only file have the keys before this node takes the slots. A long collection
 // comes to be as it would by requests, some elements at a time: no step grows with the value, here or at a replica.
-import { ARRIVING_DATABASE, DEPARTED_DATABASE, EXPIRED_ALIVE, SLOT_COUNT } from "../../../assembly/abi.ts";
+import { IMPORTING_DATABASE, DEPARTED_DATABASE, EXPIRED_ALIVE, SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { bitmapOf } from "../../cluster/bus/slot-bitmap.ts";
 import type { Client } from "../../commands/context.ts";
@@ -22,7 +22,7 @@ import type { Snapshots } from "../persistence/snapshots.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { Dispatcher } from "../request/dispatch.ts";
 import type { ExecutionFrame } from "../request/frame.ts";
-import type { ArrivedKeys } from "../subscribe/arrived-keys.ts";
+import type { ImportInvalidations } from "../subscribe/arrived-keys.ts";
 import type { BlockedKeys } from "../subscribe/blocked-keys.ts";
 import type { SlotOwnership } from "../subscribe/pubsub.ts";
 import type { Cron } from "../upkeep/cron.ts";
@@ -32,8 +32,8 @@ import type { Eviction } from "../writes/eviction.ts";
 /** Everybody else waits for so long while a part of what is left is deleted. */
 const CLEAR_US = 2000;
 
-export interface ArrivalsParts extends KeyspaceParts, SlotDeletionsParts {
-  readonly arrivedKeys: ArrivedKeys;
+export interface ImportStagingParts extends KeyspaceParts, SlotDeletionsParts {
+  readonly importInvalidations: ImportInvalidations;
   readonly blocking: BlockedKeys;
   readonly cluster: { holderOf(slot: number): SlotOwnership; noteImport(slot: number): void } | undefined;
   readonly cron: Cron;
@@ -47,7 +47,7 @@ export interface ArrivalsParts extends KeyspaceParts, SlotDeletionsParts {
 }
 
 /** The keys of slots as they were at one moment, on their way here: an RDB in pieces of any size. */
-export interface ArrivingCopy {
+export interface ImportSnapshotLoader {
   /** Throws RdbError, or OUT_OF_MEMORY: it is to be abandoned then, and what came discarded. */
   feed(bytes: Uint8Array): void;
   /** All of it is here. */
@@ -60,11 +60,11 @@ export interface ArrivingCopy {
   abandon(): void;
 }
 
-export class Arrivals {
+export class ImportStaging {
   readonly #deletions: SlotDeletions;
 
-  constructor(private readonly parts: ArrivalsParts) {
-    this.#deletions = new SlotDeletions(parts, ARRIVING_DATABASE);
+  constructor(private readonly parts: ImportStagingParts) {
+    this.#deletions = new SlotDeletions(parts, IMPORTING_DATABASE);
   }
 
   /**
@@ -76,7 +76,7 @@ export class Arrivals {
     const { departures, frame, keys, pauses, slotDeletions } = this.parts;
     departures.left(slots);
     const held = slots.filter((slot) =>
-      [ARRIVING_DATABASE, DEPARTED_DATABASE].some((database) => keys.countInSlot(slot, database) > 0),
+      [IMPORTING_DATABASE, DEPARTED_DATABASE].some((database) => keys.countInSlot(slot, database) > 0),
     );
     if (held.length === 0) return true;
     if (!pauses.allowOwnDeletions) return false;
@@ -108,7 +108,7 @@ export class Arrivals {
    * @param stream runs requests in ARRIVING_DATABASE
    * @param takeRest gets what follows the copy, whose memory may be used again; without it nothing may
    */
-  open(stream: ClientConnection, takeRest?: (bytes: Uint8Array) => void): ArrivingCopy {
+  open(stream: ClientConnection, takeRest?: (bytes: Uint8Array) => void): ImportSnapshotLoader {
     const run = (request: Uint8Array): void => {
       this.run(() => this.parts.dispatcher.receive(stream, request));
       if (stream.isFinishing) throw OUT_OF_MEMORY;
@@ -127,12 +127,12 @@ export class Arrivals {
    */
   adopt(slots: readonly number[]): void {
     if (slots.length === 0) return;
-    const { arrivedKeys, blocking, changes, cron, frame, keys, snapshots } = this.parts;
+    const { importInvalidations, blocking, changes, cron, frame, keys, snapshots } = this.parts;
     frame.run(() => {
-      snapshots.moving(slots, ARRIVING_DATABASE, 0);
-      for (const slot of slots) keys.moveSlot(slot, ARRIVING_DATABASE, 0);
-      arrivedKeys.add(slots);
-      blocking.arrived(bitmapOf(slots));
+      snapshots.moving(slots, IMPORTING_DATABASE, 0);
+      for (const slot of slots) keys.moveSlot(slot, IMPORTING_DATABASE, 0);
+      importInvalidations.add(slots);
+      blocking.onSlotsImported(bitmapOf(slots));
       cron.wake();
       changes.logControlRecord(formatControlRecord({ type: "arrived", slots }), slots[0]!);
     });
@@ -181,11 +181,11 @@ export class Arrivals {
   settle(): void {
     const { cluster, keys, slotDeletions } = this.parts;
     slotDeletions.resume();
-    if (keys.size(ARRIVING_DATABASE) === 0) return;
+    if (keys.size(IMPORTING_DATABASE) === 0) return;
     const ours: number[] = [];
     const others: number[] = [];
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
-      if (keys.countInSlot(slot, ARRIVING_DATABASE) === 0) continue;
+      if (keys.countInSlot(slot, IMPORTING_DATABASE) === 0) continue;
       (cluster?.holderOf(slot) === "self" ? ours : others).push(slot);
     }
     this.adopt(ours);
@@ -202,7 +202,7 @@ export class Arrivals {
  * While nobody reads the log, nearly all keys are loaded by the engine alone. Otherwise each is told; a value that comes in
  * several pieces is gathered in any case, for somebody may begin to read meanwhile, unless it is a long collection.
  */
-class Copy implements ArrivingCopy {
+class Copy implements ImportSnapshotLoader {
   readonly #keyspace: KeyspaceSink;
   readonly #reader: RdbReader;
   /** What followed the copy in the piece at hand. */
@@ -211,15 +211,15 @@ class Copy implements ArrivingCopy {
   #added: Uint8Array | undefined;
 
   constructor(
-    private readonly parts: ArrivalsParts,
+    private readonly parts: ImportStagingParts,
     run: (request: Uint8Array) => void,
     private readonly takeRest: ((bytes: Uint8Array) => void) | undefined,
   ) {
     const codec = codecOf(parts.rdb);
-    this.#keyspace = new KeyspaceSink(parts, { aux: () => {}, database: ARRIVING_DATABASE });
+    this.#keyspace = new KeyspaceSink(parts, { aux: () => {}, database: IMPORTING_DATABASE });
     const { changes, keys } = parts;
     const tell = ({ key }: RdbKey, request: Uint8Array | LongRequest): void => {
-      if (changes.isLogged) changes.log.append(ARRIVING_DATABASE, keys.slotOf(key), request);
+      if (changes.isLogged) changes.log.append(IMPORTING_DATABASE, keys.slotOf(key), request);
     };
     const add = (about: RdbKey, request: Uint8Array): void => {
       this.#added = about.key;
@@ -248,7 +248,7 @@ class Copy implements ArrivingCopy {
       changes.flush();
       try {
         // What arrives cannot be evicted: a move that does not fit would have this node's own keys evicted to the last.
-        const isMost = keys.size(ARRIVING_DATABASE) > keys.size(0);
+        const isMost = keys.size(IMPORTING_DATABASE) > keys.size(0);
         if ((isMost && eviction.isOver) || !eviction.makeRoom()) throw OUT_OF_MEMORY;
         this.#reader.feed(bytes);
       } catch (error) {

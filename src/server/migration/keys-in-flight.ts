@@ -6,7 +6,7 @@ import type { MovingKeys } from "../../engine/moving-keys.ts";
 import type { Bytes } from "../../engine/scratch.ts";
 import type { ClientConnection } from "../client/client.ts";
 import { HeldClients } from "../client/held-clients.ts";
-import { NEEDS_ARRIVAL, type Gates } from "../client/gates.ts";
+import { NEEDS_KEYS_NOT_IN_FLIGHT, type Gates } from "../client/gates.ts";
 
 export class KeysInFlight {
   /** A script waits until no key is in flight. New MIGRATE requests wait too, so that they cannot starve it. */
@@ -27,13 +27,13 @@ export class KeysInFlight {
 
   add(keys: MovingKeys): void {
     this.#moving.add(keys);
-    this.gates.set(NEEDS_ARRIVAL, true);
+    this.gates.set(NEEDS_KEYS_NOT_IN_FLIGHT, true);
   }
 
   /** They are gone, or stay. */
   remove(keys: MovingKeys): void {
     this.#moving.delete(keys);
-    this.gates.set(NEEDS_ARRIVAL, !this.isEmpty);
+    this.gates.set(NEEDS_KEYS_NOT_IN_FLIGHT, !this.isEmpty);
     if (this.isEmpty) this.isDraining = false;
     this.#held.release();
   }

@@ -112,8 +112,8 @@ export class NodeMigration implements Migration {
     const { parts } = this;
     const { error } = outcome;
     parts.frame.run(() => {
-      if (error !== undefined) keys.keepUnless(outcome.arrived);
-      if (!request.copy) this.#delete(client, database, keys, outcome.arrived.length);
+      if (error !== undefined) keys.keepUnless(outcome.acknowledged);
+      if (!request.copy) this.#delete(client, database, keys, outcome.acknowledged.length);
       this.#land(keys);
       if (error === undefined)
         parts.waiting.answer(

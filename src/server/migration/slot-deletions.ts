@@ -1,7 +1,7 @@
 // Deletes the keys of slots that another node has taken, or that will not arrive here after all. They are in a database that no client
 // gets into, so however many there are, they are deleted a few at a time between requests. Replicas, and clients that cache or WATCH
 // keys that were served here, are told.
-import { ARRIVING_DATABASE, EXPIRED_ALIVE, SLOT_COUNT } from "../../../assembly/abi.ts";
+import { IMPORTING_DATABASE, EXPIRED_ALIVE, SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { hasSlot } from "../../cluster/bus/slot-bitmap.ts";
 import { SlotSet } from "../../cluster/bus/slot-map.ts";
@@ -97,7 +97,7 @@ export class SlotDeletions {
     this.#tellAll();
     const { database } = this;
     const { memory, keys, changes, feed } = this.parts;
-    const isHeard = feed.awaitsKeys && database !== ARRIVING_DATABASE;
+    const isHeard = feed.awaitsKeys && database !== IMPORTING_DATABASE;
     memory.database = database;
     memory.slot = slot;
     // The log of the next slots that leave has no use for these: their keys need not be looked at.

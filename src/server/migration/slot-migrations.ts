@@ -168,7 +168,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     if (target !== undefined || client.cannotWait || !ID.test(id)) throw SYNTAX;
     switch (what) {
       case "BEGIN":
-        return this.#arrive(connection, id, words[2] ?? "", readRanges(words.slice(3)));
+        return this.#beginImport(connection, id, words[2] ?? "", readRanges(words.slice(3)));
       case "EXPORT": {
         const source = this.#source(id, readRanges(words.slice(3)), words[2] ?? "");
         return this.#begin(client, [source], (answer) => answer.ok());
@@ -256,7 +256,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   /** Slots of another node are to come over this client's connection. */
-  #arrive(client: ClientConnection, id: string, source: string, ranges: readonly SlotRange[]): void {
+  #beginImport(client: ClientConnection, id: string, source: string, ranges: readonly SlotRange[]): void {
     const slots = slotsIn(ranges);
     this.parts.waiting.begin(client, 0, {});
     const { connection } = client;
@@ -268,7 +268,7 @@ export class NodeSlotMigrations implements SlotMigrations {
       if (refusal !== undefined) return this.parts.waiting.refuse(client, new ReplyError(refusal.error));
       // They are its source's, which would not begin anew if it had not given up what it began before.
       this.#giveUp(slots, { type: "closed", reason: "the source started a new migration of these slots" });
-      if (!this.parts.arrivals.clear(slots)) {
+      if (!this.parts.importStaging.clear(slots)) {
         connection.send(STILL_CLEARING);
         return void after(CLEARING_REST_MS, begin);
       }

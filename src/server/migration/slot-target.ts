@@ -1,6 +1,6 @@
 // The node as the target of slots that move whole: carries out what the machine of migration/slot-import.ts wants. What the
 // source sends over its connection is, first, an RDB of the slots, and then requests, which run where no client sees them.
-import { ARRIVING_DATABASE } from "../../../assembly/abi.ts";
+import { IMPORTING_DATABASE } from "../../../assembly/abi.ts";
 import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
 import { refusalToTake } from "../../cluster/requests/handover.ts";
 import { monotonicMs, nowMs, soon } from "../../io/clock.ts";
@@ -15,18 +15,18 @@ import type { NodeReplication } from "../replication/replication.ts";
 import type { Dispatcher } from "../request/dispatch.ts";
 import { adoptStream } from "../request/stream-client.ts";
 import { JobTimes } from "./job-times.ts";
-import type { ArrivingCopy, Arrivals } from "./arrivals.ts";
+import type { ImportSnapshotLoader, ImportStaging } from "./arrivals.ts";
 
 const encoder = new TextEncoder();
 
 export interface SlotTargetParts extends ClientHost {
-  readonly arrivals: Arrivals;
+  readonly importStaging: ImportStaging;
   readonly dispatcher: Dispatcher;
   readonly pauses: Pauses;
   readonly replication: NodeReplication;
 }
 
-export interface SlotArrival {
+export interface ImportSpec {
   readonly id: string;
   readonly ranges: readonly SlotRange[];
   readonly source: string;
@@ -37,7 +37,7 @@ export class SlotTarget {
   readonly machine: SlotImport;
   /** Runs what follows the copy, and long collections within it. */
   readonly client: ClientConnection;
-  readonly #copy: ArrivingCopy;
+  readonly #copy: ImportSnapshotLoader;
   readonly times = new JobTimes();
   /** The slots pass to this node at this moment. */
   #isTaking = false;
@@ -49,20 +49,20 @@ export class SlotTarget {
   constructor(
     private readonly parts: SlotTargetParts,
     private readonly cluster: Cluster,
-    readonly move: SlotArrival,
+    readonly move: ImportSpec,
     private readonly connection: Connection,
     private readonly changed: () => void,
   ) {
-    const { arrivals, clients } = parts;
+    const { importStaging, clients } = parts;
     // A source may be heard dead and replaced after half the node timeout at the earliest.
     this.machine = new SlotImport(cluster.state.options.nodeTimeoutMs / 2, monotonicMs());
-    arrivals.empty(move.slots);
+    importStaging.empty(move.slots);
     this.client = adoptStream(clients, connection, {
       failed: () => {}, // as it did at the source
       stopped: (what) => this.#feed({ type: "closed", reason: `the source sent ${what}` }),
     });
-    this.client.database = ARRIVING_DATABASE;
-    this.#copy = arrivals.open(this.client, (rest) => this.#run(rest));
+    this.client.database = IMPORTING_DATABASE;
+    this.#copy = importStaging.open(this.client, (rest) => this.#run(rest));
     connection.user = {
       received: (bytes) => this.#received(bytes),
       closed: () => this.#feed({ type: "closed", reason: "the source closed the connection" }),
@@ -100,7 +100,7 @@ export class SlotTarget {
     if (this.#copy.done) return this.#run(bytes);
     if (this.#copy.mustWait) return this.#wait(bytes);
     try {
-      this.parts.arrivals.run(() => this.#copy.feed(bytes));
+      this.parts.importStaging.run(() => this.#copy.feed(bytes));
     } catch (error) {
       if (!(error instanceof RdbError) && !(error instanceof ReplyError)) throw error;
       this.#feed({ type: "closed", reason: error.message });
@@ -124,9 +124,9 @@ export class SlotTarget {
       const epoch = this.cluster.state.currentEpoch + 1;
       this.cluster.rehearse([{ type: "takeSlots", slots, source, epoch }]);
     }
-    this.parts.arrivals.run(() => this.parts.dispatcher.receive(this.client, bytes));
+    this.parts.importStaging.run(() => this.parts.dispatcher.receive(this.client, bytes));
     // A source never says SELECT: whoever does is none.
-    if (this.client.database !== ARRIVING_DATABASE)
+    if (this.client.database !== IMPORTING_DATABASE)
       this.#feed({ type: "closed", reason: "the source selected another database" });
   }
 
@@ -138,7 +138,7 @@ export class SlotTarget {
   }
 
   #carryOut(effects: readonly ImportEffect[]): void {
-    const { arrivals, replication } = this.parts;
+    const { importStaging, replication } = this.parts;
     const { slots, source } = this.move;
     for (const effect of effects) {
       switch (effect.type) {
@@ -163,11 +163,11 @@ export class SlotTarget {
           break;
         }
         case "adopt":
-          arrivals.adopt(slots);
+          importStaging.adopt(slots);
           break;
         case "discard":
           this.#copy.abandon();
-          arrivals.discard(slots);
+          importStaging.discard(slots);
           this.cluster.ask({ type: "forgoEpoch", slots, from: source });
           break;
         case "ended":

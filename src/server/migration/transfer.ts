@@ -40,7 +40,7 @@ export interface TransferHost {
 /** How it ended. */
 export interface Outcome {
   /** For each key sent, in order, whether the target has it now; those behind the last one it has not. */
-  readonly arrived: readonly boolean[];
+  readonly acknowledged: readonly boolean[];
   /** What the client is told; undefined = OK, all have arrived. */
   readonly error: ReplyError | undefined;
 }
@@ -89,11 +89,11 @@ export class Transfer implements Deadline {
     const failed = contained((reason: unknown) => {
       // redis-server goes on at once and notices when it writes.
       const error = isRefused(reason) ? CANNOT_WRITE_TO_TARGET : CANNOT_CONNECT_TO_TARGET;
-      this.#end({ arrived: [], error });
+      this.#end({ acknowledged: [], error });
     });
     const opened = contained((connection: Connection) => {
       if (this.#isOver) connection.close();
-      else if (connection.isClosed) this.#end({ arrived: [], error: CANNOT_CONNECT_TO_TARGET });
+      else if (connection.isClosed) this.#end({ acknowledged: [], error: CANNOT_CONNECT_TO_TARGET });
       else this.#use(this.host.links.add(this.#target, connection));
     });
     connect(host, port, timeoutMs).then(opened, failed);
@@ -120,7 +120,7 @@ export class Transfer implements Deadline {
       shipment = this.host.goOn(packing);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
-      return soon(() => this.#end({ arrived: [], error }));
+      return soon(() => this.#end({ acknowledged: [], error }));
     }
     if (shipment === undefined) return soon(() => this.#pack(packing, connection));
     this.#unsent = shipment.blocks;
@@ -177,21 +177,21 @@ export class Transfer implements Deadline {
   #answered(): void {
     const link = this.#link;
     if (link === undefined) return;
-    const { acknowledged: arrived, error } = this.#replies;
+    const { acknowledged, error } = this.#replies;
     link.database = error === undefined ? this.request.database : NO_DATABASE;
-    this.#end({ arrived, error: error === undefined ? undefined : targetError(error) });
+    this.#end({ acknowledged, error: error === undefined ? undefined : targetError(error) });
   }
 
   /** The connection is of no more use, before all was answered. */
   #broke(isWriting: boolean, isTimeout = false): void {
     this.#dropLink();
-    const { acknowledged: arrived, error } = this.#replies;
-    if (arrived.length === 0 && this.#mayRetry && !isTimeout) {
+    const { acknowledged, error } = this.#replies;
+    if (acknowledged.length === 0 && this.#mayRetry && !isTimeout) {
       this.#mayRetry = false;
       return this.#connect();
     }
     const ownError = isWriting ? CANNOT_WRITE_TO_TARGET : CANNOT_READ_FROM_TARGET;
-    this.#end({ arrived, error: error === undefined ? ownError : targetError(error) });
+    this.#end({ acknowledged, error: error === undefined ? ownError : targetError(error) });
   }
 
   /** Lets the target do nothing for as long as was asked for, and not longer. */

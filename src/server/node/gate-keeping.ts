@@ -62,7 +62,7 @@ export class GateKeeping implements GateFacts {
     return snapshots.holds(id, client);
   }
 
-  waitsForArrival(id: number, client: ClientConnection): boolean {
+  postponeForKeysInFlight(id: number, client: ClientConnection): boolean {
     const { migration, router, table, transactions } = this.node;
     const { inFlight } = migration;
     const { transaction } = client;

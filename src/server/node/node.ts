@@ -1,7 +1,7 @@
 // One node: the engine, its clients and its place in the cluster, put together. What each part does is told where it
 // is written; here they only meet.
 import {
-  ARRIVING_DATABASE,
+  IMPORTING_DATABASE,
   DEPARTED_DATABASE,
   CLASS_NEW,
   EXPIRED_ALIVE,
@@ -28,7 +28,7 @@ import { MutationLog } from "../../log/mutation-log.ts";
 import { Backlog } from "../../replication/backlog.ts";
 import { Reply } from "../../resp/reply.ts";
 import { Admin } from "./admin.ts";
-import { ArrivedKeys } from "../subscribe/arrived-keys.ts";
+import { ImportInvalidations } from "../subscribe/arrived-keys.ts";
 import { BlockedKeys } from "../subscribe/blocked-keys.ts";
 import { Changes } from "../writes/changes.ts";
 import type { ClientConnection, ClientHost } from "../client/client.ts";
@@ -63,7 +63,7 @@ import { StepPacer } from "../persistence/step-pacer.ts";
 import { type LoadProgress, WORK_US } from "../persistence/stepped-load.ts";
 import { NodePersistence } from "../persistence/persistence.ts";
 import { NodeReplication } from "../replication/replication.ts";
-import { Arrivals } from "../migration/arrivals.ts";
+import { ImportStaging } from "../migration/arrivals.ts";
 import { Departures } from "../migration/departures.ts";
 import { NodeMigration } from "../migration/migration.ts";
 import { NodeSlotMigrations } from "../migration/slot-migrations.ts";
@@ -143,7 +143,7 @@ export class Node implements ClientHost, Server {
   readonly slotDeletions: SlotDeletions;
   /** Of slots that another node serves from now on. */
   readonly takenKeys: SlotKeys;
-  readonly arrivedKeys: ArrivedKeys;
+  readonly importInvalidations: ImportInvalidations;
   readonly slotStats: NodeSlotStats;
   readonly tracking: KeyTracking;
   readonly transactions: NodeTransactions;
@@ -161,7 +161,7 @@ export class Node implements ClientHost, Server {
   readonly migration: NodeMigration;
   readonly slotMigrations: NodeSlotMigrations;
   /** Slots that another node hands over. */
-  readonly arrivals: Arrivals;
+  readonly importStaging: ImportStaging;
   /** Those that this node hands over. */
   readonly departures: Departures;
   readonly restores: SteppedRestores;
@@ -231,7 +231,7 @@ export class Node implements ClientHost, Server {
     this.cron = new Cron(this);
     this.gates = new Gates(this.table, new GateKeeping(this));
     this.tracking = new KeyTracking(this);
-    this.arrivedKeys = new ArrivedKeys(this);
+    this.importInvalidations = new ImportInvalidations(this);
     this.ownExpiries = new OwnExpiries(this);
     this.transactions = new NodeTransactions(this);
     this.scripting = new NodeScripting(this);
@@ -244,7 +244,7 @@ export class Node implements ClientHost, Server {
     this.snapshots = new Snapshots(this);
     this.migration = new NodeMigration(this);
     this.slotMigrations = new NodeSlotMigrations(this);
-    this.arrivals = new Arrivals(this);
+    this.importStaging = new ImportStaging(this);
     this.departures = new Departures(this);
     this.restores = new SteppedRestores(this);
     this.blocking = new BlockedKeys(this);
@@ -262,7 +262,7 @@ export class Node implements ClientHost, Server {
     this.dispatcher = this.#newDispatcher();
     this.#watchConfig();
     this.changes.listener = (happened) => {
-      if (happened.database === ARRIVING_DATABASE) return;
+      if (happened.database === IMPORTING_DATABASE) return;
       // Our master deletes a key of a slot that has left: to others it is where it was.
       const event = happened.database === DEPARTED_DATABASE ? { ...happened, database: 0 } : happened;
       if (event.kind < CLASS_NEW) return this.blocking.signal(event);
@@ -382,7 +382,7 @@ export class Node implements ClientHost, Server {
 
   /** Slots were changing hands when the node ended: the keys it should not have are gone before the cluster looks at them. */
   #settleHandovers(): void {
-    this.arrivals.settle();
+    this.importStaging.settle();
     const handedOver = this.departures.settle();
     if (this.cluster !== undefined) this.slotMigrations.settle(handedOver);
     this.frame.run(() => this.slotDeletions.finish());

@@ -12,7 +12,7 @@ import type { Pauses } from "../node/pauses.ts";
 import type { Dispatcher } from "../request/dispatch.ts";
 import type { NodeFunctions } from "../scripting/functions.ts";
 import type { ExecutionFrame } from "../request/frame.ts";
-import type { Arrivals } from "../migration/arrivals.ts";
+import type { ImportStaging } from "../migration/arrivals.ts";
 import type { Departures } from "../migration/departures.ts";
 import type { NodeDatabases } from "../writes/databases.ts";
 import type { Config } from "../config/config.ts";
@@ -50,7 +50,7 @@ export interface ReplicationHost {
   readonly frame: ExecutionFrame;
   readonly databases: NodeDatabases;
   readonly functions: NodeFunctions;
-  readonly arrivals: Arrivals;
+  readonly importStaging: ImportStaging;
   readonly departures: Departures;
   readonly log: Log;
   left(client: ClientConnection): void;

@@ -191,7 +191,7 @@ export class NodeReplication implements Replication {
   follow(host: string, port: number, sharesHistory?: boolean): boolean {
     const { master } = this.replica.machine;
     if (master?.host === host && master.port === port) return false;
-    this.host.arrivals.forget();
+    this.host.importStaging.forget();
     this.replica.follow(host, port, sharesHistory);
     this.host.config.recordMaster({ host, port });
     this.master.dropReplicas("this node now replicates a different master");
@@ -211,7 +211,7 @@ export class NodeReplication implements Replication {
     this.host.config.recordMaster(undefined);
     this.master.dropReplicas("this node was promoted to master");
     this.host.replicationChanged();
-    this.host.arrivals.settle();
+    this.host.importStaging.settle();
   }
 
   /** The data was emptied behind the log's back: it is part of no history any more, and neither are copies of it. */

@@ -10,11 +10,11 @@ import type { KeyTracking } from "./tracking.ts";
 /** Cached keys looked at in one step: some hundred microseconds. */
 const STEP_KEYS = 256;
 
-export interface ArrivedKeysParts extends SlotKeysParts {
+export interface ImportInvalidationsParts extends SlotKeysParts {
   readonly tracking: KeyTracking;
 }
 
-export class ArrivedKeys {
+export class ImportInvalidations {
   /** Gone through whole, for prefixes. */
   readonly #whole: SlotKeys;
   /** Of which cached keys are looked for. */
@@ -23,7 +23,7 @@ export class ArrivedKeys {
   /** Cached keys still to be looked at. Those behind them have been read since. */
   #left = 0;
 
-  constructor(private readonly parts: ArrivedKeysParts) {
+  constructor(private readonly parts: ImportInvalidationsParts) {
     this.#whole = new SlotKeys(parts, parts.tracking);
   }
 

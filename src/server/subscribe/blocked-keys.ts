@@ -109,7 +109,7 @@ export class BlockedKeys implements Blocking {
   }
 
   /** Slots have arrived as a whole. At a replica clients may wait for their keys already, as it heard of their owner before. */
-  arrived(slots: SlotBitmap): void {
+  onSlotsImported(slots: SlotBitmap): void {
     for (const awaited of this.#awaited.values())
       if (awaited.database === 0 && hasSlot(slots, this.parts.keys.slotOf(awaited.key))) this.#note(awaited);
   }

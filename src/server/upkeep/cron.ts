@@ -16,13 +16,13 @@ import type { ExecutionFrame } from "../request/frame.ts";
 import type { Clients } from "../client/clients.ts";
 import type { SlotKeys } from "../cluster/slot-keys.ts";
 import type { SlotDeletions } from "../migration/slot-deletions.ts";
-import type { Arrivals } from "../migration/arrivals.ts";
+import type { ImportStaging } from "../migration/arrivals.ts";
 import type { NodeSlotStats } from "../cluster/slot-stats.ts";
 import type { Config } from "../config/config.ts";
 import { Defrag } from "./defrag.ts";
 import type { OwnExpiries } from "../writes/own-expiries.ts";
 import type { Eviction } from "../writes/eviction.ts";
-import type { ArrivedKeys } from "../subscribe/arrived-keys.ts";
+import type { ImportInvalidations } from "../subscribe/arrived-keys.ts";
 import type { KeyTracking } from "../subscribe/tracking.ts";
 import { IdleMemory } from "./idle-memory.ts";
 import { Idleness } from "./idleness.ts";
@@ -61,8 +61,8 @@ export interface CronParts {
   readonly ownExpiries: OwnExpiries;
   readonly slotDeletions: SlotDeletions;
   readonly takenKeys: SlotKeys;
-  readonly arrivedKeys: ArrivedKeys;
-  readonly arrivals: Arrivals;
+  readonly importInvalidations: ImportInvalidations;
+  readonly importStaging: ImportStaging;
   readonly slotStats: NodeSlotStats;
   readonly frame: ExecutionFrame;
   readonly pauses: Pauses;
@@ -98,8 +98,8 @@ export class Cron {
         () => parts.eviction.step(),
         () => parts.slotDeletions.step(),
         () => parts.takenKeys.step(),
-        () => parts.arrivedKeys.step(),
-        () => parts.arrivals.step(),
+        () => parts.importInvalidations.step(),
+        () => parts.importStaging.step(),
         () => parts.slotStats.step(),
         () => defrag.step(),
         () => idle.step(),

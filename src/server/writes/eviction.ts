@@ -16,7 +16,7 @@ import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { monotonicUs } from "../../io/clock.ts";
 import type { SlotDeletions } from "../migration/slot-deletions.ts";
-import type { Arrivals } from "../migration/arrivals.ts";
+import type { ImportStaging } from "../migration/arrivals.ts";
 import type { LatencyMonitor } from "../node/latency-monitor.ts";
 import type { Pauses } from "../node/pauses.ts";
 import type { NodeReplication } from "../replication/replication.ts";
@@ -36,7 +36,7 @@ const RULES: Readonly<Record<string, number>> = {
 const WORD = 2 ** 32 - 1;
 
 export interface EvictionParts {
-  readonly arrivals: Arrivals;
+  readonly importStaging: ImportStaging;
   readonly slotDeletions: SlotDeletions;
   readonly config: Config;
   readonly memory: Memory;
@@ -148,9 +148,9 @@ export class Eviction {
 
   /** Keys of slots that have left, or will not arrive, go first; whether there are more. */
   #deleteUnserved(): boolean {
-    const { arrivals, memory, slotDeletions } = this.parts;
+    const { importStaging, memory, slotDeletions } = this.parts;
     const { database, slot } = memory; // of the request that waits for room
-    const isLeft = slotDeletions.step() || arrivals.step();
+    const isLeft = slotDeletions.step() || importStaging.step();
     memory.database = database;
     memory.slot = slot;
     return isLeft;

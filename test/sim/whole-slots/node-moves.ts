@@ -51,7 +51,7 @@ export class NodeMoves {
         if (item.type !== "request")
           this.world.fail(`${this.node.name} received a ${item.type} outside a migration`);
         const [what, id, ...rest] = item.words;
-        if (what === "BEGIN") this.#arrive(end, String(id), String(rest[0]), rest.slice(1).map(Number));
+        if (what === "BEGIN") this.#startImport(end, String(id), String(rest[0]), rest.slice(1).map(Number));
         else if (what === "OUTCOME")
           end.send({ type: "line", line: this.#outcome(String(rest[0]), rest.slice(1).map(Number)) });
         else this.world.fail(`${this.node.name} received ${what} outside a migration`);
@@ -80,11 +80,11 @@ export class NodeMoves {
     const { slots, myself } = node.machine.state;
     if (!isMaster(myself)) return;
     const { replication } = world;
-    for (const slot of node.arriving.slots) {
+    for (const slot of node.staged.slots) {
       if (slots.owner(slot) === myself) replication.note(node, { note: "arrived", slots: [slot] });
       else
-        for (const key of node.arriving.in(slot))
-          replication.write(node, { slot, key, version: undefined, arriving: true });
+        for (const key of node.staged.in(slot))
+          replication.write(node, { slot, key, version: undefined, staged: true });
     }
     const doubtful = new Map(slots.leaving);
     for (const [slot, target] of node.leaving) {
@@ -126,7 +126,7 @@ export class NodeMoves {
     else this.targets.delete(party);
   }
 
-  #arrive(end: StreamEnd<Sent>, id: string, source: string, slots: readonly number[]): void {
+  #startImport(end: StreamEnd<Sent>, id: string, source: string, slots: readonly number[]): void {
     const refusal = refusalToTake(this.node.machine.state, slots, source);
     if (refusal !== undefined) return end.send({ type: "line", line: `-${refusal.error}` });
     this.#giveUp(slots, { type: "closed", reason: "the source started a new migration" });

@@ -26,8 +26,8 @@ export function unrest(world: World): string | undefined {
   const fault =
     movesUnderWay(world) ?? world.disagreement() ?? openSlots(world)[0] ?? world.invariants.collision();
   if (fault !== undefined) return fault;
-  for (const { name, arriving, leaving } of world.nodes) {
-    const [slot] = arriving.slots;
+  for (const { name, staged, leaving } of world.nodes) {
+    const [slot] = staged.slots;
     if (slot !== undefined) return `${name} still has staged keys of slot ${slot}`;
     if (leaving.size > 0) return `${name} still marks slot ${[...leaving.keys()][0]} as leaving`;
   }

@@ -73,7 +73,7 @@ export class MoveSource {
 
   /** Queues a write on this node for the target, if the write is to a migrating slot. */
   wrote(change: Change): void {
-    if (this.#log === undefined || change.arriving === true || !this.slots.includes(change.slot)) return;
+    if (this.#log === undefined || change.staged === true || !this.slots.includes(change.slot)) return;
     this.#changes++;
     this.#log.push({ type: "change", change });
     this.#schedule(0);

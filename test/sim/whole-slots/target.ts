@@ -23,7 +23,7 @@ export class MoveTarget {
     for (const slot of slots) {
       world.ledger.clearsForImport(node, slot);
       for (const key of node.keys.in(slot)) world.replication.write(node, { slot, key, version: undefined });
-      this.#deleteArrived(slot);
+      this.#deleteStaged(slot);
     }
     end.user = {
       received: (item) => this.#received(item),
@@ -50,10 +50,10 @@ export class MoveTarget {
     if (machine.isOver) return;
     if (item.type === "key") {
       const { slot, key, version } = item;
-      return world.replication.write(node, { slot, key, version, arriving: true });
+      return world.replication.write(node, { slot, key, version, staged: true });
     }
     if (machine.phase === "copying") this.feed({ type: "copied" });
-    if (item.type === "change") return world.replication.write(node, { ...item.change, arriving: true });
+    if (item.type === "change") return world.replication.write(node, { ...item.change, staged: true });
     if (item.type !== "request") return;
     const [what, value] = item.words;
     if (what === "MARK") this.feed({ type: "marked", mark: Number(value) });
@@ -86,7 +86,7 @@ export class MoveTarget {
           world.replication.note(node, { note: "arrived", slots });
           break;
         case "discard":
-          for (const slot of slots) this.#deleteArrived(slot);
+          for (const slot of slots) this.#deleteStaged(slot);
           world.ask(node.name, { type: "forgoEpoch", slots, from: source });
           break;
         case "ended":
@@ -98,9 +98,9 @@ export class MoveTarget {
     }
   }
 
-  #deleteArrived(slot: number): void {
-    for (const key of this.node.arriving.in(slot))
-      this.world.replication.write(this.node, { slot, key, version: undefined, arriving: true });
+  #deleteStaged(slot: number): void {
+    for (const key of this.node.staged.in(slot))
+      this.world.replication.write(this.node, { slot, key, version: undefined, staged: true });
   }
 
   #say(line: string): void {

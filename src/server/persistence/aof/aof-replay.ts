@@ -10,7 +10,7 @@ import { joinBytes } from "../../../resp/copies.ts";
 import type { ClientConnection } from "../../client/client.ts";
 import type { Clients } from "../../client/clients.ts";
 import type { Log } from "../../node/log.ts";
-import type { Arrivals } from "../../migration/arrivals.ts";
+import type { ImportStaging } from "../../migration/arrivals.ts";
 import type { Dispatcher } from "../../request/dispatch.ts";
 import type { DataReader } from "../stepped-load.ts";
 import type { NodeFunctions } from "../../scripting/functions.ts";
@@ -20,7 +20,7 @@ import { adoptStream } from "../../request/stream-client.ts";
 const FIRST_BYTES = "*#";
 
 export interface AofReplayHost extends KeyspaceParts {
-  readonly arrivals: Arrivals;
+  readonly importStaging: ImportStaging;
   readonly clients: Clients;
   readonly dispatcher: Dispatcher;
   readonly functions: NodeFunctions;
@@ -142,7 +142,7 @@ export class AofReplay implements DataReader {
         this.#fault ??= { what, beforeEnd: client.input.end - client.decoder.start };
       },
     });
-    client.onControlRecord = (text) => this.host.arrivals.heard(client, text);
+    client.onControlRecord = (text) => this.host.importStaging.heard(client, text);
     return client;
   }
 }

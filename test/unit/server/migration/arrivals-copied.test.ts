@@ -3,7 +3,7 @@
 // that follows.
 import { expect, test } from "bun:test";
 import {
-  ARRIVING_DATABASE,
+  IMPORTING_DATABASE,
   DEPARTED_DATABASE,
   EXPIRED_ALIVE,
   STATE_KEEP_EXPIRED,
@@ -15,7 +15,7 @@ import { RdbReader } from "../../../../src/rdb/reader.ts";
 import { Snapshot } from "../../../../src/rdb/snapshot.ts";
 import { RdbWriter } from "../../../../src/rdb/writer.ts";
 import type { ClientConnection } from "../../../../src/server/client/client.ts";
-import type { ArrivingCopy } from "../../../../src/server/migration/arrivals.ts";
+import type { ImportSnapshotLoader } from "../../../../src/server/migration/arrivals.ts";
 import type { Node } from "../../../../src/server/node/node.ts";
 import { rdbOf, streamTo, type Words } from "../../../support/arriving.ts";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -84,7 +84,7 @@ class Copying {
     reader.feed(rdb);
     reader.finish();
     const stream = streamTo(copy);
-    stream.onControlRecord = (text) => copy.arrivals.heard(stream, text);
+    stream.onControlRecord = (text) => copy.importStaging.heard(stream, text);
     copy.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
     node.changes.flush();
     for (const run of node.backlog.peekAll(this.#log)) copy.dispatcher.receive(stream, run.slice());
@@ -115,7 +115,7 @@ function standing(node: Node): unknown {
   return {
     digest: Buffer.from(node.rdb.digest()).toString("hex"),
     served: counts(0),
-    arriving: counts(ARRIVING_DATABASE),
+    staged: counts(IMPORTING_DATABASE),
     departed: counts(DEPARTED_DATABASE),
   };
 }
@@ -125,7 +125,7 @@ class Moving {
   readonly slot: number;
   state: "theirs" | "arriving" | "ours" = "theirs";
   adoptions = 0;
-  #copy: ArrivingCopy | undefined;
+  #copy: ImportSnapshotLoader | undefined;
   #rdb: Buffer = Buffer.alloc(0);
   /** What has changed at the source since its cut. */
   #behind: Buffer[] = [];
@@ -150,17 +150,17 @@ class Moving {
 
   /** Its keys come one by one, as clients write them. */
   #takeEmpty(): void {
-    const { arrivals, frame, slotDeletions } = this.node;
+    const { importStaging, frame, slotDeletions } = this.node;
     const served = bitmapOf([this.slot]);
     frame.run(() => {
       slotDeletions.finish(served);
-      arrivals.finishDeletions(served);
+      importStaging.finishDeletions(served);
     });
     this.state = "ours";
   }
 
   #begin(random: Random): void {
-    const { arrivals } = this.node;
+    const { importStaging } = this.node;
     const source = bareNode(scope);
     const peer = new Peer(source);
     for (let i = 0; i < KEYS * 2; i++) peer.ask(...change(random, this.tag));
@@ -174,17 +174,17 @@ class Moving {
       this.#behind.push(Buffer.concat(requests.map((words) => encodeRequest(words))));
     }
     this.#source = source;
-    arrivals.empty([this.slot]);
-    this.#copy = arrivals.open(this.stream);
+    importStaging.empty([this.slot]);
+    this.#copy = importStaging.open(this.stream);
     this.state = "arriving";
   }
 
   #goOn(random: Random): void {
-    const { arrivals, dispatcher } = this.node;
+    const { importStaging, dispatcher } = this.node;
     const copy = this.#copy!;
     if (random.chance(0.005)) {
       copy.abandon();
-      arrivals.discard([this.slot]);
+      importStaging.discard([this.slot]);
       return this.#end("theirs");
     }
     if (!copy.done) {
@@ -194,10 +194,10 @@ class Moving {
       return;
     }
     const next = this.#behind.shift();
-    if (next !== undefined) return arrivals.run(() => dispatcher.receive(this.stream, next));
+    if (next !== undefined) return importStaging.run(() => dispatcher.receive(this.stream, next));
     const held = this.#source!.keys.countInSlot(this.slot);
-    expect(this.node.keys.countInSlot(this.slot, ARRIVING_DATABASE)).toBe(held);
-    arrivals.adopt([this.slot]);
+    expect(this.node.keys.countInSlot(this.slot, IMPORTING_DATABASE)).toBe(held);
+    importStaging.adopt([this.slot]);
     expect(this.node.keys.countInSlot(this.slot, 0)).toBe(held);
     this.adoptions++;
     this.#end("ours");
@@ -220,8 +220,8 @@ function arrive(node: Node, key: string): number {
   const source = bareNode(scope);
   new Peer(source).ask("SET", key, "theirs");
   const slot = source.keys.slotOf(Buffer.from(key));
-  node.arrivals.empty([slot]);
-  node.arrivals.open(streamTo(node)).feed(rdbOf(source));
+  node.importStaging.empty([slot]);
+  node.importStaging.open(streamTo(node)).feed(rdbOf(source));
   return slot;
 }
 
@@ -236,7 +236,7 @@ test("a slot that is lost and comes again while a copy is made is in it once", (
   node.departures.left([node.keys.slotOf(Buffer.from("key"))]);
   const slot = arrive(node, "key");
   copying.check();
-  node.arrivals.adopt([slot]);
+  node.importStaging.adopt([slot]);
   expect(client.ask("GET", "key")).toBe("$6\r\ntheirs\r\n");
 });
 
@@ -251,7 +251,7 @@ class Follower {
     this.node.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
     this.#log = master.backlog.open("follower")!;
     this.#stream = streamTo(this.node);
-    this.#stream.onControlRecord = (text) => this.node.arrivals.heard(this.#stream, text);
+    this.#stream.onControlRecord = (text) => this.node.importStaging.heard(this.#stream, text);
   }
 
   follow(): void {
@@ -275,7 +275,7 @@ test("a copy begun at any moment, and the log from there on, hold what the node 
     let checked = 0;
     for (let step = 0; step < STEPS; step++) {
       random.pick(slots).step(random);
-      if (random.chance(0.1)) node.frame.run(() => node.arrivals.step() || node.slotDeletions.step());
+      if (random.chance(0.1)) node.frame.run(() => node.importStaging.step() || node.slotDeletions.step());
       if (random.chance(0.2)) follower.follow();
       if (copies.length < 3 && random.chance(0.02))
         copies.push(new Copying(random.pick([node, follower.node])));

@@ -1,7 +1,7 @@
 // What happens to keys while their slots move is in the source's log, and runs among what has arrived: whatever commands there are, the
 // target has the same keys in the end.
 import { expect, test } from "bun:test";
-import { ARRIVING_DATABASE, SLOT_COUNT } from "../../../../assembly/abi.ts";
+import { IMPORTING_DATABASE, SLOT_COUNT } from "../../../../assembly/abi.ts";
 import { SlotLog } from "../../../../src/server/migration/slot-log.ts";
 import type { Node } from "../../../../src/server/node/node.ts";
 import { isProbe } from "../../../conformance/harness/step.ts";
@@ -24,7 +24,7 @@ function ends(): { readonly source: Node; readonly target: Node; readonly follow
   source.mutations.add(log);
   const follow = (): void => {
     for (const piece of log.peekAll(reader)) {
-      target.arrivals.run(() => target.dispatcher.receive(stream, piece));
+      target.importStaging.run(() => target.dispatcher.receive(stream, piece));
       log.advance(reader, piece.length);
     }
   };
@@ -45,8 +45,8 @@ test("all that is written to slots that move is done at their target", async () 
       }
       follow();
     }
-    expect(target.keys.size(ARRIVING_DATABASE)).toBe(source.keys.size(0));
-    target.arrivals.adopt(ALL);
+    expect(target.keys.size(IMPORTING_DATABASE)).toBe(source.keys.size(0));
+    target.importStaging.adopt(ALL);
     expect(target.rdb.digest()).toEqual(source.rdb.digest());
   });
 }, 60_000);

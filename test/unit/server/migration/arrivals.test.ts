@@ -1,6 +1,6 @@
 // Slots that another node hands over: their keys are in nobody's sight until they are adopted, and then all there.
 import { expect, test } from "bun:test";
-import { ARRIVING_DATABASE } from "../../../../assembly/abi.ts";
+import { IMPORTING_DATABASE } from "../../../../assembly/abi.ts";
 import { RdbError } from "../../../../src/rdb/reader.ts";
 import { Snapshot } from "../../../../src/rdb/snapshot.ts";
 import { RdbWriter } from "../../../../src/rdb/writer.ts";
@@ -22,7 +22,7 @@ function sizeOf(parts: readonly { readonly length: number }[]): number {
 
 /** Feeds a copy in pieces of odd sizes. */
 function feed(node: Node, rdb: Uint8Array, random: Random): void {
-  const copy = node.arrivals.open(streamTo(node), () => {});
+  const copy = node.importStaging.open(streamTo(node), () => {});
   for (let at = 0; at < rdb.length;) {
     const size = 1 + random.below(random.pick([3, 100, 5000, 100_000]));
     copy.feed(rdb.subarray(at, (at += size)));
@@ -36,15 +36,15 @@ test("thirty thousand keys of all types arrive unseen, and are what they were on
     runAll(new Peer(source), mixedKeys(30_000, random));
     const target = bareNode(scope);
     const peer = new Peer(target);
-    target.arrivals.empty(ALL);
+    target.importStaging.empty(ALL);
     feed(target, rdbOf(source), random);
-    expect(target.keys.size(ARRIVING_DATABASE)).toBe(30_003);
+    expect(target.keys.size(IMPORTING_DATABASE)).toBe(30_003);
     expect(peer.ask("DBSIZE")).toBe(":0\r\n");
     expect(peer.ask("RANDOMKEY")).toBe("$-1\r\n");
     expect(peer.ask("KEYS", "*")).toBe("*0\r\n");
     expect(peer.ask("GET", "long")).toBe("$-1\r\n");
-    target.arrivals.adopt(ALL);
-    expect(target.keys.size(ARRIVING_DATABASE)).toBe(0);
+    target.importStaging.adopt(ALL);
+    expect(target.keys.size(IMPORTING_DATABASE)).toBe(0);
     expect(peer.ask("DBSIZE")).toBe(":30003\r\n");
     expect(target.rdb.digest()).toEqual(source.rdb.digest());
   });
@@ -54,7 +54,7 @@ function arrived(): { readonly node: Node; readonly peer: Peer } {
   const source = bareNode(scope);
   new Peer(source).ask("MSET", "there", "1", "other", "2");
   const node = bareNode(scope);
-  const copy = node.arrivals.open(streamTo(node));
+  const copy = node.importStaging.open(streamTo(node));
   copy.feed(rdbOf(source));
   return { node, peer: new Peer(node) };
 }
@@ -71,7 +71,7 @@ test.each([
   peer.ask("SET", "here", "1");
   peer.chunk(`${request}\r\n`);
   expect(peer.ask("MGET", "here", "there")).toBe("*2\r\n$1\r\n1\r\n$-1\r\n");
-  expect(node.keys.size(ARRIVING_DATABASE)).toBe(2);
+  expect(node.keys.size(IMPORTING_DATABASE)).toBe(2);
 });
 
 test("what does not fit is refused, and not paid for with all keys that were there", () => {
@@ -82,7 +82,7 @@ test("what does not fit is refused, and not paid for with all keys that were the
   const node = bareNode(scope, { maxmemory: "5mb", "maxmemory-policy": "allkeys-random" });
   const peer = new Peer(node);
   for (let i = 0; i < 2000; i++) peer.ask("SET", `own:${i}`, "v".repeat(1000));
-  const copy = node.arrivals.open(streamTo(node));
+  const copy = node.importStaging.open(streamTo(node));
   const feedAll = (): void => {
     for (let at = 0; at < rdb.length; at += 10_000) copy.feed(rdb.subarray(at, at + 10_000));
   };
@@ -97,7 +97,7 @@ test("one huge element arrives, in whatever pieces", () =>
     new Peer(source).ask("RPUSH", "{h}list", "first", element, "last");
     new Peer(source).ask("HSET", "{h}hash", "field", element);
     feed(node, rdbOf(source), random);
-    node.memory.database = ARRIVING_DATABASE;
+    node.memory.database = IMPORTING_DATABASE;
     const digests = ({ keys, rdb }: Node): Uint8Array[] =>
       ["{h}list", "{h}hash"].map((key) => rdb.digestOf(keys.bring(Buffer.from(key))));
     expect(digests(node)).toEqual(digests(source));
@@ -108,30 +108,30 @@ test("nothing that arrives expires by itself, nor is it evicted", () => {
   new Peer(source).ask("SET", "short", "1", "PX", "1000000");
   const rdb = rdbOf(source);
   const node = bareNode(scope, { maxmemory: "3mb", "maxmemory-policy": "allkeys-random" });
-  node.arrivals.open(streamTo(node)).feed(rdb);
+  node.importStaging.open(streamTo(node)).feed(rdb);
   const peer = new Peer(node);
   node.memory.nowMs += 2_000_000;
   node.keys.expireCycle(1e6);
   for (let i = 0; i < 4000; i++) peer.ask("SET", `k${i}`, "v".repeat(1000));
   expect(node.changes.evictedKeys).toBeGreaterThan(100);
-  expect(node.keys.size(ARRIVING_DATABASE)).toBe(1);
+  expect(node.keys.size(IMPORTING_DATABASE)).toBe(1);
 });
 
 test("what has expired is there until the source says otherwise, or the slot is adopted", () => {
   const { node, peer } = arrived();
   const stream = streamTo(node);
   const run = (...words: string[]): void =>
-    node.arrivals.run(() => node.dispatcher.receive(stream, encodeRequest(words)));
+    node.importStaging.run(() => node.dispatcher.receive(stream, encodeRequest(words)));
   run("RPUSH", "list", "a");
   run("PEXPIREAT", "list", "1");
   run("PEXPIREAT", "other", "1");
   run("RPUSH", "list", "b");
   run("DEL", "other");
-  expect(node.keys.size(ARRIVING_DATABASE)).toBe(2);
-  node.memory.database = ARRIVING_DATABASE;
+  expect(node.keys.size(IMPORTING_DATABASE)).toBe(2);
+  node.memory.database = IMPORTING_DATABASE;
   const list = node.keys.bring(Buffer.from("list"));
-  expect(node.arrivals.run(() => node.keys.collection(list).count)).toBe(2);
-  node.arrivals.adopt(ALL);
+  expect(node.importStaging.run(() => node.keys.collection(list).count)).toBe(2);
+  node.importStaging.adopt(ALL);
   expect(peer.ask("EXISTS", "list")).toBe(":0\r\n");
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
 });
@@ -151,11 +151,11 @@ test("nobody is told of what arrives", () => {
     ["SET", "there", "new"],
     ["DEL", "other"],
   ])
-    node.arrivals.run(() => node.dispatcher.receive(stream, encodeRequest(request)));
-  expect(node.keys.size(ARRIVING_DATABASE)).toBe(2);
-  node.arrivals.discard(ALL);
-  while (node.frame.run(() => node.arrivals.step()));
-  expect(node.keys.size(ARRIVING_DATABASE)).toBe(0);
+    node.importStaging.run(() => node.dispatcher.receive(stream, encodeRequest(request)));
+  expect(node.keys.size(IMPORTING_DATABASE)).toBe(2);
+  node.importStaging.discard(ALL);
+  while (node.frame.run(() => node.importStaging.step()));
+  expect(node.keys.size(IMPORTING_DATABASE)).toBe(0);
   expect(monitor.taken()).toBe("");
   expect(listener.taken() + waiting.taken()).toBe("");
   watching.ask("MULTI");
@@ -182,17 +182,17 @@ test.each(["its own", "its master's"])(
     listener!.ask("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "rea");
     waiter!.say("XREAD", "BLOCK", 0, "STREAMS", "awaited", "$");
     ["watched", "{watched}", "expired", "absent"].forEach((key, i) => watchers[i]!.ask("WATCH", key));
-    node.arrivals.open(streamTo(node)).feed(rdbOf(source));
+    node.importStaging.open(streamTo(node)).feed(rdbOf(source));
     const stream = streamTo(node);
-    stream.onControlRecord = (text) => node.arrivals.heard(stream, text);
-    if (whose === "its own") node.arrivals.adopt(ALL);
+    stream.onControlRecord = (text) => node.importStaging.heard(stream, text);
+    if (whose === "its own") node.importStaging.adopt(ALL);
     else node.dispatcher.receive(stream, encodeRequest(["ECHO", "slotmesh:arrived 0-16383"]));
     expect(waiter!.taken()).toContain("1-1");
     for (const watcher of watchers) watcher.ask("MULTI");
     expect(watchers.map((watcher) => watcher.ask("EXEC"))).toEqual(
       ["*-1", "*-1", "*-1", "*0"].map((reply) => `${reply}\r\n`),
     );
-    while (node.frame.run(() => node.arrivedKeys.step()));
+    while (node.frame.run(() => node.importInvalidations.step()));
     const invalid = ">2\r\n$10\r\ninvalidate\r\n*1\r\n$4\r\nread\r\n";
     expect([reader!.taken(), listener!.taken()]).toEqual([invalid, invalid]);
   },
@@ -211,9 +211,9 @@ test("what clients cache is gone through, and not all that has arrived", () => {
   caching.ask("MGET", "key:7", "absent", "key:42");
   other.ask("SET", "own", 1);
   caching.ask("GET", "own");
-  node.arrivals.open(streamTo(node)).feed(rdbOf(source));
-  node.arrivals.adopt(ALL.filter((slot) => slot !== node.keys.slotOf(Buffer.from("own"))));
-  expect(node.frame.run(() => node.arrivedKeys.step())).toBe(false);
+  node.importStaging.open(streamTo(node)).feed(rdbOf(source));
+  node.importStaging.adopt(ALL.filter((slot) => slot !== node.keys.slotOf(Buffer.from("own"))));
+  expect(node.frame.run(() => node.importInvalidations.step())).toBe(false);
   expect(caching.taken().match(/key:\d+|absent|own/g)).toEqual(["key:7", "key:42"]);
 });
 
@@ -248,7 +248,7 @@ test.each<readonly [type: string, element: (i: number) => Words]>([
       },
       endUnit: () => {},
     });
-    const copy = node.arrivals.open(streamTo(node));
+    const copy = node.importStaging.open(streamTo(node));
     const steps: number[] = [];
     for (let at = 0; at < rdb.length; at += PIECE_BYTES) {
       told = 0;
@@ -258,7 +258,7 @@ test.each<readonly [type: string, element: (i: number) => Words]>([
     expect(copy.done).toBe(true);
     expect(sizeOf(steps.map((length) => ({ length })))).toBeGreaterThan(1_000_000);
     expect(Math.max(...steps)).toBeLessThan(250_000);
-    node.arrivals.adopt(ALL);
+    node.importStaging.adopt(ALL);
     expect(node.rdb.digest()).toEqual(source.rdb.digest());
     expect(new Peer(node).ask("PEXPIRETIME", "long")).toBe(":99999999999999\r\n");
   },
@@ -273,7 +273,7 @@ test("what is added to a long value waits for a snapshot that is still to write 
   );
   const rdb = rdbOf(source);
   const node = bareNode(scope);
-  const copy = node.arrivals.open(streamTo(node));
+  const copy = node.importStaging.open(streamTo(node));
   const half = rdb.length >> 1;
   copy.feed(rdb.subarray(0, half));
   expect(copy.mustWait).toBe(false);
@@ -288,13 +288,13 @@ test("what is added to a long value waits for a snapshot that is still to write 
   copy.feed(rdb.subarray(half));
   expect(copy.mustWait).toBe(false);
   node.snapshots.remove(snapshot);
-  node.arrivals.adopt(ALL);
+  node.importStaging.adopt(ALL);
   expect(node.rdb.digest()).toEqual(source.rdb.digest());
 });
 
 test("a damaged copy is refused, and the node lives on", () => {
   const { node, peer } = arrived();
-  const copy = node.arrivals.open(streamTo(node));
+  const copy = node.importStaging.open(streamTo(node));
   expect(() => copy.feed(Buffer.from("REDIS0010\x63what"))).toThrow(RdbError);
   copy.abandon();
   expect(peer.ask("SET", "k", "v")).toBe("+OK\r\n");

@@ -45,7 +45,7 @@ test("no client finds them from the moment the slot has left, here or at a repli
   const { node: replica, peer: reader } = filled({ "cluster-enabled": "yes" });
   const log = node.backlog.open("replica")!;
   const stream = streamTo(replica);
-  stream.onControlRecord = (text) => replica.arrivals.heard(stream, text);
+  stream.onControlRecord = (text) => replica.importStaging.heard(stream, text);
   const follow = (): void => {
     const bytes = Buffer.concat(node.backlog.peekAll(log));
     node.backlog.advance(log, bytes.length);
@@ -160,7 +160,7 @@ test("one that comes back deletes what a snapshot still held of them", () => {
   copyFileSync(node.persistence.path, `${next.directory}/dump.rdb`);
   loadDump(next);
   expect([next.keys.size(0), leftOf(next)]).toEqual([1, MANY]);
-  next.arrivals.settle();
+  next.importStaging.settle();
   next.frame.run(() => next.slotDeletions.finish());
   expect(next.keys.total()).toBe(1);
 });

@@ -1,7 +1,7 @@
 // Slots that move as a whole, at a node whose other end is no node of the cluster, or one that plays dead.
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
-import { ARRIVING_DATABASE, DEPARTED_DATABASE } from "../../../../assembly/abi.ts";
+import { IMPORTING_DATABASE, DEPARTED_DATABASE } from "../../../../assembly/abi.ts";
 import type { Connection } from "../../../../src/io/sockets.ts";
 import { BAD_SLOT } from "../../../../src/resp/errors.ts";
 import type { Node } from "../../../../src/server/node/node.ts";
@@ -36,11 +36,11 @@ test("what is left of slots that did not arrive is gone before they are served",
   const source = bareNode(scope);
   new Peer(source).ask("SET", "key", "old");
   const slot = source.keys.slotOf(Buffer.from("key"));
-  node.arrivals.open(streamTo(node)).feed(rdbOf(source));
-  node.arrivals.discard([slot]);
-  expect(node.keys.size(ARRIVING_DATABASE)).toBe(1);
+  node.importStaging.open(streamTo(node)).feed(rdbOf(source));
+  node.importStaging.discard([slot]);
+  expect(node.keys.size(IMPORTING_DATABASE)).toBe(1);
   expect(new Peer(node).ask("CLUSTER", "ADDSLOTS", slot)).toBe("+OK\r\n");
-  expect(node.keys.size(ARRIVING_DATABASE)).toBe(0);
+  expect(node.keys.size(IMPORTING_DATABASE)).toBe(0);
 });
 
 /** A node of two masters, the other of which has slot 0. */
@@ -69,9 +69,9 @@ test("slots that are imported key by key do not arrive whole as well", async () 
   const [tag = ""] = tagsFor([0]);
   new Peer(source).ask("SET", tag, "old");
   (from as unknown as Connection).user!.received(rdbOf(source)); // the connection is the move's by now
-  expect(node.keys.size(ARRIVING_DATABASE)).toBe(1);
+  expect(node.keys.size(IMPORTING_DATABASE)).toBe(1);
   expect(peer.ask("CLUSTER", "SETSLOT", 0, "IMPORTING", TARGET)).toBe("+OK\r\n");
-  expect(node.keys.size(ARRIVING_DATABASE)).toBe(0);
+  expect(node.keys.size(IMPORTING_DATABASE)).toBe(0);
 });
 
 test("a node that still has keys of slots that are to come deletes them first, a few at a time", async () => {
@@ -83,10 +83,10 @@ test("a node that still has keys of slots that are to come deletes them first, a
     Buffer.concat(Array.from({ length: 5000 }, (_, i) => encodeRequest(["SET", `{${tag}}${i}`, i]))),
   );
   const rdb = rdbOf(source);
-  const held = (): number => node.keys.size(ARRIVING_DATABASE) + node.keys.size(DEPARTED_DATABASE);
-  node.arrivals.open(streamTo(node)).feed(rdb);
-  node.arrivals.adopt([0]); // and leaves
-  node.arrivals.open(streamTo(node)).feed(rdb); // comes again, in vain
+  const held = (): number => node.keys.size(IMPORTING_DATABASE) + node.keys.size(DEPARTED_DATABASE);
+  node.importStaging.open(streamTo(node)).feed(rdb);
+  node.importStaging.adopt([0]); // and leaves
+  node.importStaging.open(streamTo(node)).feed(rdb); // comes again, in vain
   const from = new Peer(node);
   from.say("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
   await eventually(() => from.peek() !== "", WAIT_MS, "the node says something");

@@ -83,7 +83,7 @@ test("a socket that takes all it is given is given a part in each turn", async (
   expect(turns.length).toBeGreaterThan(whole.length / (BYTES_PER_ITERATION + PIECE_BYTES));
   expect(Buffer.concat(socket.pieces).equals(whole)).toBe(true);
   socket.user?.received(Buffer.from("+OK\r\n"));
-  expect(outcomes).toEqual([{ arrived: [true], error: undefined }]);
+  expect(outcomes).toEqual([{ acknowledged: [true], error: undefined }]);
 });
 
 test("of one long block no more is given than can be copied when it is not taken", async () => {
