@@ -236,7 +236,7 @@ export const DATABASE_COUNT = 16;
 /** Staging database for the keys of slots being imported, until this node owns the slots. */
 export const IMPORTING_DATABASE = DATABASE_COUNT;
 /** Staging database for the keys of slots that another node has taken over, until the keys are deleted. */
-export const DEPARTED_DATABASE = DATABASE_COUNT + 1;
+export const EXPORTED_DATABASE = DATABASE_COUNT + 1;
 /** Number of databases, including the two staging databases. */
 export const ALL_DATABASES = DATABASE_COUNT + 2;
 /** Default of proto-max-bulk-len: the maximum size in bytes of a string value or an argument. */

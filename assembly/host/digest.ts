@@ -6,7 +6,7 @@
 import {
   IMPORTING_DATABASE,
   DATABASE_COUNT,
-  DEPARTED_DATABASE,
+  EXPORTED_DATABASE,
   SLOT_COUNT,
   STATE_RESULT_LENGTH,
   STATE_RESULT_PTR,
@@ -129,16 +129,16 @@ export function digestKey(key: usize, length: u32): void {
 export function digestAll(): void {
   memory.fill(ALL, 0, BYTES);
   const importing = Database.at(IMPORTING_DATABASE);
-  const departed = Database.at(DEPARTED_DATABASE);
+  const exported = Database.at(EXPORTED_DATABASE);
   for (let index: u32 = 0; index < <u32>DATABASE_COUNT; index++) {
     const db = Database.at(index);
-    const hidden = index == 0 ? Database.keys(importing) + Database.keys(departed) : 0;
+    const hidden = index == 0 ? Database.keys(importing) + Database.keys(exported) : 0;
     if (Database.keys(db) + hidden == 0) continue;
     mixNumber(ALL, index);
     addSlots(db);
     if (hidden == 0) continue;
     addSlots(importing);
-    addSlots(departed);
+    addSlots(exported);
   }
   publish(ALL);
 }

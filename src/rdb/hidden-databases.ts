@@ -1,11 +1,11 @@
 // Names of the staging databases: internal databases, inaccessible to clients, for the keys of slots that are
 // being imported or have been exported. In the replication stream and in files, a staging database appears as
 // database 0 plus its name. redis-server ignores the name and stores the keys in database 0.
-import { IMPORTING_DATABASE, DEPARTED_DATABASE } from "../../assembly/abi.ts";
+import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../assembly/abi.ts";
 
 const NAMES: ReadonlyMap<number, string> = new Map([
   [IMPORTING_DATABASE, "arriving"],
-  [DEPARTED_DATABASE, "departed"],
+  [EXPORTED_DATABASE, "departed"],
 ]);
 
 /** Returns the name of a staging database, or undefined for a regular database. */

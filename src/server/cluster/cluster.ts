@@ -272,7 +272,7 @@ export class Cluster implements ClusterFace {
   }
 
   noteImport(slot: number): void {
-    this.parts.departures.noteImport(slot);
+    this.parts.exportTracker.noteImport(slot);
     if (!this.parts.replication.isFollowing || this.state.isLoading) return;
     // The machine is notified once per chunk of the stream, when the offset includes the chunk.
     if (this.#imported.size === 0) queueMicrotask(contained(() => this.#reportImports()));

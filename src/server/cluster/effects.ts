@@ -8,7 +8,7 @@ import { contained } from "../../io/fault-domain.ts";
 import type { Log } from "../node/log.ts";
 import type { Pauses } from "../node/pauses.ts";
 import type { ImportStaging } from "../migration/arrivals.ts";
-import type { Departures } from "../migration/departures.ts";
+import type { ExportTracker } from "../migration/departures.ts";
 import type { NodeSlotMigrations } from "../migration/slot-migrations.ts";
 import type { NodeReplication } from "../replication/replication.ts";
 import type { ExecutionFrame } from "../request/frame.ts";
@@ -26,7 +26,7 @@ export interface EffectParts {
   readonly blocking: BlockedKeys;
   readonly cluster: Cluster | undefined;
   readonly cron: Cron;
-  readonly departures: Departures;
+  readonly exportTracker: ExportTracker;
   readonly takenKeys: SlotKeys;
   readonly databases: NodeDatabases;
   readonly frame: ExecutionFrame;
@@ -49,7 +49,7 @@ export class ClusterEffects {
 
   carryOut(effect: NodeEffect): void {
     const { blocking, cluster, cron, databases, frame, log, pauses, pubsub } = this.parts;
-    const { departures, takenKeys, replication, slotDeletions, slotMigrations, slotStats } = this.parts;
+    const { exportTracker, takenKeys, replication, slotDeletions, slotMigrations, slotStats } = this.parts;
     switch (effect.type) {
       case "log":
         return log.write(effect.level, effect.text);
@@ -67,7 +67,7 @@ export class ClusterEffects {
         return void replication.follow(effect.ip, effect.port, effect.sharesHistory);
       case "promote":
         replication.followNobody();
-        slotMigrations.settle(departures.settle());
+        slotMigrations.settle(exportTracker.settle());
         return cron.wake();
       case "pauseWrites":
         replication.master.leaveOffsetZero();
@@ -88,7 +88,7 @@ export class ClusterEffects {
         return slotMigrations.wake();
       case "routesChanged":
         slotMigrations.routesChanged();
-        for (const slot of cluster?.state.slots.importing.keys() ?? []) departures.noteImport(slot);
+        for (const slot of cluster?.state.slots.importing.keys() ?? []) exportTracker.noteImport(slot);
         if (cluster !== undefined) this.#deleteServed(cluster.servedSlots);
         cluster?.routing.routesChanged();
         slotStats.routesChanged();
@@ -105,10 +105,10 @@ export class ClusterEffects {
    */
   #leave(slots: readonly number[]): void {
     const hide = (): void => {
-      const { cluster, cron, departures } = this.parts;
+      const { cluster, cron, exportTracker } = this.parts;
       if (cluster?.isMaster !== true) return;
       const served = cluster.servedSlots;
-      departures.left(slots.filter((slot) => !hasSlot(served, slot)));
+      exportTracker.left(slots.filter((slot) => !hasSlot(served, slot)));
       cron.wake();
     };
     queueMicrotask(contained(() => soon(() => this.parts.scripting.whenIdle(hide))));

@@ -5,7 +5,7 @@
 //
 // All that is logged, so that replicas and the append-only file have the keys before this node takes the slots. A long collection
 // comes to be as it would by requests, some elements at a time: no step grows with the value, here or at a replica.
-import { IMPORTING_DATABASE, DEPARTED_DATABASE, EXPIRED_ALIVE, SLOT_COUNT } from "../../../assembly/abi.ts";
+import { IMPORTING_DATABASE, EXPORTED_DATABASE, EXPIRED_ALIVE, SLOT_COUNT } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { bitmapOf } from "../../cluster/bus/slot-bitmap.ts";
 import type { Client } from "../../commands/context.ts";
@@ -26,7 +26,7 @@ import type { ImportInvalidations } from "../subscribe/arrived-keys.ts";
 import type { BlockedKeys } from "../subscribe/blocked-keys.ts";
 import type { SlotOwnership } from "../subscribe/pubsub.ts";
 import type { Cron } from "../upkeep/cron.ts";
-import type { Departures } from "./departures.ts";
+import type { ExportTracker } from "./departures.ts";
 import type { Eviction } from "../writes/eviction.ts";
 
 /** Everybody else waits for so long while a part of what is left is deleted. */
@@ -37,7 +37,7 @@ export interface ImportStagingParts extends KeyspaceParts, SlotDeletionsParts {
   readonly blocking: BlockedKeys;
   readonly cluster: { holderOf(slot: number): SlotOwnership; noteImport(slot: number): void } | undefined;
   readonly cron: Cron;
-  readonly departures: Departures;
+  readonly exportTracker: ExportTracker;
   readonly dispatcher: Dispatcher;
   readonly eviction: Eviction;
   readonly frame: ExecutionFrame;
@@ -73,10 +73,10 @@ export class ImportStaging {
    * @returns whether nothing is left
    */
   clear(slots: readonly number[]): boolean {
-    const { departures, frame, keys, pauses, slotDeletions } = this.parts;
-    departures.left(slots);
+    const { exportTracker, frame, keys, pauses, slotDeletions } = this.parts;
+    exportTracker.left(slots);
     const held = slots.filter((slot) =>
-      [IMPORTING_DATABASE, DEPARTED_DATABASE].some((database) => keys.countInSlot(slot, database) > 0),
+      [IMPORTING_DATABASE, EXPORTED_DATABASE].some((database) => keys.countInSlot(slot, database) > 0),
     );
     if (held.length === 0) return true;
     if (!pauses.allowOwnDeletions) return false;
@@ -92,10 +92,10 @@ export class ImportStaging {
    * `clear`: a deletion that is still due for one would take the keys that arrive next.
    */
   empty(slots: readonly number[]): void {
-    const { departures, frame, slotDeletions, snapshots } = this.parts;
+    const { exportTracker, frame, slotDeletions, snapshots } = this.parts;
     const concerned = bitmapOf(slots);
     frame.run(() => {
-      departures.left(slots);
+      exportTracker.left(slots);
       slotDeletions.finish(concerned);
       this.#deletions.add(slots);
       this.#deletions.finish(concerned);
@@ -151,11 +151,11 @@ export class ImportStaging {
         for (const slot of record.slots) this.parts.cluster?.noteImport(slot);
         return this.adopt(record.slots);
       case "leaving":
-        return this.parts.departures.leaving(record.slots, record.target);
+        return this.parts.exportTracker.leaving(record.slots, record.target);
       case "left":
-        return this.parts.departures.heardLeft(record.slots);
+        return this.parts.exportTracker.heardLeft(record.slots);
       case "staying":
-        return this.parts.departures.staying(record.slots);
+        return this.parts.exportTracker.staying(record.slots);
       default:
         record satisfies never;
     }

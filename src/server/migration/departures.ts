@@ -4,7 +4,7 @@
 //
 // Keys of slots that have left go out of sight in one step, into a database of their own, and are deleted there: whoever looks at all
 // masters finds each key once.
-import { DEPARTED_DATABASE } from "../../../assembly/abi.ts";
+import { EXPORTED_DATABASE } from "../../../assembly/abi.ts";
 import type { NodeId } from "../../cluster/bus/message.ts";
 import { formatControlRecord, slotsByTarget } from "../../migration/remarks.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
@@ -13,18 +13,18 @@ import type { Snapshots } from "../persistence/snapshots.ts";
 import type { ExecutionFrame } from "../request/frame.ts";
 import type { SlotOwnership } from "../subscribe/pubsub.ts";
 
-export interface DeparturesParts extends SlotDeletionsParts {
+export interface ExportTrackerParts extends SlotDeletionsParts {
   readonly cluster: { holderOf(slot: number): SlotOwnership } | undefined;
   readonly frame: ExecutionFrame;
   readonly slotDeletions: SlotDeletions;
   readonly snapshots: Snapshots;
 }
 
-export class Departures {
+export class ExportTracker {
   /** By slot: who is to have it. */
   readonly #targets = new Map<number, NodeId>();
 
-  constructor(private readonly parts: DeparturesParts) {}
+  constructor(private readonly parts: ExportTrackerParts) {}
 
   /** Another node may have the slots at any moment from here on. */
   leaving(slots: readonly number[], target: NodeId): void {
@@ -68,9 +68,9 @@ export class Departures {
   #hide(slots: readonly number[]): readonly number[] {
     const { keys, snapshots } = this.parts;
     const held = slots.filter((slot) => keys.countInSlot(slot, 0) > 0);
-    snapshots.moving(held, 0, DEPARTED_DATABASE);
+    snapshots.moving(held, 0, EXPORTED_DATABASE);
     try {
-      for (const slot of held) keys.moveSlot(slot, 0, DEPARTED_DATABASE);
+      for (const slot of held) keys.moveSlot(slot, 0, EXPORTED_DATABASE);
       return held;
     } catch (error) {
       if (error !== OUT_OF_MEMORY) throw error;

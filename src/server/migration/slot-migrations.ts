@@ -9,7 +9,7 @@
 // and on connections of their own:
 //   CLUSTER SYNCSLOTS OUTCOME id source start end ...   +TAKEN epoch, or +NEVER: the slots are the source's for good
 //   CLUSTER SYNCSLOTS EXPORT id target start end ...    asks the source to begin; +OK, or why not
-import { DEPARTED_DATABASE } from "../../../assembly/abi.ts";
+import { EXPORTED_DATABASE } from "../../../assembly/abi.ts";
 import type { NodeId } from "../../cluster/bus/message.ts";
 import {
   addRanges,
@@ -41,7 +41,7 @@ import { type ClientConnection, connectionOf } from "../client/client.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Waiting } from "../subscribe/waiting.ts";
 import { PeerLink } from "./peer-link.ts";
-import { type SlotDeparture, SlotSource, type SlotSourceParts } from "./slot-source.ts";
+import { type ExportSpec, SlotSource, type SlotSourceParts } from "./slot-source.ts";
 import { SlotTarget, type SlotTargetParts } from "./slot-target.ts";
 
 const TICK_MS = 100;
@@ -226,7 +226,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     return this.#open({ id, ranges, slots, target });
   }
 
-  #open(move: SlotDeparture, phase?: ExportPhase): SlotSource {
+  #open(move: ExportSpec, phase?: ExportPhase): SlotSource {
     const source: SlotSource = new SlotSource(
       this.parts,
       this.#cluster,
@@ -317,7 +317,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   #doubt(slots: readonly number[], target: NodeId): void {
     const isHeld = slots.every((slot) => this.#cluster.state.slots.leaving.has(slot));
     if (!isHeld && "error" in this.#cluster.ask({ type: "holdSlots", slots, node: target })) return;
-    this.parts.departures.leaving(slots, target);
+    this.parts.exportTracker.leaving(slots, target);
     const move = { id: randomHex(20), ranges: rangesOf(slots), slots, target };
     this.#launch([this.#open(move, "doubting")]);
   }
@@ -394,12 +394,12 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   /** Once the keys of slots that were handed over are gone, or a master's of ours, nobody who follows us need see to that. */
   #look(slots: readonly number[]): void {
-    const { departures, keys, pauses } = this.parts;
+    const { exportTracker, keys, pauses } = this.parts;
     if (pauses.holdsWrites) return;
     const { isMaster } = this.#cluster;
-    if (isMaster && slots.some((slot) => keys.countInSlot(slot, DEPARTED_DATABASE) > 0)) return;
+    if (isMaster && slots.some((slot) => keys.countInSlot(slot, EXPORTED_DATABASE) > 0)) return;
     this.#emptying.delete(slots);
-    departures.staying(slots);
+    exportTracker.staying(slots);
   }
 
   /** Looks after what goes on, for as long as something does. */

@@ -23,7 +23,7 @@ import type { Pauses } from "../node/pauses.ts";
 import { refusalText } from "../persistence/snapshot-file.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import type { Changes } from "../writes/changes.ts";
-import type { Departures } from "./departures.ts";
+import type { ExportTracker } from "./departures.ts";
 import { JobTimes } from "./job-times.ts";
 import { PeerLink } from "./peer-link.ts";
 import { SlotLog } from "./slot-log.ts";
@@ -44,13 +44,13 @@ export interface SlotSourceParts {
   readonly config: Config;
   readonly keys: Keys;
   readonly changes: Changes;
-  readonly departures: Departures;
+  readonly exportTracker: ExportTracker;
   readonly pauses: Pauses;
   readonly scripting: { readonly isHalfDone: boolean };
   readonly snapshots: Snapshots;
 }
 
-export interface SlotDeparture {
+export interface ExportSpec {
   readonly id: string;
   readonly ranges: readonly SlotRange[];
   readonly slots: readonly number[];
@@ -87,7 +87,7 @@ export class SlotSource {
   constructor(
     private readonly parts: SlotSourceParts,
     private readonly cluster: Cluster,
-    readonly move: SlotDeparture,
+    readonly move: ExportSpec,
     private readonly changed: () => void,
     phase?: ExportPhase,
   ) {
@@ -173,7 +173,7 @@ export class SlotSource {
           break;
         case "announce":
           if (this.parts.pauses.holdsWrites) return this.stop("failed", HELD);
-          this.parts.departures.leaving(this.move.slots, this.move.target);
+          this.parts.exportTracker.leaving(this.move.slots, this.move.target);
           this.#isAnnounced = true;
           this.#rehearse();
           break;
@@ -195,7 +195,7 @@ export class SlotSource {
         case "ended":
           this.#drop();
           if (this.#isAnnounced && this.machine.phase !== "done")
-            this.parts.departures.staying(this.move.slots);
+            this.parts.exportTracker.staying(this.move.slots);
           break;
         default:
           effect satisfies never;

@@ -2,7 +2,7 @@
 // is written; here they only meet.
 import {
   IMPORTING_DATABASE,
-  DEPARTED_DATABASE,
+  EXPORTED_DATABASE,
   CLASS_NEW,
   EXPIRED_ALIVE,
   LARGEST_STRING,
@@ -64,7 +64,7 @@ import { type LoadProgress, WORK_US } from "../persistence/stepped-load.ts";
 import { NodePersistence } from "../persistence/persistence.ts";
 import { NodeReplication } from "../replication/replication.ts";
 import { ImportStaging } from "../migration/arrivals.ts";
-import { Departures } from "../migration/departures.ts";
+import { ExportTracker } from "../migration/departures.ts";
 import { NodeMigration } from "../migration/migration.ts";
 import { NodeSlotMigrations } from "../migration/slot-migrations.ts";
 import { Notifications } from "../subscribe/notifications.ts";
@@ -163,7 +163,7 @@ export class Node implements ClientHost, Server {
   /** Slots that another node hands over. */
   readonly importStaging: ImportStaging;
   /** Those that this node hands over. */
-  readonly departures: Departures;
+  readonly exportTracker: ExportTracker;
   readonly restores: SteppedRestores;
   /** Undefined when cluster mode is off. */
   readonly cluster: Cluster | undefined;
@@ -223,8 +223,8 @@ export class Node implements ClientHost, Server {
     this.ports = new Ports(this);
     this.metrics = new MetricsPort(this, () => collectSamples(this.admin.facts));
     this.eviction = new Eviction(this);
-    this.slotDeletions = new SlotDeletions(this, DEPARTED_DATABASE, (slots) =>
-      this.departures.tellLeft(slots),
+    this.slotDeletions = new SlotDeletions(this, EXPORTED_DATABASE, (slots) =>
+      this.exportTracker.tellLeft(slots),
     );
     this.takenKeys = new SlotKeys(this, this.feed);
     this.slotStats = new NodeSlotStats(this);
@@ -245,7 +245,7 @@ export class Node implements ClientHost, Server {
     this.migration = new NodeMigration(this);
     this.slotMigrations = new NodeSlotMigrations(this);
     this.importStaging = new ImportStaging(this);
-    this.departures = new Departures(this);
+    this.exportTracker = new ExportTracker(this);
     this.restores = new SteppedRestores(this);
     this.blocking = new BlockedKeys(this);
     this.persistence = new NodePersistence(this);
@@ -264,7 +264,7 @@ export class Node implements ClientHost, Server {
     this.changes.listener = (happened) => {
       if (happened.database === IMPORTING_DATABASE) return;
       // Our master deletes a key of a slot that has left: to others it is where it was.
-      const event = happened.database === DEPARTED_DATABASE ? { ...happened, database: 0 } : happened;
+      const event = happened.database === EXPORTED_DATABASE ? { ...happened, database: 0 } : happened;
       if (event.kind < CLASS_NEW) return this.blocking.signal(event);
       if (this.feed.isOn && isChange(event.kind)) this.feed.happened(event);
       this.notifications.tell(event);
@@ -383,7 +383,7 @@ export class Node implements ClientHost, Server {
   /** Slots were changing hands when the node ended: the keys it should not have are gone before the cluster looks at them. */
   #settleHandovers(): void {
     this.importStaging.settle();
-    const handedOver = this.departures.settle();
+    const handedOver = this.exportTracker.settle();
     if (this.cluster !== undefined) this.slotMigrations.settle(handedOver);
     this.frame.run(() => this.slotDeletions.finish());
   }

@@ -13,7 +13,7 @@ import type { Dispatcher } from "../request/dispatch.ts";
 import type { NodeFunctions } from "../scripting/functions.ts";
 import type { ExecutionFrame } from "../request/frame.ts";
 import type { ImportStaging } from "../migration/arrivals.ts";
-import type { Departures } from "../migration/departures.ts";
+import type { ExportTracker } from "../migration/departures.ts";
 import type { NodeDatabases } from "../writes/databases.ts";
 import type { Config } from "../config/config.ts";
 import type { Gates } from "../client/gates.ts";
@@ -51,7 +51,7 @@ export interface ReplicationHost {
   readonly databases: NodeDatabases;
   readonly functions: NodeFunctions;
   readonly importStaging: ImportStaging;
-  readonly departures: Departures;
+  readonly exportTracker: ExportTracker;
   readonly log: Log;
   left(client: ClientConnection): void;
   /** Role, link or loading changed: others decide by them. */

@@ -64,7 +64,7 @@ export class ReplicaCopy {
   constructor(
     private readonly host: Pick<
       ReplicationHost,
-      "departures" | "functions" | "rdb" | "memory" | "persistence"
+      "exportTracker" | "functions" | "rdb" | "memory" | "persistence"
     >,
     readonly origin: CopyOrigin,
   ) {
@@ -80,7 +80,7 @@ export class ReplicaCopy {
       aofBase: false,
       replication: { database, replId, offset },
       controlRecords: [
-        ...host.departures.controlRecords,
+        ...host.exportTracker.controlRecords,
         ...(inSyncReplicas === undefined ? [] : [formatInSyncReplicas(inSyncReplicas)]),
       ],
       libraries: host.functions.saved,

@@ -135,12 +135,12 @@ export class ReplicaLoader {
   #onControlRecord(text: string): void {
     this.#inSyncReplicas ??= parseInSyncReplicas(text);
     const record = parseControlRecord(text);
-    if (record?.type === "leaving") this.host.departures.leaving(record.slots, record.target);
+    if (record?.type === "leaving") this.host.exportTracker.leaving(record.slots, record.target);
   }
 
   #replace(): void {
     this.#hasReplaced = true;
-    this.host.departures.forget();
+    this.host.exportTracker.forget();
     this.listener.replacing();
   }
 

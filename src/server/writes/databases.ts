@@ -1,6 +1,6 @@
 // Changes of whole databases: emptied, swapped, or replaced by another server's data. Whoever depends on any of their keys is
 // told: clients that cache, WATCH or wait for one, and snapshots that have yet to write it.
-import { IMPORTING_DATABASE, DEPARTED_DATABASE } from "../../../assembly/abi.ts";
+import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../assembly/abi.ts";
 import type { Databases } from "../../commands/databases.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { NodeSlotMigrations } from "../migration/slot-migrations.ts";
@@ -36,7 +36,7 @@ export class NodeDatabases implements Databases {
     snapshots.flushing(database);
     // Replicas are told even when nothing was there: they may hold keys that have expired here.
     const changes = Math.max(1, database === undefined ? keys.flushAll() : keys.flush(database));
-    if (isOfSlots) for (const hidden of [IMPORTING_DATABASE, DEPARTED_DATABASE]) keys.flush(hidden);
+    if (isOfSlots) for (const hidden of [IMPORTING_DATABASE, EXPORTED_DATABASE]) keys.flush(hidden);
     tracking.flushed();
     blocking.flushed(database);
     if (database === undefined) persistence.saveFlushed(changes);
@@ -65,7 +65,7 @@ export class NodeDatabases implements Databases {
     else transactions.flushing();
     keys.flushAll();
     keys.flush(IMPORTING_DATABASE);
-    keys.flush(DEPARTED_DATABASE);
+    keys.flush(EXPORTED_DATABASE);
     functions.clear();
     tracking.flushed();
   }

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { IMPORTING_DATABASE, DEPARTED_DATABASE } from "../../../assembly/abi.ts";
+import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../assembly/abi.ts";
 import { selecting } from "../../../src/log/record-stream.ts";
 import { formatControlRecord, parseControlRecord } from "../../../src/migration/remarks.ts";
 
@@ -20,7 +20,7 @@ test("remarks about slots are read as they were written", () => {
 });
 
 test("databases that no client gets into are read as they were selected", () => {
-  for (const database of [IMPORTING_DATABASE, DEPARTED_DATABASE]) {
+  for (const database of [IMPORTING_DATABASE, EXPORTED_DATABASE]) {
     const [, text = ""] = /(slotmesh:\w+)\r\n$/.exec(Buffer.from(selecting(database)).toString()) ?? [];
     expect(parseControlRecord(text)).toEqual({ type: "database", database });
   }

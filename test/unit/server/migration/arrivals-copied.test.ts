@@ -4,7 +4,7 @@
 import { expect, test } from "bun:test";
 import {
   IMPORTING_DATABASE,
-  DEPARTED_DATABASE,
+  EXPORTED_DATABASE,
   EXPIRED_ALIVE,
   STATE_KEEP_EXPIRED,
 } from "../../../../assembly/abi.ts";
@@ -116,7 +116,7 @@ function standing(node: Node): unknown {
     digest: Buffer.from(node.rdb.digest()).toString("hex"),
     served: counts(0),
     staged: counts(IMPORTING_DATABASE),
-    departed: counts(DEPARTED_DATABASE),
+    departed: counts(EXPORTED_DATABASE),
   };
 }
 
@@ -204,7 +204,7 @@ class Moving {
   }
 
   #lose(): void {
-    this.node.departures.left([this.slot]);
+    this.node.exportTracker.left([this.slot]);
     this.#end("theirs");
   }
 
@@ -233,7 +233,7 @@ test("a slot that is lost and comes again while a copy is made is in it once", (
   arrive(node, "other"); // so that the copy has a part for what arrives
   const copying = new Copying(node);
   copying.snapshot.hasWritten(0, () => true);
-  node.departures.left([node.keys.slotOf(Buffer.from("key"))]);
+  node.exportTracker.left([node.keys.slotOf(Buffer.from("key"))]);
   const slot = arrive(node, "key");
   copying.check();
   node.importStaging.adopt([slot]);

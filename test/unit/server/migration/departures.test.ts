@@ -1,6 +1,6 @@
 // A node that takes another's place, or comes back, deletes the keys of slots that were handed over meanwhile.
 import { expect, test } from "bun:test";
-import { Departures } from "../../../../src/server/migration/departures.ts";
+import { ExportTracker } from "../../../../src/server/migration/departures.ts";
 import { ReplicaCopy } from "../../../../src/server/replication/replica-copy.ts";
 import { ReplicaLoader } from "../../../../src/server/replication/replica-loader.ts";
 import { streamTo } from "../../../support/arriving.ts";
@@ -17,11 +17,11 @@ test("a replica that is promoted deletes what its master had handed over, and no
   new Peer(master).ask("MSET", ...TAGS.flatMap((tag) => [tag, "1"]));
   const slots = TAGS.map((tag) => master.keys.slotOf(Buffer.from(tag)));
   const [a, b, c] = slots as [number, number, number];
-  master.departures.leaving([a, b, c], TARGET);
-  master.departures.staying([c]);
+  master.exportTracker.leaving([a, b, c], TARGET);
+  master.exportTracker.staying([c]);
   // Slot c is another's too, by other ways: it is not for us to judge.
   const cluster = { holderOf: (slot: number) => (slot === a || slot === c ? "other" : "self") } as const;
-  const departures = new Departures({
+  const departures = new ExportTracker({
     changes: replica.changes,
     cluster,
     feed: replica.feed,
@@ -45,18 +45,18 @@ test("a replica that is promoted deletes what its master had handed over, and no
 test("while writes are held the log stays as it is", () => {
   const master = bareNode(scope);
   master.backlog.open("replica");
-  master.departures.leaving([1, 2], TARGET);
+  master.exportTracker.leaving([1, 2], TARGET);
   const { end } = master.backlog;
   master.pauses.begin("failover", "write", Date.now() + 60_000);
-  master.departures.staying([1]);
+  master.exportTracker.staying([1]);
   expect(master.backlog.end).toBe(end);
-  expect(master.departures.controlRecords).toEqual([`slotmesh:leaving ${TARGET} 2`]);
+  expect(master.exportTracker.controlRecords).toEqual([`slotmesh:leaving ${TARGET} 2`]);
 });
 
 test("a replica that gets a copy knows which slots are leaving, and forgets what it knew", () => {
   const [master, replica] = [bareNode(scope), bareNode(scope)];
-  master.departures.leaving([1, 2, 9], TARGET);
-  replica.departures.leaving([5], TARGET);
+  master.exportTracker.leaving([1, 2, 9], TARGET);
+  replica.exportTracker.leaving([5], TARGET);
   const [replId, mark] = ["1".repeat(40), "2".repeat(40)];
   const origin = { replId, mark, offset: 0, database: 0, createdAtMs: 0, source: master.snapshots.source };
   const copy = new ReplicaCopy(master, { ...origin, inSyncReplicas: undefined });
@@ -73,5 +73,5 @@ test("a replica that gets a copy knows which slots are leaving, and forgets what
   );
   for (const bytes of copy.bytes.peekAll(reader)) loader.take(bytes.slice());
   loader.end();
-  expect(replica.departures.controlRecords).toEqual([`slotmesh:leaving ${TARGET} 1-2 9`]);
+  expect(replica.exportTracker.controlRecords).toEqual([`slotmesh:leaving ${TARGET} 1-2 9`]);
 });

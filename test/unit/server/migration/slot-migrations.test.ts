@@ -1,7 +1,7 @@
 // Slots that move as a whole, at a node whose other end is no node of the cluster, or one that plays dead.
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
-import { IMPORTING_DATABASE, DEPARTED_DATABASE } from "../../../../assembly/abi.ts";
+import { IMPORTING_DATABASE, EXPORTED_DATABASE } from "../../../../assembly/abi.ts";
 import type { Connection } from "../../../../src/io/sockets.ts";
 import { BAD_SLOT } from "../../../../src/resp/errors.ts";
 import type { Node } from "../../../../src/server/node/node.ts";
@@ -83,7 +83,7 @@ test("a node that still has keys of slots that are to come deletes them first, a
     Buffer.concat(Array.from({ length: 5000 }, (_, i) => encodeRequest(["SET", `{${tag}}${i}`, i]))),
   );
   const rdb = rdbOf(source);
-  const held = (): number => node.keys.size(IMPORTING_DATABASE) + node.keys.size(DEPARTED_DATABASE);
+  const held = (): number => node.keys.size(IMPORTING_DATABASE) + node.keys.size(EXPORTED_DATABASE);
   node.importStaging.open(streamTo(node)).feed(rdb);
   node.importStaging.adopt([0]); // and leaves
   node.importStaging.open(streamTo(node)).feed(rdb); // comes again, in vain
