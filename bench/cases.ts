@@ -14,7 +14,7 @@ import { run as eviction } from "./eviction.ts";
 import { run as expiry } from "./expiry.ts";
 import { run as heap } from "./heap.ts";
 import { run as memory } from "./memory.ts";
-import { run as migration, runHandover as handover } from "./migration.ts";
+import { run as migration, runOwnershipTransfer as handover } from "./migration.ts";
 import { run as pauses } from "./pauses.ts";
 import { run as persistence } from "./persistence.ts";
 import { run as proxy } from "./proxy.ts";

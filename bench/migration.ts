@@ -270,7 +270,7 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
  * Runs only the migration under load, which measures the pause during the ownership transfer. A round takes a
  * few seconds.
  */
-export async function runHandover({ isQuick, rounds }: Options): Promise<Findings> {
+export async function runOwnershipTransfer({ isQuick, rounds }: Options): Promise<Findings> {
   const figures: Record<string, number> = {};
   const tables = [await underLoad(isQuick ? SLOTS / QUICK : SLOTS, rounds, figures, MOVERS.slice(1))];
   return { tables, figures };

@@ -3,7 +3,7 @@
 // slotmesh accepts that program's arguments. Modules are imported on demand, so a process that only spawns a
 // daemon loads little code.
 import { EngineMissing } from "./engine/binary.ts";
-import { reportStart, takeHandedOver } from "./io/children.ts";
+import { reportStart, takeDaemonConfig } from "./io/children.ts";
 import { DiskError, placeAndReasonOf, readStandardInput } from "./io/disk.ts";
 import { commandLine, exit, ignoreSignals, print, printError } from "./io/process.ts";
 import { runtime } from "./io/runtime.ts";
@@ -21,8 +21,8 @@ import { VERSION } from "./server/node/version.ts";
 const PROGRAM_OF_REDIS = /(?:^|\/)redis-(server|sentinel)$/;
 
 /** In a daemon, the configuration text that the parent process passed to it. Otherwise undefined. */
-const handed = takeHandedOver();
-const isDaemon = handed !== undefined;
+const daemonConfig = takeDaemonConfig();
+const isDaemon = daemonConfig !== undefined;
 
 /** @param args byte strings (one character per byte), because a password may not be valid UTF-8 */
 async function main(args: readonly string[]): Promise<void> {
@@ -65,7 +65,7 @@ async function start(
   program: string | undefined,
 ): Promise<string | undefined> {
   let input = "";
-  const readInput = (): string => (input = handed ?? readStandardInput());
+  const readInput = (): string => (input = daemonConfig ?? readStandardInput());
   const config = configureOrLogError(args, { ...AROUND, readStandardInput: readInput }, mode, program);
   if (config.flag("daemonize") && !isDaemon && serviceManager(config.value("supervised")) === undefined) {
     const { runDaemon } = await import("./launch/daemon.ts");

@@ -31,7 +31,7 @@ const NODE_HEAD: usize = 8;
  * Working copy of the header being freed, because freeing may release the block that contains the original.
  * Fits the largest header.
  */
-const AT_HAND: usize = memory.data(96);
+const CURRENT_RECORD: usize = memory.data(96);
 
 const NEXT_DIRECTORY: usize = 12;
 const REACHED: usize = 28;
@@ -134,9 +134,9 @@ function releaseNode(budget: i32): i32 {
   const kind = <u32>load<u8>(node, 4);
   const length = <u32>load<u16>(node, 6);
   nodes = load<u32>(node);
-  memory.copy(AT_HAND, node + NODE_HEAD, length);
-  if (!release(kind, AT_HAND, budget)) {
-    push(node, kind, AT_HAND, length);
+  memory.copy(CURRENT_RECORD, node + NODE_HEAD, length);
+  if (!release(kind, CURRENT_RECORD, budget)) {
+    push(node, kind, CURRENT_RECORD, length);
     return 0;
   }
   if (kind != KEYS) {

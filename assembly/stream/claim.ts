@@ -28,7 +28,7 @@ import { ID_ROOM, entryRoom, openToRead, replyEntry, replyId, stream } from "./a
 import { beginConsumers, consumerFor, consumersMade, nowMs, refuseNaming } from "./groups";
 import { idMs, idSeq, readId, readStart } from "./id";
 import { Noted } from "./noted";
-import { groupAtHand, openGroup, refused } from "./pending";
+import { requestedGroup, openGroup, refused } from "./pending";
 import { reserveTold, tellClaim, tellPosition } from "./propagate";
 
 const KEY: u32 = 1;
@@ -245,7 +245,7 @@ export function xautoclaim(): i32 {
     }
   }
   if (wrongType < 0) return wrongType;
-  const group = groupAtHand();
+  const group = requestedGroup();
   if (group == 0) return refused;
   if (count > MOST_HELD) return REFUSED_AUTOCLAIM_ROOM;
   deliveredAt = nowMs();

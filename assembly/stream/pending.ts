@@ -27,7 +27,7 @@ import { idMs, idSeq, readEnd, readStart } from "./id";
  */
 export function openGroup(): usize {
   refused = openToRead(Args.slot(), Args.ptr(1), Args.length(1));
-  return refused < 0 ? 0 : groupAtHand();
+  return refused < 0 ? 0 : requestedGroup();
 }
 export let refused: i32 = 0;
 
@@ -35,7 +35,7 @@ export let refused: i32 = 0;
  * Returns the group named by argument 2 in the current stream. On failure, returns 0 and sets `refused` to
  * the error code.
  */
-export function groupAtHand(): usize {
+export function requestedGroup(): usize {
   const group: usize = stream == 0 ? 0 : findGroup(stream, Args.ptr(2), Args.length(2));
   if (group == 0) refused = refuseNaming(REFUSED_NO_GROUP, 1, 2);
   return group;

@@ -86,7 +86,7 @@ let served: u32 = 0;
 let delivered: u32 = 0;
 let deliveredEnd: u32 = 0;
 
-function groupAtHand(): usize {
+function requestedGroup(): usize {
   return findGroup(stream, Args.ptr(Reading.groupAt), Args.length(Reading.groupAt));
 }
 
@@ -95,7 +95,7 @@ function checkKey(index: u32): i32 {
   const refused = openKey(index);
   if (refused < 0) return refused;
   const keyAt = Reading.keysAt + index;
-  if (stream == 0 || groupAtHand() == 0) {
+  if (stream == 0 || requestedGroup() == 0) {
     return hasWaited ? REFUSED_GROUP_GONE : refuseNaming(REFUSED_NO_GROUP_TO_READ, keyAt, Reading.groupAt);
   }
   const idAt = keyAt + Reading.keys;
@@ -111,7 +111,7 @@ function replyFor(index: u32): bool {
   assert(openKey(index) == 0);
   const keyAt = Reading.keysAt + index;
   const idAt = keyAt + Reading.keys;
-  const group = groupAtHand();
+  const group = requestedGroup();
   if (Group.request(group) == request) {
     if (!deliverNoted()) return false;
     reopenKey(index);
@@ -235,7 +235,7 @@ function deliverKey(head: u32): u32 {
   const end = head + 1 + <u32>Noted.seq(head);
   reopenKey(<u32>Noted.ms(head));
   const groupAt = Reading.groupAt;
-  const group = groupAtHand();
+  const group = requestedGroup();
   const isKnown = findConsumer(group, Args.ptr(groupAt + 1), Args.length(groupAt + 1)) != 0;
   const consumer = consumerFor(group, groupAt + 1, keyAt);
   assert(consumer != 0, "out of memory creating a consumer despite the earlier check");

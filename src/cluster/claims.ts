@@ -118,7 +118,7 @@ export function takeClaim(
   if (claimant === myself) return;
   const mySeat = state.mastersSeat(myself);
   const withKeys: number[] = [];
-  const handedOver: number[] = [];
+  const transferred: number[] = [];
   const lost: number[] = [];
   let changed = false;
   slots.confirmAll(claimant, claimed);
@@ -132,7 +132,7 @@ export function takeClaim(
     const isOutranked = owner !== undefined && owner.configEpoch >= configEpoch && !winsTie;
     if (isOutranked && !slots.isDisowned(slot) && !isExpected) return;
     slots.migrating.delete(slot);
-    if (slots.leaving.delete(slot)) handedOver.push(slot);
+    if (slots.leaving.delete(slot)) transferred.push(slot);
     else if (owner === myself && keyspace.countKeysInSlot(slot) > 0) withKeys.push(slot);
     if (owner !== undefined && owner === mySeat) lost.push(slot);
     slots.assign(slot, claimant);
@@ -149,7 +149,7 @@ export function takeClaim(
   if (changed) {
     // Other shards' slots can be learned again after a crash, but the loss of this shard's slots must be
     // saved first. Slots lost in an atomic migration are already saved as `leaving`.
-    if (lost.length > handedOver.length) step.saveBriefly();
+    if (lost.length > transferred.length) step.saveBriefly();
     else step.saveSoon();
     step.noteTopology();
   }
@@ -162,7 +162,7 @@ export function takeClaim(
     isLast: mySeat.slotCount === 0,
     lost,
     withKeys,
-    handedOver,
+    transferred,
   });
 }
 
@@ -177,7 +177,7 @@ interface Loss {
   readonly isLast: boolean;
   readonly lost: readonly number[];
   /** The lost slots that were migrated atomically, and the other lost slots that contain keys here. */
-  readonly handedOver: readonly number[];
+  readonly transferred: readonly number[];
   readonly withKeys: readonly number[];
 }
 
@@ -188,13 +188,13 @@ interface Loss {
 function settleLoss(step: StepContext, loss: Loss): void {
   const { state } = step;
   const { myself } = state;
-  const { claimant, isPromotedReplica, isWholeClaim, isLast, lost, handedOver, withKeys } = loss;
+  const { claimant, isPromotedReplica, isWholeClaim, isLast, lost, transferred, withKeys } = loss;
   // A promoted replica has newer data for the slots it takes. This node stays a master if it also owns slots that the
   // replica never learned about.
   const isReplaced = isPromotedReplica || (isLast && isWholeClaim);
   if (isPromotedReplica && isMaster(myself)) noteReplaced(step);
   const wasAway = isMaster(myself) ? !state.current : !state.replication.masterLinkUp;
-  const isMigration = handedOver.length === lost.length && !isPromotedReplica;
+  const isMigration = transferred.length === lost.length && !isPromotedReplica;
   if (isPromotedReplica || (wasAway && !isMigration) || isBeingReplaced(state))
     noteTakenSlots(step, claimant, lost.length);
   const isUpToDate = state.current && !isReplaced && state.replacedTicks === 0;
@@ -212,9 +212,9 @@ function settleLoss(step: StepContext, loss: Loss): void {
   }
   if (isMaster(myself)) settleLost(step, claimant, withKeys, new Set(kept));
   markDeparted(step, lost);
-  if (isMaster(myself) && handedOver.length > 0) {
-    step.do({ type: "disownSlotKeys", slots: handedOver });
-    step.do({ type: "deleteSlotKeys", slots: handedOver }); // the claimant has all of their keys
+  if (isMaster(myself) && transferred.length > 0) {
+    step.do({ type: "disownSlotKeys", slots: transferred });
+    step.do({ type: "deleteSlotKeys", slots: transferred }); // the claimant has all of their keys
   }
 }
 

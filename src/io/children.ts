@@ -190,7 +190,7 @@ export function tellParent(message: unknown): void {
 }
 
 /** Environment variable that passes a daemon the configuration that only its parent could read. */
-const HANDED_OVER = "SLOTMESH_DAEMON";
+const DAEMON_CONFIG = "SLOTMESH_DAEMON";
 /**
  * File descriptor on which a daemon reports its startup result once: an error message, or nothing on success,
  * followed by REPORT_END.
@@ -221,7 +221,7 @@ export async function startDaemon(
     stdio: ["ignore", log, log, "pipe"],
     detached: true,
     windowsHide: true,
-    env: { ...untethered(), [HANDED_OVER]: configuration },
+    env: { ...untethered(), [DAEMON_CONFIG]: configuration },
   });
   if (child instanceof Error) return { reason: child.message };
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => child.kill(signal));
@@ -249,9 +249,9 @@ function openLog(path: string): number | "ignore" {
  * In a daemon: returns the configuration from its parent, on the first call only. Returns undefined in other
  * processes, including the daemon's children.
  */
-export function takeHandedOver(): string | undefined {
-  const configuration = process.env[HANDED_OVER];
-  delete process.env[HANDED_OVER];
+export function takeDaemonConfig(): string | undefined {
+  const configuration = process.env[DAEMON_CONFIG];
+  delete process.env[DAEMON_CONFIG];
   return configuration;
 }
 

@@ -254,13 +254,13 @@ class Way implements SocketUser, OutputBuffer {
     if (connection.isClosed) return network.forget(this);
     connection.isCut = network.isCut(this.#findPeer() ?? "clients", this.owner);
     if (connection.isCut) return;
-    for (const late of [this.#coming, this.#going]) this.#handOn(late);
+    for (const late of [this.#coming, this.#going]) this.#drainQueue(late);
     this.wasDrained();
     if (network.isWhole || connection.isClosed) network.forget(this);
     else this.#wait();
   }
 
-  #handOn(late: Late): void {
+  #drainQueue(late: Late): void {
     while (late[0] !== undefined && (this.network.isWhole || late[0].dueAtMs <= monotonicMs()))
       this.#tell(late.shift()!.tell);
   }

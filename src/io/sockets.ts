@@ -189,7 +189,7 @@ export class Connection implements Outlet, Resource, SocketUser {
     this.#user = user;
     if (!isFirst) return;
     if (this.#closed) setImmediate(contained(() => user.closed()));
-    else if (this.#unread.length > 0) this.#handOnLater();
+    else if (this.#unread.length > 0) this.#deliverLater();
   }
 
   /**
@@ -290,14 +290,14 @@ export class Connection implements Outlet, Resource, SocketUser {
       return user.received(chunk);
     this.#unread.push(chunk);
     if (user === undefined || this.#isHeldBack) this.#pause();
-    else if (this.#unread.length === 1) this.#handOn();
+    else if (this.#unread.length === 1) this.#deliver();
   }
 
-  readonly #handOn = (): void => {
+  readonly #deliver = (): void => {
     const endUs = monotonicUs() + TIME_SLICE_US;
     for (let chunk = this.#unread[0]; chunk !== undefined; chunk = this.#unread[0]) {
       if (this.#isHeldBack) return;
-      if (monotonicUs() >= endUs) return this.#handOnLater();
+      if (monotonicUs() >= endUs) return this.#deliverLater();
       if (chunk.length > PIECE_BYTES) this.#unread[0] = chunk.subarray(PIECE_BYTES);
       else this.#unread.shift();
       this.#user?.received(chunk.subarray(0, PIECE_BYTES));
@@ -306,9 +306,9 @@ export class Connection implements Outlet, Resource, SocketUser {
     if (this.#peerEnded) this.wasEnded();
   };
 
-  #handOnLater(): void {
+  #deliverLater(): void {
     this.#pause();
-    setImmediate(contained(this.#handOn));
+    setImmediate(contained(this.#deliver));
   }
 
   /**
@@ -323,7 +323,7 @@ export class Connection implements Outlet, Resource, SocketUser {
   letGo(): void {
     if (!this.#isHeldBack) return;
     this.#isHeldBack = false;
-    if (this.#unread.length > 0) this.#handOnLater();
+    if (this.#unread.length > 0) this.#deliverLater();
     else this.#resume();
   }
 

@@ -61,7 +61,7 @@ export class AofScanner {
   feed(bytes: Uint8Array): void {
     const start = this.#at;
     let taken = 0;
-    const handOn = (to: number): void => {
+    const emit = (to: number): void => {
       if (to > taken) this.take(bytes.subarray(taken, to), start + to);
     };
     for (let i = 0; i < bytes.length; i = this.#at - start) {
@@ -71,7 +71,7 @@ export class AofScanner {
       }
       const byte = bytes[i]!;
       if (this.#place === "request" && byte === HASH) {
-        handOn(i);
+        emit(i);
         taken = i + 1;
         this.#enter("annotation");
       } else if (this.#place === "annotation") {
@@ -83,7 +83,7 @@ export class AofScanner {
       }
       this.#at++;
     }
-    handOn(bytes.length);
+    emit(bytes.length);
   }
 
   /** True if the input so far ends with a complete command or transaction. */

@@ -31,7 +31,7 @@ export interface ReplicaSurroundings {
    * True during a FAILOVER: the new master is still this server's replica, and `PSYNC … FAILOVER` promotes
    * it.
    */
-  readonly isHandingOver: boolean;
+  readonly isFailingOver: boolean;
   /**
    * True while the server loads its data at startup. The replication ID and offset are not known until the
    * load ends.
@@ -82,7 +82,7 @@ export type ReplicaEffect =
    * Result of `PSYNC … FAILOVER`. `refusal` is the target's reply if it refused, or undefined if it is now
    * the master.
    */
-  | { readonly type: "handedOver"; readonly refusal: string | undefined }
+  | { readonly type: "failoverResult"; readonly refusal: string | undefined }
   /** Commands to apply. The server advances the replication offset. */
   | { readonly type: "stream"; readonly bytes: Uint8Array }
   | { readonly type: "log"; readonly level: "notice" | "warning"; readonly text: string };

@@ -281,16 +281,16 @@ export class ReplicaMachine {
     }
     if (awaited.length > 0) return;
     this.#phase = { name: "asking" };
-    const { replId, offset, isHandingOver } = this.around;
+    const { replId, offset, isFailingOver } = this.around;
     const asksFor = replId === undefined ? ["?", -1] : [replId, offset + 1];
-    this.#send("PSYNC", ...asksFor, ...(isHandingOver ? ["FAILOVER"] : []));
+    this.#send("PSYNC", ...asksFor, ...(isFailingOver ? ["FAILOVER"] : []));
   }
 
   #answered(line: string): void {
     const answer = readPsyncAnswer(line, this.around.replId !== undefined);
-    if (this.around.isHandingOver) {
+    if (this.around.isFailingOver) {
       const isTaken = answer.type === "full" || answer.type === "partial";
-      this.#effects.push({ type: "handedOver", refusal: isTaken ? undefined : line });
+      this.#effects.push({ type: "failoverResult", refusal: isTaken ? undefined : line });
       if (!isTaken) return this.#fail(`the FAILOVER target rejected the PSYNC request: ${line}`, "warning");
     }
     switch (answer.type) {

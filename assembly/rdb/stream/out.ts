@@ -106,12 +106,12 @@ function writePart(enough: u32): bool {
   return phase == CONSUMER ? writeConsumer() : writeOwn();
 }
 
-function groupAtHand(): usize {
+function currentGroup(): usize {
   return Names.at(Stream.groups(stream), group);
 }
 
-function consumerAtHand(): usize {
-  return Names.at(Group.consumers(groupAtHand()), consumer);
+function currentConsumer(): usize {
+  return Names.at(Group.consumers(currentGroup()), consumer);
 }
 
 function spellId(): void {
@@ -156,7 +156,7 @@ function endPacks(): bool {
 }
 
 function writeGroup(): bool {
-  const at = groupAtHand();
+  const at = currentGroup();
   if (!writeString(Name.ptr(at), Name.length(at)) || !reserve(HEAD_ROOM)) return false;
   writeLong(Group.lastMs(at));
   writeLong(Group.lastSeq(at));
@@ -172,7 +172,7 @@ function writeGroup(): bool {
 
 function writePending(): bool {
   if (!reserve(HEAD_ROOM)) return false;
-  const pending = Group.pending(groupAtHand());
+  const pending = Group.pending(currentGroup());
   const cell = seekId(pending, ms, seq);
   spellId();
   Out.bytes(ID, 16);
@@ -186,7 +186,7 @@ function writePending(): bool {
 
 function beginConsumers(): bool {
   if (!reserve(HEAD_ROOM)) return false;
-  const count = Names.count(Group.consumers(groupAtHand()));
+  const count = Names.count(Group.consumers(currentGroup()));
   writeLong(count);
   consumer = 0;
   phase = CONSUMER;
@@ -195,7 +195,7 @@ function beginConsumers(): bool {
 }
 
 function writeConsumer(): bool {
-  const at = consumerAtHand();
+  const at = currentConsumer();
   if (!writeString(Name.ptr(at), Name.length(at)) || !reserve(HEAD_ROOM)) return false;
   Out.u64(Consumer.seenAt(at));
   const own = Consumer.pending(at);
@@ -212,7 +212,7 @@ function writeConsumer(): bool {
 
 function writeOwn(): bool {
   if (!reserve(HEAD_ROOM)) return false;
-  const own = Consumer.pending(consumerAtHand());
+  const own = Consumer.pending(currentConsumer());
   seekId(own, ms, seq);
   spellId();
   Out.bytes(ID, 16);
@@ -224,7 +224,7 @@ function writeOwn(): bool {
 
 function endConsumer(): void {
   phase = CONSUMER;
-  if (++consumer == Names.count(Group.consumers(groupAtHand()))) endGroup();
+  if (++consumer == Names.count(Group.consumers(currentGroup()))) endGroup();
 }
 
 function endGroup(): void {

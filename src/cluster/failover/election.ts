@@ -45,7 +45,7 @@ const MOST_BACKOFF_MS = 300;
  * Maximum time for which a vote for a slot transfer blocks elections in the source's shard. Shorter than the
  * manual failover timeout, so a blocked manual failover can still complete.
  */
-const HANDOVER_MS = 4000;
+const TRANSFER_WINDOW_MS = 4000;
 const SPREAD_MS = 1000;
 
 // --- The candidate --------------------------------------------------------------------------------------------
@@ -504,21 +504,22 @@ export function noteTaker(step: StepContext, giver: ClusterNode, id: NodeId, epo
  */
 function mayTake({ state, nowMs }: StepContext, { id, epoch, votedAtMs }: Taker): boolean {
   const configEpoch = state.nodes.get(id)?.configEpoch ?? 0;
-  return configEpoch < epoch && nowMs - votedAtMs < handoverMs(state);
+  return configEpoch < epoch && nowMs - votedAtMs < transferWindowMs(state);
 }
 
 /**
  * Returns how long a vote for a slot transfer blocks elections in the source's shard if the outcome stays
  * unknown.
  */
-const handoverMs = ({ options }: ClusterState): number => Math.min(HANDOVER_MS, options.nodeTimeoutMs);
+const transferWindowMs = ({ options }: ClusterState): number =>
+  Math.min(TRANSFER_WINDOW_MS, options.nodeTimeoutMs);
 
 /**
  * Returns how long a reserved epoch may be used. The rest of the transfer window is left for the new claim to
  * propagate.
  */
 export function usableMs(state: ClusterState): number {
-  const wholeMs = handoverMs(state);
+  const wholeMs = transferWindowMs(state);
   return Math.max(wholeMs / 2, wholeMs - SPREAD_MS);
 }
 

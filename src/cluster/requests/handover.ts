@@ -36,7 +36,7 @@ const ABSURD_EPOCH = "The epoch is too far ahead of this node's current epoch";
 const SPENT: Refusal = { error: "EPOCH" };
 
 /** Returns the error that prevents exporting these slots to node `id`, or undefined if there is none. */
-export function refusalToHandOver(
+export function checkCanExport(
   state: Readonly<ClusterState>,
   moved: readonly number[],
   id: NodeId,
@@ -71,7 +71,7 @@ function refusalToHold(
  */
 export function holdSlots(step: StepContext, { slots, node, epoch }: Request<"holdSlots">): Answer {
   const { state } = step;
-  const refusal = (epoch === undefined ? refusalToHold : refusalToHandOver)(state, slots, node);
+  const refusal = (epoch === undefined ? refusalToHold : checkCanExport)(state, slots, node);
   if (refusal !== undefined) return refusal;
   if (state.slots.leaving.size === 0) state.epochSetAside = Infinity;
   if (epoch !== undefined) {

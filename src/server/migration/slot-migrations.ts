@@ -20,7 +20,7 @@ import {
   type SlotRange,
   slotsIn,
 } from "../../cluster/bus/slot-bitmap.ts";
-import { outcomeOf, refusalToHandOver, refusalToTake } from "../../cluster/requests/handover.ts";
+import { outcomeOf, checkCanExport, refusalToTake } from "../../cluster/requests/handover.ts";
 import { parseInteger, parseSlot } from "../../cluster/requests/request.ts";
 import type { SlotMove } from "../../cluster/requests/whole-slots.ts";
 import type {
@@ -218,7 +218,7 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   #source(id: string, ranges: readonly SlotRange[], target: string): SlotSource {
     const slots = slotsIn(ranges);
-    const refusal = refusalToHandOver(this.#cluster.state, slots, target);
+    const refusal = checkCanExport(this.#cluster.state, slots, target);
     if (refusal !== undefined) throw new ReplyError(refusal.error);
     const isBusy = new Set([...this.#sources].flatMap(({ move }) => move.slots));
     const busy = slots.find((slot) => isBusy.has(slot));
@@ -306,10 +306,10 @@ export class NodeSlotMigrations implements SlotMigrations {
    * handing slots over, nobody is served them until whoever was to have them has said whether it does.
    * @param handedOver by slot, who was to have it
    */
-  settle(handedOver: ReadonlyMap<number, NodeId>): void {
+  settle(pendingTransfers: ReadonlyMap<number, NodeId>): void {
     soon(() => {
       const { state } = this.#cluster;
-      const doubtful = new Map([...state.slots.leaving, ...handedOver]);
+      const doubtful = new Map([...state.slots.leaving, ...pendingTransfers]);
       for (const [target, slots] of slotsByTarget(doubtful)) this.#doubt(slots, target);
     });
   }

@@ -2,7 +2,7 @@
 // out as a snapshot of these slots, and everything that happens to them from its cut on follows.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { rangeWords, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
-import { fateOf, refusalToHandOver } from "../../cluster/requests/handover.ts";
+import { fateOf, checkCanExport } from "../../cluster/requests/handover.ts";
 import type { Refusal } from "../../cluster/requests/request.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { monotonicMs, monotonicUs, nowMs, soon } from "../../io/clock.ts";
@@ -122,7 +122,7 @@ export class SlotSource {
     const { state } = this.cluster;
     const { slots, target } = this.move;
     if (this.machine.canStop) {
-      const refusal = refusalToHandOver(state, slots, target);
+      const refusal = checkCanExport(state, slots, target);
       if (refusal !== undefined) return this.#refused(refusal);
       const { hardBytes } = this.parts.config.value("client-output-buffer-limit").replica;
       if (hardBytes > 0 && this.backlogBytes > hardBytes) return this.stop("failed", TOO_SLOW);

@@ -383,8 +383,8 @@ export class Node implements ClientHost, Server {
   /** Slots were changing hands when the node ended: the keys it should not have are gone before the cluster looks at them. */
   #settleHandovers(): void {
     this.importStaging.settle();
-    const handedOver = this.exportTracker.settle();
-    if (this.cluster !== undefined) this.slotMigrations.settle(handedOver);
+    const transferred = this.exportTracker.settle();
+    if (this.cluster !== undefined) this.slotMigrations.settle(transferred);
     this.frame.run(() => this.slotDeletions.finish());
   }
 

@@ -71,7 +71,7 @@ export class CoordinatedFailover {
         if (candidate === undefined || this.state !== "waiting-for-sync") return; // aborted a moment ago
         this.#target = { host: candidate.ip, port: candidate.port };
         log.notice(`Failover target ${this.#name} is synced, failing over.`);
-        this.#handOver();
+        this.#switchRoles();
       },
     );
   }
@@ -110,10 +110,10 @@ export class CoordinatedFailover {
     if (this.state !== "waiting-for-sync") return;
     if (!isForced) return this.#giveUp("Replica never caught up before timeout");
     this.host.log.warn(`FAILOVER to ${this.#name} time out exceeded, failing over.`);
-    this.#handOver();
+    this.#switchRoles();
   }
 
-  #handOver(): void {
+  #switchRoles(): void {
     this.#stopWaiting();
     this.state = "failover-in-progress";
     this.node.follow(this.#target!.host, this.#target!.port);

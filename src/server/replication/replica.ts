@@ -28,9 +28,9 @@ export interface ReplicaListener {
   /** Loading, link or role changed. */
   changed(): void;
   /** The replica that is to take our place has answered. */
-  handedOver(refusal: string | undefined): void;
+  onFailoverReply(refusal: string | undefined): void;
   /** Whether we follow it, and it has not. */
-  readonly isHandingOver: boolean;
+  readonly isFailingOver: boolean;
 }
 
 export class ReplicationReplica {
@@ -114,8 +114,8 @@ export class ReplicationReplica {
       get isFenced() {
         return suppressesAcks();
       },
-      get isHandingOver() {
-        return listener.isHandingOver;
+      get isFailingOver() {
+        return listener.isFailingOver;
       },
     });
   }
@@ -267,8 +267,8 @@ export class ReplicationReplica {
         return this.#loader?.end();
       case "continues":
         return this.#continues(effect.replId);
-      case "handedOver":
-        return this.listener.handedOver(effect.refusal);
+      case "failoverResult":
+        return this.listener.onFailoverReply(effect.refusal);
       case "stream":
         return this.#apply(effect.bytes);
       case "log":

@@ -40,8 +40,8 @@ export class NodeReplication implements Replication {
       replicasMustReturn: (reason) => this.master.dropReplicas(reason),
       logged: () => this.#streamed(),
       changed: () => this.host.replicationChanged(),
-      handedOver: (refusal) => failover.answered(refusal),
-      get isHandingOver() {
+      onFailoverReply: (refusal) => failover.answered(refusal),
+      get isFailingOver() {
         return failover.isOffered;
       },
     });

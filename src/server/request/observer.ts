@@ -100,7 +100,7 @@ export class Observer implements Copyable {
     this.parts.pushes.relieve();
     const begin = this.parts.pushes.write(bytes);
     for (const monitor of this.parts.clients.all())
-      if (monitor.isMonitor) this.parts.pushes.hand(monitor, "after", begin, this.parts.pushes.length);
+      if (monitor.isMonitor) this.parts.pushes.enqueue(monitor, "after", begin, this.parts.pushes.length);
   }
 
   get count(): number {

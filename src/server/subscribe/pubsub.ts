@@ -265,7 +265,7 @@ export class NodePubSub implements PubSub {
         to = pushes.length;
       }
       if (client.protocol === protocol) {
-        pushes.hand(client, place, from, to);
+        pushes.enqueue(client, place, from, to);
         continue;
       }
       if (otherFrom < 0) {
@@ -273,7 +273,7 @@ export class NodePubSub implements PubSub {
         pushes.repeat(from + 1, to);
         otherTo = pushes.length;
       }
-      pushes.hand(client, place, otherFrom, otherTo);
+      pushes.enqueue(client, place, otherFrom, otherTo);
     }
     return subscribers.size;
   }

@@ -92,7 +92,7 @@ export class Pushes {
   send(target: ClientConnection, bytes: Uint8Array, place: Place = "here"): void {
     this.relieve();
     const from = this.write(bytes);
-    this.hand(target, place, from, this.#length);
+    this.enqueue(target, place, from, this.#length);
   }
 
   /** Where what is written next will stand. */
@@ -128,7 +128,7 @@ export class Pushes {
   }
 
   /** A client is to have what stands between two places of the block. */
-  hand(target: ClientConnection, place: Place, from: number, to: number): void {
+  enqueue(target: ClientConnection, place: Place, from: number, to: number): void {
     if (target === this.#running) {
       const isBefore = place === "before" || (place === "here" && this.replies.length <= this.#replyAt);
       addRun(isBefore ? this.#before : this.#after, from, to);

@@ -1,6 +1,6 @@
 // Manages the atomic slot migrations of one simulated node, as source and as target. This is the simulator's
 // counterpart of src/server/migration/slot-migrations.ts.
-import { outcomeOf, refusalToHandOver, refusalToTake } from "../../../src/cluster/requests/handover.ts";
+import { outcomeOf, checkCanExport, refusalToTake } from "../../../src/cluster/requests/handover.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
 import type { ImportEvent } from "../../../src/migration/slot-import.ts";
 import type { Change } from "../replication.ts";
@@ -27,7 +27,7 @@ export class NodeMoves {
 
   /** Runs CLUSTER MIGRATESLOTS. Returns the migration, or an error message. */
   migrate(slots: readonly number[], target: string): MoveSource | string {
-    const refusal = refusalToHandOver(this.node.machine.state, slots, target);
+    const refusal = checkCanExport(this.node.machine.state, slots, target);
     if (refusal !== undefined) return refusal.error;
     for (const other of this.sources)
       if (!other.machine.isOver && other.slots.some((slot) => slots.includes(slot)))

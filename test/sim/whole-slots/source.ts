@@ -1,6 +1,6 @@
 // Drives the production export state machine (`SlotExport`) on the simulated source of an atomic slot
 // migration. This is the simulator's counterpart of src/server/migration/slot-source.ts.
-import { fateOf, refusalToHandOver } from "../../../src/cluster/requests/handover.ts";
+import { fateOf, checkCanExport } from "../../../src/cluster/requests/handover.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
 import {
   SlotExport,
@@ -65,7 +65,7 @@ export class MoveSource {
   tick(): void {
     const { state } = this.node.machine;
     if (this.machine.canStop) {
-      const refusal = refusalToHandOver(state, this.slots, this.target);
+      const refusal = checkCanExport(state, this.slots, this.target);
       if (refusal !== undefined) return this.stop("failed", refusal.error);
     }
     this.#feed({ type: "tick", fate: fateOf(state, this.slots, this.target) });

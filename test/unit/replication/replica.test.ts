@@ -19,7 +19,7 @@ class Bench {
     member: undefined as string | undefined,
     masterId: undefined,
     isFenced: false,
-    isHandingOver: false,
+    isFailingOver: false,
     port: 7001,
     announceIp: undefined as string | undefined,
     user: undefined as string | undefined,

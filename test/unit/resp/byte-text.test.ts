@@ -30,7 +30,7 @@ test("a master's error is decoded as UTF-8 for the log", () => {
     member: undefined,
     masterId: undefined,
     isFenced: false,
-    isHandingOver: false,
+    isFailingOver: false,
     port: 1,
     announceIp: undefined,
     user: undefined,
