@@ -99,13 +99,13 @@ async function ready({ rounds }: Options, figures: Record<string, number>): Prom
       const [first, ...later] = (await manyClusters(runtime, CLUSTERS)).map(({ readyMs }) => readyMs);
       clusters.push({ first: first!, later: median(later) });
     }
-    const told: Record<string, number> = { server: median(servers) };
+    const timesMs: Record<string, number> = { server: median(servers) };
     if (clusters.length > 0) {
-      told["first cluster"] = median(clusters.map(({ first }) => first));
-      told["later clusters"] = median(clusters.map(({ later }) => later));
+      timesMs["first cluster"] = median(clusters.map(({ first }) => first));
+      timesMs["later clusters"] = median(clusters.map(({ later }) => later));
     }
-    for (const [what, ms] of Object.entries(told)) figures[`${name}: ${what} ready, ms`] = ms;
-    rows.push([name, ...Object.values(told).map(Math.round)]);
+    for (const [what, ms] of Object.entries(timesMs)) figures[`${name}: ${what} ready, ms`] = ms;
+    rows.push([name, ...Object.values(timesMs).map(Math.round)]);
   }
   return {
     title: "startup time, ms",

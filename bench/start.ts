@@ -33,9 +33,9 @@ async function cluster(scope: Scope): Promise<void> {
   const args = [MAIN, "cluster", ...shape, "--port", String(first), "--dir", tempDir(scope)];
   const child = spawn(scope, [process.execPath, ...args], { group: true });
   const last = String(first + NODES - 1);
-  const isTold = (): boolean =>
+  const isTablePrinted = (): boolean =>
     (child.output.match(/\breplica\b/g)?.length ?? 0) >= SHAPE.masters && child.output.includes(last);
-  await eventually(isTold, PATIENCE_MS, "the node table");
+  await eventually(isTablePrinted, PATIENCE_MS, "the node table");
   const checked = await redisCli(["--cluster", "check", `127.0.0.1:${first}`]);
   if (!checked.includes("[OK] All 16384 slots covered."))
     throw new Error(`the node table was printed before the cluster was ready:\n${checked}`);

@@ -20,7 +20,7 @@ export function copyGroups(from: usize, to: usize): bool {
     if (!copyConsumers(group, copy) || !copyIds(Group.pending(group), Group.pending(copy))) return false;
     const pending = Group.pending(copy);
     if (IdTree.root(pending) != 0)
-      tellTwins(IdTree.root(pending), IdTree.height(pending), IdTree.cellBytes(pending));
+      remapConsumers(IdTree.root(pending), IdTree.height(pending), IdTree.cellBytes(pending));
   }
   return true;
 }
@@ -50,10 +50,10 @@ function copyConsumers(from: usize, to: usize): bool {
 /**
  * Updates each cell of a copied pending entries list to point to the copied consumer instead of the original.
  */
-function tellTwins(node: usize, height: u32, size: u32): void {
+function remapConsumers(node: usize, height: u32, size: u32): void {
   for (let i: u32 = 0; i < IdNode.count(node); i++) {
     if (height != 0) {
-      tellTwins(IdNode.child(node, i), height - 1, size);
+      remapConsumers(IdNode.child(node, i), height - 1, size);
       continue;
     }
     const cell = IdNode.cell(node, i, size);

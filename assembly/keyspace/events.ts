@@ -55,7 +55,7 @@ export abstract class Events {
     if ((load<u32>(STATE_EVENTS_WANTED) & ((1 << (kind >> 8)) | MODIFIED)) != 0) record(kind, key, length);
   }
   /** Records an event that is not a modification, if its class is enabled. */
-  @inline static tell(kind: u32, key: usize, length: u32): void {
+  @inline static emit(kind: u32, key: usize, length: u32): void {
     if ((load<u32>(STATE_EVENTS_WANTED) & (1 << (kind >> 8))) != 0) record(kind, key, length);
   }
   /**
@@ -63,14 +63,14 @@ export abstract class Events {
    * served when ZRANGESTORE or SORT replaces an existing value.
    */
   @inline static appeared(entry: usize): void {
-    if ((load<u32>(STATE_EVENTS_WANTED) & APPEARED) != 0) tellAppeared(entry);
+    if ((load<u32>(STATE_EVENTS_WANTED) & APPEARED) != 0) emitCreated(entry);
   }
   /**
    * Reports that a value is being deleted or overwritten. Clients blocked on a stream must learn that it is
    * gone.
    */
   @inline static leaves(entry: usize): void {
-    if (Entry.type(entry) == TYPE_STREAM) tellReady(entry);
+    if (Entry.type(entry) == TYPE_STREAM) emitReady(entry);
   }
   /** Disables key creation events. Returns the previous mask, to be passed to `restoreWanted`. */
   @inline static unhearAppearing(): u32 {
@@ -83,15 +83,15 @@ export abstract class Events {
   }
 }
 
-function tellAppeared(entry: usize): void {
-  Events.tell(EVENT_NEW, Entry.key(entry), Entry.keyLength(entry));
-  tellReady(entry);
+function emitCreated(entry: usize): void {
+  Events.emit(EVENT_NEW, Entry.key(entry), Entry.keyLength(entry));
+  emitReady(entry);
 }
 
-function tellReady(entry: usize): void {
+function emitReady(entry: usize): void {
   const type = Entry.type(entry);
   if (type == TYPE_LIST || type == TYPE_ZSET || type == TYPE_STREAM)
-    Events.tell(EVENT_READY + type, Entry.key(entry), Entry.keyLength(entry));
+    Events.emit(EVENT_READY + type, Entry.key(entry), Entry.keyLength(entry));
 }
 
 /** Appends an event to the buffer. Returns false if out of memory. */

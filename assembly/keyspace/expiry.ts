@@ -70,7 +70,7 @@ export function lookupInspected(slot: u32, key: usize, length: u32): usize {
 /** Like `lookupInspected`, and emits a `keymiss` event on a miss. */
 export function lookupCounted(slot: u32, key: usize, length: u32): usize {
   const entry = lookupInspected(slot, key, length);
-  if (entry == 0) Events.tell(EVENT_KEYMISS, key, length);
+  if (entry == 0) Events.emit(EVENT_KEYMISS, key, length);
   return entry;
 }
 

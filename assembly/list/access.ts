@@ -60,7 +60,7 @@ export function replyOne(at: usize): bool {
 }
 
 /** Fires the `lpush` or `rpush` event. */
-export function tellPush(key: usize, keyLength: u32, atFront: bool): void {
+export function notifyPush(key: usize, keyLength: u32, atFront: bool): void {
   Events.changed(atFront ? EVENT_LPUSH : EVENT_RPUSH, key, keyLength);
 }
 
@@ -68,7 +68,7 @@ export function tellPush(key: usize, keyLength: u32, atFront: bool): void {
  * Fires the `lpop` or `rpop` event, and deletes the key if the current list is empty. The key must be the
  * most recent key lookup.
  */
-export function tellPop(slot: u32, key: usize, keyLength: u32, fromFront: bool): void {
+export function notifyPop(slot: u32, key: usize, keyLength: u32, fromFront: bool): void {
   Events.changed(fromFront ? EVENT_LPOP : EVENT_RPOP, key, keyLength);
   removeIfEmpty(slot, key, keyLength);
 }

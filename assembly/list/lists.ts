@@ -4,7 +4,7 @@ import { Args } from "../wire/args";
 import { lookupWrite } from "../keyspace/expiry";
 import { hasRoom } from "../heap/heap";
 import { parse, parsed } from "../base/integers";
-import { open, openToRead, openToWrite, replyOne, tellPop, tellPush } from "./access";
+import { open, openToRead, openToWrite, replyOne, notifyPop, notifyPush } from "./access";
 import { ELEMENT_OVERHEAD } from "../formats/listpackelement";
 import { replyFromEnd } from "./read";
 import {
@@ -61,7 +61,7 @@ function push(atFront: bool, isForExisting: bool): i32 {
     if (List.count() == 0) removeFound(Args.slot());
     return REFUSED_OUT_OF_MEMORY;
   }
-  tellPush(key, keyLength, atFront);
+  notifyPush(key, keyLength, atFront);
   replyInteger(List.count());
   return <i32>count;
 }
@@ -114,13 +114,13 @@ function pop(fromFront: bool): i32 {
       return 0;
     }
     if (!popMany(count, fromFront)) return REFUSED_OUT_OF_MEMORY;
-    tellPop(Args.slot(), Args.ptr(1), Args.length(1), fromFront);
+    notifyPop(Args.slot(), Args.ptr(1), Args.length(1), fromFront);
     return <i32>count;
   }
   const at = endElement(fromFront);
   if (at == 0 || !replyOne(at)) return REFUSED_OUT_OF_MEMORY;
   popElement(fromFront);
-  tellPop(Args.slot(), Args.ptr(1), Args.length(1), fromFront);
+  notifyPop(Args.slot(), Args.ptr(1), Args.length(1), fromFront);
   return 1;
 }
 

@@ -11,7 +11,7 @@ import { equal } from "../base/bytes";
 import { slotOf } from "../base/crc16";
 import { lookupWrite } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
-import { open, replyOne, tellPop, tellPush } from "./access";
+import { open, replyOne, notifyPop, notifyPush } from "./access";
 import { elementLength, readText } from "../formats/listpackelement";
 import { hasRoomToPush, popMany } from "./lists";
 import { List, createList, endElement, openList, popElement, pushElement } from "./value";
@@ -56,8 +56,8 @@ function move(fromFront: bool, toFront: bool): i32 {
     Reply.truncate(written);
     return refused;
   }
-  tellPush(Args.ptr(2), Args.length(2), toFront);
-  tellPop(from, Args.ptr(1), Args.length(1), fromFront);
+  notifyPush(Args.ptr(2), Args.length(2), toFront);
+  notifyPop(from, Args.ptr(1), Args.length(1), fromFront);
   return 1;
 }
 
@@ -152,6 +152,6 @@ function popFromKey(slot: u32, key: u32, count: u32, fromFront: bool): i32 {
   Record.word(fromFront ? 0x504f504c : 0x504f5052); // LPOP, RPOP
   Record.bytes(ptr, length);
   Record.integer(count);
-  tellPop(slot, ptr, length, fromFront);
+  notifyPop(slot, ptr, length, fromFront);
   return (<i32>count) | RECORDED;
 }

@@ -255,10 +255,10 @@ function endRestore(replaces: bool): void {
  * MOVING_LONG.
  */
 export function nextMoving(keys: usize): void {
-  tellName(Moving.next(keys));
+  returnName(Moving.next(keys));
 }
 
-function tellName(key: usize): void {
+function returnName(key: usize): void {
   store<u32>(STATE_RESULT_PTR, <u32>Key.bytes(key));
   store<u32>(STATE_RESULT_LENGTH, Key.length(key));
 }
@@ -299,7 +299,7 @@ export function walkMoving(keys: usize, key: usize, fate: u32): usize {
   let at = key == 0 ? Moving.first(keys) : Key.after(key);
   while (at < end && Key.fate(at) != fate) at = Key.after(at);
   if (at >= end) return 0;
-  tellName(at);
+  returnName(at);
   return at;
 }
 

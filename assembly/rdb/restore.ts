@@ -76,7 +76,7 @@ export function restore(): i32 {
   Events.changed(EVENT_RESTORE, Args.ptr(KEY), Args.length(KEY));
   replyOk();
   if (!isRewritten) return 1;
-  tell(count, expireAtMs);
+  propagateAbsolute(count, expireAtMs);
   return RECORDED + 1;
 }
 
@@ -126,7 +126,7 @@ function reserveRecord(count: u32): bool {
 }
 
 /** Propagates the command with ABSTTL and the absolute expiry time in place of the relative TTL. */
-function tell(count: u32, expireAtMs: i64): void {
+function propagateAbsolute(count: u32, expireAtMs: i64): void {
   Record.request(count + 1);
   Record.bytes(Args.ptr(0), Args.length(0));
   Record.bytes(Args.ptr(KEY), Args.length(KEY));

@@ -29,7 +29,7 @@ import { drawSample, drawToken, memberOfToken, tokenAt } from "./draw";
 import { Member, replyMember } from "./member";
 import { SetValue, removeIntegerAt, takeMember } from "./value";
 import { SetWalk, replyMembers } from "./walk";
-import { isSet, tellRemoved } from "./sets";
+import { isSet, notifyRemoved } from "./sets";
 import { removeFound, replaceFound } from "../keyspace/slottable";
 import { resizeValue } from "../keyspace/value";
 
@@ -70,11 +70,11 @@ function popOne(set: usize): i32 {
   }
   const token = drawToken(set);
   memberOfToken(set, token);
-  if (!beginRecord(1) || !tellPopped()) return REFUSED_OUT_OF_MEMORY;
+  if (!beginRecord(1) || !emitPopped()) return REFUSED_OUT_OF_MEMORY;
   let changed = set;
   if (SetValue.isTable(set)) free(removeDrawn(Entry.value(set)));
   else changed = removeIntegerAt(set, token - 1);
-  tellRemoved(EVENT_SPOP, Args.slot(), changed, Args.ptr(1), Args.length(1));
+  notifyRemoved(EVENT_SPOP, Args.slot(), changed, Args.ptr(1), Args.length(1));
   return 1 | RECORDED;
 }
 
@@ -106,7 +106,7 @@ function popAll(set: usize, all: u32): bool {
 
 function popSome(set: usize, size: u32): bool {
   if (!drawSample(set, size)) return false;
-  const done = tellSample(set);
+  const done = emitSample(set);
   if (done) {
     if (SetValue.isTable(set)) removeItems(set);
     else removeIntegers(set);
@@ -116,12 +116,12 @@ function popSome(set: usize, size: u32): bool {
   return done;
 }
 
-function tellSample(set: usize): bool {
+function emitSample(set: usize): bool {
   replySet(Sample.count());
   if (!beginRecord(Sample.count())) return false;
   for (let i: u32 = 0; i < Sample.count(); i++) {
     memberOfToken(set, Sample.at(i));
-    if (!tellPopped()) return false;
+    if (!emitPopped()) return false;
   }
   return true;
 }
@@ -148,7 +148,7 @@ function removeIntegers(entry: usize): void {
 function popMost(set: usize, size: u32, rest: u32): bool {
   if (!drawSample(set, rest)) return false;
   const fresh = copySample(set);
-  const done = fresh != 0 && tellOthers(set, size);
+  const done = fresh != 0 && emitUnsampled(set, size);
   Sample.end();
   if (done) {
     replaceFound(Args.slot(), fresh);
@@ -172,11 +172,11 @@ function copySample(set: usize): usize {
   return SetBuild.finish(Args.ptr(1), Args.length(1), Entry.expires(set) ? Entry.expireAt(set) : 0);
 }
 
-function tellOthers(set: usize, size: u32): bool {
+function emitUnsampled(set: usize, size: u32): bool {
   replySet(size);
   if (!beginRecord(size)) return false;
   for (let place = SetWalk.first(set); place != 0; place = SetWalk.next(set, place)) {
-    if (!Sample.has(tokenAt(set, place)) && !tellPopped()) return false;
+    if (!Sample.has(tokenAt(set, place)) && !emitPopped()) return false;
   }
   return true;
 }
@@ -193,7 +193,7 @@ function beginRecord(size: u32): bool {
 }
 
 /** Appends the current member to the reply and to the propagated SREM. Returns false if out of memory. */
-function tellPopped(): bool {
+function emitPopped(): bool {
   if (!Record.reserve(RECORD_HEAD + Member.length()) || !replyMember()) return false;
   Record.bytes(Member.ptr(), Member.length());
   return true;

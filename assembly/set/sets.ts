@@ -103,7 +103,7 @@ export function srem(): i32 {
     set = changedSet;
     removed++;
   }
-  if (removed != 0) tellRemoved(EVENT_SREM, slot, set, key, keyLength);
+  if (removed != 0) notifyRemoved(EVENT_SREM, slot, set, key, keyLength);
   replyInteger(removed);
   return removed;
 }
@@ -112,7 +112,7 @@ export function srem(): i32 {
  * Fires `event` after members were removed, and deletes the key if the set is now empty. The key must be the
  * most recent key lookup.
  */
-export function tellRemoved(event: u32, slot: u32, set: usize, key: usize, keyLength: u32): void {
+export function notifyRemoved(event: u32, slot: u32, set: usize, key: usize, keyLength: u32): void {
   Events.changed(event, key, keyLength);
   if (SetValue.count(set) != 0) return;
   removeFound(slot);
@@ -145,8 +145,8 @@ export function smove(): i32 {
   if (added == NO_MEMORY) return REFUSED_OUT_OF_MEMORY;
   from = lookupWrite(fromSlot, Args.ptr(1), Args.length(1));
   assert(takeMember(from));
-  tellRemoved(EVENT_SREM, fromSlot, changedSet, Args.ptr(1), Args.length(1));
-  if (to == 0) Events.tell(EVENT_NEW, Args.ptr(2), Args.length(2));
+  notifyRemoved(EVENT_SREM, fromSlot, changedSet, Args.ptr(1), Args.length(1));
+  if (to == 0) Events.emit(EVENT_NEW, Args.ptr(2), Args.length(2));
   if (added != 0) Events.changed(EVENT_SADD, Args.ptr(2), Args.length(2));
   replyInteger(1);
   return 1 + added;

@@ -38,7 +38,7 @@ import { Args, isWord } from "../wire/args";
 import { LINE_ROOM, Reply, replyBulk, replyInteger, replyNull, replyOk } from "../wire/reply";
 import { ID_ROOM, openToWrite, renderId, stream } from "./access";
 import { idMs, idSeq, readId } from "./id";
-import { Trimming, readTrimming, reserveTrimmed, tellTrimmed, trim } from "./trimming";
+import { Trimming, readTrimming, reserveTrimmed, propagateResolved, trim } from "./trimming";
 
 /** The ID of the entry being added. */
 let newMs: u64 = 0;
@@ -70,8 +70,8 @@ export function xadd(): i32 {
   const chosen = chooseId(stream, ms, seq);
   if (chosen < 0) return chosen;
   if (bytes > LONGEST_PACK) return REFUSED_ENTRY_TOO_LONG;
-  const isTold = !isGiven || Trimming.isAbout;
-  if (isTold && !reserveTrimmed()) return REFUSED_OUT_OF_MEMORY;
+  const isRewritten = !isGiven || Trimming.isAbout;
+  if (isRewritten && !reserveTrimmed()) return REFUSED_OUT_OF_MEMORY;
   const isNew = stream == 0;
   const to = isNew ? createStream(Args.slot(), Args.ptr(1), Args.length(1)) : stream;
   if (to == 0) return REFUSED_OUT_OF_MEMORY;
@@ -83,9 +83,9 @@ export function xadd(): i32 {
   replyBulk(NEW_ID, idLength);
   Events.changed(EVENT_XADD, Args.ptr(1), Args.length(1));
   if (trim(to) != 0) Events.changed(EVENT_XTRIM, Args.ptr(1), Args.length(1));
-  if (!isNew) Events.tell(EVENT_READY + TYPE_STREAM, Args.ptr(1), Args.length(1));
-  if (!isTold) return 1;
-  tellTrimmed(to, isGiven ? 0 : <u32>idAt, NEW_ID, idLength);
+  if (!isNew) Events.emit(EVENT_READY + TYPE_STREAM, Args.ptr(1), Args.length(1));
+  if (!isRewritten) return 1;
+  propagateResolved(to, isGiven ? 0 : <u32>idAt, NEW_ID, idLength);
   return RECORDED + 1;
 }
 
@@ -136,15 +136,15 @@ export function xtrim(): i32 {
   const refused = openToWrite();
   if (refused < 0) return refused;
   if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
-  const isTold = Trimming.isAbout;
-  if (isTold && !reserveTrimmed()) return REFUSED_OUT_OF_MEMORY;
+  const isRewritten = Trimming.isAbout;
+  if (isRewritten && !reserveTrimmed()) return REFUSED_OUT_OF_MEMORY;
   const gone = stream == 0 ? 0 : trim(stream);
   replyInteger(gone);
   if (gone == 0) return 0;
   Events.changed(EVENT_XTRIM, Args.ptr(1), Args.length(1));
   const changes = <i32>min<u64>(gone, RECORDED - 1);
-  if (!isTold) return changes;
-  tellTrimmed(stream, 0, NEW_ID, 0);
+  if (!isRewritten) return changes;
+  propagateResolved(stream, 0, NEW_ID, 0);
   return changes + RECORDED;
 }
 
@@ -211,6 +211,6 @@ export function xsetid(): i32 {
   if (added != -1) Stream.setAdded(stream, added);
   if ((deletedMs | deletedSeq) != 0) Stream.setDeleted(stream, deletedMs, deletedSeq);
   replyOk();
-  Events.tell(EVENT_XSETID, Args.ptr(1), Args.length(1));
+  Events.emit(EVENT_XSETID, Args.ptr(1), Args.length(1));
   return 1;
 }

@@ -29,7 +29,7 @@ import { beginConsumers, consumerFor, consumersMade, nowMs, refuseNaming } from 
 import { idMs, idSeq, readId, readStart } from "./id";
 import { Noted } from "./noted";
 import { requestedGroup, openGroup, refused } from "./pending";
-import { reserveTold, tellClaim, tellPosition } from "./propagate";
+import { reservePropagation, propagateClaim, propagateSetId } from "./propagate";
 
 const KEY: u32 = 1;
 const GROUP: u32 = 2;
@@ -83,7 +83,7 @@ function hasRoomToClaim(): bool {
   return (
     replyRoom <= 0xf0000000 &&
     Reply.reserve(<u32>replyRoom) &&
-    reserveTold(Args.length(KEY), Args.length(GROUP), longestName, claims) &&
+    reservePropagation(Args.length(KEY), Args.length(GROUP), longestName, claims) &&
     hasRoomForIds(claims, claims, Args.length(CONSUMER))
   );
 }
@@ -97,7 +97,7 @@ function claim(group: usize, ms: u64, seq: u64, leastIdle: i64, isForced: bool):
   const had = findId(Group.pending(group), ms, seq);
   if (!isThere(ms, seq)) {
     if (had == 0) return LEFT;
-    tellClaim(KEY, GROUP, group, had, ms, seq);
+    propagateClaim(KEY, GROUP, group, had, ms, seq);
     assert(acknowledge(group, ms, seq), "a pending ID was not found in the PEL");
     return CLEARED;
   }
@@ -113,7 +113,7 @@ function claim(group: usize, ms: u64, seq: u64, leastIdle: i64, isForced: bool):
   if (had == 0) Pending.setDeliveries(cell, 1);
   if (deliveries >= 0) Pending.setDeliveries(cell, deliveries);
   else if (!isIdOnly) Pending.setDeliveries(cell, Pending.deliveries(cell) + 1);
-  tellClaim(KEY, GROUP, group, cell, ms, seq);
+  propagateClaim(KEY, GROUP, group, cell, ms, seq);
   return CLAIMED;
 }
 
@@ -203,7 +203,7 @@ export function xclaim(): i32 {
     isMoved = false; // the propagated XCLAIM already carries LASTID
   }
   if (isMoved) {
-    tellPosition(KEY, GROUP, group);
+    propagateSetId(KEY, GROUP, group);
     changes++;
   }
   closeWithArray(start, claimed);

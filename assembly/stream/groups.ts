@@ -76,7 +76,7 @@ export function consumerFor(group: usize, argument: u32, keyAt: u32): usize {
   const made = addConsumer(group, Args.ptr(argument), Args.length(argument), nowMs());
   if (made == 0) return 0;
   consumersMade++;
-  Events.tell(EVENT_XGROUP_CREATECONSUMER, Args.ptr(keyAt), Args.length(keyAt));
+  Events.emit(EVENT_XGROUP_CREATECONSUMER, Args.ptr(keyAt), Args.length(keyAt));
   return made;
 }
 
@@ -155,7 +155,7 @@ export function xgroupcreate(): i32 {
   }
   replyOk();
   if (isNew) Events.changed(EVENT_XGROUP_MADE, Args.ptr(2), Args.length(2));
-  Events.tell(EVENT_XGROUP_CREATE, Args.ptr(2), Args.length(2));
+  Events.emit(EVENT_XGROUP_CREATE, Args.ptr(2), Args.length(2));
   return 1;
 }
 
@@ -173,7 +173,7 @@ export function xgroupsetid(): i32 {
   Group.setLast(group, groupMs, groupSeq);
   Group.setRead(group, entriesRead);
   replyOk();
-  Events.tell(EVENT_XGROUP_SETID, Args.ptr(2), Args.length(2));
+  Events.emit(EVENT_XGROUP_SETID, Args.ptr(2), Args.length(2));
   return 1;
 }
 
@@ -185,9 +185,9 @@ export function xgroupdestroy(): i32 {
   replyInteger(u32(group != 0));
   if (group == 0) return 0;
   dropGroup(stream);
-  Events.tell(EVENT_XGROUP_DESTROY, Args.ptr(2), Args.length(2));
+  Events.emit(EVENT_XGROUP_DESTROY, Args.ptr(2), Args.length(2));
   // Wake the clients that are blocked on this group, so that they get an error.
-  Events.tell(EVENT_READY + TYPE_STREAM, Args.ptr(2), Args.length(2));
+  Events.emit(EVENT_READY + TYPE_STREAM, Args.ptr(2), Args.length(2));
   return 1;
 }
 
@@ -216,7 +216,7 @@ export function xgroupdelconsumer(): i32 {
   }
   replyInteger(IdTree.count(Consumer.pending(consumer)));
   dropConsumer(group);
-  Events.tell(EVENT_XGROUP_DELCONSUMER, Args.ptr(2), Args.length(2));
+  Events.emit(EVENT_XGROUP_DELCONSUMER, Args.ptr(2), Args.length(2));
   return 1;
 }
 

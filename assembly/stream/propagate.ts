@@ -18,16 +18,16 @@ const WORDS: u32 = 16 * RECORD_HEAD + 2 * ID_TEXT + 120;
  * Reserves space for `count` of these commands, given the maximum lengths of the names. Returns false if out
  * of memory.
  */
-export function reserveTold(keyLength: u32, groupLength: u32, consumerLength: u32, count: u32): bool {
+export function reservePropagation(keyLength: u32, groupLength: u32, consumerLength: u32, count: u32): bool {
   const bytes = <u64>count * (WORDS + keyLength + groupLength + consumerLength);
   return bytes <= 0xf0000000 && Record.reserve(<u32>bytes);
 }
 
-function tellId(ms: u64, seq: u64): void {
+function appendId(ms: u64, seq: u64): void {
   Record.bytes(TEXT, renderId(ms, seq, TEXT));
 }
 
-function tellArgument(at: u32): void {
+function appendArgument(at: u32): void {
   Record.bytes(Args.ptr(at), Args.length(at));
 }
 
@@ -35,15 +35,15 @@ function tellArgument(at: u32): void {
  * Propagates an XCLAIM that reproduces the state of a pending ID. `cell` is its cell in the group's pending
  * entries list.
  */
-export function tellClaim(keyAt: u32, groupAt: u32, group: usize, cell: usize, ms: u64, seq: u64): void {
+export function propagateClaim(keyAt: u32, groupAt: u32, group: usize, cell: usize, ms: u64, seq: u64): void {
   const consumer = Pending.consumer(cell);
   Record.request(14);
   Record.text("XCLAIM");
-  tellArgument(keyAt);
-  tellArgument(groupAt);
+  appendArgument(keyAt);
+  appendArgument(groupAt);
   Record.bytes(Name.ptr(consumer), Name.length(consumer));
   Record.integer(0);
-  tellId(ms, seq);
+  appendId(ms, seq);
   Record.text("TIME");
   Record.integer(Pending.deliveredAt(cell));
   Record.text("RETRYCOUNT");
@@ -51,25 +51,25 @@ export function tellClaim(keyAt: u32, groupAt: u32, group: usize, cell: usize, m
   Record.text("FORCE");
   Record.text("JUSTID");
   Record.text("LASTID");
-  tellId(Group.lastMs(group), Group.lastSeq(group));
+  appendId(Group.lastMs(group), Group.lastSeq(group));
 }
 
-export function tellPosition(keyAt: u32, groupAt: u32, group: usize): void {
+export function propagateSetId(keyAt: u32, groupAt: u32, group: usize): void {
   Record.request(7);
   Record.text("XGROUP");
   Record.text("SETID");
-  tellArgument(keyAt);
-  tellArgument(groupAt);
-  tellId(Group.lastMs(group), Group.lastSeq(group));
+  appendArgument(keyAt);
+  appendArgument(groupAt);
+  appendId(Group.lastMs(group), Group.lastSeq(group));
   Record.text("ENTRIESREAD");
   Record.integer(Group.read(group));
 }
 
-export function tellConsumer(keyAt: u32, groupAt: u32, consumerAt: u32): void {
+export function propagateCreateConsumer(keyAt: u32, groupAt: u32, consumerAt: u32): void {
   Record.request(5);
   Record.text("XGROUP");
   Record.text("CREATECONSUMER");
-  tellArgument(keyAt);
-  tellArgument(groupAt);
-  tellArgument(consumerAt);
+  appendArgument(keyAt);
+  appendArgument(groupAt);
+  appendArgument(consumerAt);
 }

@@ -30,7 +30,7 @@ import { ID_ROOM, open, replyEntry, replyId, stream } from "./access";
 import { beginConsumers, consumerFor, consumersMade, nowMs, refuseNaming } from "./groups";
 import { idMs, idSeq, readId, toNextId } from "./id";
 import { Noted } from "./noted";
-import { reserveTold, tellClaim, tellConsumer, tellPosition } from "./propagate";
+import { reservePropagation, propagateClaim, propagateCreateConsumer, propagateSetId } from "./propagate";
 import { Reading, closeStreams, hasBehind, isSign, openKey, readReading, reopenKey, replyKey } from "./read";
 
 const DOLLAR: u8 = 0x24;
@@ -220,7 +220,7 @@ function hasRoomToDeliver(): bool {
   const nameLength = Args.length(Reading.groupAt + 1);
   const count = Noted.count + served;
   return (
-    reserveTold(longest, Args.length(Reading.groupAt), nameLength, count) &&
+    reservePropagation(longest, Args.length(Reading.groupAt), nameLength, count) &&
     hasRoomForIds(count, amidst, nameLength)
   );
 }
@@ -239,7 +239,7 @@ function deliverKey(head: u32): u32 {
   const isKnown = findConsumer(group, Args.ptr(groupAt + 1), Args.length(groupAt + 1)) != 0;
   const consumer = consumerFor(group, groupAt + 1, keyAt);
   assert(consumer != 0, "out of memory creating a consumer despite the earlier check");
-  if (!isKnown && Reading.acknowledges) tellConsumer(keyAt, groupAt, groupAt + 1);
+  if (!isKnown && Reading.acknowledges) propagateCreateConsumer(keyAt, groupAt, groupAt + 1);
   for (let i = head + 1; i < end; i++) {
     const ms = Noted.ms(i);
     const seq = Noted.seq(i);
@@ -253,9 +253,9 @@ function deliverKey(head: u32): u32 {
     assert(cell != 0, "out of memory adding a pending ID despite the earlier check");
     Pending.setDeliveredAt(cell, nowMs());
     Pending.setDeliveries(cell, 1);
-    tellClaim(keyAt, groupAt, group, cell, ms, seq);
+    propagateClaim(keyAt, groupAt, group, cell, ms, seq);
   }
-  if (!isPending && Reading.acknowledges && end != head + 1) tellPosition(keyAt, groupAt, group);
+  if (!isPending && Reading.acknowledges && end != head + 1) propagateSetId(keyAt, groupAt, group);
   return end;
 }
 

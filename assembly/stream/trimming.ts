@@ -166,19 +166,19 @@ export function reserveTrimmed(): bool {
  * length or ID, and a generated ID replaces the `*`.
  * @param idAt argument index to replace with the ID text at `id`, or 0 for none
  */
-export function tellTrimmed(stream: usize, idAt: u32, id: usize, idLength: u32): void {
+export function propagateResolved(stream: usize, idAt: u32, id: usize, idLength: u32): void {
   const count = Args.count();
   Record.request(count);
   for (let i: u32 = 0; i < count; i++) {
     if (Trimming.isAbout && i == Trimming.argument - 1) Record.text("=");
-    else if (Trimming.isAbout && i == Trimming.argument) tellReached(stream);
+    else if (Trimming.isAbout && i == Trimming.argument) appendExactThreshold(stream);
     else if (idAt != 0 && i == idAt) Record.bytes(id, idLength);
     else Record.bytes(Args.ptr(i), Args.length(i));
   }
 }
 
 /** Appends the exact threshold that matches the stream's state after trimming. */
-function tellReached(stream: usize): void {
+function appendExactThreshold(stream: usize): void {
   if (Trimming.strategy == BY_LENGTH) return Record.integer(Stream.length(stream));
   beginAll(stream);
   showDeleted();

@@ -5,7 +5,7 @@
 // starts a new leaf, so sorted insertions leave the leaves completely full.
 import { free } from "../heap/heap";
 import { INNER_CHILDREN, Inner, LEAF_CELLS, Leaf, Tree, cellsBelow, createInner, createLeaf } from "./node";
-import { Path, countAlong, foundCell, foundLeaf, tellFirst } from "./search";
+import { Path, countAlong, foundCell, foundLeaf, updateFirstCell } from "./search";
 
 /** Two leaves with more cells than this are split into three, because they would soon be full again. */
 const SHARED: u32 = 2 * LEAF_CELLS - 8;
@@ -49,7 +49,7 @@ function addAtEnd(tree: usize, isLast: bool, score: f64, item: usize): bool {
   Leaf.setCount(leaf, 1);
   linkAfter(leaf, isLast ? foundLeaf : 0, isLast ? 0 : foundLeaf);
   const index = height == 0 ? 0 : Path.index(height - 1);
-  if (!isLast && height > 0) tellFirst(height - 1, score, item);
+  if (!isLast && height > 0) updateFirstCell(height - 1, score, item);
   if (height > 0) countAlong(height - 1, 1);
   addChild(tree, height, isLast ? index + 1 : index, leaf, 1, score, item);
   return true;
@@ -88,7 +88,7 @@ function spread(tree: usize, first: u32, left: usize, right: usize, score: f64, 
     // A new leaf is always last; `addChild` below adds it to the parent.
     if (leaf != fresh && height > 0) describe(Path.node(height - 1), first + i, leaf);
   }
-  if (first == 0 && height > 0) tellFirst(height - 1, Leaf.score(left, 0), Leaf.item(left, 0));
+  if (first == 0 && height > 0) updateFirstCell(height - 1, Leaf.score(left, 0), Leaf.item(left, 0));
   if (fresh == 0) return true;
   addChild(
     tree,

@@ -3,7 +3,7 @@
 import { Item } from "../table/item";
 import { relocate } from "../heap/sparse";
 import { Inner, Leaf, Tree } from "./node";
-import { foundCell, foundLeaf, searchMember, tellFirst } from "./search";
+import { foundCell, foundLeaf, searchMember, updateFirstCell } from "./search";
 
 /**
  * Updates the tree after a member has been copied to the new address `item`. The member and its score are
@@ -13,7 +13,7 @@ export function movedItem(tree: usize, item: usize): void {
   const score = Item.score(item);
   searchMember(tree, score, Item.key(item), Item.keyLength(item), true);
   Leaf.put(foundLeaf, foundCell - 1, score, item);
-  if (foundCell == 1) tellFirst(Tree.height(tree), score, item);
+  if (foundCell == 1) updateFirstCell(Tree.height(tree), score, item);
 }
 
 /**

@@ -149,7 +149,7 @@ export function countAlong(levels: u32, n: i32): void {
 /**
  * Updates the ancestors after the first cell of the subtree at depth `levels` of the saved path has changed.
  */
-export function tellFirst(levels: u32, score: f64, item: usize): void {
+export function updateFirstCell(levels: u32, score: f64, item: usize): void {
   for (let level = levels; level > 0;) {
     level--;
     const index = Path.index(level);

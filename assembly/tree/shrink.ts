@@ -2,7 +2,7 @@
 // is merged with a sibling if both fit in one node with space to spare. Empty nodes are freed.
 import { free } from "../heap/heap";
 import { INNER_CHILDREN, Inner, LEAF_CELLS, Leaf, Tree } from "./node";
-import { Path, tellFirst } from "./search";
+import { Path, updateFirstCell } from "./search";
 
 /** A merged node keeps eight free positions, so that it does not have to be split again immediately. */
 const JOINED_CELLS: u32 = LEAF_CELLS - 8;
@@ -59,7 +59,7 @@ function dropChild(tree: usize, levels: u32, index: u32): void {
     free(node);
     return dropChild(tree, levels - 1, Path.index(levels - 2));
   }
-  if (index == 0) tellFirst(levels - 1, Inner.score(node, 0), Inner.item(node, 0));
+  if (index == 0) updateFirstCell(levels - 1, Inner.score(node, 0), Inner.item(node, 0));
   if (count > INNER_CHILDREN / 2) return;
   const above = Path.node(levels - 2);
   const at = Path.index(levels - 2);

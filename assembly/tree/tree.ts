@@ -10,7 +10,7 @@
 import { Item } from "../table/item";
 import { growLeaf } from "./grow";
 import { Inner, LEAF_CELLS, Leaf, Tree, createLeaf } from "./node";
-import { countAlong, foundCell, foundLeaf, searchMember, seekRank, tellFirst } from "./search";
+import { countAlong, foundCell, foundLeaf, searchMember, seekRank, updateFirstCell } from "./search";
 import { shrinkLeaf } from "./shrink";
 import { free, sizeOf } from "../heap/heap";
 
@@ -40,7 +40,7 @@ export function insertCell(tree: usize, score: f64, item: usize): bool {
   Leaf.setCount(foundLeaf, count + 1);
   const height = Tree.height(tree);
   countAlong(height, 1);
-  if (foundCell == 0) tellFirst(height, score, item);
+  if (foundCell == 0) updateFirstCell(height, score, item);
   return true;
 }
 
@@ -80,7 +80,7 @@ function removeAtPath(tree: usize, leaf: usize, index: u32): void {
   Leaf.move(leaf, index, leaf, index + 1, count - index);
   Leaf.setCount(leaf, count);
   countAlong(height, -1);
-  if (count != 0 && index == 0) tellFirst(height, Leaf.score(leaf, 0), Leaf.item(leaf, 0));
+  if (count != 0 && index == 0) updateFirstCell(height, Leaf.score(leaf, 0), Leaf.item(leaf, 0));
   if (count <= LEAF_CELLS / 2) shrinkLeaf(tree, leaf);
 }
 

@@ -52,7 +52,7 @@ function processorUs(): number {
 
 /** Encodes and decodes messages in one format. Per-link codec state persists from one phase to the next. */
 class Carrier {
-  readonly #told = new Profiles();
+  readonly #sentProfiles = new Profiles();
   readonly #heard = new Profiles();
   readonly #links = new Map<number, Ends>();
   #last: { readonly message: BusMessage; readonly frame: Uint8Array } | undefined;
@@ -89,7 +89,7 @@ class Carrier {
     if (known !== undefined) return known;
     const reader = new FrameDecoder();
     reader.compact = new CompactReader(this.#heard);
-    const ends = { writer: new CompactWriter(this.#told), reader };
+    const ends = { writer: new CompactWriter(this.#sentProfiles), reader };
     this.#links.set(link, ends);
     return ends;
   }

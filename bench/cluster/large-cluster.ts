@@ -166,7 +166,7 @@ export class LargeCluster {
     node.isRunning = false;
     for (const end of node.ends.values()) this.#close(end);
     for (const replica of this.running)
-      if (replica.following === node.machine.state.myself.id) this.#tell(replica, false);
+      if (replica.following === node.machine.state.myself.id) this.#reportReplication(replica, false);
   }
 
   /**
@@ -222,13 +222,13 @@ export class LargeCluster {
         if (end !== undefined) this.#close(end);
       } else if (effect.type === "replicateFrom") {
         node.following = effect.node;
-        this.#later(DELAY_MS, () => this.#tell(node, true));
+        this.#later(DELAY_MS, () => this.#reportReplication(node, true));
       } else if (effect.type === "promote") node.following = undefined;
     }
   }
 
   /** Reports the state of the replication link to a replica's state machine. */
-  #tell(node: Node, masterLinkUp: boolean): void {
+  #reportReplication(node: Node, masterLinkUp: boolean): void {
     const masterLastSeenAtMs = START_MS + this.nowMs;
     this.#feed(node, {
       type: "replication",

@@ -35,7 +35,7 @@ import { SteadyClock } from "./clock.ts";
 import { packetFlaw } from "./door.ts";
 import { ageElection, driveElection } from "./failover/election.ts";
 import type { ClusterEffect, ClusterEvent } from "./events.ts";
-import { broadcastPong, tellNews } from "./gossip/heartbeats.ts";
+import { broadcastPong, sendNews } from "./gossip/heartbeats.ts";
 import { Health } from "./health.ts";
 import { endRecovery, mustRecover } from "./failover/heirs/recovery.ts";
 import { clearSiblingStatuses } from "./failover/heirs/standing.ts";
@@ -398,7 +398,7 @@ class Machine implements ClusterMachine {
       broadcastPong(step, this.#isHeldBack ? undefined : withTwoLinks(this.state));
       this.#isHeldBack = false;
       this.#echoAtTick = 0;
-    } else if (notes.news) tellNews(step);
+    } else if (notes.news) sendNews(step);
     notes.news = false;
   }
 

@@ -100,7 +100,7 @@ export interface ClusterNode {
    * Ids of nodes to include in the next gossip to this node, as soon as its link is up (see
    * gossip/heartbeats.ts).
    */
-  untold: Set<NodeId> | undefined;
+  pendingNews: Set<NodeId> | undefined;
 }
 
 export interface Taker {
@@ -133,7 +133,7 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     pingSentAtMs: 0,
     pongReceivedAtMs: 0,
     masterId: null,
-    untold: undefined,
+    pendingNews: undefined,
     isJoinPending: false,
 
     id: intern(id),

@@ -8,7 +8,7 @@ import { noteAnswer, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { admitPeer, completeHandshake, confirmJoin } from "./gossip/handshake.ts";
 import { hearExtensions, hearGossip } from "./gossip/hearsay.ts";
 import { isOurs, KINDS, type ModuleMessage } from "./failover/heirs/messages.ts";
-import { hearAsk, hearInquire, handleTakeOver, hearTell } from "./failover/heirs/standing.ts";
+import { hearAsk, hearInquire, handleTakeOver, handleStatusReply } from "./failover/heirs/standing.ts";
 import { release } from "./failover/heirs/withholding.ts";
 import { claimInbound } from "./links.ts";
 import { hearManualStart, hearPaused } from "./failover/manual-failover.ts";
@@ -82,7 +82,7 @@ function dispatch(
     case "unknown":
       return;
     case "interestAsked":
-    case "interestTold":
+    case "interestReply":
     case "interestAdded":
     case "interestHeard":
       if (sender !== undefined) hearInterest(step, link, body);
@@ -126,8 +126,8 @@ function hearModule(step: StepContext, sender: ClusterNode, header: Header, mess
   switch (message.kind) {
     case KINDS.ask:
       return hearAsk(step, sender, text);
-    case KINDS.tell:
-      return hearTell(step, sender, text);
+    case KINDS.statusReply:
+      return handleStatusReply(step, sender, text);
     case KINDS.withdraw:
       return release(step, sender.id);
     case KINDS.inquire:

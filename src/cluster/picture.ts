@@ -100,6 +100,6 @@ function rememberMap<K, V>(map: Map<K, V>): () => void {
  */
 function rememberNode(node: ClusterNode): () => ClusterNode {
   shareSlots(node);
-  const copy = { ...node, untold: node.untold && new Set(node.untold) };
+  const copy = { ...node, untold: node.pendingNews && new Set(node.pendingNews) };
   return () => Object.assign(node, copy);
 }

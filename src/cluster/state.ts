@@ -29,7 +29,7 @@ import type { Holdings } from "./failover/heirs/recovery.ts";
 import { NodeMap } from "./node-map.ts";
 import type { Reservation } from "./requests/reservations.ts";
 import type { ClusterOptions, Random } from "./options.ts";
-import type { Told, Wanted } from "./bus/publications.ts";
+import type { AdvertisedInterest, Wanted } from "./bus/publications.ts";
 import { SlotTable } from "./slot-table.ts";
 import type { ShardChange } from "./failover/successor.ts";
 
@@ -70,7 +70,7 @@ export interface Link {
    * bus/pubsub.ts).
    */
   wanted?: Wanted;
-  told?: Told;
+  advertised?: AdvertisedInterest;
 }
 
 /** Replication status of this node, as last reported by the server. */
@@ -322,7 +322,7 @@ export class ClusterState {
     this.expectedPeers.delete(addressKey(node));
     for (const other of this.nodes.values()) {
       other.reports?.delete(node.id);
-      other.untold?.delete(node.id);
+      other.pendingNews?.delete(node.id);
     }
     for (const [slot, id] of this.slots.migrating) if (id === node.id) this.slots.migrating.delete(slot);
     for (const [slot, id] of this.slots.importing) if (id === node.id) this.slots.importing.delete(slot);

@@ -4,7 +4,7 @@ import { owesOffset } from "./failover/election.ts";
 import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
 import { repeatMeet, tendHandshake } from "./gossip/handshake.ts";
-import { hasNews, ping, tellNews } from "./gossip/heartbeats.ts";
+import { hasNews, ping, sendNews } from "./gossip/heartbeats.ts";
 import { recover } from "./failover/heirs/recovery.ts";
 import { inquire } from "./failover/heirs/withholding.ts";
 import { connectOrWait } from "./links.ts";
@@ -53,7 +53,7 @@ function tendPeers(step: StepContext, isSecondOver: boolean): void {
     pingRandom(step);
   }
   for (const node of state.peers()) (hasNoAddress(node) ? tendAddressless : tendNode)(step, node);
-  tellNews(step);
+  sendNews(step);
   state.peersDueAtMs = firstDueAtMs(state, step.nowMs);
 }
 

@@ -199,7 +199,7 @@ export interface Debugging {
   /** Generates a new replication ID, so that replicas need a full sync when they reconnect. */
   beginHistory(): void;
   /** Propagates a command to the replicas without executing it here. */
-  tellReplicas(parts: readonly Uint8Array[]): void;
+  propagateToReplicas(parts: readonly Uint8Array[]): void;
   /** Replaces the dataset with the contents of the AOF, and replies to the client when that is done. */
   reloadAppendOnly(client: Client): void;
   /**

@@ -202,20 +202,20 @@ export function finderOf({ keys = [], findKeys: finder }: Command): KeyFinder | 
   }
   if (countAt === 0) return undefined;
   return (words, found) => {
-    const told = words.number(countAt);
+    const declared = words.number(countAt);
     const count =
-      told !== undefined && told < 2 ** 31
-        ? told
+      declared !== undefined && declared < 2 ** 31
+        ? declared
         : asInt(words.integer(countAt) ?? leadingInteger(words.latin1(countAt)));
     if (count < 1 || count > words.count - first) return false;
-    for (let n = 0; n < count; n++) found.add(first + n, UNTOLD);
-    if (destination !== 0) found.add(destination, UNTOLD);
+    for (let n = 0; n < count; n++) found.add(first + n, NO_FLAGS);
+    if (destination !== 0) found.add(destination, NO_FLAGS);
     return true;
   };
 }
 
 /** Keys found through `numkeys` carry no access flags. */
-const UNTOLD: readonly KeyFlag[] = [];
+const NO_FLAGS: readonly KeyFlag[] = [];
 
 /** Parses like C's `atoi` on a 64-bit machine: optional whitespace, sign and digits, clamped to 64 bits. */
 function leadingInteger(text: string): bigint {

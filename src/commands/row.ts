@@ -124,7 +124,7 @@ export interface Command {
    * The command is rejected like a write while persistence is failing, so that health checks notice the
    * problem.
    */
-  readonly tellsDiskFaults?: true;
+  readonly failsOnDiskError?: true;
   /** The command does not clear the client's ASKING flag, even if it is rejected. */
   readonly keepsAsking?: true;
   /**

@@ -66,29 +66,29 @@ export function changesSince(
   before: TopologySnapshot,
   look: () => TopologySnapshot | undefined,
 ): AsyncGenerator<ClusterEvent, void, void> {
-  const told: ClusterEvent[] = [];
+  const queued: ClusterEvent[] = [];
   let last = before;
   let isOver = false;
   const looking = every(LOOK_EVERY_MS, () => {
     const now = look();
     if (now === undefined) return end();
-    told.push(...changesBetween(last, now));
+    queued.push(...changesBetween(last, now));
     last = now;
   });
   const end = (): void => {
     isOver = true;
     looking.stop();
   };
-  const tell = async function* (): AsyncGenerator<ClusterEvent, void, void> {
+  const iterate = async function* (): AsyncGenerator<ClusterEvent, void, void> {
     try {
       for (;;) {
-        yield* told.splice(0);
-        if (isOver && told.length === 0) return;
+        yield* queued.splice(0);
+        if (isOver && queued.length === 0) return;
         await pause(LOOK_EVERY_MS);
       }
     } finally {
       end();
     }
   };
-  return tell();
+  return iterate();
 }

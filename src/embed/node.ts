@@ -35,7 +35,7 @@ export class EmbeddedNode {
     private readonly remake: () => Node,
     readonly dir: string,
     private readonly ownsDir: boolean,
-    private readonly onCrash: OnCrash = tellOperator,
+    private readonly onCrash: OnCrash = printCrash,
   ) {}
 
   /** Starts the node. On failure, rejects with a StartError and leaves the node stopped. */
@@ -252,10 +252,10 @@ export class EmbeddedNode {
  */
 export async function ended(problems: readonly (string | undefined)[]): Promise<void> {
   await socketsReleased();
-  const told = problems.filter((problem) => problem !== undefined);
-  if (told.length > 0) throw new Error(told.join("; "));
+  const messages = problems.filter((problem) => problem !== undefined);
+  if (messages.length > 0) throw new Error(messages.join("; "));
 }
 
-function tellOperator(error: Error, port: number): void {
+function printCrash(error: Error, port: number): void {
   printError(`slotmesh: node ${port} has crashed: ${error.message}; see its log\n`);
 }

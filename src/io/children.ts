@@ -33,7 +33,7 @@ export interface Child {
   /** Sends a signal. Does nothing if the process has exited. */
   signal(name: RelayedSignal | "SIGKILL"): void;
   /** Sends a JSON-serializable message. Does nothing if the process has exited. */
-  tell(message: unknown): void;
+  send(message: unknown): void;
 }
 
 /**
@@ -97,7 +97,7 @@ export function startChild(
   command: readonly string[],
   logPath?: string,
   heard?: (message: unknown) => void,
-  told: readonly unknown[] = [],
+  startMessages: readonly unknown[] = [],
 ): Child {
   const [program = "", ...args] = command;
   const log = logPath === undefined ? undefined : openSync(logPath, "a");
@@ -106,11 +106,11 @@ export function startChild(
       stdio: ["pipe", log ?? "inherit", log ?? "inherit", ...(heard === undefined ? [] : ["ipc" as const])],
       detached: true,
       windowsHide: true,
-      env: { ...process.env, [TETHERED]: JSON.stringify(told) },
+      env: { ...process.env, [TETHERED]: JSON.stringify(startMessages) },
     });
     if (child instanceof Error) {
       const ended = Promise.resolve({ reason: child.message });
-      return { pid: undefined, ended, signal: () => {}, tell: () => {} };
+      return { pid: undefined, ended, signal: () => {}, send: () => {} };
     }
     if (heard !== undefined) child.on("message", heard);
     child.stdin?.on("error", () => {}); // the child may exit during a write
@@ -133,7 +133,7 @@ export function startChild(
         if (name === "SIGCONT") isAwake();
         sendSignal(child, name);
       },
-      tell: (message) => writeLine(JSON.stringify(message)),
+      send: (message) => writeLine(JSON.stringify(message)),
     };
   } finally {
     if (log !== undefined) closeSync(log);
@@ -144,7 +144,7 @@ export function startChild(
 export const wasStartedByUs = (): boolean => process.env[TETHERED] !== undefined;
 
 /** In a child: returns the messages that the parent passed at startup. */
-export const toldAtStart = (): readonly unknown[] =>
+export const initialMessages = (): readonly unknown[] =>
   JSON.parse(process.env[TETHERED] ?? "[]") as readonly unknown[];
 
 /** In a child: calls `run` when the parent exits for any reason. */
@@ -159,7 +159,7 @@ export function onAbandoned(run: () => void): void {
  * In a child: receives the messages that the parent sends with `Child.send`. Call it in the same event-loop
  * iteration as `onParentExit`, or the first messages are lost.
  */
-export function onTold(run: (message: unknown) => void): void {
+export function onParentMessage(run: (message: unknown) => void): void {
   onParentLine((line) => {
     if (!isRelayed(line)) run(JSON.parse(line));
   });
@@ -185,7 +185,7 @@ function onParentLine(run: (line: string) => void): void {
   });
 }
 
-export function tellParent(message: unknown): void {
+export function sendToParent(message: unknown): void {
   process.send?.(message, undefined, undefined, () => {}); // the parent may have exited
 }
 

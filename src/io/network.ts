@@ -166,7 +166,7 @@ export class Network {
 }
 
 /** Events that wait for delivery, in order. */
-type Late = { readonly dueAtMs: number; readonly tell: () => void }[];
+type Late = { readonly dueAtMs: number; readonly deliver: () => void }[];
 
 /**
  * Delays the incoming events of one connection, and also its outgoing data if the peer is a node in another
@@ -196,7 +196,7 @@ class Way implements SocketUser, OutputBuffer {
   }
 
   wasDrained(): void {
-    this.#tell(() => this.connection.wasDrained());
+    this.#runInDomain(() => this.connection.wasDrained());
   }
 
   wasEnded(): void {
@@ -211,10 +211,10 @@ class Way implements SocketUser, OutputBuffer {
     this.#later(() => this.connection.close());
   }
 
-  #later(tell: () => void): void {
+  #later(deliver: () => void): void {
     const peer = this.#findPeer();
     const latencyMs = peer === undefined ? 0 : this.network.latencyMs(peer, this.owner);
-    this.#coming.push({ dueAtMs: monotonicMs() + latencyMs, tell });
+    this.#coming.push({ dueAtMs: monotonicMs() + latencyMs, deliver });
     this.goOn();
   }
 
@@ -224,7 +224,7 @@ class Way implements SocketUser, OutputBuffer {
     const copy = bytes.slice(from, to);
     this.#going.push({
       dueAtMs: monotonicMs() + latencyMs,
-      tell: () => outlet.write(copy, 0, copy.length),
+      deliver: () => outlet.write(copy, 0, copy.length),
     });
     this.#wait(); // only schedule: delivering events now would re-enter the sender
     return true;
@@ -232,7 +232,7 @@ class Way implements SocketUser, OutputBuffer {
 
   afterAll(then: () => void): void {
     if (this.#going.length === 0) then();
-    else this.#going.push({ dueAtMs: 0, tell: then });
+    else this.#going.push({ dueAtMs: 0, deliver: then });
   }
 
   /**
@@ -243,7 +243,7 @@ class Way implements SocketUser, OutputBuffer {
     return (this.#peer ??= this.network.peerOf(this.owner, this.connection));
   }
 
-  #tell(work: () => void): void {
+  #runInDomain(work: () => void): void {
     this.connection.domain?.run(call, work, undefined);
   }
 
@@ -262,7 +262,7 @@ class Way implements SocketUser, OutputBuffer {
 
   #drainQueue(late: Late): void {
     while (late[0] !== undefined && (this.network.isWhole || late[0].dueAtMs <= monotonicMs()))
-      this.#tell(late.shift()!.tell);
+      this.#runInDomain(late.shift()!.deliver);
   }
 
   #wait(): void {

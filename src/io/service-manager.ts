@@ -18,14 +18,14 @@ export function serviceManager(expected: "no" | "auto" | ServiceManager): Servic
 }
 
 /** False without FFI, as on Node, which cannot send to a Unix datagram socket. */
-export const canTellSystemd = libc !== undefined;
+export const canNotifySystemd = libc !== undefined;
 
 /**
  * Sends lines such as `READY=1` to systemd. systemd requires them to come from this process, not from a
  * child.
  * @returns the reason if they could not be sent
  */
-export function tellSystemd(lines: string): string | undefined {
+export function notifySystemd(lines: string): string | undefined {
   const name = process.env["NOTIFY_SOCKET"] ?? "";
   if (libc === undefined) return "this runtime cannot send to NOTIFY_SOCKET";
   const socket = libc.socket(UNIX_SOCKETS, DATAGRAMS, 0);
@@ -46,6 +46,6 @@ function unixAddress(name: string): Uint8Array {
 }
 
 /** Signals readiness to upstart by stopping this process. upstart then resumes it. */
-export function tellUpstart(): void {
+export function notifyUpstart(): void {
   process.kill(process.pid, "SIGSTOP");
 }

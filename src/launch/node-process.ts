@@ -1,7 +1,7 @@
 // Runs a node as a standalone process. Handles signals, exit codes, the PID file, the process title, and
 // readiness notifications to systemd or upstart.
 import { chooseEngine, chosenEngine, type EngineBuild } from "../engine/binary.ts";
-import { onAbandoned, onRelayedSignal, onTold, toldAtStart } from "../io/children.ts";
+import { onAbandoned, onRelayedSignal, onParentMessage, initialMessages } from "../io/children.ts";
 import { after, nowMs } from "../io/clock.ts";
 import { absolute, DiskError, readText, remove, replaceFile } from "../io/disk.ts";
 import {
@@ -15,11 +15,11 @@ import {
 } from "../io/process.ts";
 import { runtime, runtimeName } from "../io/runtime.ts";
 import {
-  canTellSystemd,
+  canNotifySystemd,
   type ServiceManager,
   serviceManager,
-  tellSystemd,
-  tellUpstart,
+  notifySystemd,
+  notifyUpstart,
 } from "../io/service-manager.ts";
 import { writeBatch } from "../io/turn.ts";
 import { toUnicode } from "../resp/byte-text.ts";
@@ -66,14 +66,14 @@ export async function runNode(
   };
   node.ended = () => {
     // Notify only after the data is saved: systemd kills a service that takes too long after STOPPING=1.
-    if (manager === "systemd") tellSystemd("STOPPING=1");
+    if (manager === "systemd") notifySystemd("STOPPING=1");
     node.stop();
     removePidFile();
     exit(0);
   };
   endWithSignals(node, () => removePidFile());
-  onTold((news) => void hearOfNetwork(node, news as NetworkNews));
-  for (const news of toldAtStart()) await hearOfNetwork(node, news as NetworkNews);
+  onParentMessage((news) => void hearOfNetwork(node, news as NetworkNews));
+  for (const news of initialMessages()) await hearOfNetwork(node, news as NetworkNews);
   try {
     await node.start(() => {
       if (startedDaemon !== undefined && config.isDefault("pidfile"))
@@ -85,10 +85,10 @@ export async function runNode(
     removePidFile();
     throw error;
   }
-  tellMoot(node);
+  logIgnoredDirectives(node);
   if (canBeRenamed && config.flag("set-proc-title"))
     config.watch("proc-title-template", () => rename(toUnicode(titleOf(config))));
-  tellServes(node, manager);
+  notifyReady(node, manager);
   after(GREETING_MS, () => greet(node));
 }
 
@@ -115,25 +115,25 @@ function exitCodeAfter(cause: unknown): number {
  * the node loads its data.
  */
 function endWithSignals(node: Node, removePidFile: () => void): void {
-  let toldAtMs = 0;
-  const told = (signal: "SIGTERM" | "SIGINT"): void => {
+  let signalledAtMs = 0;
+  const onShutdownSignal = (signal: "SIGTERM" | "SIGINT"): void => {
     const { isUnderWay } = node.shutdown;
-    if (signal === "SIGINT" && isUnderWay && nowMs() - toldAtMs > SAME_SIGNAL_MS) {
+    if (signal === "SIGINT" && isUnderWay && nowMs() - signalledAtMs > SAME_SIGNAL_MS) {
       node.log.write("warning", "Received SIGINT again, exiting now.");
       node.domain.abort();
       removePidFile();
       exit(1);
     }
-    if (!isUnderWay) toldAtMs = nowMs();
+    if (!isUnderWay) signalledAtMs = nowMs();
     node.log.write("warning", `Received ${signal} scheduling shutdown...`);
     node.shutdown.ask(signalRequest(node, signal), () => {});
   };
   // Run in the node's fault domain, like a client's SHUTDOWN, so that the temporary file of an aborted save
   // is removed with the domain.
   for (const signal of ["SIGTERM", "SIGINT"] as const)
-    onSignal(signal, () => node.domain.run(told, signal, undefined));
+    onSignal(signal, () => node.domain.run(onShutdownSignal, signal, undefined));
   onRelayedSignal((signal) => {
-    if (signal === "SIGTERM") return node.domain.run(told, signal, undefined);
+    if (signal === "SIGTERM") return node.domain.run(onShutdownSignal, signal, undefined);
     if (signal === "SIGCONT") return node.domain.resume();
     writeBatch.flush();
     node.domain.pause();
@@ -146,7 +146,7 @@ function endWithSignals(node: Node, removePidFile: () => void): void {
   });
 }
 
-function tellMoot({ config, log }: Node): void {
+function logIgnoredDirectives({ config, log }: Node): void {
   for (const warning of config.ignoredDirectiveWarnings()) log.warn(warning);
 }
 
@@ -155,20 +155,20 @@ function tellMoot({ config, log }: Node): void {
  * cannot notify systemd, which would then wait for readiness in vain.
  */
 function greetSystemd(): void {
-  if (canTellSystemd) return void tellSystemd("STATUS=Loading the data");
+  if (canNotifySystemd) return void notifySystemd("STATUS=Loading the data");
   throw new StartError(
     `${runtimeName} cannot send readiness notifications to systemd: use Type=exec and --supervised no`,
   );
 }
 
-function tellServes({ config, log }: Node, manager: ServiceManager | undefined): void {
+function notifyReady({ config, log }: Node, manager: ServiceManager | undefined): void {
   const expected = config.value("supervised");
-  if (manager === "upstart") return tellUpstart();
+  if (manager === "upstart") return notifyUpstart();
   if (manager === undefined && ["no", "auto"].includes(expected)) return;
   const trouble =
     manager === undefined
       ? `this process was not started by ${expected}`
-      : tellSystemd("READY=1\nSTATUS=Ready to accept connections");
+      : notifySystemd("READY=1\nSTATUS=Ready to accept connections");
   if (trouble !== undefined)
     log.warn(`Could not notify the service manager that the node is ready: ${trouble}`);
 }

@@ -89,8 +89,8 @@ class Supervisor implements Supervised {
   readonly #faults = new Faults(this);
   #isReady = false;
   #isStopping = false;
-  #wasToldToStop = false;
-  #toldAtMs = 0;
+  #isStopRequested = false;
+  #stopRequestedAtMs = 0;
   #end: () => void = () => {};
   /** Resolves when a stop is requested or the last node has exited. */
   readonly #ended = new Promise<void>((resolve) => {
@@ -108,9 +108,9 @@ class Supervisor implements Supervised {
   }
 
   async run(): Promise<void> {
-    for (const signal of ["SIGINT", "SIGTERM"] as const) onSignal(signal, () => this.#tellToStop());
+    for (const signal of ["SIGINT", "SIGTERM"] as const) onSignal(signal, () => this.#requestStop());
     // Stop when the terminal closes, unless started with `nohup`.
-    if (!isIgnored("SIGHUP")) onSignal("SIGHUP", () => this.#tellToStop());
+    if (!isIgnored("SIGHUP")) onSignal("SIGHUP", () => this.#requestStop());
     ignoreSignals("SIGALRM");
     const startedAtMs = nowMs();
     try {
@@ -128,7 +128,7 @@ class Supervisor implements Supervised {
       await this.#stopNodes();
       if (this.plan.dir === undefined) removeDirectory(this.#dir);
     }
-    if (!this.#wasToldToStop) throw new StartError("all nodes have exited");
+    if (!this.#isStopRequested) throw new StartError("all nodes have exited");
   }
 
   /** Opens the control socket. A failure is only reported, because the cluster works without it. */
@@ -141,10 +141,10 @@ class Supervisor implements Supervised {
     }
   }
 
-  #tellToStop(): void {
-    if (this.#wasToldToStop) return this.#insist();
-    this.#wasToldToStop = true;
-    this.#toldAtMs = nowMs();
+  #requestStop(): void {
+    if (this.#isStopRequested) return this.#insist();
+    this.#isStopRequested = true;
+    this.#stopRequestedAtMs = nowMs();
     this.#isStopping = true;
     if (!this.plan.isJson) print("stopping all nodes\n");
     for (const link of this.#links) link.close();
@@ -153,7 +153,7 @@ class Supervisor implements Supervised {
 
   /** Handles a second stop signal: kills all nodes, even those that are still saving. */
   #insist(): void {
-    if (nowMs() - this.#toldAtMs < SAME_SIGNAL_MS) return;
+    if (nowMs() - this.#stopRequestedAtMs < SAME_SIGNAL_MS) return;
     for (const { child } of this.nodes) child.signal("SIGKILL");
   }
 
@@ -303,7 +303,7 @@ class Supervisor implements Supervised {
       this.#isReady = true;
       return first;
     } catch (error) {
-      if (this.#wasToldToStop) return undefined;
+      if (this.#isStopRequested) return undefined;
       this.#isStopping = true;
       if (error instanceof StartError || !(error instanceof Error)) throw error;
       throw new StartError(error.message);

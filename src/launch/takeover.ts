@@ -9,7 +9,7 @@ const LOOK_EVERY_MS = 100;
 const ANSWER_TIMEOUT_MS = 2000;
 
 /** Time allowed for a forced takeover to complete and for the other nodes to learn of it. */
-const TOLD_MS = 10_000;
+const TAKEOVER_TIMEOUT_MS = 10_000;
 
 /**
  * Waits until no failover is pending for the node on `port`. If none happens in time, for example because too
@@ -25,8 +25,8 @@ export async function untilTakenOver(
   untilMs: number,
 ): Promise<boolean> {
   if (await isTakenOver(port, others, untilMs)) return true;
-  await tellToTakeOver(port, others());
-  return await isTakenOver(port, others, nowMs() + TOLD_MS);
+  await forceTakeover(port, others());
+  return await isTakenOver(port, others, nowMs() + TAKEOVER_TIMEOUT_MS);
 }
 
 async function isTakenOver(
@@ -37,14 +37,14 @@ async function isTakenOver(
   while (nowMs() < untilMs) {
     const views = await Promise.all(others().map((target) => asked(target, viewOf)));
     if (views.length === 0) return true;
-    const told = views.filter((view) => view !== undefined);
-    if (told.length > 0 && !told.some((view) => awaitsTakeover(view, port))) return true;
+    const received = views.filter((view) => view !== undefined);
+    if (received.length > 0 && !received.some((view) => awaitsTakeover(view, port))) return true;
     await pause(LOOK_EVERY_MS);
   }
   return false;
 }
 
-async function tellToTakeOver(port: number, others: readonly LinkTarget[]): Promise<void> {
+async function forceTakeover(port: number, others: readonly LinkTarget[]): Promise<void> {
   const offsets = await Promise.all(others.map((target) => asked(target, (link) => offsetOf(link, port))));
   const most = Math.max(...offsets.map((offset) => offset ?? -1));
   const chosen = others[offsets.indexOf(most)];

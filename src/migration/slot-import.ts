@@ -20,7 +20,7 @@ export type ImportEvent =
   | { readonly type: "copied" }
   /** MARK: the source asks for a reply once everything before this request has been applied. */
   | { readonly type: "marked"; readonly mark: number }
-  | { readonly type: "told"; readonly epoch: number }
+  | { readonly type: "takeRequested"; readonly epoch: number }
   /** The replicas have reached the offset of the `waitForReplicas` effect, or the wait has timed out. */
   | { readonly type: "followed" }
   /**
@@ -117,7 +117,7 @@ export class SlotImport {
         return;
       case "marked":
         return this.#await({ mark: event.mark }, FOLLOW_MS);
-      case "told":
+      case "takeRequested":
         if (this.#isLate(nowMs)) return;
         this.phase = "taking";
         this.#epoch = event.epoch;

@@ -72,8 +72,8 @@ export function slotStopAt(cursor: bigint, history: SlotHistory<unknown>, nowMs:
   if (cursor === 0n) return stopBehind(history, now, -1);
   const slot = Number(BigInt.asUintN(Number(SLOT_BITS), cursor));
   const isListing = ((cursor >> SLOT_BITS) & 1n) === 1n;
-  const told = BigInt.asUintN(Number(BEGUN_BITS), cursor >> (SLOT_BITS + 1n));
-  const begun = now - Number(BigInt.asUintN(Number(BEGUN_BITS), BigInt(now) - told));
+  const encodedStart = BigInt.asUintN(Number(BEGUN_BITS), cursor >> (SLOT_BITS + 1n));
+  const begun = now - Number(BigInt.asUintN(Number(BEGUN_BITS), BigInt(now) - encodedStart));
   if (!isListing && hasMoved(history, slot, begun)) return stopBehind(history, begun, slot);
   return { begun, isListing, slot, own: cursor >> OWN_SHIFT };
 }

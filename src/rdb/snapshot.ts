@@ -257,7 +257,7 @@ export class Snapshot {
   #writeAwaited({ remaining, slot, key }: Awaited): boolean {
     const source = remaining.open.get(slot);
     if (source !== undefined) this.#put(remaining, slot, source, source.long(key));
-    this.#tellWaiting();
+    this.#notifyWaiters();
     return true;
   }
 
@@ -329,7 +329,7 @@ export class Snapshot {
     if (source.isWhole) this.#whole(remaining, slot, source);
     if (this.#inside === undefined) return;
     this.#inside = undefined;
-    this.#tellWaiting();
+    this.#notifyWaiters();
   }
 
   #write({ database, sizes }: Remaining, bytes: Uint8Array): void {
@@ -337,7 +337,7 @@ export class Snapshot {
   }
 
   /** Notifies waiting commands that a large value may have been written, so that they retry. */
-  #tellWaiting(): void {
+  #notifyWaiters(): void {
     if (!this.#isWaitedFor || this.#inside !== undefined) return;
     this.#isWaitedFor = this.#awaited.size > 0;
     this.written();

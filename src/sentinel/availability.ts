@@ -22,7 +22,7 @@ export function checkDown(step: StepContext, instance: Instance): void {
   const isDown = seemsDown(step, instance);
   if (isDown === instance.isDown) return;
   instance.isDown = isDown;
-  step.tell("warning", isDown ? "+sdown" : "-sdown", instance);
+  step.emitInstanceEvent("warning", isDown ? "+sdown" : "-sdown", instance);
   if (isDown) instance.downSinceMs = nowMs;
   else if (instance.kind !== "sentinel") instance.isScriptKilled = false;
   // The replicas' offsets are final now. Refresh them, because a failover may soon need them to select a
@@ -62,7 +62,7 @@ export function checkObjectivelyDown(step: StepContext, master: Master): void {
   const isDown = master.isDown && agreed >= quorum;
   if (isDown === master.isObjectivelyDown) return;
   master.isObjectivelyDown = isDown;
-  if (!isDown) return step.tell("warning", "-odown", master);
+  if (!isDown) return step.emitInstanceEvent("warning", "-odown", master);
   master.objectivelyDownSinceMs = step.nowMs;
-  step.tell("warning", "+odown", master, ` #quorum ${agreed}/${quorum}`);
+  step.emitInstanceEvent("warning", "+odown", master, ` #quorum ${agreed}/${quorum}`);
 }

@@ -20,12 +20,12 @@ const RETRY_MS = 1000;
 export function startFailover(step: StepContext, master: Master, isForced: boolean): void {
   const { state, nowMs } = step;
   const epoch = ++state.currentEpoch;
-  master.failover = { phase: "electing", epoch, isForced, isTold: false, sinceMs: nowMs };
+  master.failover = { phase: "electing", epoch, isForced, isRequestSent: false, sinceMs: nowMs };
   master.triedAtMs = nowMs;
   master.awaitsVoters = false;
   step.save();
   step.announce("warning", "+new-epoch", String(epoch), master);
-  step.tell("warning", "+try-failover", master);
+  step.emitInstanceEvent("warning", "+try-failover", master);
 }
 
 /**
@@ -41,8 +41,8 @@ export function startWhenDue(step: StepContext, master: Master): void {
   const waitMs = master.settings.failoverTimeoutMs * 2;
   const haveVotersReturned = master.awaitsVoters && canElect(master);
   if (nowMs - master.triedAtMs < waitMs && lostLeader === undefined && !haveVotersReturned) {
-    if (master.delayToldForMs === master.triedAtMs) return;
-    master.delayToldForMs = master.triedAtMs;
+    if (master.delayLoggedForMs === master.triedAtMs) return;
+    master.delayLoggedForMs = master.triedAtMs;
     const seconds = Math.ceil((master.triedAtMs + waitMs - nowMs) / 1000);
     return step.log("warning", `Next failover delay: I will not start a failover for ${seconds} seconds`);
   }
@@ -80,17 +80,17 @@ type In<Phase extends Failover["phase"]> = Extract<Failover, { readonly phase: P
 
 function elect(step: StepContext, master: Master, failover: In<"electing">): void {
   const { state, nowMs } = step;
-  const { epoch, isForced, isTold, sinceMs } = failover;
+  const { epoch, isForced, isRequestSent, sinceMs } = failover;
   const outcome = countVotes(step, master, epoch);
   if (outcome === "overtaken") {
-    master.failover = { ...failover, epoch: state.currentEpoch, isTold: false };
+    master.failover = { ...failover, epoch: state.currentEpoch, isRequestSent: false };
     return advanceFailover(step, master);
   }
   // Our own vote counts only once it is on disk. Otherwise we could vote again in the same epoch after a
   // crash.
   if (!state.isSaved) return;
-  if (!isTold) {
-    master.failover = { ...failover, isTold: true };
+  if (!isRequestSent) {
+    master.failover = { ...failover, isRequestSent: true };
     askPeers(step, master, true);
   }
   if (outcome !== "won" && !isForced) {
@@ -102,14 +102,14 @@ function elect(step: StepContext, master: Master, failover: In<"electing">): voi
     return abort(step, master, "-failover-abort-not-elected");
   }
   if (awaitsOffsets(master) && nowMs - sinceMs < OFFSETS_MS) return;
-  step.tell("warning", "+elected-leader", master);
+  step.emitInstanceEvent("warning", "+elected-leader", master);
   if (state.crashes.has("crash-after-election")) return step.do({ type: "crash" });
-  step.tell("warning", "+failover-state-select-slave", master);
+  step.emitInstanceEvent("warning", "+failover-state-select-slave", master);
   const replica = bestReplica(step, master);
   if (replica === undefined) return abort(step, master, "-failover-abort-no-good-slave");
-  step.tell("warning", "+selected-slave", replica);
-  master.failover = { phase: "promoting", epoch, isForced, replica, isTold: false, sinceMs: nowMs };
-  step.tell("notice", "+failover-state-send-slaveof-noone", replica);
+  step.emitInstanceEvent("warning", "+selected-slave", replica);
+  master.failover = { phase: "promoting", epoch, isForced, replica, isRequestSent: false, sinceMs: nowMs };
+  step.emitInstanceEvent("notice", "+failover-state-send-slaveof-noone", replica);
   advanceFailover(step, master);
 }
 
@@ -122,11 +122,11 @@ function awaitsOffsets({ replicas }: Master): boolean {
 
 function promote(step: StepContext, master: Master, failover: In<"promoting">): void {
   const { nowMs } = step;
-  const { replica, isTold, sinceMs } = failover;
-  if (!isTold && isConnected(replica)) {
+  const { replica, isRequestSent, sinceMs } = failover;
+  if (!isRequestSent && isConnected(replica)) {
     follow(step, replica, undefined);
-    step.tell("notice", "+failover-state-wait-promotion", replica);
-    master.failover = { ...failover, isTold: true, sinceMs: nowMs };
+    step.emitInstanceEvent("notice", "+failover-state-wait-promotion", replica);
+    master.failover = { ...failover, isRequestSent: true, sinceMs: nowMs };
     return ask(step, replica, ["INFO"], { type: "info", instance: replica });
   }
   if (nowMs - sinceMs > master.settings.failoverTimeoutMs)
@@ -145,15 +145,15 @@ export function confirmPromotion(step: StepContext, replica: Replica): void {
   beginConfigEpoch(master, epoch);
   master.failover = { phase: "promoted", epoch, isForced, replica, sinceMs: step.nowMs };
   step.save();
-  step.tell("warning", "+promoted-slave", replica);
+  step.emitInstanceEvent("warning", "+promoted-slave", replica);
   if (step.state.crashes.has("crash-after-promotion")) return step.do({ type: "crash" });
-  step.tell("warning", "+failover-state-reconf-slaves", master);
-  tellClients(step, master, "leader", master.address, replica.address);
+  step.emitInstanceEvent("warning", "+failover-state-reconf-slaves", master);
+  queueReconfigScript(step, master, "leader", master.address, replica.address);
   sendHellos(step, master);
 }
 
 /** Queues the `client-reconfig-script`, which redirects clients to the new master. */
-export function tellClients(
+export function queueReconfigScript(
   step: StepContext,
   master: Master,
   role: "leader" | "observer",
@@ -183,7 +183,7 @@ function reconfigure(
       nowMs - replica.askedAtMs <= state.timings.replicaReconfTimeout
     )
       continue;
-    step.tell("notice", "-slave-reconf-sent-timeout", replica);
+    step.emitInstanceEvent("notice", "-slave-reconf-sent-timeout", replica);
     replica.reconfiguration = "done";
   }
   let room = master.settings.parallelSyncs - others.filter(isUnderWay).length;
@@ -198,8 +198,8 @@ function reconfigure(
   // If the promoted replica is down too, finish now, so that it becomes the master and can be failed over in
   // turn.
   if (isLeft && !isLate && !promoted.isDown) return;
-  if (isLate) step.tell("warning", "+failover-end-for-timeout", master);
-  step.tell("warning", "+failover-end", master);
+  if (isLate) step.emitInstanceEvent("warning", "+failover-end-for-timeout", master);
+  step.emitInstanceEvent("warning", "+failover-end", master);
   for (const replica of isLate ? others : []) {
     if (replica.reconfiguration === "not asked" && isConnected(replica))
       followPromoted(step, replica, promoted, "+slave-reconf-sent-be");
@@ -211,7 +211,7 @@ function followPromoted(step: StepContext, replica: Replica, promoted: Replica, 
   follow(step, replica, promoted.address);
   replica.reconfiguration = "asked";
   replica.askedAtMs = step.nowMs;
-  step.tell("notice", event, replica);
+  step.emitInstanceEvent("notice", event, replica);
   askInfo(step, replica);
 }
 
@@ -237,7 +237,7 @@ export function withdraw(step: StepContext, master: Master): void {
 
 /** Aborts the failover. Allowed only before the promotion is confirmed. */
 function abort(step: StepContext, master: Master, event: string): void {
-  step.tell("warning", event, master);
+  step.emitInstanceEvent("warning", event, master);
   master.failover = { phase: "none" };
 }
 

@@ -3,7 +3,7 @@
 import type { Address, Master, Peer } from "./instance.ts";
 import { disconnect } from "./connections.ts";
 import { epochOf, raiseEpoch } from "./election.ts";
-import { switchMaster, tellClients } from "./failover.ts";
+import { switchMaster, queueReconfigScript } from "./failover.ts";
 import { addPeer, beginConfigEpoch, removePeer } from "./masters.ts";
 import { currentAddress } from "./phase.ts";
 import { addressOf, type SentinelState } from "./state.ts";
@@ -66,9 +66,9 @@ export function hearHello(step: StepContext, text: string): void {
     // master.
     const before = currentAddress(master);
     if (!state.isSame(before, current)) {
-      step.tell("warning", "+config-update-from", peer);
+      step.emitInstanceEvent("warning", "+config-update-from", peer);
       switchMaster(step, master, before, current);
-      tellClients(step, master, "observer", before, current);
+      queueReconfigScript(step, master, "observer", before, current);
     }
   }
 }
@@ -100,20 +100,20 @@ function meet(step: StepContext, master: Master, id: string, address: Address): 
   step.save();
   if (known !== undefined) {
     const text = ` ip ${address.host} port ${address.port} for ${id}`;
-    step.tell("notice", "+sentinel-address-switch", master, text);
+    step.emitInstanceEvent("notice", "+sentinel-address-switch", master, text);
     return move(step, known, address);
   }
   const other = [...master.sentinels.values()].find((peer) => state.isSame(peer.address, address));
   if (other !== undefined) {
     // A new sentinel has taken over a known sentinel's address. Remove the old one from all masters.
-    step.tell("notice", "+sentinel-invalid-addr", other);
+    step.emitInstanceEvent("notice", "+sentinel-invalid-addr", other);
     for (const { sentinels } of state.masters.values()) {
       const same = sentinels.get(other.name);
       if (same !== undefined) removePeer(step, same);
     }
   }
   const peer = addPeer(state, master, id, address, nowMs)!;
-  step.tell("notice", "+sentinel", peer);
+  step.emitInstanceEvent("notice", "+sentinel", peer);
   return peer;
 }
 
@@ -126,6 +126,11 @@ function move(step: StepContext, peer: Peer, address: Address): Peer {
     if (owner !== peer) others++;
   }
   if (others > 0)
-    step.tell("notice", "+sentinel-address-update", peer, ` ${others} additional matching instances`);
+    step.emitInstanceEvent(
+      "notice",
+      "+sentinel-address-update",
+      peer,
+      ` ${others} additional matching instances`,
+    );
   return peer;
 }

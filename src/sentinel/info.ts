@@ -37,7 +37,7 @@ export function hearInfo(step: StepContext, server: Server, text: string): void 
 function hearRunId(step: StepContext, server: Server, runId: string): void {
   if (runId.length !== 40 || runId === server.runId) return;
   if (server.runId !== undefined) {
-    step.tell("notice", "+reboot", server);
+    step.emitInstanceEvent("notice", "+reboot", server);
     if (server.kind === "master" && server.settings.rebootDownAfterMs !== 0)
       server.rebootSinceMs = step.nowMs;
   }
@@ -59,7 +59,7 @@ function hearReplicas(step: StepContext, master: Master, fields: ReadonlyMap<str
     if (typeof address === "string") continue;
     const replica = addReplica(step.state, master, address, step.nowMs);
     if (replica === undefined) continue;
-    step.tell("notice", "+slave", replica);
+    step.emitInstanceEvent("notice", "+slave", replica);
     step.save();
   }
 }
@@ -82,7 +82,12 @@ function hearRole(step: StepContext, server: Server, role: Role): void {
   server.reportedRoleAtMs = step.nowMs;
   if (role === "replica") server.followsSinceMs = step.nowMs;
   const name = server.kind === role ? "+role-change" : "-role-change";
-  step.tell("verbose", name, server, ` new reported role is ${role === "master" ? "master" : "slave"}`);
+  step.emitInstanceEvent(
+    "verbose",
+    name,
+    server,
+    ` new reported role is ${role === "master" ? "master" : "slave"}`,
+  );
 }
 
 /**
@@ -100,7 +105,7 @@ function hearDemotion(step: StepContext, master: Master): void {
   if (master.failover.phase !== "none" || replicas.some((replica) => replica.reportedRole === "master"))
     return;
   follow(step, master, undefined);
-  step.tell("notice", "+convert-to-master", master);
+  step.emitInstanceEvent("notice", "+convert-to-master", master);
 }
 
 /**
@@ -113,7 +118,7 @@ function hearPromotion(step: StepContext, replica: Replica): void {
   if (!isSane(step, replica.master) || !hasBeenUp(step, replica, waitMs)) return;
   if (step.nowMs - replica.reportedRoleAtMs <= waitMs) return;
   follow(step, replica, replica.master.address);
-  step.tell("notice", "+convert-to-slave", replica);
+  step.emitInstanceEvent("notice", "+convert-to-slave", replica);
 }
 
 function hearFollower(step: StepContext, replica: Replica): void {
@@ -125,18 +130,18 @@ function hearFollower(step: StepContext, replica: Replica): void {
     const waitMs = master.settings.failoverTimeoutMs;
     if (isSane(step, master) && hasBeenUp(step, replica, waitMs) && nowMs - replica.followsSinceMs > waitMs) {
       follow(step, replica, master.address);
-      step.tell("notice", "+fix-slave-config", replica);
+      step.emitInstanceEvent("notice", "+fix-slave-config", replica);
     }
   }
   const { failover } = master;
   if (failover.phase !== "promoted") return;
   if (replica.reconfiguration === "asked" && state.isSame(failover.replica.address, followed)) {
     replica.reconfiguration = "synchronising";
-    step.tell("notice", "+slave-reconf-inprog", replica);
+    step.emitInstanceEvent("notice", "+slave-reconf-inprog", replica);
   }
   if (replica.reconfiguration === "synchronising" && replica.isLinkedToMaster) {
     replica.reconfiguration = "done";
-    step.tell("notice", "+slave-reconf-done", replica);
+    step.emitInstanceEvent("notice", "+slave-reconf-done", replica);
   }
 }
 

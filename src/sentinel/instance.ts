@@ -88,7 +88,7 @@ export interface Master extends WatchedServer {
    * The value of `lastAttemptAtMs` for which "Next failover delay" was logged, so that it is logged once per
    * attempt.
    */
-  delayToldForMs: number;
+  delayLoggedForMs: number;
   /**
    * Time at which a restart of the master was detected. Undefined if there was none or the master has since
    * replied PONG.
@@ -203,7 +203,7 @@ export function createMaster(
     failover: { phase: "none" },
     triedAtMs: 0,
     awaitsVoters: false,
-    delayToldForMs: 0,
+    delayLoggedForMs: 0,
     rebootSinceMs: undefined,
   };
 }

@@ -45,7 +45,7 @@ export class SentinelMachine {
     return this.#run(nowMs, (step) => {
       step.save(); // check that the file is writable: a sentinel must be able to persist its votes
       for (const master of step.state.masters.values())
-        step.tell("warning", "+monitor", master, ` quorum ${master.settings.quorum}`);
+        step.emitInstanceEvent("warning", "+monitor", master, ` quorum ${master.settings.quorum}`);
     }).effects;
   }
 

@@ -118,7 +118,7 @@ function forgetReplicas(step: StepContext, { replicas }: Master): void {
 export function resetMaster(step: StepContext, master: Master): void {
   for (const peer of master.sentinels.values()) removePeer(step, peer);
   beginAnew(step, master, currentAddress(master));
-  step.tell("warning", "+reset-master", master);
+  step.emitInstanceEvent("warning", "+reset-master", master);
 }
 
 function beginAnew(step: StepContext, master: Master, address: Address): void {
@@ -148,7 +148,7 @@ export function changeAddress(step: StepContext, master: Master, to: Address): v
   for (const address of addresses) {
     if (state.isSame(address, to)) continue;
     const replica = addReplica(state, master, address, nowMs);
-    if (replica !== undefined) step.tell("notice", "+slave", replica);
+    if (replica !== undefined) step.emitInstanceEvent("notice", "+slave", replica);
   }
   step.save();
 }

@@ -15,7 +15,7 @@ export type Failover =
        * True once votes have been requested from the other sentinels. This happens only after our own vote is
        * on disk.
        */
-      readonly isTold: boolean;
+      readonly isRequestSent: boolean;
       readonly sinceMs: number;
     }
   /**
@@ -27,7 +27,7 @@ export type Failover =
       readonly epoch: number;
       readonly isForced: boolean;
       readonly replica: Replica;
-      readonly isTold: boolean;
+      readonly isRequestSent: boolean;
       readonly sinceMs: number;
     }
   /**
@@ -50,7 +50,7 @@ export function failoverState(failover: Failover): string {
     case "electing":
       return "wait_start";
     case "promoting":
-      return failover.isTold ? "wait_promotion" : "send_slaveof_noone";
+      return failover.isRequestSent ? "wait_promotion" : "send_slaveof_noone";
     case "promoted":
       return "reconf_slaves";
     default:

@@ -44,7 +44,7 @@ export function viewOfMaster(
  * Removes the vote from the reply if saving it failed. After a restart, an unsaved vote could be cast again
  * for another candidate.
  */
-export function asTold({ isSaved }: SentinelState, view: MasterView): MasterView {
+export function withoutUnsavedVote({ isSaved }: SentinelState, view: MasterView): MasterView {
   return isSaved ? view : { isDown: view.isDown, leader: undefined, epoch: 0 };
 }
 
@@ -70,12 +70,12 @@ export function monitor(step: StepContext, name: string, host: string, port: str
   const master = addMaster(state, name, address, quorum, nowMs);
   if (master === undefined) throw new ReplyError("ERR Duplicate master name.");
   step.save();
-  step.tell("warning", "+monitor", master, ` quorum ${quorum}`);
+  step.emitInstanceEvent("warning", "+monitor", master, ` quorum ${quorum}`);
 }
 
 /** SENTINEL REMOVE. */
 export function forget(step: StepContext, master: Master): void {
-  step.tell("warning", "-monitor", master);
+  step.emitInstanceEvent("warning", "-monitor", master);
   removeMaster(step, master);
   step.save();
 }
@@ -104,7 +104,7 @@ export function changeMaster(
   if (option.type === "credential")
     for (const { link } of [master, ...master.replicas.values()]) disconnect(step, link);
   const shown = option.name === "auth-pass" ? ["******"] : values;
-  step.tell("warning", "+set", master, ` ${[typed, ...shown].join(" ")}`);
+  step.emitInstanceEvent("warning", "+set", master, ` ${[typed, ...shown].join(" ")}`);
   return undefined;
 }
 

@@ -44,7 +44,7 @@ export class StepContext {
    * Emits a Sentinel event about an instance. The text is `<kind> <name> <ip> <port>`, then `@ <master name>
    * <ip> <port>` for a replica or sentinel, then `suffix`.
    */
-  tell(level: LogLevel, name: string, instance: Instance, more = ""): void {
+  emitInstanceEvent(level: LogLevel, name: string, instance: Instance, more = ""): void {
     this.announce(level, name, `${this.#identity(instance)}${more}`, instance);
   }
 

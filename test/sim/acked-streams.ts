@@ -132,7 +132,7 @@ export class AckedStreams extends Replication {
       const replica = link.replica;
       if (!link.isOpen || replica.incarnation !== incarnation) return;
       if (!this.net.reaches(node, replica)) return this.#close(node, link);
-      this.sim.tell(replica, () => this.#take(replica, node, link, stream, length));
+      this.sim.dispatch(replica, () => this.#take(replica, node, link, stream, length));
     });
   }
 
@@ -152,7 +152,7 @@ export class AckedStreams extends Replication {
     const { incarnation } = master;
     this.sim.later(this.net.delay(), () => {
       if (!link.isOpen || master.incarnation !== incarnation || !this.net.reaches(replica, master)) return;
-      this.sim.tell(master, () => {
+      this.sim.dispatch(master, () => {
         link.ackOffset = Math.max(link.ackOffset, offset);
         this.#count(master);
       });
@@ -375,7 +375,7 @@ export class AckedStreams extends Replication {
     const { incarnation } = node;
     this.sim.later(link.clearAtMs - this.sim.nowMs, () => {
       if (!link.isOpen || node.incarnation !== incarnation) return;
-      this.sim.tell(node, () => {
+      this.sim.dispatch(node, () => {
         if (data.source?.link !== link) return;
         if (copy !== undefined) {
           data.stream = copy;

@@ -16,7 +16,7 @@ const HEARD_MS = 3000;
  * Runs a CLUSTER subcommand on a node and expects success. A word such as `$m0` is replaced by that node's
  * ID.
  */
-function tell(world: World, name: string, line: string): void {
+function runCluster(world: World, name: string, line: string): void {
   const [subcommand = "", ...words] = line.split(" ");
   const args = words.map((word) => (word.startsWith("$") ? world.node(word.slice(1)).id : word));
   const request = parseRequest(subcommand, args);
@@ -35,9 +35,9 @@ const isOkEverywhere = (world: World): boolean =>
  */
 function takeAway(world: World): void {
   world.node("m0").keys.set(SLOT, 3);
-  tell(world, "m1", `delslots ${SLOT}`);
-  tell(world, "m1", `addslots ${SLOT}`);
-  tell(world, "m1", "bumpepoch");
+  runCluster(world, "m1", `delslots ${SLOT}`);
+  runCluster(world, "m1", `addslots ${SLOT}`);
+  runCluster(world, "m1", "bumpepoch");
 }
 
 describe("a node that loses a slot in which it has keys", () => {
@@ -76,8 +76,8 @@ describe("a node that loses a slot in which it has keys", () => {
     const world = new World({ seed: 1, masters: 3 });
     takeAway(world);
     world.runUntil("agreed", HEARD_MS);
-    tell(world, "m0", `setslot ${SLOT} node $m1`);
-    tell(world, "m0", `setslot ${SLOT} importing $m1`);
+    runCluster(world, "m0", `setslot ${SLOT} node $m1`);
+    runCluster(world, "m0", `setslot ${SLOT} importing $m1`);
     world.run(10_000);
     expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
     expect(world.ownerOf(SLOT)).toBe("m1");
@@ -106,7 +106,7 @@ describe("a node that loses a slot in which it has keys", () => {
       world.resume("m0");
       world.run(200);
       expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
-      tell(world, "m0", `setslot ${SLOT} importing $m1`);
+      runCluster(world, "m0", `setslot ${SLOT} importing $m1`);
       world.run(10_000);
       expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
     }
@@ -116,7 +116,7 @@ describe("a node that loses a slot in which it has keys", () => {
     const world = comeBackWithout(1);
     world.partition(["m0"]); // otherwise the owner would claim the slot again at once
     world.run(100);
-    tell(world, "m0", `delslots ${SLOT}`);
+    runCluster(world, "m0", `delslots ${SLOT}`);
     world.run(3000);
     expect(world.node("m0").machine.state.slots.owner(SLOT) === undefined).toBe(true);
     expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
@@ -131,9 +131,9 @@ describe("a node that loses a slot in which it has keys", () => {
     const world = new World({ seed: 1, masters: 3 });
     takeAway(world);
     world.runUntil("agreed", HEARD_MS);
-    tell(world, "m0", `delslots ${SLOT}`);
-    tell(world, "m0", `addslots ${SLOT}`);
-    tell(world, "m0", "bumpepoch");
+    runCluster(world, "m0", `delslots ${SLOT}`);
+    runCluster(world, "m0", `addslots ${SLOT}`);
+    runCluster(world, "m0", "bumpepoch");
     world.run(10_000);
     expect(world.ownerOf(SLOT)).toBe("m0");
     expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
@@ -145,7 +145,7 @@ describe("a node that loses a slot in which it has keys", () => {
     takeAway(world);
     world.runUntil("agreed", HEARD_MS);
     world.runUntil(() => world.node("r0").machine.state.slots.unverified.size === 0, HEARD_MS);
-    tell(world, "r0", "failover takeover");
+    runCluster(world, "r0", "failover takeover");
     world.runUntil(() => !isMaster(world.node("m0").machine.state.myself), HEARD_MS);
     world.run(5000);
     expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
@@ -160,7 +160,7 @@ describe("a master that was assigned a slot manually", () => {
   function give(offsetMs: number): World {
     const world = new World({ seed: 1 + offsetMs, masters: 3, replicas: 3 });
     for (const name of ["m0", "r0"]) world.node(name).keys.set(SLOT, 3);
-    for (const line of [`delslots ${GIVEN}`, `addslots ${GIVEN}`, "bumpepoch"]) tell(world, "m0", line);
+    for (const line of [`delslots ${GIVEN}`, `addslots ${GIVEN}`, "bumpepoch"]) runCluster(world, "m0", line);
     world.run(offsetMs);
     return world;
   }
@@ -168,7 +168,7 @@ describe("a master that was assigned a slot manually", () => {
   test("transfers that slot with all others in a manual failover, however soon it follows", () => {
     for (const offsetMs of OFFSETS) {
       const world = give(offsetMs);
-      tell(world, "r0", "failover");
+      runCluster(world, "r0", "failover");
       world.runUntil(() => isMaster(world.node("r0").machine.state.myself), FAILOVER_MS);
       world.runUntil("agreed", HEARD_MS);
       expect([world.ownerOf(SLOT), world.ownerOf(GIVEN)]).toEqual(["r0", "r0"]);
@@ -180,8 +180,8 @@ describe("a master that was assigned a slot manually", () => {
 describe("a node that imports a slot", () => {
   function open(seed: number): World {
     const world = new World({ seed, masters: 3, replicas: 3 });
-    tell(world, "m1", `setslot ${SLOT} importing $m0`);
-    tell(world, "m0", `setslot ${SLOT} migrating $m1`);
+    runCluster(world, "m1", `setslot ${SLOT} importing $m0`);
+    runCluster(world, "m0", `setslot ${SLOT} migrating $m1`);
     return world;
   }
 
@@ -204,7 +204,7 @@ describe("a node that imports a slot", () => {
   test("imports from the promoted replica after a manual failover of the source", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = open(seed);
-      tell(world, "r0", seed % 2 === 0 ? "failover" : "failover takeover");
+      runCluster(world, "r0", seed % 2 === 0 ? "failover" : "failover takeover");
       world.runUntil(() => isMaster(world.node("r0").machine.state.myself), FAILOVER_MS);
       world.runUntil("agreed", HEARD_MS);
       expect(world.ownerOf(SLOT)).toBe("r0");
@@ -216,9 +216,9 @@ describe("a node that imports a slot", () => {
   test("accepts a third node's claim to the slot only after the source has accepted it", () => {
     const world = open(1);
     world.cut("m2", "m0");
-    tell(world, "m2", `delslots ${SLOT}`);
-    tell(world, "m2", `addslots ${SLOT}`);
-    tell(world, "m2", "bumpepoch");
+    runCluster(world, "m2", `delslots ${SLOT}`);
+    runCluster(world, "m2", `addslots ${SLOT}`);
+    runCluster(world, "m2", "bumpepoch");
     world.run(1000);
     expect(importsFrom(world, "m1")).toBe("m0");
     expect(world.node("m1").machine.state.slots.owner(SLOT)?.id).toBe(world.node("m0").id);
@@ -230,7 +230,7 @@ describe("a node that imports a slot", () => {
 
   test("stops importing when DELSLOTS unassigns the slot", () => {
     const world = open(1);
-    tell(world, "m1", `delslots ${SLOT}`);
+    runCluster(world, "m1", `delslots ${SLOT}`);
     expect(importsFrom(world, "m1")).toBeUndefined();
   });
 });

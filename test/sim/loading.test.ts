@@ -20,7 +20,7 @@ test("a master keeps its slots during a long load", () => {
     world.restart("m0", true);
     world.run(10 * TIMEOUT_MS);
     expect(world.ownerOf(0)).toBe("m0");
-    world.tellLoaded("m0");
+    world.finishLoading("m0");
     world.runUntil("agreed", 5000);
     expect(world.ownerOf(0)).toBe("m0");
     expect(world.node("m0").machine.serveHere[0]).toBe(1);
@@ -37,7 +37,7 @@ test("a replaced master becomes a replica after loading and never serves its for
     const { machine } = world.node("m0");
     world.run(5 * TIMEOUT_MS);
     expect(isMaster(machine.state.myself)).toBe(true);
-    world.tellLoaded("m0");
+    world.finishLoading("m0");
     let served = machine.serveHere[0] === 1;
     const isBack = (): boolean => {
       served ||= machine.serveHere[0] === 1;
@@ -58,6 +58,6 @@ test("a replica starts an election only after it has finished loading", () => {
   world.crash("m0");
   world.run(3 * FAILOVER_MS);
   expect(takesOver(world, "r0")()).toBe(false);
-  world.tellLoaded("r0");
+  world.finishLoading("r0");
   world.runUntil(takesOver(world, "r0"), 5000);
 });

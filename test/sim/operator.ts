@@ -78,7 +78,7 @@ export function* moveSlot(
   yield* moveKeys(world, source, target, slot, options);
   if (options.cold === true) return;
   yield* change(world, target, setSlot(slot, "node", target));
-  yield* tellSource(world, source, setSlot(slot, "node", target));
+  yield* setSlotOnSource(world, source, setSlot(slot, "node", target));
   for (const node of masters) {
     if (node !== source && node !== target) yield* change(world, node, setSlot(slot, "node", target));
   }
@@ -88,7 +88,7 @@ export function* moveSlot(
  * Sends SETSLOT NODE to the source. Ignores the error of a source that lost its last slot and is already a
  * replica.
  */
-function* tellSource(world: World, source: SimNode, request: ClusterRequest): Script {
+function* setSlotOnSource(world: World, source: SimNode, request: ClusterRequest): Script {
   const answer = yield* call(world, source, () => world.ask(source.name, request));
   if (answer === undefined) throw new StepFailed(`no answer from ${source.name}`);
   if ("error" in answer && answer.error !== "ERR Please use SETSLOT only with masters.")

@@ -89,7 +89,7 @@ export class Replication {
     const look = (): void => {
       if (node.incarnation !== incarnation) return;
       const isHeld = this.#followers(node).every((one) => one.copy !== "held" || one.offset >= offset);
-      if (isHeld || this.world.nowMs >= endAtMs) this.world.tell(node, run);
+      if (isHeld || this.world.nowMs >= endAtMs) this.world.dispatch(node, run);
       else this.world.later(1, look);
     };
     this.world.later(this.wires.delay(), look);

@@ -101,7 +101,7 @@ test("keys loaded at startup make a node claim unassigned slots and import forei
   const { slots } = world.node("m0").machine.state;
   world.ask("m0", { type: "delSlots", ranges: [{ start: 5, end: 5 }] });
   world.node("m0").keys.set(5, 1).set(16_383, 1);
-  world.tellLoaded("m0");
+  world.finishLoading("m0");
   expect(slots.owner(5)).toBe(world.node("m0").machine.state.myself);
   expect(importing(world, "m0")).toEqual(["m2"]);
 });

@@ -18,7 +18,7 @@ export interface Surroundings {
    * Runs a callback on a node and checks the invariants. A paused node runs it when it resumes, and a crashed
    * node drops it.
    */
-  tell(node: SimNode, run: () => void): void;
+  dispatch(node: SimNode, run: () => void): void;
   /** Passes an event to a node's cluster state machine and executes the effects. */
   feed(node: SimNode, event: ClusterEvent): void;
 }

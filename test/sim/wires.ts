@@ -181,7 +181,7 @@ export class Wires {
     run: () => void,
   ): void {
     this.world.later(delayMs, () => {
-      if (node.incarnation === incarnation) this.world.tell(node, run);
+      if (node.incarnation === incarnation) this.world.dispatch(node, run);
     });
   }
 
@@ -198,12 +198,12 @@ export class Wires {
       return this.#later({ node, incarnation }, CONNECT_MS, () => done(undefined));
     world.later(this.delay() + this.delay(), () => {
       if (!node.running || node.incarnation !== incarnation) return;
-      if (!peer.running) return world.tell(node, () => done(undefined, true));
+      if (!peer.running) return world.dispatch(node, () => done(undefined, true));
       const [here, there] = [new SimConnection(node, peer.ip, this), new SimConnection(peer, node.ip, this)];
       here.peer = there;
       there.peer = here;
-      world.tell(peer, () => (there.user = peer.bus.accept(there)));
-      world.tell(node, () => done(here));
+      world.dispatch(peer, () => (there.user = peer.bus.accept(there)));
+      world.dispatch(node, () => done(here));
     });
   }
 

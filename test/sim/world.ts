@@ -316,7 +316,7 @@ export class World implements Surroundings {
   }
 
   /** Notifies a node that its dataset has been loaded. */
-  tellLoaded(name: string): void {
+  finishLoading(name: string): void {
     this.feed(this.node(name), { type: "loaded" });
     this.node(name).moves.settle();
   }
@@ -345,7 +345,7 @@ export class World implements Surroundings {
     if (node.asleep !== undefined) this.#note(name, "resumes");
     node.asleep = undefined;
     if (node.moves.isBusy && this.random() < 0.5) node.moves.tick(); // its timer may fire before the queued I/O
-    for (const run of waiting) this.tell(node, run);
+    for (const run of waiting) this.dispatch(node, run);
   }
 
   /** Delays each of a node's incoming bus messages and ticks by a random time of up to `lagMs`. */
@@ -484,7 +484,7 @@ export class World implements Surroundings {
     return Math.floor(START_MS + this.nowMs + node.clockShiftMs);
   }
 
-  tell(node: SimNode, run: () => void): void {
+  dispatch(node: SimNode, run: () => void): void {
     if (!node.running) return;
     if (node.asleep !== undefined) return void node.asleep.push(run);
     run();
@@ -493,7 +493,7 @@ export class World implements Surroundings {
   }
 
   feed(node: SimNode, event: ClusterEvent): void {
-    this.tell(node, () => node.bus.feed(event));
+    this.dispatch(node, () => node.bus.feed(event));
   }
 
   /** Saves nodes.conf. Returns the error message if the save fails. */
@@ -550,7 +550,7 @@ export class World implements Surroundings {
       case "deliver":
         return node.listener.deliver(effect.channel, effect.payload);
       case "epochReserved":
-        return this.later(0, () => this.tell(node, () => node.moves.tick()));
+        return this.later(0, () => this.dispatch(node, () => node.moves.tick()));
       case "subscriptionsKnown":
       case "routesChanged":
         return;

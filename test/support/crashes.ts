@@ -78,13 +78,13 @@ class States {
       const { ino, mtime } = fs.statSync(path);
       return { name, mtime, bytes: fs.readFileSync(path), syncedBytes: this.#synced.get(ino) ?? 0 };
     });
-    this.#tell({ cause: "kill", after }, left);
+    this.#report({ cause: "kill", after }, left);
     const synced = left.map(({ name, mtime, bytes, syncedBytes }) => ({
       name,
       mtime,
       bytes: inNextRun(bytes.subarray(0, syncedBytes)),
     }));
-    this.#tell({ cause: "power", after }, synced);
+    this.#report({ cause: "power", after }, synced);
   }
 
   #files(): string[] {
@@ -93,7 +93,7 @@ class States {
     );
   }
 
-  #tell(
+  #report(
     crash: Omit<Crash, "directory">,
     files: readonly { readonly name: string; readonly mtime: Date; readonly bytes: Uint8Array }[],
   ): void {

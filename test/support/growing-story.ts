@@ -111,7 +111,7 @@ export interface Story {
 }
 
 /** Runs the scenario on a new cluster. `movingSlots` must be a multiple of three, plus one. */
-export async function tell(scope: Scope, kinds: readonly Kind[], movingSlots: number): Promise<Story> {
+export async function runScenario(scope: Scope, kinds: readonly Kind[], movingSlots: number): Promise<Story> {
   const cluster = new GrowingCluster(scope, kinds);
   const at = (name: string): string => cluster.address(name);
   const id = (name: string): string => cluster.id(name);

@@ -3,7 +3,7 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "./cleanup.ts";
 import type { Kind } from "./growing.ts";
-import { expectNothingLost, kinds, STEPS, type Story, tables, tell } from "./growing-story.ts";
+import { expectNothingLost, kinds, STEPS, type Story, tables, runScenario } from "./growing-story.ts";
 
 /** Two clusters to compare, with the server implementation of each of their eight nodes. */
 interface Pair {
@@ -27,7 +27,7 @@ export function growing(movingSlots: number, { name, clusters }: Pair): void {
     let stories: readonly Story[];
 
     beforeAll(async () => {
-      stories = await Promise.all(clusters.map((each) => tell(scope, each, movingSlots)));
+      stories = await Promise.all(clusters.map((each) => runScenario(scope, each, movingSlots)));
     }, 600_000);
 
     test.each(STEPS)("%s: both clusters have the expected slots, roles and epochs", (step) => {

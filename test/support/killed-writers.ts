@@ -51,10 +51,10 @@ class Writer {
     ]);
     const upTo = this.sent;
     await client.pipeline(requests.flat());
-    this.#told(upTo);
+    this.#recordAck(upTo);
   }
 
-  #told(acknowledged: number): void {
+  #recordAck(acknowledged: number): void {
     this.acknowledged = acknowledged;
     this.#history.push({ atMs: performance.now(), acknowledged });
   }
@@ -62,7 +62,7 @@ class Writer {
   /** Reads the counter. A value that a client has read counts as acknowledged. */
   async read(client: Client): Promise<void> {
     const count = Number(await client.ask("GET", `{${this.id}}count`));
-    this.#told(Math.max(this.acknowledged, count)); // a later write may have been acknowledged during the read
+    this.#recordAck(Math.max(this.acknowledged, count)); // a later write may have been acknowledged during the read
   }
 
   /**
@@ -82,7 +82,7 @@ class Writer {
     this.#history = [{ atMs: -Infinity, acknowledged: Math.min(set, count) }];
     // Set the keys to the last value sent, so that the next round starts from a known state.
     await client.ok("MSET", ...["set", "sum", "count"].flatMap((name) => [`{${this.id}}${name}`, this.sent]));
-    this.#told(this.sent);
+    this.#recordAck(this.sent);
   }
 }
 

@@ -34,9 +34,9 @@ export async function listenToStream(
     const mark = encodeRequest(["SET", markKey, value]).toString("latin1");
     await client.ok("SET", markKey, value);
     await eventually(() => heard.includes(mark), 15_000, "the marker arrives in the replication stream");
-    const told = heard.slice(0, heard.indexOf(mark));
-    heard = heard.slice(told.length + mark.length);
-    return told;
+    const stream = heard.slice(0, heard.indexOf(mark));
+    heard = heard.slice(stream.length + mark.length);
+    return stream;
   };
   await eventually(() => heard.includes("+FULLRESYNC"), 15_000, "a full sync starts");
   await next();

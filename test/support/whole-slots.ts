@@ -62,10 +62,10 @@ export async function moveWhole(
     await client.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...rangesOf(moving), "NODE", target);
     const job = await untilEnded(client);
     if (job["state"] !== "success") throw new Error(`the slot migration failed: ${job["message"]}`);
-    const [told] = (await client.ask("CLUSTER", "MIGRATION", "STATUS", "ID", String(job["name"]))) as (
+    const [status] = (await client.ask("CLUSTER", "MIGRATION", "STATUS", "ID", String(job["name"]))) as (
       string | number
     )[][];
-    return Number(told![told!.indexOf("write_pause_ms") + 1]);
+    return Number(status![status!.indexOf("write_pause_ms") + 1]);
   } finally {
     client.close();
   }

@@ -122,7 +122,7 @@ function writeBody(bytes: Uint8Array, view: DataView, body: Body): void {
     case "unknown":
       return;
     case "interestAsked":
-    case "interestTold":
+    case "interestReply":
     case "interestAdded":
     case "interestHeard":
       throw new Error(`${body.type} cannot be encoded in the Redis cluster bus format`);

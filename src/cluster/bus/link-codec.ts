@@ -14,7 +14,7 @@ const NOTHING = new Uint8Array(0);
 
 /** Codec state shared by all links of one node. */
 export class SharedCodec {
-  readonly told = new Profiles();
+  readonly sentProfiles = new Profiles();
   readonly heard = new Profiles();
   /** Cache of the last encoded frame, because a broadcast passes the same message to every link. */
   #encoded: { readonly message: BusMessage; readonly frame: Uint8Array } | undefined;
@@ -58,7 +58,7 @@ export class LinkCodec {
    */
   encode(message: BusMessage, isKnown: boolean): Uint8Array {
     if (this.#writer === undefined && isKnown && (this.#peerReads || this.frames.compact?.hasRead)) {
-      this.#writer = new CompactWriter(this.shared.told);
+      this.#writer = new CompactWriter(this.shared.sentProfiles);
       this.#expectCompact();
     }
     if (this.#writer === undefined && isAboutInterest(message.body)) return NOTHING;

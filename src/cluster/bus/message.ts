@@ -88,7 +88,7 @@ export interface Extensions {
 export type InterestBody =
   /** Requests the peer's subscriptions. `askedAtMs` is the requester's time, and the reply echoes it. */
   | { readonly type: "interestAsked"; readonly askedAtMs: number }
-  | { readonly type: "interestTold"; readonly askedAtMs: number; readonly interest: Interest }
+  | { readonly type: "interestReply"; readonly askedAtMs: number; readonly interest: Interest }
   /** Adds one subscription to the last reply. */
   | { readonly type: "interestAdded"; readonly number: number; readonly mark: Mark }
   | { readonly type: "interestHeard"; readonly number: number };

@@ -43,7 +43,7 @@ export interface Wanted {
 }
 
 /** Subscriber's state for one link: the summary that the peer is filtering by. */
-export interface Told {
+export interface AdvertisedInterest {
   readonly interest: Interest;
   ticksLeft: number;
   /**
@@ -111,9 +111,9 @@ const isWithin = (ms: number, fromMs: number, nowMs: number): boolean =>
 export function addSubscription(step: StepContext, mark: Mark): void {
   const { state } = step;
   const number = ++state.lastSubscription;
-  for (const { id, told } of state.links.values()) {
-    if (told === undefined || covers(told.interest, mark)) continue;
-    told.addedNumber = number;
+  for (const { id, advertised } of state.links.values()) {
+    if (advertised === undefined || covers(advertised.interest, mark)) continue;
+    advertised.addedNumber = number;
     step.send(id, { type: "interestAdded", number, mark });
   }
   noteKnown(step);
@@ -125,7 +125,7 @@ export function endAnswers(step: StepContext): void {
   if (state.answerTicksLeft > 0) {
     state.answerTicksLeft--;
     for (const link of state.links.values())
-      if (link.told !== undefined && --link.told.ticksLeft === 0) delete link.told;
+      if (link.advertised !== undefined && --link.advertised.ticksLeft === 0) delete link.advertised;
   }
   noteKnown(step);
 }
@@ -135,8 +135,9 @@ function noteKnown(step: StepContext): void {
   const { state } = step;
   let known = state.lastSubscription;
   if (state.knownSubscription === known) return;
-  for (const { told } of state.links.values())
-    if (told !== undefined && told.heardNumber < told.addedNumber) known = Math.min(known, told.heardNumber);
+  for (const { advertised } of state.links.values())
+    if (advertised !== undefined && advertised.heardNumber < advertised.addedNumber)
+      known = Math.min(known, advertised.heardNumber);
   state.knownSubscription = known;
   step.do({ type: "subscriptionsKnown" });
 }
@@ -146,8 +147,8 @@ function noteKnown(step: StepContext): void {
 export function hearInterest(step: StepContext, link: Link, body: InterestBody): void {
   switch (body.type) {
     case "interestAsked":
-      return tellInterest(step, link, body.askedAtMs);
-    case "interestTold":
+      return advertiseInterest(step, link, body.askedAtMs);
+    case "interestReply":
       if (link.wanted !== undefined) link.wanted.answer = body;
       return;
     case "interestAdded": {
@@ -157,7 +158,7 @@ export function hearInterest(step: StepContext, link: Link, body: InterestBody):
       return step.send(link.id, { type: "interestHeard", number: body.number });
     }
     case "interestHeard":
-      if (link.told !== undefined) link.told.heardNumber = body.number;
+      if (link.advertised !== undefined) link.advertised.heardNumber = body.number;
       return noteKnown(step);
     default:
       body satisfies never;
@@ -168,17 +169,18 @@ export function hearInterest(step: StepContext, link: Link, body: InterestBody):
  * Replies with the subscription summary, which starts a new lease. A peer with unacknowledged subscriptions
  * gets no reply, because it could otherwise delay their confirmation forever.
  */
-function tellInterest(step: StepContext, link: Link, askedAtMs: number): void {
+function advertiseInterest(step: StepContext, link: Link, askedAtMs: number): void {
   const { lastSubscription } = step.state;
-  const { told } = link;
+  const { advertised } = link;
   const interest = step.keyspace.interest?.();
-  if (interest === undefined || (told !== undefined && told.heardNumber < told.addedNumber)) return;
-  link.told = {
+  if (interest === undefined || (advertised !== undefined && advertised.heardNumber < advertised.addedNumber))
+    return;
+  link.advertised = {
     interest,
     ticksLeft: HOLDS_TICKS,
     addedNumber: lastSubscription,
     heardNumber: lastSubscription,
   };
   step.state.answerTicksLeft = HOLDS_TICKS;
-  step.send(link.id, { type: "interestTold", askedAtMs, interest });
+  step.send(link.id, { type: "interestReply", askedAtMs, interest });
 }

@@ -45,7 +45,7 @@ const CLOCK_SLACK_MS = 500;
 /** Applies a gossip section. */
 export function hearGossip(step: StepContext, sender: ClusterNode, gossip: readonly GossipEntry[]): void {
   for (const entry of gossip) {
-    sender.untold?.delete(entry.id);
+    sender.pendingNews?.delete(entry.id);
     const node = step.state.nodes.get(entry.id);
     if (node === undefined) learnOf(step, sender, entry);
     else if (node !== step.state.myself) hearOfKnown(step, sender, node, entry);
@@ -145,13 +145,13 @@ export function hearExtensions(step: StepContext, sender: ClusterNode, extension
   step.noteTopology();
 }
 
-function passOn(step: StepContext, newcomer: ClusterNode, teller: ClusterNode): void {
+function passOn(step: StepContext, newcomer: ClusterNode, sender: ClusterNode): void {
   const peers = step.state.peers();
   const start = Math.floor(step.state.random() * peers.length);
   let left = RUMOUR_FANOUT;
   for (let i = 0; i < peers.length && left > 0; i++) {
     const node = peers[(start + i) % peers.length]!;
-    if (node === newcomer || node === teller) continue;
+    if (node === newcomer || node === sender) continue;
     addNews(step, node, newcomer);
     left--;
   }

@@ -32,11 +32,11 @@ export function sendHeartbeat(
   to: ClusterNode | undefined,
   header = step.header(),
 ): void {
-  const told = to === undefined || isInHandshake(to) ? undefined : to;
-  const gossip = selectGossip(step, told, isToWelcome(step, link, type, told) ? WELCOME_ENTRIES : 0);
+  const receiver = to === undefined || isInHandshake(to) ? undefined : to;
+  const gossip = selectGossip(step, receiver, isToWelcome(step, link, type, receiver) ? WELCOME_ENTRIES : 0);
   const { hostname } = step.state.options;
-  const forgotten = told?.isToForget ? step.state.forgotten(step.nowMs) : [];
-  if (told !== undefined) told.isToForget = false;
+  const forgotten = receiver?.isToForget ? step.state.forgotten(step.nowMs) : [];
+  if (receiver !== undefined) receiver.isToForget = false;
   const extensions: Extensions = {
     ...(hostname === "" ? {} : { hostname }),
     ...(forgotten.length === 0 ? {} : { forgotten }),
@@ -77,12 +77,12 @@ function selectGossip(step: StepContext, to: ClusterNode | undefined, atLeast: n
   const choose = (ids: Iterable<NodeId>): void => {
     for (const id of ids) {
       const node = state.nodes.get(id);
-      if (node !== undefined && node !== to && isWorthTelling(node)) chosen.add(node);
+      if (node !== undefined && node !== to && isGossipable(node)) chosen.add(node);
     }
   };
-  if (to?.untold !== undefined) {
-    choose(to.untold);
-    to.untold = undefined;
+  if (to?.pendingNews !== undefined) {
+    choose(to.pendingNews);
+    to.pendingNews = undefined;
   }
   // A node that has just started has only its saved state, which is not worth gossiping.
   const usual = step.isStarting ? 0 : usualEntries(state);
@@ -94,12 +94,12 @@ function selectGossip(step: StepContext, to: ClusterNode | undefined, atLeast: n
   for (let i = 0; i < (atLeast > 0 ? all.length : wanted * 3) && chosen.size < wanted; i++) {
     const index = atLeast > 0 ? (start + i) % all.length : Math.floor(state.random() * all.length);
     const node = all[index];
-    if (node === undefined || node === to || node === state.myself || !isWorthTelling(node)) continue;
+    if (node === undefined || node === to || node === state.myself || !isGossipable(node)) continue;
     if (isSuspected(node) || (!node.linkUp && node.slotCount === 0 && atLeast === 0)) continue;
     chosen.add(node);
   }
   // Always include the PFAIL nodes.
-  step.suspects ??= all.filter((node) => isSuspected(node) && isWorthTelling(node));
+  step.suspects ??= all.filter((node) => isSuspected(node) && isGossipable(node));
   for (const node of step.suspects) chosen.add(node);
   return Array.from(chosen, toEntry);
 }
@@ -114,7 +114,7 @@ export function noteAnswer({ state }: StepContext, { id }: ClusterNode): void {
   while (lastAnswered.length > usualEntries(state) - RANDOM_ENTRIES) lastAnswered.shift();
 }
 
-function isWorthTelling(node: ClusterNode): boolean {
+function isGossipable(node: ClusterNode): boolean {
   if (hasNoAddress(node)) return isSuspectedOrFailed(node); // still needed as a failure report
   return !isInHandshake(node) && node.port !== 0 && node.ip !== "";
 }
@@ -161,11 +161,12 @@ export function broadcastPong(step: StepContext, among?: Iterable<ClusterNode>):
  * Queues `node` for the next gossip section sent to `peer`, which goes out as soon as the peer's link is up.
  */
 export function addNews({ state }: StepContext, peer: ClusterNode, node: ClusterNode): void {
-  (peer.untold ??= new Set()).add(node.id);
+  (peer.pendingNews ??= new Set()).add(node.id);
   state.peersDueAtMs = 0;
 }
 
-export const hasNews = ({ untold }: ClusterNode): boolean => untold !== undefined && untold.size > 0;
+export const hasNews = ({ pendingNews }: ClusterNode): boolean =>
+  pendingNews !== undefined && pendingNews.size > 0;
 
 /**
  * Called after a handshake. Queues the new node as news for every peer, and every peer as news for the new
@@ -184,7 +185,7 @@ export function introduce(step: StepContext, newcomer: ClusterNode): void {
  * Sends a PONG to the connected peers that have pending news. Peers beyond the PONG budget wait for the next
  * tick.
  */
-export function tellNews(step: StepContext): void {
+export function sendNews(step: StepContext): void {
   const eager: ClusterNode[] = [];
   for (const node of step.state.peers())
     if (hasNews(node) && node.linkUp && eager.length < step.allowance) eager.push(node);

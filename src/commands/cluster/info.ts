@@ -144,11 +144,11 @@ function writeShardNode(node: ShardNode, reply: Reply): void {
     ["port", node.port],
     ["tls-port", node.otherPort],
   ] as const;
-  const told = ports.filter(([, port]) => port !== 0);
+  const nonZeroPorts = ports.filter(([, port]) => port !== 0);
   const hasHostname = node.hostname !== "";
-  reply.map(6 + told.length + (hasHostname ? 1 : 0));
+  reply.map(6 + nonZeroPorts.length + (hasHostname ? 1 : 0));
   field("id", node.id, reply);
-  for (const [name, port] of told) {
+  for (const [name, port] of nonZeroPorts) {
     reply.bulk(name);
     reply.integer(port);
   }

@@ -239,7 +239,7 @@ const migrating: readonly Command[] = [
   },
 ];
 
-const telling: readonly Command[] = [
+const readOnlySubcommands: readonly Command[] = [
   {
     name: "count-failure-reports",
     arity: 3,
@@ -401,7 +401,7 @@ export const clusterFamily = family("cluster", [
     since: "3.0.0",
     complexity: "Depends on subcommand.",
     summary: "Groups the subcommands that inspect and manage the cluster.",
-    subcommands: [...acting, ...migrating, ...telling],
+    subcommands: [...acting, ...migrating, ...readOnlySubcommands],
   },
   {
     name: "asking",

@@ -54,14 +54,14 @@ export function slotStats(ctx: Context, args: Args, reply: Reply): void {
   const { slotStats: stats } = ctx.server;
   if (args.is(2, "SLOTSRANGE") && args.count === 5) {
     const slots = shardSlots(state, ...rangeOf(args));
-    return tell(ctx, slots, reply);
+    return replyWithStats(ctx, slots, reply);
   }
   if (!args.is(2, "ORDERBY")) throw wrongForm("CLUSTER", args.latin1(1));
   const order = orderOf(args, stats);
   const slots = shardSlots(state, 0, SLOT_COUNT - 1);
   const { metric } = order;
   if (metric !== "memory-bytes")
-    return tell(
+    return replyWithStats(
       ctx,
       inOrder(slots, order, (slot) => stats.figure(metric, slot)),
       reply,
@@ -76,7 +76,7 @@ export function slotStats(ctx: Context, args: Args, reply: Reply): void {
   );
 }
 
-function tell(ctx: Context, slots: readonly number[], reply: Reply): void {
+function replyWithStats(ctx: Context, slots: readonly number[], reply: Reply): void {
   const { slotStats: stats } = ctx.server;
   if (!stats.has("memory-bytes")) return write(stats, slots, NO_BYTES, reply);
   stats.weigh(ctx.client, slots, (later, bytes) => write(stats, slots, bytes, later));

@@ -267,7 +267,7 @@ export const connectionFamily = family("connection", [
     syntax: "[message]",
     tips: ["request_policy:all_shards", "response_policy:all_succeeded"],
     summary: "Replies with PONG, or with the message if one is given.",
-    tellsDiskFaults: true,
+    failsOnDiskError: true,
     whileSubscribed: true,
     inStream: true,
     run: ping,

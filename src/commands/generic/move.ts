@@ -33,13 +33,13 @@ export function rename(ctx: Context, args: Args, reply: Reply): void {
   if (!ctx.keys.has(from)) throw NO_SUCH_KEY;
   if (!isSame(args, 1, 2)) {
     ctx.keys.rename(from, args.at(2));
-    tellRename(ctx, args);
+    notifyRename(ctx, args);
     ctx.changed();
   }
   reply.ok();
 }
 
-function tellRename(ctx: Context, args: Args): void {
+function notifyRename(ctx: Context, args: Args): void {
   ctx.notify(EVENT_RENAME_FROM, args.at(1));
   ctx.notify(EVENT_RENAME_TO, args.at(2));
 }
@@ -50,7 +50,7 @@ export function renamenx(ctx: Context, args: Args, reply: Reply): void {
   if (!ctx.keys.has(from)) throw NO_SUCH_KEY;
   if (ctx.keys.has(to)) return reply.integer(0); // also when source and destination are the same key
   ctx.keys.rename(from, to);
-  tellRename(ctx, args);
+  notifyRename(ctx, args);
   ctx.changed();
   reply.integer(1);
 }

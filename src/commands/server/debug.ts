@@ -159,7 +159,7 @@ function matchAnything(ctx: Context, _args: Args, reply: Reply): void {
  */
 function replicate(ctx: Context, args: Args, reply: Reply): void {
   const words = Array.from({ length: args.count - 2 }, (_, i) => args.bytes(i + 2));
-  ctx.server.admin.debugging.tellReplicas(words);
+  ctx.server.admin.debugging.propagateToReplicas(words);
   reply.ok();
 }
 

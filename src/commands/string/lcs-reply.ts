@@ -62,11 +62,11 @@ function lengthOf({ aStart, aEnd }: Match): number {
 }
 
 function writeIndexes({ bytes, matches }: Subsequence, options: LcsOptions, reply: Reply): void {
-  const told = matches.filter((match) => BigInt(lengthOf(match)) >= options.leastMatch);
+  const longMatches = matches.filter((match) => BigInt(lengthOf(match)) >= options.leastMatch);
   reply.map(2);
   reply.bulk("matches");
-  reply.array(told.length);
-  for (const match of told) {
+  reply.array(longMatches.length);
+  for (const match of longMatches) {
     reply.array(options.withMatchLength ? 3 : 2);
     reply.array(2);
     reply.integer(match.aStart);

@@ -151,7 +151,7 @@ export class AppendFile implements Resource {
   #syncing(isHere: boolean, done: (problem: DiskError | undefined) => void): (error: Error | null) => void {
     const size = this.sizeBytes;
     this.#syncCount++;
-    const tell = contained((error: Error | null) => done(asDiskError(this.path, error)));
+    const notify = contained((error: Error | null) => done(asDiskError(this.path, error)));
     return (error) => {
       this.#syncCount--;
       if (error === null) {
@@ -159,7 +159,7 @@ export class AppendFile implements Resource {
         if (isHere) this.#settledBytes = Math.max(this.#settledBytes, size);
       }
       if (this.#isClosed && !this.isSyncing) this.#closeLater(); // even if the fault domain has failed
-      tell(error);
+      notify(error);
     };
   }
 

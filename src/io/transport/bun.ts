@@ -9,10 +9,12 @@ import type { Attempt, ListenOptions, SocketEvents, Transport } from "./transpor
  */
 class Defect extends Error {}
 
-function guarded<T, A>(tell: (socket: Socket<T>, about: A) => void): (socket: Socket<T>, about: A) => void {
+function guarded<T, A>(
+  handler: (socket: Socket<T>, about: A) => void,
+): (socket: Socket<T>, about: A) => void {
   return (socket, about) => {
     try {
-      tell(socket, about);
+      handler(socket, about);
     } catch (cause) {
       throw new Defect("exception in a socket event handler", { cause });
     }

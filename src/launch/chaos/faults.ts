@@ -110,8 +110,8 @@ export class Faults {
     if (args.length === 0) throw new Error("specify the port of a node");
     const nodes = new Set(args.flatMap((ports) => nodesNamed(ports, this.cluster.nodes)));
     for (const node of nodes) this.#require(node, ...wanted);
-    const told = await Promise.all([...nodes].map(async (node) => `${node.port} ${await work(node)}`));
-    return told.join("; ");
+    const results = await Promise.all([...nodes].map(async (node) => `${node.port} ${await work(node)}`));
+    return results.join("; ");
   }
 
   /** Removes network faults and resumes paused nodes, so that every node can make progress. */

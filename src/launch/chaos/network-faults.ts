@@ -55,7 +55,7 @@ export class NetworkFaults {
 
   #spread(fault: NetworkFault): void {
     this.#faults.push(fault);
-    for (const { child } of this.nodes) child.tell(this.#newsOf(fault));
+    for (const { child } of this.nodes) child.send(this.#newsOf(fault));
   }
 
   #newsOf(fault: NetworkFault): NetworkNews {

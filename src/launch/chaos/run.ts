@@ -70,17 +70,17 @@ async function breakAtRandom(ask: Ask, lengthMs: number, seed: number): Promise<
   const random = seededFractions(seed);
   const { ports, nodeTimeoutMs } = JSON.parse(await ask("shape")) as Shape;
   const endAtMs = nowMs() + lengthMs;
-  const toldToStop = new Promise<true>((resolve) => {
+  const stopRequested = new Promise<true>((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM"] as const) onSignal(signal, () => resolve(true));
     onReaderGone(() => resolve(true));
   });
   print(`use --seed ${seed} to repeat these faults\n`);
-  while (nowMs() < endAtMs && !(await Promise.race([toldToStop, false]))) {
+  while (nowMs() < endAtMs && !(await Promise.race([stopRequested, false]))) {
     const fault = drawFault(random, ports);
     const lastsMs = Math.min(random() * LONGEST_FAULT * nodeTimeoutMs, endAtMs - nowMs());
     print(`${fault.join(" ")}, for ${(lastsMs / 1000).toFixed(1)} s\n`);
     await ask(...fault);
-    await Promise.race([toldToStop, pause(lastsMs)]);
+    await Promise.race([stopRequested, pause(lastsMs)]);
     print(`${await ask("heal")}\n`);
   }
 }

@@ -10,7 +10,7 @@ import type { Options } from "./options.ts";
 /** Maximum time that the cleanup may delay the exit after Ctrl-C. */
 const LEAVE_MS = 1000;
 /** Interval between progress lines when the output is not a terminal. */
-const TELL_EVERY_MS = 10_000;
+const PROGRESS_INTERVAL_MS = 10_000;
 
 export class Dialogue {
   /** Returns the message to print when Ctrl-C exits the command. While undefined, Ctrl-C is ignored. */
@@ -18,7 +18,7 @@ export class Dialogue {
   /** Cleanup that runs before Ctrl-C exits the command. */
   beforeLeaving: () => Promise<void> = async () => {};
   #hasBar = false;
-  #toldAtMs = nowMs();
+  #printedAtMs = nowMs();
 
   constructor(private readonly options: Options) {
     onSignal("SIGINT", () => this.#leave());
@@ -65,8 +65,8 @@ export class Dialogue {
     if (width !== undefined) {
       replaceLine(text.slice(0, width - 1));
       this.#hasBar = true;
-    } else if (nowMs() - this.#toldAtMs >= TELL_EVERY_MS) {
-      this.#toldAtMs = nowMs();
+    } else if (nowMs() - this.#printedAtMs >= PROGRESS_INTERVAL_MS) {
+      this.#printedAtMs = nowMs();
       print(`${text}\n`);
     }
   }

@@ -186,8 +186,8 @@ export class LiveCluster {
   /** Polls every node once. Returns the common view, or the reason why there is none. */
   async #agreed({ isSo = () => true, without, everybody = false }: Due): Promise<NodeView | string> {
     const asked = [...this.#nodes.values()].filter(({ id }) => id !== without);
-    const told = await Promise.allSettled(asked.map((node) => node.look()));
-    const lines = told.flatMap((each) => (each.status === "fulfilled" ? each.value.nodes : []));
+    const results = await Promise.allSettled(asked.map((node) => node.look()));
+    const lines = results.flatMap((each) => (each.status === "fulfilled" ? each.value.nodes : []));
     // Take the union of all views, because a node that has just joined may know only itself.
     const living = new Map(lines.filter(isAlive).map((line) => [line.id, line]));
     if (without !== undefined) living.delete(without);

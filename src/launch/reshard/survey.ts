@@ -64,7 +64,7 @@ function onlyNode({ entry, isAlone }: LiveCluster, { myself }: NodeView): NodeLi
  * because an abandoned key-by-key migration never finishes.
  */
 async function untilNothingMoves(cluster: LiveCluster, dialogue: Dialogue): Promise<NodeView> {
-  let told = "";
+  let printed = "";
   for (;;) {
     const view = await cluster.untilAgreed();
     const nameOf = namesOf(view.nodes);
@@ -88,8 +88,8 @@ async function untilNothingMoves(cluster: LiveCluster, dialogue: Dialogue): Prom
     );
     const text = moving.flat().join("\n");
     if (text === "") return await cluster.untilAgreed(); // a migration may have just finished
-    if (text !== told) dialogue.say(text);
-    told = text;
+    if (text !== printed) dialogue.say(text);
+    printed = text;
     await pause(LOOK_EVERY_MS);
   }
 }

@@ -81,10 +81,10 @@ export function progressText(done: number, total: number, thing: string, elapsed
   const filled = Math.floor(part * BAR_WIDTH);
   const bar = "#".repeat(filled).padEnd(BAR_WIDTH, "-");
   const percent = `${Math.floor(part * 100)}%`.padStart(4);
-  const told = `[${bar}] ${percent}  ${countOf(done, total, thing)}`;
-  if (done === 0 || elapsedMs === 0) return told;
+  const text = `[${bar}] ${percent}  ${countOf(done, total, thing)}`;
+  if (done === 0 || elapsedMs === 0) return text;
   const rate = done / (elapsedMs / 1000);
-  return `${told}, ${grouped(rate)}/s, ${duration((total - done) / rate)} left`;
+  return `${text}, ${grouped(rate)}/s, ${duration((total - done) / rate)} left`;
 }
 
 /** Formats a duration: `12 s`, `3 min 20 s`, `2 h 5 min`. */

@@ -102,7 +102,7 @@ export function isMasterDown(sentinel: SentinelFace, args: Args, reply: Reply): 
   const word = args.latin1(5);
   const candidate = word === "*" ? undefined : word;
   const view = sentinel.ask((step) => requests.viewOfMaster(step, args.latin1(2), port, epoch, candidate));
-  const { isDown, leader = "*", epoch: voteEpoch } = requests.asTold(sentinel.state, view);
+  const { isDown, leader = "*", epoch: voteEpoch } = requests.withoutUnsavedVote(sentinel.state, view);
   reply.array(3);
   reply.integer(isDown ? 1 : 0);
   text(reply, leader);

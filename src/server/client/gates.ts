@@ -138,7 +138,7 @@ export class Gates {
     const { command } = this.table.rows[id]!;
     return (
       needsOf(flags) |
-      (command.tellsDiskFaults === true ? NEEDS_DISK : 0) |
+      (command.failsOnDiskError === true ? NEEDS_DISK : 0) |
       (command.inSteps === true ? NEEDS_STEPS : 0) |
       (command.runs === undefined ? 0 : NEEDS_SNAPSHOT | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_ACKS) |
       (command.whileSubscribed === true ? 0 : NEEDS_UNSUBSCRIBED) |

@@ -97,7 +97,7 @@ export class Cluster implements ClusterFace {
     this.#path = absolute(config.path("cluster-config-file"), directory);
     this.#lock = isLasting ? lockNodesFile(this.#path) : undefined; // nobody else knows a directory made for one run
     this.#file = new NodesFile(this.#path, isLasting);
-    this.#effects = new ClusterEffects(parts, () => this.tellReplication());
+    this.#effects = new ClusterEffects(parts, () => this.reportReplication());
     if (this.#lock?.isExclusive === false) {
       const text = `${runtimeName} cannot lock ${this.#path} on this system: make sure that no other node uses the file`;
       this.#effects.carryOut({ type: "log", level: "warning", text });
@@ -267,7 +267,7 @@ export class Cluster implements ClusterFace {
   }
 
   /** How replication stands has changed in a way that cannot wait for the next tick. */
-  tellReplication(): void {
+  reportReplication(): void {
     this.#bus.feed({ type: "replication", facts: this.#replicationFacts() });
   }
 

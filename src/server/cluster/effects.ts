@@ -44,7 +44,7 @@ export class ClusterEffects {
   /** @param tellReplication has the machine hear how replication stands */
   constructor(
     private readonly parts: EffectParts,
-    private readonly tellReplication: () => void,
+    private readonly reportReplication: () => void,
   ) {}
 
   carryOut(effect: NodeEffect): void {
@@ -74,10 +74,10 @@ export class ClusterEffects {
         pauses.begin("failover", "write", effect.untilMs);
         slotMigrations.wake(); // the masters are to vote for the replica, not for slots that move
         // Nothing written after this moment can be acknowledged any more: the offset is final.
-        return this.tellReplication();
+        return this.reportReplication();
       case "fenceAcks":
         replication.replica.isFenced = effect.on;
-        return this.tellReplication(); // what was acknowledged so far is all there is
+        return this.reportReplication(); // what was acknowledged so far is all there is
       case "resumeWrites":
         return pauses.end("failover");
       case "deliver":

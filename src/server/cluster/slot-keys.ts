@@ -38,14 +38,14 @@ export class SlotKeys {
     const { first } = this.#slots;
     if (first === undefined) return false;
     const cursor = slotAt(this.#cursor) === first ? this.#cursor : BigInt(first);
-    this.#cursor = this.#tellSome(cursor);
+    this.#cursor = this.#invalidateBatch(cursor);
     const next = this.#cursor === 0n ? SLOT_COUNT : slotAt(this.#cursor);
     for (let slot = first; slot < next; slot++) this.#slots.delete(slot);
     return this.#slots.size > 0;
   }
 
   /** @returns where to go on; 0n = there is nothing behind it */
-  #tellSome(cursor: bigint): bigint {
+  #invalidateBatch(cursor: bigint): bigint {
     const { memory, keys } = this.parts;
     const found: Uint8Array[] = [];
     memory.database = 0;

@@ -316,11 +316,11 @@ export class Config implements Configuration {
     for (const [i, { name, asked }] of chosen.entries()) {
       if (isSame(next[i], before[i])) continue;
       try {
-        this.#tell(name);
+        this.#notifyWatchers(name);
       } catch (error) {
         for (const [j, other] of chosen.entries())
           this.#settings.set(other.name, before[j] ?? defaultOf(other.name));
-        for (const told of chosen.slice(0, i + 1)) this.#tell(told.name);
+        for (const notified of chosen.slice(0, i + 1)) this.#notifyWatchers(notified.name);
         if (error instanceof ConfigError) throw new SetError(asked, error.message);
         throw error;
       }
@@ -396,7 +396,7 @@ export class Config implements Configuration {
     }
   }
 
-  #tell(name: Name): void {
+  #notifyWatchers(name: Name): void {
     const { value } = this.#setting(name);
     for (const watcher of this.#watchers.get(name) ?? []) watcher(value as never);
   }

@@ -218,7 +218,7 @@ class Copy implements ImportSnapshotLoader {
     const codec = codecOf(parts.rdb);
     this.#keyspace = new KeyspaceSink(parts, { aux: () => {}, database: IMPORTING_DATABASE });
     const { changes, keys } = parts;
-    const tell = ({ key }: RdbKey, request: Uint8Array | LongRequest): void => {
+    const propagate = ({ key }: RdbKey, request: Uint8Array | LongRequest): void => {
       if (changes.isLogged) changes.log.append(IMPORTING_DATABASE, keys.slotOf(key), request);
     };
     const add = (about: RdbKey, request: Uint8Array): void => {
@@ -227,7 +227,7 @@ class Copy implements ImportSnapshotLoader {
       if (clock === undefined) run(request);
       else keys.stamped(clock, () => run(request));
     };
-    const requests = new RequestSink(this.#keyspace, parts.rdb, tell, add, () => changes.isLogged);
+    const requests = new RequestSink(this.#keyspace, parts.rdb, propagate, add, () => changes.isLogged);
     const noteRest = takeRest && ((bytes: Uint8Array) => void (this.#rest = bytes));
     this.#reader = new RdbReader(this.#sink(requests), codec, true, noteRest);
   }

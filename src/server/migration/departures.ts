@@ -29,7 +29,7 @@ export class ExportTracker {
   /** Another node may have the slots at any moment from here on. */
   leaving(slots: readonly number[], target: NodeId): void {
     for (const slot of slots) this.#targets.set(slot, target);
-    this.#tell(formatControlRecord({ type: "leaving", slots, target }), slots);
+    this.#propagate(formatControlRecord({ type: "leaving", slots, target }), slots);
   }
 
   /**
@@ -38,7 +38,8 @@ export class ExportTracker {
    */
   staying(slots: readonly number[]): void {
     for (const slot of slots) this.#targets.delete(slot);
-    if (!this.parts.pauses.holdsWrites) this.#tell(formatControlRecord({ type: "staying", slots }), slots);
+    if (!this.parts.pauses.holdsWrites)
+      this.#propagate(formatControlRecord({ type: "staying", slots }), slots);
   }
 
   /** This slot is being imported again. Its keys may be the only copy, so `settle` must not delete them. */
@@ -56,12 +57,12 @@ export class ExportTracker {
     for (const slot of slots) this.#targets.delete(slot); // any later key in these slots was imported
     this.parts.frame.run(() => {
       this.#hide(slots);
-      this.tellLeft(slots);
+      this.propagateLeft(slots);
     });
   }
 
-  tellLeft(slots: readonly number[]): void {
-    this.#tell(formatControlRecord({ type: "left", slots }), slots);
+  propagateLeft(slots: readonly number[]): void {
+    this.#propagate(formatControlRecord({ type: "left", slots }), slots);
   }
 
   /** @returns those whose keys are still to be deleted */
@@ -111,7 +112,7 @@ export class ExportTracker {
     return doubtful;
   }
 
-  #tell(record: string, slots: readonly number[]): void {
+  #propagate(record: string, slots: readonly number[]): void {
     const { changes, frame } = this.parts;
     frame.run(() => changes.logControlRecord(record, slots[0] ?? 0));
   }

@@ -27,7 +27,7 @@ export interface SlotDeletionsParts {
 export class SlotDeletions {
   readonly #slots = new SlotSet();
   /** Slots that nobody who follows us has been told of. */
-  #untold: readonly number[] = [];
+  #unpropagated: readonly number[] = [];
 
   /**
    * @param database where the keys are
@@ -36,13 +36,13 @@ export class SlotDeletions {
   constructor(
     private readonly parts: SlotDeletionsParts,
     private readonly database: number,
-    private readonly tell: (slots: readonly number[]) => void = () => {},
+    private readonly propagate: (slots: readonly number[]) => void = () => {},
   ) {}
 
   add(slots: readonly number[]): void {
     for (const slot of slots) this.#slots.add(slot);
-    this.#untold = [...this.#untold, ...slots];
-    if (this.parts.pauses.allowOwnDeletions) this.#tellAll();
+    this.#unpropagated = [...this.#unpropagated, ...slots];
+    if (this.parts.pauses.allowOwnDeletions) this.#propagatePending();
   }
 
   /** This node decides about its keys from here on: whatever its master, or its last run, had not deleted is. */
@@ -65,7 +65,7 @@ export class SlotDeletions {
   /** This node is to be a replica: its master decides what becomes of the keys. */
   forget(): void {
     this.#slots.clear();
-    this.#untold = [];
+    this.#unpropagated = [];
   }
 
   /**
@@ -87,14 +87,14 @@ export class SlotDeletions {
     return true;
   }
 
-  #tellAll(): void {
-    const slots = this.#untold;
-    this.#untold = [];
-    if (slots.length > 0) this.tell(slots);
+  #propagatePending(): void {
+    const slots = this.#unpropagated;
+    this.#unpropagated = [];
+    if (slots.length > 0) this.propagate(slots);
   }
 
   #deleteFrom(slot: number): void {
-    this.#tellAll();
+    this.#propagatePending();
     const { database } = this;
     const { memory, keys, changes, feed } = this.parts;
     const isHeard = feed.awaitsKeys && database !== IMPORTING_DATABASE;

@@ -148,7 +148,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   cancel(id: string | undefined): number {
     const isMeant = (party: SlotSource | SlotTarget): boolean => id === undefined || party.move.id === id;
     const targets = [...this.#targets].filter(isMeant);
-    for (const target of targets) target.told({ type: "cancelled" });
+    for (const target of targets) target.handleEvent({ type: "cancelled" });
     return this.#cancel([...this.#sources].filter(isMeant)) + targets.length;
   }
 
@@ -163,8 +163,10 @@ export class NodeSlotMigrations implements SlotMigrations {
     const connection = connectionOf(client);
     const target = [...this.#targets].find((candidate) => candidate.client === connection);
     const [what = "", id = ""] = words;
-    if (target !== undefined && what === "MARK") return target.told({ type: "marked", mark: readNumber(id) });
-    if (target !== undefined && what === "TAKE") return target.told({ type: "told", epoch: readNumber(id) });
+    if (target !== undefined && what === "MARK")
+      return target.handleEvent({ type: "marked", mark: readNumber(id) });
+    if (target !== undefined && what === "TAKE")
+      return target.handleEvent({ type: "takeRequested", epoch: readNumber(id) });
     if (target !== undefined || client.cannotWait || !ID.test(id)) throw SYNTAX;
     switch (what) {
       case "BEGIN":
@@ -195,7 +197,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   /** All keys are about to be deleted here: what is on its way stays with its source. */
   flushing(): void {
     this.#flushes++;
-    for (const target of this.#targets) target.told({ type: "flushed" });
+    for (const target of this.#targets) target.handleEvent({ type: "flushed" });
   }
 
   /** An epoch that a move waited for can be had, or a failover begins that ends moves. */
@@ -298,7 +300,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   #giveUp(slots: readonly number[], event: ImportEvent): void {
     const concerned = new Set(slots);
     for (const target of this.#targets)
-      if (target.move.slots.some((slot) => concerned.has(slot))) target.told(event);
+      if (target.move.slots.some((slot) => concerned.has(slot))) target.handleEvent(event);
   }
 
   /**

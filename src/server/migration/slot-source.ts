@@ -71,7 +71,7 @@ export class SlotSource {
   #logReader: LogReader | undefined;
   /** Where the log ended when the target was asked last how far it is. */
   #markedAt = 0;
-  #hasToldCopied = false;
+  #isSnapshotSent = false;
   /** The target has keys that were deleted here. */
   #isOvertaken = false;
   /** Replicas have been told that the slots are leaving. */
@@ -313,12 +313,12 @@ export class SlotSource {
     const link = this.#link;
     if (link === undefined || this.#logReader === undefined || this.machine.phase === "doubting") return;
     for (let left = BYTES_PER_ITERATION; link.isFree;) {
-      const isCopy = !this.#hasToldCopied;
+      const isCopy = !this.#isSnapshotSent;
       const [bytes, reader] = isCopy ? [this.#copy, this.#copyReader] : [this.#log, this.#logReader];
       const run = bytes.peek(reader);
       if (run.length === 0) {
         if (!isCopy || this.#snapshot !== undefined) break;
-        this.#hasToldCopied = true;
+        this.#isSnapshotSent = true;
         this.#feed({ type: "copied" });
         return;
       }

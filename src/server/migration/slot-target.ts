@@ -71,7 +71,7 @@ export class SlotTarget {
   }
 
   /** A request of `CLUSTER SYNCSLOTS` in the stream. */
-  told(event: ImportEvent): void {
+  handleEvent(event: ImportEvent): void {
     this.#feed(event);
   }
 

@@ -50,18 +50,18 @@ export function configure(node: Node, client: Client, pairs: Pairs, answer: Answ
     return answer(node.reply, { argument, reason: "this directive cannot be changed inside MULTI" });
   const connection = connectionOf(client);
   waiting.begin(connection, 0, {});
-  const tell = (refused?: SettingRefused): void =>
+  const respond = (refused?: SettingRefused): void =>
     waiting.answer(connection, (reply) => answer(reply, refused));
   const failed = (refused: SettingRefused): ((error: unknown) => void) =>
     contained((error: unknown) => {
       log.warn(reasonOf(error));
-      tell(refused);
+      respond(refused);
     });
   const moved = contained(() => {
     const refused = set();
-    if (refused === undefined) return tell();
+    if (refused === undefined) return respond();
     // Another of the directives cannot be set: the ports move back.
-    const returned = contained(() => tell(refused));
+    const returned = contained(() => respond(refused));
     move(node, next, before).then(returned, failed(refused));
   });
   move(node, before, next).then(moved, failed({ argument, reason: UNREACHABLE[argument] }));

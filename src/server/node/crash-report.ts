@@ -35,9 +35,9 @@ export function crashReport(node: CrashedNode, cause: unknown): readonly string[
   return [
     "=== SLOTMESH BUG REPORT START: the node crashed; include every line up to the end marker ===",
     faultLine(cause),
-    ...told("Request", () => requestLines(node)),
+    ...safeSection("Request", () => requestLines(node)),
     `Build: slotmesh ${VERSION}, ${chosenEngine()} engine ${digest("sha256", engineBytes())}, ${runtime}, ${operatingSystem()}`,
-    ...told("Memory", () => [`Memory: ${node.memory.bytes.length} bytes reserved by the engine`]),
+    ...safeSection("Memory", () => [`Memory: ${node.memory.bytes.length} bytes reserved by the engine`]),
     ...stack,
     "=== SLOTMESH BUG REPORT END: the node stops without saving ===",
   ];
@@ -74,7 +74,7 @@ function stackLines(cause: unknown): string[] {
 }
 
 /** What the lines cannot be made of is no reason not to tell the rest. */
-function told(what: string, lines: () => readonly string[]): readonly string[] {
+function safeSection(what: string, lines: () => readonly string[]): readonly string[] {
   try {
     return lines();
   } catch (error) {
@@ -100,7 +100,7 @@ function requestLines({ memory, table, clients }: CrashedNode): readonly string[
   return [
     head,
     `Arguments: ${count}, sizes in bytes: ${sizes.join(" ")}${more}`,
-    ...told("Key", () => keyLine(memory, args, row === undefined ? 0 : table.firstKey[id]!)),
+    ...safeSection("Key", () => keyLine(memory, args, row === undefined ? 0 : table.firstKey[id]!)),
   ];
 }
 

@@ -73,7 +73,7 @@ export class NodeDebugging implements Debugging {
     this.node.replication.beginHistory();
   }
 
-  tellReplicas(parts: readonly Uint8Array[]): void {
+  propagateToReplicas(parts: readonly Uint8Array[]): void {
     const { master } = this.node.replication;
     if (master.isLeading && this.node.backlog.wanted) master.say(parts);
   }

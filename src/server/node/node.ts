@@ -224,7 +224,7 @@ export class Node implements ClientHost, Server {
     this.metrics = new MetricsPort(this, () => collectSamples(this.admin.facts));
     this.eviction = new Eviction(this);
     this.slotDeletions = new SlotDeletions(this, EXPORTED_DATABASE, (slots) =>
-      this.exportTracker.tellLeft(slots),
+      this.exportTracker.propagateLeft(slots),
     );
     this.takenKeys = new SlotKeys(this, this.feed);
     this.slotStats = new NodeSlotStats(this);
@@ -267,7 +267,7 @@ export class Node implements ClientHost, Server {
       const event = happened.database === EXPORTED_DATABASE ? { ...happened, database: 0 } : happened;
       if (event.kind < CLASS_NEW) return this.blocking.signal(event);
       if (this.feed.isOn && isChange(event.kind)) this.feed.happened(event);
-      this.notifications.tell(event);
+      this.notifications.notify(event);
     };
   }
 
@@ -488,6 +488,6 @@ export class Node implements ClientHost, Server {
     ownExpiries.refresh();
     if (replication.isFollowing && log.role === "M") migration.abort();
     if (this.sentinel === undefined) log.role = replication.isFollowing ? "S" : "M";
-    cluster?.tellReplication();
+    cluster?.reportReplication();
   }
 }

@@ -19,7 +19,7 @@ import { cannotLoad, isRefusal } from "./rdb-refusal.ts";
 import { type DataLoad, type Loaded, type LoadProgress, secondsSince, SteppedLoad } from "./stepped-load.ts";
 
 /** Milliseconds between two lines of the log about a long load. */
-const TELL_EVERY_MS = 2000;
+const PROGRESS_INTERVAL_MS = 2000;
 
 export interface LoadOptions {
   /** Keys that have expired are left out. */
@@ -46,7 +46,7 @@ export class DumpLoad implements DataLoad {
   readonly #facts: DumpFacts;
   readonly #sink: KeyspaceSink;
   readonly #load: SteppedLoad;
-  #toldAtMs = this.#startedAtMs;
+  #progressLoggedAtMs = this.#startedAtMs;
 
   /** Throws DiskError. */
   constructor(
@@ -74,7 +74,7 @@ export class DumpLoad implements DataLoad {
   step(budgetUs?: number): boolean {
     try {
       if (!this.#load.step(budgetUs)) {
-        this.#tell();
+        this.#logProgress();
         return false;
       }
     } catch (error) {
@@ -92,9 +92,9 @@ export class DumpLoad implements DataLoad {
     this.#load.close();
   }
 
-  #tell(): void {
-    if (nowMs() - this.#toldAtMs < TELL_EVERY_MS) return;
-    this.#toldAtMs = nowMs();
+  #logProgress(): void {
+    if (nowMs() - this.#progressLoggedAtMs < PROGRESS_INTERVAL_MS) return;
+    this.#progressLoggedAtMs = nowMs();
     const { loadedBytes, totalBytes } = this.#load;
     this.options.notice(`Loading ${this.path}: ${Math.floor((loadedBytes / totalBytes) * 100)}%`);
   }

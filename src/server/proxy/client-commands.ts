@@ -61,9 +61,9 @@ export function getName({ name }: ProxyClient, _args: Args, reply: Reply): void 
   else reply.bulk(name);
 }
 
-export const tellId = ({ id }: ProxyClient, _args: Args, reply: Reply): void => reply.integer(id);
+export const clientId = ({ id }: ProxyClient, _args: Args, reply: Reply): void => reply.integer(id);
 
-export const tellClient = (client: ProxyClient, _args: Args, reply: Reply): void =>
+export const clientInfo = (client: ProxyClient, _args: Args, reply: Reply): void =>
   reply.verbatim("txt", describe(client));
 
 export const list = ({ pool }: ProxyClient, args: Args, reply: Reply): void =>

@@ -16,7 +16,7 @@ import {
   wrongArgumentCount,
 } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { getName, kill, list, setInfo, setName, tellClient, tellId } from "./client-commands.ts";
+import { getName, kill, list, setInfo, setName, clientInfo, clientId } from "./client-commands.ts";
 import { sendEverywhere } from "./fan-out.ts";
 import type { ProxyClient } from "./client.ts";
 import { info } from "./info.ts";
@@ -161,11 +161,11 @@ const OWN: ReadonlyMap<string, OwnHandler> = new Map<string, OwnHandler>([
   ["reset", reset],
   ["info", alone(info)],
   ["scan", scan],
-  ["client|id", alone(tellId)],
+  ["client|id", alone(clientId)],
   ["client|getname", alone(getName)],
   ["client|setinfo", alone(setInfo)],
   ["client|setname", alone(setName)],
-  ["client|info", alone(tellClient)],
+  ["client|info", alone(clientInfo)],
   ["client|list", alone(list)],
   ["client|kill", alone(kill)],
   ["script|load", everywhere("any")],

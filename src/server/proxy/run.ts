@@ -39,7 +39,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
     await proxy.apply(poolsOf(file, port));
     log.notice(`slotmesh ${VERSION}, ${runtime}, proxy, PID: ${processId}`);
     if (!isWorker) {
-      tell(proxy, log);
+      logPools(proxy, log);
       workers.start(Math.max(...proxy.pools.map(({ settings }) => settings.workerCount)) - 1);
     }
     const reload = (): void => {
@@ -78,13 +78,13 @@ async function takeUp(proxy: Proxy, log: Log, read: () => readonly PoolSettings[
   try {
     await proxy.apply(read());
     log.notice("Configuration reloaded");
-    tell(proxy, log);
+    logPools(proxy, log);
   } catch (error) {
     log.warn(`Configuration reload failed, keeping the previous configuration: ${reasonOf(error)}`);
   }
 }
 
-function tell(proxy: Proxy, log: Log): void {
+function logPools(proxy: Proxy, log: Log): void {
   for (const { settings, port } of proxy.pools) {
     const { path } = settings.listen;
     const names = settings.shards.map(({ name }) => name);

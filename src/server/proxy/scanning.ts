@@ -83,8 +83,8 @@ function step(
         new ReplyError("ERR the SCAN cursor of a shard is too large for the proxy to encode"),
       );
     const text = String(cursor);
-    const told = bytesOf(`*2\r\n$${text.length}\r\n${text}\r\n`);
-    giveWhole(answer, joinBytes([told, reply.subarray(head[0].length)]));
+    const cursorBytes = bytesOf(`*2\r\n$${text.length}\r\n${text}\r\n`);
+    giveWhole(answer, joinBytes([cursorBytes, reply.subarray(head[0].length)]));
   });
   link.send(asker, encodeRequest(words));
 }
@@ -100,12 +100,12 @@ function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void 
 function listMoved(client: ProxyClient, args: Args, slots: SlotHistory<Shard>, stop: SlotStop): void {
   const { glob, type, count } = readOptions(args);
   const answer = client.expect();
-  const told = (reply: Uint8Array): void => giveWhole(answer, reply);
+  const sendReply = (reply: Uint8Array): void => giveWhole(answer, reply);
   void movedKeys(client, slots, stop, count)
     .then(async ({ keys, next }) => {
       const fitting = keys.filter((key) => glob === undefined || glob.matches(bytesOf(key)));
       const chosen = type === undefined ? fitting : await ofType(client, type, fitting);
-      told(client.pool.written(2, (reply) => writeKeys(reply, next, chosen)));
+      sendReply(client.pool.written(2, (reply) => writeKeys(reply, next, chosen)));
     })
     .catch((error: unknown) => {
       if (!(error instanceof ReplyError)) throw error;
@@ -130,9 +130,9 @@ async function movedKeys(
   count: number,
 ): Promise<Moved> {
   const { shards, redirects } = shardSet;
-  const tellers = await Promise.all(shards.map(tellerOf));
-  const owners: (Teller | undefined)[] = Array.from({ length: SLOT_COUNT });
-  for (const teller of tellers) for (const slot of teller.own.served) owners[slot] = teller;
+  const tellers = await Promise.all(shards.map(fetchMasterSlots));
+  const owners: (MasterSlots | undefined)[] = Array.from({ length: SLOT_COUNT });
+  for (const master of tellers) for (const slot of master.own.served) owners[slot] = master;
   const isLost = (_: unknown, slot: number): boolean =>
     slot >= stop.slot && owners[slot] === undefined && slots.masterOf(slot) !== undefined;
   // What nobody has may have gone to a master that is not known yet: the next step will know it.
@@ -165,12 +165,12 @@ async function hasNews(set: ShardSet): Promise<boolean> {
   return set.revision !== revision;
 }
 
-interface Teller {
+interface MasterSlots {
   readonly shard: Shard;
   readonly own: OwnSlots;
 }
 
-async function tellerOf(shard: Shard): Promise<Teller> {
+async function fetchMasterSlots(shard: Shard): Promise<MasterSlots> {
   return { shard, own: readOwnSlots(String(readReply(await ask(shard, "CLUSTER", "NODES")))) };
 }
 

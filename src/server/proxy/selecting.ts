@@ -31,12 +31,12 @@ export function select(client: ProxyClient, args: Args): void {
   const answer = client.expect();
   if (database === 0 || databases.has(database)) return choose(client, database, answer);
   client.await(answer);
-  void Promise.all(set.shards.map((shard) => objectionOf(shard, database))).then((told) => {
-    const refusal = told.find((reason) => reason !== undefined && reason !== UNREACHED);
+  void Promise.all(set.shards.map((shard) => objectionOf(shard, database))).then((results) => {
+    const refusal = results.find((reason) => reason !== undefined && reason !== UNREACHED);
     if (refusal !== undefined) return answer.fail(new ReplyError(refusal));
-    if (!told.includes(undefined))
+    if (!results.includes(undefined))
       return answer.fail(new ReplyError("ERR cannot select the database: no shard is reachable"));
-    if (!told.includes(UNREACHED)) databases.add(database);
+    if (!results.includes(UNREACHED)) databases.add(database);
     choose(client, database, answer);
   });
 }

@@ -46,7 +46,7 @@ export class Stats {
       if (isAnswered) return;
       isAnswered = true;
       silence.stop();
-      if (request?.path === "/health") void this.#tellHealth(connection, request);
+      if (request?.path === "/health") void this.#sendHealth(connection, request);
       else void this.#sendCounters(connection, request);
     };
     const silence = after(SILENCE_MS, answer);
@@ -58,19 +58,19 @@ export class Stats {
   }
 
   /** It is well as long as any shard is reached: without any, the other proxy may be better placed. */
-  async #tellHealth(connection: Connection, request: HttpRequest): Promise<void> {
+  async #sendHealth(connection: Connection, request: HttpRequest): Promise<void> {
     const { shards } = this.pool.set;
     const reached = await Promise.all(
       shards.map((shard) => Promise.race([this.#reaches(shard), pause(PING_MS)])),
     );
     const isWell = reached.includes(true);
-    const told = {
+    const health = {
       status: isWell ? "ok" : "no shard is reached",
       shards: Object.fromEntries(shards.map(({ name }, i) => [name, reached[i] === true])),
     };
     endWith(
       connection,
-      httpAnswer(request, isWell ? "200 OK" : "503 Service Unavailable", JSON.stringify(told)),
+      httpAnswer(request, isWell ? "200 OK" : "503 Service Unavailable", JSON.stringify(health)),
     );
   }
 

@@ -42,7 +42,7 @@ const subscribe =
     if (client.transaction.isOpen) return client.transaction.spoil(NOT_IN_TRANSACTION);
     const names = Array.from({ length: args.count - 1 }, (_, i) => args.latin1(i + 1));
     const { subscriptions } = client;
-    const told = names.map((name) => {
+    const confirmations = names.map((name) => {
       if (!subscriptions[kind].has(name)) client.subscriptionCount++;
       subscriptions[kind].add(name);
       return confirmation(client, VERBS[kind][0], name, countOf(subscriptions, kind));
@@ -60,7 +60,8 @@ const subscribe =
         for (const name of names) leave(client, kind, name);
         return answer.fail(problem);
       }
-      for (const [i, bytes] of told.entries()) answer.take(bytes, 0, bytes.length, i === told.length - 1);
+      for (const [i, bytes] of confirmations.entries())
+        answer.take(bytes, 0, bytes.length, i === confirmations.length - 1);
     };
     for (const name of names) client.pool.hub.subscribe(client, kind, name, done);
   };
@@ -79,11 +80,12 @@ const unsubscribe =
     const asked = Array.from({ length: args.count - 1 }, (_, i) => args.latin1(i + 1));
     const names = asked.length > 0 ? asked : [...subscriptions[kind]];
     const answer = client.expect();
-    const told = (names.length === 0 ? [undefined] : names).map((name) => {
+    const confirmations = (names.length === 0 ? [undefined] : names).map((name) => {
       if (name !== undefined) leave(client, kind, name);
       return confirmation(client, VERBS[kind][1], name, countOf(subscriptions, kind));
     });
-    for (const [i, bytes] of told.entries()) answer.take(bytes, 0, bytes.length, i === told.length - 1);
+    for (const [i, bytes] of confirmations.entries())
+      answer.take(bytes, 0, bytes.length, i === confirmations.length - 1);
   };
 
 /** It is subscribed to nothing any more. */

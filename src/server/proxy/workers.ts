@@ -1,6 +1,6 @@
 // More processes of the same proxy, so that it can use more than one processor: all listen on the same port, and the system
 // gives each connection to one of them. The first process starts the others, and tells the statistics of all.
-import { type Child, onTold, startChild, tellParent } from "../../io/children.ts";
+import { type Child, onParentMessage, startChild, sendToParent } from "../../io/children.ts";
 import { after, pause } from "../../io/clock.ts";
 import type { Numbers } from "../../proxy/numbers.ts";
 import type { Log } from "../node/log.ts";
@@ -10,17 +10,17 @@ const RESTART_MS = 1000;
 const ANSWER_MS = 500;
 
 /** What a worker knows, by pool. */
-type Told = Readonly<Record<string, Numbers | undefined>>;
+type CountersByPool = Readonly<Record<string, Numbers | undefined>>;
 
 /** In a worker. @param numbers what it knows by now */
-export function answerForNumbers(numbers: () => Told): void {
-  onTold(() => tellParent(numbers()));
+export function answerForNumbers(numbers: () => CountersByPool): void {
+  onParentMessage(() => sendToParent(numbers()));
 }
 
 interface Worker {
   readonly child: Child;
   /** Who waits for its numbers: it is asked once for all of them. */
-  waiting: ((told: Told) => void)[];
+  waiting: ((report: CountersByPool) => void)[];
 }
 
 export class Workers {
@@ -47,15 +47,15 @@ export class Workers {
     const all = await Promise.all(
       [...this.#workers].map((worker) => Promise.race([ask(worker), pause(ANSWER_MS)])),
     );
-    return all.flatMap((told) => {
-      const numbers = told?.[pool];
+    return all.flatMap((report) => {
+      const numbers = report?.[pool];
       return numbers === undefined ? [] : [numbers];
     });
   }
 
   #startOne(): void {
-    const child = startChild(this.command, undefined, (told) => {
-      for (const heard of worker.waiting.splice(0)) heard(told as Told);
+    const child = startChild(this.command, undefined, (report) => {
+      for (const heard of worker.waiting.splice(0)) heard(report as CountersByPool);
     });
     const worker: Worker = { child, waiting: [] };
     this.#workers.add(worker);
@@ -68,8 +68,8 @@ export class Workers {
   }
 }
 
-function ask(worker: Worker): Promise<Told> {
+function ask(worker: Worker): Promise<CountersByPool> {
   return new Promise((heard) => {
-    if (worker.waiting.push(heard) === 1) worker.child.tell("numbers");
+    if (worker.waiting.push(heard) === 1) worker.child.send("numbers");
   });
 }

@@ -24,13 +24,13 @@ const encoder = new TextEncoder();
 interface Waiter {
   readonly hasEnough: () => boolean;
   /** Tells how much there is, enough or not. */
-  readonly tell: (reply: Reply) => void;
+  readonly notify: (reply: Reply) => void;
 }
 
 /** A part of this node that waits for replicas, or for our own disk. */
 interface Watcher {
   readonly isDone: () => boolean;
-  readonly tell: () => void;
+  readonly notify: () => void;
 }
 
 export class ReplicationMaster {
@@ -237,9 +237,9 @@ export class ReplicationMaster {
 
   /** Replicas or our own disk have more: it may be enough for some who wait. */
   answerWaiters(): void {
-    for (const [client, { hasEnough, tell }] of this.#waiters)
-      if (hasEnough()) this.host.waiting.answer(client, tell);
-    for (const watcher of this.#watchers) if (watcher.isDone()) watcher.tell();
+    for (const [client, { hasEnough, notify }] of this.#waiters)
+      if (hasEnough()) this.host.waiting.answer(client, notify);
+    for (const watcher of this.#watchers) if (watcher.isDone()) watcher.notify();
   }
 
   /** What is new in the log, and in copies, goes to the replicas. */
@@ -309,13 +309,13 @@ export class ReplicationMaster {
     const needsDisk = config.flag("appendonly") && config.text("appendfsync") === "always";
     const isDone = (): boolean =>
       this.laggards(offset) === 0 && this.acks.isHeld(offset) && (!needsDisk || aof.syncedTo >= logged);
-    const tell = (): void => run(this.acks.isHeld(offset));
+    const notify = (): void => run(this.acks.isHeld(offset));
     const stop = this.watch(isDone, () => {
       timer.stop();
-      tell();
+      notify();
     });
     const timer = after(withinMs, () => {
-      if (stop()) tell();
+      if (stop()) notify();
     });
     if (!isDone()) this.#askSoon();
   }
@@ -328,12 +328,12 @@ export class ReplicationMaster {
   watch(isDone: () => boolean, run: () => void): () => boolean {
     const watcher = {
       isDone,
-      tell: () => {
+      notify: () => {
         if (this.#watchers.delete(watcher)) soon(run);
       },
     };
     this.#watchers.add(watcher);
-    if (isDone()) watcher.tell();
+    if (isDone()) watcher.notify();
     return () => this.#watchers.delete(watcher);
   }
 
@@ -380,7 +380,7 @@ export class ReplicationMaster {
     const replicas = (): number => this.#countOnline((link) => link.ackOffset >= offset);
     this.#wait(client, timeoutMs, reply, {
       hasEnough: () => replicas() >= count,
-      tell: (out) => out.integer(replicas()),
+      notify: (out) => out.integer(replicas()),
     });
   }
 
@@ -399,7 +399,7 @@ export class ReplicationMaster {
     const replicas = (): number => this.#countOnline((link) => link.syncedOffset >= offset);
     this.#wait(client, timeoutMs, reply, {
       hasEnough: () => lacksFile() || ((!local || isSynced()) && replicas() >= count),
-      tell: (out) => {
+      notify: (out) => {
         if (lacksFile()) throw WAITAOF_WITHOUT_FILE;
         out.array(2);
         out.integer(isSynced() ? 1 : 0);
@@ -409,10 +409,10 @@ export class ReplicationMaster {
   }
 
   #wait(client: ClientConnection, timeoutMs: number, reply: Reply, waiter: Waiter): void {
-    if (waiter.hasEnough() || client.cannotWait) return waiter.tell(reply);
+    if (waiter.hasEnough() || client.cannotWait) return waiter.notify(reply);
     this.#waiters.set(client, waiter);
     this.host.waiting.begin(client, timeoutMs, {
-      timedOut: waiter.tell,
+      timedOut: waiter.notify,
       ended: () => this.#waiters.delete(client),
     });
     this.#askSoon();

@@ -408,15 +408,15 @@ export class ReplicationReplica {
     }
     this.#mustAcknowledge = false;
     this.#askedAt = host.backlog.end;
-    this.#tellOffsets();
+    this.#sendAck();
   }
 
   /** The append-only file has more on disk. */
   fileSynced(): void {
-    if (this.#askedAt !== undefined) this.#tellOffsets();
+    if (this.#askedAt !== undefined) this.#sendAck();
   }
 
-  #tellOffsets(): void {
+  #sendAck(): void {
     const synced = this.#synced.value;
     if (synced === undefined || synced >= this.#askedAt!) this.#askedAt = undefined;
     this.feed({ type: "acknowledge" });

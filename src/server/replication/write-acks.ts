@@ -170,9 +170,9 @@ export class WriteAcks implements OutputBuffer {
     if (isOff || !this.master.isLeading) return;
     const followers = this.master.followers;
     const inSyncReplicas = this.#writes.choose(this.#copies, followers);
-    const mayTell = followers.length > 0 && !pauses.holdsWrites && !changes.isAmidUnit;
+    const mayAnnounce = followers.length > 0 && !pauses.holdsWrites && !changes.isAmidUnit;
     // Were this process started anew, it would have to know whom to ask.
-    if (inSyncReplicas !== undefined && mayTell && cluster?.isOnDisk === true) {
+    if (inSyncReplicas !== undefined && mayAnnounce && cluster?.isOnDisk === true) {
       this.master.say(["ECHO", formatInSyncReplicas(inSyncReplicas)]);
       this.#writes.named(inSyncReplicas, followers, backlog.end);
       this.master.flush();

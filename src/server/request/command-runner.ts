@@ -141,7 +141,7 @@ export class CommandRunner {
     if (client.replyMode !== "on") this.answers.muffle(client, replyAt);
     const { observer, feed } = this.parts;
     if (requests.memory.u32[EVENT_COUNT] !== 0 || feed.isOn || observer.hasMonitors)
-      return this.#tell(client, id, source, status, replyAt);
+      return this.#propagateAndNotify(client, id, source, status, replyAt);
     this.#log(client, source, status);
     if (observer.timesEach) this.timer.stop(client);
   }
@@ -157,7 +157,13 @@ export class CommandRunner {
   }
 
   /** An engine command has run, and somebody is to be told of it or of what it did. */
-  #tell(client: ClientConnection, id: number, source: Decoder, status: number, replyAt: number): void {
+  #propagateAndNotify(
+    client: ClientConnection,
+    id: number,
+    source: Decoder,
+    status: number,
+    replyAt: number,
+  ): void {
     const { changes, feed, pushes, requests } = this.parts;
     if (feed.isOn) feed.running = client;
     if (!client.isExecuting) pushes.begin(client, replyAt);

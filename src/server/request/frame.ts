@@ -19,7 +19,7 @@ import type { Changes } from "../writes/changes.ts";
 const STALL_MS = 1000;
 
 export interface FrameParts {
-  readonly cluster: { tellReplication(): void } | undefined;
+  readonly cluster: { reportReplication(): void } | undefined;
   readonly memory: Memory;
   readonly changes: Changes;
   readonly backlog: Backlog;
@@ -72,7 +72,7 @@ export class ExecutionFrame {
     memory.nowMs = nowMs();
     // Requests that waited in sockets meanwhile come before any timer: the cluster looks at the clock first, for this node may
     // have been replaced.
-    if (memory.nowMs - lastMs > STALL_MS) cluster?.tellReplication();
+    if (memory.nowMs - lastMs > STALL_MS) cluster?.reportReplication();
   }
 
   /** To be called after `flushLog`: whoever hears of a change can find it on a replica soon. */

@@ -20,7 +20,7 @@ const expectNothing = { received: (): void => {}, closed: (): void => {} };
 export class Channels {
   readonly #channels = new Map<ChannelId, Channel>();
 
-  constructor(private readonly tell: (event: SentinelEvent) => void) {}
+  constructor(private readonly emit: (event: SentinelEvent) => void) {}
 
   open(id: ChannelId, ip: string, port: number): void {
     const channel: Channel = { connection: undefined, waiting: [] };
@@ -62,23 +62,23 @@ export class Channels {
     };
     channel.connection = connection;
     for (const bytes of channel.waiting.splice(0)) connection.send(bytes);
-    this.tell({ type: "connected", channel: id, localIp: connection.localAddress });
+    this.emit({ type: "connected", channel: id, localIp: connection.localAddress });
   }
 
   #received(id: ChannelId, reader: ReplyReader, chunk: Uint8Array): void {
-    const wrong = reader.read(chunk, (value) => this.tell({ type: "replied", channel: id, value }));
+    const wrong = reader.read(chunk, (value) => this.emit({ type: "replied", channel: id, value }));
     if (wrong !== undefined) this.#giveUp(id); // the connection is as good as none
   }
 
   #giveUp(id: ChannelId): void {
     if (!this.#channels.has(id)) return;
     this.close(id);
-    this.tell({ type: "closed", channel: id });
+    this.emit({ type: "closed", channel: id });
   }
 
   #lost(id: ChannelId, channel: Channel): void {
     if (this.#channels.get(id) !== channel) return;
     this.#channels.delete(id);
-    this.tell({ type: "closed", channel: id });
+    this.emit({ type: "closed", channel: id });
   }
 }

@@ -36,7 +36,7 @@ export class Notifications {
     config.watch("notify-keyspace-events", (classes) => this.#choose(classes));
   }
 
-  tell({ kind, database, key, answeredBytes }: EngineEvent): void {
+  notify({ kind, database, key, answeredBytes }: EngineEvent): void {
     const event = EVENT_NAMES.get(kind);
     if (event === undefined || !this.#wanted.has(kind & CLASS)) return;
     const place = this.#placeOf(kind, answeredBytes);

@@ -132,7 +132,7 @@ export class KeyTracking implements Tracking, KeyListener {
   /** A request has run, and its reply stands or, if it is one of a transaction, its part of one. */
   ran(client: ClientConnection, id: number): void {
     if (this.#changes.length > 0)
-      this.#tellWith(client, this.#answersFirst(id) ? "after" : "before", "after");
+      this.#invalidateForCaller(client, this.#answersFirst(id) ? "after" : "before", "after");
     this.#remember(client, id);
     if (client.transaction === undefined && client.tracking !== undefined && this.#keepsCaching[id] === 0)
       client.tracking.hasCaching = false;
@@ -147,13 +147,13 @@ export class KeyTracking implements Tracking, KeyListener {
   /** Tells what changed outside of requests; what a running request does waits for its reply. */
   flush(): void {
     if (!this.isOn || this.parts.feed.running !== undefined) return;
-    this.#tellChanges();
+    this.#invalidateChanged();
     this.broadcast();
   }
 
   /** Keys may have been evicted for a client's request, which is about to run: that is told before its reply. */
   evicted(client: ClientConnection): void {
-    if (this.#changes.length > 0) this.#tellWith(client, "here", "here");
+    if (this.#changes.length > 0) this.#invalidateForCaller(client, "here", "here");
   }
 
   /** Tells changed keys to those who are told by prefix. To be called between batches of requests. */
@@ -161,8 +161,8 @@ export class KeyTracking implements Tracking, KeyListener {
     this.#broadcasts.take((id, keys, by) => {
       const client = this.parts.clients.get(id);
       if (client?.tracking === undefined) return;
-      const told = client.tracking.noLoop ? keys.filter((key) => by.get(key) !== id) : keys;
-      if (told.length > 0) this.#tell(client, client.tracking, listOf(told));
+      const invalidated = client.tracking.noLoop ? keys.filter((key) => by.get(key) !== id) : keys;
+      if (invalidated.length > 0) this.#sendInvalidation(client, client.tracking, listOf(invalidated));
     });
   }
 
@@ -197,15 +197,16 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   /** @param others where the client is told what it is to hear on behalf of others, `own` where its own */
-  #tellWith(client: ClientConnection, others: Place, own: Place): void {
+  #invalidateForCaller(client: ClientConnection, others: Place, own: Place): void {
     this.#current = client;
     this.#place = others;
-    this.#tellChanges();
+    this.#invalidateChanged();
     this.#current = undefined;
     this.#place = own;
     const bodies = this.#own;
     this.#own = [];
-    for (const body of bodies) if (client.tracking !== undefined) this.#tell(client, client.tracking, body);
+    for (const body of bodies)
+      if (client.tracking !== undefined) this.#sendInvalidation(client, client.tracking, body);
     this.#place = "here";
   }
 
@@ -216,12 +217,12 @@ export class KeyTracking implements Tracking, KeyListener {
     return findKeys(table, id, args, this.#places) && !this.#places.flags(0).includes("OW");
   }
 
-  #tellChanges(): void {
+  #invalidateChanged(): void {
     const changes = this.#changes;
     this.#changes = [];
     for (const { key, by } of changes) {
       if (key === ALL) {
-        this.#tellAll();
+        this.#invalidateAll();
         continue;
       }
       this.#broadcasts.changed(key, by);
@@ -233,18 +234,18 @@ export class KeyTracking implements Tracking, KeyListener {
     for (const id of this.#table.take(key)) {
       const client = this.parts.clients.get(id);
       if (client?.tracking === undefined || client.tracking.scope === "broadcast") continue;
-      if (client !== this.#current) this.#tell(client, client.tracking, listOf([key]));
+      if (client !== this.#current) this.#sendInvalidation(client, client.tracking, listOf([key]));
       else if (!client.tracking.noLoop) this.#own.push(listOf([key]));
     }
   }
 
   /** No key is what it was. */
-  #tellAll(): void {
+  #invalidateAll(): void {
     for (const client of this.parts.clients.all()) {
       if (client.tracking === undefined) continue;
       const body = nullFor(client.protocol);
       if (client === this.#current) this.#own.push(body);
-      else this.#tell(client, client.tracking, body);
+      else this.#sendInvalidation(client, client.tracking, body);
     }
     this.#table.clear();
   }
@@ -263,7 +264,7 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   /** @param body what is invalid, as RESP */
-  #tell(owner: ClientConnection, tracked: Tracked, body: string): void {
+  #sendInvalidation(owner: ClientConnection, tracked: Tracked, body: string): void {
     const { redirect } = tracked;
     const target = redirect === 0 ? owner : this.parts.clients.get(redirect);
     if (target === undefined) {

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import type { Master } from "../../../src/sentinel/instance.ts";
 import { currentAddress } from "../../../src/sentinel/phase.ts";
-import { asTold, failOver, reset, viewOfMaster } from "../../../src/sentinel/requests.ts";
+import { withoutUnsavedVote, failOver, reset, viewOfMaster } from "../../../src/sentinel/requests.ts";
 import { MASTER, SentinelWorld } from "./world.ts";
 
 const DOWN_AFTER_MS = 1000;
@@ -128,7 +128,7 @@ test("a restarted sentinel does not vote twice in one epoch", () => {
     const view = world.ask(world.sentinels[0]!, (step) =>
       viewOfMaster(step, "127.0.0.1", 6379, 5, candidate),
     );
-    return asTold(world.sentinels[0]!.machine.state, view).leader;
+    return withoutUnsavedVote(world.sentinels[0]!.machine.state, view).leader;
   };
   const [one, two] = world.sentinels.slice(1).map(({ machine }) => machine.state.id);
   expect(ask(one!)).toBe(one!);

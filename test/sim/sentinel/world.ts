@@ -16,7 +16,7 @@ import { hearHello } from "../../../src/sentinel/hello.ts";
 import { HELLO_CHANNEL } from "../../../src/sentinel/connections.ts";
 import { SentinelMachine } from "../../../src/sentinel/machine.ts";
 import { currentAddress } from "../../../src/sentinel/phase.ts";
-import { asTold, viewOfMaster } from "../../../src/sentinel/requests.ts";
+import { withoutUnsavedVote, viewOfMaster } from "../../../src/sentinel/requests.ts";
 import { ScriptQueue } from "../../../src/sentinel/scripts.ts";
 import { SentinelState } from "../../../src/sentinel/state.ts";
 import type { StepContext } from "../../../src/sentinel/turn.ts";
@@ -360,7 +360,7 @@ export class SentinelWorld {
   #check({ name, machine }: SimSentinel): void {
     for (const { name: master, failover, votedFor, voteEpoch } of machine.state.masters.values()) {
       // A candidate's vote for itself counts as its vote in that epoch.
-      if (failover.phase === "electing" && failover.isTold)
+      if (failover.phase === "electing" && failover.isRequestSent)
         this.#hold(`vote of ${name} on ${master} in epoch ${voteEpoch}`, String(votedFor));
       if (failover.phase !== "promoting" && failover.phase !== "promoted") continue;
       const { epoch, replica, isForced } = failover;
@@ -468,7 +468,7 @@ export class SentinelWorld {
         const view = this.ask(sentinel, (step) =>
           viewOfMaster(step, ip, Number(at), Number(wanted), who === "*" ? undefined : who),
         );
-        const { isDown, leader, epoch } = asTold(sentinel.machine.state, view);
+        const { isDown, leader, epoch } = withoutUnsavedVote(sentinel.machine.state, view);
         const master = sentinel.machine.state.masterAt({ host: ip, port: Number(at) });
         if (leader !== undefined)
           this.#hold(`vote of ${sentinel.name} on ${master?.name} in epoch ${epoch}`, leader);

@@ -37,7 +37,7 @@ export class MoveSource {
   #log: Sent[] | undefined;
   #changes = 0;
   #changesAtMark = 0;
-  #hasToldCopied = false;
+  #isSnapshotSent = false;
   #isScheduled = false;
   readonly #events: ExportEvent[] = [];
   #isFeeding = false;
@@ -189,7 +189,7 @@ export class MoveSource {
     this.#isScheduled = true;
     this.world.later(afterMs, () => {
       if (this.node.incarnation !== this.#incarnation) return;
-      this.world.tell(this.node, () => {
+      this.world.dispatch(this.node, () => {
         this.#isScheduled = false;
         this.#pump();
       });
@@ -206,8 +206,8 @@ export class MoveSource {
       link.send(piece);
       return this.#schedule(PACE_MS);
     }
-    if (!this.#hasToldCopied) {
-      this.#hasToldCopied = true;
+    if (!this.#isSnapshotSent) {
+      this.#isSnapshotSent = true;
       return this.#feed({ type: "copied" });
     }
     for (const item of this.#log.splice(0)) link.send(item);

@@ -67,19 +67,19 @@ export class Streams<T> {
     done: (end: StreamEnd<T> | undefined) => void,
   ): void {
     const { incarnation } = node;
-    const tell = (end: StreamEnd<T> | undefined): void => {
-      if (node.incarnation === incarnation) this.world.tell(node, () => done(end));
+    const report = (end: StreamEnd<T> | undefined): void => {
+      if (node.incarnation === incarnation) this.world.dispatch(node, () => done(end));
     };
     if (peer === undefined || !this.wires.reach(node, peer))
-      return this.world.later(timeoutMs, () => tell(undefined));
+      return this.world.later(timeoutMs, () => report(undefined));
     this.world.later(this.wires.delay() + this.wires.delay(), () => {
-      if (!peer.running || !node.running || node.incarnation !== incarnation) return tell(undefined);
+      if (!peer.running || !node.running || node.incarnation !== incarnation) return report(undefined);
       const [here, there] = [new StreamEnd(node, this), new StreamEnd(peer, this)];
       here.peer = there;
       there.peer = here;
       this.#open.add(here).add(there);
-      this.world.tell(peer, () => this.accept(there)); // if the peer is paused, its kernel completes the connection
-      tell(here);
+      this.world.dispatch(peer, () => this.accept(there)); // if the peer is paused, its kernel completes the connection
+      report(here);
     });
   }
 
@@ -143,7 +143,7 @@ export class Streams<T> {
 
   #later(end: StreamEnd<T>, delayMs: number, run: () => void): void {
     this.world.later(delayMs, () => {
-      if (end.node.incarnation === end.incarnation) this.world.tell(end.node, run);
+      if (end.node.incarnation === end.incarnation) this.world.dispatch(end.node, run);
     });
   }
 

@@ -57,7 +57,7 @@ export class MoveTarget {
     if (item.type !== "request") return;
     const [what, value] = item.words;
     if (what === "MARK") this.feed({ type: "marked", mark: Number(value) });
-    else if (what === "TAKE") this.feed({ type: "told", epoch: Number(value) });
+    else if (what === "TAKE") this.feed({ type: "takeRequested", epoch: Number(value) });
     else world.fail(`${node.name} received an unexpected ${what} during a migration`);
   }
 

@@ -92,7 +92,7 @@ export class AofAttack implements Attack {
     for (const [each, content] of files) writeFileSync(join(this.#directory, each), content);
 
     const isLoaded = this.#load(files);
-    if (isLoaded && name.endsWith(".rdb") && isTold(bytes, damaged))
+    if (isLoaded && name.endsWith(".rdb") && isDetectable(bytes, damaged))
       throw new Error("a base file with a wrong checksum was loaded");
     if (isCut && name === LAST) this.#checkCut(isLoaded, damaged.length);
     return isLoaded;
@@ -139,7 +139,7 @@ export class AofAttack implements Attack {
  * True if the checksum can detect the mutation. A mutation may change nothing, or zero the checksum and so
  * disable it.
  */
-function isTold(whole: Uint8Array, damaged: Uint8Array): boolean {
+function isDetectable(whole: Uint8Array, damaged: Uint8Array): boolean {
   const isSame = Buffer.from(damaged).equals(whole);
   return !isSame && damaged.subarray(-CHECKSUM).some((byte) => byte !== 0);
 }

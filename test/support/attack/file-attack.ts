@@ -136,8 +136,10 @@ export class DamageAttack extends FileAttack {
     const damaged = Buffer.from(mutated(random, whole, whole));
     // A mutation may change nothing, or zero the checksum and so disable it. Truncate the file instead in
     // those cases, or if the header changed.
-    const isTold = !damaged.equals(whole) && damaged.subarray(-CHECKSUM).some((byte) => byte !== 0);
-    return isTold && damaged.subarray(0, 9).equals(whole.subarray(0, 9)) ? damaged : whole.subarray(0, -1);
+    const isDetectable = !damaged.equals(whole) && damaged.subarray(-CHECKSUM).some((byte) => byte !== 0);
+    return isDetectable && damaged.subarray(0, 9).equals(whole.subarray(0, 9))
+      ? damaged
+      : whole.subarray(0, -1);
   }
 
   override run(index: number): boolean {

@@ -9,7 +9,7 @@ import { AofAttack } from "./aof-attack.ts";
 import { DamageAttack, FileAttack } from "./file-attack.ts";
 import { RestoreAttack } from "./restore-attack.ts";
 
-const TOLD = 100;
+const PROGRESS_INTERVAL = 100;
 /**
  * The leak check reruns a tenth of the cases, at most REPEATED, for ROUNDS rounds. A leak grows memory use in
  * every round, whereas reusable buffers grow only once or twice.
@@ -27,7 +27,7 @@ const attack = new ATTACKS[name as keyof typeof ATTACKS](seed);
 function runAll(from: number, to: number): number {
   let accepted = 0;
   for (let index = from; index < to; index++) {
-    if (index % TOLD === 0) console.log(`case ${index} of seed ${seed}`);
+    if (index % PROGRESS_INTERVAL === 0) console.log(`case ${index} of seed ${seed}`);
     try {
       if (attack.run(index)) accepted++;
     } catch (error) {

@@ -107,8 +107,9 @@ export class RestoreAttack implements Attack {
     const type = value[0]!;
     // Usually correct the blob's own size field. Otherwise the first check would reject it, and the rest
     // would never be parsed.
-    const tellsBytes = type === 10 || type === 12 || type === 13 || type === 16 || type === 17 || type === 20;
-    if (tellsBytes && wrong.length >= 7 && random.chance(0.8)) {
+    const hasSizeHeader =
+      type === 10 || type === 12 || type === 13 || type === 16 || type === 17 || type === 20;
+    if (hasSizeHeader && wrong.length >= 7 && random.chance(0.8)) {
       wrong.writeUInt32LE(wrong.length, 0);
       if (random.chance(0.8)) wrong[wrong.length - 1] = 255;
       if (type >= 16 && random.chance(0.4)) wrong.writeUInt16LE(65535, 4);

@@ -69,8 +69,8 @@ export async function slotViewsOf({ stage, slot }: Scene): Promise<SlotViews> {
 
 /** True if all nodes report the same owner for the slot and none is importing or migrating it. */
 export function isSettled(views: SlotViews): boolean {
-  const told = new Set(Object.values(views));
-  return told.size === 1 && ![...told].some((view) => view.includes("[") || view.includes("none"));
+  const distinct = new Set(Object.values(views));
+  return distinct.size === 1 && ![...distinct].some((view) => view.includes("[") || view.includes("none"));
 }
 
 /**

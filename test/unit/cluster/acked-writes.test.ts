@@ -8,7 +8,7 @@ const REPL_ID = "1".repeat(40);
 
 /** @param text epoch, offset and whether it is a holder */
 function tell(node: Heard, from: string, question: string, text: string): void {
-  node.hearOurs(from, "tell", `${question} ${REPL_ID} ${text}`);
+  node.hearOurs(from, "statusReply", `${question} ${REPL_ID} ${text}`);
 }
 
 const withReplicas = (text: string, master: string): string =>

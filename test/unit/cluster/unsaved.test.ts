@@ -14,8 +14,8 @@ const FULL = "No space left on device";
 function picture(state: Readonly<ClusterState>): string {
   const { replication, links, slots, election, manual, ...rest } = state;
   const nodes = [...state.nodes.values()].map((node) => {
-    const { slots: bitmap, slotsVersion: _, areSlotsShared: __, reports, untold, ...plainly } = node;
-    return [plainly, Buffer.from(bitmap).toString("base64"), [...(reports ?? [])], [...(untold ?? [])]];
+    const { slots: bitmap, slotsVersion: _, areSlotsShared: __, reports, pendingNews, ...plainly } = node;
+    return [plainly, Buffer.from(bitmap).toString("base64"), [...(reports ?? [])], [...(pendingNews ?? [])]];
   });
   const owners = Array.from({ length: 16_384 }, (_, slot) => slots.owner(slot)?.id.at(0) ?? "-").join("");
   const open = [[...slots.migrating], [...slots.importing], [...state.blacklist], [...state.claimedForKeys]];

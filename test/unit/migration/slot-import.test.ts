@@ -16,23 +16,23 @@ function follow(): SlotImport {
 
 test("a request to take the slots counts for a while only", () => {
   const machine = follow();
-  machine.step({ type: "told", epoch: 7 }, GRACE_MS);
+  machine.step({ type: "takeRequested", epoch: 7 }, GRACE_MS);
   expect(machine.step({ type: "followed" }, GRACE_MS)).toEqual([{ type: "take", epoch: 7 }]);
   const late = follow();
-  expect(late.step({ type: "told", epoch: 7 }, GRACE_MS + 1)).toContainEqual({ type: "discard" });
+  expect(late.step({ type: "takeRequested", epoch: 7 }, GRACE_MS + 1)).toContainEqual({ type: "discard" });
   expect(late.phase).toBe("dropped");
 });
 
 test("nor is it forgotten how old it is while replicas are waited for", () => {
   const machine = follow();
-  machine.step({ type: "told", epoch: 7 }, GRACE_MS);
+  machine.step({ type: "takeRequested", epoch: 7 }, GRACE_MS);
   expect(machine.step({ type: "followed" }, GRACE_MS + 1)).toContainEqual({ type: "discard" });
   expect(machine.phase).toBe("dropped");
 });
 
 test("where replicas must have the keys, no slot is taken before", () => {
   const machine = follow();
-  machine.step({ type: "told", epoch: 7 }, 0);
+  machine.step({ type: "takeRequested", epoch: 7 }, 0);
   const waiting = [
     { type: "say", line: "" },
     { type: "follow", withinMs: 100 },
@@ -40,7 +40,7 @@ test("where replicas must have the keys, no slot is taken before", () => {
   expect(machine.step({ type: "lagging" }, 100)).toEqual(waiting);
   expect(machine.step({ type: "followed" }, 200)).toEqual([{ type: "take", epoch: 7 }]);
   const late = follow();
-  late.step({ type: "told", epoch: 7 }, 0);
+  late.step({ type: "takeRequested", epoch: 7 }, 0);
   expect(late.step({ type: "lagging" }, GRACE_MS + 1)).toContainEqual({ type: "discard" });
 });
 
@@ -58,7 +58,7 @@ test("the source hears that all is here once the masters have voted for an epoch
 
 test("one that cannot use its epoch any more goes on, and asks for another", () => {
   const machine = follow();
-  machine.step({ type: "told", epoch: 7 }, 0);
+  machine.step({ type: "takeRequested", epoch: 7 }, 0);
   machine.step({ type: "followed" }, 0);
   expect(machine.step({ type: "answered", refusal: "EPOCH" }, 0)).toEqual([{ type: "say", line: "-EPOCH" }]);
   machine.step({ type: "marked", mark: 2 }, 1);
@@ -67,7 +67,7 @@ test("one that cannot use its epoch any more goes on, and asks for another", () 
 
 test("FLUSHALL here ends the move, up to the moment at which the slots are taken", () => {
   const machine = follow();
-  machine.step({ type: "told", epoch: 7 }, 0);
+  machine.step({ type: "takeRequested", epoch: 7 }, 0);
   expect(machine.step({ type: "flushed" }, 0)).toEqual([
     { type: "say", line: "-ERR all keys of the target were deleted" },
     { type: "discard" },

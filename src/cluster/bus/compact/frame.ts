@@ -16,7 +16,7 @@ import type { Body, BodyType, InterestBody } from "../message.ts";
 
 const INTEREST_TYPES = [
   "interestAsked",
-  "interestTold",
+  "interestReply",
   "interestAdded",
   "interestHeard",
 ] as const satisfies readonly InterestBody["type"][];

@@ -18,7 +18,7 @@ const MOST_ENTRY_BYTES = 128;
 
 export class GossipWriter {
   /** The last profile sent on this link, by node number. */
-  readonly #told: (Profile | undefined)[] = [];
+  readonly #sent: (Profile | undefined)[] = [];
   /** PONG time of the last entry written. */
   #pongAtSec = 0;
 
@@ -28,17 +28,17 @@ export class GossipWriter {
   write(gossip: readonly GossipEntry[], out: GrowingBytes): void {
     out.reserve(gossip.length * MOST_ENTRY_BYTES);
     const { bytes } = out;
-    const told = this.#told;
-    let toldAtSec = this.#pongAtSec;
+    const sent = this.#sent;
+    let previousPongAtSec = this.#pongAtSec;
     let at = out.end;
     for (const entry of gossip) {
       const profile = this.profiles.of(entry);
       const { number } = profile;
-      const isNew = told[number] !== profile;
+      const isNew = sent[number] !== profile;
       const { pingSentAtSec, pongReceivedAtSec } = entry;
-      const sincePong = pongReceivedAtSec - toldAtSec + NEAR_SEC;
+      const sincePong = pongReceivedAtSec - previousPongAtSec + NEAR_SEC;
       const isLong = pingSentAtSec !== 0 || sincePong < 0 || sincePong >= 2 * NEAR_SEC;
-      toldAtSec = pongReceivedAtSec;
+      previousPongAtSec = pongReceivedAtSec;
       bytes[at++] = number >> 8;
       bytes[at++] = number;
       bytes[at++] = (isLong ? LONG : sincePong) | (isNew ? NEW : 0);
@@ -47,11 +47,11 @@ export class GossipWriter {
         at = writeUint(bytes, at, 4, pingSentAtSec);
       }
       if (!isNew) continue;
-      told[number] = profile;
+      sent[number] = profile;
       bytes.set(profile.packed, at);
       at += profile.packed.length;
     }
-    this.#pongAtSec = toldAtSec;
+    this.#pongAtSec = previousPongAtSec;
     out.end = at;
   }
 }
@@ -90,10 +90,10 @@ export class GossipReader {
         throw new Error("a gossip timestamp out of range");
       heardAtSec = pongReceivedAtSec;
       if ((marks & NEW) !== 0) {
-        const told = this.profiles.at(bytes, at, to);
-        if (told === undefined || number >= MOST_PROFILES) throw new Error("an invalid node profile");
-        heard[number] = told;
-        at += told.packed.length;
+        const newProfile = this.profiles.at(bytes, at, to);
+        if (newProfile === undefined || number >= MOST_PROFILES) throw new Error("an invalid node profile");
+        heard[number] = newProfile;
+        at += newProfile.packed.length;
       }
       const profile = heard[number];
       if (profile === undefined) throw new Error("a gossip entry for an undefined node number");

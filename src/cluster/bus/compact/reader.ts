@@ -192,8 +192,8 @@ export class CompactReader {
     )
       throw new Error("an incomplete header");
     const { sender, master, ip, port, otherPort, busPort, flags } = profile;
-    const told = { slots, currentEpoch, configEpoch, offset };
-    return this.#setHeader({ sender, master, ip, port, otherPort, busPort, flags, ...told }, marks);
+    const fields = { slots, currentEpoch, configEpoch, offset };
+    return this.#setHeader({ sender, master, ip, port, otherPort, busPort, flags, ...fields }, marks);
   }
 
   #readProfile(
@@ -234,7 +234,7 @@ export class CompactReader {
         return { type };
       case "interestAsked":
         return { type, askedAtMs: values.count() };
-      case "interestTold":
+      case "interestReply":
         return { type, askedAtMs: values.count(), interest: this.#readInterest(values) };
       case "interestAdded":
         return { type, number: values.count(), mark: values.mark() };

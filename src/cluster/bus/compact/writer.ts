@@ -58,8 +58,8 @@ export class CompactWriter {
     const { header, body } = message;
     if (!hasCompactForm(body)) return undefined;
     const hostname = "gossip" in body ? (body.extensions.hostname ?? "") : this.#hostname;
-    const told = this.#header;
-    let news = told === undefined ? EVERYTHING : changes(told, header);
+    const previous = this.#header;
+    let news = previous === undefined ? EVERYTHING : changes(previous, header);
     if (hostname !== this.#hostname) news |= NEW_PROFILE;
     this.#header = header;
     this.#hostname = hostname;
@@ -83,7 +83,7 @@ export class CompactWriter {
     } else if (body.type === "fail") values.push(idBytes(body.node));
     else if (body.type === "update") values.push(idBytes(body.node), body.configEpoch, packSlots(body.slots));
     else if (body.type === "interestAsked") values.push(body.askedAtMs);
-    else if (body.type === "interestTold") this.#addInterest(values, body.askedAtMs, body.interest);
+    else if (body.type === "interestReply") this.#addInterest(values, body.askedAtMs, body.interest);
     else if (body.type === "interestAdded") values.push(body.number, body.mark);
     else if (body.type === "interestHeard") values.push(body.number);
     return toFrame(values);

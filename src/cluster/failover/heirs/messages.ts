@@ -18,7 +18,7 @@ export const KINDS = {
   /** Asks a replica for its replication status. Payload: `askedAtMs`, a token that the reply echoes. */
   ask: 1,
   /** Reply to `statusRequest`. Payload: `askedAtMs replId epoch offset isInSync`. */
-  tell: 2,
+  statusReply: 2,
   /** The sender is no longer a candidate. */
   withdraw: 3,
   /** Sent to a voter before a vote request: the candidate has every acknowledged write. */
@@ -75,7 +75,7 @@ export interface Holding {
  * Replies to a `statusRequest`.
  * @param acked this replica's state in the stream that the request is about; undefined if it has none
  */
-export function tell(
+export function sendStatus(
   step: StepContext,
   node: ClusterNode,
   question: string,
@@ -83,7 +83,7 @@ export function tell(
 ): void {
   const { offset } = step.state.replication;
   const words = [question, acked?.replId ?? "-", acked?.epoch ?? 0, offset, acked?.isInSync === true ? 1 : 0];
-  sendToPeer(step, node, "tell", words.join(" "));
+  sendToPeer(step, node, "statusReply", words.join(" "));
 }
 
 export function parseHolding(text: string): Holding {

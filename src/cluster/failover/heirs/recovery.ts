@@ -13,7 +13,7 @@ import type { NodeId } from "../../bus/message.ts";
 import { isMaster, type ClusterNode } from "../../node.ts";
 import { type ClusterState, isForeign } from "../../state.ts";
 import type { StepContext } from "../../turn.ts";
-import { ask, type Holding, sendToPeer, tell } from "./messages.ts";
+import { ask, type Holding, sendToPeer, sendStatus } from "./messages.ts";
 
 export type Holdings = Map<NodeId, Holding>;
 
@@ -57,11 +57,12 @@ export function answerMaster(step: StepContext, sender: ClusterNode, question: s
   const { acked, isLoadingCopy, masterLinkUp } = state.replication;
   const master = state.masterOf(state.myself);
   if (master === undefined || isLoadingCopy === true) return;
-  if (master === sender) return tell(step, sender, question, acked);
+  if (master === sender) return sendStatus(step, sender, question, acked);
   // The sender asks the replicas of every master without slots, because it may have replaced one of them. If
   // this replica's master is simply a new, empty master, reply that there is no data from the sender.
   const mayBeReplaced = !masterLinkUp && acked?.inSyncReplicas.includes(sender.id) === true;
-  if (isMaster(master) && master.slotCount === 0 && !mayBeReplaced) tell(step, sender, question, undefined);
+  if (isMaster(master) && master.slotCount === 0 && !mayBeReplaced)
+    sendStatus(step, sender, question, undefined);
 }
 
 export function hearHolding(step: StepContext, sender: ClusterNode, holding: Holding): void {

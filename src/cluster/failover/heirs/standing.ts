@@ -54,20 +54,22 @@ export function hasEveryWrite(step: StepContext): boolean {
   if (acked === undefined) return state.options.writeAcks === 0 || !hasSibling(state);
   const { each, some, someCount } = whomToAsk(state, acked);
   const answerOf = (id: NodeId): Holding | undefined => {
-    const told = state.siblingStatuses.get(id);
-    return told !== undefined && nowMs - told.askedAtMs <= electionMs(state.options) / 2 ? told : undefined;
+    const status = state.siblingStatuses.get(id);
+    return status !== undefined && nowMs - status.askedAtMs <= electionMs(state.options) / 2
+      ? status
+      : undefined;
   };
   const isBehindUs = (id: NodeId): boolean => {
-    const told = answerOf(id);
-    return told?.replId === acked.replId && told.offset <= offset;
+    const status = answerOf(id);
+    return status?.replId === acked.replId && status.offset <= offset;
   };
   const hasOlderStream = (id: NodeId): boolean => {
-    const told = answerOf(id);
-    if (told === undefined || told.replId === acked.replId) return false;
+    const status = answerOf(id);
+    if (status === undefined || status.replId === acked.replId) return false;
     // A master that has not listed its in-sync replicas yet has accepted no writes, so its stream is the
     // previous one under a new replId. Only that master can confirm this, so equal epochs count only after
     // its recovery has compared the replicas.
-    return told.epoch < acked.epoch || (told.epoch === acked.epoch && chosenAmong(state) !== undefined);
+    return status.epoch < acked.epoch || (status.epoch === acked.epoch && chosenAmong(state) !== undefined);
   };
   const isEnough =
     acked.isFenced &&
@@ -152,7 +154,7 @@ export function clearSiblingStatuses({ state, nowMs }: StepContext): void {
 
 // --- Its siblings ---------------------------------------------------------------------------------------------
 
-export function hearTell(step: StepContext, sender: ClusterNode, text: string): void {
+export function handleStatusReply(step: StepContext, sender: ClusterNode, text: string): void {
   const { state } = step;
   const holding = parseHolding(text);
   if (holding.isInSync && holding.askedAtMs >= state.siblingStatusesSinceMs)

@@ -7,7 +7,7 @@ import { isMaster } from "../../node.ts";
 import { electionMs } from "../../options.ts";
 import type { ClusterState, Fence } from "../../state.ts";
 import type { StepContext } from "../../turn.ts";
-import { ASK_EVERY_MS, sendToPeer, tell } from "./messages.ts";
+import { ASK_EVERY_MS, sendToPeer, sendStatus } from "./messages.ts";
 
 /**
  * Fences this replica on behalf of a candidate.
@@ -38,7 +38,7 @@ export function answerCandidates(step: StepContext): void {
   if (fence === undefined || replication.acked?.isFenced !== true || saveFault !== undefined) return;
   for (const [id, question] of fence.candidates) {
     const node = nodes.get(id);
-    if (node !== undefined && question !== undefined) tell(step, node, question, replication.acked);
+    if (node !== undefined && question !== undefined) sendStatus(step, node, question, replication.acked);
   }
   step.state.fence = {
     ...fence,

@@ -19,7 +19,7 @@ export type SyncPolicy = "always" | "everysec" | "no";
 const SYNC_EVERY_MS = 1000;
 const LONGEST_DELAY_MS = 2000;
 /** A disk that fails is told of in the log as often as this. */
-const TELL_EVERY_MS = 30_000;
+const ERROR_LOG_INTERVAL_MS = 30_000;
 /** Where others count on it the event loop waits no longer for a sync. */
 const LONGEST_HOLD_MS = 2;
 /** With so much that waits for the disk everybody waits for it, bytes. */
@@ -76,7 +76,7 @@ export class AofWriter {
   /** When a write was put off first; undefined = none is. */
   #delayedAtMs: number | undefined;
   #syncedAtMs: number;
-  #toldAtMs = -Infinity;
+  #errorLoggedAtMs = -Infinity;
   /** What failed last was a sync: only one that works puts an end to that. */
   #isSyncFault = false;
   readonly #held = new HeldReplies(() => this.#wake());
@@ -382,8 +382,8 @@ export class AofWriter {
         `Can't recover from AOF write error when the AOF fsync policy is 'always': ${error.reason}`,
       );
     }
-    if (this.host.nowMs() - this.#toldAtMs > TELL_EVERY_MS) {
-      this.#toldAtMs = this.host.nowMs();
+    if (this.host.nowMs() - this.#errorLoggedAtMs > ERROR_LOG_INTERVAL_MS) {
+      this.#errorLoggedAtMs = this.host.nowMs();
       host.warn(`Error writing to the AOF file: ${error.reason}`);
     }
     if (isSyncFault) host.needsBase();

@@ -187,9 +187,9 @@ export class ClusterShards implements ShardSet, Redirects {
    * A node that was taken out of its cluster, or has lost its files, says that all slots are its own. It is believed when nobody
    * else says anything else.
    */
-  #hear(ranges: readonly SlotOwners[], teller: Shard): void {
-    const others = ranges.some(({ nodes }) => nodes.some((address) => nameOf(address) !== teller.name));
-    const isDoubtful = !others && this.revision > 0 && this.shards.some((shard) => shard !== teller);
+  #hear(ranges: readonly SlotOwners[], sender: Shard): void {
+    const others = ranges.some(({ nodes }) => nodes.some((address) => nameOf(address) !== sender.name));
+    const isDoubtful = !others && this.revision > 0 && this.shards.some((shard) => shard !== sender);
     this.#lonersHeard = isDoubtful ? this.#lonersHeard + 1 : 0;
     if (this.#lonersHeard > this.#nodes.size) this.#lonersHeard = 0;
     if (this.#lonersHeard > 0) return this.#ask();

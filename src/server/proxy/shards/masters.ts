@@ -136,7 +136,7 @@ class Watcher {
       }
       this.#subscription = subscription;
       this.#questions = questions;
-      this.#listen(subscription, (value) => this.#told(value));
+      this.#listen(subscription, (value) => this.#onSwitchMaster(value));
       let next = 0;
       this.#listen(questions, (value) => this.#answered(this.names[next++ % this.names.length]!, value));
       subscription.send(encodeRequest(["SUBSCRIBE", "+switch-master"]));
@@ -169,7 +169,7 @@ class Watcher {
   }
 
   /** `message`, the channel, and `mymaster 10.0.0.1 6379 10.0.0.2 6379`: from where to where. */
-  #told(value: ReplyValue): void {
+  #onSwitchMaster(value: ReplyValue): void {
     if (!Array.isArray(value) || value[0] !== "message") return;
     const [name = "", , , host = "", port] = String(value[2]).split(" ");
     const address = { host, port: Number(port) };

@@ -104,8 +104,8 @@ test("what is said of subscriptions comes back, is told once, and never goes to 
   const interest = interestIn(2, [1, 0xffff_ffff, Buffer.from("news."), Buffer.from("")])!;
   const bodies: readonly Body[] = [
     { type: "interestAsked", askedAtMs: 1_700_000_000_000 },
-    { type: "interestTold", askedAtMs: 1, interest },
-    { type: "interestTold", askedAtMs: 2, interest },
+    { type: "interestReply", askedAtMs: 1, interest },
+    { type: "interestReply", askedAtMs: 2, interest },
     { type: "interestAdded", number: 3, mark: 0 },
     { type: "interestAdded", number: 4, mark: Buffer.from("new") },
     { type: "interestHeard", number: 4 },

@@ -67,7 +67,7 @@ test("after a standstill the cluster looks at the clock before anybody is served
   const node = bareNode(scope, { "cluster-enabled": "yes" });
   const client = new Peer(node);
   client.ask("PING");
-  const looks = spyOn(node.cluster!, "tellReplication");
+  const looks = spyOn(node.cluster!, "reportReplication");
   client.ask("PING");
   expect(looks).toHaveBeenCalledTimes(0);
   node.memory.nowMs -= 5000;
