@@ -5,7 +5,7 @@ import { Scope } from "../test/support/cleanup.ts";
 import { Client } from "../test/support/client.ts";
 import type { Argument } from "../test/support/resp.ts";
 import { feed } from "./feed.ts";
-import { infoField, keysHeld, ourTarget, redisTarget, type Target } from "./load.ts";
+import { infoField, countKeys, ourTarget, redisTarget, type Target } from "./load.ts";
 import type { Findings, Options } from "./report.ts";
 
 const POLICIES = ["allkeys-lru", "allkeys-lfu", "volatile-lru", "volatile-lfu", "volatile-ttl"] as const;
@@ -66,9 +66,11 @@ async function keptBy(target: Target, policy: Policy, keys: number): Promise<Kep
     await feed(target.port, sets(keys, Math.floor(keys * 2.5), policy));
     const evicted = (await infoField(target.port, "stats", "evicted_keys")) - before;
     await client.ok("CONFIG", "SET", "maxmemory", 0);
-    const held = await keysHeld(target.port);
-    if (evicted === 0 || held === 0)
-      throw new Error(`${target.name} evicted ${evicted} keys and has ${held} left; both must be above 0`);
+    const keyCount = await countKeys(target.port);
+    if (evicted === 0 || keyCount === 0)
+      throw new Error(
+        `${target.name} evicted ${evicted} keys and has ${keyCount} left; both must be above 0`,
+      );
     const misses = await infoField(target.port, "stats", "keyspace_misses");
     await feed(target.port, looks(keys));
     const gone = (await infoField(target.port, "stats", "keyspace_misses")) - misses;

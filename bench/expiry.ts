@@ -4,7 +4,7 @@ import { Scope } from "../test/support/cleanup.ts";
 import { Random } from "../test/support/random.ts";
 import type { Argument } from "../test/support/resp.ts";
 import { feed } from "./feed.ts";
-import { keysHeld, ourTarget, redisTarget, type Target } from "./load.ts";
+import { countKeys, ourTarget, redisTarget, type Target } from "./load.ts";
 import { waitsDuring } from "./probe.ts";
 import type { Findings, Options } from "./report.ts";
 
@@ -44,10 +44,10 @@ async function measure(target: Target, keys: number, spanMs: number): Promise<Fo
     let alive = keys;
     while (alive > keys / 10) {
       await Bun.sleep(LOOK_MS);
-      const held = await keysHeld(target.port);
+      const keyCount = await countKeys(target.port);
       const now = Date.now();
       alive = deaths.length - deaths.findIndex((afterMs) => firstMs + afterMs > now);
-      if (alive <= keys) share = Math.max(share, (held - alive) / held);
+      if (alive <= keys) share = Math.max(share, (keyCount - alive) / keyCount);
     }
   });
   return { share, worstMs: waits.worstMs, p999Ms: waits.p999Ms };

@@ -175,7 +175,7 @@ export async function infoField(port: number, section: string, field: string): P
   }
 }
 
-export async function keysHeld(port: number): Promise<number> {
+export async function countKeys(port: number): Promise<number> {
   const client = await Client.open(port);
   try {
     return Number(await client.ask("DBSIZE"));

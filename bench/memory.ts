@@ -1,6 +1,6 @@
 // Benchmark: resident memory per string key, compared with redis-server.
 import { Scope } from "../test/support/cleanup.ts";
-import { fill, keysHeld, ourTarget, redisTarget, steadyBytes, type Target, VALUE_BYTES } from "./load.ts";
+import { fill, countKeys, ourTarget, redisTarget, steadyBytes, type Target, VALUE_BYTES } from "./load.ts";
 import { type Findings, type Options, ratio } from "./report.ts";
 
 const KEY_BYTES = 16;
@@ -21,8 +21,8 @@ async function costOf(target: Target, keys: number): Promise<Cost> {
   const before = await steadyBytes(target.pid);
   await fill(target, keys);
   const after = await steadyBytes(target.pid);
-  const held = await keysHeld(target.port);
-  if (held !== keys) throw new Error(`${target.name} has ${held} keys, expected ${keys}`);
+  const keyCount = await countKeys(target.port);
+  if (keyCount !== keys) throw new Error(`${target.name} has ${keyCount} keys, expected ${keys}`);
   return { name: target.name, bytes: (after - before) / (keys - WARM_KEYS), whole: after };
 }
 

@@ -11,7 +11,7 @@ import { tagsFor } from "../test/support/load/slots.ts";
 import { moveWhole, ownsSlot } from "../test/support/whole-slots.ts";
 import { startOurs, startRedis } from "../test/support/servers.ts";
 import { feed } from "./feed.ts";
-import { keysHeld, processorMs, steadyBytes } from "./load.ts";
+import { countKeys, processorMs, steadyBytes } from "./load.ts";
 import { Masters } from "./masters.ts";
 import { waitsDuring } from "./probe.ts";
 import { compact, type Findings, median, type Options, pairedRatio, type Table, times } from "./report.ts";
@@ -85,7 +85,7 @@ async function moveKeys({ start, move }: Mover, slots: number): Promise<Move> {
     await move(masters, slots, 1);
     const seconds = (performance.now() - beginMs) / 1000;
     const extra = (peak() - fullBytes) / (fullBytes - emptyBytes);
-    const keys = await keysHeld(masters.target.port);
+    const keys = await countKeys(masters.target.port);
     return { seconds, keys, extra, processorUs: ((usedMs() - beforeMs) * 1000) / keys };
   } finally {
     await scope.close();

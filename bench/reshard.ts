@@ -7,7 +7,7 @@ import { Client } from "../test/support/client.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
 import type { Argument } from "../test/support/resp.ts";
 import { feed } from "./feed.ts";
-import { keysHeld } from "./load.ts";
+import { countKeys } from "./load.ts";
 import { KINDS, Masters, type Start } from "./masters.ts";
 import { processorMs } from "./load.ts";
 import { waitsDuring } from "./probe.ts";
@@ -47,7 +47,7 @@ async function moveKeys(start: Start, slots: number, pipeline: number): Promise<
     await masters.move(slots, pipeline);
     const seconds = (performance.now() - beginMs) / 1000;
     const used = usedMs().map((ms, i) => ms - before[i]!);
-    const keys = await keysHeld(masters.target.port);
+    const keys = await countKeys(masters.target.port);
     const perKey = (ms: number): number => (ms * 1000) / keys;
     const sourceUs = perKey(used.slice(0, 3).reduce((sum, ms) => sum + ms, 0));
     return { seconds, keys, sourceUs, targetUs: perKey(used[3]!) };

@@ -62,11 +62,11 @@ export function setbit(): i32 {
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
   const at = Entry.value(entry) + byte;
   const shift = 7 - ((<u32>place) & 7);
-  const held = <u32>load<u8>(at);
-  const old = (held >> shift) & 1;
+  const currentByte = <u32>load<u8>(at);
+  const old = (currentByte >> shift) & 1;
   replyInteger(old);
   if (!hasGrown && old == bit) return 0;
-  store<u8>(at, (held & ~(1 << shift)) | (bit << shift));
+  store<u8>(at, (currentByte & ~(1 << shift)) | (bit << shift));
   Events.changed(EVENT_SETBIT, Args.ptr(1), Args.length(1));
   return 1;
 }

@@ -202,8 +202,8 @@ function fieldOf(bytes: usize, length: u32): i64 {
     const byte = <u32>(at >> 3);
     const room = 8 - ((<u32>at) & 7);
     const part = min(room, left);
-    const held = byte < length ? <u32>load<u8>(bytes + byte) : 0;
-    value = (value << part) | ((held >> (room - part)) & ((1 << part) - 1));
+    const currentByte = byte < length ? <u32>load<u8>(bytes + byte) : 0;
+    value = (value << part) | ((currentByte >> (room - part)) & ((1 << part) - 1));
     at += part;
     left -= part;
   }

@@ -18,7 +18,7 @@ import {
   foundCell,
   foundLeaf,
 } from "./idtree";
-import { freeHeld, leaveNode } from "./idrelease";
+import { freeCellListpack, leaveNode } from "./idrelease";
 
 /** Initial capacity of the root leaf, in cells. It doubles as needed. */
 const FIRST_CELLS: u32 = 2;
@@ -248,7 +248,7 @@ export function dropBefore(tree: usize): void {
   const size = IdTree.cellBytes(tree);
   const height = IdTree.height(tree);
   let gone = foundCell;
-  for (let i: u32 = 0; i < foundCell; i++) freeHeld(IdNode.cell(foundLeaf, i, size), size);
+  for (let i: u32 = 0; i < foundCell; i++) freeCellListpack(IdNode.cell(foundLeaf, i, size), size);
   closeCells(foundLeaf, 0, foundCell, size);
   let below = foundLeaf;
   for (let level = height; level > 0; level--) {

@@ -34,8 +34,8 @@ function copyNode(node: usize, height: u32, size: u32): usize {
   memory.copy(copy, node, NODE_HEAD + count * cellBytes);
   if (height == 0 && size != INNER_CELL) return copy;
   for (let i: u32 = 0; i < count; i++) {
-    const held = IdNode.child(node, i);
-    const twin = height == 0 ? copyPack(held, 0) : copyNode(held, height - 1, size);
+    const child = IdNode.child(node, i);
+    const twin = height == 0 ? copyPack(child, 0) : copyNode(child, height - 1, size);
     if (twin == 0) isWhole = false;
     else IdNode.setChild(copy, i, twin);
     if (isWhole) continue;
@@ -59,16 +59,16 @@ export function idBytes(tree: usize, samples: u32): f64 {
   const size = IdTree.cellBytes(tree);
   const nodes = <f64>sizeOf(leaf) * max<f64>(1, <f64>count / <f64>IdNode.count(leaf));
   if (size != INNER_CELL) return nodes;
-  if (samples == 0) return nodes + heldBytes(IdTree.root(tree), IdTree.height(tree));
+  if (samples == 0) return nodes + listpackBytes(IdTree.root(tree), IdTree.height(tree));
   for (; seen < samples && seen < IdNode.count(leaf); seen++) bytes += sizeOf(IdNode.child(leaf, seen));
   return nodes + (bytes * <f64>count) / <f64>seen;
 }
 
-function heldBytes(node: usize, height: u32): f64 {
+function listpackBytes(node: usize, height: u32): f64 {
   let bytes: f64 = 0;
   for (let i: u32 = 0; i < IdNode.count(node); i++) {
-    const held = IdNode.child(node, i);
-    bytes += height == 0 ? <f64>sizeOf(held) : heldBytes(held, height - 1);
+    const child = IdNode.child(node, i);
+    bytes += height == 0 ? <f64>sizeOf(child) : listpackBytes(child, height - 1);
   }
   return bytes;
 }

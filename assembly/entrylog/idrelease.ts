@@ -29,7 +29,7 @@ export function leaveNode(tree: usize, node: usize, height: u32): void {
 }
 
 /** Frees the listpack that a leaf cell points to. Does nothing for trees without listpacks. */
-export function freeHeld(cell: usize, size: u32): void {
+export function freeCellListpack(cell: usize, size: u32): void {
   if (size == INNER_CELL) free(load<u32>(cell, ID_BYTES));
 }
 
@@ -65,7 +65,7 @@ export function releaseIds(tree: usize, budget: i32): i32 {
     }
     if (size == INNER_CELL && level == IdTree.height(tree)) {
       let count = IdNode.count(node);
-      for (; count > 0 && left > 0; left--) freeHeld(IdNode.cell(node, --count, size), size);
+      for (; count > 0 && left > 0; left--) freeCellListpack(IdNode.cell(node, --count, size), size);
       IdNode.setCount(node, count);
       if (count > 0) break;
     }

@@ -22,14 +22,14 @@ export function estimateRegisters(): u64 {
   memory.fill(COUNTS, 0, 4 * TABLE);
   let empty: u32 = 0;
   for (let at = REGISTERS; at < REGISTERS + REGISTER_COUNT; at += 64) {
-    let held = heldAt(at);
-    const count = <u32>popcnt(held);
+    let nonzero = nonzeroMask(at);
+    const count = <u32>popcnt(nonzero);
     if (count > FEW) {
       for (let i: usize = 0; i < 64; i += 8) countEight(load<u64>(at + i));
       continue;
     }
     empty += 64 - count;
-    for (; held != 0; held &= held - 1) Counts.add(0, <u32>load<u8>(at + <usize>ctz(held)), 1);
+    for (; nonzero != 0; nonzero &= nonzero - 1) Counts.add(0, <u32>load<u8>(at + <usize>ctz(nonzero)), 1);
   }
   Counts.add(0, 0, empty);
   for (let rank: u32 = 0; rank < 64; rank++)
@@ -38,7 +38,7 @@ export function estimateRegisters(): u64 {
 }
 
 /** Returns a bitmask of the nonzero registers among the 64 at `at`. Bit 0 is the first register. */
-function heldAt(at: usize): u64 {
+function nonzeroMask(at: usize): u64 {
   const zero = i8x16.splat(0);
   const low =
     i8x16.bitmask(i8x16.ne(v128.load(at), zero)) | (i8x16.bitmask(i8x16.ne(v128.load(at, 16), zero)) << 16);

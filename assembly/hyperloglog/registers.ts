@@ -16,9 +16,9 @@ export function raiseDense(hll: usize, index: u32, rank: u32): bool {
   const shift = bit & 7;
   // A register that starts in the top two or four bits of a byte continues in the next byte.
   const isSplit = shift > 2;
-  const held = (<u32>load<u8>(at)) | (isSplit ? (<u32>load<u8>(at, 1)) << 8 : 0);
-  if (((held >> shift) & 63) >= rank) return false;
-  const raised = (held & ~(63 << shift)) | (rank << shift);
+  const bits = (<u32>load<u8>(at)) | (isSplit ? (<u32>load<u8>(at, 1)) << 8 : 0);
+  if (((bits >> shift) & 63) >= rank) return false;
+  const raised = (bits & ~(63 << shift)) | (rank << shift);
   store<u8>(at, raised);
   if (isSplit) store<u8>(at, raised >> 8, 1);
   return true;

@@ -168,9 +168,9 @@ export function raiseSparse(index: u32, rank: u32): i32 {
   }
   if (seekAt == 0) Draft.rewind();
   if (at >= end) return DAMAGED;
-  const held = Run.rank(at);
-  if (held >= rank) return 0;
-  if (!replaceRun(at, end, held, index - first, rank, first + count - 1 - index)) return TOO_DENSE;
+  const oldRank = Run.rank(at);
+  if (oldRank >= rank) return 0;
+  if (!replaceRun(at, end, oldRank, index - first, rank, first + count - 1 - index)) return TOO_DENSE;
   joinRuns(before == 0 ? DRAFT + HLL_HEAD : before);
   return 1;
 }
@@ -181,9 +181,9 @@ const PARTS: usize = memory.data(8);
  * Splits a run into `low` unchanged registers, one register with value `rank`, and `high` unchanged
  * registers. Returns false if the result would exceed hll-sparse-max-bytes.
  */
-function replaceRun(at: usize, end: usize, held: u32, low: u32, rank: u32, high: u32): bool {
+function replaceRun(at: usize, end: usize, oldRank: u32, low: u32, rank: u32, high: u32): bool {
   const next = Run.next(at);
-  const parts = writeRun(writeRun(writeRun(PARTS, held, low), rank, 1), held, high);
+  const parts = writeRun(writeRun(writeRun(PARTS, oldRank, low), rank, 1), oldRank, high);
   const size = parts - PARTS;
   const grown = <i32>size - <i32>(next - at);
   if (grown > 0 && length + grown > load<u32>(STATE_HLL_SPARSE_MAX_BYTES)) return false;

@@ -153,9 +153,9 @@ function typeOf(type: u32): u32 {
  * @returns 0 on success, RDB_PAYLOAD_DAMAGED, RDB_PAYLOAD_OTHER_TYPE or REFUSED_OUT_OF_MEMORY
  */
 export function rdbOpen(type: u32, key: usize, keyLength: u32, expireAtMs: f64, isKept: bool): i32 {
-  const held = typeOf(type);
-  if (held == 0) return isForeign(type) ? RDB_PAYLOAD_OTHER_TYPE : RDB_PAYLOAD_DAMAGED;
-  const entry = newBuilt(held, key, keyLength, expireAtMs);
+  const valueType = typeOf(type);
+  if (valueType == 0) return isForeign(type) ? RDB_PAYLOAD_OTHER_TYPE : RDB_PAYLOAD_DAMAGED;
+  const entry = newBuilt(valueType, key, keyLength, expireAtMs);
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
   const value = alloc(VALUE_BYTES);
   if (value == 0) {

@@ -54,20 +54,20 @@ let textLength: u32 = 0;
 
 /** Returns the RDB type under which an entry's value is written. */
 export function rdbTypeOf(entry: usize): u32 {
-  const held = Entry.encoding(entry);
+  const encoding = Entry.encoding(entry);
   switch (Entry.type(entry)) {
     case TYPE_STRING:
       return RDB_TYPE_STRING;
     case TYPE_LIST:
       return RDB_TYPE_LIST_QUICKLIST_2;
     case TYPE_SET:
-      return held == ENCODING_INTSET ? RDB_TYPE_SET_INTSET : RDB_TYPE_SET;
+      return encoding == ENCODING_INTSET ? RDB_TYPE_SET_INTSET : RDB_TYPE_SET;
     case TYPE_HASH:
-      return held == ENCODING_LISTPACK ? RDB_TYPE_HASH_LISTPACK : RDB_TYPE_HASH;
+      return encoding == ENCODING_LISTPACK ? RDB_TYPE_HASH_LISTPACK : RDB_TYPE_HASH;
     case TYPE_STREAM:
       return RDB_TYPE_STREAM_2;
     default:
-      return held == ENCODING_LISTPACK ? RDB_TYPE_ZSET_LISTPACK : RDB_TYPE_ZSET_2;
+      return encoding == ENCODING_LISTPACK ? RDB_TYPE_ZSET_LISTPACK : RDB_TYPE_ZSET_2;
   }
 }
 

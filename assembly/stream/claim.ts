@@ -221,7 +221,7 @@ const MOST: i64 = i64.MAX_VALUE / 16;
  * Redis allocates 16 bytes per unit of COUNT up front. Above this COUNT that exceeds any address space, so
  * Redis replies with an error.
  */
-const MOST_HELD: i64 = 1 << 43;
+const MAX_ALLOCATABLE_COUNT: i64 = 1 << 43;
 
 /** XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID] */
 export function xautoclaim(): i32 {
@@ -247,7 +247,7 @@ export function xautoclaim(): i32 {
   if (wrongType < 0) return wrongType;
   const group = requestedGroup();
   if (group == 0) return refused;
-  if (count > MOST_HELD) return REFUSED_AUTOCLAIM_ROOM;
+  if (count > MAX_ALLOCATABLE_COUNT) return REFUSED_AUTOCLAIM_ROOM;
   deliveredAt = nowMs();
   deliveries = -1;
   return claimFrom(group, idMs, idSeq, leastIdle, count);

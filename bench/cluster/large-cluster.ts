@@ -151,11 +151,11 @@ export class LargeCluster {
   }
 
   /** Runs until the condition is true and returns the elapsed virtual milliseconds. Throws on timeout. */
-  runUntil(holds: () => boolean, withinMs: number): number {
+  runUntil(condition: () => boolean, withinMs: number): number {
     const startMs = this.nowMs;
-    while (!holds()) {
+    while (!condition()) {
       if (this.nowMs - startMs > withinMs)
-        throw new Error(`condition not met within ${withinMs} ms: ${holds.toString()}`);
+        throw new Error(`condition not met within ${withinMs} ms: ${condition.toString()}`);
       this.run(TICK_MS / 2);
     }
     return this.nowMs - startMs;

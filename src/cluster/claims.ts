@@ -137,7 +137,7 @@ export function takeClaim(
     if (owner !== undefined && owner === mySeat) lost.push(slot);
     slots.assign(slot, claimant);
     if (claimant === mySeat) slots.unmarkGiven(slot);
-    if (isImported || holdsStray(step, slot, owner)) openImport(step, slot, claimant.id);
+    if (isImported || hasUnownedKeys(step, slot, owner)) openImport(step, slot, claimant.id);
     changed = true;
   });
   // Mark the slots that the claimant owns but no longer claims. Ignore packets with an outdated configEpoch.
@@ -199,7 +199,7 @@ function settleLoss(step: StepContext, loss: Loss): void {
     noteTakenSlots(step, claimant, lost.length);
   const isUpToDate = state.current && !isReplaced && state.replacedTicks === 0;
   const kept = withKeys.filter((slot) => isUpToDate || keepsKeys(step, slot));
-  const mustStay = kept.length > 0 || (isUpToDate && holdsImported(step));
+  const mustStay = kept.length > 0 || (isUpToDate && hasImportedKeys(step));
   if (isLast && !mustStay) {
     if (isBeingReplaced(state)) rejoinShard(step);
     else if (state.options.allowReplicaMigration || isWholeClaim) {
@@ -234,13 +234,17 @@ function replacesSource({ state }: StepContext, slot: number, claimed: SlotBitma
  * Returns true if this master has keys in a slot that had no owner. The caller sets the slot to importing, as
  * at a restart, so that the keys can be found.
  */
-function holdsStray({ state, keyspace }: StepContext, slot: number, owner: ClusterNode | undefined): boolean {
+function hasUnownedKeys(
+  { state, keyspace }: StepContext,
+  slot: number,
+  owner: ClusterNode | undefined,
+): boolean {
   if (owner !== undefined || state.slots.unverified.has(slot)) return false;
   return isMaster(state.myself) && !state.solo && keyspace.countKeysInSlot(slot) > 0;
 }
 
 /** Returns true if an importing slot contains keys. This node would lose them by becoming a replica. */
-export function holdsImported({ state, keyspace }: StepContext): boolean {
+export function hasImportedKeys({ state, keyspace }: StepContext): boolean {
   for (const slot of state.slots.importing.keys()) if (keyspace.countKeysInSlot(slot) > 0) return true;
   return false;
 }

@@ -15,7 +15,7 @@ const REJOIN_MAX_MS = 5000;
 
 export class Health {
   #minorityAtMs = -REJOIN_MAX_MS;
-  #holding: boolean;
+  #isWaitingForPeers: boolean;
 
   /**
    * @param restarted true if this node restarted as a master with slots, so its saved state may be outdated
@@ -24,7 +24,7 @@ export class Health {
     private startedAtMs: number,
     restarted: boolean,
   ) {
-    this.#holding = restarted;
+    this.#isWaitingForPeers = restarted;
   }
 
   /**
@@ -37,7 +37,7 @@ export class Health {
     state.wokeAtMs = step.nowMs;
     if (!isMaster(state.myself) || state.myself.slotCount === 0 || state.nodes.size === 1) return;
     this.startedAtMs = step.nowMs;
-    this.#holding = true;
+    this.#isWaitingForPeers = true;
     state.current = false;
     step.notes.health = true;
     for (const node of state.peers()) {
@@ -53,7 +53,7 @@ export class Health {
   update(step: StepContext): boolean {
     const { state, nowMs } = step;
     const reachable = countMasters(step);
-    if (this.#holdsBack(step) || state.recovery !== undefined || isAwaitingCandidates(state)) {
+    if (this.#waitForPeers(step) || state.recovery !== undefined || isAwaitingCandidates(state)) {
       state.current = false;
       if (state.ok) {
         state.ok = false;
@@ -85,15 +85,16 @@ export class Health {
    * when every known node that has not failed has replied (a new owner would be among them), or after
    * RESTART_DELAY_MS.
    */
-  #holdsBack(step: StepContext): boolean {
-    if (!this.#holding) return false;
+  #waitForPeers(step: StepContext): boolean {
+    if (!this.#isWaitingForPeers) return false;
     const { state, nowMs } = step;
     let allSpoke = true;
     for (const node of state.peers()) {
       if (node.pongReceivedAtMs < this.startedAtMs && !hasFailed(node)) allSpoke = false;
     }
-    this.#holding = isMaster(state.myself) && !allSpoke && nowMs - this.startedAtMs < RESTART_DELAY_MS;
-    return this.#holding;
+    this.#isWaitingForPeers =
+      isMaster(state.myself) && !allSpoke && nowMs - this.startedAtMs < RESTART_DELAY_MS;
+    return this.#isWaitingForPeers;
   }
 }
 

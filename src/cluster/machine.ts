@@ -134,7 +134,7 @@ class Machine implements ClusterMachine {
   /** Warnings already logged about rejected links. */
   readonly #complaints = new Set<string>();
   /** True if nothing may be announced before `#repeatAtTick` (see `becomeReplicaOf`). */
-  #isHeldBack = false;
+  #isAnnouncementDelayed = false;
 
   constructor(
     saved: NodesConf,
@@ -386,17 +386,17 @@ class Machine implements ClusterMachine {
     if (step.allowance <= 0) return;
     if (notes.announceLater) {
       notes.announceLater = false;
-      this.#isHeldBack = true;
+      this.#isAnnouncementDelayed = true;
       this.#echoAtTick = this.#ticks + ECHO_TICKS;
     }
-    if (notes.announce && !this.#isHeldBack) {
+    if (notes.announce && !this.#isAnnouncementDelayed) {
       notes.announce = false;
       this.#echoAtTick = this.#ticks + ECHO_TICKS;
       broadcastPong(step);
     } else if (this.#echoAtTick !== 0 && this.#ticks >= this.#echoAtTick) {
       notes.announce = false;
-      broadcastPong(step, this.#isHeldBack ? undefined : withTwoLinks(this.state));
-      this.#isHeldBack = false;
+      broadcastPong(step, this.#isAnnouncementDelayed ? undefined : withTwoLinks(this.state));
+      this.#isAnnouncementDelayed = false;
       this.#echoAtTick = 0;
     } else if (notes.news) sendNews(step);
     notes.news = false;

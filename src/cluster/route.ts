@@ -58,10 +58,10 @@ export type Verdict =
   | { readonly type: "moved" | "ask"; readonly slot: number; readonly host: string; readonly port: number }
   | { readonly type: "tryAgain" | "crossSlot" | "unbound" | "down" | "downForWrites" }
   /** The slot is in an ownership transfer. The request is postponed and routed again later. */
-  | { readonly type: "held" };
+  | { readonly type: "postponed" };
 
 /** A verdict that can be acted on immediately. */
-export type Settled = Exclude<Verdict, { type: "held" }>;
+export type Settled = Exclude<Verdict, { type: "postponed" }>;
 
 const HERE: Settled = { type: "here" };
 
@@ -97,7 +97,7 @@ function reasonDown(state: RoutingState, request: RouteRequest): Verdict | undef
 function routeOpen(state: RoutingState, owner: ClusterNode, request: RouteRequest): Verdict | undefined {
   const { migrating, importing } = state.slots;
   const { slot } = request;
-  if (owner === state.myself && state.slots.leaving.has(slot)) return { type: "held" };
+  if (owner === state.myself && state.slots.leaving.has(slot)) return { type: "postponed" };
   const target = owner === state.myself ? migrating.get(slot) : undefined;
   const isImporting = target === undefined && importing.has(slot);
   if (target === undefined && !isImporting) return undefined;

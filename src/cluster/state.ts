@@ -25,7 +25,7 @@ import {
   type ClusterNode,
 } from "./node.ts";
 import { intern } from "./interning.ts";
-import type { Holdings } from "./failover/heirs/recovery.ts";
+import type { ReplicaStatuses } from "./failover/heirs/recovery.ts";
 import { NodeMap } from "./node-map.ts";
 import type { Reservation } from "./requests/reservations.ts";
 import type { ClusterOptions, Random } from "./options.ts";
@@ -280,7 +280,7 @@ export class ClusterState {
    * The replication status reported by each sibling replica, and when siblings were last asked; 0 = not asked
    * (see failover/write-acks/eligibility.ts).
    */
-  readonly siblingStatuses: Holdings = new Map();
+  readonly siblingStatuses: ReplicaStatuses = new Map();
   askedSiblingsAtMs = 0;
   /** Replies to status requests sent before this time are ignored. */
   siblingStatusesSinceMs = 0;
@@ -289,7 +289,7 @@ export class ClusterState {
    * Set while a restarted master collects its replicas' statuses before it serves (see
    * failover/write-acks/recovery.ts).
    */
-  recovery: Holdings | undefined;
+  recovery: ReplicaStatuses | undefined;
   replication = NOTHING_REPLICATED;
   myself: ClusterNode;
 

@@ -37,7 +37,7 @@ export const monotonicMs = (): number => elapsedMs() + aheadMs;
 export const processMs = (): number => elapsedMs();
 
 /** Blocks this thread, and with it every node in the process, for `ms` milliseconds. */
-export function holdMs(ms: number): void {
+export function blockMs(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 

@@ -39,7 +39,7 @@ let known: readonly string[] = [];
  * longer time slice, any thread that wakes up preempts it (Linux 6.12 and later, man 2 sched_setattr). A new
  * node still warms up equally fast.
  */
-export function holdBackCompilers(): void {
+export function deprioritizeJitThreads(): void {
   if (libc === undefined || calls === undefined || monotonicMs() - lookedAtMs < LOOK_EVERY_MS) return;
   lookedAtMs = monotonicMs();
   try {

@@ -129,7 +129,7 @@ export class Connection implements Outlet, Resource, SocketUser {
    */
   #unread: Uint8Array[] = [];
   #isPaused = false;
-  #isHeldBack = false;
+  #isInputPaused = false;
   #finishing = false;
   /** True once `finish` was called and `output` has released all data for this connection. */
   #hasWrittenAll = false;
@@ -286,23 +286,28 @@ export class Connection implements Outlet, Resource, SocketUser {
     if (this.#closed) return;
     if (this.#finishing) return this.#discard(chunk.length);
     const user = this.#user;
-    if (user !== undefined && this.#unread.length === 0 && chunk.length <= PIECE_BYTES && !this.#isHeldBack)
+    if (
+      user !== undefined &&
+      this.#unread.length === 0 &&
+      chunk.length <= PIECE_BYTES &&
+      !this.#isInputPaused
+    )
       return user.received(chunk);
     this.#unread.push(chunk);
-    if (user === undefined || this.#isHeldBack) this.#pause();
+    if (user === undefined || this.#isInputPaused) this.#pause();
     else if (this.#unread.length === 1) this.#deliver();
   }
 
   readonly #deliver = (): void => {
     const endUs = monotonicUs() + TIME_SLICE_US;
     for (let chunk = this.#unread[0]; chunk !== undefined; chunk = this.#unread[0]) {
-      if (this.#isHeldBack) return;
+      if (this.#isInputPaused) return;
       if (monotonicUs() >= endUs) return this.#deliverLater();
       if (chunk.length > PIECE_BYTES) this.#unread[0] = chunk.subarray(PIECE_BYTES);
       else this.#unread.shift();
       this.#user?.received(chunk.subarray(0, PIECE_BYTES));
     }
-    if (!this.#finishing && !this.#isHeldBack) this.#resume();
+    if (!this.#finishing && !this.#isInputPaused) this.#resume();
     if (this.#peerEnded) this.wasEnded();
   };
 
@@ -315,14 +320,14 @@ export class Connection implements Outlet, Resource, SocketUser {
    * Stops delivering input until `resumeInput`. Data from the peer, including its EOF, stays in the kernel's
    * buffer.
    */
-  holdBack(): void {
-    this.#isHeldBack = true;
+  pauseInput(): void {
+    this.#isInputPaused = true;
     this.#pause();
   }
 
   letGo(): void {
-    if (!this.#isHeldBack) return;
-    this.#isHeldBack = false;
+    if (!this.#isInputPaused) return;
+    this.#isInputPaused = false;
     if (this.#unread.length > 0) this.#deliverLater();
     else this.#resume();
   }

@@ -101,7 +101,7 @@ export class SlotExport {
   message = "";
   /** How long the slots were paused, in milliseconds. */
   pauseMs = 0;
-  #heldAtMs = 0;
+  #pausedAtMs = 0;
   #heardAtMs: number;
   #followsSinceMs = 0;
   #marks = 0;
@@ -130,7 +130,7 @@ export class SlotExport {
     public phase: ExportPhase = "connecting",
   ) {
     this.#heardAtMs = nowMs;
-    if (phase === "doubting") this.#heldAtMs = nowMs;
+    if (phase === "doubting") this.#pausedAtMs = nowMs;
   }
 
   get isOver(): boolean {
@@ -223,7 +223,7 @@ export class SlotExport {
         if (mark !== `:${this.#marks}`) return;
         this.#epoch = Number(reserved);
         const seconds = (this.#nowMs - this.#followsSinceMs) / 1000;
-        if (behindBytes <= NEARLY_ALL_BYTES * 2 ** Math.min(seconds, 20)) return this.#hold();
+        if (behindBytes <= NEARLY_ALL_BYTES * 2 ** Math.min(seconds, 20)) return this.#pauseSlots();
         return this.#mark();
       }
       default:
@@ -270,8 +270,8 @@ export class SlotExport {
     this.#say("MARK", ++this.#marks);
   }
 
-  #hold(): void {
-    this.#heldAtMs = this.#nowMs;
+  #pauseSlots(): void {
+    this.#pausedAtMs = this.#nowMs;
     this.phase = "holding";
     this.#do({ type: "hold", epoch: this.#epoch });
   }
@@ -292,7 +292,7 @@ export class SlotExport {
 
   #end(as: "done" | "failed" | "cancelled", message: string): void {
     const { phase } = this;
-    if (this.#heldAtMs > 0) this.pauseMs = Math.round(this.#nowMs - this.#heldAtMs);
+    if (this.#pausedAtMs > 0) this.pauseMs = Math.round(this.#nowMs - this.#pausedAtMs);
     this.phase = as;
     this.message = message;
     // The release has no effect if the cluster state machine has already transferred or reclaimed the slots.

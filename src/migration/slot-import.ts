@@ -62,7 +62,7 @@ export type ImportEffect =
 
 /** Timeouts for lagging replicas. The shorter one applies while the slots are paused. */
 const FOLLOW_MS = 1000;
-const FOLLOW_HELD_MS = 100;
+const PAUSED_REPLICA_TIMEOUT_MS = 100;
 /** The import is aborted if the source sends nothing for this long. */
 const SILENCE_MS = 10_000;
 /** Timeout for the masters' votes. It expires shortly before the source would time out. */
@@ -121,7 +121,7 @@ export class SlotImport {
         if (this.#isLate(nowMs)) return;
         this.phase = "taking";
         this.#epoch = event.epoch;
-        return this.#await({ epoch: event.epoch }, FOLLOW_HELD_MS);
+        return this.#await({ epoch: event.epoch }, PAUSED_REPLICA_TIMEOUT_MS);
       case "followed":
         return this.#followed(nowMs);
       case "reserved":
@@ -185,7 +185,7 @@ export class SlotImport {
   #goOnWaiting(nowMs: number): void {
     const awaited = this.#awaited;
     if (awaited === undefined || ("epoch" in awaited && this.#isLate(nowMs))) return;
-    this.#effects.push({ type: "say", line: "" }, { type: "follow", withinMs: FOLLOW_HELD_MS });
+    this.#effects.push({ type: "say", line: "" }, { type: "follow", withinMs: PAUSED_REPLICA_TIMEOUT_MS });
   }
 
   #isLate(nowMs: number): boolean {

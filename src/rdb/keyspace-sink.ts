@@ -95,7 +95,7 @@ export class KeyspaceSink implements RdbSink {
     return {
       take: (said, from) => {
         const database = options.database ?? said;
-        if (!holdsKeys(parts, database)) return from;
+        if (!canStoreKeys(parts, database)) return from;
         const rest = { ptr: ptr + from, length: length - from };
         const { taken, count } = parts.rdb.loadKeys(rest, database, liveFromMs);
         this.keys += count;
@@ -124,12 +124,12 @@ export class KeyspaceSink implements RdbSink {
   }
 
   #keeps(about: RdbKey): boolean {
-    if (!holdsKeys(this.parts, about.database)) throw beyond(this.parts, about.database);
+    if (!canStoreKeys(this.parts, about.database)) throw beyond(this.parts, about.database);
     return this.options.keeps?.(about) ?? true;
   }
 }
 
-function holdsKeys(parts: KeyspaceParts, database: number): boolean {
+function canStoreKeys(parts: KeyspaceParts, database: number): boolean {
   return hiddenName(database) !== undefined || isDatabase(parts, database);
 }
 

@@ -100,9 +100,9 @@ interface Former {
 const NOBODY: InSyncReplicas = { copies: 0, epoch: 0, sessions: new Map() };
 
 /** Master-side state: the current in-sync replica set and the committed offset. */
-export class HeldWrites {
+export class CommitTracker {
   /** The replication stream is committed up to this offset. */
-  heldTo = 0;
+  committedOffset = 0;
   /** The most recent offset range that contains no writes. */
   #idle = { from: 0, to: 0 };
   #inSyncReplicas = NOBODY;
@@ -130,7 +130,7 @@ export class HeldWrites {
     this.#former = [];
     // The old master and this node both have everything up to `offset`, which is enough when `requiredAcks`
     // is 1.
-    this.heldTo = this.#inSyncReplicas.copies > 1 ? 0 : offset;
+    this.committedOffset = this.#inSyncReplicas.copies > 1 ? 0 : offset;
   }
 
   /** The set that was announced last; undefined if there is none. */
@@ -184,7 +184,8 @@ export class HeldWrites {
   }
 
   #passIdle(): void {
-    if (this.heldTo >= this.#idle.from) this.heldTo = Math.max(this.heldTo, this.#idle.to);
+    if (this.committedOffset >= this.#idle.from)
+      this.committedOffset = Math.max(this.committedOffset, this.#idle.to);
   }
 
   /** Recomputes the committed offset. Returns true if it advanced. */
@@ -196,9 +197,9 @@ export class HeldWrites {
       .filter(({ member }) => isAmong(this.#inSyncReplicas, member))
       .map(({ ackOffset }) => ackOffset)
       .toSorted((a, b) => b - a);
-    const held = copies === 0 ? 0 : (offsets[copies - 1] ?? 0);
-    if (held <= this.heldTo) return false;
-    this.heldTo = held;
+    const committed = copies === 0 ? 0 : (offsets[copies - 1] ?? 0);
+    if (committed <= this.committedOffset) return false;
+    this.committedOffset = committed;
     this.#passIdle();
     return true;
   }

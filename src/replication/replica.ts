@@ -40,15 +40,15 @@ const LINE_LIMIT = 65536;
  * Maximum bytes of the replication stream buffered while the RDB loads. Equals a master's default output
  * buffer limit for replicas.
  */
-const HELD_LIMIT = 256 << 20;
+const BUFFER_LIMIT_BYTES = 256 << 20;
 const LF = 10;
 
 export class ReplicaMachine {
   #phase: Phase = { name: "idle" };
   #master: { host: string; port: number } | undefined;
   #line: Uint8Array = new Uint8Array(0);
-  #held: Uint8Array[] = [];
-  #heldBytes = 0;
+  #buffered: Uint8Array[] = [];
+  #bufferedBytes = 0;
   /** Why the link was lost or must be closed. Handled after the RDB has been loaded. */
   #lost: string | undefined;
   #retryMs = RETRY_FIRST_MS;
@@ -60,7 +60,7 @@ export class ReplicaMachine {
 
   constructor(
     private readonly around: ReplicaSurroundings,
-    private readonly heldLimit = HELD_LIMIT,
+    private readonly bufferLimitBytes = BUFFER_LIMIT_BYTES,
   ) {}
 
   get master(): { readonly host: string; readonly port: number } | undefined {
@@ -205,7 +205,7 @@ export class ReplicaMachine {
           rest = this.#copy(phase, rest);
           break;
         case "loading":
-          return this.#hold(rest);
+          return this.#bufferStream(rest);
         case "online":
           this.#effects.push({ type: "stream", bytes: rest });
           return;
@@ -219,10 +219,10 @@ export class ReplicaMachine {
    * Buffers the stream that arrives while the RDB loads. Bytes over the limit are dropped and requested again
    * after a reconnect.
    */
-  #hold(bytes: Uint8Array): void {
+  #bufferStream(bytes: Uint8Array): void {
     if (this.#lost !== undefined) return;
-    this.#heldBytes += bytes.length;
-    if (this.#heldBytes <= this.heldLimit) this.#held.push(bytes.slice());
+    this.#bufferedBytes += bytes.length;
+    if (this.#bufferedBytes <= this.bufferLimitBytes) this.#buffered.push(bytes.slice());
     else this.#lost = "the replication stream exceeded the buffer limit while the RDB was loading";
   }
 
@@ -343,9 +343,9 @@ export class ReplicaMachine {
     this.#log("notice", "MASTER <-> REPLICA sync: Finished with success");
     if (this.#phase.isLastOfLink) return this.#startOver();
     this.#goOnline();
-    for (const bytes of this.#held) this.#effects.push({ type: "stream", bytes });
-    this.#held = [];
-    this.#heldBytes = 0;
+    for (const bytes of this.#buffered) this.#effects.push({ type: "stream", bytes });
+    this.#buffered = [];
+    this.#bufferedBytes = 0;
     if (this.#lost !== undefined) this.#fail(this.#lost, "warning");
   }
 
@@ -382,8 +382,8 @@ export class ReplicaMachine {
 
   #leave(): void {
     if (this.#phase.name === "online") this.#wentDownAtMs = this.#nowMs;
-    this.#held = [];
-    this.#heldBytes = 0;
+    this.#buffered = [];
+    this.#bufferedBytes = 0;
     this.#lost = undefined;
     if (this.#hasLink()) this.#effects.push({ type: "disconnect" });
   }

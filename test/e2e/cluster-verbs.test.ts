@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Answer } from "../support/cluster-cli.ts";
-import { fill, type Held } from "../support/cluster-data.ts";
+import { fill, type ClusterContents } from "../support/cluster-data.ts";
 import { PROMPT_REPLICATION, untilOk } from "../support/cluster.ts";
 import { startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -28,7 +28,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
   const scope = fileScope();
   const twins = new Twins(scope);
   /** What was written into each of the two. */
-  let written: readonly [Held, Held];
+  let written: readonly [ClusterContents, ClusterContents];
 
   const expectWhole = async (): Promise<void> => {
     expect(await twins.changes(written, MASTERS)).toEqual([]);
@@ -45,7 +45,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     written = await twins.both(async (twin) => {
       await untilOk(twin.ports(MASTERS));
       await fill(twin.server("a").port, KEYS_OF_A_FORM);
-      return twin.held(MASTERS);
+      return twin.readContents(MASTERS);
     });
   }, 120_000);
 
@@ -250,7 +250,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
       .flatMap((name) => FORMS.map((form) => `${name}:${form} is new`))
       .toSorted();
     expect((await twins.changes(written, MASTERS)).toSorted()).toEqual([...news, ...news].toSorted());
-    written = await twins.both((twin) => twin.held(MASTERS));
+    written = await twins.both((twin) => twin.readContents(MASTERS));
 
     // What is there already stays, unless it is to be replaced.
     expect(await twins.same("import @a --cluster-from @single")).toContain(
@@ -262,7 +262,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
     expect(await size("single")).toEqual([0, 0]);
     const replaced = "imported:text has another value";
     expect(await twins.changes(written, MASTERS)).toEqual([replaced, replaced]);
-    written = await twins.both((twin) => twin.held(MASTERS));
+    written = await twins.both((twin) => twin.readContents(MASTERS));
   });
 
   test("import knows passwords and refuses nodes of a cluster", async () => {
@@ -281,7 +281,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
       (change) => !change.includes(" expires "),
     );
     expect(restored).toEqual(["imported:text has another value", "imported:text has another value"]);
-    written = await twins.both((twin) => twin.held(MASTERS));
+    written = await twins.both((twin) => twin.readContents(MASTERS));
   });
 
   test("set-timeout reaches every node and its configuration file", async () => {

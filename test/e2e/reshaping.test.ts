@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { ClusterLoad } from "../support/cluster-load.ts";
-import { changes, fill, held } from "../support/cluster-data.ts";
+import { changes, fill, readContents } from "../support/cluster-data.ts";
 import {
   type NodeLine,
   nodesOf,
@@ -50,7 +50,7 @@ test(
     const [a, b, c] = servers as [Server, Server, Server];
     const [d, e] = (await startNodes(scope, { ours: 2 })) as [Server, Server];
     await fill(a.port, 100);
-    const data = await held([a.port, b.port, c.port]);
+    const data = await readContents([a.port, b.port, c.port]);
     const asked = await a.connect();
     await asked.text(
       "FUNCTION",
@@ -66,7 +66,7 @@ test(
     expect(await shares(b)).toEqual({ [a.port]: 4096, [b.port]: 4096, [c.port]: 4096, [d.port]: 4096 });
     await run(a, "add-node", e.port, "--replica-of", d.port);
     await untilReplicating([e.port]);
-    expect(changes(data, await held([a.port, b.port, c.port, d.port]))).toEqual([]);
+    expect(changes(data, await readContents([a.port, b.port, c.port, d.port]))).toEqual([]);
 
     const output = await run(d, "drain", d.port);
     expect(output).toContain(`${d.port} has no slots, and no other node knows it any more`);
@@ -76,7 +76,7 @@ test(
     expect([a.port, b.port, c.port].map((port) => `copies ${port}`)).toContain(String(left[e.port]));
     await run(b, "drain", e.address);
     expect(Object.keys(await shares(b))).toEqual([a.port, b.port, c.port].map(String).toSorted());
-    expect(changes(data, await held([a.port, b.port, c.port]))).toEqual([]);
+    expect(changes(data, await readContents([a.port, b.port, c.port]))).toEqual([]);
     expect(await load.stop()).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0 });
   },
   RUN_MS,
@@ -112,7 +112,7 @@ test(
     const [a, b, c] = servers as [Server, Server, Server];
     const ports = servers.map(({ port }) => port);
     await fill(a.port, 100);
-    const data = await held(ports);
+    const data = await readContents(ports);
     const weighted = ["rebalance", "--weight", `${b.port}=2`] as const;
 
     const child = begin(a, ...weighted);
@@ -133,7 +133,7 @@ test(
     await run(a, ...weighted);
     expect(await shares(a)).toEqual({ [a.port]: 4096, [b.port]: 8192, [c.port]: 4096 });
     expect(await run(b, ...weighted)).toContain("Every master has its share.");
-    expect(changes(data, await held(ports))).toEqual([]);
+    expect(changes(data, await readContents(ports))).toEqual([]);
   },
   RUN_MS,
 );

@@ -3,7 +3,7 @@
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
-import { changes, fill, type Held, held } from "../support/cluster-data.ts";
+import { changes, fill, type ClusterContents, readContents } from "../support/cluster-data.ts";
 import { ClusterLoad } from "../support/cluster-load.ts";
 import {
   createWithCli,
@@ -68,8 +68,8 @@ async function ends(): Promise<Ends> {
   return { source, target, atSource, atTarget: await servers.get(target.port)!.connect() };
 }
 
-async function heldByMasters(): Promise<Held> {
-  return held((await untilWhole()).filter(isMaster).map(({ port }) => port));
+async function heldByMasters(): Promise<ClusterContents> {
+  return readContents((await untilWhole()).filter(isMaster).map(({ port }) => port));
 }
 
 /** What is on its way included. */

@@ -8,7 +8,7 @@ import type { NodeId } from "../../src/cluster/bus/message.ts";
 import { isMaster } from "../../src/cluster/node.ts";
 import type { ReplicationFacts } from "../../src/cluster/state.ts";
 import { History } from "../../src/replication/history.ts";
-import { type Follower, HeldWrites, type InSyncReplicas } from "../../src/replication/holders.ts";
+import { type Follower, CommitTracker, type InSyncReplicas } from "../../src/replication/holders.ts";
 import { answerPsync } from "../../src/replication/psync.ts";
 import { Replication } from "./replication.ts";
 import type { SimNode } from "./sim-node.ts";
@@ -48,7 +48,7 @@ class Data {
   isFenced = false;
   source: Source | undefined;
   readonly links = new Set<Link>();
-  readonly writes: HeldWrites;
+  readonly writes: CommitTracker;
   /** The dataset on disk. */
   saved: { readonly replId: string; readonly length: number; readonly stream: readonly Entry[] };
 
@@ -65,7 +65,7 @@ class Data {
       return other !== undefined && state.isPossibleCandidate(other);
     };
     const epoch = (): number => node.machine.state.myself.configEpoch;
-    this.writes = new HeldWrites(() => node.id, mayInherit, epoch);
+    this.writes = new CommitTracker(() => node.id, mayInherit, epoch);
   }
 
   save(): void {
@@ -161,9 +161,9 @@ export class AckedStreams extends Replication {
 
   #count(master: SimNode): void {
     const data = this.#of(master);
-    const { heldTo } = data.writes;
+    const { committedOffset } = data.writes;
     if (!isMaster(master.machine.state.myself) || !data.writes.count(this.#followersOf(master))) return;
-    for (const entry of data.stream.slice(heldTo, data.writes.heldTo)) {
+    for (const entry of data.stream.slice(committedOffset, data.writes.committedOffset)) {
       if (typeof entry !== "number") continue;
       const slot = this.#slots[entry]!;
       const writes = this.acknowledged.get(slot) ?? new Set();
@@ -295,7 +295,7 @@ export class AckedStreams extends Replication {
       this.unlink(node);
     if (master !== undefined && data.source === undefined && this.net.reach(node, master))
       this.#ask(node, master);
-    const masterLinkUp = node.copy === "held";
+    const masterLinkUp = node.copy === "complete";
     if (masterLinkUp) node.masterSeenAtMs = this.sim.nowMs;
     const { masterSeenAtMs } = node;
     const acked = data.holders !== undefined && {
@@ -384,7 +384,7 @@ export class AckedStreams extends Replication {
           data.hasHistory = true;
           data.isOverrun = false;
         } else if (newId !== data.history.replId) data.history.shift(newId, data.stream.length);
-        node.copy = "held";
+        node.copy = "complete";
         node.origin = origin;
         this.#take(node, master, link, stream, length);
       });

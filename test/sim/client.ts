@@ -12,7 +12,7 @@ import type { World } from "./world.ts";
 const MAX_REDIRECTIONS = 16;
 const RETRY_MS = 20;
 /** Retry interval of a postponed request. */
-const HELD_MS = 5;
+const POSTPONE_MS = 5;
 
 export interface Job {
   readonly slot: number;
@@ -83,19 +83,19 @@ export class SimClient {
   *#ask(node: SimNode, job: Job, asking: boolean): Script<Done | Verdict | undefined> {
     for (;;) {
       const answer = yield* call(this.world, node, () => this.#handle(node, job, asking));
-      if (answer !== "held") return answer;
-      yield HELD_MS;
+      if (answer !== "postponed") return answer;
+      yield POSTPONE_MS;
     }
   }
 
-  #handle(node: SimNode, job: Job, asking: boolean): Done | Verdict | "held" {
+  #handle(node: SimNode, job: Job, asking: boolean): Done | Verdict | "postponed" {
     const { slot, keys, does } = job;
     const { state } = node.machine;
     const verdict = route(state, plainRequest(node, slot, { keys, asking }));
-    if (verdict.type === "held") return "held";
+    if (verdict.type === "postponed") return "postponed";
     if (verdict.type !== "here") return verdict;
     if (does === "read") return { node, versions: keys.map((key) => node.keys.get(slot, key)) };
-    if (node.writesPaused || keys.some((key) => node.sending.has(key))) return "held";
+    if (node.writesPaused || keys.some((key) => node.sending.has(key))) return "postponed";
     if (!isMaster(state.myself)) this.world.fail(`${node.name} accepted a write although it is a replica`);
     const versions = keys.map((key) => {
       const version = does === "write" ? this.world.ledger.nextVersion() : undefined;

@@ -11,7 +11,7 @@ import type { World } from "./world.ts";
 const BUSY = "BUSYKEY Target key name already exists.";
 const NO_ANSWER = "IOERR error or timeout reading to target instance";
 const TIMEOUT_MS = 1000;
-const HELD_MS = 5;
+const POSTPONE_MS = 5;
 
 export interface Migration {
   readonly source: SimNode;
@@ -27,22 +27,22 @@ export function* migrate(world: World, migration: Migration): Script<string> {
   const { incarnation } = source;
   const isUp = () => source.running && source.incarnation === incarnation;
   while (migration.keys.some((key) => source.sending.has(key)) || source.writesPaused) {
-    yield HELD_MS;
+    yield POSTPONE_MS;
     if (!isUp()) return NO_ANSWER;
   }
   const request = plainRequest(source, slot, { keys: migration.keys, migrate: true });
   for (;;) {
     const verdict = route(source.machine.state, request);
     if (verdict.type === "here") break;
-    if (verdict.type !== "held") return refusalText(verdict) ?? "";
-    yield HELD_MS;
+    if (verdict.type !== "postponed") return refusalText(verdict) ?? "";
+    yield POSTPONE_MS;
     if (!isUp()) return NO_ANSWER;
   }
   const keys = migration.keys.filter((key) => source.keys.has(slot, key));
   if (keys.length === 0) return "NOKEY";
   for (const key of keys) source.sending.add(key);
   const errors = yield* send(world, migration, keys);
-  while (isUp() && !source.awake) yield HELD_MS;
+  while (isUp() && !source.awake) yield POSTPONE_MS;
   if (!isUp()) return NO_ANSWER;
   for (const key of keys) source.sending.delete(key);
   if (errors === undefined) return NO_ANSWER;
@@ -92,7 +92,7 @@ function store(
 ): string | undefined {
   const request = plainRequest(target, slot, { keys: [key], asking: true });
   const verdict = route(target.machine.state, request);
-  if (verdict.type === "held") return "TRYAGAIN the slot is being transferred";
+  if (verdict.type === "postponed") return "TRYAGAIN the slot is being transferred";
   const refusal = refusalText(verdict);
   if (refusal !== undefined) return refusal;
   if (target.keys.has(slot, key) && !replace) return BUSY;

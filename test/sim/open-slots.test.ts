@@ -125,8 +125,8 @@ describe("failover of the source during a migration", () => {
     expect(finish(world, attempt(fix(world, world.node("m2"), { force: true })), 60_000)).toBe(undefined);
     world.run(2000);
     const owner = world.ownerOf(SLOT)!;
-    const held = world.node(owner).keys.countIn(SLOT);
-    expect(held).toBe(KEYS);
+    const keyCount = world.node(owner).keys.countIn(SLOT);
+    expect(keyCount).toBe(KEYS);
     world.restart("m0");
     settle(world);
     expect(world.ownerOf(SLOT)).toBe(owner);

@@ -83,13 +83,15 @@ export class Replication {
    * Calls `run` once all synchronized replicas have reached the node's current offset, or after `withinMs`.
    * The call is always asynchronous.
    */
-  whenHeld(node: SimNode, withinMs: number, run: () => void): void {
+  whenReplicated(node: SimNode, withinMs: number, run: () => void): void {
     const { offset, incarnation } = node;
     const endAtMs = this.world.nowMs + withinMs;
     const look = (): void => {
       if (node.incarnation !== incarnation) return;
-      const isHeld = this.#followers(node).every((one) => one.copy !== "held" || one.offset >= offset);
-      if (isHeld || this.world.nowMs >= endAtMs) this.world.dispatch(node, run);
+      const isReplicated = this.#followers(node).every(
+        (one) => one.copy !== "complete" || one.offset >= offset,
+      );
+      if (isReplicated || this.world.nowMs >= endAtMs) this.world.dispatch(node, run);
       else this.world.later(1, look);
     };
     this.world.later(this.wires.delay(), look);
@@ -118,9 +120,9 @@ export class Replication {
     }
     if (connected && !node.stuck) {
       if (node.copy === "none") this.#beginCopy(node, master);
-      else if (node.copy === "held" && node.changesInFlight === 0) node.offset = master.offset;
+      else if (node.copy === "complete" && node.changesInFlight === 0) node.offset = master.offset;
     }
-    return this.#facts(node, nodeNowMs, connected && node.copy === "held");
+    return this.#facts(node, nodeNowMs, connected && node.copy === "complete");
   }
 
   #facts(node: SimNode, nodeNowMs: number, masterLinkUp: boolean): ReplicationFacts {
@@ -159,7 +161,7 @@ export class Replication {
         node.leaving.clear();
         for (const [slot, target] of leaving) node.leaving.set(slot, target);
         node.offset = offset;
-        node.copy = "held";
+        node.copy = "complete";
         node.origin = origin;
         for (const follower of this.#followers(node)) this.unlink(follower);
       });

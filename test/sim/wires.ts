@@ -24,7 +24,7 @@ export class SimConnection implements BusConnection {
   /** Earliest arrival time of the next data at the peer, which keeps the data in order. */
   clearAtMs = 0;
   /** Data delayed by a partition. It is delivered in order when the partition heals. */
-  readonly held: Parcel[] = [];
+  readonly delayed: Parcel[] = [];
 
   constructor(
     readonly node: SimNode,
@@ -58,7 +58,7 @@ export class Wires {
   /** The blocked directions. "a>b" means that data from a does not reach b. */
   readonly #cut = new Set<string>();
   /** Connections with data that a partition has delayed. */
-  readonly #held = new Set<SimConnection>();
+  readonly #delayed = new Set<SimConnection>();
 
   /** @param onSend called just before a node sends data */
   constructor(
@@ -91,8 +91,9 @@ export class Wires {
 
   heal(): void {
     this.#cut.clear();
-    for (const from of this.#held) for (const parcel of from.held.splice(0)) this.#deliver(from, parcel);
-    this.#held.clear();
+    for (const from of this.#delayed)
+      for (const parcel of from.delayed.splice(0)) this.#deliver(from, parcel);
+    this.#delayed.clear();
   }
 
   reaches(from: SimNode, to: SimNode): boolean {
@@ -152,8 +153,8 @@ export class Wires {
   #send(from: SimConnection, parcel: Parcel): void {
     if (!from.isAlive) return;
     if (this.reaches(from.node, from.peer.node)) return this.#deliver(from, parcel);
-    from.held.push(parcel);
-    this.#held.add(from);
+    from.delayed.push(parcel);
+    this.#delayed.add(from);
   }
 
   #deliver(from: SimConnection, parcel: Parcel): void {

@@ -169,11 +169,11 @@ export class World implements Surroundings {
    */
   runUntil(condition: "agreed" | (() => boolean), withinMs: number): number {
     const startMs = this.nowMs;
-    const holds = condition === "agreed" ? () => this.disagreement() === undefined : condition;
+    const isMet = condition === "agreed" ? () => this.disagreement() === undefined : condition;
     let checkedAtMs = -Infinity;
     for (;;) {
       if (this.nowMs - checkedAtMs >= 1) {
-        if (holds()) break;
+        if (isMet()) break;
         checkedAtMs = this.nowMs;
       }
       if (this.#queue.nextAtMs > startMs + withinMs) {

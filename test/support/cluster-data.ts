@@ -7,7 +7,7 @@ import { RoutedClient } from "./routed-client.ts";
 /** Prefix of the keys of a `ClusterLoad`. They are ignored, because they change continuously. */
 const LOAD_PREFIX = "{load:";
 
-export interface Held {
+export interface ClusterContents {
   /** The DEBUG DIGEST-VALUE of each key. */
   readonly digests: ReadonlyMap<string, string>;
   /** The expiry time of each key that has one, in Unix milliseconds. */
@@ -79,7 +79,7 @@ async function insist(asked: Promise<Plain>, key: string): Promise<void> {
  * `ClusterLoad`.
  * @throws if a key is on two of the nodes, or on a node that does not serve its slot
  */
-export async function held(ports: readonly number[], password?: string): Promise<Held> {
+export async function readContents(ports: readonly number[], password?: string): Promise<ClusterContents> {
   const digests = new Map<string, string>();
   const expiries = new Map<string, number>();
   for (const port of ports) {
@@ -119,7 +119,7 @@ async function keysOf(client: Client): Promise<string[]> {
 }
 
 /** Describes each difference between two states. Returns an empty list if they match. */
-export function changes(before: Held, now: Held): string[] {
+export function changes(before: ClusterContents, now: ClusterContents): string[] {
   const found: string[] = [];
   for (const [key, digest] of before.digests) {
     const value = now.digests.get(key);

@@ -90,7 +90,7 @@ export class ClusterLoad {
 
   /** Stops the workload, verifies every key and returns the final report. */
   async stop(): Promise<Report> {
-    await this.hold();
+    await this.pause();
     const report = this.#tally.report();
     await this.settle();
     this.close();
@@ -107,8 +107,8 @@ export class ClusterLoad {
   /**
    * Stops sending requests and waits for those in flight. Aborts a request that has no reply after `limitMs`.
    */
-  async hold(limitMs = REPLY_LIMIT_MS): Promise<void> {
-    for (const client of this.#clients) client.hold();
+  async pause(limitMs = REPLY_LIMIT_MS): Promise<void> {
+    for (const client of this.#clients) client.pause();
     const watch = setInterval(() => this.#endLate(limitMs), limitMs / 10);
     await this.#running;
     clearInterval(watch);
@@ -152,7 +152,7 @@ export class ClusterLoad {
       this.#clients.map((client) => {
         const from = first;
         first += client.pieceCount;
-        const own = copies?.map((held) => held.subarray(from, from + client.pieceCount));
+        const own = copies?.map((nodeVersions) => nodeVersions.subarray(from, from + client.pieceCount));
         return client.settle(own);
       }),
     );
@@ -163,7 +163,7 @@ export class ClusterLoad {
 class LoadClient {
   readonly #random: Random;
   readonly pieceCount: number;
-  #isHeld = true;
+  #isPaused = true;
   #nextAtMs = 0;
 
   constructor(
@@ -177,13 +177,13 @@ class LoadClient {
     this.pieceCount = keys.flatMap(piecesOf).length;
   }
 
-  hold(): void {
-    this.#isHeld = true;
+  pause(): void {
+    this.#isPaused = true;
     this.router.isGivingUp = true;
   }
 
   close(): void {
-    this.hold();
+    this.pause();
     this.router.close();
   }
 
@@ -197,10 +197,10 @@ class LoadClient {
 
   /** Loops until paused: writes a random key, reads it back, then reads another random key. */
   async run(): Promise<void> {
-    this.#isHeld = false;
+    this.#isPaused = false;
     this.router.isGivingUp = false;
     this.#nextAtMs = performance.now();
-    while (!this.#isHeld) {
+    while (!this.#isPaused) {
       const key = this.#random.pick(this.keys);
       await this.#write(key);
       await this.#pace();
@@ -218,9 +218,9 @@ class LoadClient {
     for (const key of this.keys) {
       let [oldest, newest] = [Infinity, 0];
       for (const piece of piecesOf(key)) {
-        const held = copies?.map((versions) => versions[at] ?? ABSENT);
+        const nodeVersions = copies?.map((versions) => versions[at] ?? ABSENT);
         at++;
-        const due = held === undefined ? key.acked : Math.max(...held);
+        const due = nodeVersions === undefined ? key.acked : Math.max(...nodeVersions);
         const version = await this.#versionOf(key.slot, piece);
         if (version === undefined) continue;
         if (version === NONSENSE || version > key.attempted) this.#judge(key, version);
@@ -248,7 +248,7 @@ class LoadClient {
   async #write(key: LoadKey): Promise<void> {
     // If the outcome of the previous write is unknown, read the key to find out.
     if (key.attempted > key.acked) await this.#read(key);
-    if (this.#isHeldUp(key)) return;
+    if (this.#shouldSkipWrite(key)) return;
     const { write, isRepeatable, trim } = shapeOf(key);
     const version = key.acked + 1;
     key.attempted = version;
@@ -263,8 +263,8 @@ class LoadClient {
   }
 
   /** True if the workload is paused and the outcome of the key's previous write is still unknown. */
-  #isHeldUp(key: LoadKey): boolean {
-    return key.attempted > key.acked && this.#isHeld;
+  #shouldSkipWrite(key: LoadKey): boolean {
+    return key.attempted > key.acked && this.#isPaused;
   }
 
   async #read(key: LoadKey): Promise<void> {

@@ -146,7 +146,7 @@ export async function runScenario(scope: Scope, kinds: readonly Kind[], movingSl
   const gathered = await cluster.run(back, SEVEN, answers);
   // Make every client read all its keys, to refresh its slot map. Otherwise a client could contact 8007 after
   // its removal.
-  await load.hold();
+  await load.pause();
   await load.settle();
   load.resume();
   const over = await cluster.run(["del-node", at("8001"), id("8007")], SIX);

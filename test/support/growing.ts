@@ -5,7 +5,7 @@ import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Scope } from "./cleanup.ts";
 import { type Answer, managed, type Named, statements } from "./cluster-cli.ts";
-import { changes, fill, held, type Held } from "./cluster-data.ts";
+import { changes, fill, readContents, type ClusterContents } from "./cluster-data.ts";
 import {
   createWithCli,
   type NodeLine,
@@ -49,7 +49,7 @@ const CONFIG = ["cluster-enabled yes", "cluster-node-timeout 5000", ...PROMPT_RE
 export class GrowingCluster {
   readonly #servers = new Map<string, Server>();
   readonly #ids = new Map<string, string>();
-  #data: Held | undefined;
+  #data: ClusterContents | undefined;
   /** Names of the current cluster members. */
   #members: string[] = [];
 
@@ -101,7 +101,7 @@ export class GrowingCluster {
 
   async write(): Promise<void> {
     await fill(this.server("8006").port, KEYS_OF_A_FORM);
-    this.#data = await held(await this.#masters());
+    this.#data = await readContents(await this.#masters());
   }
 
   get keyCount(): number {
@@ -139,7 +139,7 @@ export class GrowingCluster {
     const nodes = (await nodesOf(port)).map(({ flags, configEpoch, slots }) =>
       [flags.join(), configEpoch, ...slots].join(" "),
     );
-    return { nodes, keys: (await held([port])).digests.size };
+    return { nodes, keys: (await readContents([port])).digests.size };
   }
 
   /** Gives the replicas time to catch up, then describes how their keys differ from the written data. */
@@ -184,7 +184,7 @@ export class GrowingCluster {
   }
 
   async #changes(ports: readonly number[]): Promise<string[]> {
-    return this.#data === undefined ? [] : changes(this.#data, await held(ports));
+    return this.#data === undefined ? [] : changes(this.#data, await readContents(ports));
   }
 
   async #step(output: string, nodes: readonly NodeLine[]): Promise<Step> {

@@ -113,7 +113,7 @@ export class Reshards {
     await cluster.serverAt(dying.port).stop("SIGKILL");
     const diedAtMs = performance.now();
     await cluster.missAfter(MISSED_MS);
-    await load.hold();
+    await load.pause();
     await reshard.exited;
     cluster.notes.push(
       `reshard from ${source.port} to ${target.port}: ${arrived} of ${moving} keys had moved; the failover candidate is ${candidate.port}`,

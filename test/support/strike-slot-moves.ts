@@ -101,7 +101,7 @@ export class StruckMoves {
   async expectNothingOnItsWay(): Promise<void> {
     const { cluster } = this;
     const scope = new Scope();
-    await cluster.load.hold();
+    await cluster.load.pause();
     for (const { port } of cluster.servers) {
       const found = { port, keys: await cluster.countInFile(scope, port) };
       const client = await Client.open(port);
@@ -139,7 +139,7 @@ export class StruckMoves {
     else server.child.kill("SIGSTOP");
     try {
       if (candidate !== undefined) {
-        await load.hold(HUNG_MS);
+        await load.pause(HUNG_MS);
         const living = nodes.filter((node) => node === candidate || (isMaster(node) && node !== struck));
         // Load the RDB files with slotmesh, which discards the staged keys of an unfinished import.
         for (const { port } of living) copies.push(await cluster.copiesOf(scope, port, startOurs));
@@ -160,7 +160,7 @@ export class StruckMoves {
     const masters = (await cluster.untilWhole()).filter(isMaster);
     const check = await run(["redis-cli", "--cluster", "check", `127.0.0.1:${source.port}`], {}, LIMIT_MS);
     expect(check).toMatchObject({ code: 0 });
-    await load.hold();
+    await load.pause();
     const forgone = await load.settle(copies.length === 0 ? undefined : copies);
     cluster.expectClean();
     await eventually(() => this.#expectInPlace(masters), AGREE_MS, "every key is on the owner of its slot");

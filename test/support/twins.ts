@@ -4,7 +4,7 @@
 import { expect } from "bun:test";
 import type { Scope } from "./cleanup.ts";
 import { type Answer, manage, type ManageOptions, type Named, statements } from "./cluster-cli.ts";
-import { changes, type Held, held } from "./cluster-data.ts";
+import { changes, type ClusterContents, readContents } from "./cluster-data.ts";
 import { nodesOf, untilAgreed, untilReplicating } from "./cluster.ts";
 import { type Flags, type Server, type StartOptions, startRedis, startSubject } from "./servers.ts";
 import { tempDir } from "./temp.ts";
@@ -98,10 +98,10 @@ export class Twin {
   }
 
   /** Reads all keys from the masters. The first node in `names` supplies the list of masters. */
-  async held(names: readonly string[], password?: string): Promise<Held> {
+  async readContents(names: readonly string[], password?: string): Promise<ClusterContents> {
     const nodes = await nodesOf(this.ports(names)[0] ?? 0, password);
     const masters = nodes.filter(({ flags }) => flags.includes("master")).map(({ port }) => port);
-    return held(masters, password);
+    return readContents(masters, password);
   }
 }
 
@@ -146,11 +146,11 @@ export class Twins {
 
   /** Describes the keys in either cluster that differ from `before`. */
   async changes(
-    before: readonly [Held, Held],
+    before: readonly [ClusterContents, ClusterContents],
     names: readonly string[],
     password?: string,
   ): Promise<string[]> {
-    const [judge, subject] = await this.both((twin) => twin.held(names, password));
+    const [judge, subject] = await this.both((twin) => twin.readContents(names, password));
     return [...changes(before[0], judge), ...changes(before[1], subject)];
   }
 }

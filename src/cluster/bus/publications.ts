@@ -19,14 +19,14 @@ import type { Link } from "../state.ts";
 import type { StepContext } from "../turn.ts";
 
 /** How long the publisher may use a summary, counted from its request. */
-const HOLDS_MS = 1000;
+const LEASE_MS = 1000;
 /** While publishing continues, the lease is renewed at this interval, before it expires. */
-const ASK_AGAIN_MS = HOLDS_MS / 2;
+const ASK_AGAIN_MS = LEASE_MS / 2;
 /**
  * Lease duration on the subscriber's side, in ticks. It must outlast LEASE_MS even if the first tick comes
  * immediately.
  */
-const HOLDS_TICKS = 12;
+const LEASE_TICKS = 12;
 /**
  * A summary is requested only after this many bytes were published since the last request. Each message
  * counts as its payload plus PUBLICATION_BYTES.
@@ -83,7 +83,7 @@ export function publish(step: StepContext, { shard, channel, payload }: Publicat
       step.send(link.id, { type: "interestAsked", askedAtMs: nowMs });
     }
     const { answer } = wanted;
-    if (answer !== undefined && isWithin(HOLDS_MS, answer.askedAtMs, nowMs)) {
+    if (answer !== undefined && isWithin(LEASE_MS, answer.askedAtMs, nowMs)) {
       const { interest } = answer;
       if (!covers(interest, hash) && (shard || !covers(interest, channel))) continue;
     }
@@ -177,10 +177,10 @@ function advertiseInterest(step: StepContext, link: Link, askedAtMs: number): vo
     return;
   link.advertised = {
     interest,
-    ticksLeft: HOLDS_TICKS,
+    ticksLeft: LEASE_TICKS,
     addedNumber: lastSubscription,
     heardNumber: lastSubscription,
   };
-  step.state.answerTicksLeft = HOLDS_TICKS;
+  step.state.answerTicksLeft = LEASE_TICKS;
   step.send(link.id, { type: "interestReply", askedAtMs, interest });
 }

@@ -2,10 +2,10 @@
 // request before its first change. Error texts match Redis's where Redis has the same error.
 import { unfence } from "../failover/heirs/withholding.ts";
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
-import { holdsImported } from "../claims.ts";
+import { hasImportedKeys } from "../claims.ts";
 import { takeOver, driveElection } from "../failover/election.ts";
 import { hasNextEpoch } from "../door.ts";
-import { giveSlots, holdSlots, releaseSlots, takeSlots } from "./handover.ts";
+import { giveSlots, freezeSlots, releaseSlots, takeSlots } from "./handover.ts";
 import { introduceOurselves } from "../gossip/handshake.ts";
 import { endManual, hasNeverSynced, startForced, startManual } from "../failover/manual-failover.ts";
 import { hasFailed, isMaster, isReplica, type ClusterNode } from "../node.ts";
@@ -69,8 +69,8 @@ function answerChange(
       return setSlot(step, request);
     case "failover":
       return failover(step, request.how);
-    case "holdSlots":
-      return holdSlots(step, request);
+    case "freezeSlots":
+      return freezeSlots(step, request);
     case "releaseSlots":
       return releaseSlots(step, request);
     case "takeSlots":
@@ -340,7 +340,7 @@ function takeImported(step: StepContext, slot: number): void {
  */
 function followIfSlotless(step: StepContext, node: ClusterNode): void {
   const { state } = step;
-  if (state.myself.slotCount > 0 || !state.options.allowReplicaMigration || holdsImported(step)) return;
+  if (state.myself.slotCount > 0 || !state.options.allowReplicaMigration || hasImportedKeys(step)) return;
   step.log(
     "notice",
     `Configuration change detected: lost my last slot during slot migration. Reconfiguring myself as a replica of ${node.id}`,

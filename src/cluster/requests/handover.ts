@@ -48,10 +48,10 @@ export function checkCanExport(
   if (isReplica(node)) return refuse("Target node is not a master");
   if (hasFailed(node)) return refuse("Target node has failed");
   if (manual.phase !== "idle") return refuse(FAILOVER);
-  return refusalToHold(state, moved, id);
+  return checkCanFreeze(state, moved, id);
 }
 
-function refusalToHold(
+function checkCanFreeze(
   { slots, myself }: Readonly<ClusterState>,
   moved: readonly number[],
   id: NodeId,
@@ -69,9 +69,9 @@ function refusalToHold(
  * from a restarted source or a promoted replica that does not know whether the target took the slots. It
  * freezes them regardless of the target's state, even before this node is up to date.
  */
-export function holdSlots(step: StepContext, { slots, node, epoch }: Request<"holdSlots">): Answer {
+export function freezeSlots(step: StepContext, { slots, node, epoch }: Request<"freezeSlots">): Answer {
   const { state } = step;
-  const refusal = (epoch === undefined ? refusalToHold : checkCanExport)(state, slots, node);
+  const refusal = (epoch === undefined ? checkCanFreeze : checkCanExport)(state, slots, node);
   if (refusal !== undefined) return refusal;
   if (state.slots.leaving.size === 0) state.epochSetAside = Infinity;
   if (epoch !== undefined) {

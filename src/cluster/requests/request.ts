@@ -41,7 +41,7 @@ export type ClusterRequest =
   /** Cancels the reservations for these slots. */
   | { readonly type: "forgoEpoch"; readonly slots: readonly number[]; readonly from: NodeId }
   | {
-      readonly type: "holdSlots";
+      readonly type: "freezeSlots";
       readonly slots: readonly number[];
       readonly node: NodeId;
       /**

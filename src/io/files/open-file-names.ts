@@ -1,6 +1,6 @@
 // Renames and deletes files that may be open. POSIX allows both; Windows restricts them. Functions throw the system's error.
 import { close, openSync, renameSync, rmSync } from "node:fs";
-import { holdMs } from "../clock.ts";
+import { blockMs } from "../clock.ts";
 import { codeOf } from "../reason.ts";
 
 /** Windows reports an open rename target with one of these codes. */
@@ -17,7 +17,7 @@ export function renameOver(from: string, to: string): void {
       return renameSync(from, to);
     } catch (error) {
       if (!IN_USE.has(codeOf(error))) throw error;
-      holdMs(delayMs);
+      blockMs(delayMs);
     }
   }
   renameSync(from, to);

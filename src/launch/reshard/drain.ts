@@ -67,9 +67,9 @@ async function keepRoles(nodes: readonly LiveNode[]): Promise<() => Promise<void
       async (node) => fieldsOf(await node.ask("CONFIG", "GET", name).catch(() => null)).get(name) === "yes",
     ),
   );
-  const held = nodes.filter((_, i) => allowed[i]);
-  await Promise.all(held.map(set("no")));
-  return async () => void (await Promise.all(held.map(set("yes"))));
+  const changed = nodes.filter((_, i) => allowed[i]);
+  await Promise.all(changed.map(set("no")));
+  return async () => void (await Promise.all(changed.map(set("yes"))));
 }
 
 /** Assigns the node's replicas to other masters, and makes all other nodes forget it. */

@@ -27,8 +27,8 @@ export function rangesText(ranges: readonly SlotRange[]): string {
 }
 
 export function moveText({ source, target, slots }: SlotMove, keys: Float64Array, nameOf: NameOf): string {
-  const held = count(sumOf(slots, keys), "key");
-  return `${count(slots.length, "slot")} with ${held} from ${nameOf(source)} to ${nameOf(target)}: ${rangesText(rangesOf(slots))}`;
+  const keyCount = count(sumOf(slots, keys), "key");
+  return `${count(slots.length, "slot")} with ${keyCount} from ${nameOf(source)} to ${nameOf(target)}: ${rangesText(rangesOf(slots))}`;
 }
 
 type NameOf = (id: string) => string;

@@ -65,10 +65,10 @@ export function importsOf(world: World): Imports {
       const wanted = asked >>> 0;
       const limit = world.limitBytes();
       if (wanted > limit) return refuse();
-      const held = memory.buffer.byteLength;
-      const next = Math.min(limit, Math.max(wanted, held + (held >>> 2)));
+      const currentBytes = memory.buffer.byteLength;
+      const next = Math.min(limit, Math.max(wanted, currentBytes + (currentBytes >>> 2)));
       try {
-        memory.grow(Math.ceil((next - held) / PAGE));
+        memory.grow(Math.ceil((next - currentBytes) / PAGE));
       } catch {
         return refuse();
       }

@@ -24,7 +24,7 @@ const ARRAY_SIZE = 28;
 /** Lua registry references to a real table and its proxy. */
 interface ReadOnlyTable {
   readonly real: number;
-  readonly held: number;
+  readonly proxy: number;
 }
 
 export class ReadOnlyTables {
@@ -60,9 +60,9 @@ export class ReadOnlyTables {
     api.lua_setmetatable(L, -2);
     const address = api.lua_topointer(L, -1);
     api.lua_pushvalue(L, -1);
-    const held = api.luaL_ref(L, LUA_REGISTRYINDEX);
+    const proxy = api.luaL_ref(L, LUA_REGISTRYINDEX);
     api.lua_insert(L, -2); // stack: proxy, real
-    this.#tables.set(address, { real: api.luaL_ref(L, LUA_REGISTRYINDEX), held });
+    this.#tables.set(address, { real: api.luaL_ref(L, LUA_REGISTRYINDEX), proxy });
     this.#addresses.push(address);
     this.#noHashPart = this.lua.u32[(address + HASH_PART) >>> 2]!;
   }
@@ -78,13 +78,13 @@ export class ReadOnlyTables {
       const address = addresses[i]!;
       const isEmpty =
         u32[(address + HASH_PART) >>> 2] === this.#noHashPart && u32[(address + ARRAY_SIZE) >>> 2] === 0;
-      if (!isEmpty) this.#clear(L, this.#tables.get(address)!.held);
+      if (!isEmpty) this.#clear(L, this.#tables.get(address)!.proxy);
     }
   }
 
-  #clear(L: Pointer, held: number): void {
+  #clear(L: Pointer, proxy: number): void {
     const api = this.#api;
-    api.lua_rawgeti(L, LUA_REGISTRYINDEX, held);
+    api.lua_rawgeti(L, LUA_REGISTRYINDEX, proxy);
     api.lua_pushnil(L);
     while (api.lua_next(L, -2) !== 0) {
       api.lua_settop(L, -2);

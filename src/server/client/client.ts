@@ -16,7 +16,7 @@ import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { NodeReplication } from "../replication/replication.ts";
 import type { Dispatcher } from "../request/dispatch.ts";
 import type { Clients } from "./clients.ts";
-import { HeldChunks } from "./held-chunks.ts";
+import { BufferedChunks } from "./held-chunks.ts";
 import { Input, type RequestBlock } from "./input.ts";
 import type { OwnSubscriptions } from "../subscribe/pubsub.ts";
 import type { Runs } from "../subscribe/pushes.ts";
@@ -97,7 +97,7 @@ export class ClientConnection implements Client, ConnectionUser {
   readonly input: Input;
   /** Its requests are being run: their bytes stay where they are, whatever becomes of the connection. */
   isRunning = false;
-  isHeld = false;
+  isPostponedOrBlocked = false;
   isFinishing = false;
   #hasLeft = false;
   /** CLIENT NO-EVICT. */
@@ -125,7 +125,7 @@ export class ClientConnection implements Client, ConnectionUser {
   #outputBefore = 0;
   #isMonitor = false;
   /** What came while the client was held, the request it was held at first. */
-  readonly #held = new HeldChunks();
+  readonly #bufferedInput = new BufferedChunks();
   /** Its request waits for an answer. */
   #isBlocked = false;
   /** Bytes of that request's arguments. */
@@ -173,7 +173,7 @@ export class ClientConnection implements Client, ConnectionUser {
     this.#hasLeft = true;
     this.isFinishing = true;
     if (!this.isRunning) this.input.release();
-    this.#held.clear();
+    this.#bufferedInput.clear();
     this.host.left(this);
   }
 
@@ -256,7 +256,7 @@ export class ClientConnection implements Client, ConnectionUser {
   get inputBytes(): number {
     const { decoder, input } = this;
     const bytes = this.isRunning ? input.end - this.batchStart : input.keptBytes - decoder.decodedBytes;
-    return bytes + this.#held.byteCount;
+    return bytes + this.#bufferedInput.byteCount;
   }
 
   get argumentBytes(): number {
@@ -288,7 +288,7 @@ export class ClientConnection implements Client, ConnectionUser {
   get scriptBytes(): number {
     const { channel, pattern, shard } = this.#subscriptions ?? NO_SUBSCRIPTIONS;
     const interests = this.watchedCount + channel.size + pattern.size + shard.size;
-    return CONNECTION_BYTES + interests * INTEREST_BYTES + this.#held.byteCount + this.outputBytes;
+    return CONNECTION_BYTES + interests * INTEREST_BYTES + this.#bufferedInput.byteCount + this.outputBytes;
   }
 
   /**
@@ -296,7 +296,7 @@ export class ClientConnection implements Client, ConnectionUser {
    * under rules of their own, as masters and replicas.
    */
   get mayIdle(): boolean {
-    return !this.isHeld && !this.#isMonitor && this.kind === "normal";
+    return !this.isPostponedOrBlocked && !this.#isMonitor && this.kind === "normal";
   }
 
   /** A client that takes what it is sent, however slowly, is not silent. */
@@ -367,16 +367,18 @@ export class ClientConnection implements Client, ConnectionUser {
   }
 
   /** Puts the request at hand and all that came after it aside until `release`. To be called while it runs. */
-  hold(args: Args): void {
+  postpone(args: Args): void {
     const { decoder, input } = this;
     const { bytes } = this.host.requests;
-    this.isHeld = true;
+    this.isPostponedOrBlocked = true;
     if (decoder.multibulk) {
-      this.#held.putBack(bytes.slice(decoder.start, input.end));
+      this.#bufferedInput.putBack(bytes.slice(decoder.start, input.end));
     } else {
-      this.#held.putBack(bytes.slice(decoder.at, input.end));
+      this.#bufferedInput.putBack(bytes.slice(decoder.at, input.end));
       // The words of an inline request were unescaped where they lay: its line is no more.
-      this.#held.putBack(encodeRequest(Array.from({ length: args.count }, (_, index) => args.bytes(index))));
+      this.#bufferedInput.putBack(
+        encodeRequest(Array.from({ length: args.count }, (_, index) => args.bytes(index))),
+      );
     }
     decoder.forget();
   }
@@ -384,10 +386,10 @@ export class ClientConnection implements Client, ConnectionUser {
   /** The request at hand is answered later: all that came after it waits until `resume`. To be called while it runs. */
   block(): void {
     const { decoder, input } = this;
-    this.isHeld = true;
+    this.isPostponedOrBlocked = true;
     this.#isBlocked = true;
     this.#blockedBytes = argumentBytesAt(this.host.requests);
-    this.#held.putBack(this.host.requests.bytes.slice(decoder.at, input.end));
+    this.#bufferedInput.putBack(this.host.requests.bytes.slice(decoder.at, input.end));
     decoder.forget();
   }
 
@@ -402,11 +404,11 @@ export class ClientConnection implements Client, ConnectionUser {
   /** Runs the request that was put aside, then what came after it. */
   runDetached(detached: RequestBlock, run: () => void): void {
     this.#isBlocked = false;
-    this.isHeld = false;
+    this.isPostponedOrBlocked = false;
     this.input.attach(detached);
     run();
-    if (this.isHeld || this.isFinishing) return;
-    this.isHeld = true;
+    if (this.isPostponedOrBlocked || this.isFinishing) return;
+    this.isPostponedOrBlocked = true;
     this.release();
   }
 
@@ -427,21 +429,21 @@ export class ClientConnection implements Client, ConnectionUser {
   }
 
   get isWaiting(): boolean {
-    return this.isHeld && !this.#isAnswered;
+    return this.isPostponedOrBlocked && !this.#isAnswered;
   }
 
-  holdChunk(chunk: Uint8Array): void {
-    this.#held.add(chunk);
-    if (this.#held.byteCount > this.inputLimit)
+  bufferChunk(chunk: Uint8Array): void {
+    this.#bufferedInput.add(chunk);
+    if (this.#bufferedInput.byteCount > this.inputLimit)
       this.close("reached max query buffer length (client-query-buffer-limit)");
   }
 
   /** Goes on with what was put aside, unless it waits for an answer. */
   release(): void {
-    if (!this.isHeld || this.#isBlocked) return;
-    this.isHeld = false;
-    while (!this.isHeld && !this.isFinishing) {
-      const chunk = this.#held.take();
+    if (!this.isPostponedOrBlocked || this.#isBlocked) return;
+    this.isPostponedOrBlocked = false;
+    while (!this.isPostponedOrBlocked && !this.isFinishing) {
+      const chunk = this.#bufferedInput.take();
       if (chunk === undefined) return;
       this.host.dispatcher.receive(this, chunk);
     }

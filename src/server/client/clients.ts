@@ -58,7 +58,7 @@ export class Clients {
   /** Where replies of clients wait. */
   output: OutputBuffer = writeBatch;
   /** Where they wait before, those of clients that have used a key. */
-  #untilHeld: OutputBuffer | undefined;
+  #ackBuffer: OutputBuffer | undefined;
 
   constructor(private readonly host: ClientsParts) {
     const { config } = host;
@@ -94,7 +94,7 @@ export class Clients {
     const client = this.#add(connection);
     this.#limit(client);
     client.authenticated = config.text("requirepass") === "";
-    if (this.#untilHeld !== undefined) client.closedGates |= NEEDS_ACKS;
+    if (this.#ackBuffer !== undefined) client.closedGates |= NEEDS_ACKS;
     return client;
   }
 
@@ -136,24 +136,24 @@ export class Clients {
   setOutput(output: OutputBuffer): void {
     this.output = output;
     for (const client of this.#all.values())
-      if (outputOf(client) !== this.#untilHeld) setOutputOf(client, output);
+      if (outputOf(client) !== this.#ackBuffer) setOutputOf(client, output);
   }
 
   /** With cluster-write-acks, where replies wait until replicas have what they tell of; undefined = they do not. */
-  awaitReplicas(untilHeld: OutputBuffer | undefined): void {
-    if (this.#untilHeld === untilHeld) return;
+  awaitReplicas(ackBuffer: OutputBuffer | undefined): void {
+    if (this.#ackBuffer === ackBuffer) return;
     for (const client of this.#all.values()) {
-      if (outputOf(client) === this.#untilHeld) setOutputOf(client, this.output);
-      if (untilHeld === undefined) client.closedGates &= ~NEEDS_ACKS;
+      if (outputOf(client) === this.#ackBuffer) setOutputOf(client, this.output);
+      if (ackBuffer === undefined) client.closedGates &= ~NEEDS_ACKS;
       else if (!client.isMaster) client.closedGates |= NEEDS_ACKS;
     }
-    this.#untilHeld = untilHeld;
+    this.#ackBuffer = ackBuffer;
   }
 
   /** The client is about to use a key. */
   awaitReplicasFor(client: ClientConnection): void {
     client.closedGates &= ~NEEDS_ACKS;
-    if (this.#untilHeld !== undefined) setOutputOf(client, this.#untilHeld);
+    if (this.#ackBuffer !== undefined) setOutputOf(client, this.#ackBuffer);
   }
 
   closeAll(): void {

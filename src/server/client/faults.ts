@@ -7,7 +7,7 @@ import { byteText, toUnicode } from "../../resp/byte-text.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import type { Router } from "../request/router.ts";
 import type { ClientConnection } from "./client.ts";
-import { type Gates, HOLD, NEEDS_NO_FAULT } from "./gates.ts";
+import { type Gates, POSTPONE, NEEDS_NO_FAULT } from "./gates.ts";
 
 export interface RequestFault {
   /** By its full name. */
@@ -59,8 +59,8 @@ export class RequestFaults {
   }
 
   /** What becomes of the request at hand; undefined = it runs. */
-  meet(id: number, client: ClientConnection): ReplyError | typeof HOLD | undefined {
-    if (this.#waiting.get(client) !== undefined) return HOLD; // others let go of it too early
+  meet(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined {
+    if (this.#waiting.get(client) !== undefined) return POSTPONE; // others let go of it too early
     if (this.#waiting.delete(client)) {
       this.#setGate();
       return undefined;
@@ -75,7 +75,7 @@ export class RequestFaults {
         after(answer, () => this.#release(client)),
       );
     this.#setGate();
-    return typeof answer === "number" ? HOLD : answer;
+    return typeof answer === "number" ? POSTPONE : answer;
   }
 
   #concerns({ key }: RequestFault, id: number): boolean {
@@ -93,7 +93,7 @@ export class RequestFaults {
     this.#waiting.get(client)?.stop();
     this.#waiting.set(client, undefined);
     client.release();
-    if (!client.isHeld) this.#waiting.delete(client); // it was refused, or the client has left
+    if (!client.isPostponedOrBlocked) this.#waiting.delete(client); // it was refused, or the client has left
     this.#setGate();
   }
 }

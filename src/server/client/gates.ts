@@ -74,14 +74,14 @@ export const NEEDS_DECLARED = 131072;
 const DECLARED = NEEDS_MEMORY | NEEDS_WRITABLE | NEEDS_FRESH | NEEDS_DISK | NEEDS_WRITE_GO;
 
 /** The request waits. */
-export const HOLD = Symbol("hold");
+export const POSTPONE = Symbol("postpone");
 /** The request runs when it is prepared. */
 export const LATER = Symbol("later");
 
 /** What the gates look at when one of them is closed. */
 export interface GateFacts {
   /** The answer a test wants of the request at hand in place of the right one. */
-  meetFault(id: number, client: ClientConnection): ReplyError | typeof HOLD | undefined;
+  meetFault(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined;
   /** What requests are told while a script runs for long, but for those that may run all the same. */
   readonly busy: ReplyError | undefined;
   /** `yes`, `no` or `local`: who may run DEBUG. */
@@ -186,7 +186,7 @@ export class Gates {
     shut: number,
     id: number,
     client: ClientConnection,
-  ): ReplyError | typeof HOLD | typeof LATER | undefined {
+  ): ReplyError | typeof POSTPONE | typeof LATER | undefined {
     const { facts } = this;
     const { busy } = facts;
     if (busy !== undefined) return (this.table.flags[id]! & flagBit.allow_busy) === 0 ? busy : undefined;
@@ -211,12 +211,12 @@ export class Gates {
     }
     if (this.seesStale(shut)) return MASTER_DOWN;
     if ((shut & NEEDS_LOADED) !== 0 && facts.isLoading) return LOADING;
-    if ((shut & (NEEDS_GO | NEEDS_WRITE_GO)) !== 0) return HOLD;
-    if ((shut & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && facts.postponeForKeysInFlight(id, client)) return HOLD;
+    if ((shut & (NEEDS_GO | NEEDS_WRITE_GO)) !== 0) return POSTPONE;
+    if ((shut & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && facts.postponeForKeysInFlight(id, client)) return POSTPONE;
     const fault = (shut & NEEDS_NO_FAULT) === 0 ? undefined : facts.meetFault(id, client);
     if (fault !== undefined) return fault;
     if ((shut & NEEDS_STEPS) !== 0 && facts.prepares(client)) return LATER;
-    return (shut & NEEDS_SNAPSHOT) !== 0 && facts.waitsForSnapshot(id, client) ? HOLD : undefined;
+    return (shut & NEEDS_SNAPSHOT) !== 0 && facts.waitsForSnapshot(id, client) ? POSTPONE : undefined;
   }
 
   /** Whether there is no room below maxmemory. */

@@ -4,7 +4,7 @@
 /** Places of chunks that were taken, from which on they are given back once they are half of all. */
 const MANY = 64;
 
-export class HeldChunks {
+export class BufferedChunks {
   #chunks: Uint8Array[] = [];
   /** Index of the first that was not taken. */
   #next = 0;

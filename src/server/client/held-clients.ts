@@ -2,11 +2,11 @@
 import { soon } from "../../io/clock.ts";
 import type { ClientConnection } from "./client.ts";
 
-export class HeldClients {
-  #held = new Set<ClientConnection>();
+export class PostponedClients {
+  #clients = new Set<ClientConnection>();
 
   add(client: ClientConnection): void {
-    this.#held.add(client);
+    this.#clients.add(client);
   }
 
   /**
@@ -14,11 +14,11 @@ export class HeldClients {
    * those released share its arenas.
    */
   release(): void {
-    if (this.#held.size === 0) return;
+    if (this.#clients.size === 0) return;
     soon(() => {
-      const held = this.#held;
-      this.#held = new Set();
-      for (const client of held) client.release();
+      const clients = this.#clients;
+      this.#clients = new Set();
+      for (const client of clients) client.release();
     });
   }
 }

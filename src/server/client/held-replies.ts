@@ -11,23 +11,23 @@ const LONG_BYTES = 16_384;
 const SPARE = 4;
 
 /** Replies, or what is to be done behind them. */
-export type HeldPart = GatheredOutput | (() => void);
+export type BufferedPart = GatheredOutput | (() => void);
 
 /** Parts that may go out together. */
 interface Cover {
   /** How far the log must be safe for that. */
   readonly upTo: number;
-  readonly parts: readonly HeldPart[];
+  readonly parts: readonly BufferedPart[];
   /** Replies among them. */
   readonly count: number;
 }
 
-export class HeldReplies implements OutputBuffer {
+export class BufferedReplies implements OutputBuffer {
   /** Bytes that wait. */
   byteCount = 0;
   /** Replies that wait; what a client gets of one turn may count as one. */
   count = 0;
-  #taken: HeldPart[] = [];
+  #taken: BufferedPart[] = [];
   #takenCount = 0;
   readonly #covers: Cover[] = [];
   readonly #spare: GatheredOutput[] = [];
@@ -68,7 +68,7 @@ export class HeldReplies implements OutputBuffer {
   }
 
   /** The log is safe up to there: what is covered by that is to be written, before anything that is taken later. */
-  takeCovered(safeTo = 0): readonly HeldPart[] {
+  takeCovered(safeTo = 0): readonly BufferedPart[] {
     const open = this.#covers.findIndex(({ upTo }) => upTo > safeTo);
     const covers = this.#covers.splice(0, open < 0 ? this.#covers.length : open);
     for (const { count } of covers) this.count -= count;
@@ -76,14 +76,14 @@ export class HeldReplies implements OutputBuffer {
   }
 
   /** Nobody is told what is not safe. @returns what does not go out */
-  drop(): readonly HeldPart[] {
+  drop(): readonly BufferedPart[] {
     this.cover();
     this.byteCount = 0;
     return this.takeCovered(Infinity);
   }
 
   /** @param next where they go from here; undefined = to their sockets */
-  write(parts: readonly HeldPart[], next?: OutputBuffer): void {
+  write(parts: readonly BufferedPart[], next?: OutputBuffer): void {
     if (parts.length === 0) return;
     if (next === undefined) writeBatch.flush(); // what was sent before it had to wait
     for (const part of parts) {

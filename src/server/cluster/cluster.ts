@@ -205,7 +205,7 @@ export class Cluster implements ClusterFace {
       masterLinkUp: replication.isFollowing && !replication.isCutOff,
       masterLastSeenAtMs: replication.masterSeenAtMs,
       // Keys in flight may still be deleted here, and a script that runs may write.
-      writesPaused: pauses.holdsWrites && migration.inFlight.isEmpty && scripting.busy === undefined,
+      writesPaused: pauses.areWritesPaused && migration.inFlight.isEmpty && scripting.busy === undefined,
       ...(replication.replica.isLoading && { isLoadingCopy: true }),
       ...(acked === undefined ? {} : { acked }),
     };

@@ -13,8 +13,8 @@ import { HOW_PEEK, type Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { ClientConnection } from "../client/client.ts";
-import { HOLD } from "../client/gates.ts";
-import { HeldClients } from "../client/held-clients.ts";
+import { POSTPONE } from "../client/gates.ts";
+import { PostponedClients } from "../client/held-clients.ts";
 import type { Detour, SlotAuthority, SlotRequest } from "../request/router.ts";
 
 export interface SlotRoutingParts {
@@ -25,7 +25,7 @@ export interface SlotRoutingParts {
 
 export class SlotRouting implements SlotAuthority {
   /** Clients whose request waits for the ownership transfer of its slot. */
-  readonly #held = new HeldClients();
+  readonly #postponed = new PostponedClients();
 
   constructor(
     private readonly parts: SlotRoutingParts,
@@ -67,9 +67,9 @@ export class SlotRouting implements SlotAuthority {
         return { present, missing };
       },
     });
-    if (verdict.type === "held") {
-      this.#held.add(client);
-      return HOLD;
+    if (verdict.type === "postponed") {
+      this.#postponed.add(client);
+      return POSTPONE;
     }
     const text = refusalText(verdict);
     return text === undefined ? undefined : new ReplyError(text);
@@ -77,7 +77,7 @@ export class SlotRouting implements SlotAuthority {
 
   /** Slots have other owners, or are served again: routes the waiting requests again. */
   routesChanged(): void {
-    this.#held.release();
+    this.#postponed.release();
   }
 }
 

@@ -75,13 +75,13 @@ export class ImportStaging {
   clear(slots: readonly number[]): boolean {
     const { exportTracker, frame, keys, pauses, slotDeletions } = this.parts;
     exportTracker.left(slots);
-    const held = slots.filter((slot) =>
+    const nonEmpty = slots.filter((slot) =>
       [IMPORTING_DATABASE, EXPORTED_DATABASE].some((database) => keys.countInSlot(slot, database) > 0),
     );
-    if (held.length === 0) return true;
+    if (nonEmpty.length === 0) return true;
     if (!pauses.allowOwnDeletions) return false;
-    const [concerned, endUs] = [bitmapOf(held), monotonicUs() + CLEAR_US];
-    this.#deletions.add(held);
+    const [concerned, endUs] = [bitmapOf(nonEmpty), monotonicUs() + CLEAR_US];
+    this.#deletions.add(nonEmpty);
     return frame.run(
       () => slotDeletions.finish(concerned, endUs) && this.#deletions.finish(concerned, endUs),
     );

@@ -38,7 +38,7 @@ export class ExportTracker {
    */
   staying(slots: readonly number[]): void {
     for (const slot of slots) this.#targets.delete(slot);
-    if (!this.parts.pauses.holdsWrites)
+    if (!this.parts.pauses.areWritesPaused)
       this.#propagate(formatControlRecord({ type: "staying", slots }), slots);
   }
 
@@ -68,14 +68,14 @@ export class ExportTracker {
   /** @returns those whose keys are still to be deleted */
   #hide(slots: readonly number[]): readonly number[] {
     const { keys, snapshots } = this.parts;
-    const held = slots.filter((slot) => keys.countInSlot(slot, 0) > 0);
-    snapshots.moving(held, 0, EXPORTED_DATABASE);
+    const nonEmpty = slots.filter((slot) => keys.countInSlot(slot, 0) > 0);
+    snapshots.moving(nonEmpty, 0, EXPORTED_DATABASE);
     try {
-      for (const slot of held) keys.moveSlot(slot, 0, EXPORTED_DATABASE);
-      return held;
+      for (const slot of nonEmpty) keys.moveSlot(slot, 0, EXPORTED_DATABASE);
+      return nonEmpty;
     } catch (error) {
       if (error !== OUT_OF_MEMORY) throw error;
-      this.#deleteAtOnce(held);
+      this.#deleteAtOnce(nonEmpty);
       return [];
     }
   }

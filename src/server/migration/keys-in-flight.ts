@@ -5,7 +5,7 @@ import type { Keys } from "../../engine/keys.ts";
 import type { MovingKeys } from "../../engine/moving-keys.ts";
 import type { Bytes } from "../../engine/scratch.ts";
 import type { ClientConnection } from "../client/client.ts";
-import { HeldClients } from "../client/held-clients.ts";
+import { PostponedClients } from "../client/held-clients.ts";
 import { NEEDS_KEYS_NOT_IN_FLIGHT, type Gates } from "../client/gates.ts";
 
 export class KeysInFlight {
@@ -14,7 +14,7 @@ export class KeysInFlight {
   /** Of each request that moves keys, whatever their database. */
   readonly #moving = new Set<MovingKeys>();
   /** Clients whose request waits for one of them. */
-  readonly #held = new HeldClients();
+  readonly #postponed = new PostponedClients();
 
   constructor(
     private readonly gates: Gates,
@@ -35,7 +35,7 @@ export class KeysInFlight {
     this.#moving.delete(keys);
     this.gates.set(NEEDS_KEYS_NOT_IN_FLIGHT, !this.isEmpty);
     if (this.isEmpty) this.isDraining = false;
-    this.#held.release();
+    this.#postponed.release();
   }
 
   has(key: Bytes): boolean {
@@ -46,7 +46,7 @@ export class KeysInFlight {
   }
 
   /** The client's request is held until one of those that are in flight is not any more. */
-  hold(client: ClientConnection): void {
-    this.#held.add(client);
+  postpone(client: ClientConnection): void {
+    this.#postponed.add(client);
   }
 }

@@ -154,7 +154,7 @@ export class NodeMigration implements Migration {
   #landed(): void {
     const { blocking, cluster, pauses } = this.parts;
     blocking.landed();
-    if (pauses.holdsWrites) cluster?.reportReplication();
+    if (pauses.areWritesPaused) cluster?.reportReplication();
   }
 
   /** They are not in flight any more. */

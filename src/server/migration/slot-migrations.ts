@@ -317,8 +317,9 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   #doubt(slots: readonly number[], target: NodeId): void {
-    const isHeld = slots.every((slot) => this.#cluster.state.slots.leaving.has(slot));
-    if (!isHeld && "error" in this.#cluster.ask({ type: "holdSlots", slots, node: target })) return;
+    const isAlreadyLeaving = slots.every((slot) => this.#cluster.state.slots.leaving.has(slot));
+    if (!isAlreadyLeaving && "error" in this.#cluster.ask({ type: "freezeSlots", slots, node: target }))
+      return;
     this.parts.exportTracker.leaving(slots, target);
     const move = { id: randomHex(20), ranges: rangesOf(slots), slots, target };
     this.#launch([this.#open(move, "doubting")]);
@@ -397,7 +398,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   /** Once the keys of slots that were handed over are gone, or a master's of ours, nobody who follows us need see to that. */
   #look(slots: readonly number[]): void {
     const { exportTracker, keys, pauses } = this.parts;
-    if (pauses.holdsWrites) return;
+    if (pauses.areWritesPaused) return;
     const { isMaster } = this.#cluster;
     if (isMaster && slots.some((slot) => keys.countInSlot(slot, EXPORTED_DATABASE) > 0)) return;
     this.#emptying.delete(slots);

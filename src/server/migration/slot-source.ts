@@ -36,7 +36,7 @@ const AHEAD_BYTES = 1 << 18;
 const BYTES_PER_ITERATION = 1 << 20;
 
 const FLUSHED = "the source was flushed";
-const HELD = "writes are paused on the source";
+const WRITES_PAUSED = "writes are paused on the source";
 const TOO_SLOW =
   "the target cannot keep up with writes: the backlog exceeds the replica class of client-output-buffer-limit";
 
@@ -168,17 +168,17 @@ export class SlotSource {
           this.#say(encodeRequest(["CLUSTER", "SYNCSLOTS", ...effect.words]));
           break;
         case "copy":
-          if (this.parts.scripting.isHalfDone) return this.stop("failed", HELD);
+          if (this.parts.scripting.isHalfDone) return this.stop("failed", WRITES_PAUSED);
           this.#cut();
           break;
         case "announce":
-          if (this.parts.pauses.holdsWrites) return this.stop("failed", HELD);
+          if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
           this.parts.exportTracker.leaving(this.move.slots, this.move.target);
           this.#isAnnounced = true;
           this.#rehearse();
           break;
         case "hold":
-          this.#hold(effect.epoch);
+          this.#pauseSlots(effect.epoch);
           break;
         case "release":
           this.#release(effect.isDoubtful);
@@ -258,16 +258,16 @@ export class SlotSource {
     const { slots, target: node } = this.move;
     const epoch = this.cluster.state.currentEpoch + 1;
     this.cluster.rehearse([
-      { type: "holdSlots", slots, node, epoch },
+      { type: "freezeSlots", slots, node, epoch },
       { type: "giveSlots", slots, node, epoch },
     ]);
   }
 
-  #hold(epoch: number): void {
+  #pauseSlots(epoch: number): void {
     if (this.#isOvertaken) return this.stop("failed", FLUSHED);
     const { slots, target: node } = this.move;
-    if (this.parts.pauses.holdsWrites) return this.stop("failed", HELD);
-    const answer = this.cluster.ask({ type: "holdSlots", slots, node, epoch });
+    if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
+    const answer = this.cluster.ask({ type: "freezeSlots", slots, node, epoch });
     if ("error" in answer) return this.#refused(answer);
     this.#feed({ type: "held" });
   }

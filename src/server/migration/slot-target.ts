@@ -95,7 +95,7 @@ export class SlotTarget {
     this.machine.heard(monotonicMs());
     if (this.machine.isOver) return;
     // Nothing may reach the log then: a replica that takes over is to have all of it.
-    if (this.parts.pauses.holdsWrites)
+    if (this.parts.pauses.areWritesPaused)
       return this.#feed({ type: "closed", reason: "writes are paused on the target" });
     if (this.#copy.done) return this.#run(bytes);
     if (this.#copy.mustWait) return this.#wait(bytes);
@@ -109,7 +109,7 @@ export class SlotTarget {
 
   /** The source goes on once a snapshot has written what it adds to. */
   #wait(bytes: Uint8Array): void {
-    this.connection.holdBack();
+    this.connection.pauseInput();
     soon(() => {
       this.connection.letGo();
       this.#received(bytes);
@@ -146,8 +146,8 @@ export class SlotTarget {
           this.#say(effect.line);
           break;
         case "follow":
-          replication.master.whenHeld(effect.withinMs, (isHeld) =>
-            this.#feed({ type: isHeld ? "followed" : "lagging" }),
+          replication.master.whenAcknowledged(effect.withinMs, (isAcknowledged) =>
+            this.#feed({ type: isAcknowledged ? "followed" : "lagging" }),
           );
           break;
         case "reserve": {

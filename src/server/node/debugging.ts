@@ -2,7 +2,7 @@
 import { STATE_LIST_LARGE } from "../../../assembly/abi.ts";
 import type { Debugging } from "../../commands/administration.ts";
 import type { Client } from "../../commands/context.ts";
-import { holdMs, soon } from "../../io/clock.ts";
+import { blockMs, soon } from "../../io/clock.ts";
 import { MEMORY_CEILING } from "../../engine/memory.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { connectionOf } from "../client/client.ts";
@@ -101,7 +101,7 @@ export class NodeDebugging implements Debugging {
   }
 
   sleep(ms: number): void {
-    holdMs(ms);
+    blockMs(ms);
   }
 
   fault(kind: number): never {

@@ -1,13 +1,13 @@
 // What the gates look at, read from the node when one of them is closed.
 import { aofMisconf, MISCONF, type ReplyError } from "../../resp/errors.ts";
 import type { ClientConnection } from "../client/client.ts";
-import type { GateFacts, HOLD } from "../client/gates.ts";
+import type { GateFacts, POSTPONE } from "../client/gates.ts";
 import type { Node } from "./node.ts";
 
 export class GateKeeping implements GateFacts {
   constructor(private readonly node: Node) {}
 
-  meetFault(id: number, client: ClientConnection): ReplyError | typeof HOLD | undefined {
+  meetFault(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined {
     return this.node.faults.meet(id, client);
   }
 
@@ -59,7 +59,7 @@ export class GateKeeping implements GateFacts {
   waitsForSnapshot(id: number, client: ClientConnection): boolean {
     const { snapshots, transactions } = this.node;
     if (client.transaction !== undefined && !transactions.executes(id)) return false;
-    return snapshots.holds(id, client);
+    return snapshots.postpones(id, client);
   }
 
   postponeForKeysInFlight(id: number, client: ClientConnection): boolean {
@@ -77,7 +77,7 @@ export class GateKeeping implements GateFacts {
     router.eachWritten(id, transaction, (key) => {
       waits ||= key === undefined || inFlight.has(key);
     });
-    if (waits) inFlight.hold(client);
+    if (waits) inFlight.postpone(client);
     return waits;
   }
 

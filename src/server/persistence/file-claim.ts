@@ -19,7 +19,7 @@ export class FileClaim {
   }
 
   /** Makes sure that no other node writes this file; one held before is let go. Throws DiskError. */
-  hold(path: string): void {
+  acquire(path: string): void {
     if (!this.host.isLasting || this.#lock?.path === path) return;
     const lock = lockBeside(path);
     if (lock === undefined) throw new DiskError(path, this.#inUse);
@@ -28,9 +28,9 @@ export class FileClaim {
   }
 
   /** As `hold`, but only another node is an obstacle: what else is wrong shows when the file is written. */
-  holdToRead(path: string): void {
+  acquireForReading(path: string): void {
     try {
-      this.hold(path);
+      this.acquire(path);
     } catch (error) {
       if (!(error instanceof DiskError) || error.reason === this.#inUse) throw error;
     }

@@ -186,7 +186,7 @@ export class NodePersistence implements Persistence {
     if (!isLeft || config.flag("appendonly") || !this.host.isLasting || this.path === "") return;
     if (this.isWanted || !config.flag("rdb-del-sync-files")) return this.#writeCopy();
     try {
-      this.#hold();
+      this.#lockFile();
       if (!exists(this.path)) return;
       log.notice("Removing the RDB file after the full sync. This replica has persistence disabled");
       removeLater(this.path);
@@ -278,14 +278,14 @@ export class NodePersistence implements Persistence {
   }
 
   /** Reserves the file for this node, which may change `path`. Throws DiskError. */
-  #hold(): void {
+  #lockFile(): void {
     this.#name.resolve(true);
-    this.#claim.hold(this.path);
+    this.#claim.acquire(this.path);
   }
 
   #claimAtStart(): void {
     try {
-      this.#claim.holdToRead(this.path);
+      this.#claim.acquireForReading(this.path);
     } catch (error) {
       throw error instanceof DiskError ? new StartError(`cannot use ${this.path}: ${error.reason}`) : error;
     }
@@ -365,7 +365,7 @@ export class NodePersistence implements Persistence {
     const { host } = this;
     this.filesBegun++;
     if (this.path === "") throw new DiskError(this.path, "dbfilename is empty");
-    this.#hold();
+    this.#lockFile();
     this.#abandonCopy();
     return new SnapshotFile(host, this.path, {
       isAofBase: false,

@@ -130,7 +130,7 @@ export class SnapshotFile {
         return fail(error);
       }
       if (this.options.syncsAhead) this.#file.syncAhead();
-      if (this.#isHeldUp) return pacer.rest(goOn);
+      if (this.#isDelayed) return pacer.rest(goOn);
       if (!this.#snapshot.isDone) return pacer.next(goOn);
       this.host.snapshots.remove(this.#snapshot);
       this.#file.finishLater((problem) => {
@@ -144,7 +144,7 @@ export class SnapshotFile {
   }
 
   /** `rdb-key-save-delay`: tests have a save take longer, key by key. */
-  get #isHeldUp(): boolean {
+  get #isDelayed(): boolean {
     const delayMs = this.host.config.number("rdb-key-save-delay") / 1000;
     return delayMs > 0 && nowMs() < this.startedAtMs + this.#snapshot.keysDone * delayMs;
   }

@@ -11,7 +11,7 @@ import { OVERTAKEN } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { ClientConnection } from "../client/client.ts";
 import { NEEDS_SNAPSHOT, type Gates } from "../client/gates.ts";
-import { HeldClients } from "../client/held-clients.ts";
+import { PostponedClients } from "../client/held-clients.ts";
 import type { ExecutionFrame } from "../request/frame.ts";
 import type { BlockedKeys } from "../subscribe/blocked-keys.ts";
 import type { Router } from "../request/router.ts";
@@ -45,7 +45,7 @@ export class Snapshots {
   /** The keyspace, as snapshots read it. */
   readonly source: SnapshotSource;
   readonly #taken = new Map<Snapshot, SnapshotOwner>();
-  readonly #held = new HeldClients();
+  readonly #postponed = new PostponedClients();
 
   constructor(private readonly parts: SnapshotsParts) {
     const { keys, rdb } = parts;
@@ -83,12 +83,12 @@ export class Snapshots {
    * Whether the request at hand, or the transaction that EXEC is to run, has to wait before it writes; its client is held
    * then.
    */
-  holds(id: number, client: ClientConnection): boolean {
+  postpones(id: number, client: ClientConnection): boolean {
     let mayRun = true;
     this.parts.router.eachWritten(id, client.transaction, (key) => {
       if (key !== undefined && !this.prepare(key)) mayRun = false;
     });
-    if (!mayRun) this.#held.add(client);
+    if (!mayRun) this.#postponed.add(client);
     return !mayRun;
   }
 
@@ -168,7 +168,7 @@ export class Snapshots {
   }
 
   #release(): void {
-    this.#held.release();
+    this.#postponed.release();
     // Not within the step of the snapshot that called: who is served now writes keys.
     soon(() => this.parts.frame.run(() => this.parts.blocking.landed()));
   }

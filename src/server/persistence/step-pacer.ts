@@ -1,7 +1,7 @@
 // When the next step of long work is due, such as a save or a load. Between two steps everybody else has their turn. While clients ask
 // for something the work also rests now and then: who comes back at once with the next request is answered many times meanwhile.
 import { after, monotonicUs } from "../../io/clock.ts";
-import { holdBackCompilers } from "../../io/processors.ts";
+import { deprioritizeJitThreads } from "../../io/processors.ts";
 import { behindReplies } from "../../io/turn.ts";
 import type { Stats } from "../node/stats.ts";
 
@@ -30,7 +30,7 @@ export class StepPacer {
 
   /** Calls `step` after a rest, whether clients ask for anything or not. */
   rest(step: () => void): void {
-    holdBackCompilers();
+    deprioritizeJitThreads();
     after(REST_MS, () => {
       this.#restedAtUs = monotonicUs();
       behindReplies(step); // a step within the timer would be followed by another before sockets are looked at

@@ -98,10 +98,10 @@ export class ProxyClient implements ConnectionUser, Answered {
 
   received(chunk: Uint8Array): void {
     this.#input.receive(chunk);
-    if (!this.#isHeld) this.#run();
-    if (!this.#isHeld || this.#input.keptBytes <= MOST_INPUT) return;
+    if (!this.#isInputSuspended) this.#run();
+    if (!this.#isInputSuspended || this.#input.keptBytes <= MOST_INPUT) return;
     // One that waits must be heard when it leaves, or it would be given the next element of a list.
-    if (!this.#isAlone) this.connection.holdBack();
+    if (!this.#isAlone) this.connection.pauseInput();
     else if (this.#input.keptBytes > MOST_BYTES) this.connection.close();
   }
 
@@ -116,7 +116,7 @@ export class ProxyClient implements ConnectionUser, Answered {
     this.#closeOwn();
   }
 
-  get #isHeld(): boolean {
+  get #isInputSuspended(): boolean {
     return this.#awaited !== undefined || this.#isDraining || this.#isCrowded || this.#isEnding;
   }
 
@@ -135,7 +135,7 @@ export class ProxyClient implements ConnectionUser, Answered {
     const input = this.#input;
     this.#isRunning = true;
     input.open();
-    while (!this.#isHeld && !this.connection.isClosed) {
+    while (!this.#isInputSuspended && !this.connection.isClosed) {
       const found = decoder.next(requests, input.end);
       if (found === REQUEST) {
         requests.count = decoder.argc;
@@ -151,7 +151,7 @@ export class ProxyClient implements ConnectionUser, Answered {
       break;
     }
     input.close();
-    if (this.#hasAllCome && !this.#isHeld) this.finish();
+    if (this.#hasAllCome && !this.#isInputSuspended) this.finish();
     this.#isRunning = false;
     if (this.#isEnding && this.#answers.count === 0) this.#end();
   }
@@ -170,9 +170,9 @@ export class ProxyClient implements ConnectionUser, Answered {
   /** Takes requests again that had to wait. */
   #goOn(): void {
     this.#isCrowded = this.#isCrowded && this.#isTooMuch();
-    if (this.#isHeld || this.#isRunning || this.connection.isClosed) return;
+    if (this.#isInputSuspended || this.#isRunning || this.connection.isClosed) return;
     this.#run();
-    if (!this.#isHeld || this.#input.keptBytes <= MOST_INPUT) this.connection.letGo();
+    if (!this.#isInputSuspended || this.#input.keptBytes <= MOST_INPUT) this.connection.letGo();
   }
 
   /** The request at hand is taken again once all before it have been answered. */
@@ -447,7 +447,7 @@ export class ProxyClient implements ConnectionUser, Answered {
   ended(): void {
     this.#hasAllCome = true;
     if (this.#isAlone) this.connection.close();
-    else if (!this.#isHeld) this.finish();
+    else if (!this.#isInputSuspended) this.finish();
   }
 
   /** Ends the connection once all that was asked has been answered. */
@@ -489,17 +489,17 @@ export class ProxyClient implements ConnectionUser, Answered {
     }
     if (this.#pushes.length > 0) this.releasePushes();
     if (this.#isEnding && answers.count === 0 && !this.#isRunning) return this.#end();
-    let wasHeld = this.#isCrowded;
+    let wasSuspended = this.#isCrowded;
     if (this.#awaited === answer) {
       this.#awaited = undefined;
       this.#isAlone = false;
-      wasHeld = true;
+      wasSuspended = true;
     }
     if (this.#isDraining && answers.count === 0) {
       this.#isDraining = false;
-      wasHeld = true;
+      wasSuspended = true;
     }
-    if (wasHeld && !this.#isRunning) this.#goOn();
+    if (wasSuspended && !this.#isRunning) this.#goOn();
   }
 
   /** A client of RESP2 that is subscribed to anything takes what comes for messages. */

@@ -201,7 +201,8 @@ export class ReplicationMaster {
    */
   #beginStream(): void {
     const { backlog, cluster } = this.host;
-    if (cluster === undefined || backlog.end > 0 || !this.isLeading || this.host.pauses.holdsWrites) return;
+    if (cluster === undefined || backlog.end > 0 || !this.isLeading || this.host.pauses.areWritesPaused)
+      return;
     this.#pingedAtMs = nowMs();
     this.say(["PING"]);
   }
@@ -302,14 +303,16 @@ export class ReplicationMaster {
    * Never within the batch at hand.
    * @param run is told whether so many replicas have it as `cluster-write-acks` asks for
    */
-  whenHeld(withinMs: number, run: (isHeld: boolean) => void): void {
+  whenAcknowledged(withinMs: number, run: (isAcknowledged: boolean) => void): void {
     const { aof, backlog, changes, config } = this.host;
     changes.flush();
     const [offset, logged] = [backlog.end, aof.loggedTo];
     const needsDisk = config.flag("appendonly") && config.text("appendfsync") === "always";
     const isDone = (): boolean =>
-      this.laggards(offset) === 0 && this.acks.isHeld(offset) && (!needsDisk || aof.syncedTo >= logged);
-    const notify = (): void => run(this.acks.isHeld(offset));
+      this.laggards(offset) === 0 &&
+      this.acks.isAcknowledged(offset) &&
+      (!needsDisk || aof.syncedTo >= logged);
+    const notify = (): void => run(this.acks.isAcknowledged(offset));
     const stop = this.watch(isDone, () => {
       timer.stop();
       notify();
@@ -359,7 +362,7 @@ export class ReplicationMaster {
     const isFollowed = this.#hasReplicas;
     if (!isFollowed) this.#pingedAtMs = now; // the first PING follows a whole period after a replica attaches
     const pingEveryMs = config.number("repl-ping-replica-period") * 1000;
-    if (isFollowed && !host.pauses.holdsWrites && now - this.#pingedAtMs >= pingEveryMs) {
+    if (isFollowed && !host.pauses.areWritesPaused && now - this.#pingedAtMs >= pingEveryMs) {
       this.#pingedAtMs = now;
       this.say(["PING"]);
       this.flush();
@@ -434,7 +437,7 @@ export class ReplicationMaster {
   /** Replicas are asked to say at once how far they are, unless nothing may reach the log now. */
   askForOffsets(): void {
     const { backlog, changes, pauses } = this.host;
-    if (!this.isLeading || !backlog.wanted || pauses.holdsWrites) return;
+    if (!this.isLeading || !backlog.wanted || pauses.areWritesPaused) return;
     changes.flush();
     this.say(["REPLCONF", "GETACK", "*"]);
     this.flush();

@@ -48,7 +48,7 @@ export class ReplicaLink implements Follower {
   /** Its share of a copy. */
   #copy: CopyReader | undefined;
   /** The line that answers PSYNC has not gone out yet: what follows it is kept. */
-  #held: Uint8Array[] | undefined;
+  #buffered: Uint8Array[] | undefined;
   #isClosed = false;
   /** When its socket took something last, as far as looked at, and how much had been sent then. */
   #tookAtMs = 0;
@@ -76,12 +76,12 @@ export class ReplicaLink implements Follower {
 
   /** The reply at hand is about to be sent; `then` runs once it was. */
   afterReply(then: () => void): void {
-    this.#held = [];
+    this.#buffered = [];
     soon(() => {
-      const held = this.#held ?? [];
-      this.#held = undefined;
+      const buffered = this.#buffered ?? [];
+      this.#buffered = undefined;
       if (this.#isClosed) return;
-      for (const bytes of held) this.send(bytes);
+      for (const bytes of buffered) this.send(bytes);
       then();
     });
   }
@@ -90,7 +90,7 @@ export class ReplicaLink implements Follower {
   send(bytes: Uint8Array): void {
     this.#sentBytes += bytes.length;
     this.totals.replicationOutputBytes += bytes.length;
-    if (this.#held !== undefined) this.#held.push(bytes.slice());
+    if (this.#buffered !== undefined) this.#buffered.push(bytes.slice());
     else this.client.connection.send(bytes);
   }
 
@@ -109,7 +109,7 @@ export class ReplicaLink implements Follower {
    */
   pump(backlog: Backlog, allowance: number): number {
     let sent = 0;
-    while (sent < allowance && this.#held === undefined && this.client.connection.queuedBytes === 0) {
+    while (sent < allowance && this.#buffered === undefined && this.client.connection.queuedBytes === 0) {
       const run = this.#next(backlog);
       if (run === undefined || run.length === 0) break;
       this.send(run);
@@ -145,7 +145,7 @@ export class ReplicaLink implements Follower {
     this.isStuck = nowMs - this.#tookAtMs > STUCK_MS;
     this.#rate(nowMs, isOwed);
     const waits = this.phase === "waiting" || this.#copy?.isWaiting === true;
-    if (waits && !isOwed && this.#held === undefined && nowMs - this.#signAtMs >= SIGN_EVERY_MS) {
+    if (waits && !isOwed && this.#buffered === undefined && nowMs - this.#signAtMs >= SIGN_EVERY_MS) {
       this.#signAtMs = nowMs;
       this.send(LINE_BREAK);
     }

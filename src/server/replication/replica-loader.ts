@@ -55,7 +55,7 @@ export class ReplicaLoader {
   constructor(
     private readonly host: ReplicationHost,
     private readonly listener: LoadListener,
-    holdsData: boolean,
+    hasData: boolean,
     /** Bytes of the copy; undefined = the master does not say. */
     size: number | undefined,
   ) {
@@ -74,7 +74,7 @@ export class ReplicaLoader {
     };
     this.#checker = new RdbReader(new KeyspaceSink(host, check), codec);
     for (const reader of [this.#reader, this.#checker]) reader.expect(size ?? Infinity);
-    if (holdsData) this.#attempt(() => (this.#spool = new Spool(host.persistence.directory)));
+    if (hasData) this.#attempt(() => (this.#spool = new Spool(host.persistence.directory)));
     else this.#gathered = [];
   }
 

@@ -159,7 +159,7 @@ export class ReplicationReplica {
   }
 
   /** False while its data are no master's: a copy is coming in, or was broken off. */
-  get holdsMastersData(): boolean {
+  get hasMasterData(): boolean {
     return this.#hasHistory;
   }
 
@@ -219,7 +219,7 @@ export class ReplicationReplica {
   /** Reads nothing from the master until `resumeInput`. Nothing is applied, loaded or acknowledged meanwhile. */
   pauseInput(): void {
     this.#isInputPaused = true;
-    this.#connection?.holdBack();
+    this.#connection?.pauseInput();
   }
 
   resumeInput(): void {
@@ -292,7 +292,7 @@ export class ReplicationReplica {
   #opened(attempt: number, connection: Connection): void {
     const isCurrent = (): boolean => attempt === this.#attempt;
     if (!isCurrent()) return connection.close();
-    if (this.#isInputPaused) connection.holdBack();
+    if (this.#isInputPaused) connection.pauseInput();
     connection.user = {
       received: (bytes) => {
         this.host.stats.totals.replicationInputBytes += bytes.length;
@@ -324,7 +324,7 @@ export class ReplicationReplica {
 
   #copyBegins(replId: string | undefined, offset: number, size: number | undefined): void {
     const { backlog } = this.host;
-    const holdsData = this.host.keys.total() > 0 || this.isInSync;
+    const hasData = this.host.keys.total() > 0 || this.isInSync;
     const senderId = this.#masterId;
     const listener = {
       replacing: (): void => {
@@ -356,7 +356,7 @@ export class ReplicationReplica {
         backlog.restart(offset);
         this.#synced.forget();
         this.host.databases.settled();
-        this.host.persistence.keepCopy(!holdsData);
+        this.host.persistence.keepCopy(!hasData);
         this.feed({ type: "loaded" });
       },
       failed: (reason: string, hadReplaced: boolean): void => {
@@ -369,8 +369,8 @@ export class ReplicationReplica {
         this.feed({ type: "loadFailed", reason });
       },
     };
-    if (!holdsData) this.#hasHistory = false; // there is nothing a history could speak of
-    this.#loader = new ReplicaLoader(this.host, listener, holdsData, size);
+    if (!hasData) this.#hasHistory = false; // there is nothing a history could speak of
+    this.#loader = new ReplicaLoader(this.host, listener, hasData, size);
   }
 
   #continues(replId: string | undefined): void {

@@ -28,7 +28,7 @@ export class NodeReplication implements Replication {
   readonly #failover: CoordinatedFailover;
   #timer: Timer | undefined;
   /** The data is a former master's of ours, in its history, until we know whether we still follow it. */
-  #isHeldOver = false;
+  #hasRestoredReplicaState = false;
   /** What this replica said of its offset last was that it has nothing. */
   #reportedZeroOffset = true;
 
@@ -79,7 +79,7 @@ export class NodeReplication implements Replication {
       return this.history.shift(randomHex(20), offset);
     }
     this.replica.resume(database);
-    this.#isHeldOver = true;
+    this.#hasRestoredReplicaState = true;
   }
 
   /** The data is no longer part of any history others know. */
@@ -92,8 +92,8 @@ export class NodeReplication implements Replication {
     const { config } = this.host;
     const configured = config.value("replicaof");
     if (configured !== undefined) this.follow(toUnicode(configured.host), configured.port);
-    if (this.#isHeldOver && !this.isFollowing) this.history.shift(randomHex(20), this.offset);
-    this.#isHeldOver = false;
+    if (this.#hasRestoredReplicaState && !this.isFollowing) this.history.shift(randomHex(20), this.offset);
+    this.#hasRestoredReplicaState = false;
     this.host.replicationChanged();
     const { cron } = this.host;
     let ticks = 0;
@@ -160,8 +160,8 @@ export class NodeReplication implements Replication {
 
   /** When the link to our master was last alive; 0 = never, or nothing is left of what came then. */
   get masterSeenAtMs(): number {
-    const { machine, holdsMastersData } = this.replica;
-    if (!holdsMastersData) return 0;
+    const { machine, hasMasterData } = this.replica;
+    if (!hasMasterData) return 0;
     return machine.isOnline ? machine.heardAtMs : machine.wentDownAtMs;
   }
 
@@ -172,7 +172,7 @@ export class NodeReplication implements Replication {
 
   /** How much of the master's data this node would bring into an election. */
   get electionOffset(): number {
-    const hasData = this.replica.holdsMastersData && !this.host.persistence.isLoading;
+    const hasData = this.replica.hasMasterData && !this.host.persistence.isLoading;
     return this.isFollowing && !hasData ? 0 : this.offset;
   }
 

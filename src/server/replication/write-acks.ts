@@ -4,11 +4,11 @@
 // A client's replies come this way from the first time it reads or writes a key. Whoever only asks how the node is never waits.
 import { nowMs, soon } from "../../io/clock.ts";
 import { GatheredOutput, type Outlet, type OutputBuffer } from "../../io/turn.ts";
-import { formatInSyncReplicas, HeldWrites, type InSyncReplicas } from "../../replication/holders.ts";
+import { formatInSyncReplicas, CommitTracker, type InSyncReplicas } from "../../replication/holders.ts";
 import type { ClientConnection } from "../client/client.ts";
 import { type Clients, outputOf } from "../client/clients.ts";
 import type { Gates } from "../client/gates.ts";
-import { HeldReplies } from "../client/held-replies.ts";
+import { BufferedReplies } from "../client/held-replies.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { ACKS_WITHOUT_CLUSTER, type Config } from "../config/config.ts";
 import { ConfigError } from "../config/kinds.ts";
@@ -36,8 +36,8 @@ export interface WriteAcksHost {
 export class WriteAcks implements OutputBuffer {
   /** How many replicas must have a write; 0 = its reply waits for none. */
   #copies = 0;
-  readonly #writes: HeldWrites;
-  readonly #held = new HeldReplies(() => this.#wake());
+  readonly #writes: CommitTracker;
+  readonly #bufferedReplies = new BufferedReplies(() => this.#wake());
   #isWoken = false;
   /** Since when there have been too few replicas; undefined = there are enough. */
   #shortSinceMs: number | undefined;
@@ -51,7 +51,7 @@ export class WriteAcks implements OutputBuffer {
     private readonly master: Pick<ReplicationMaster, "followers" | "flush" | "isLeading" | "say">,
   ) {
     const { clients, config } = host;
-    this.#writes = new HeldWrites(
+    this.#writes = new CommitTracker(
       () => host.cluster?.id,
       (id) => host.cluster?.isPossibleCandidate(id) === true,
       () => host.cluster?.state.myself.configEpoch ?? 0,
@@ -61,7 +61,7 @@ export class WriteAcks implements OutputBuffer {
     clients.awaitReplicas(this.#copies > 0 ? this : undefined);
     config.onChange("cluster-write-acks", (copies) => {
       if (copies > 0 && !config.flag("cluster-enabled")) throw new ConfigError(ACKS_WITHOUT_CLUSTER);
-      if (this.#copies === 0) this.#writes.heldTo = host.backlog.end; // nothing was promised so far
+      if (this.#copies === 0) this.#writes.committedOffset = host.backlog.end; // nothing was promised so far
       this.#copies = copies;
       clients.awaitReplicas(copies > 0 ? this : undefined);
       if (copies === 0) this.#release(Infinity);
@@ -85,30 +85,30 @@ export class WriteAcks implements OutputBuffer {
   }
 
   /** Whether replicas have the stream up to there, as many as must. */
-  isHeld(offset: number): boolean {
+  isAcknowledged(offset: number): boolean {
     if (this.#copies === 0) return true;
     const having = this.master.followers.filter(({ ackOffset }) => ackOffset >= offset);
-    return having.length >= this.#copies && this.#writes.heldTo >= offset;
+    return having.length >= this.#copies && this.#writes.committedOffset >= offset;
   }
 
   // --- Replies -------------------------------------------------------------------------------------------------
 
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
     const { changes, clients } = this.host;
-    const isSafe = !changes.isAmidUnit && this.#held.isEmpty && this.#holdsAll();
+    const isSafe = !changes.isAmidUnit && this.#bufferedReplies.isEmpty && this.#isAllAcknowledged();
     if (isSafe || this.#isGivenUp || !this.master.isLeading)
       return clients.output.take(outlet, bytes, from, to);
-    return this.#held.take(outlet, bytes, from, to);
+    return this.#bufferedReplies.take(outlet, bytes, from, to);
   }
 
   afterAll(then: () => void): void {
-    if (this.#held.isEmpty) this.host.clients.output.afterAll(then);
-    else this.#held.afterAll(then);
+    if (this.#bufferedReplies.isEmpty) this.host.clients.output.afterAll(then);
+    else this.#bufferedReplies.afterAll(then);
   }
 
-  #holdsAll(): boolean {
+  #isAllAcknowledged(): boolean {
     if (this.hasTooFewReplicas) this.#passExpiries();
-    return this.#writes.heldTo >= this.host.backlog.end;
+    return this.#writes.committedOffset >= this.host.backlog.end;
   }
 
   /**
@@ -132,15 +132,15 @@ export class WriteAcks implements OutputBuffer {
     soon(() => {
       this.#isWoken = false;
       this.host.changes.flush();
-      this.#held.cover(this.host.backlog.end);
-      this.#holdsAll();
-      this.#release(this.#writes.heldTo);
+      this.#bufferedReplies.cover(this.host.backlog.end);
+      this.#isAllAcknowledged();
+      this.#release(this.#writes.committedOffset);
     });
   }
 
-  #release(heldTo: number): void {
-    if (heldTo === Infinity) this.#held.cover();
-    this.#held.write(this.#held.takeCovered(heldTo), this.host.clients.output);
+  #release(acknowledgedTo: number): void {
+    if (acknowledgedTo === Infinity) this.#bufferedReplies.cover();
+    this.#bufferedReplies.write(this.#bufferedReplies.takeCovered(acknowledgedTo), this.host.clients.output);
   }
 
   // --- Replicas ------------------------------------------------------------------------------------------------
@@ -159,7 +159,7 @@ export class WriteAcks implements OutputBuffer {
 
   #count(): void {
     if (!this.#writes.count(this.master.followers)) return;
-    this.#release(this.#writes.heldTo);
+    this.#release(this.#writes.committedOffset);
     if (this.#isGivenUp) this.#notice();
   }
 
@@ -170,7 +170,7 @@ export class WriteAcks implements OutputBuffer {
     if (isOff || !this.master.isLeading) return;
     const followers = this.master.followers;
     const inSyncReplicas = this.#writes.choose(this.#copies, followers);
-    const mayAnnounce = followers.length > 0 && !pauses.holdsWrites && !changes.isAmidUnit;
+    const mayAnnounce = followers.length > 0 && !pauses.areWritesPaused && !changes.isAmidUnit;
     // Were this process started anew, it would have to know whom to ask.
     if (inSyncReplicas !== undefined && mayAnnounce && cluster?.isOnDisk === true) {
       this.master.say(["ECHO", formatInSyncReplicas(inSyncReplicas)]);
@@ -191,7 +191,7 @@ export class WriteAcks implements OutputBuffer {
     else this.#shortSinceMs ??= nowMs();
     const isLong = nowMs() - (this.#shortSinceMs ?? Infinity) > timeoutMs;
     const wasGivenUp = this.#isGivenUp;
-    this.#isGivenUp = this.#copies > 0 && !this.#holdsAll() && (wasGivenUp || isLong);
+    this.#isGivenUp = this.#copies > 0 && !this.#isAllAcknowledged() && (wasGivenUp || isLong);
     if (this.#isGivenUp && !wasGivenUp)
       this.#abandon(
         "too few replicas acknowledged the data that this client wrote or read (cluster-write-acks)",
@@ -202,7 +202,7 @@ export class WriteAcks implements OutputBuffer {
   /** Whoever waits is not answered, nor a request that has yet to end, as a long script: nobody knows what becomes of it. */
   #abandon(reason: string): void {
     const outlets = new Set<Outlet>();
-    for (const part of this.#held.drop()) {
+    for (const part of this.#bufferedReplies.drop()) {
       if (part instanceof GatheredOutput) part.drop(outlets);
       else this.host.clients.output.afterAll(part);
     }

@@ -14,7 +14,7 @@ import { CommandRunner, type RunnerParts } from "./command-runner.ts";
 import { Exec, type ExecParts } from "./exec.ts";
 import type { ExecutionFrame } from "./frame.ts";
 import {
-  HOLD,
+  POSTPONE,
   LATER,
   NEEDS_ASSENT,
   NEEDS_AUTH,
@@ -74,7 +74,7 @@ export class Dispatcher {
 
   /** Runs every whole request of a client's chunk and sends the replies. */
   receive(client: ClientConnection, chunk: Uint8Array): void {
-    if (client.isHeld) return client.holdChunk(chunk);
+    if (client.isPostponedOrBlocked) return client.bufferChunk(chunk);
     if (!client.input.receive(chunk)) return client.close("out of memory for the query buffer");
     const { stats } = this.parts;
     stats.totals.reads++;
@@ -94,7 +94,7 @@ export class Dispatcher {
     client.batchStart = decoder.keepFrom;
     // A request that began in an earlier chunk lies before this one, whole: the look ahead begins with it.
     let prefetchedTo = decoder.keepFrom;
-    while (!client.isHeld && !client.isFinishing) {
+    while (!client.isPostponedOrBlocked && !client.isFinishing) {
       if (decoder.keepFrom === prefetchedTo && input.end - prefetchedTo > PIPELINE_BYTES) {
         memory.u32[DB] = client.database;
         prefetchedTo = memory.wasm.lookAhead(prefetchedTo, input.end) >>> 0;
@@ -115,7 +115,7 @@ export class Dispatcher {
     client.sendReplies(replies);
     client.isRunning = false;
     frame.end();
-    if (client.isFinishing || client.isHeld) input.release();
+    if (client.isFinishing || client.isPostponedOrBlocked) input.release();
     else input.keep();
     if (client.isFinishing) this.parts.transactions.left(client);
     if (client.isOverInputLimit) client.close("reached max query buffer length (client-query-buffer-limit)");
@@ -151,18 +151,18 @@ export class Dispatcher {
     }
     if (transaction !== undefined) {
       const refusal = transactions.refusal(client, id);
-      if (refusal === HOLD) return client.hold(this.parts.args);
+      if (refusal === POSTPONE) return client.postpone(this.parts.args);
       if (refusal !== undefined) return this.#refusals.refuse(client, id, refusal);
     }
     if (router.hasKeys[id] === 1) {
       const refusal = router.place(id, decoder.argc, client);
-      if (refusal === HOLD) return client.hold(this.parts.args);
+      if (refusal === POSTPONE) return client.postpone(this.parts.args);
       if (refusal !== undefined) return this.#refusals.reject(client, id, refusal);
     }
     const shut = needs & (client.closedGates | gates.closed);
     if (shut !== 0 && !client.isMaster) {
       const verdict = gates.pass(shut, id, client);
-      if (verdict === HOLD) return client.hold(this.parts.args);
+      if (verdict === POSTPONE) return client.postpone(this.parts.args);
       if (verdict === LATER) return;
       if (verdict !== undefined) return this.#refusals.reject(client, id, verdict);
     }

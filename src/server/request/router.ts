@@ -10,7 +10,7 @@ import type { RequestArena } from "../../engine/request-memory.ts";
 import type { ReplyError } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { ClientConnection } from "../client/client.ts";
-import type { HOLD } from "../client/gates.ts";
+import type { POSTPONE } from "../client/gates.ts";
 import type { Transaction } from "../client/transaction.ts";
 import type { DeclaredFlags } from "../scripting/declared-flags.ts";
 
@@ -18,7 +18,7 @@ const ARGC = STATE_ARGC >> 2;
 const SLOT = STATE_SLOT >> 2;
 
 /** Why a request does not run here and now: it is refused, or its slot changes hands and it waits to be routed anew. */
-export type Detour = ReplyError | typeof HOLD;
+export type Detour = ReplyError | typeof POSTPONE;
 
 /** What decides about slots that are not simply served here; undefined = the node is not part of a cluster. */
 export interface SlotAuthority {

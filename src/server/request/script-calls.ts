@@ -21,7 +21,7 @@ import { Decoder } from "../../resp/decoder.ts";
 import { STALE_FOR_SCRIPT } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ClientConnection } from "../client/client.ts";
-import { type Gates, HOLD, NEEDS_NOTICE } from "../client/gates.ts";
+import { type Gates, POSTPONE, NEEDS_NOTICE } from "../client/gates.ts";
 import type { Stats } from "../node/stats.ts";
 import type { Notifications } from "../subscribe/notifications.ts";
 import type { Changes } from "../writes/changes.ts";
@@ -256,6 +256,6 @@ export class ScriptCalls {
 }
 
 function detourText(detour: Detour): string {
-  if (detour === HOLD || !detour.message.startsWith("CLUSTERDOWN The cluster is down")) return ELSEWHERE;
+  if (detour === POSTPONE || !detour.message.startsWith("CLUSTERDOWN The cluster is down")) return ELSEWHERE;
   return detour.message.endsWith("read commands") ? DOWN_FOR_WRITES : DOWN;
 }

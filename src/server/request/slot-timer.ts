@@ -127,7 +127,7 @@ export class SlotTimer extends CallTimer {
   /** The calls noted last have run. @param us what they took together */
   #complete(us: number): void {
     const [from, to] = [this.#timed, this.#count];
-    if (this.#client.isHeld && this.parts.waiting.has(this.#client)) return this.#postpone(us);
+    if (this.#client.isPostponedOrBlocked && this.parts.waiting.has(this.#client)) return this.#postpone(us);
     const notes = this.#notes;
     notes[(to << NOTE_SHIFT) + REPLY] = this.#replyAt;
     const each = us / (to - from);

@@ -8,7 +8,7 @@ import type { Keys } from "../../engine/keys.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
 import { abortedBy, NOT_IN_TRANSACTION, ReplyError, TRANSACTION_ABORTED } from "../../resp/errors.ts";
 import { type ClientConnection, connectionOf, type Logs } from "../client/client.ts";
-import { HOLD, NEEDS_MEMORY, NEEDS_TRACKING, type Gates } from "../client/gates.ts";
+import { POSTPONE, NEEDS_MEMORY, NEEDS_TRACKING, type Gates } from "../client/gates.ts";
 import type { KeyFeed } from "./key-feed.ts";
 import type { DeclaredFlags } from "../scripting/declared-flags.ts";
 import type { Detour, Router } from "./router.ts";
@@ -114,7 +114,7 @@ export class NodeTransactions implements Transactions {
     const { transaction } = client;
     if (this.#part[id] !== EXECUTES || transaction === undefined || transaction.slot < 0) return undefined;
     const refusal = this.parts.router.placeAllOf(transaction, id, client);
-    if (refusal !== undefined && refusal !== HOLD) this.discard(client);
+    if (refusal !== undefined && refusal !== POSTPONE) this.discard(client);
     return refusal;
   }
 

@@ -154,7 +154,8 @@ export class Cron {
     parts.clients.eviction.look(parts.clients.all());
     parts.clients.measure(now);
     if (parts.tracking.isOn) parts.tracking.limit();
-    if (parts.ownExpiries.isOn && this.activeExpire && !parts.pauses.holdsWrites) parts.ownExpiries.look();
+    if (parts.ownExpiries.isOn && this.activeExpire && !parts.pauses.areWritesPaused)
+      parts.ownExpiries.look();
     parts.persistence.tick();
     parts.aof.tick();
     if (this.#sweepUs > 0) stats.totals.expireCyclesCutShort++;

@@ -129,7 +129,7 @@ export class Eviction {
   /** A replica leaves it to its master; while writes are held nothing may reach the log. */
   get #isAllowed(): boolean {
     const { config, pauses, replication, isLoading } = this.parts;
-    if (isLoading || pauses.holdsWrites) return false;
+    if (isLoading || pauses.areWritesPaused) return false;
     return !replication.isFollowing || !config.flag("replica-ignore-maxmemory");
   }
 

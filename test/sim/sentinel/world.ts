@@ -123,12 +123,12 @@ export class SentinelWorld {
   }
 
   /** Runs until the condition is true and returns the elapsed milliseconds. Throws on timeout. */
-  runUntil(holds: () => boolean, withinMs: number): number {
+  runUntil(condition: () => boolean, withinMs: number): number {
     const startMs = this.nowMs;
-    while (!holds()) {
+    while (!condition()) {
       if (this.#queue.nextAtMs > startMs + withinMs)
         throw new Error(
-          `seed ${this.options.seed}: not within ${withinMs} ms: ${this.disagreement() ?? holds}`,
+          `seed ${this.options.seed}: not within ${withinMs} ms: ${this.disagreement() ?? condition}`,
         );
       this.#next();
     }
@@ -351,7 +351,7 @@ export class SentinelWorld {
     if (after !== undefined) this.feed(sentinel, after);
   }
 
-  #hold(when: string, what: string): void {
+  #assertUnchanged(when: string, what: string): void {
     const before = this.#facts.get(when);
     if (before !== undefined && before !== what) this.fail(`${when} changed from ${before} to ${what}`);
     this.#facts.set(when, what);
@@ -361,12 +361,12 @@ export class SentinelWorld {
     for (const { name: master, failover, votedFor, voteEpoch } of machine.state.masters.values()) {
       // A candidate's vote for itself counts as its vote in that epoch.
       if (failover.phase === "electing" && failover.isRequestSent)
-        this.#hold(`vote of ${name} on ${master} in epoch ${voteEpoch}`, String(votedFor));
+        this.#assertUnchanged(`vote of ${name} on ${master} in epoch ${voteEpoch}`, String(votedFor));
       if (failover.phase !== "promoting" && failover.phase !== "promoted") continue;
       const { epoch, replica, isForced } = failover;
       if (isForced) continue; // SENTINEL FAILOVER has no election
-      this.#hold(`leader for ${master} in epoch ${epoch}`, name);
-      this.#hold(`promoted replica for ${master} in epoch ${epoch}`, replica.name);
+      this.#assertUnchanged(`leader for ${master} in epoch ${epoch}`, name);
+      this.#assertUnchanged(`promoted replica for ${master} in epoch ${epoch}`, replica.name);
     }
   }
 
@@ -471,7 +471,7 @@ export class SentinelWorld {
         const { isDown, leader, epoch } = withoutUnsavedVote(sentinel.machine.state, view);
         const master = sentinel.machine.state.masterAt({ host: ip, port: Number(at) });
         if (leader !== undefined)
-          this.#hold(`vote of ${sentinel.name} on ${master?.name} in epoch ${epoch}`, leader);
+          this.#assertUnchanged(`vote of ${sentinel.name} on ${master?.name} in epoch ${epoch}`, leader);
         return [isDown ? 1 : 0, leader ?? "*", epoch];
       }
       default:

@@ -111,7 +111,7 @@ export class NodeMoves {
     const { leaving } = node.machine.state.slots;
     if (!slots.every((slot) => leaving.has(slot))) {
       const answer = world.ask(node.name, {
-        type: "holdSlots",
+        type: "freezeSlots",
         slots,
         node: target,
       });

@@ -111,7 +111,7 @@ export class MoveSource {
           break;
         case "hold": {
           const answer = world.ask(node.name, {
-            type: "holdSlots",
+            type: "freezeSlots",
             slots,
             node: target,
             epoch: effect.epoch,

@@ -69,7 +69,7 @@ export class MoveTarget {
           this.#say(effect.line);
           break;
         case "follow":
-          world.replication.whenHeld(node, effect.withinMs, () => this.feed({ type: "followed" }));
+          world.replication.whenReplicated(node, effect.withinMs, () => this.feed({ type: "followed" }));
           break;
         case "reserve": {
           const answer = world.ask(node.name, { type: "reserveEpoch", slots, from: source });

@@ -21,16 +21,16 @@ export interface DeadEnd {
    * State after the fix of the slot that was moving from A to D. `outgoing` is the slot that was moving from
    * D to B.
    */
-  readonly coming: Held;
-  readonly going: Held;
+  readonly coming: SlotSnapshot;
+  readonly going: SlotSnapshot;
   readonly returned: Said;
-  readonly comingThen: Held;
-  readonly goingThen: Held;
+  readonly comingThen: SlotSnapshot;
+  readonly goingThen: SlotSnapshot;
   /** D's flags in CLUSTER NODES after its restart. */
   readonly flags: readonly string[];
 }
 
-interface Held {
+interface SlotSnapshot {
   readonly slot: SlotViews;
   readonly keys: Readonly<Record<string, string>>;
 }
@@ -60,7 +60,7 @@ export async function endOfDeadNode(stage: Stage): Promise<DeadEnd> {
     return check.code === 0 && (await areSettled([coming, going])) && check;
   };
   const after = await eventually(agreed, WAIT_MS, "all nodes agree and no slot is open");
-  const held = { coming: await holdOf(coming), going: await holdOf(going) };
+  const snapshots = { coming: await snapshotOf(coming), going: await snapshotOf(going) };
 
   await dead.start();
   const hasYielded = async (): Promise<boolean> => {
@@ -70,13 +70,13 @@ export async function endOfDeadNode(stage: Stage): Promise<DeadEnd> {
   await eventually(hasYielded, WAIT_MS, `${DEAD} is a replica without slots`);
   await stage.untilHeard();
   const returned = said(await stage.cli("check", ENTRY));
-  const then = { comingThen: await holdOf(coming), goingThen: await holdOf(going) };
+  const then = { comingThen: await snapshotOf(coming), goingThen: await snapshotOf(going) };
   const { flags } = (await nodesOf(stage.node(ENTRY).port)).find(({ id }) => id === dead.id)!;
   // redis-cli assigns empty slots to random nodes, so the output of `fix` varies. Return only its exit code.
-  return { refused, fix: { code: fix.code }, after, ...held, returned, ...then, flags };
+  return { refused, fix: { code: fix.code }, after, ...snapshots, returned, ...then, flags };
 }
 
-async function holdOf(scene: Scene): Promise<Held> {
+async function snapshotOf(scene: Scene): Promise<SlotSnapshot> {
   return { slot: await slotViewsOf(scene), keys: await scene.places() };
 }
 

@@ -20,10 +20,10 @@ export type Places = Readonly<Record<string, string>>;
  * @param output the output of `fix`, which has one dot for each moved key
  */
 export function deletersOf(before: Places, after: Places, output: string): string[] {
-  const held = Object.entries(before).map(([suffix, places]) => ({ suffix, names: namesIn(places) }));
-  const nodeNames = new Set(held.flatMap(({ names }) => names));
+  const keys = Object.entries(before).map(([suffix, places]) => ({ suffix, names: namesIn(places) }));
+  const nodeNames = new Set(keys.flatMap(({ names }) => names));
   return [...nodeNames].filter((name) => {
-    const had = held.filter(({ names }) => names.includes(name));
+    const had = keys.filter(({ names }) => names.includes(name));
     const lost = had.filter(({ suffix, names }) => names.length === 1 && !(suffix in after));
     return lost.length > 0 && lost.length <= had.length - countMoved(name, output);
   });

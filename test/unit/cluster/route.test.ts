@@ -29,7 +29,7 @@ function up(text = THREE_MASTERS, options: Partial<ClusterOptions> = {}): OneNod
 
 function ask(node: OneNode, request: Partial<RouteRequest>): string {
   const verdict = route(node.state, { ...READ, ...request });
-  return verdict.type === "held" ? "held" : (refusalText(verdict) ?? "here");
+  return verdict.type === "postponed" ? "postponed" : (refusalText(verdict) ?? "here");
 }
 
 test("a settled slot is served by its owner alone", () => {

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { pause } from "../../../src/io/clock.ts";
-import { holdBackCompilers } from "../../../src/io/processors.ts";
+import { deprioritizeJitThreads } from "../../../src/io/processors.ts";
 
 const THREADS = "/proc/self/task";
 
@@ -29,7 +29,7 @@ test.skipIf(!existsSync(THREADS))("threads that compile give way, and no others"
   compileSomething();
   const before = niceness();
   await pause(300); // it looks for them so often, and another test may have had it look just now
-  holdBackCompilers();
+  deprioritizeJitThreads();
   const after = niceness();
   expect([...(after.get("JITWorker") ?? [])]).toEqual([10]);
   before.delete("JITWorker");

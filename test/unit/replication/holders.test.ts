@@ -2,7 +2,7 @@ import { describe, expect, test } from "bun:test";
 import {
   type Follower,
   formatInSyncReplicas,
-  HeldWrites,
+  CommitTracker,
   parseInSyncReplicas,
 } from "../../../src/replication/holders.ts";
 
@@ -20,11 +20,11 @@ const replica = (digit: string, ackOffset = 0, session = "0".repeat(8)): Replica
 /** A master that says who the holders are in remarks of 10 bytes. */
 class Master {
   readonly gone = new Set<string>();
-  readonly writes: HeldWrites;
+  readonly writes: CommitTracker;
   end = 0;
 
   constructor(ownId?: string) {
-    this.writes = new HeldWrites(
+    this.writes = new CommitTracker(
       () => ownId,
       (id) => !this.gone.has(id),
       () => 7,
@@ -42,7 +42,7 @@ class Master {
 
   heldTo(followers: readonly Follower[]): number {
     this.writes.count(followers);
-    return this.writes.heldTo;
+    return this.writes.committedOffset;
   }
 }
 
@@ -154,9 +154,9 @@ test("PINGs need not be held", () => {
   master.choose(1, [a]);
   master.heldTo([a]);
   master.writes.pass(60, 70);
-  expect(master.writes.heldTo).toBe(50);
+  expect(master.writes.committedOffset).toBe(50);
   a.ackOffset = 60;
   expect(master.heldTo([a])).toBe(70);
   master.writes.pass(70, 80);
-  expect(master.writes.heldTo).toBe(80);
+  expect(master.writes.committedOffset).toBe(80);
 });

@@ -68,7 +68,7 @@ describe("on one node", () => {
     scope.defer(() => load.close());
     await load.start();
     await eventually(() => load.report.requests > 300, 15_000, "some hundred requests");
-    await load.hold();
+    await load.pause();
     const name = (kind: string): string => {
       const found = load.names.find((text) => text.includes(`:${kind}`));
       if (found === undefined) throw new Error(`no key of the kind ${kind}`);
@@ -106,7 +106,7 @@ describe("on one node", () => {
       15_000,
       "the older version was read",
     );
-    await load.hold();
+    await load.pause();
     await setBack();
     const report = await load.stop();
     expect(report).toMatchObject({ ...CLEAN, lost: 1, stale: report.stale });

@@ -60,7 +60,7 @@ export function sendToPeer(step: StepContext, node: ClusterNode, kind: keyof typ
 }
 
 /** A replica's report of how much of its master's replication stream it has. */
-export interface Holding {
+export interface ReplicaStatus {
   readonly replId: string;
   /** The configEpoch of the master that produced the stream. */
   readonly epoch: number;
@@ -86,7 +86,7 @@ export function sendStatus(
   sendToPeer(step, node, "statusReply", words.join(" "));
 }
 
-export function parseHolding(text: string): Holding {
+export function parseReplicaStatus(text: string): ReplicaStatus {
   const [askedAtMs, replId = "", epoch, offset, isInSync] = text.split(" ");
   return {
     askedAtMs: Number(askedAtMs),

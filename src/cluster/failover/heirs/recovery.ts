@@ -13,9 +13,9 @@ import type { NodeId } from "../../bus/message.ts";
 import { isMaster, type ClusterNode } from "../../node.ts";
 import { type ClusterState, isForeign } from "../../state.ts";
 import type { StepContext } from "../../turn.ts";
-import { ask, type Holding, sendToPeer, sendStatus } from "./messages.ts";
+import { ask, type ReplicaStatus, sendToPeer, sendStatus } from "./messages.ts";
 
-export type Holdings = Map<NodeId, Holding>;
+export type ReplicaStatuses = Map<NodeId, ReplicaStatus>;
 
 /** Returns true if this node, at startup, may have lost writes that it acknowledged. */
 export function mustRecover(state: ClusterState): boolean {
@@ -45,7 +45,7 @@ export function recover(step: StepContext): void {
   if (replica !== undefined) sendToPeer(step, replica, "takeOver", ids.join(" "));
 }
 
-const hasMore = (a: Holding, b: Holding): boolean =>
+const hasMore = (a: ReplicaStatus, b: ReplicaStatus): boolean =>
   a.epoch === b.epoch ? a.offset > b.offset : a.epoch > b.epoch;
 
 /**
@@ -65,10 +65,10 @@ export function answerMaster(step: StepContext, sender: ClusterNode, question: s
     sendStatus(step, sender, question, undefined);
 }
 
-export function hearHolding(step: StepContext, sender: ClusterNode, holding: Holding): void {
+export function recordRecoveryStatus(step: StepContext, sender: ClusterNode, status: ReplicaStatus): void {
   const { recovery } = step.state;
   if (recovery === undefined) return;
-  recovery.set(sender.id, holding);
+  recovery.set(sender.id, status);
 }
 
 export function endRecovery(step: StepContext): void {

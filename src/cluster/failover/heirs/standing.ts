@@ -25,8 +25,8 @@ import { isMaster, isReplica, type ClusterNode } from "../../node.ts";
 import { electionMs } from "../../options.ts";
 import type { AckedWrites, ClusterState } from "../../state.ts";
 import type { StepContext } from "../../turn.ts";
-import { ask, ASK_EVERY_MS, type Holding, parseHolding, sendToPeer } from "./messages.ts";
-import { answerMaster, hearHolding } from "./recovery.ts";
+import { ask, ASK_EVERY_MS, type ReplicaStatus, parseReplicaStatus, sendToPeer } from "./messages.ts";
+import { answerMaster, recordRecoveryStatus } from "./recovery.ts";
 import { release, competingCandidatesOf, addFence } from "./withholding.ts";
 
 // --- The candidate --------------------------------------------------------------------------------------------
@@ -53,7 +53,7 @@ export function hasEveryWrite(step: StepContext): boolean {
   // failover does not send the list.
   if (acked === undefined) return state.options.writeAcks === 0 || !hasSibling(state);
   const { each, some, someCount } = whomToAsk(state, acked);
-  const answerOf = (id: NodeId): Holding | undefined => {
+  const answerOf = (id: NodeId): ReplicaStatus | undefined => {
     const status = state.siblingStatuses.get(id);
     return status !== undefined && nowMs - status.askedAtMs <= electionMs(state.options) / 2
       ? status
@@ -156,10 +156,10 @@ export function clearSiblingStatuses({ state, nowMs }: StepContext): void {
 
 export function handleStatusReply(step: StepContext, sender: ClusterNode, text: string): void {
   const { state } = step;
-  const holding = parseHolding(text);
-  if (holding.isInSync && holding.askedAtMs >= state.siblingStatusesSinceMs)
-    state.siblingStatuses.set(sender.id, holding);
-  hearHolding(step, sender, holding);
+  const status = parseReplicaStatus(text);
+  if (status.isInSync && status.askedAtMs >= state.siblingStatusesSinceMs)
+    state.siblingStatuses.set(sender.id, status);
+  recordRecoveryStatus(step, sender, status);
 }
 
 /** Handles a restarted master's request that this replica take over (see recovery.ts). */

@@ -93,7 +93,7 @@ export class AofFiles {
     if (this.#knownIn === this.directory) return;
     this.#isLegacy = false;
     this.resolveName(true);
-    this.#claim.holdToRead(this.#oldPath);
+    this.#claim.acquireForReading(this.#oldPath);
     this.#manifest = this.#read();
     this.#knownIn = this.directory;
   }

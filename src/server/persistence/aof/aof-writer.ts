@@ -5,13 +5,13 @@
 //   everysec  written before the turn's replies go out, synced in the background. While that takes long writes are put
 //             off, since the system would hold them and the event loop with them; after two seconds they are not.
 //   no        written, and left to the system
-import { after, holdMs, soon, type Timer } from "../../../io/clock.ts";
+import { after, blockMs, soon, type Timer } from "../../../io/clock.ts";
 import type { AppendFile } from "../../../io/append-file/append-file.ts";
 import { DiskError, problemOf } from "../../../io/disk.ts";
 import { writeBatch } from "../../../io/turn.ts";
 import type { MutationLog } from "../../../log/mutation-log.ts";
 import type { AofStream } from "../../../log/aof-stream.ts";
-import { HeldReplies } from "../../client/held-replies.ts";
+import { BufferedReplies } from "../../client/held-replies.ts";
 import { GroupCommit } from "./group-commit.ts";
 
 export type SyncPolicy = "always" | "everysec" | "no";
@@ -21,7 +21,7 @@ const LONGEST_DELAY_MS = 2000;
 /** A disk that fails is told of in the log as often as this. */
 const ERROR_LOG_INTERVAL_MS = 30_000;
 /** Where others count on it the event loop waits no longer for a sync. */
-const LONGEST_HOLD_MS = 2;
+const MAX_BLOCKING_SYNC_MS = 2;
 /** With so much that waits for the disk everybody waits for it, bytes. */
 const MOST_WAITING = 67_108_864;
 
@@ -31,7 +31,7 @@ export interface AofWriterHost {
   /** Of a clock that never goes back. */
   nowMs(): number;
   /** Replies of the node's clients go this way from now on. */
-  setOutput(output: HeldReplies | undefined): void;
+  setOutput(output: BufferedReplies | undefined): void;
   /** Other nodes of the cluster count on signs of life; clients wait for the disk anyway. */
   readonly hasPeers: boolean;
   /** Much is being written: a sync may take long, however quick the disk is otherwise. */
@@ -79,7 +79,7 @@ export class AofWriter {
   #errorLoggedAtMs = -Infinity;
   /** What failed last was a sync: only one that works puts an end to that. */
   #isSyncFault = false;
-  readonly #held = new HeldReplies(() => this.#wake());
+  readonly #bufferedReplies = new BufferedReplies(() => this.#wake());
   /** Ends that writes are made before replies go out. */
   #endPreparing: (() => void) | undefined;
 
@@ -229,7 +229,7 @@ export class AofWriter {
     const { stream } = this;
     const before = file.sizeBytes;
     if (stream.length === 0) return;
-    if (this.writeDelayMs > 0) holdMs(this.writeDelayMs);
+    if (this.writeDelayMs > 0) blockMs(this.writeDelayMs);
     const beganAtMs = this.host.nowMs();
     try {
       file.append(stream.pieces());
@@ -277,19 +277,20 @@ export class AofWriter {
   }
 
   /** @param holds everybody waits for it, if it does not take long */
-  #sync(file: AppendFile, done: (problem: DiskError | undefined) => void, holds = false): void {
+  #sync(file: AppendFile, done: (problem: DiskError | undefined) => void, blocks = false): void {
     this.host.syncBegins();
     const ended = (problem: DiskError | undefined): void => {
       done(problem);
       if (problem === undefined) this.host.synced();
     };
-    if (holds) file.syncWithin(this.host.hasPeers ? LONGEST_HOLD_MS : Infinity, ended);
+    if (blocks) file.syncWithin(this.host.hasPeers ? MAX_BLOCKING_SYNC_MS : Infinity, ended);
     else file.sync(ended);
   }
 
   /** Once all that is ready now has been dealt with, and no others are waited for. */
   #wake(): void {
-    if (this.#isWoken || (this.#gathering !== undefined && !this.#group.isWhole(this.#held.count))) return;
+    if (this.#isWoken || (this.#gathering !== undefined && !this.#group.isWhole(this.#bufferedReplies.count)))
+      return;
     this.#isWoken = true;
     soon(() => {
       this.#isWoken = false;
@@ -304,7 +305,7 @@ export class AofWriter {
     const file = this.#file;
     if (file === undefined) return this.#release();
     if (this.#isCommitting) {
-      if (this.#held.byteCount + this.stream.length > MOST_WAITING) this.finish();
+      if (this.#bufferedReplies.byteCount + this.stream.length > MOST_WAITING) this.finish();
       return;
     }
     if (this.#isGathering(file)) return;
@@ -315,7 +316,7 @@ export class AofWriter {
   /** Whether the next sync waits for others to share it. */
   #isGathering(file: AppendFile): boolean {
     if ((this.stream.length === 0 && unsyncedBytes(file) === 0) || this.host.skipsSync) return false;
-    const leftMs = this.#group.leftMs(this.#held.count, this.host.nowMs());
+    const leftMs = this.#group.leftMs(this.#bufferedReplies.count, this.host.nowMs());
     if (leftMs === 0) return false;
     this.#gathering ??= after(Math.ceil(leftMs), () => {
       this.#gathering = undefined;
@@ -339,10 +340,10 @@ export class AofWriter {
     }
     if (unsyncedBytes(file) === 0 || this.host.skipsSync) return false;
     const beganAtMs = this.host.nowMs();
-    this.#held.cover();
+    this.#bufferedReplies.cover();
     this.#isCommitting = true;
-    const holds = this.#group.isQuick && !this.host.isSaving;
-    this.#sync(file, (problem) => this.#synced(problem, beganAtMs), holds);
+    const blocks = this.#group.isQuick && !this.host.isSaving;
+    this.#sync(file, (problem) => this.#synced(problem, beganAtMs), blocks);
     return true;
   }
 
@@ -352,22 +353,22 @@ export class AofWriter {
     if (problem !== undefined) return this.#failed(problem);
     const endedAtMs = this.host.nowMs();
     this.host.waited("aof-fsync-always", endedAtMs - beganAtMs);
-    this.#group.synced(this.#held.count, beganAtMs, endedAtMs);
-    this.#held.write(this.#held.takeCovered());
-    if (this.stream.length > 0 || !this.#held.isEmpty) this.#wake(); // for what has come meanwhile
+    this.#group.synced(this.#bufferedReplies.count, beganAtMs, endedAtMs);
+    this.#bufferedReplies.write(this.#bufferedReplies.takeCovered());
+    if (this.stream.length > 0 || !this.#bufferedReplies.isEmpty) this.#wake(); // for what has come meanwhile
   }
 
   #release(): void {
-    this.#held.cover();
-    this.#held.write(this.#held.takeCovered());
+    this.#bufferedReplies.cover();
+    this.#bufferedReplies.write(this.#bufferedReplies.takeCovered());
   }
 
   #chooseOutput(): void {
-    const isHolding = this.#file !== undefined && this.#policy === "always";
-    this.host.setOutput(isHolding ? this.#held : undefined);
-    if (!isHolding) this.#release();
+    const buffersReplies = this.#file !== undefined && this.#policy === "always";
+    this.host.setOutput(buffersReplies ? this.#bufferedReplies : undefined);
+    if (!buffersReplies) this.#release();
     this.#endPreparing?.();
-    const isPreparing = this.#file !== undefined && !isHolding;
+    const isPreparing = this.#file !== undefined && !buffersReplies;
     this.#endPreparing = isPreparing ? writeBatch.prepareBy(() => this.write()) : undefined;
   }
 
@@ -377,7 +378,7 @@ export class AofWriter {
     const { host } = this;
     if (this.#policy === "always") {
       // Replies that tell of it are made already, and what was done cannot be undone.
-      this.#held.drop();
+      this.#bufferedReplies.drop();
       return host.giveUp(
         `Can't recover from AOF write error when the AOF fsync policy is 'always': ${error.reason}`,
       );

@@ -18,7 +18,7 @@ function start(text = THREE_MASTERS): OneNode {
 }
 
 const hold = (node: OneNode, id = B): Answer =>
-  node.ask({ type: "holdSlots", slots: SLOTS, node: id, epoch: 4 });
+  node.ask({ type: "freezeSlots", slots: SLOTS, node: id, epoch: 4 });
 const held = (node: OneNode): (readonly [number, string])[] => [...node.state.slots.leaving];
 
 test("a source that is killed while it holds slots does not serve them when it comes back", () => {
@@ -62,13 +62,13 @@ test("nothing is held for an epoch far beyond ours", () => {
   const { currentEpoch } = node.state;
   const epoch = currentEpoch + 2 ** 32 + 1;
   const refusal = { error: "ERR The epoch is far beyond ours" };
-  expect(node.ask({ type: "holdSlots", slots: SLOTS, node: B, epoch })).toEqual(refusal);
+  expect(node.ask({ type: "freezeSlots", slots: SLOTS, node: B, epoch })).toEqual(refusal);
   expect([node.state.currentEpoch, held(node)]).toEqual([currentEpoch, []]);
 });
 
 test("a node that comes back holds what another may have taken, whatever has become of that one", () => {
   const node = new OneNode(THREE_MASTERS.replace("master - 0 1 2", "master,fail - 0 1 2"));
-  expect(node.ask({ type: "holdSlots", slots: SLOTS, node: B })).toEqual({ status: "OK" });
+  expect(node.ask({ type: "freezeSlots", slots: SLOTS, node: B })).toEqual({ status: "OK" });
   expect(held(node)).toEqual(SLOTS.map((slot) => [slot, B]));
 });
 
@@ -92,7 +92,7 @@ test("slots that a target may be taking are not claimed once our own epoch has r
     return hasSlot(node.take("send")[0]!.message.header.slots, SLOTS[0]!);
   };
   expect(claims()).toBe(true);
-  expect(node.ask({ type: "holdSlots", slots: SLOTS, node: B, epoch: 5 })).toEqual({ status: "OK" });
+  expect(node.ask({ type: "freezeSlots", slots: SLOTS, node: B, epoch: 5 })).toEqual({ status: "OK" });
   expect(claims()).toBe(false);
   // The target's claim holds all the same.
   node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: 5 });
@@ -101,7 +101,7 @@ test("slots that a target may be taking are not claimed once our own epoch has r
 
 test("an heir of the source claims them, and gives way to a greater epoch alone", () => {
   const node = start();
-  node.ask({ type: "holdSlots", slots: SLOTS, node: B });
+  node.ask({ type: "freezeSlots", slots: SLOTS, node: B });
   node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: node.state.myself.configEpoch });
   expect(held(node)).toEqual(SLOTS.map((slot) => [slot, B]));
   node.ask({ type: "giveSlots", slots: SLOTS, node: B, epoch: node.state.myself.configEpoch + 1 });

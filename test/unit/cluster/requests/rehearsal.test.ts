@@ -12,7 +12,7 @@ test("both ends of a move are answered as they will be, and nothing has changed"
   const target = new OneNode(AS_TARGET);
   for (const node of [source, target]) node.wait(2500);
   const before = [source, target].map(({ state }) => formatNodesConf(state as never));
-  const hold = { type: "holdSlots", slots: SLOTS, node: B, epoch: 4 } as const;
+  const hold = { type: "freezeSlots", slots: SLOTS, node: B, epoch: 4 } as const;
   const give = { type: "giveSlots", slots: SLOTS, node: B, epoch: 4 } as const;
   const take = { type: "takeSlots", slots: SLOTS, source: A, epoch: 4 } as const;
   expect(rehearse(source.state, [hold, give], START_MS)).toEqual([{ status: "OK" }, { status: "OK" }]);

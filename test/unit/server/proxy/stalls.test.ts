@@ -1,6 +1,6 @@
 // A proxy that stands still for a while: what it missed meanwhile lies in its sockets.
 import { expect, test } from "bun:test";
-import { holdMs } from "../../../../src/io/clock.ts";
+import { blockMs } from "../../../../src/io/clock.ts";
 import { encodeRequest } from "../../../../src/resp/encode.ts";
 import { readSettings } from "../../../../src/server/config/proxy-settings.ts";
 import { Log } from "../../../../src/server/node/log.ts";
@@ -40,7 +40,7 @@ test("shards that answered in time are not taken for silent, and keep their keys
   const answer = ask();
   await eventually(() => link.sent.count === 1 && link.queuedBytes === 0, 5000, "the request is on its way");
   server.child.kill("SIGCONT");
-  holdMs(TIMEOUT_MS * 2);
+  blockMs(TIMEOUT_MS * 2);
   Bun.spawnSync(["redis-cli", "-p", String(server.port), "ping"]); // which is answered behind it
   expect(await answer).toBe("+PONG\r\n");
   expect(shard!.ejectionCount).toBe(0);
