@@ -133,7 +133,7 @@ export function setList(key: usize, keyLength: u32, elements: usize, bytes: u32)
   }
   const wanted = isThere ? Events.unhearAppearing() : 0; // an overwritten key does not count as new
   const isCreated = createList(slot, key, keyLength, bytes);
-  if (isThere) Events.hear(wanted);
+  if (isThere) Events.restoreWanted(wanted);
   if (!isCreated) return REFUSED_OUT_OF_MEMORY;
   for (let at = elements; at < elements + bytes;) {
     const size = load<u32>(at);

@@ -78,7 +78,7 @@ export abstract class Events {
     store<u32>(STATE_EVENTS_WANTED, wanted & ~APPEARED);
     return wanted;
   }
-  @inline static hear(wanted: u32): void {
+  @inline static restoreWanted(wanted: u32): void {
     store<u32>(STATE_EVENTS_WANTED, wanted);
   }
 }

@@ -141,7 +141,7 @@ export function smove(): i32 {
   const wanted = Events.unhearAppearing(); // the `new` event must follow the `srem` event
   if (to != 0) added = addMember(to);
   else if (createSet(toSlot, Args.ptr(2), Args.length(2)) == 0) added = NO_MEMORY;
-  Events.hear(wanted);
+  Events.restoreWanted(wanted);
   if (added == NO_MEMORY) return REFUSED_OUT_OF_MEMORY;
   from = lookupWrite(fromSlot, Args.ptr(1), Args.length(1));
   assert(takeMember(from));

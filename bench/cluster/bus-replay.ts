@@ -53,7 +53,7 @@ function processorUs(): number {
 /** Encodes and decodes messages in one format. Per-link codec state persists from one phase to the next. */
 class Carrier {
   readonly #sentProfiles = new Profiles();
-  readonly #heard = new Profiles();
+  readonly #receivedProfiles = new Profiles();
   readonly #links = new Map<number, Ends>();
   #last: { readonly message: BusMessage; readonly frame: Uint8Array } | undefined;
 
@@ -67,8 +67,8 @@ class Carrier {
       const frame = this.#write(one, writer);
       bytes += frame.length;
       reader.add(frame);
-      const heard = reader.next();
-      if (heard === undefined || "malformed" in heard) throw new Error(`${heard?.malformed}`);
+      const decoded = reader.next();
+      if (decoded === undefined || "malformed" in decoded) throw new Error(`${decoded?.malformed}`);
     }
     return { bytes, us: processorUs() - startUs };
   }
@@ -88,7 +88,7 @@ class Carrier {
     const known = this.#links.get(link);
     if (known !== undefined) return known;
     const reader = new FrameDecoder();
-    reader.compact = new CompactReader(this.#heard);
+    reader.compact = new CompactReader(this.#receivedProfiles);
     const ends = { writer: new CompactWriter(this.#sentProfiles), reader };
     this.#links.set(link, ends);
     return ends;

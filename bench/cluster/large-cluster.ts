@@ -244,11 +244,11 @@ export class LargeCluster {
     const isOffer = end.owesOffer && "gossip" in body;
     if (isOffer) end.owesOffer = false;
     node.listener?.(link, message, isOffer);
-    const heard: BusMessage = isOffer
+    const delivered: BusMessage = isOffer
       ? { header, body: { ...body, extensions: { ...body.extensions, readsCompact: true } } }
       : message;
-    if (end.said?.atMs === this.nowMs) return void end.said.messages.push(heard);
-    const messages = [heard];
+    if (end.said?.atMs === this.nowMs) return void end.said.messages.push(delivered);
+    const messages = [delivered];
     end.said = { atMs: this.nowMs, messages };
     this.#later(DELAY_MS, () => {
       if (end.said?.messages === messages) end.said = undefined;

@@ -36,7 +36,7 @@ import type { ClusterState, Link } from "./state.ts";
 import type { StepContext } from "./turn.ts";
 
 /** Applies the currentEpoch and replication offset from any packet of a known node. */
-export function hearHeader(step: StepContext, sender: ClusterNode, header: Header): void {
+export function applyHeader(step: StepContext, sender: ClusterNode, header: Header): void {
   const { state } = step;
   if (header.currentEpoch > state.currentEpoch) {
     state.currentEpoch = header.currentEpoch;
@@ -47,7 +47,7 @@ export function hearHeader(step: StepContext, sender: ClusterNode, header: Heade
 }
 
 /** Applies the flags, role and slots that a heartbeat reports for its sender. */
-export function hearClaims(step: StepContext, sender: ClusterNode, header: Header): void {
+export function applyClaims(step: StepContext, sender: ClusterNode, header: Header): void {
   const { state } = step;
   dropFlags(sender, FLAG_NOFAILOVER);
   addFlags(sender, header.flags & FLAG_NOFAILOVER);
@@ -60,7 +60,7 @@ export function hearClaims(step: StepContext, sender: ClusterNode, header: Heade
     step.saveSoon();
   }
   const isPromotedReplica = state.isOfOurShard(sender);
-  hearRole(step, sender, header);
+  applyRole(step, sender, header);
   if (isPromotedReplica) noteMemberRole(step, sender);
   followMastersMaster(step, isPromotedReplica);
   const seat = state.mastersSeat(sender);
@@ -85,7 +85,7 @@ function hasSlots(node: ClusterNode, claimed: SlotBitmap): boolean {
   return true;
 }
 
-function hearRole(step: StepContext, sender: ClusterNode, header: Header): void {
+function applyRole(step: StepContext, sender: ClusterNode, header: Header): void {
   const { state } = step;
   if (header.master === null) {
     if (!state.turnIntoMaster(sender)) return;
@@ -296,7 +296,7 @@ function sendUpdate(step: StepContext, link: number, owner: ClusterNode): void {
 }
 
 /** Handles an UPDATE message, which carries a node's newer configEpoch and slots. */
-export function hearUpdate(step: StepContext, body: Extract<BusMessage["body"], { type: "update" }>): void {
+export function handleUpdate(step: StepContext, body: Extract<BusMessage["body"], { type: "update" }>): void {
   const { state } = step;
   if (state.isLoading) return;
   const node = state.nodes.get(body.node);

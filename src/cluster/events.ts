@@ -24,7 +24,7 @@ export type ClusterEvent =
    * Bytes arrived but completed no message. This keeps a large Pub/Sub message from being mistaken for
    * silence.
    */
-  | { readonly type: "heard"; readonly link: LinkId }
+  | { readonly type: "partialData"; readonly link: LinkId }
   | { readonly type: "received"; readonly link: LinkId; readonly message: BusMessage }
   /**
    * The link received a malformed message or an invalid signature. The state machine responds with

@@ -114,13 +114,13 @@ export function failIfAgreed(step: StepContext, node: ClusterNode): void {
 }
 
 /** Handles a FAIL message. */
-export function hearFail(step: StepContext, sender: ClusterNode, failing: NodeId): void {
+export function handleFail(step: StepContext, sender: ClusterNode, failing: NodeId): void {
   cancelDelayedFail(step, sender, failing);
   const node = step.state.nodes.get(failing);
   if (node === undefined || node === step.state.myself || hasFailed(node)) return;
   // Ignore a replica's FAIL about its own master if that master was seen recently. The replica may have
   // stalled or be cut off.
-  if (sender.masterId === failing && isHeard(step, node)) return;
+  if (sender.masterId === failing && wasSeenRecently(step, node)) return;
   // After a stall, a replica reads old messages. Its master may have recovered long ago.
   const isOldNews = step.nowMs - step.state.wokeAtMs < OLD_NEWS_MS;
   if (isOldNews && step.state.masterOf(step.state.myself) === node) return;
@@ -132,7 +132,7 @@ export function hearFail(step: StepContext, sender: ClusterNode, failing: NodeId
  * Returns true if the node was seen alive recently, directly or through gossip. A live node replies at least
  * every half node timeout, and the extra quarter allows for latency.
  */
-function isHeard(
+function wasSeenRecently(
   { nowMs, state }: StepContext,
   { dataReceivedAtMs, pongReceivedAtMs }: ClusterNode,
 ): boolean {

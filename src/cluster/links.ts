@@ -104,7 +104,7 @@ export function useInbound(step: StepContext, node: ClusterNode, link: Link): vo
   // Skip the PING if the peer has just sent a packet and is known from nodes.conf. With a new peer, both
   // sides need the gossip.
   const isRemembered = node.knownSinceMs === 0;
-  const hasSpoken = node.pingSentAtMs === 0 && link.heardAtMs === step.nowMs;
+  const hasSpoken = node.pingSentAtMs === 0 && link.lastReceivedAtMs === step.nowMs;
   if (!isRemembered || !hasSpoken) ping(step, node);
 }
 

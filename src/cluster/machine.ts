@@ -53,7 +53,7 @@ import {
 import { addFlags, type ClusterNode, hasFailed, isMaster, isReplica, setAddress } from "./node.ts";
 import type { NodesConf, SavedNode } from "./nodes-conf.ts";
 import type { ClusterOptions, KeyspaceView, Random } from "./options.ts";
-import { hearPacket } from "./packets.ts";
+import { handlePacket } from "./packets.ts";
 import { intern } from "./interning.ts";
 import { addSubscription } from "./bus/publications.ts";
 import type { Answer, ClusterRequest } from "./requests/request.ts";
@@ -166,8 +166,8 @@ class Machine implements ClusterMachine {
     return this.#run(nowMs, () => {
       this.#step.isStarting = true;
       for (const node of this.state.peers()) {
-        const wasHeard = node.pongReceivedAtMs !== 0;
-        if (wasHeard) this.#step.openLink(node);
+        const hadReplied = node.pongReceivedAtMs !== 0;
+        if (hadReplied) this.#step.openLink(node);
         else connectOrWait(this.#step, node);
       }
       followMaster(this.#step);
@@ -200,7 +200,7 @@ class Machine implements ClusterMachine {
     const { state } = this;
     switch (event.type) {
       case "tick":
-        if (event.facts !== undefined) this.#hearReplication(event.facts);
+        if (event.facts !== undefined) this.#onReplication(event.facts);
         step.allowance = UNASKED_PER_TICK;
         if (this.#healthPending) step.notes.health = true;
         step.isStarting &&= this.#ticks < START_TICKS;
@@ -214,10 +214,10 @@ class Machine implements ClusterMachine {
         return this.#accept(event.link, event.localIp, event.remoteIp);
       case "unlinked":
         return loseLink(step, event.link, event.isRefused);
-      case "heard": {
+      case "partialData": {
         const link = state.links.get(event.link);
         if (link?.node === undefined) return; // only a complete message keeps an unknown peer's link alive
-        link.heardAtMs = link.node.dataReceivedAtMs = step.nowMs;
+        link.lastReceivedAtMs = link.node.dataReceivedAtMs = step.nowMs;
         return;
       }
       case "received":
@@ -235,7 +235,7 @@ class Machine implements ClusterMachine {
         step.notes.announce = true;
         return;
       case "saveFailed":
-        return this.#hearSaveFailed(event.reason, event.ofStep);
+        return this.#onSaveFailed(event.reason, event.ofStep);
       case "saved":
         if (state.saveFault === undefined) return;
         state.saveFault = undefined;
@@ -243,21 +243,21 @@ class Machine implements ClusterMachine {
       case "subscribed":
         return addSubscription(step, event.mark);
       case "replication":
-        return this.#hearReplication(event.facts);
+        return this.#onReplication(event.facts);
       case "imported":
-        this.#hearReplication(event.facts);
+        this.#onReplication(event.facts);
         return noteReplicatedImports(step, event.slots);
       case "loading":
         state.isLoading = true;
         return;
       case "loaded":
-        return this.#hearLoaded();
+        return this.#onLoaded();
       default:
         event satisfies never;
     }
   }
 
-  #hearReplication(facts: ReplicationFacts): void {
+  #onReplication(facts: ReplicationFacts): void {
     const step = this.#step;
     const { state } = this;
     // CLUSTER SLOTS omits replicas with offset 0, so announce immediately when that changes.
@@ -275,7 +275,7 @@ class Machine implements ClusterMachine {
   /**
    * Handles `loaded`. A long load is treated like a restart: a master waits for its peers before it serves.
    */
-  #hearLoaded(): void {
+  #onLoaded(): void {
     const step = this.#step;
     const { state } = this;
     if (state.isLoading) {
@@ -289,14 +289,14 @@ class Machine implements ClusterMachine {
 
   #accept(id: LinkId, localIp: string, remoteIp: string): void {
     const { nowMs } = this.#step;
-    const times = { createdAtMs: nowMs, heardAtMs: nowMs };
+    const times = { createdAtMs: nowMs, lastReceivedAtMs: nowMs };
     this.state.links.set(id, { id, inbound: true, node: undefined, ...times, remoteIp, localIp });
   }
 
   #receive(link: LinkId, message: BusMessage): void {
     if (!this.state.links.has(link)) return; // the link was closed before this message was processed
     const flaw = packetFlaw(this.state, message);
-    if (flaw === undefined) hearPacket(this.#step, link, message);
+    if (flaw === undefined) handlePacket(this.#step, link, message);
     else this.#refuseLink(link, flaw);
   }
 
@@ -304,7 +304,7 @@ class Machine implements ClusterMachine {
    * Rolls back the step's changes after its checkpoint and drops their effects. Earlier changes and effects
    * are kept.
    */
-  #hearSaveFailed(reason: string, ofStep: boolean): void {
+  #onSaveFailed(reason: string, ofStep: boolean): void {
     const step = this.#step;
     const { state } = this;
     const last = ofStep ? this.#unsaved : undefined;

@@ -1,25 +1,30 @@
 // Dispatches incoming cluster bus packets by type, like Redis's clusterProcessPacket. The protocol decisions
 // are in the modules that it calls.
 import { byteText } from "../resp/byte-text.ts";
-import { hearAuthAck, hearAuthRequest, hearElectionDenied } from "./failover/election.ts";
-import { hearFail, trustAgain } from "./failure.ts";
-import { hearClaims, hearHeader, hearUpdate, updateAddress } from "./claims.ts";
+import { handleAuthAck, handleAuthRequest, handleElectionDenied } from "./failover/election.ts";
+import { handleFail, trustAgain } from "./failure.ts";
+import { applyClaims, applyHeader, handleUpdate, updateAddress } from "./claims.ts";
 import { noteAnswer, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { admitPeer, completeHandshake, confirmJoin } from "./gossip/handshake.ts";
-import { hearExtensions, hearGossip } from "./gossip/hearsay.ts";
+import { applyExtensions, applyGossip } from "./gossip/hearsay.ts";
 import { isOurs, KINDS, type ModuleMessage } from "./failover/heirs/messages.ts";
-import { hearAsk, hearInquire, handleTakeOver, handleStatusReply } from "./failover/heirs/standing.ts";
+import {
+  handleStatusRequest,
+  handleOutcomeRequest,
+  handleTakeOver,
+  handleStatusReply,
+} from "./failover/heirs/standing.ts";
 import { release } from "./failover/heirs/withholding.ts";
 import { claimInbound } from "./links.ts";
-import { hearManualStart, hearPaused } from "./failover/manual-failover.ts";
+import { handleManualStart, handlePausedMaster } from "./failover/manual-failover.ts";
 import { type Body, type BusMessage, type Header, type InterestBody, type LinkId } from "./bus/message.ts";
 import { hasNoAddress, isInHandshake, type ClusterNode } from "./node.ts";
-import { hearInterest } from "./bus/publications.ts";
+import { handleInterest } from "./bus/publications.ts";
 import {
-  hearForgone,
-  hearGrant,
-  hearReservationDenied,
-  hearReserve,
+  handleCancellation,
+  handleGrant,
+  handleReservationDenied,
+  handleReserve,
   yieldToCandidate,
 } from "./requests/reservations.ts";
 import type { Link } from "./state.ts";
@@ -27,30 +32,30 @@ import type { StepContext } from "./turn.ts";
 
 type Heartbeat = Extract<Body, { type: "ping" | "pong" | "meet" }>;
 
-export function hearPacket(step: StepContext, linkId: LinkId, message: BusMessage): void {
+export function handlePacket(step: StepContext, linkId: LinkId, message: BusMessage): void {
   const { state } = step;
   const link = state.links.get(linkId);
   if (link === undefined) return;
-  link.heardAtMs = step.nowMs;
+  link.lastReceivedAtMs = step.nowMs;
   link.receivedCount = (link.receivedCount ?? 0) + 1;
   const { header, body } = message;
   state.received.set(body.type, (state.received.get(body.type) ?? 0) + 1);
   const sender = senderOf(step, link, header);
-  if (sender === state.myself) return hearOurselves(step, link, body);
+  if (sender === state.myself) return handleOwnPacket(step, link, body);
   if ("gossip" in body && body.extensions.readsCompact) link.isShareable = true;
   if (sender !== undefined) {
     sender.dataReceivedAtMs = step.nowMs;
     if (sender.isJoinPending) confirmJoin(sender, link, body.type);
     claimInbound(step, link, sender, body.type);
-    hearHeader(step, sender, header);
-    hearPaused(step, sender, header);
+    applyHeader(step, sender, header);
+    handlePausedMaster(step, sender, header);
   } else if (link.inbound) link.unknownSenderId = header.sender;
   if (link.node !== undefined) link.node.dataReceivedAtMs = step.nowMs;
   dispatch(step, link, sender, header, body);
 }
 
 /** Handles a packet that this node sent to itself, after a CLUSTER MEET with its own address. */
-function hearOurselves(step: StepContext, link: Link, body: Body): void {
+function handleOwnPacket(step: StepContext, link: Link, body: Body): void {
   if (body.type === "ping" || body.type === "meet") sendHeartbeat(step, link, "pong", undefined);
   else if (link.node !== undefined && isInHandshake(link.node)) step.removeNode(link.node);
 }
@@ -78,37 +83,37 @@ function dispatch(
     case "ping":
     case "pong":
     case "meet":
-      return hearHeartbeat(step, link, sender, header, body);
+      return handleHeartbeat(step, link, sender, header, body);
     case "unknown":
       return;
     case "interestAsked":
     case "interestReply":
     case "interestAdded":
-    case "interestHeard":
-      if (sender !== undefined) hearInterest(step, link, body);
+    case "interestAck":
+      if (sender !== undefined) handleInterest(step, link, body);
       return;
     default:
-      if (sender !== undefined) hearFromKnown(step, sender, header, body);
+      if (sender !== undefined) dispatchFromKnown(step, sender, header, body);
   }
 }
 
 type Other = Exclude<Body, Heartbeat | InterestBody | { type: "unknown" }>;
 
-function hearFromKnown(step: StepContext, sender: ClusterNode, header: Header, body: Other): void {
+function dispatchFromKnown(step: StepContext, sender: ClusterNode, header: Header, body: Other): void {
   switch (body.type) {
     case "fail":
-      return hearFail(step, sender, body.node);
+      return handleFail(step, sender, body.node);
     case "update":
-      return hearUpdate(step, body);
+      return handleUpdate(step, body);
     case "authRequest":
       yieldToCandidate(step, sender);
-      return hearAuthRequest(step, sender, header);
+      return handleAuthRequest(step, sender, header);
     case "authAck":
-      return hearAuthAck(step, sender, header);
+      return handleAuthAck(step, sender, header);
     case "mfStart":
-      return hearManualStart(step, sender);
+      return handleManualStart(step, sender);
     case "module":
-      return hearModule(step, sender, header, body);
+      return handleModuleMessage(step, sender, header, body);
     case "publish":
     case "publishShard": {
       const { channel, payload } = body;
@@ -120,37 +125,42 @@ function hearFromKnown(step: StepContext, sender: ClusterNode, header: Header, b
 }
 
 /** Dispatches the messages that only slotmesh nodes send (see failover/write-acks/messages.ts). */
-function hearModule(step: StepContext, sender: ClusterNode, header: Header, message: ModuleMessage): void {
+function handleModuleMessage(
+  step: StepContext,
+  sender: ClusterNode,
+  header: Header,
+  message: ModuleMessage,
+): void {
   if (!isOurs(message)) return;
   const text = byteText(message.payload);
   switch (message.kind) {
     case KINDS.ask:
-      return hearAsk(step, sender, text);
+      return handleStatusRequest(step, sender, text);
     case KINDS.statusReply:
       return handleStatusReply(step, sender, text);
     case KINDS.withdraw:
       return release(step, sender.id);
     case KINDS.inquire:
-      return hearInquire(step, sender, text);
+      return handleOutcomeRequest(step, sender, text);
     case KINDS.vouch:
       sender.vouchedEpoch = header.currentEpoch;
       return;
     case KINDS.takeOver:
       return handleTakeOver(step, sender, text);
     case KINDS.reserve:
-      return hearReserve(step, sender, header, text);
+      return handleReserve(step, sender, header, text);
     case KINDS.grant:
-      return hearGrant(step, sender, Number(text));
+      return handleGrant(step, sender, Number(text));
     case KINDS.forgo:
-      return hearForgone(step, sender, Number(text));
+      return handleCancellation(step, sender, Number(text));
     case KINDS.deny:
-      hearElectionDenied(step, sender, Number(text));
-      return hearReservationDenied(step, sender, Number(text));
+      handleElectionDenied(step, sender, Number(text));
+      return handleReservationDenied(step, sender, Number(text));
     default: // ignore kinds added by a newer version
   }
 }
 
-function hearHeartbeat(
+function handleHeartbeat(
   step: StepContext,
   link: Link,
   known: ClusterNode | undefined,
@@ -169,9 +179,9 @@ function hearHeartbeat(
     trustAgain(step, sender);
     noteAnswer(step, sender);
   }
-  hearClaims(step, sender, header);
-  hearGossip(step, sender, body.gossip);
-  hearExtensions(step, sender, body.extensions);
+  applyClaims(step, sender, header);
+  applyGossip(step, sender, body.gossip);
+  applyExtensions(step, sender, body.extensions);
 }
 
 /**

@@ -50,7 +50,7 @@ export interface Link {
   node: ClusterNode | undefined;
   readonly createdAtMs: number;
   /** When the last message arrived. Once `node` is set, any received bytes count. */
-  heardAtMs: number;
+  lastReceivedAtMs: number;
   /** Number of packets received. */
   receivedCount?: number;
   readonly remoteIp: string;

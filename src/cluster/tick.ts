@@ -92,7 +92,7 @@ function closeSilent(step: StepContext): void {
   const { state, nowMs } = step;
   const longestMs = Math.max(SILENCE_MIN_MS, 2 * state.options.nodeTimeoutMs);
   for (const link of state.links.values()) {
-    if (!link.inbound || link.node !== undefined || nowMs - link.heardAtMs <= longestMs) continue;
+    if (!link.inbound || link.node !== undefined || nowMs - link.lastReceivedAtMs <= longestMs) continue;
     state.links.delete(link.id);
     step.do({ type: "disconnect", link: link.id });
   }
@@ -130,7 +130,7 @@ function tendNode(step: StepContext, node: ClusterNode): void {
   }
   const isLate = nowMs - node.pingSentAtMs > halfMs && nowMs - node.linkCreatedAtMs > nodeTimeoutMs;
   const link = isLate && node.link !== undefined ? step.state.links.get(node.link) : undefined;
-  if (link !== undefined && nowMs - link.heardAtMs > halfMs) {
+  if (link !== undefined && nowMs - link.lastReceivedAtMs > halfMs) {
     step.dropLink(node);
     step.openLink(node);
   }

@@ -211,10 +211,10 @@ export class StepContext {
     const { state, nowMs } = this;
     if (node === state.myself || node.link !== undefined || hasNoAddress(node) || node.busPort === 0) return;
     const inbound = node.inbound === undefined ? undefined : state.links.get(node.inbound);
-    if (inbound?.isShareable && nowMs - inbound.heardAtMs < state.options.nodeTimeoutMs / 2)
+    if (inbound?.isShareable && nowMs - inbound.lastReceivedAtMs < state.options.nodeTimeoutMs / 2)
       return useInbound(this, node, inbound);
     const id = ++this.#lastLink;
-    const times = { createdAtMs: nowMs, heardAtMs: nowMs };
+    const times = { createdAtMs: nowMs, lastReceivedAtMs: nowMs };
     state.links.set(id, { id, inbound: false, node, ...times, remoteIp: node.ip, localIp: "" });
     node.link = id;
     node.linkUp = false;

@@ -127,7 +127,7 @@ export class Memory {
   }
 
   /** Runs `change` with all events disabled, for example to load keys without notifications. */
-  unheard(change: () => void): void {
+  withoutEvents(change: () => void): void {
     const wanted = this.getU32(abi.STATE_EVENTS_WANTED);
     this.setU32(abi.STATE_EVENTS_WANTED, 0);
     try {

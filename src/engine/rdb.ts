@@ -97,7 +97,7 @@ export class Rdb {
     const { memory } = this;
     memory.database = database;
     let taken = 0;
-    memory.unheard(() => (taken = memory.wasm.rdbLoadKeys(ptr, length, liveFromMs) >>> 0));
+    memory.withoutEvents(() => (taken = memory.wasm.rdbLoadKeys(ptr, length, liveFromMs) >>> 0));
     return { taken, count: memory.getF64(STATE_RESULT_NUMBER) };
   }
 

@@ -96,14 +96,19 @@ function wakeWhenAlone(pid: number): () => void {
 export function startChild(
   command: readonly string[],
   logPath?: string,
-  heard?: (message: unknown) => void,
+  onMessage?: (message: unknown) => void,
   startMessages: readonly unknown[] = [],
 ): Child {
   const [program = "", ...args] = command;
   const log = logPath === undefined ? undefined : openSync(logPath, "a");
   try {
     const child = begin(program, args, {
-      stdio: ["pipe", log ?? "inherit", log ?? "inherit", ...(heard === undefined ? [] : ["ipc" as const])],
+      stdio: [
+        "pipe",
+        log ?? "inherit",
+        log ?? "inherit",
+        ...(onMessage === undefined ? [] : ["ipc" as const]),
+      ],
       detached: true,
       windowsHide: true,
       env: { ...process.env, [TETHERED]: JSON.stringify(startMessages) },
@@ -112,7 +117,7 @@ export function startChild(
       const ended = Promise.resolve({ reason: child.message });
       return { pid: undefined, ended, signal: () => {}, send: () => {} };
     }
-    if (heard !== undefined) child.on("message", heard);
+    if (onMessage !== undefined) child.on("message", onMessage);
     child.stdin?.on("error", () => {}); // the child may exit during a write
     const writeLine = (line: string): void => {
       if (child.stdin?.writable === true) child.stdin.write(`${line}\n`);

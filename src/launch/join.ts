@@ -203,8 +203,8 @@ async function replicate(link: CommandLink, master: string, deadlineMs: number):
       await link.ask("CLUSTER", "REPLICATE", master);
       return;
     } catch (reason) {
-      const unheard = reason instanceof ReplyError && reason.message.startsWith("ERR Unknown node");
-      if (!unheard || nowMs() > deadlineMs) throw reason;
+      const isMasterUnknown = reason instanceof ReplyError && reason.message.startsWith("ERR Unknown node");
+      if (!isMasterUnknown || nowMs() > deadlineMs) throw reason;
       await pause(POLL_MS);
     }
   }

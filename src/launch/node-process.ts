@@ -72,8 +72,8 @@ export async function runNode(
     exit(0);
   };
   endWithSignals(node, () => removePidFile());
-  onParentMessage((news) => void hearOfNetwork(node, news as NetworkNews));
-  for (const news of initialMessages()) await hearOfNetwork(node, news as NetworkNews);
+  onParentMessage((news) => void onNetworkFault(node, news as NetworkNews));
+  for (const news of initialMessages()) await onNetworkFault(node, news as NetworkNews);
   try {
     await node.start(() => {
       if (startedDaemon !== undefined && config.isDefault("pidfile"))
@@ -92,7 +92,7 @@ export async function runNode(
   after(GREETING_MS, () => greet(node));
 }
 
-async function hearOfNetwork(node: Node, news: NetworkNews): Promise<void> {
+async function onNetworkFault(node: Node, news: NetworkNews): Promise<void> {
   (await import("./chaos/node-network.ts")).breakNetwork(node, news);
 }
 

@@ -102,7 +102,7 @@ export class SlotExport {
   /** How long the slots were paused, in milliseconds. */
   pauseMs = 0;
   #pausedAtMs = 0;
-  #heardAtMs: number;
+  #receivedAtMs: number;
   #followsSinceMs = 0;
   #marks = 0;
   /** The epoch that the target reserved for these slots. */
@@ -129,7 +129,7 @@ export class SlotExport {
     nowMs: number,
     public phase: ExportPhase = "connecting",
   ) {
-    this.#heardAtMs = nowMs;
+    this.#receivedAtMs = nowMs;
     if (phase === "doubting") this.#pausedAtMs = nowMs;
   }
 
@@ -152,7 +152,7 @@ export class SlotExport {
    * it can reply: the snapshot, or the writes before a MARK.
    */
   progressed(nowMs: number): void {
-    if (this.phase === "copying" || this.phase === "following") this.#heardAtMs = nowMs;
+    if (this.phase === "copying" || this.phase === "following") this.#receivedAtMs = nowMs;
   }
 
   begin(): readonly ExportEffect[] {
@@ -170,7 +170,7 @@ export class SlotExport {
     switch (event.type) {
       case "connected":
         this.#isUnreachable = false;
-        this.#heardAtMs = this.#nowMs;
+        this.#receivedAtMs = this.#nowMs;
         if (this.phase === "doubting") return this.#say("OUTCOME", this.id, this.source, ...this.ranges);
         this.phase = "asking";
         return this.#say("BEGIN", this.id, this.source, ...this.ranges);
@@ -179,8 +179,8 @@ export class SlotExport {
         else this.#fail(event.reason);
         return;
       case "answered":
-        this.#heardAtMs = this.#nowMs;
-        return this.#hear(event.line, event.behindBytes);
+        this.#receivedAtMs = this.#nowMs;
+        return this.#onReply(event.line, event.behindBytes);
       case "copied":
         this.phase = "following";
         this.#followsSinceMs = this.#nowMs;
@@ -201,7 +201,7 @@ export class SlotExport {
     }
   }
 
-  #hear(line: string, behindBytes: number): void {
+  #onReply(line: string, behindBytes: number): void {
     if (line === "") return; // keepalive
     const epoch = /^\+TAKEN (\d+)$/.exec(line)?.[1];
     if (epoch !== undefined) return this.#do({ type: "give", epoch: Number(epoch) });
@@ -238,7 +238,7 @@ export class SlotExport {
   }
 
   #tick(fate: Fate): void {
-    const silentMs = this.#nowMs - this.#heardAtMs;
+    const silentMs = this.#nowMs - this.#receivedAtMs;
     if (!this.#isDoubtful) {
       if (silentMs > SILENCE_MS) this.#fail("timed out waiting for the target to reply");
       return;
@@ -253,7 +253,7 @@ export class SlotExport {
       this.#do({ type: "disconnect" });
     } else if (!this.#hasLink && silentMs >= RETRY_MS) {
       this.#hasLink = true;
-      this.#heardAtMs = this.#nowMs;
+      this.#receivedAtMs = this.#nowMs;
       this.#do({ type: "connect" });
     }
   }
@@ -261,7 +261,7 @@ export class SlotExport {
   /** Handles a lost or unresponsive connection after TAKE. A later tick reconnects to ask for the outcome. */
   #lose(): void {
     this.#hasLink = false;
-    this.#heardAtMs = this.#nowMs;
+    this.#receivedAtMs = this.#nowMs;
     this.#isUnreachable = this.phase === "doubting";
     this.phase = "doubting";
   }

@@ -73,7 +73,7 @@ export const FLUSHED = "ERR the target was flushed during the migration";
 export class SlotImport {
   phase: ImportPhase = "copying";
   message = "";
-  #heardAtMs: number;
+  #receivedAtMs: number;
   #answeredAtMs = 0;
   /** The MARK or TAKE request that is waiting for the replicas. */
   #awaited: { readonly mark: number } | { readonly epoch: number } | undefined;
@@ -92,7 +92,7 @@ export class SlotImport {
     private readonly graceMs: number,
     nowMs: number,
   ) {
-    this.#heardAtMs = nowMs;
+    this.#receivedAtMs = nowMs;
   }
 
   get isOver(): boolean {
@@ -106,8 +106,8 @@ export class SlotImport {
   }
 
   /** Resets the timeout. Called when data arrives from the source. */
-  heard(nowMs: number): void {
-    this.#heardAtMs = nowMs;
+  onData(nowMs: number): void {
+    this.#receivedAtMs = nowMs;
   }
 
   #handle(event: ImportEvent, nowMs: number): void {
@@ -141,7 +141,7 @@ export class SlotImport {
       case "closed":
         return this.#drop(event.reason);
       case "tick":
-        if (nowMs - this.#heardAtMs > SILENCE_MS) this.#drop("timed out waiting for data from the source");
+        if (nowMs - this.#receivedAtMs > SILENCE_MS) this.#drop("timed out waiting for data from the source");
         else if (this.#unvoted !== undefined) this.#effects.push({ type: "reserve" });
         return;
       default:

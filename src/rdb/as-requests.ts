@@ -57,7 +57,7 @@ export class RequestSink implements RdbSink {
     private readonly rdb: Rdb,
     private readonly take: RequestTaker,
     private readonly add: (about: RdbKey, request: Uint8Array) => void = take,
-    private readonly isHeard = (): boolean => true,
+    private readonly isWanted = (): boolean => true,
   ) {}
 
   aux(name: string, value: string): void {
@@ -79,7 +79,7 @@ export class RequestSink implements RdbSink {
     return new Gathered(
       this.keyspace.text(owned, length),
       (blocks) => this.take(owned, { ...around, blocks }),
-      this.isHeard,
+      this.isWanted,
     );
   }
 
@@ -88,7 +88,7 @@ export class RequestSink implements RdbSink {
     return new Gathered(
       this.keyspace.collection(owned, type),
       (value) => this.#restore(owned, [Uint8Array.of(type), ...value]),
-      this.isHeard,
+      this.isWanted,
       IN_PARTS.has(type) ? () => this.#inParts(owned, type) : undefined,
     );
   }
@@ -153,7 +153,7 @@ class Gathered implements RdbValue {
   constructor(
     private value: RdbValue,
     private readonly whole: (pieces: readonly Uint8Array[]) => void,
-    private readonly isHeard: () => boolean,
+    private readonly isWanted: () => boolean,
     private readonly long?: () => RdbValue,
   ) {}
 
@@ -165,7 +165,7 @@ class Gathered implements RdbValue {
     const taken = this.value.feed(bytes);
     if (this.#isLong) return taken;
     // Avoid copying a possibly huge element if the result is not used.
-    if (this.needed === 0 && !this.isHeard()) return taken;
+    if (this.needed === 0 && !this.isWanted()) return taken;
     if (taken > 0) this.#pieces.push(bytes.slice(0, taken));
     this.#length += taken;
     if (this.needed === 0) this.whole(this.#pieces);

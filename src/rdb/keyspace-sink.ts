@@ -147,7 +147,7 @@ function storeString(parts: KeyspaceParts, about: RdbKey, value: Uint8Array): vo
   memory.database = database;
   const options = expireAtMs === undefined ? FOR_EVER : { expireAtMs };
   const clock = keys.clockFor(about);
-  const store = (): void => memory.unheard(() => keys.setString(key, value, options));
+  const store = (): void => memory.withoutEvents(() => keys.setString(key, value, options));
   if (clock === undefined) store();
   else keys.stamped(clock, store);
 }
@@ -155,7 +155,7 @@ function storeString(parts: KeyspaceParts, about: RdbKey, value: Uint8Array): vo
 /** Stores a completely loaded value with its LRU or LFU data. */
 function storeValue({ keys, memory }: KeyspaceParts, about: RdbKey, incoming: Incoming): void {
   const clock = keys.clockFor(about);
-  const store = (): void => memory.unheard(() => incoming.store(about.database));
+  const store = (): void => memory.withoutEvents(() => incoming.store(about.database));
   if (clock === undefined) store();
   else keys.stamped(clock, store);
 }

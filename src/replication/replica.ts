@@ -52,7 +52,7 @@ export class ReplicaMachine {
   /** Why the link was lost or must be closed. Handled after the RDB has been loaded. */
   #lost: string | undefined;
   #retryMs = RETRY_FIRST_MS;
-  #heardAtMs = 0;
+  #receivedAtMs = 0;
   #ackAtMs = 0;
   #wentDownAtMs = 0;
   #nowMs = 0;
@@ -90,8 +90,8 @@ export class ReplicaMachine {
   }
 
   /** Time at which bytes were last received from the master. */
-  get heardAtMs(): number {
-    return this.#heardAtMs;
+  get receivedAtMs(): number {
+    return this.#receivedAtMs;
   }
 
   /** Time at which the link last went down; 0 if that has never happened. */
@@ -121,7 +121,7 @@ export class ReplicaMachine {
         break;
       case "connected":
         if (this.#phase.name !== "connecting") break;
-        this.#heardAtMs = nowMs;
+        this.#receivedAtMs = nowMs;
         this.#phase = { name: "greeting" };
         this.#send("PING");
         break;
@@ -132,7 +132,7 @@ export class ReplicaMachine {
         else if (this.#hasLink()) this.#fail(event.reason, "warning");
         break;
       case "received":
-        this.#heardAtMs = nowMs;
+        this.#receivedAtMs = nowMs;
         this.#receive(event.bytes);
         break;
       case "loaded":
@@ -170,7 +170,7 @@ export class ReplicaMachine {
       }
       return;
     }
-    if (this.#nowMs - this.#heardAtMs > this.around.timeoutMs) {
+    if (this.#nowMs - this.#receivedAtMs > this.around.timeoutMs) {
       this.#fail(
         `MASTER timeout: no data received for ${this.around.timeoutMs} ms (repl-timeout) in state '${phase.name}'`,
         "warning",
@@ -187,7 +187,7 @@ export class ReplicaMachine {
       return;
     }
     this.#phase = { name: "connecting" };
-    this.#heardAtMs = this.#nowMs;
+    this.#receivedAtMs = this.#nowMs;
     this.#line = new Uint8Array(0);
     this.#effects.push({ type: "connect", ...this.#master });
   }

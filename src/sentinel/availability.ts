@@ -52,7 +52,7 @@ function renewLink(step: StepContext, instance: Instance): void {
   const isSilent =
     link.waitsSinceMs !== 0 && nowMs - link.waitsSinceMs > halfMs && nowMs - link.answeredAtMs > halfMs;
   if (isSilent && isOld(link.commandsSinceMs)) dropCommands(step, link);
-  if (isOld(link.hellosSinceMs) && nowMs - link.helloHeardAtMs > publishPeriod * HELLO_PERIODS)
+  if (isOld(link.hellosSinceMs) && nowMs - link.lastHelloAtMs > publishPeriod * HELLO_PERIODS)
     dropHellos(step, link);
 }
 

@@ -40,7 +40,7 @@ export function reconnect(step: StepContext, instance: Instance): void {
   if (instance.kind !== "sentinel" && link.hellos === undefined) {
     link.hellos = open(step, instance);
     link.hellosSinceMs = nowMs;
-    link.helloHeardAtMs = nowMs;
+    link.lastHelloAtMs = nowMs;
     const requests = [
       ...greeting(step, instance, "pubsub"),
       [commandOf(instance, "SUBSCRIBE"), HELLO_CHANNEL],

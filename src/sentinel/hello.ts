@@ -48,14 +48,14 @@ function readHello(state: SentinelState, text: string): Hello | undefined {
  * Handles a hello message.
  * @param text `ip,port,id,current-epoch,master-name,master-host,master-port,master-config-epoch`
  */
-export function hearHello(step: StepContext, text: string): void {
+export function handleHello(step: StepContext, text: string): void {
   const { state, nowMs } = step;
   const hello = readHello(state, text);
   if (hello === undefined) return;
   const { id, address, epoch, master, masterAddress: current, configEpoch } = hello;
   if (!master.sentinels.has(id) && master.sentinels.size >= MOST_SENTINELS) return;
   const peer = meet(step, master, id, address);
-  peer.heardAtMs = nowMs;
+  peer.lastHelloAtMs = nowMs;
   if (epoch > state.currentEpoch) raiseEpoch(step, master, epoch);
   // Resolve the master's hostname before comparing addresses. The next hello will repeat this configuration.
   if (state.ipOf(current) === "") return step.do({ type: "resolve", host: current.host });

@@ -17,24 +17,24 @@ const HELLO_PERIODS = 4;
 const SANE_PERIODS = 2;
 
 /** Handles the INFO reply `text` from a master or replica. */
-export function hearInfo(step: StepContext, server: Server, text: string): void {
+export function handleInfo(step: StepContext, server: Server, text: string): void {
   const { nowMs } = step;
   const fields = infoFields(text);
   server.info = text;
   server.infoAtMs = nowMs;
-  hearRunId(step, server, fields.get("run_id") ?? "");
-  if (server.kind === "master") hearReplicas(step, server, fields);
+  updateRunId(step, server, fields.get("run_id") ?? "");
+  if (server.kind === "master") discoverReplicas(step, server, fields);
   server.linkDownMs = Number(fields.get("master_link_down_since_seconds") ?? 0) * 1000;
   const role = fields.get("role") === "slave" ? "replica" : "master";
-  if (role === "replica") hearPlace(step, server, fields);
-  if (role !== server.reportedRole) hearRole(step, server, role);
+  if (role === "replica") updateReplicationState(step, server, fields);
+  if (role !== server.reportedRole) updateRole(step, server, role);
   if (step.state.tiltSinceMs !== undefined) return;
-  if (server.kind === "master") hearDemotion(step, server);
-  else if (role === "master") hearPromotion(step, server);
-  else hearFollower(step, server);
+  if (server.kind === "master") breakReplicationCycle(step, server);
+  else if (role === "master") handleMasterRole(step, server);
+  else handleReplicaRole(step, server);
 }
 
-function hearRunId(step: StepContext, server: Server, runId: string): void {
+function updateRunId(step: StepContext, server: Server, runId: string): void {
   if (runId.length !== 40 || runId === server.runId) return;
   if (server.runId !== undefined) {
     step.emitInstanceEvent("notice", "+reboot", server);
@@ -48,7 +48,7 @@ function hearRunId(step: StepContext, server: Server, runId: string): void {
  * Adds the replicas that a master lists in INFO, in lines such as
  * `slave0:ip=127.0.0.1,port=6380,state=online,…`.
  */
-function hearReplicas(step: StepContext, master: Master, fields: ReadonlyMap<string, string>): void {
+function discoverReplicas(step: StepContext, master: Master, fields: ReadonlyMap<string, string>): void {
   for (const [name, value] of fields) {
     if (!/^slave\d/.test(name)) continue;
     const { ip, port } = Object.fromEntries(value.split(",").map((pair) => pair.split("=", 2))) as Partial<
@@ -64,7 +64,11 @@ function hearReplicas(step: StepContext, master: Master, fields: ReadonlyMap<str
   }
 }
 
-function hearPlace(step: StepContext, server: Server, fields: ReadonlyMap<string, string>): void {
+function updateReplicationState(
+  step: StepContext,
+  server: Server,
+  fields: ReadonlyMap<string, string>,
+): void {
   const host = fields.get("master_host") ?? server.followsHost;
   const port = Number(fields.get("master_port") ?? server.followsPort);
   if (host?.toLowerCase() !== server.followsHost?.toLowerCase() || port !== server.followsPort)
@@ -77,7 +81,7 @@ function hearPlace(step: StepContext, server: Server, fields: ReadonlyMap<string
   server.isAnnounced = fields.get("replica_announced") !== "0";
 }
 
-function hearRole(step: StepContext, server: Server, role: Role): void {
+function updateRole(step: StepContext, server: Server, role: Role): void {
   server.reportedRole = role;
   server.reportedRoleAtMs = step.nowMs;
   if (role === "replica") server.followsSinceMs = step.nowMs;
@@ -95,7 +99,7 @@ function hearRole(step: StepContext, server: Server, role: Role): void {
  * master, no replica can ever qualify for promotion, so the master is promoted again. In other cases, a
  * master that reports the replica role becomes SDOWN and is failed over.
  */
-function hearDemotion(step: StepContext, master: Master): void {
+function breakReplicationCycle(step: StepContext, master: Master): void {
   const { nowMs, state } = step;
   const { reportedRole, reportedRoleAtMs, followsHost: host = "", followsPort: port } = master;
   const waitMs = state.timings.publishPeriod * HELLO_PERIODS;
@@ -112,7 +116,7 @@ function hearDemotion(step: StepContext, master: Master): void {
  * Handles a replica that reports the master role. Confirms the promotion if we requested it, and otherwise
  * converts the server back to a replica.
  */
-function hearPromotion(step: StepContext, replica: Replica): void {
+function handleMasterRole(step: StepContext, replica: Replica): void {
   if (isPromoted(replica)) return confirmPromotion(step, replica);
   const waitMs = step.state.timings.publishPeriod * HELLO_PERIODS;
   if (!isSane(step, replica.master) || !hasBeenUp(step, replica, waitMs)) return;
@@ -121,7 +125,7 @@ function hearPromotion(step: StepContext, replica: Replica): void {
   step.emitInstanceEvent("notice", "+convert-to-slave", replica);
 }
 
-function hearFollower(step: StepContext, replica: Replica): void {
+function handleReplicaRole(step: StepContext, replica: Replica): void {
   const { state, nowMs } = step;
   const { master, followsHost: host = "", followsPort: port } = replica;
   const followed = { host, port };

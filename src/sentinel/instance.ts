@@ -118,7 +118,7 @@ export interface Peer extends Watched {
   /** True while an IS-MASTER-DOWN-BY-ADDR request is pending. */
   isAsked: boolean;
   /** Time of the last hello from this peer. */
-  heardAtMs: number;
+  lastHelloAtMs: number;
 }
 
 export type Server = Master | Replica;
@@ -235,6 +235,6 @@ export function createPeer(master: Master, id: string, address: Address, link: L
     voteEpoch: 0,
     answeredAtMs: nowMs,
     isAsked: false,
-    heardAtMs: nowMs,
+    lastHelloAtMs: nowMs,
   };
 }

@@ -28,7 +28,7 @@ export interface Link {
   commandsSinceMs: number;
   hellosSinceMs: number;
   /** Time of the last message on the hello connection, including our own hellos. */
-  helloHeardAtMs: number;
+  lastHelloAtMs: number;
   /** Local IP address of the command connection. Empty until the connection is established. */
   localIp: string;
   /** The replies still expected on the command connection, oldest first. */
@@ -58,7 +58,7 @@ export function createLink(nowMs: number): Link {
     helloRepliesDue: 0,
     commandsSinceMs: 0,
     hellosSinceMs: 0,
-    helloHeardAtMs: 0,
+    lastHelloAtMs: 0,
     localIp: "",
     awaited: [],
     triedAtMs: 0,

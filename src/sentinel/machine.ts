@@ -19,7 +19,7 @@ import type { SentinelEffect, SentinelEvent } from "./events.ts";
 import { advanceFailover, startWhenDue, withdraw } from "./failover.ts";
 import type { Instance, Master } from "./instance.ts";
 import type { ChannelId } from "./link.ts";
-import { hearMessage, hearReply } from "./replies.ts";
+import { handleMessage, handleReply } from "./replies.ts";
 import type { SentinelState } from "./state.ts";
 import { StepContext } from "./turn.ts";
 
@@ -91,8 +91,8 @@ export class SentinelMachine {
         const link = state.channels.get(event.channel);
         if (link === undefined) return; // the connection was closed before this reply arrived
         const { owners } = link;
-        if (link.commands === event.channel) hearReply(step, link, event.value);
-        else hearMessage(step, link, event.value);
+        if (link.commands === event.channel) handleReply(step, link, event.value);
+        else handleMessage(step, link, event.value);
         return this.#decideAll(step, owners);
       }
       case "resolved":

@@ -3,8 +3,8 @@
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import { ReplyError } from "../resp/errors.ts";
 import { ask, dropHellos, HELLO_CHANNEL } from "./connections.ts";
-import { hearHello } from "./hello.ts";
-import { hearInfo } from "./info.ts";
+import { handleHello } from "./hello.ts";
+import { handleInfo } from "./info.ts";
 import type { Instance, Peer } from "./instance.ts";
 import type { Awaited, Link } from "./link.ts";
 import type { StepContext } from "./turn.ts";
@@ -15,33 +15,37 @@ import type { StepContext } from "./turn.ts";
  */
 const AVAILABLE = /^(PONG|LOADING|MASTERDOWN)/;
 
-export function hearReply(step: StepContext, link: Link, value: ReplyValue): void {
+export function handleReply(step: StepContext, link: Link, value: ReplyValue): void {
   const awaited = link.awaited.shift();
-  if (awaited !== undefined) hear(step, awaited, value);
+  if (awaited !== undefined) dispatchReply(step, awaited, value);
 }
 
-function hear(step: StepContext, awaited: Awaited, value: ReplyValue): void {
+function dispatchReply(step: StepContext, awaited: Awaited, value: ReplyValue): void {
   switch (awaited.type) {
     case "ignored":
       return;
     case "ping":
-      return hearPong(step, awaited.instance, value instanceof ReplyError ? value.message : String(value));
+      return handlePingReply(
+        step,
+        awaited.instance,
+        value instanceof ReplyError ? value.message : String(value),
+      );
     case "info":
       if (typeof value === "string" && awaited.instance.kind !== "sentinel")
-        hearInfo(step, awaited.instance, value);
+        handleInfo(step, awaited.instance, value);
       return;
     case "hello":
       // The hello was not published, so send the next one without waiting for the hello period.
       if (value instanceof ReplyError) awaited.instance.helloSentAtMs = 0;
       return;
     case "state":
-      return hearState(step, awaited.peer, value);
+      return handleMasterStateReply(step, awaited.peer, value);
     default:
       awaited satisfies never;
   }
 }
 
-function hearPong(step: StepContext, instance: Instance, text: string): void {
+function handlePingReply(step: StepContext, instance: Instance, text: string): void {
   const { link } = instance;
   link.answeredAtMs = step.nowMs;
   if (AVAILABLE.test(text)) {
@@ -60,7 +64,7 @@ function hearPong(step: StepContext, instance: Instance, text: string): void {
 }
 
 /** Handles a reply to IS-MASTER-DOWN-BY-ADDR: `[1 if the master is down, voted leader or *, vote epoch]`. */
-function hearState(step: StepContext, peer: Peer, value: ReplyValue): void {
+function handleMasterStateReply(step: StepContext, peer: Peer, value: ReplyValue): void {
   peer.isAsked = false;
   if (!Array.isArray(value)) return;
   const [isDown, leader, epoch] = value as readonly ReplyValue[];
@@ -74,13 +78,13 @@ function hearState(step: StepContext, peer: Peer, value: ReplyValue): void {
 }
 
 /** Handles a value from the Pub/Sub connection: a handshake reply, or `["message", channel, hello]`. */
-export function hearMessage(step: StepContext, link: Link, value: ReplyValue): void {
-  link.helloHeardAtMs = step.nowMs;
+export function handleMessage(step: StepContext, link: Link, value: ReplyValue): void {
+  link.lastHelloAtMs = step.nowMs;
   // SUBSCRIBE was rejected, for example with NOAUTH. The instance is flagged `disconnected` until a later
   // attempt succeeds.
   if (link.helloRepliesDue > 0 && --link.helloRepliesDue === 0 && value instanceof ReplyError)
     return dropHellos(step, link);
   if (!Array.isArray(value)) return;
   const [kind, channel, text] = value as readonly ReplyValue[];
-  if (kind === "message" && channel === HELLO_CHANNEL && typeof text === "string") hearHello(step, text);
+  if (kind === "message" && channel === HELLO_CHANNEL && typeof text === "string") handleHello(step, text);
 }

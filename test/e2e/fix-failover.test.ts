@@ -96,7 +96,7 @@ async function comeBack(stage: Stage, node: StageNode): Promise<void> {
   await node.start();
   await untilReplicating([node.port], TAKEOVER_MS);
   await letTakeOver(node, false);
-  await stage.untilHeard();
+  await stage.untilHeartbeats();
 }
 
 interface End {

@@ -10,7 +10,7 @@ setDefaultTimeout(120_000);
 
 const SLOT = 5;
 const FAILOVER_MS = 3500;
-const HEARD_MS = 3000;
+const PROPAGATION_MS = 3000;
 
 /**
  * Runs a CLUSTER subcommand on a node and expects success. A word such as `$m0` is replaced by that node's
@@ -55,7 +55,7 @@ describe("a node that loses a slot in which it has keys", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = new World({ seed, masters: 3 });
       takeAway(world);
-      world.runUntil("agreed", HEARD_MS);
+      world.runUntil("agreed", PROPAGATION_MS);
       world.run(5000);
       expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
       expect(importsFrom(world, "m0")).toBe("m1");
@@ -75,7 +75,7 @@ describe("a node that loses a slot in which it has keys", () => {
   test("keeps the keys if an operator sets the slot to importing", () => {
     const world = new World({ seed: 1, masters: 3 });
     takeAway(world);
-    world.runUntil("agreed", HEARD_MS);
+    world.runUntil("agreed", PROPAGATION_MS);
     runCluster(world, "m0", `setslot ${SLOT} node $m1`);
     runCluster(world, "m0", `setslot ${SLOT} importing $m1`);
     world.run(10_000);
@@ -93,7 +93,7 @@ describe("a node that loses a slot in which it has keys", () => {
     takeAway(world);
     world.run(1000);
     world.restart("m0");
-    world.runUntil("agreed", HEARD_MS);
+    world.runUntil("agreed", PROPAGATION_MS);
     return world;
   }
 
@@ -130,7 +130,7 @@ describe("a node that loses a slot in which it has keys", () => {
   test("keeps the keys if it gets the slot back", () => {
     const world = new World({ seed: 1, masters: 3 });
     takeAway(world);
-    world.runUntil("agreed", HEARD_MS);
+    world.runUntil("agreed", PROPAGATION_MS);
     runCluster(world, "m0", `delslots ${SLOT}`);
     runCluster(world, "m0", `addslots ${SLOT}`);
     runCluster(world, "m0", "bumpepoch");
@@ -143,10 +143,10 @@ describe("a node that loses a slot in which it has keys", () => {
     const world = new World({ seed: 1, masters: 3, replicas: 3 });
     world.node("r0").keys.set(SLOT, 3);
     takeAway(world);
-    world.runUntil("agreed", HEARD_MS);
-    world.runUntil(() => world.node("r0").machine.state.slots.unverified.size === 0, HEARD_MS);
+    world.runUntil("agreed", PROPAGATION_MS);
+    world.runUntil(() => world.node("r0").machine.state.slots.unverified.size === 0, PROPAGATION_MS);
     runCluster(world, "r0", "failover takeover");
-    world.runUntil(() => !isMaster(world.node("m0").machine.state.myself), HEARD_MS);
+    world.runUntil(() => !isMaster(world.node("m0").machine.state.myself), PROPAGATION_MS);
     world.run(5000);
     expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
   });
@@ -170,7 +170,7 @@ describe("a master that was assigned a slot manually", () => {
       const world = give(offsetMs);
       runCluster(world, "r0", "failover");
       world.runUntil(() => isMaster(world.node("r0").machine.state.myself), FAILOVER_MS);
-      world.runUntil("agreed", HEARD_MS);
+      world.runUntil("agreed", PROPAGATION_MS);
       expect([world.ownerOf(SLOT), world.ownerOf(GIVEN)]).toEqual(["r0", "r0"]);
       expect(isMaster(world.node("m0").machine.state.myself)).toBe(false);
     }
@@ -195,7 +195,7 @@ describe("a node that imports a slot", () => {
       expect(importsFrom(world, "m1")).toBe("r0");
       expect(isOkEverywhere(world)).toBe(true);
       world.restart("m0");
-      world.runUntil("agreed", HEARD_MS);
+      world.runUntil("agreed", PROPAGATION_MS);
       expect(importsFrom(world, "m1")).toBe("r0");
       expect(isOkEverywhere(world)).toBe(true);
     }
@@ -206,7 +206,7 @@ describe("a node that imports a slot", () => {
       const world = open(seed);
       runCluster(world, "r0", seed % 2 === 0 ? "failover" : "failover takeover");
       world.runUntil(() => isMaster(world.node("r0").machine.state.myself), FAILOVER_MS);
-      world.runUntil("agreed", HEARD_MS);
+      world.runUntil("agreed", PROPAGATION_MS);
       expect(world.ownerOf(SLOT)).toBe("r0");
       expect(importsFrom(world, "m1")).toBe("r0");
       expect(isOkEverywhere(world)).toBe(true);
@@ -223,7 +223,7 @@ describe("a node that imports a slot", () => {
     expect(importsFrom(world, "m1")).toBe("m0");
     expect(world.node("m1").machine.state.slots.owner(SLOT)?.id).toBe(world.node("m0").id);
     world.heal();
-    world.runUntil("agreed", HEARD_MS);
+    world.runUntil("agreed", PROPAGATION_MS);
     expect(world.ownerOf(SLOT)).toBe("m2");
     expect(importsFrom(world, "m1")).toBe("m2");
   });

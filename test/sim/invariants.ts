@@ -125,7 +125,7 @@ export class Invariants {
    * claims with a higher epoch. If both claim a slot with the same epoch, the node with the smaller ID must
    * have taken a new epoch.
    */
-  heard(node: SimNode, { header, body }: BusMessage, deferredCollisions: boolean): void {
+  onMessage(node: SimNode, { header, body }: BusMessage, deferredCollisions: boolean): void {
     if (this.watched.size === 0 || header.master !== null) return;
     if (body.type !== "ping" && body.type !== "pong") return;
     const { state } = node.machine;

@@ -91,7 +91,7 @@ test("no Pub/Sub message is lost while two connections are merged into one", () 
     world.run(100);
     expect(wanted.get("m0")!.length).toBeGreaterThan(50);
     for (const { name, listener } of world.nodes)
-      expect(wanted.get(name)!.filter((payload) => !listener.heard.has(payload))).toEqual([]);
+      expect(wanted.get(name)!.filter((payload) => !listener.received.has(payload))).toEqual([]);
   }
 });
 

@@ -17,7 +17,7 @@ export class Listener {
   readonly #names = new Set<string>();
   #interest: Interest | undefined;
   /** Payloads of the messages that matched a subscription. */
-  readonly heard = new Set<string>();
+  readonly received = new Set<string>();
   /** Number of messages that matched no subscription. */
   vainCount = 0;
 
@@ -43,7 +43,7 @@ export class Listener {
     const isWanted = [...this.#names].some((name) =>
       name.endsWith("*") ? text.startsWith(name.slice(0, -1)) : text === name,
     );
-    if (isWanted) this.heard.add(byteText(payload));
+    if (isWanted) this.received.add(byteText(payload));
     else this.vainCount++;
   }
 }

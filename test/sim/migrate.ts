@@ -77,8 +77,9 @@ function* send(
   const { incarnation } = target;
   const errors = keys.map((key, n) => store(world, target, slot, key, versions[n]!, replace));
   yield world.wires.delay();
-  const isHeard = target.incarnation === incarnation && target.running && world.wires.reaches(target, source);
-  return isHeard ? errors : undefined;
+  const isReplyReceived =
+    target.incarnation === incarnation && target.running && world.wires.reaches(target, source);
+  return isReplyReceived ? errors : undefined;
 }
 
 /** Runs RESTORE-ASKING on the target. Returns the error, if any. */

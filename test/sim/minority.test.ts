@@ -8,7 +8,7 @@ import { World } from "./world.ts";
  * Returns a cluster of five masters in which r2 has missed two manual failovers and therefore counts only
  * three masters.
  */
-function afterUnheardFailovers(): World {
+function afterMissedFailovers(): World {
   const world = new World({ seed: 1, masters: 5, replicas: 5, nodeTimeoutMs: 2000, compact: true });
   world.run(2000);
   for (const promoted of ["r0", "r1"]) {
@@ -22,7 +22,7 @@ function afterUnheardFailovers(): World {
 }
 
 test("two of five masters cannot elect a replica that counts only three masters", () => {
-  const world = afterUnheardFailovers();
+  const world = afterMissedFailovers();
   world.partition(["r2", "m3", "m4", "r3", "r4"]);
   world.run(8000);
   expect(isMaster(world.node("r2").machine.state.myself)).toBe(false);
@@ -32,7 +32,7 @@ test("two of five masters cannot elect a replica that counts only three masters"
 });
 
 test("three of five masters can elect a replica that counts only three masters", () => {
-  const world = afterUnheardFailovers();
+  const world = afterMissedFailovers();
   world.ask("r2", { type: "failover", how: "normal" });
   world.runUntil(() => isMaster(world.node("r2").machine.state.myself), 2000);
 });

@@ -66,7 +66,7 @@ describe("a publishing node", () => {
     const before = sentBy(world, "m0");
     chatter(world, 10_000);
     expect(sentBy(world, "m0") - before).toBe(2 * 1000);
-    for (const name of ["m3", "m4"]) expect(world.node(name).listener.heard.size).toBe(1100);
+    for (const name of ["m3", "m4"]) expect(world.node(name).listener.received.size).toBe(1100);
   });
 
   test("broadcasts to nodes that do not advertise subscriptions, such as redis-servers", () => {
@@ -96,7 +96,7 @@ describe("a subscribing client", () => {
     expect(confirmedMs - askedMs).toBeLessThan(11);
     publish(world, "m0", "news", "at once");
     world.run(6);
-    expect(world.node("m1").listener.heard.has("at once")).toBe(true);
+    expect(world.node("m1").listener.received.has("at once")).toBe(true);
   });
 
   test("waits only briefly for a paused publisher, and receives its messages after it resumes", () => {
@@ -112,7 +112,7 @@ describe("a subscribing client", () => {
     world.node("m0").asleep!.unshift(() => publish(world, "m0", "news", "late"));
     world.resume("m0");
     world.run(10);
-    expect(world.node("m1").listener.heard.has("late")).toBe(true);
+    expect(world.node("m1").listener.received.has("late")).toBe(true);
   });
 
   test("gets its confirmation immediately if no node publishes", () => {
@@ -175,7 +175,9 @@ describe("a subscribing client", () => {
       for (const { name } of world.nodes) world.resume(name);
       world.run(1000);
       expect(wanted.length).toBeGreaterThan(100);
-      expect(wanted.filter(([name, payload]) => !world.node(name).listener.heard.has(payload))).toEqual([]);
+      expect(wanted.filter(([name, payload]) => !world.node(name).listener.received.has(payload))).toEqual(
+        [],
+      );
     },
   );
 });

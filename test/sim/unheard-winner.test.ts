@@ -176,7 +176,7 @@ test("a sibling that replied to two isolated winners acknowledges no write of th
     const granted = `Failover auth granted to ${myself.id} for epoch ${election.epoch}`;
     return ["m1", "m2"].every((voter) => world.node(voter).log.includes(granted));
   };
-  const winUnheard = (): string => {
+  const winInIsolation = (): string => {
     const find = (): string | undefined => ["r0", "r3", "r6"].find(isVotedFor);
     world.runUntil(() => find() !== undefined, LONG_MS);
     const name = find()!;
@@ -184,7 +184,7 @@ test("a sibling that replied to two isolated winners acknowledges no write of th
     world.runUntil(() => isMaster(stateOf(world, name).myself), 100);
     return name;
   };
-  const [earlier, later] = [winUnheard(), winUnheard()];
+  const [earlier, later] = [winInIsolation(), winInIsolation()];
   world.crash(later, true); // a power failure also loses its unsent messages
   world.heal();
   world.restart("m0");

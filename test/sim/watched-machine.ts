@@ -18,7 +18,7 @@ export class WatchedMachine implements ClusterMachine {
   constructor(
     private readonly machine: ClusterMachine,
     private readonly speaking: BusMessage[],
-    private readonly heard: (message: BusMessage, deferredCollisions: boolean) => void,
+    private readonly onMessage: (message: BusMessage, deferredCollisions: boolean) => void,
   ) {
     this.state = machine.state;
     this.serveHere = machine.serveHere;
@@ -32,7 +32,7 @@ export class WatchedMachine implements ClusterMachine {
     const isTakenIn = event.type === "received" && !this.#endsRedundantHandshake(event.link, event.message);
     const deferredCollisions = isTakenIn && mayBeReplaced(this.state); // read before the step, which may change it
     const effects = this.#watch(this.machine.step(event, nowMs));
-    if (isTakenIn) this.heard(event.message, deferredCollisions);
+    if (isTakenIn) this.onMessage(event.message, deferredCollisions);
     return effects;
   }
 

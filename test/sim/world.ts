@@ -434,7 +434,7 @@ export class World implements Surroundings {
     const nowMs = this.clockOf(node);
     const machine = createMachine(saved, random, this.#options(node), view, nowMs);
     node.machine = new WatchedMachine(machine, node.speaking, (message, deferredCollisions) =>
-      this.invariants.heard(node, message, deferredCollisions),
+      this.invariants.onMessage(node, message, deferredCollisions),
     );
     node.epochSeen = 0;
     const handlers: BusHandlers = {

@@ -23,22 +23,22 @@ export async function listenToStream(
   markKey = "mark",
 ): Promise<StreamListener> {
   const client = await server.connect();
-  let heard = "";
+  let received = "";
   const socket = connect({ port: server.port, host: "127.0.0.1" });
   scope.defer(() => void socket.destroy());
-  socket.on("data", (chunk) => (heard += Buffer.from(chunk).toString("latin1")));
+  socket.on("data", (chunk) => (received += Buffer.from(chunk).toString("latin1")));
   socket.write("PSYNC ? -1\r\n");
   let count = 0;
   const next = async (): Promise<string> => {
     const value = String(1000 + ++count);
     const mark = encodeRequest(["SET", markKey, value]).toString("latin1");
     await client.ok("SET", markKey, value);
-    await eventually(() => heard.includes(mark), 15_000, "the marker arrives in the replication stream");
-    const stream = heard.slice(0, heard.indexOf(mark));
-    heard = heard.slice(stream.length + mark.length);
+    await eventually(() => received.includes(mark), 15_000, "the marker arrives in the replication stream");
+    const stream = received.slice(0, received.indexOf(mark));
+    received = received.slice(stream.length + mark.length);
     return stream;
   };
-  await eventually(() => heard.includes("+FULLRESYNC"), 15_000, "a full sync starts");
+  await eventually(() => received.includes("+FULLRESYNC"), 15_000, "a full sync starts");
   await next();
   return { client, next };
 }

@@ -73,8 +73,8 @@ class BusLink implements BusConnectionUser {
       if (next.body.type !== bus.dropped) bus.feed({ type: "received", link, message: next });
       count++;
     }
-    if (count === 0) bus.feed({ type: "heard", link });
-    bus.wasHeard(this);
+    if (count === 0) bus.feed({ type: "partialData", link });
+    bus.onData(this);
   }
 
   refused(reason: string): void {
@@ -236,7 +236,7 @@ export class ClusterBus {
   }
 
   /** Called after a link has received data. Enforces the buffer limit for unknown peers. */
-  wasHeard(link: BusLink): void {
+  onData(link: BusLink): void {
     if (!this.#unknownPeers.has(link)) return;
     if (this.machine.state.links.get(link.id)?.node !== undefined) this.#unknownPeers.delete(link);
     else if (this.#unknownPeers.isGreedy(link)) link.connection.close();

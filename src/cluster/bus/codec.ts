@@ -124,7 +124,7 @@ function writeBody(bytes: Uint8Array, view: DataView, body: Body): void {
     case "interestAsked":
     case "interestReply":
     case "interestAdded":
-    case "interestHeard":
+    case "interestAck":
       throw new Error(`${body.type} cannot be encoded in the Redis cluster bus format`);
     default:
       body satisfies never;

@@ -15,7 +15,7 @@ const NOTHING = new Uint8Array(0);
 /** Codec state shared by all links of one node. */
 export class SharedCodec {
   readonly sentProfiles = new Profiles();
-  readonly heard = new Profiles();
+  readonly receivedProfiles = new Profiles();
   /** Cache of the last encoded frame, because a broadcast passes the same message to every link. */
   #encoded: { readonly message: BusMessage; readonly frame: Uint8Array } | undefined;
 
@@ -81,6 +81,6 @@ export class LinkCodec {
   }
 
   #expectCompact(): void {
-    this.frames.compact ??= new CompactReader(this.shared.heard);
+    this.frames.compact ??= new CompactReader(this.shared.receivedProfiles);
   }
 }

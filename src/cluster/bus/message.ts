@@ -91,7 +91,7 @@ export type InterestBody =
   | { readonly type: "interestReply"; readonly askedAtMs: number; readonly interest: Interest }
   /** Adds one subscription to the last reply. */
   | { readonly type: "interestAdded"; readonly number: number; readonly mark: Mark }
-  | { readonly type: "interestHeard"; readonly number: number };
+  | { readonly type: "interestAck"; readonly number: number };
 
 export type Body =
   | InterestBody

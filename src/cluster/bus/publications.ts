@@ -51,7 +51,7 @@ export interface AdvertisedInterest {
    * one it acknowledged.
    */
   addedNumber: number;
-  heardNumber: number;
+  ackedNumber: number;
 }
 
 export interface Publication {
@@ -136,15 +136,15 @@ function noteKnown(step: StepContext): void {
   let known = state.lastSubscription;
   if (state.knownSubscription === known) return;
   for (const { advertised } of state.links.values())
-    if (advertised !== undefined && advertised.heardNumber < advertised.addedNumber)
-      known = Math.min(known, advertised.heardNumber);
+    if (advertised !== undefined && advertised.ackedNumber < advertised.addedNumber)
+      known = Math.min(known, advertised.ackedNumber);
   state.knownSubscription = known;
   step.do({ type: "subscriptionsKnown" });
 }
 
 // --- Both -----------------------------------------------------------------------------------------------------
 
-export function hearInterest(step: StepContext, link: Link, body: InterestBody): void {
+export function handleInterest(step: StepContext, link: Link, body: InterestBody): void {
   switch (body.type) {
     case "interestAsked":
       return advertiseInterest(step, link, body.askedAtMs);
@@ -155,10 +155,10 @@ export function hearInterest(step: StepContext, link: Link, body: InterestBody):
       const { wanted } = link;
       if (wanted?.answer !== undefined)
         wanted.answer = { ...wanted.answer, interest: withMark(wanted.answer.interest, body.mark) };
-      return step.send(link.id, { type: "interestHeard", number: body.number });
+      return step.send(link.id, { type: "interestAck", number: body.number });
     }
-    case "interestHeard":
-      if (link.advertised !== undefined) link.advertised.heardNumber = body.number;
+    case "interestAck":
+      if (link.advertised !== undefined) link.advertised.ackedNumber = body.number;
       return noteKnown(step);
     default:
       body satisfies never;
@@ -173,13 +173,13 @@ function advertiseInterest(step: StepContext, link: Link, askedAtMs: number): vo
   const { lastSubscription } = step.state;
   const { advertised } = link;
   const interest = step.keyspace.interest?.();
-  if (interest === undefined || (advertised !== undefined && advertised.heardNumber < advertised.addedNumber))
+  if (interest === undefined || (advertised !== undefined && advertised.ackedNumber < advertised.addedNumber))
     return;
   link.advertised = {
     interest,
     ticksLeft: LEASE_TICKS,
     addedNumber: lastSubscription,
-    heardNumber: lastSubscription,
+    ackedNumber: lastSubscription,
   };
   step.state.answerTicksLeft = LEASE_TICKS;
   step.send(link.id, { type: "interestReply", askedAtMs, interest });

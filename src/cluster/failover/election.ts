@@ -208,11 +208,11 @@ function delayOf({ state }: StepContext, master: ClusterNode): number {
   for (const node of state.peers()) {
     if (node.masterId !== master.id || isBarredFromFailover(node)) continue;
     const leadBytes = node.replicationOffset - replication.offset;
-    const isUnheard = node.replicationOffsetAtMs < master.pingSentAtMs;
+    const isOffsetStale = node.replicationOffsetAtMs < master.pingSentAtMs;
     // Count two ranks, because this replica's offset may make the sibling wait one rank as well.
     if (lacksData && !isSuspectedOrFailed(node)) rank += 2;
     else if (leadBytes > 0 && !isSuspectedOrFailed(node)) rank++;
-    else if (leadBytes > 0 || isUnheard || (leadBytes === 0 && node.id < myself.id)) staggerSteps++;
+    else if (leadBytes > 0 || isOffsetStale || (leadBytes === 0 && node.id < myself.id)) staggerSteps++;
   }
   const staggerMs = Math.min(STAGGER_MAX_MS, options.nodeTimeoutMs / STAGGER_TIMEOUT_DIVISOR);
   return staggerSteps * staggerMs + (rank === 0 ? 0 : FIXED_DELAY_MS + rank * RANK_DELAY_MS);
@@ -264,9 +264,9 @@ export const isVoter = (node: ClusterNode): boolean => isMaster(node) && node.sl
  * neither were counted, a minority could win an election.
  */
 export function votesNeeded({ state }: StepContext): number {
-  const unheard =
+  const unknownMasters =
     state.slots.assigned === SLOT_COUNT ? 0 : state.nodes.all.filter((node) => leadsRing(state, node)).length;
-  return Math.floor((state.size + unheard) / 2) + 1;
+  return Math.floor((state.size + unknownMasters) / 2) + 1;
 }
 
 /**
@@ -313,7 +313,7 @@ export function ageElection({ state }: StepContext, sleptMs: number): void {
 /**
  * Handles a vote. It counts if it comes from a master with slots and its epoch is at least the election's.
  */
-export function hearAuthAck(step: StepContext, sender: ClusterNode, header: Header): void {
+export function handleAuthAck(step: StepContext, sender: ClusterNode, header: Header): void {
   const { election } = step.state;
   if (election.phase !== "voting" || step.nowMs > election.endAtMs) return;
   if (!isVoter(sender) || header.currentEpoch < election.epoch) return;
@@ -328,7 +328,7 @@ export function hearAuthAck(step: StepContext, sender: ClusterNode, header: Head
  * Handles a slotmesh voter's notice that its vote for this epoch is spent. Schedules a retry in a new epoch
  * once a majority is impossible.
  */
-export function hearElectionDenied(step: StepContext, sender: ClusterNode, epoch: number): void {
+export function handleElectionDenied(step: StepContext, sender: ClusterNode, epoch: number): void {
   const { state } = step;
   const { election } = state;
   if (election.phase !== "voting" || election.epoch !== epoch) return;
@@ -378,7 +378,7 @@ export function takeOver(step: StepContext, configEpoch: number): void {
 
 // --- The voter ------------------------------------------------------------------------------------------------
 
-export function hearAuthRequest(step: StepContext, sender: ClusterNode, header: Header): void {
+export function handleAuthRequest(step: StepContext, sender: ClusterNode, header: Header): void {
   const { state } = step;
   if (!isVoter(state.myself)) return;
   const refusal = reasonToRefuse(step, sender, header);

@@ -58,7 +58,7 @@ function askMaster(step: StepContext, endAtMs: number): void {
 }
 
 /** Master: handles MFSTART, a replica's request to pause writes. */
-export function hearManualStart(step: StepContext, sender: ClusterNode): void {
+export function handleManualStart(step: StepContext, sender: ClusterNode): void {
   const { state, nowMs } = step;
   if (!isMaster(state.myself) || state.masterOf(sender) !== state.myself || state.isLoading) return;
   if (state.recovery !== undefined) return; // a recovering master may lack acknowledged writes
@@ -94,7 +94,7 @@ export function pingSuccessor(step: StepContext): void {
 }
 
 /** Replica: takes the final offset from a packet of the paused master. */
-export function hearPaused(step: StepContext, sender: ClusterNode, header: Header): void {
+export function handlePausedMaster(step: StepContext, sender: ClusterNode, header: Header): void {
   const { state } = step;
   const { manual } = state;
   if (manual.phase !== "waiting" || !header.paused || !isReplica(state.myself)) return;

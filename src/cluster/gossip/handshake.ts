@@ -13,7 +13,7 @@ import {
   FLAG_REPLICA,
   type Header,
 } from "../bus/message.ts";
-import { hearHeader } from "../claims.ts";
+import { applyHeader } from "../claims.ts";
 import { senderAddress } from "../links.ts";
 import { addressKey, type ClusterNode, dropFlags, isMaster, type NodeAddress, setAddress } from "../node.ts";
 import { endSolo } from "../solo.ts";
@@ -125,7 +125,7 @@ export function completeHandshake(
   for (const other of state.links.values())
     if (other.unknownSenderId === node.id) confirmJoin(node, other, "ping");
   step.log("verbose", `Handshake with node ${node.id} completed.`);
-  hearHeader(step, node, header);
+  applyHeader(step, node, header);
   introduce(step, node);
   broadcastPong(step, [node]); // the second packet on this link, which confirms the join to the peer
   // After a crash, gossip restores every peer but the first.

@@ -43,16 +43,21 @@ export const FORGET_SPREADS_MS = 2000;
 const CLOCK_SLACK_MS = 500;
 
 /** Applies a gossip section. */
-export function hearGossip(step: StepContext, sender: ClusterNode, gossip: readonly GossipEntry[]): void {
+export function applyGossip(step: StepContext, sender: ClusterNode, gossip: readonly GossipEntry[]): void {
   for (const entry of gossip) {
     sender.pendingNews?.delete(entry.id);
     const node = step.state.nodes.get(entry.id);
     if (node === undefined) learnOf(step, sender, entry);
-    else if (node !== step.state.myself) hearOfKnown(step, sender, node, entry);
+    else if (node !== step.state.myself) updateKnownNode(step, sender, node, entry);
   }
 }
 
-function hearOfKnown(step: StepContext, sender: ClusterNode, node: ClusterNode, entry: GossipEntry): void {
+function updateKnownNode(
+  step: StepContext,
+  sender: ClusterNode,
+  node: ClusterNode,
+  entry: GossipEntry,
+): void {
   const { nowMs } = step;
   const saysFailing = (entry.flags & (FLAG_PFAIL | FLAG_FAIL)) !== 0;
   if (saysFailing) {
@@ -119,7 +124,7 @@ function learnOf(step: StepContext, sender: ClusterNode, entry: GossipEntry): vo
  * 3. owns slots and has not failed. An operator's mistake would otherwise cost the cluster that node's data.
  *    Gossip later restores the node at the sender.
  */
-function hearForgotten(step: StepContext, { id, forSec }: Forgotten): void {
+function applyForgotten(step: StepContext, { id, forSec }: Forgotten): void {
   const { state, nowMs } = step;
   const node = state.nodes.get(id);
   if (node === undefined || node === state.myself || node === state.masterOf(state.myself)) return;
@@ -136,8 +141,8 @@ function hearForgotten(step: StepContext, { id, forSec }: Forgotten): void {
  * Applies a heartbeat's extensions: forgotten nodes and the sender's hostname. An absent hostname clears the
  * stored one.
  */
-export function hearExtensions(step: StepContext, sender: ClusterNode, extensions: Extensions): void {
-  for (const one of extensions.forgotten ?? []) hearForgotten(step, one);
+export function applyExtensions(step: StepContext, sender: ClusterNode, extensions: Extensions): void {
+  for (const one of extensions.forgotten ?? []) applyForgotten(step, one);
   const hostname = extensions.hostname ?? "";
   if (sender.hostname === hostname) return;
   sender.hostname = hostname;

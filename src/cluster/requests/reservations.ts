@@ -127,7 +127,7 @@ export function forgoEpoch(step: StepContext, moved: readonly number[], from: No
 function forgo(step: StepContext, epoch: number): void {
   const { reservations, myself } = step.state;
   reservations.delete(epoch);
-  hearForgone(step, myself, epoch);
+  handleCancellation(step, myself, epoch);
   for (const voter of votersOf(step)) sendToPeer(step, voter, "forgo", String(epoch));
 }
 
@@ -171,7 +171,7 @@ export function isReserved({ state, nowMs }: StepContext, epoch: number): boolea
   return nowMs - reservation.askedAtMs < usableMs(state);
 }
 
-export function hearGrant(step: StepContext, sender: ClusterNode, epoch: number): void {
+export function handleGrant(step: StepContext, sender: ClusterNode, epoch: number): void {
   const reservation = step.state.reservations.get(epoch);
   if (reservation === undefined || reservation.isGranted || !isVoter(sender)) return;
   reservation.votes.add(sender.id);
@@ -180,7 +180,7 @@ export function hearGrant(step: StepContext, sender: ClusterNode, epoch: number)
   step.do({ type: "epochReserved" });
 }
 
-export function hearReservationDenied(step: StepContext, sender: ClusterNode, epoch: number): void {
+export function handleReservationDenied(step: StepContext, sender: ClusterNode, epoch: number): void {
   const reservation = step.state.reservations.get(epoch);
   if (reservation === undefined || reservation.isGranted) return;
   if (reservation.votes.has(sender.id)) return; // the denial answers a repeated request
@@ -190,7 +190,7 @@ export function hearReservationDenied(step: StepContext, sender: ClusterNode, ep
 
 // --- The voter --------------------------------------------------------------------------------------------------
 
-export function hearReserve(step: StepContext, sender: ClusterNode, header: Header, wanted: string): void {
+export function handleReserve(step: StepContext, sender: ClusterNode, header: Header, wanted: string): void {
   const { state } = step;
   if (!isVoter(state.myself) || wanted.length !== ID_LENGTH + BITMAP_BYTES) return;
   const refusal = reasonToRefuse(step, sender, header, wanted);
@@ -244,7 +244,7 @@ function mayBeReplaced({ state, nowMs }: StepContext, { votedAtMs, slotCount }: 
  * Handles a canceled reservation: removes its pending transfer, which unblocks elections in the source's
  * shard.
  */
-export function hearForgone({ state }: StepContext, { id }: ClusterNode, epoch: number): void {
+export function handleCancellation({ state }: StepContext, { id }: ClusterNode, epoch: number): void {
   const isOther = (taker: Taker): boolean => taker.id !== id || taker.epoch !== epoch;
   for (const node of state.nodes.values())
     if (!node.takers.every(isOther)) node.takers = node.takers.filter(isOther);

@@ -69,9 +69,9 @@ function replicaFields(replica: Server): Fields {
   ];
 }
 
-function peerFields({ heardAtMs, votedFor, voteEpoch }: Peer, sinceMs: (atMs: number) => number): Fields {
+function peerFields({ lastHelloAtMs, votedFor, voteEpoch }: Peer, sinceMs: (atMs: number) => number): Fields {
   return [
-    ["last-hello-message", sinceMs(heardAtMs)],
+    ["last-hello-message", sinceMs(lastHelloAtMs)],
     ["voted-leader", votedFor ?? "?"],
     ["voted-leader-epoch", voteEpoch],
   ];

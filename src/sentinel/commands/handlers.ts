@@ -11,7 +11,7 @@ import { Glob } from "../../commands/glob.ts";
 import { writeHelp } from "../../commands/help.ts";
 import { numberOf } from "../number.ts";
 import { HELLO_CHANNEL } from "../connections.ts";
-import { hearHello } from "../hello.ts";
+import { handleHello } from "../hello.ts";
 import type { Instance, Master } from "../instance.ts";
 import { MASTER_OPTIONS, SENTINEL_OPTIONS, sentinelOptionText } from "../options.ts";
 import { currentAddress } from "../phase.ts";
@@ -331,6 +331,6 @@ export function publishHello(sentinel: SentinelFace, args: Args, reply: Reply): 
   if (args.latin1(1) !== HELLO_CHANNEL)
     throw new ReplyError("ERR Only HELLO messages are accepted by Sentinel instances.");
   const hello = args.latin1(2);
-  sentinel.ask((step) => hearHello(step, hello));
+  sentinel.ask((step) => handleHello(step, hello));
   reply.integer(1);
 }

@@ -139,7 +139,7 @@ export class ImportStaging {
   }
 
   /** What our master's stream, or an append-only file, says besides its changes. */
-  heard(client: Client, text: string): void {
+  onControlRecord(client: Client, text: string): void {
     const record = parseControlRecord(text);
     switch (record?.type) {
       case undefined:
@@ -153,7 +153,7 @@ export class ImportStaging {
       case "leaving":
         return this.parts.exportTracker.leaving(record.slots, record.target);
       case "left":
-        return this.parts.exportTracker.heardLeft(record.slots);
+        return this.parts.exportTracker.onLeftRecord(record.slots);
       case "staying":
         return this.parts.exportTracker.staying(record.slots);
       default:

@@ -53,7 +53,7 @@ export class ExportTracker {
   }
 
   /** Our master says so, or an append-only file: it says as well when which key is deleted. */
-  heardLeft(slots: readonly number[]): void {
+  onLeftRecord(slots: readonly number[]): void {
     for (const slot of slots) this.#targets.delete(slot); // any later key in these slots was imported
     this.parts.frame.run(() => {
       this.#hide(slots);

@@ -16,7 +16,7 @@ export interface PeerUser {
   /** Requests may be sent. */
   connected(): void;
   /** A line came, without its end. */
-  heard(line: string): void;
+  onLine(line: string): void;
   /** The socket has taken all it was given. */
   drained?(): void;
   /** Called once, unless it was we who closed. */
@@ -85,15 +85,15 @@ export class PeerLink {
     const bytes = joinBytes([this.#rest, chunk]);
     let at = 0;
     for (let end = bytes.indexOf(LF); end >= 0 && !this.#isOver; end = bytes.indexOf(LF, at)) {
-      this.#hear(byteText(bytes, at, end).replace(/\r$/, ""));
+      this.#handleLine(byteText(bytes, at, end).replace(/\r$/, ""));
       at = end + 1;
     }
     this.#rest = bytes.slice(at);
     if (this.#rest.length > LONGEST_LINE) this.#end("protocol error: the reply line is too long");
   }
 
-  #hear(line: string): void {
-    if (!this.#awaitsWelcome) return this.user.heard(line);
+  #handleLine(line: string): void {
+    if (!this.#awaitsWelcome) return this.user.onLine(line);
     this.#awaitsWelcome = false;
     if (line === "+OK") this.user.connected();
     else this.#end(`authentication with masterauth failed: ${line.slice(1)}`);

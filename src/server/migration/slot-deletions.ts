@@ -97,11 +97,11 @@ export class SlotDeletions {
     this.#propagatePending();
     const { database } = this;
     const { memory, keys, changes, feed } = this.parts;
-    const isHeard = feed.awaitsKeys && database !== IMPORTING_DATABASE;
+    const hasListeners = feed.awaitsKeys && database !== IMPORTING_DATABASE;
     memory.database = database;
     memory.slot = slot;
     // The log of the next slots that leave has no use for these: their keys need not be looked at.
-    if (!changes.log.wantsSlot(slot) && !isHeard) {
+    if (!changes.log.wantsSlot(slot) && !hasListeners) {
       changes.sinceSave += keys.flushSlot(slot);
       return this.#emptied(slot);
     }
@@ -111,7 +111,7 @@ export class SlotDeletions {
     memory.withExpired(EXPIRED_ALIVE, () => {
       for (const key of gone) keys.delete(key);
     });
-    if (isHeard) for (const key of gone) feed.changed(0, byteText(key), 0);
+    if (hasListeners) for (const key of gone) feed.changed(0, byteText(key), 0);
     if (gone.length > 0) changes.propagate(database, ["DEL", ...gone]);
     changes.sinceSave += gone.length;
     if (gone.length < STEP_KEYS) this.#emptied(slot);

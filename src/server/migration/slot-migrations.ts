@@ -133,7 +133,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     const words = rangeWords(ranges);
     const link = new PeerLink(this.parts.config, source, state.options.nodeTimeoutMs, {
       connected: () => link.request("CLUSTER", "SYNCSLOTS", "EXPORT", id, state.myself.id, ...words),
-      heard: (line) => {
+      onLine: (line) => {
         if (line.startsWith("-")) return refuse(line.slice(1));
         this.parts.waiting.answer(connection, (reply) => reply.bulk(id));
       },

@@ -209,7 +209,7 @@ export class SlotSource {
     if (node === undefined) return soon(() => closed("the target is no longer a known node"));
     const link = new PeerLink(this.parts.config, node, this.cluster.state.options.nodeTimeoutMs, {
       connected: () => this.#feed({ type: "connected" }),
-      heard: (line) => {
+      onLine: (line) => {
         this.times.ackedAtMs = nowMs();
         this.#feed({ type: "answered", line, behindBytes: this.#log.end - this.#markedAt });
       },

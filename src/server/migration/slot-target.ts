@@ -92,7 +92,7 @@ export class SlotTarget {
 
   #received(bytes: Uint8Array): void {
     this.times.ackedAtMs = nowMs();
-    this.machine.heard(monotonicMs());
+    this.machine.onData(monotonicMs());
     if (this.machine.isOver) return;
     // Nothing may reach the log then: a replica that takes over is to have all of it.
     if (this.parts.pauses.areWritesPaused)

@@ -80,7 +80,7 @@ export class ShutdownFailover {
     };
     const link: PeerLink = new PeerLink(config, candidate, LONGEST_MS, {
       connected: () => link.request("CLUSTER", "FAILOVER"),
-      heard: (line) => line.startsWith("-") && fail(line.slice(1)),
+      onLine: (line) => line.startsWith("-") && fail(line.slice(1)),
       closed: fail,
     });
     this.#attempt = { link, timer: after(LONGEST_MS, () => fail("timeout")) };

@@ -112,7 +112,7 @@ export class Hub {
     if (known !== undefined) return known;
     const feed: Feed = new Feed(
       shard,
-      (message) => this.#heard(feed, message),
+      (message) => this.#onMessage(feed, message),
       (reason) => this.#missed(feed, new ReplyError(reason)),
     );
     this.#feeds.set(shard, feed);
@@ -140,7 +140,7 @@ export class Hub {
     for (const feed of topic.unconfirmed) if (!topic.feeds.includes(feed)) topic.unconfirmed.delete(feed);
   }
 
-  #heard(feed: Feed, message: Uint8Array): void {
+  #onMessage(feed: Feed, message: Uint8Array): void {
     if (message[0] === MINUS) {
       const problem = errorText(message);
       if (wantsNoPassword(problem)) return;

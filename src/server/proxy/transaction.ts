@@ -17,7 +17,7 @@ import type { ProxyClient } from "./client.ts";
 import { type Asker, type Link, giveWhole } from "./shards/link.ts";
 import { ASKING, MOST_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirected.ts";
 import type { Redirects } from "./shards/shard-set.ts";
-import { errorText, unheard, WholeReply } from "./shards/whole-reply.ts";
+import { errorText, ignoreReply, WholeReply } from "./shards/whole-reply.ts";
 
 const MULTI = encodeRequest(["MULTI"]);
 const EXEC = encodeRequest(["EXEC"]);
@@ -120,7 +120,7 @@ export class Transaction {
       return new Attempt(client, requests, asker, client.repeater()).send(client.links.writes[place]!);
     }
     if (watch.place !== place) {
-      watch.link.send(unheard, UNWATCH);
+      watch.link.send(ignoreReply, UNWATCH);
       throw new ReplyError(
         "CROSSSLOT the keys of the transaction and the watched keys belong to different shards",
       );
@@ -150,7 +150,7 @@ export class Transaction {
   }
 
   unwatch(): void {
-    if (this.#watch !== undefined) this.#watch.link.send(unheard, UNWATCH);
+    if (this.#watch !== undefined) this.#watch.link.send(ignoreReply, UNWATCH);
     this.#watch = undefined;
   }
 
@@ -189,9 +189,12 @@ class Attempt {
   send(link: Link): void {
     const { redirects } = this.client;
     this.#redirect = undefined;
-    link.send(unheard, MULTI);
+    link.send(ignoreReply, MULTI);
     for (const bytes of this.requests)
-      link.send(redirects === undefined ? unheard : new WholeReply((reply) => this.#hear(reply)), bytes);
+      link.send(
+        redirects === undefined ? ignoreReply : new WholeReply((reply) => this.#checkRedirect(reply)),
+        bytes,
+      );
     link.send(
       redirects === undefined
         ? this.asker
@@ -200,13 +203,13 @@ class Attempt {
     );
   }
 
-  #hear(reply: Uint8Array): void {
+  #checkRedirect(reply: Uint8Array): void {
     const text = errorText(reply);
     if (/^(MOVED|ASK|TRYAGAIN) /.test(text)) this.#redirect ??= text;
   }
 
   #executed(reply: Uint8Array, link: Link, redirects: Redirects): void {
-    this.#hear(reply);
+    this.#checkRedirect(reply);
     const redirect = this.#redirect;
     if (redirect === undefined || ++this.#tries > MOST_REDIRECTS) return giveWhole(this.asker, reply);
     if (redirect.startsWith("TRYAGAIN ")) {
@@ -221,7 +224,7 @@ class Attempt {
       return giveWhole(this.asker, none);
     }
     const next = found.shard.link(this.client.lane, this.client.id);
-    if (found.isAsking) next.send(unheard, ASKING);
+    if (found.isAsking) next.send(ignoreReply, ASKING);
     this.send(next);
   }
 }

@@ -55,7 +55,7 @@ export class Workers {
 
   #startOne(): void {
     const child = startChild(this.command, undefined, (report) => {
-      for (const heard of worker.waiting.splice(0)) heard(report as CountersByPool);
+      for (const resolve of worker.waiting.splice(0)) resolve(report as CountersByPool);
     });
     const worker: Worker = { child, waiting: [] };
     this.#workers.add(worker);
@@ -69,7 +69,7 @@ export class Workers {
 }
 
 function ask(worker: Worker): Promise<CountersByPool> {
-  return new Promise((heard) => {
-    if (worker.waiting.push(heard) === 1) worker.child.send("numbers");
+  return new Promise((resolve) => {
+    if (worker.waiting.push(resolve) === 1) worker.child.send("numbers");
   });
 }

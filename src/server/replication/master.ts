@@ -476,9 +476,9 @@ export class ReplicationMaster {
   #check(link: ReplicaLink, now: number): void {
     const { config, backlog } = this.host;
     // A replica that loads its copy sends empty lines instead of acknowledgements.
-    const heardAtMs = Math.max(link.ackAtMs, link.client.lastActiveAtMs);
+    const lastActivityAtMs = Math.max(link.ackAtMs, link.client.lastActiveAtMs);
     const mustSpeak = link.phase === "online" || (link.phase === "awaiting" && !link.copyOnly);
-    if (mustSpeak && now - heardAtMs > config.number("repl-timeout") * 1000) {
+    if (mustSpeak && now - lastActivityAtMs > config.number("repl-timeout") * 1000) {
       return link.client.close(
         "Disconnecting timedout replica (streaming sync): nothing received within repl-timeout",
       );

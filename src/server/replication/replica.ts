@@ -449,7 +449,7 @@ export class ReplicationReplica {
       client.database = this.#database;
       client.onControlRecord = (text) => {
         const inSyncReplicas = parseInSyncReplicas(text);
-        if (inSyncReplicas === undefined) this.host.importStaging.heard(client, text);
+        if (inSyncReplicas === undefined) this.host.importStaging.onControlRecord(client, text);
         else this.inSyncReplicas = inSyncReplicas.copies === 0 ? undefined : inSyncReplicas;
       };
       this.#client = client;

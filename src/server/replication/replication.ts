@@ -162,7 +162,7 @@ export class NodeReplication implements Replication {
   get masterSeenAtMs(): number {
     const { machine, hasMasterData } = this.replica;
     if (!hasMasterData) return 0;
-    return machine.isOnline ? machine.heardAtMs : machine.wentDownAtMs;
+    return machine.isOnline ? machine.receivedAtMs : machine.wentDownAtMs;
   }
 
   /** Bytes of our history this node has: what INFO calls master_repl_offset. */
@@ -314,7 +314,7 @@ export class NodeReplication implements Replication {
       ["master_host", fromUnicode(machine.master?.host ?? "")],
       ["master_port", machine.master?.port ?? 0],
       ["master_link_status", machine.isOnline ? "up" : "down"],
-      ["master_last_io_seconds_ago", machine.isOnline ? seconds(machine.heardAtMs) : -1],
+      ["master_last_io_seconds_ago", machine.isOnline ? seconds(machine.receivedAtMs) : -1],
       ["master_sync_in_progress", machine.state === "sync" ? 1 : 0],
       ["slave_read_repl_offset", this.offset],
       ["slave_repl_offset", this.offset],
@@ -330,7 +330,7 @@ export class NodeReplication implements Replication {
           "master_sync_perc",
           total === undefined ? "0.00" : ((received / Math.max(total, 1)) * 100).toFixed(2),
         ],
-        ["master_sync_last_io_seconds_ago", seconds(machine.heardAtMs)],
+        ["master_sync_last_io_seconds_ago", seconds(machine.receivedAtMs)],
       );
     }
     if (!machine.isOnline) {

@@ -184,10 +184,10 @@ export class WriteAcks implements OutputBuffer {
   #notice(): void {
     const { config, gates } = this.host;
     const timeoutMs = config.number("cluster-node-timeout");
-    const isHeard = ({ ackAtMs }: ReplicaLink): boolean => nowMs() - ackAtMs <= timeoutMs + ACK_EVERY_MS;
+    const isResponsive = ({ ackAtMs }: ReplicaLink): boolean => nowMs() - ackAtMs <= timeoutMs + ACK_EVERY_MS;
     const wasShort = this.hasTooFewReplicas;
-    const heard = this.master.followers.filter(isHeard);
-    if (this.#copies === 0 || this.#writes.suffice(this.#copies, heard)) this.#shortSinceMs = undefined;
+    const responsive = this.master.followers.filter(isResponsive);
+    if (this.#copies === 0 || this.#writes.suffice(this.#copies, responsive)) this.#shortSinceMs = undefined;
     else this.#shortSinceMs ??= nowMs();
     const isLong = nowMs() - (this.#shortSinceMs ?? Infinity) > timeoutMs;
     const wasGivenUp = this.#isGivenUp;

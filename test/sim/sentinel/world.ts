@@ -12,7 +12,7 @@ import {
   writeLines,
 } from "../../../src/sentinel/configuration.ts";
 import type { SentinelEffect, SentinelEvent } from "../../../src/sentinel/events.ts";
-import { hearHello } from "../../../src/sentinel/hello.ts";
+import { handleHello } from "../../../src/sentinel/hello.ts";
 import { HELLO_CHANNEL } from "../../../src/sentinel/connections.ts";
 import { SentinelMachine } from "../../../src/sentinel/machine.ts";
 import { currentAddress } from "../../../src/sentinel/phase.ts";
@@ -461,7 +461,7 @@ export class SentinelWorld {
       case "PING":
         return "PONG";
       case "PUBLISH":
-        if (request[1] === HELLO_CHANNEL) this.ask(sentinel, (step) => hearHello(step, request[2] ?? ""));
+        if (request[1] === HELLO_CHANNEL) this.ask(sentinel, (step) => handleHello(step, request[2] ?? ""));
         return 1;
       case "SENTINEL": {
         const [, , ip = "", at = "", wanted = "", who = "*"] = request;

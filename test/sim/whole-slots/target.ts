@@ -46,7 +46,7 @@ export class MoveTarget {
 
   #received(item: Sent): void {
     const { world, node, machine } = this;
-    machine.heard(world.nowMs);
+    machine.onData(world.nowMs);
     if (machine.isOver) return;
     if (item.type === "key") {
       const { slot, key, version } = item;

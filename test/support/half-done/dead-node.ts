@@ -68,7 +68,7 @@ export async function endOfDeadNode(stage: Stage): Promise<DeadEnd> {
     return line.flags.join() === "slave" && line.slots.length === 0;
   };
   await eventually(hasYielded, WAIT_MS, `${DEAD} is a replica without slots`);
-  await stage.untilHeard();
+  await stage.untilHeartbeats();
   const returned = said(await stage.cli("check", ENTRY));
   const then = { comingThen: await snapshotOf(coming), goingThen: await snapshotOf(going) };
   const { flags } = (await nodesOf(stage.node(ENTRY).port)).find(({ id }) => id === dead.id)!;

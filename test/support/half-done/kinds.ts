@@ -526,7 +526,7 @@ export const KINDS: readonly HalfDone[] = [
 async function unassign({ stage, slot }: Scene): Promise<void> {
   const isNobodys = async (): Promise<boolean> => {
     for (const { client } of stage.nodes) await client.ask("CLUSTER", "DELSLOTS", slot);
-    await stage.untilHeard(1);
+    await stage.untilHeartbeats(1);
     const views = await Promise.all(stage.nodes.map(({ port }) => nodesOf(port)));
     return views.every((lines) => ownerIn(lines, slot) === undefined);
   };
@@ -538,7 +538,7 @@ async function unassign({ stage, slot }: Scene): Promise<void> {
  * configEpoch, and the winner of that collision would take the slot.
  */
 async function settleEpochs({ stage }: Scene): Promise<void> {
-  await stage.untilHeard();
+  await stage.untilHeartbeats();
 }
 
 async function fillAndMovePart(scene: Scene): Promise<void> {

@@ -88,7 +88,7 @@ export async function mend(
   const ran = await stage.cli("fix", at, ...(options ?? []));
   const fix = said(ran);
   await undo?.(scene);
-  if (outcome !== "mended" || !(await settles(scene))) await stage.untilHeard();
+  if (outcome !== "mended" || !(await settles(scene))) await stage.untilHeartbeats();
   const after = said(await stage.cli("check", at));
   const keys = await scene.places();
   const deleters = ran.code === 0 ? deletersOf(keysBefore, keys, ran.output) : [];
@@ -151,7 +151,7 @@ export async function clear(scene: Scene, owner: string): Promise<void> {
       await client.ok("CLUSTER", "SETSLOT", slot, "NODE", stage.node(owner).id);
       if (name === owner) await client.ask("CLUSTER", "BUMPEPOCH");
     }
-    await stage.untilHeard();
+    await stage.untilHeartbeats();
     return isSettled(await slotViewsOf(scene));
   };
   await eventually(isClear, CLEAR_MS, `${owner} owns slot ${slot} again`);

@@ -7,7 +7,7 @@ import type { Argument } from "../resp.ts";
 import type { Stage, StageNode } from "./stage.ts";
 
 const MEET_MS = 20_000;
-const HEARD_MS = 20_000;
+const GOSSIP_TIMEOUT_MS = 20_000;
 const EMPTY_MS = 10_000;
 
 /** A subcommand of CLUSTER SETSLOT that takes a node ID. */
@@ -112,7 +112,7 @@ export class Scene {
       if (views.every((lines) => ownerIn(lines, slot)?.id === stage.node(name).id)) return true;
       throw new Error(stage.named(views.map(viewOf).join("\n--\n"))); // shown if the wait times out
     };
-    await eventually(isOwner, HEARD_MS, `every node reports ${name} as the owner of slot ${slot}`);
+    await eventually(isOwner, GOSSIP_TIMEOUT_MS, `every node reports ${name} as the owner of slot ${slot}`);
   }
 
   /** Waits until a node has no keys in the slot. */
@@ -144,7 +144,7 @@ export class Scene {
     };
     await eventually(known, MEET_MS, `${at} knows ${whom} again`);
     await client.ok("CONFIG", "SET", "cluster-require-full-coverage", "yes");
-    await this.stage.untilHeard();
+    await this.stage.untilHeartbeats();
   }
 
   /** Saves, kills and restarts a node. It comes back with its keys and the state in its nodes.conf. */

@@ -32,7 +32,7 @@ const ID_LENGTH = 40;
  */
 const CALM_MS = 15_000;
 /** Timeout for one round of heartbeats between all nodes. */
-const HEARD_MS = 20_000;
+const HEARTBEAT_TIMEOUT_MS = 20_000;
 
 export class StageNode {
   server!: Server;
@@ -136,19 +136,19 @@ export class Stage {
    * Waits until every running node has received a new PONG from each running peer that it knows. After two
    * rounds, every change has reached all nodes.
    */
-  async untilHeard(rounds = 2): Promise<void> {
+  async untilHeartbeats(rounds = 2): Promise<void> {
     for (let round = 0; round < rounds; round++) {
       const sinceMs = Date.now();
       await eventually(
         async () =>
-          (await Promise.all(this.running.map((node) => this.#hears(node, sinceMs)))).every(Boolean),
-        HEARD_MS,
+          (await Promise.all(this.running.map((node) => this.#hasPongsSince(node, sinceMs)))).every(Boolean),
+        HEARTBEAT_TIMEOUT_MS,
         "every node has a new PONG from every peer",
       );
     }
   }
 
-  async #hears(node: StageNode, sinceMs: number): Promise<boolean> {
+  async #hasPongsSince(node: StageNode, sinceMs: number): Promise<boolean> {
     const lines = (await node.client.text("CLUSTER", "NODES")).trimEnd().split("\n");
     const ports = new Set(this.running.map(({ port }) => port));
     return lines.every((line) => {

@@ -153,7 +153,7 @@ test("a connection nobody known speaks on is closed after a while; one of a peer
     encodeMessage({ header: { ...HEADER, sender: STRANGER }, body: ping() }),
   ).messages as [BusMessage];
   node.wait(20_000);
-  node.machine.step({ type: "heard", link: -2 }, node.nowMs); // bytes are no message
+  node.machine.step({ type: "partialData", link: -2 }, node.nowMs); // bytes are no message
   node.machine.step({ type: "received", link: -3, message }, node.nowMs);
   const closed = (): number[] => node.take("disconnect").flatMap(({ link }) => (link < 0 ? [link] : []));
   expect(closed()).toEqual([]);

@@ -53,7 +53,7 @@ test("bytes that are no whole message yet are a sign of life", () => {
   const { link } = node.state.nodes.get(C)!;
   for (let i = 0; i < 10; i++) {
     node.live(200, [C]);
-    node.feed({ type: "heard", link: link! });
+    node.feed({ type: "partialData", link: link! });
   }
   expect(node.saw(C)).toBe("well");
 });

@@ -80,7 +80,7 @@ function event(random: Random, links: readonly number[]): ClusterEvent {
     [2, () => ({ type: "accepted", link: -1 - random.below(20), localIp: "10.0.0.1", remoteIp: "10.0.0.5" })],
     [1, () => ({ type: "unlinked", link })],
     [1, () => ({ type: "malformed", link, reason: "made up" })],
-    [2, () => ({ type: "heard", link })],
+    [2, () => ({ type: "partialData", link })],
     [4, () => ({ type: "tick" })],
     [1, () => ({ type: "loaded" })],
     [1, () => ({ type: "saveFailed", reason: "no room", ofStep: false })],

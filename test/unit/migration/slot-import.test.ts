@@ -79,7 +79,7 @@ test("FLUSHALL here ends the move, up to the moment at which the slots are taken
 test("a source that is silent is given up, and keeps its slots", () => {
   const machine = follow();
   expect(machine.step({ type: "tick" }, 10_000)).toEqual([]);
-  machine.heard(10_000);
+  machine.onData(10_000);
   expect(machine.step({ type: "tick" }, 20_000)).toEqual([]);
   expect(machine.step({ type: "tick" }, 20_001)).toContainEqual({ type: "discard" });
 });

@@ -18,7 +18,7 @@ const INTEREST_TYPES = [
   "interestAsked",
   "interestReply",
   "interestAdded",
-  "interestHeard",
+  "interestAck",
 ] as const satisfies readonly InterestBody["type"][];
 
 /** Message types indexed by type code: Redis's types, then the types that exist only in compact frames. */

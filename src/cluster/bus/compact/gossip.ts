@@ -58,7 +58,7 @@ export class GossipWriter {
 
 export class GossipReader {
   /** The last profile received on this link, by the peer's node number. */
-  readonly #heard: (Profile | undefined)[] = [];
+  readonly #received: (Profile | undefined)[] = [];
   #pongAtSec = 0;
 
   /**
@@ -72,14 +72,14 @@ export class GossipReader {
    */
   read(bytes: Uint8Array, from: number, to: number): GossipEntry[] {
     const gossip: GossipEntry[] = [];
-    const heard = this.#heard;
-    let heardAtSec = this.#pongAtSec;
+    const received = this.#received;
+    let previousPongAtSec = this.#pongAtSec;
     let at = from;
     while (at < to) {
       const number = bytes[at]! * 256 + bytes[at + 1]!;
       const marks = bytes[at + 2]!;
       at += 3;
-      let pongReceivedAtSec = heardAtSec + (marks & (2 * NEAR_SEC - 1)) - NEAR_SEC;
+      let pongReceivedAtSec = previousPongAtSec + (marks & (2 * NEAR_SEC - 1)) - NEAR_SEC;
       let pingSentAtSec = 0;
       if ((marks & LONG) !== 0) {
         pongReceivedAtSec = readUint(bytes, at, 4);
@@ -88,20 +88,20 @@ export class GossipReader {
       }
       if (pongReceivedAtSec < 0 || pongReceivedAtSec > 0xffff_ffff)
         throw new Error("a gossip timestamp out of range");
-      heardAtSec = pongReceivedAtSec;
+      previousPongAtSec = pongReceivedAtSec;
       if ((marks & NEW) !== 0) {
         const newProfile = this.profiles.at(bytes, at, to);
         if (newProfile === undefined || number >= MOST_PROFILES) throw new Error("an invalid node profile");
-        heard[number] = newProfile;
+        received[number] = newProfile;
         at += newProfile.packed.length;
       }
-      const profile = heard[number];
+      const profile = received[number];
       if (profile === undefined) throw new Error("a gossip entry for an undefined node number");
       const { id, ip, port, otherPort, busPort, flags } = profile;
       gossip.push({ id, pingSentAtSec, pongReceivedAtSec, ip, port, otherPort, busPort, flags });
     }
     if (at !== to) throw new Error("a truncated gossip entry");
-    this.#pongAtSec = heardAtSec;
+    this.#pongAtSec = previousPongAtSec;
     return gossip;
   }
 }

@@ -238,7 +238,7 @@ export class CompactReader {
         return { type, askedAtMs: values.count(), interest: this.#readInterest(values) };
       case "interestAdded":
         return { type, number: values.count(), mark: values.mark() };
-      case "interestHeard":
+      case "interestAck":
         return { type, number: values.count() };
       case "module":
         throw new Error("a message type that has no compact form");

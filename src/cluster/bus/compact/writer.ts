@@ -85,7 +85,7 @@ export class CompactWriter {
     else if (body.type === "interestAsked") values.push(body.askedAtMs);
     else if (body.type === "interestReply") this.#addInterest(values, body.askedAtMs, body.interest);
     else if (body.type === "interestAdded") values.push(body.number, body.mark);
-    else if (body.type === "interestHeard") values.push(body.number);
+    else if (body.type === "interestAck") values.push(body.number);
     return toFrame(values);
   }
 

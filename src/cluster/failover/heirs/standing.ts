@@ -134,7 +134,7 @@ export function withdraw(step: StepContext): void {
  * Handles a fenced sibling's request for the outcome of this node's election. Replies `withdraw` if the
  * election is over and the master was not replaced. If this node won, its heartbeats report that.
  */
-export function hearInquire(step: StepContext, sender: ClusterNode, masterId: NodeId): void {
+export function handleOutcomeRequest(step: StepContext, sender: ClusterNode, masterId: NodeId): void {
   const { election, nodes } = step.state;
   const isUnreplaced = (nodes.get(masterId)?.slotCount ?? 0) > 0;
   if (election.phase !== "idle" || !isUnreplaced) return;
@@ -174,7 +174,7 @@ export function handleTakeOver(step: StepContext, sender: ClusterNode, text: str
  * Handles a status request. For a sibling's request, this replica first fences itself, and `answerCandidates`
  * replies once acknowledgements have stopped.
  */
-export function hearAsk(step: StepContext, sender: ClusterNode, question: string): void {
+export function handleStatusRequest(step: StepContext, sender: ClusterNode, question: string): void {
   const { state } = step;
   if (!isReplica(state.myself)) return;
   if (isMaster(sender)) return answerMaster(step, sender, question);

@@ -142,7 +142,7 @@ export class AofReplay implements DataReader {
         this.#fault ??= { what, beforeEnd: client.input.end - client.decoder.start };
       },
     });
-    client.onControlRecord = (text) => this.host.importStaging.heard(client, text);
+    client.onControlRecord = (text) => this.host.importStaging.onControlRecord(client, text);
     return client;
   }
 }

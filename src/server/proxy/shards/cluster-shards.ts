@@ -50,7 +50,7 @@ export class ClusterShards implements ShardSet, Redirects {
   #isAsked = false;
   #next = 0;
   /** Nodes in a row that have said they are alone. */
-  #lonersHeard = 0;
+  #isolatedReplyCount = 0;
 
   /** @param changed told when slots or nodes are others than before */
   constructor(
@@ -173,7 +173,7 @@ export class ClusterShards implements ShardSet, Redirects {
         late.stop();
         this.#isAsked = false;
         try {
-          this.#hear(readSlots(readReply(reply), node.address?.host ?? ""), node);
+          this.#handleSlots(readSlots(readReply(reply), node.address?.host ?? ""), node);
         } catch (error) {
           this.log.write("verbose", `CLUSTER SLOTS failed on node ${node.name}: ${String(error)}`);
           this.#ask();
@@ -187,12 +187,12 @@ export class ClusterShards implements ShardSet, Redirects {
    * A node that was taken out of its cluster, or has lost its files, says that all slots are its own. It is believed when nobody
    * else says anything else.
    */
-  #hear(ranges: readonly SlotOwners[], sender: Shard): void {
+  #handleSlots(ranges: readonly SlotOwners[], sender: Shard): void {
     const others = ranges.some(({ nodes }) => nodes.some((address) => nameOf(address) !== sender.name));
     const isDoubtful = !others && this.revision > 0 && this.shards.some((shard) => shard !== sender);
-    this.#lonersHeard = isDoubtful ? this.#lonersHeard + 1 : 0;
-    if (this.#lonersHeard > this.#nodes.size) this.#lonersHeard = 0;
-    if (this.#lonersHeard > 0) return this.#ask();
+    this.#isolatedReplyCount = isDoubtful ? this.#isolatedReplyCount + 1 : 0;
+    if (this.#isolatedReplyCount > this.#nodes.size) this.#isolatedReplyCount = 0;
+    if (this.#isolatedReplyCount > 0) return this.#ask();
     this.#take(ranges);
     this.#forgetOthers();
   }

@@ -41,7 +41,7 @@ export class Feed {
    */
   constructor(
     private readonly shard: Shard,
-    private readonly heard: (message: Uint8Array) => void,
+    private readonly onMessage: (message: Uint8Array) => void,
     private readonly missed: (reason: string) => void,
   ) {
     shard.movers.add(this.#moved);
@@ -133,14 +133,14 @@ export class Feed {
 
   #reader(connection: Connection): (chunk: Uint8Array) => void {
     const scanner = new ReplyScanner();
-    let message = new WholeReply(this.heard);
+    let message = new WholeReply(this.onMessage);
     return (chunk) => {
       try {
         for (let at = 0; at < chunk.length;) {
           const end = scanner.next(chunk, at);
           if (end < 0) return message.take(chunk, at, chunk.length, false);
           const whole = message;
-          message = new WholeReply(this.heard);
+          message = new WholeReply(this.onMessage);
           whole.take(chunk, at, end, true);
           at = end;
         }

@@ -37,7 +37,7 @@ export class Masters {
         sentinel,
         sentinelPassword === "" ? undefined : login,
         names,
-        (name, to) => this.#heard(name, to),
+        (name, to) => this.#onMasterAddress(name, to),
         complain,
       );
     });
@@ -57,7 +57,7 @@ export class Masters {
   }
 
   /** @param to undefined = what sentinels say when asked is to decide */
-  #heard(name: string, to: Address | undefined): void {
+  #onMasterAddress(name: string, to: Address | undefined): void {
     const shard = this.shards.find((each) => each.name === name);
     const address = to ?? this.#majority(name);
     if (shard === undefined || address === undefined) return;
@@ -102,7 +102,7 @@ class Watcher {
     private readonly sentinel: Address,
     private readonly login: readonly string[] | undefined,
     private readonly names: readonly string[],
-    private readonly heard: (name: string, to: Address | undefined) => void,
+    private readonly onMasterAddress: (name: string, to: Address | undefined) => void,
     private readonly complain: (why: string) => void,
   ) {}
 
@@ -149,7 +149,7 @@ class Watcher {
     const reader = new ReplyReader();
     let isKnown = this.login === undefined;
     if (this.login !== undefined) connection.send(encodeRequest(this.login));
-    const hear = (value: ReplyValue): void => {
+    const onReply = (value: ReplyValue): void => {
       if (connection !== this.#subscription && connection !== this.#questions) return; // refused, and closed
       if (isKnown) return take(value);
       isKnown = true;
@@ -160,7 +160,7 @@ class Watcher {
     };
     connection.user = {
       received: (chunk) => {
-        if (reader.read(chunk, hear) !== undefined) this.close(); // no sentinel
+        if (reader.read(chunk, onReply) !== undefined) this.close(); // no sentinel
       },
       closed: () => {
         if (connection === this.#subscription || connection === this.#questions) this.close();
@@ -174,7 +174,7 @@ class Watcher {
     const [name = "", , , host = "", port] = String(value[2]).split(" ");
     const address = { host, port: Number(port) };
     this.known.set(name, address);
-    this.heard(name, address);
+    this.onMasterAddress(name, address);
   }
 
   #answered(name: string, value: ReplyValue): void {
@@ -186,7 +186,7 @@ class Watcher {
     }
     this.#flaw = "";
     this.known.set(name, { host: String(value[0]), port: Number(value[1]) });
-    this.heard(name, undefined);
+    this.onMasterAddress(name, undefined);
   }
 
   #note(flaw: string): void {

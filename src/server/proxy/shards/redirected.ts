@@ -6,7 +6,7 @@ import type { ReplyError } from "../../../resp/errors.ts";
 import { type Asker, type Link, giveWhole } from "./link.ts";
 import type { Redirects } from "./shard-set.ts";
 import type { Shard } from "./shard.ts";
-import { errorText, unheard } from "./whole-reply.ts";
+import { errorText, ignoreReply } from "./whole-reply.ts";
 
 export const MOST_REDIRECTS = 16;
 /** Keys of one request may be on both sides of a slot that moves: that is soon over. */
@@ -76,7 +76,7 @@ export class Redirected implements Asker {
     const found = this.way.redirects.follow(error);
     if (found === undefined) return false;
     this.link = this.way.linkTo(found.shard);
-    if (found.isAsking) this.link.send(unheard, ASKING);
+    if (found.isAsking) this.link.send(ignoreReply, ASKING);
     this.send();
     return true;
   }

@@ -52,4 +52,4 @@ export const replyOf = (link: Link, request: Uint8Array): Promise<Uint8Array> =>
   new Promise((resolve) => link.send(new WholeReply(resolve), request));
 
 /** Passes over a reply that says nothing new. */
-export const unheard: Asker = { take: () => {}, fail: () => {} };
+export const ignoreReply: Asker = { take: () => {}, fail: () => {} };

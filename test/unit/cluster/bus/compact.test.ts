@@ -108,7 +108,7 @@ test("what is said of subscriptions comes back, is told once, and never goes to 
     { type: "interestReply", askedAtMs: 2, interest },
     { type: "interestAdded", number: 3, mark: 0 },
     { type: "interestAdded", number: 4, mark: Buffer.from("new") },
-    { type: "interestHeard", number: 4 },
+    { type: "interestAck", number: 4 },
   ];
   const ends = new Ends().greet();
   const lengths = bodies.map((body) => ends.say(ends.called, { header: HEADER, body }).length);

@@ -84,7 +84,7 @@ class Copying {
     reader.feed(rdb);
     reader.finish();
     const stream = streamTo(copy);
-    stream.onControlRecord = (text) => copy.importStaging.heard(stream, text);
+    stream.onControlRecord = (text) => copy.importStaging.onControlRecord(stream, text);
     copy.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
     node.changes.flush();
     for (const run of node.backlog.peekAll(this.#log)) copy.dispatcher.receive(stream, run.slice());
@@ -251,7 +251,7 @@ class Follower {
     this.node.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
     this.#log = master.backlog.open("follower")!;
     this.#stream = streamTo(this.node);
-    this.#stream.onControlRecord = (text) => this.node.importStaging.heard(this.#stream, text);
+    this.#stream.onControlRecord = (text) => this.node.importStaging.onControlRecord(this.#stream, text);
   }
 
   follow(): void {

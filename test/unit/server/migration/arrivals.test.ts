@@ -184,7 +184,7 @@ test.each(["its own", "its master's"])(
     ["watched", "{watched}", "expired", "absent"].forEach((key, i) => watchers[i]!.ask("WATCH", key));
     node.importStaging.open(streamTo(node)).feed(rdbOf(source));
     const stream = streamTo(node);
-    stream.onControlRecord = (text) => node.importStaging.heard(stream, text);
+    stream.onControlRecord = (text) => node.importStaging.onControlRecord(stream, text);
     if (whose === "its own") node.importStaging.adopt(ALL);
     else node.dispatcher.receive(stream, encodeRequest(["ECHO", "slotmesh:arrived 0-16383"]));
     expect(waiter!.taken()).toContain("1-1");

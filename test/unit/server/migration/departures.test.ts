@@ -34,7 +34,7 @@ test("a replica that is promoted deletes what its master had handed over, and no
   });
   Object.defineProperty(replica, "departures", { value: departures });
   const stream = streamTo(replica);
-  stream.onControlRecord = (text) => replica.importStaging.heard(stream, text);
+  stream.onControlRecord = (text) => replica.importStaging.onControlRecord(stream, text);
   for (const run of master.backlog.peekAll(reader)) replica.dispatcher.receive(stream, run.slice());
   expect(slots.map((slot) => replica.keys.countInSlot(slot, 0))).toEqual([1, 1, 1, 1]);
   expect(departures.settle()).toEqual(new Map([[b, TARGET]]));

@@ -45,7 +45,7 @@ test("no client finds them from the moment the slot has left, here or at a repli
   const { node: replica, peer: reader } = filled({ "cluster-enabled": "yes" });
   const log = node.backlog.open("replica")!;
   const stream = streamTo(replica);
-  stream.onControlRecord = (text) => replica.importStaging.heard(stream, text);
+  stream.onControlRecord = (text) => replica.importStaging.onControlRecord(stream, text);
   const follow = (): void => {
     const bytes = Buffer.concat(node.backlog.peekAll(log));
     node.backlog.advance(log, bytes.length);
