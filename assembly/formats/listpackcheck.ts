@@ -28,8 +28,8 @@ function isElement(at: usize, left: u32): bool {
   const head = <u32>load<u8>(at);
   if (head > 0xf4) return false;
   // Check that the length field is in bounds before reading it.
-  const said: u32 = head < 0xe0 ? 1 : head < 0xf0 ? 2 : head == 0xf0 ? 5 : 1;
-  if (said > left || (head == 0xf0 && load<u32>(at, 1) > left)) return false;
+  const headerBytes: u32 = head < 0xe0 ? 1 : head < 0xf0 ? 2 : head == 0xf0 ? 5 : 1;
+  if (headerBytes > left || (head == 0xf0 && load<u32>(at, 1) > left)) return false;
   const size = elementBytes(at);
   return size <= left && hasBacklen(at, size);
 }

@@ -7,7 +7,7 @@ import { CompactWriter } from "../../src/cluster/bus/compact/writer.ts";
 import { FrameDecoder } from "../../src/cluster/bus/frames.ts";
 import type { BusMessage } from "../../src/cluster/bus/message.ts";
 
-export interface Said {
+export interface SentMessage {
   readonly link: number;
   readonly message: BusMessage;
   /**
@@ -19,7 +19,7 @@ export interface Said {
 /** The messages sent during one phase of the simulation. */
 export interface Stretch {
   readonly name: string;
-  readonly said: readonly Said[];
+  readonly messages: readonly SentMessage[];
 }
 
 export interface Cost {
@@ -29,7 +29,7 @@ export interface Cost {
 
 export interface Order {
   /** Messages that fill the compact format's per-link state before the first phase. They are not measured. */
-  readonly before: readonly Said[];
+  readonly before: readonly SentMessage[];
   readonly stretches: readonly Stretch[];
   readonly runs: number;
 }
@@ -59,10 +59,10 @@ class Carrier {
 
   constructor(private readonly isCompact: boolean) {}
 
-  carry(said: readonly Said[]): Cost {
+  carry(messages: readonly SentMessage[]): Cost {
     let bytes = 0;
     const startUs = processorUs();
-    for (const one of said) {
+    for (const one of messages) {
       const { writer, reader } = this.#ends(one.link);
       const frame = this.#write(one, writer);
       bytes += frame.length;
@@ -73,7 +73,7 @@ class Carrier {
     return { bytes, us: processorUs() - startUs };
   }
 
-  #write({ message, inRedisFormat }: Said, writer: CompactWriter): Uint8Array {
+  #write({ message, inRedisFormat }: SentMessage, writer: CompactWriter): Uint8Array {
     const frame = this.isCompact && !inRedisFormat ? writer.write(message) : undefined;
     return frame ?? this.#encode(message);
   }
@@ -99,8 +99,8 @@ class Carrier {
 function costs({ before, stretches }: Order, isCompact: boolean): readonly Cost[] {
   const carrier = new Carrier(isCompact);
   if (isCompact) carrier.carry(before);
-  carrier.carry(stretches[0]!.said);
-  return stretches.map(({ said }) => carrier.carry(said));
+  carrier.carry(stretches[0]!.messages);
+  return stretches.map(({ messages }) => carrier.carry(messages));
 }
 
 process.once("message", (order: Order) => {

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import type { GossipEntry, Header, NodeId } from "../../src/cluster/bus/message.ts";
 import { isInHandshake } from "../../src/cluster/node.ts";
 import { DEFAULT_OPTIONS } from "../../src/cluster/options.ts";
-import type { Costs, Order, Said, Stretch } from "./bus-replay.ts";
+import type { Costs, Order, SentMessage, Stretch } from "./bus-replay.ts";
 import { acquainted, type Node, sizesOr } from "./large-cluster.ts";
 import { compact, type Findings, median, type Options, type Table, times } from "../report.ts";
 
@@ -24,18 +24,18 @@ function record(size: number, seconds: number): Omit<Order, "runs"> {
   const { state } = speaker.machine;
   const everybody = new Map<NodeId, GossipEntry>();
   let header: Header | undefined;
-  let said: Said[] = [];
+  let messages: SentMessage[] = [];
   speaker.listener = (link, message, isOffer) => {
     const node = state.links.get(link)?.node;
     // As in link-codec.ts, messages to unknown peers use Redis's format, which needs no per-link state.
-    said.push({ link, message, inRedisFormat: isOffer || node === undefined || isInHandshake(node) });
+    messages.push({ link, message, inRedisFormat: isOffer || node === undefined || isInHandshake(node) });
     header = message.header;
     if ("gossip" in message.body) for (const entry of message.body.gossip) everybody.set(entry.id, entry);
   };
   const stretch = (name: string): Stretch => {
-    said = [];
+    messages = [];
     cluster.run(seconds * 1000);
-    return { name, said };
+    return { name, messages };
   };
   const links = [...speaker.ends.keys()];
   const idle = stretch("idle");
@@ -76,7 +76,7 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
     const recorded = record(size, seconds);
     const runs = await replay({ ...recorded, runs: rounds * repeatsFor(size) });
     const perSecond = (value: number): number => value / seconds;
-    const rows = recorded.stretches.map(({ name, said }, i) => {
+    const rows = recorded.stretches.map(({ name, messages }, i) => {
       const [redis, ours] = ([0, 1] as const).map((format) => ({
         bytes: perSecond(runs[0]![format][i]!.bytes),
         us: perSecond(median(runs.map((each) => each[format][i]!.us))),
@@ -85,7 +85,7 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
       figures[`bus.${size}.${name}.time`] = ours!.us / redis!.us;
       return [
         name,
-        perSecond(said.length).toFixed(1),
+        perSecond(messages.length).toFixed(1),
         compact(redis!.bytes),
         compact(ours!.bytes),
         times(ours!.bytes / redis!.bytes),

@@ -46,7 +46,7 @@ interface End {
    */
   owesOffer: boolean;
   /** Messages sent at the same virtual time, delivered as one event. A master failure causes large bursts. */
-  said: { readonly atMs: number; readonly messages: BusMessage[] } | undefined;
+  batch: { readonly atMs: number; readonly messages: BusMessage[] } | undefined;
 }
 
 /**
@@ -247,11 +247,11 @@ export class LargeCluster {
     const delivered: BusMessage = isOffer
       ? { header, body: { ...body, extensions: { ...body.extensions, readsCompact: true } } }
       : message;
-    if (end.said?.atMs === this.nowMs) return void end.said.messages.push(delivered);
+    if (end.batch?.atMs === this.nowMs) return void end.batch.messages.push(delivered);
     const messages = [delivered];
-    end.said = { atMs: this.nowMs, messages };
+    end.batch = { atMs: this.nowMs, messages };
     this.#later(DELAY_MS, () => {
-      if (end.said?.messages === messages) end.said = undefined;
+      if (end.batch?.messages === messages) end.batch = undefined;
       for (const one of messages)
         if (peer.node.ends.has(peer.link))
           this.#feed(peer.node, { type: "received", link: peer.link, message: one });
@@ -259,7 +259,7 @@ export class LargeCluster {
   }
 
   #connect(node: Node, link: LinkId, ip: string): void {
-    const here: End = { node, link, peer: undefined, owesOffer: true, said: undefined };
+    const here: End = { node, link, peer: undefined, owesOffer: true, batch: undefined };
     node.ends.set(link, here);
     const isBooting = this.nowMs === 0;
     this.#later(isBooting ? this.#random.unit() * BOOT_MS : 2 * DELAY_MS, () => {
@@ -274,7 +274,7 @@ export class LargeCluster {
         link: --peer.lastInbound,
         peer: here,
         owesOffer: false,
-        said: undefined,
+        batch: undefined,
       };
       here.peer = there;
       peer.ends.set(there.link, there);

@@ -135,14 +135,14 @@ class Parser {
   /** Parses a name, followed by either an optional type or a parenthesized group. */
   #named(before: { token?: string }): Argument {
     const piece = this.#take() ?? this.#fail();
-    const [, name, saidType, saidSpec, repeats] = operand.exec(piece) ?? this.#fail();
+    const [, name, explicitType, explicitSpec, repeats] = operand.exec(piece) ?? this.#fail();
     if (name === undefined || !/^[^\s^![\]()|]+$/.test(name)) return this.#fail();
     if (this.#peek() === "(") return this.#group({ name, ...before });
-    const type = (saidType as ArgumentType | undefined) ?? typeOfName[name] ?? "string";
+    const type = (explicitType as ArgumentType | undefined) ?? typeOfName[name] ?? "string";
     const multiple = repeats !== undefined;
-    if (saidSpec === undefined && type !== "key") return argumentOf({ name, type, ...before, multiple });
+    if (explicitSpec === undefined && type !== "key") return argumentOf({ name, type, ...before, multiple });
     const keySpec =
-      saidSpec === undefined ? Math.min(this.#nextKeySpec, this.keySpecs - 1) : Number(saidSpec);
+      explicitSpec === undefined ? Math.min(this.#nextKeySpec, this.keySpecs - 1) : Number(explicitSpec);
     this.#nextKeySpec = keySpec + 1;
     return argumentOf({ name, type, keySpec, ...before, multiple });
   }

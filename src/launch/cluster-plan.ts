@@ -155,9 +155,9 @@ function separate(args: readonly string[]): { own: ReadonlyMap<Own, string>; res
       continue;
     }
     const isBoolean = !("value" in COMMANDS.cluster.flags[flag]);
-    const said = isBoolean ? "yes" : (value ?? args[++i]);
-    if (said === undefined || said === "") throw new StartError(`--${flag} needs a value; ${SEE}`);
-    own.set(flag, said);
+    const flagValue = isBoolean ? "yes" : (value ?? args[++i]);
+    if (flagValue === undefined || flagValue === "") throw new StartError(`--${flag} needs a value; ${SEE}`);
+    own.set(flag, flagValue);
   }
   return { own, rest };
 }

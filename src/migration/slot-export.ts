@@ -52,7 +52,7 @@ export type ExportEffect =
   | { readonly type: "connect" }
   | { readonly type: "disconnect" }
   /** Send a `CLUSTER SYNCSLOTS` request, after all data that is already queued. */
-  | { readonly type: "say"; readonly words: readonly (string | number)[] }
+  | { readonly type: "send"; readonly words: readonly (string | number)[] }
   /** Take the snapshot now. Send its keys, then stream all later writes to the slots. */
   | { readonly type: "copy" }
   /**
@@ -171,9 +171,9 @@ export class SlotExport {
       case "connected":
         this.#isUnreachable = false;
         this.#receivedAtMs = this.#nowMs;
-        if (this.phase === "doubting") return this.#say("OUTCOME", this.id, this.source, ...this.ranges);
+        if (this.phase === "doubting") return this.#send("OUTCOME", this.id, this.source, ...this.ranges);
         this.phase = "asking";
-        return this.#say("BEGIN", this.id, this.source, ...this.ranges);
+        return this.#send("BEGIN", this.id, this.source, ...this.ranges);
       case "closed":
         if (this.#isDoubtful) this.#lose();
         else this.#fail(event.reason);
@@ -188,7 +188,7 @@ export class SlotExport {
         return this.#mark();
       case "held":
         this.phase = "taking";
-        return this.#say("TAKE", this.#epoch);
+        return this.#send("TAKE", this.#epoch);
       case "released":
         return this.#fail("the target failed before it confirmed ownership of the slots");
       case "tick":
@@ -267,7 +267,7 @@ export class SlotExport {
   }
 
   #mark(): void {
-    this.#say("MARK", ++this.#marks);
+    this.#send("MARK", ++this.#marks);
   }
 
   #pauseSlots(): void {
@@ -302,8 +302,8 @@ export class SlotExport {
     this.#do({ type: "ended" });
   }
 
-  #say(...words: (string | number)[]): void {
-    this.#do({ type: "say", words });
+  #send(...words: (string | number)[]): void {
+    this.#do({ type: "send", words });
   }
 
   #do(effect: ExportEffect): void {

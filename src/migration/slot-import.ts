@@ -48,7 +48,7 @@ export type ImportEvent =
 
 export type ImportEffect =
   /** Send a reply line to the source. `line` has no line ending. */
-  | { readonly type: "say"; readonly line: string }
+  | { readonly type: "send"; readonly line: string }
   /** Wait until the replicas have reached the current replication offset. */
   | { readonly type: "follow"; readonly withinMs: number }
   /** Ask the cluster state machine to reserve an epoch for the ownership transfer. */
@@ -175,7 +175,7 @@ export class SlotImport {
     }
     this.#unvoted = undefined;
     this.#answeredAtMs = nowMs;
-    this.#effects.push({ type: "say", line: `:${waiting.mark} ${epoch}` });
+    this.#effects.push({ type: "send", line: `:${waiting.mark} ${epoch}` });
   }
 
   /**
@@ -185,7 +185,7 @@ export class SlotImport {
   #goOnWaiting(nowMs: number): void {
     const awaited = this.#awaited;
     if (awaited === undefined || ("epoch" in awaited && this.#isLate(nowMs))) return;
-    this.#effects.push({ type: "say", line: "" }, { type: "follow", withinMs: PAUSED_REPLICA_TIMEOUT_MS });
+    this.#effects.push({ type: "send", line: "" }, { type: "follow", withinMs: PAUSED_REPLICA_TIMEOUT_MS });
   }
 
   #isLate(nowMs: number): boolean {
@@ -199,17 +199,17 @@ export class SlotImport {
       this.phase = "taken";
       this.#effects.push(
         { type: "adopt" },
-        { type: "say", line: `+TAKEN ${this.#epoch}` },
+        { type: "send", line: `+TAKEN ${this.#epoch}` },
         { type: "ended" },
       );
     } else if (refusal === "EPOCH") {
       this.phase = "following"; // the epoch is stale: the next MARK reserves a new one
-      this.#effects.push({ type: "say", line: "-EPOCH" });
+      this.#effects.push({ type: "send", line: "-EPOCH" });
     } else this.#refuse(refusal);
   }
 
   #refuse(reason: string): void {
-    this.#effects.push({ type: "say", line: `-${reason}` });
+    this.#effects.push({ type: "send", line: `-${reason}` });
     this.#drop(reason);
   }
 

@@ -93,8 +93,8 @@ export class KeyspaceSink implements RdbSink {
     if (liveFromMs === undefined || bytes.length > LONGEST_PIECE) return undefined;
     const { ptr, length } = parts.rdb.bring(bytes);
     return {
-      take: (said, from) => {
-        const database = options.database ?? said;
+      take: (fileDatabase, from) => {
+        const database = options.database ?? fileDatabase;
         if (!canStoreKeys(parts, database)) return from;
         const rest = { ptr: ptr + from, length: length - from };
         const { taken, count } = parts.rdb.loadKeys(rest, database, liveFromMs);

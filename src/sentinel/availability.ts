@@ -58,7 +58,8 @@ function renewLink(step: StepContext, instance: Instance): void {
 
 export function checkObjectivelyDown(step: StepContext, master: Master): void {
   const { quorum } = master.settings;
-  const agreed = 1 + [...master.sentinels.values()].filter(({ saysDown }) => saysDown).length;
+  const agreed =
+    1 + [...master.sentinels.values()].filter(({ reportsMasterDown }) => reportsMasterDown).length;
   const isDown = master.isDown && agreed >= quorum;
   if (isDown === master.isObjectivelyDown) return;
   master.isObjectivelyDown = isDown;

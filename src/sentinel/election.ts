@@ -118,11 +118,11 @@ export function askPeers(step: StepContext, master: Master, isUrgent = false): v
   for (const peer of master.sentinels.values()) {
     const answeredMs = nowMs - peer.answeredAtMs;
     if (answeredMs > askPeriod * ANSWER_PERIODS) {
-      peer.saysDown = false;
+      peer.reportsMasterDown = false;
       peer.votedFor = undefined;
     }
     if (!master.isDown || !isConnected(peer)) continue;
-    const period = isUndecided && !peer.saysDown ? Math.min(CLOSE_ASK_MS, askPeriod) : askPeriod;
+    const period = isUndecided && !peer.reportsMasterDown ? Math.min(CLOSE_ASK_MS, askPeriod) : askPeriod;
     if (!isUrgent && (peer.isAsked || answeredMs < period)) continue;
     const candidate = master.failover.phase === "none" ? "*" : state.id;
     const address = [state.announced(master.address), String(master.address.port)];

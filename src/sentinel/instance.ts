@@ -109,7 +109,7 @@ export interface Peer extends Watched {
   readonly kind: "sentinel";
   readonly master: Master;
   /** True if this peer reported that the master is down. */
-  saysDown: boolean;
+  reportsMasterDown: boolean;
   /** ID of the sentinel that this peer voted for, and the epoch of that vote. */
   votedFor: string | undefined;
   voteEpoch: number;
@@ -230,7 +230,7 @@ export function createPeer(master: Master, id: string, address: Address, link: L
     kind: "sentinel",
     master,
     runId: id,
-    saysDown: false,
+    reportsMasterDown: false,
     votedFor: undefined,
     voteEpoch: 0,
     answeredAtMs: nowMs,

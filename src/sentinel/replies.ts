@@ -70,7 +70,7 @@ function handleMasterStateReply(step: StepContext, peer: Peer, value: ReplyValue
   const [isDown, leader, epoch] = value as readonly ReplyValue[];
   if (value.length !== 3 || typeof leader !== "string" || typeof epoch !== "number") return;
   peer.answeredAtMs = step.nowMs;
-  peer.saysDown = isDown === 1;
+  peer.reportsMasterDown = isDown === 1;
   if (leader === "*") return;
   if (peer.voteEpoch !== epoch) step.log("warning", `${peer.name} voted for ${leader} ${epoch}`);
   peer.votedFor = leader;

@@ -9,10 +9,10 @@ import {
   isSettled,
   mastersOf,
   mend,
-  said,
+  summarize,
   slotViewsOf,
   type Outcome,
-  type Said,
+  type CliSummary,
   type SlotViews,
 } from "../support/half-done/outcome.ts";
 import { ATTEMPTS, unlessOvertaken } from "../support/half-done/overtaken.ts";
@@ -101,7 +101,7 @@ async function comeBack(stage: Stage, node: StageNode): Promise<void> {
 
 interface End {
   /** The fix as far as it goes while a master is away; undefined = none is. */
-  readonly refused: Said | undefined;
+  readonly refused: CliSummary | undefined;
   readonly mended: Outcome;
   /** The same once the dead node is back. */
   readonly keys: Readonly<Record<string, string>>;
@@ -122,7 +122,7 @@ async function endOf(
   for (const node of [source, target]) expect(await node.client.ask("WAIT", 1, 5000)).toBe(1);
   const former = await takeOver(stage, end, how);
   if (stage !== stages[0] && !subjectIsRedis()) await untilOk(stage.running.map(({ port }) => port)); // no node waits for the fix
-  const refused = former.isRunning ? undefined : said(await stage.cli("fix", ENTRY));
+  const refused = former.isRunning ? undefined : summarize(await stage.cli("fix", ENTRY));
   const options = former.isRunning ? [] : [UNREACHABLE];
   const { outcome: mended, wasOvertaken } = await mend(scene, ENTRY, { options, outcome: "mended" });
   await comeBack(stage, former);
@@ -136,7 +136,7 @@ async function endOf(
  * for the owner. One of ours goes on with the heir, so that all nodes agree, and the cluster is well, before the fix too.
  */
 function agreeing(end: End): End {
-  const agree = ({ code, lines }: Said): Said => ({
+  const agree = ({ code, lines }: CliSummary): CliSummary => ({
     code,
     lines: lines
       .map((line) => line.replace("[ERR] Nodes don't agree about configuration!", AGREED))

@@ -37,7 +37,7 @@ describe("add-node", () => {
     const child = begin(cluster, "add-node", cluster.ports[3]!);
     await child.waitForOutput("(yes/no) ");
     expect(cluster.asked("MEET")).toEqual([]);
-    child.say("yes\n");
+    child.writeInput("yes\n");
     const { code, output } = await child.exited;
     expect(code, output).toBe(0);
     expect(cluster.slotCounts).toEqual([4096, 4096, 4096, 4096]);
@@ -49,7 +49,7 @@ describe("add-node", () => {
     const cluster = await FakeCluster.start(scope, 3);
     const child = begin(cluster, "add-node", cluster.ports[3]!);
     await child.waitForOutput("(yes/no) ");
-    child.say("no\n");
+    child.writeInput("no\n");
     expect(await child.exited).toMatchObject({
       code: 1,
       output: expect.stringContaining("Nothing was changed."),

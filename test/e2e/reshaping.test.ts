@@ -118,7 +118,7 @@ test(
     const child = begin(a, ...weighted);
     await child.waitForOutput("(yes/no) ");
     c.child.kill("SIGSTOP"); // what it is to give stays where it is
-    child.say("yes\n");
+    child.writeInput("yes\n");
     await eventually(
       async () => (await shares(a))[a.port] === 4096,
       RUN_MS,

@@ -6,7 +6,7 @@ import { spawn } from "./process.ts";
 /** A prompt, or the end of a prompt, and the text to type in response. */
 export type Answer = readonly [question: string, typed: string];
 
-export interface Said {
+export interface CliResult {
   readonly code: number;
   readonly output: string;
 }
@@ -37,7 +37,7 @@ export async function manage(
   scope: Scope,
   args: readonly (string | number)[],
   options: ManageOptions = {},
-): Promise<Said> {
+): Promise<CliResult> {
   const { answers = [], ...rest } = options;
   // A caller that needs general redis-cli options passes them first, followed by `--cluster`.
   const whole = args.includes("--cluster") ? args : ["--cluster", ...args];
@@ -54,7 +54,7 @@ export async function manage(
     for (const [question, typed] of answers) {
       await child.waitForOutput(question, QUESTION_MS, seen);
       seen = child.output.length;
-      child.say(`${typed}\n`);
+      child.writeInput(`${typed}\n`);
     }
     return await child.exited;
   } finally {

@@ -60,7 +60,7 @@ export class FakeTarget {
   }
 
   /** Writes to the most recent connection. */
-  say(text: string): void {
+  write(text: string): void {
     this.sockets.at(-1)!.write(text);
   }
 

@@ -36,9 +36,9 @@ export function growing(movingSlots: number, { name, clusters }: Pair): void {
     });
 
     test.each(STEPS)("%s: redis-cli prints the same output for both clusters", (step) => {
-      const [said, alsoSaid] = stories.map(({ steps }) => steps[step].said);
-      expect(alsoSaid).toEqual(said!);
-      expect(alsoSaid!.join("\n")).not.toMatch(/ERR|WARNING\] (?!Some slaves)/);
+      const [cliOutput, otherCliOutput] = stories.map(({ steps }) => steps[step].cliOutput);
+      expect(otherCliOutput).toEqual(cliOutput!);
+      expect(otherCliOutput!.join("\n")).not.toMatch(/ERR|WARNING\] (?!Some slaves)/);
     });
 
     test("no key is lost or changed on masters or replicas, including keys written during the reshard", () => {

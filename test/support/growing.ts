@@ -26,7 +26,7 @@ export interface Step {
   /** The topology, one line per node, such as `8007 master 7 0-1332` or `8008 slave of 8007 7`. */
   readonly table: readonly string[];
   /** The normalized output of redis-cli. See `statements`. */
-  readonly said: readonly string[];
+  readonly cliOutput: readonly string[];
   /** Descriptions of the keys that have changed since `write`. */
   readonly changes: readonly string[];
 }
@@ -201,7 +201,7 @@ export class GrowingCluster {
     });
     return {
       table: table.toSorted(),
-      said: statements(output, named),
+      cliOutput: statements(output, named),
       changes: await this.#changes(await this.#masters()),
     };
   }

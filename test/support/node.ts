@@ -85,7 +85,7 @@ export class Peer {
   }
 
   /** Sends a request like `ask`, but leaves the reply for `takeOutput`. */
-  say(...args: readonly Argument[]): void {
+  submit(...args: readonly Argument[]): void {
     this.#give(encodeRequest(args));
   }
 

@@ -88,7 +88,7 @@ export class Child {
   }
 
   /** Writes to the child's standard input. Requires `stdin: "open"`. */
-  say(text: string): void {
+  writeInput(text: string): void {
     const input: unknown = this.#child.stdin;
     if (typeof input !== "object" || input === null || !("write" in input))
       throw new Error(`${this.command.join(" ")} was started without an open standard input`);

@@ -178,8 +178,8 @@ function notationOf(values: readonly Value[], keySpecs: number): string {
     const word = token === undefined ? "" : `${tokenOf(token)}${repeatsWord ? "..." : ""} `;
     if (type === "block") return `${word}${name}(${sequence(parts)})${dots}`;
     if (type === "oneof") return `${word}${name}(${parts.map((part) => write(part)).join(" | ")})${dots}`;
-    const said = type === (typeOfName[name] ?? "string") ? "" : `:${type}`;
-    return `${word}${name}${said}${keyMark(argument)}${dots}`;
+    const typeSuffix = type === (typeOfName[name] ?? "string") ? "" : `:${type}`;
+    return `${word}${name}${typeSuffix}${keyMark(argument)}${dots}`;
   };
   const write = (argument: Argument, next?: Argument): string => {
     const written = body(argument, next) + argument.marks;

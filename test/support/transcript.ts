@@ -145,7 +145,7 @@ export class Terminal {
     // FAKETTY makes redis-cli format replies as on a terminal. It would also affect pipes and substitutions.
     const terminal = /^redis-cli (?!.*(\||\$\())/s.test(command) ? "FAKETTY=1 " : "";
     const script = `${terminal}${this.#mapPorts(command)}${detach ? " &" : ""}`;
-    this.#shell.say(`{ ${script}\n} < '${base}.in' > '${base}.out' 2>&1; echo "exit $? ${base};"\n`);
+    this.#shell.writeInput(`{ ${script}\n} < '${base}.in' > '${base}.out' 2>&1; echo "exit $? ${base};"\n`);
     const output = (): string => (existsSync(`${base}.out`) ? readFileSync(`${base}.out`, "utf8") : "");
     try {
       await this.#shell.waitForOutput(` ${base};`, STEP_MS);

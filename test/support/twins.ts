@@ -12,7 +12,7 @@ import { tempDir } from "./temp.ts";
 /** The exit code and normalized output of one redis-cli run. */
 interface Outcome {
   readonly code: number;
-  readonly said: readonly string[];
+  readonly cliOutput: readonly string[];
 }
 
 /** One of the two clusters. Its nodes are identified by name. */
@@ -76,7 +76,7 @@ export class Twin {
     const answers = (options.answers ?? []).map(([asked, typed]): Answer => [asked, this.words(typed)]);
     const args = line.split(" ").map((word) => this.words(word));
     const { code, output } = await manage(this.scope, args, { ...options, answers });
-    return { code, said: this.statements(output) };
+    return { code, cliOutput: this.statements(output) };
   }
 
   /** Normalizes redis-cli output, or a file that redis-cli wrote. See `statements` in cluster-cli.ts. */
@@ -126,7 +126,7 @@ export class Twins {
   async same(line: string, options: ManageOptions = {}): Promise<string> {
     const [judge, subject] = await this.both((twin) => twin.run(line, options));
     expect(subject).toEqual(judge);
-    return `${judge.said.join("\n")}\n(${judge.code})`;
+    return `${judge.cliOutput.join("\n")}\n(${judge.code})`;
   }
 
   /** Expects both clusters to have the same topology, and returns it. */

@@ -59,8 +59,8 @@ function updateKnownNode(
   entry: GossipEntry,
 ): void {
   const { nowMs } = step;
-  const saysFailing = (entry.flags & (FLAG_PFAIL | FLAG_FAIL)) !== 0;
-  if (saysFailing) {
+  const reportsFailing = (entry.flags & (FLAG_PFAIL | FLAG_FAIL)) !== 0;
+  if (reportsFailing) {
     if (isMaster(sender)) addFailureReport(step, node, sender);
     suspectIfSilent(step, node); // check the local timeout now instead of at the next tick
     failIfAgreed(step, node);
@@ -68,7 +68,7 @@ function updateKnownNode(
   } else if (isMaster(sender)) dropFailureReport(step, node, sender);
   // Adopt the gossiped PONG time, which saves a PING, if the node has no failure reports and no PING is
   // outstanding. Only the node's own reply can clear a local PFAIL or FAIL.
-  const isTrusted = !saysFailing && !isSuspectedOrFailed(node) && node.pingSentAtMs === 0;
+  const isTrusted = !reportsFailing && !isSuspectedOrFailed(node) && node.pingSentAtMs === 0;
   if (isTrusted && countFailureReports(step, node) === 0) {
     const pongAtMs = entry.pongReceivedAtSec * 1000;
     if (pongAtMs <= nowMs + CLOCK_SLACK_MS && pongAtMs > node.pongReceivedAtMs)
@@ -78,7 +78,7 @@ function updateKnownNode(
   const moved = node.ip !== entry.ip || node.port !== entry.port || node.busPort !== entry.busPort;
   if (
     isSuspectedOrFailed(node) &&
-    !saysFailing &&
+    !reportsFailing &&
     (entry.flags & FLAG_NOADDR) === 0 &&
     moved &&
     isReachable(entry)

@@ -148,8 +148,8 @@ function writeArgument(argument: Argument, reply: Reply): void {
   if (argument.optional) flags.push("optional");
   if (argument.multiple) flags.push("multiple");
   if (argument.multipleToken) flags.push("multiple_token");
-  const said = [keySpec, token, since, deprecatedSince, flags[0], parts[0]];
-  reply.map(2 + said.filter((field) => field !== undefined).length);
+  const optionalFields = [keySpec, token, since, deprecatedSince, flags[0], parts[0]];
+  reply.map(2 + optionalFields.filter((field) => field !== undefined).length);
   writeText("name", name, reply);
   writeText("type", type, reply);
   if (keySpec !== undefined) writeInteger("key_spec_index", keySpec, reply);

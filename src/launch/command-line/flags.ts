@@ -22,7 +22,7 @@ function hintAt(flag: string, own: readonly string[]): string {
 export class Flags {
   /** The positional arguments. */
   readonly words: readonly string[];
-  readonly #said: readonly { readonly name: string; readonly value: string | undefined }[];
+  readonly #options: readonly { readonly name: string; readonly value: string | undefined }[];
 
   /**
    * Throws an OperatorError for an unknown flag or an invalid value.
@@ -44,8 +44,8 @@ export class Flags {
       allowPositionals: true,
       tokens: true,
     });
-    const said = tokens.filter((token) => token.kind === "option");
-    for (const { name, rawName, value } of said) {
+    const parsed = tokens.filter((token) => token.kind === "option");
+    for (const { name, rawName, value } of parsed) {
       const flag = flags[name];
       if (flag === undefined || rawName !== `--${name}`) {
         const hint = hintAt(name, Object.keys(flags));
@@ -59,16 +59,16 @@ export class Flags {
           `--${name} must be one of ${flag.choices.join(", ")}, not ${toUnicode(value!)}`,
         );
     }
-    this.#said = said;
+    this.#options = parsed;
     this.words = tokens.filter((token) => token.kind === "positional").map(({ value }) => value);
   }
 
   has(flag: string): boolean {
-    return this.#said.some(({ name }) => name === flag);
+    return this.#options.some(({ name }) => name === flag);
   }
 
   all(flag: string): readonly string[] {
-    return this.#said.flatMap(({ name, value }) => (name === flag && value !== undefined ? [value] : []));
+    return this.#options.flatMap(({ name, value }) => (name === flag && value !== undefined ? [value] : []));
   }
 
   /** Returns the flag's value. If the flag is repeated, the last value wins. */

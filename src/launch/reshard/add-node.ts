@@ -48,10 +48,10 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   await moves.check((commands) => [...join, ...commands]);
   const question = isNew ? `Add ${node.address} and give it ${moves.size}?` : `Give it ${moves.size}?`;
   if (!isNew && moves.areNone)
-    return dialogue.say(`${moves.text}\n${node.address} already has its share of the slots.`);
+    return dialogue.printLine(`${moves.text}\n${node.address} already has its share of the slots.`);
   if (!(await dialogue.agreesTo(moves.text, question))) return;
   if (isNew) {
-    await copyFunctions(cluster.entry, node, (why) => dialogue.say(why));
+    await copyFunctions(cluster.entry, node, (why) => dialogue.printLine(why));
     await meet(cluster, before, node, dialogue);
   }
   await moves.run();
@@ -83,13 +83,13 @@ async function joined(survey: Survey, node: LiveNode): Promise<Survey> {
   return { ...survey, nodes, masters: [...survey.masters, line], nameOf: namesOf(nodes) };
 }
 
-async function masterFor({ nodes, nameOf }: Survey, line: NodeLine, said: string): Promise<string> {
-  if (said === "fewest") {
+async function masterFor({ nodes, nameOf }: Survey, line: NodeLine, masterName: string): Promise<string> {
+  if (masterName === "fewest") {
     const master = placeReplicas(nodes, [line]).get(line.id);
     if (master === undefined) throw new OperatorError("there is no other master");
     return master;
   }
-  const { id, masterId } = await findNode(nodes, said);
+  const { id, masterId } = await findNode(nodes, masterName);
   if (id === line.id) throw new OperatorError("a node cannot replicate itself");
   if (masterId !== undefined)
     throw new OperatorError(`${nameOf(id)} is a replica of ${nameOf(masterId)}: --replica-of needs a master`);
@@ -119,7 +119,7 @@ async function meet(
   const isKnown = ({ nodes: seen }: NodeView): boolean =>
     seen.some(({ id }) => id === node.id) && seen.filter(isAlive).every(({ connected }) => connected);
   await cluster.untilAgreed({ isSo: isKnown });
-  dialogue.say(`${node.address} has joined, and every other node knows it.`);
+  dialogue.printLine(`${node.address} has joined, and every other node knows it.`);
 }
 
 async function replicate(
@@ -133,5 +133,5 @@ async function replicate(
     `Interrupted: ${node.address} continues to sync with ${nameOf(master)} in the background.`;
   while (!(await node.text("INFO", "replication")).includes("master_link_status:up"))
     await pause(LOOK_EVERY_MS);
-  dialogue.say(`${node.address} is a replica of ${nameOf(master)} and has finished its full sync.`);
+  dialogue.printLine(`${node.address} is a replica of ${nameOf(master)} and has finished its full sync.`);
 }

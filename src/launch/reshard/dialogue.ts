@@ -28,7 +28,7 @@ export class Dialogue {
 
   #leave(): void {
     if (this.whenInterrupted === undefined) return;
-    this.say(this.whenInterrupted());
+    this.printLine(this.whenInterrupted());
     after(LEAVE_MS, () => exit(INTERRUPTED));
     void this.beforeLeaving().then(() => exit(INTERRUPTED));
   }
@@ -39,7 +39,7 @@ export class Dialogue {
    * @returns false for a dry run
    */
   async agreesTo(plan: string, question: string): Promise<boolean> {
-    this.say(plan);
+    this.printLine(plan);
     if (this.options.isDry) return false;
     if (this.options.isSure) return true;
     print(`${question} (yes/no) `);
@@ -51,7 +51,7 @@ export class Dialogue {
     );
   }
 
-  say(text: string): void {
+  printLine(text: string): void {
     print(this.#hasBar ? `\n${text}\n` : `${text}\n`);
     this.#hasBar = false;
   }

@@ -47,7 +47,7 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   } finally {
     await release();
   }
-  dialogue.say(`${name} has no slots and was removed from the cluster: it can be stopped.`);
+  dialogue.printLine(`${name} has no slots and was removed from the cluster: it can be stopped.`);
 }
 
 /**

@@ -16,7 +16,7 @@ export const TOLERANCE = 0.01;
 export async function rebalance(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
   const survey = await surveyCluster(cluster, options.by, dialogue);
   const moves = new SlotMoves(cluster, survey, await mastersOf(survey, options), dialogue, TOLERANCE);
-  if (moves.areNone) return dialogue.say(`${moves.text}\nThe cluster is already balanced.`);
+  if (moves.areNone) return dialogue.printLine(`${moves.text}\nThe cluster is already balanced.`);
   await moves.check();
   if (await dialogue.agreesTo(moves.text, `Move ${moves.size}?`)) await moves.run();
 }

@@ -99,7 +99,7 @@ export class SlotMoves {
         this.#showProgress(0, startedAtMs);
       }
     }
-    this.dialogue.say(`Moved ${this.size} in ${duration((nowMs() - startedAtMs) / 1000)}.`);
+    this.dialogue.printLine(`Moved ${this.size} in ${duration((nowMs() - startedAtMs) / 1000)}.`);
   }
 
   /**
@@ -112,11 +112,11 @@ export class SlotMoves {
       const source = this.#moves.find(({ target }) => target === id)?.source;
       if (slots.length > 0 || source === undefined) continue;
       try {
-        await copyFunctions(cluster.node(source), cluster.node(id), (why) => dialogue.say(why), "keep");
+        await copyFunctions(cluster.node(source), cluster.node(id), (why) => dialogue.printLine(why), "keep");
       } catch (error) {
         // FUNCTION may be renamed or forbidden. Slots can move without it.
         if (!(error instanceof Refusal)) throw error;
-        dialogue.say(`Functions were not copied to ${survey.nameOf(id)}: ${error.message}`);
+        dialogue.printLine(`Functions were not copied to ${survey.nameOf(id)}: ${error.message}`);
       }
     }
   }

@@ -88,7 +88,7 @@ async function untilNothingMoves(cluster: LiveCluster, dialogue: Dialogue): Prom
     );
     const text = moving.flat().join("\n");
     if (text === "") return await cluster.untilAgreed(); // a migration may have just finished
-    if (text !== printed) dialogue.say(text);
+    if (text !== printed) dialogue.printLine(text);
     printed = text;
     await pause(LOOK_EVERY_MS);
   }

@@ -84,7 +84,7 @@ function flagsOf(instance: Instance): readonly string[] {
     ["o_down", kind === "master" && instance.isObjectivelyDown],
     [kind === "replica" ? "slave" : kind, true],
     ["disconnected", !isConnected(instance)],
-    ["master_down", kind === "sentinel" && instance.saysDown],
+    ["master_down", kind === "sentinel" && instance.reportsMasterDown],
     ["failover_in_progress", kind === "master" && instance.failover.phase !== "none"],
     ["promoted", kind === "replica" && isPromoted(instance)],
     ["reconf_sent", kind === "replica" && instance.reconfiguration === "asked"],

@@ -164,8 +164,8 @@ export class SlotSource {
           this.#link?.close();
           this.#link = undefined;
           break;
-        case "say":
-          this.#say(encodeRequest(["CLUSTER", "SYNCSLOTS", ...effect.words]));
+        case "send":
+          this.#send(encodeRequest(["CLUSTER", "SYNCSLOTS", ...effect.words]));
           break;
         case "copy":
           if (this.parts.scripting.isHalfDone) return this.stop("failed", WRITES_PAUSED);
@@ -223,7 +223,7 @@ export class SlotSource {
   }
 
   /** Behind all that the target is still to be sent, where there is such a thing. */
-  #say(request: Uint8Array): void {
+  #send(request: Uint8Array): void {
     if (this.#logReader === undefined || this.machine.phase === "doubting")
       return void this.#link?.send(request);
     this.parts.changes.flush();

@@ -67,7 +67,7 @@ export class SlotTarget {
       received: (bytes) => this.#received(bytes),
       closed: () => this.#feed({ type: "closed", reason: "the source closed the connection" }),
     };
-    this.#say("+OK");
+    this.#send("+OK");
   }
 
   /** A request of `CLUSTER SYNCSLOTS` in the stream. */
@@ -142,8 +142,8 @@ export class SlotTarget {
     const { slots, source } = this.move;
     for (const effect of effects) {
       switch (effect.type) {
-        case "say":
-          this.#say(effect.line);
+        case "send":
+          this.#send(effect.line);
           break;
         case "follow":
           replication.master.whenAcknowledged(effect.withinMs, (isAcknowledged) =>
@@ -180,7 +180,7 @@ export class SlotTarget {
     }
   }
 
-  #say(line: string): void {
+  #send(line: string): void {
     this.connection.send(encoder.encode(`${line}\r\n`));
   }
 }

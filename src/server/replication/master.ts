@@ -77,7 +77,7 @@ export class ReplicationMaster {
   }
 
   /** What the stream holds beside changes. */
-  say(parts: readonly Part[]): void {
+  propagateControl(parts: readonly Part[]): void {
     const { backlog } = this.host;
     const { end } = backlog;
     backlog.appendBare(parts);
@@ -204,7 +204,7 @@ export class ReplicationMaster {
     if (cluster === undefined || backlog.end > 0 || !this.isLeading || this.host.pauses.areWritesPaused)
       return;
     this.#pingedAtMs = nowMs();
-    this.say(["PING"]);
+    this.propagateControl(["PING"]);
   }
 
   /**
@@ -215,7 +215,7 @@ export class ReplicationMaster {
     if (this.host.backlog.end > 0) return;
     this.#keepBacklog();
     this.keepBacklogFromNow();
-    this.say(["PING"]);
+    this.propagateControl(["PING"]);
     this.flush();
   }
 
@@ -364,7 +364,7 @@ export class ReplicationMaster {
     const pingEveryMs = config.number("repl-ping-replica-period") * 1000;
     if (isFollowed && !host.pauses.areWritesPaused && now - this.#pingedAtMs >= pingEveryMs) {
       this.#pingedAtMs = now;
-      this.say(["PING"]);
+      this.propagateControl(["PING"]);
       this.flush();
     }
     const keptForMs = config.number("repl-backlog-ttl") * 1000;
@@ -439,7 +439,7 @@ export class ReplicationMaster {
     const { backlog, changes, pauses } = this.host;
     if (!this.isLeading || !backlog.wanted || pauses.areWritesPaused) return;
     changes.flush();
-    this.say(["REPLCONF", "GETACK", "*"]);
+    this.propagateControl(["REPLCONF", "GETACK", "*"]);
     this.flush();
   }
 

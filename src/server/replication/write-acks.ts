@@ -48,7 +48,10 @@ export class WriteAcks implements OutputBuffer {
 
   constructor(
     private readonly host: WriteAcksHost,
-    private readonly master: Pick<ReplicationMaster, "followers" | "flush" | "isLeading" | "say">,
+    private readonly master: Pick<
+      ReplicationMaster,
+      "followers" | "flush" | "isLeading" | "propagateControl"
+    >,
   ) {
     const { clients, config } = host;
     this.#writes = new CommitTracker(
@@ -173,7 +176,7 @@ export class WriteAcks implements OutputBuffer {
     const mayAnnounce = followers.length > 0 && !pauses.areWritesPaused && !changes.isAmidUnit;
     // Were this process started anew, it would have to know whom to ask.
     if (inSyncReplicas !== undefined && mayAnnounce && cluster?.isOnDisk === true) {
-      this.master.say(["ECHO", formatInSyncReplicas(inSyncReplicas)]);
+      this.master.propagateControl(["ECHO", formatInSyncReplicas(inSyncReplicas)]);
       this.#writes.named(inSyncReplicas, followers, backlog.end);
       this.master.flush();
     }

@@ -100,8 +100,8 @@ export class MoveSource {
           this.#link?.close();
           this.#link = undefined;
           break;
-        case "say":
-          this.#say({ type: "request", words: effect.words });
+        case "send":
+          this.#send({ type: "request", words: effect.words });
           break;
         case "copy":
           this.#cut();
@@ -168,7 +168,7 @@ export class MoveSource {
     });
   }
 
-  #say(item: Sent): void {
+  #send(item: Sent): void {
     if (this.#log === undefined || this.machine.phase === "doubting") return this.#link?.send(item);
     this.#log.push(item);
     this.#changesAtMark = this.#changes;

@@ -29,7 +29,7 @@ export class MoveTarget {
       received: (item) => this.#received(item),
       closed: () => this.feed({ type: "closed", reason: "the source closed the connection" }),
     };
-    this.#say("+OK");
+    this.#reply("+OK");
   }
 
   tick(): void {
@@ -65,8 +65,8 @@ export class MoveTarget {
     const { world, node, slots, source } = this;
     for (const effect of effects) {
       switch (effect.type) {
-        case "say":
-          this.#say(effect.line);
+        case "send":
+          this.#reply(effect.line);
           break;
         case "follow":
           world.replication.whenReplicated(node, effect.withinMs, () => this.feed({ type: "followed" }));
@@ -103,7 +103,7 @@ export class MoveTarget {
       this.world.replication.write(this.node, { slot, key, version: undefined, staged: true });
   }
 
-  #say(line: string): void {
+  #reply(line: string): void {
     this.end.send({ type: "line", line });
   }
 }

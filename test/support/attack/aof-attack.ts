@@ -63,7 +63,7 @@ export class AofAttack implements Attack {
   #write(preamble: string): Files {
     const node = bareNode(this.#scope, { save: "", "aof-use-rdb-preamble": preamble });
     const peer = new Peer(node);
-    for (const request of REQUESTS) peer.say(...request);
+    for (const request of REQUESTS) peer.submit(...request);
     node.aof.begin();
     node.aof.finish();
     const [base] = readFileSync(join(node.directory, "appendonlydir", MANIFEST), "latin1").split("\n");

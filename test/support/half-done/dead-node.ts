@@ -4,7 +4,7 @@
 import { nodesOf } from "../cluster.ts";
 import { eventually } from "../eventually.ts";
 import { ENTRY } from "./judge.ts";
-import { isSettled, said, slotViewsOf, type Said, type SlotViews } from "./outcome.ts";
+import { isSettled, summarize, slotViewsOf, type CliSummary, type SlotViews } from "./outcome.ts";
 import { Scene } from "./scene.ts";
 import type { Stage } from "./stage.ts";
 import { slotsOfTags } from "./tags.ts";
@@ -14,16 +14,16 @@ const DEAD = "D";
 const MOVED = Scene.SAMPLES.slice(0, 5);
 
 export interface DeadEnd {
-  readonly refused: Said;
-  readonly fix: Pick<Said, "code">;
-  readonly after: Said;
+  readonly refused: CliSummary;
+  readonly fix: Pick<CliSummary, "code">;
+  readonly after: CliSummary;
   /**
    * State after the fix of the slot that was moving from A to D. `outgoing` is the slot that was moving from
    * D to B.
    */
   readonly coming: SlotSnapshot;
   readonly going: SlotSnapshot;
-  readonly returned: Said;
+  readonly returned: CliSummary;
   readonly comingThen: SlotSnapshot;
   readonly goingThen: SlotSnapshot;
   /** D's flags in CLUSTER NODES after its restart. */
@@ -53,10 +53,10 @@ export async function endOfDeadNode(stage: Stage): Promise<DeadEnd> {
   const dead = stage.node(DEAD);
   await dead.kill();
   await eventually(() => hasFailedEverywhere(stage, dead.id), WAIT_MS, `${DEAD} is marked as failed`);
-  const refused = said(await stage.cli("fix", ENTRY));
-  const fix = said(await stage.cli("fix", ENTRY, "--cluster-fix-with-unreachable-masters"));
-  const agreed = async (): Promise<Said | false> => {
-    const check = said(await stage.cli("check", ENTRY));
+  const refused = summarize(await stage.cli("fix", ENTRY));
+  const fix = summarize(await stage.cli("fix", ENTRY, "--cluster-fix-with-unreachable-masters"));
+  const agreed = async (): Promise<CliSummary | false> => {
+    const check = summarize(await stage.cli("check", ENTRY));
     return check.code === 0 && (await areSettled([coming, going])) && check;
   };
   const after = await eventually(agreed, WAIT_MS, "all nodes agree and no slot is open");
@@ -69,7 +69,7 @@ export async function endOfDeadNode(stage: Stage): Promise<DeadEnd> {
   };
   await eventually(hasYielded, WAIT_MS, `${DEAD} is a replica without slots`);
   await stage.untilHeartbeats();
-  const returned = said(await stage.cli("check", ENTRY));
+  const returned = summarize(await stage.cli("check", ENTRY));
   const then = { comingThen: await snapshotOf(coming), goingThen: await snapshotOf(going) };
   const { flags } = (await nodesOf(stage.node(ENTRY).port)).find(({ id }) => id === dead.id)!;
   // redis-cli assigns empty slots to random nodes, so the output of `fix` varies. Return only its exit code.

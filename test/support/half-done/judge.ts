@@ -113,8 +113,8 @@ function expectKept(ours: Outcome, theirs: Outcome): void {
  */
 function expectMended({ outcome, output }: Mending, { lost = [] }: HalfDone): void {
   const { before, fix, after, slot, keys } = outcome;
-  const said = [before.lines.join("\n"), output, after.lines.join("\n"), JSON.stringify({ slot, keys })];
-  const why = said.join("\n--\n");
+  const outputs = [before.lines.join("\n"), output, after.lines.join("\n"), JSON.stringify({ slot, keys })];
+  const why = outputs.join("\n--\n");
   expect([fix.code, after.code], why).toEqual([0, 0]);
   expect(isSettled(slot)).toBe(true);
   const [owner] = Object.values(slot).map((stand) => stand.replace("owner ", ""));

@@ -13,9 +13,9 @@ const SETTLE_MS = 5000;
 const CLEAR_MS = 20_000;
 
 export interface Outcome {
-  readonly before: Said;
-  readonly fix: Said;
-  readonly after: Said;
+  readonly before: CliSummary;
+  readonly fix: CliSummary;
+  readonly after: CliSummary;
   /** For each node, the slot's owner in that node's view, and any importing or migrating state. */
   readonly slot: SlotViews;
   readonly keys: Places;
@@ -23,7 +23,7 @@ export interface Outcome {
 
 export type SlotViews = Readonly<Record<string, string>>;
 
-export interface Said {
+export interface CliSummary {
   readonly code: number;
   readonly lines: readonly string[];
 }
@@ -36,7 +36,7 @@ const PROGRESS =
 const COLOURS = new RegExp(`${String.fromCodePoint(27)}\\[[\\d;]*m`, "g");
 
 /** Normalizes a redis-cli run to its exit code and its sorted, distinct status lines. */
-export function said({ code, output }: Ran): Said {
+export function summarize({ code, output }: Ran): CliSummary {
   const lines = output
     .replace(COLOURS, "")
     .split("\n")
@@ -83,13 +83,13 @@ export async function mend(
   { options, outcome, undo }: Pick<HalfDone, "options" | "outcome" | "undo">,
 ): Promise<Mending> {
   const { stage } = scene;
-  const before = said(await stage.cli("check", at));
+  const before = summarize(await stage.cli("check", at));
   const keysBefore = await scene.places();
   const ran = await stage.cli("fix", at, ...(options ?? []));
-  const fix = said(ran);
+  const fix = summarize(ran);
   await undo?.(scene);
   if (outcome !== "mended" || !(await settles(scene))) await stage.untilHeartbeats();
-  const after = said(await stage.cli("check", at));
+  const after = summarize(await stage.cli("check", at));
   const keys = await scene.places();
   const deleters = ran.code === 0 ? deletersOf(keysBefore, keys, ran.output) : [];
   return {
@@ -125,7 +125,7 @@ async function settles(scene: Scene): Promise<boolean> {
 /** Masks the owner's name in an outcome, for cases in which redis-cli picks a random owner. */
 export function forAnyOwner(outcome: Outcome): Outcome {
   const mask = (text: string): string => text.replaceAll(/\b(owner|with|to) [A-D]\b/g, "$1 ?");
-  const maskAll = ({ code, lines }: Said): Said => ({ code, lines: lines.map(mask) });
+  const maskAll = ({ code, lines }: CliSummary): CliSummary => ({ code, lines: lines.map(mask) });
   const { before, fix, after, slot, keys } = outcome;
   return {
     before: maskAll(before),

@@ -77,12 +77,12 @@ test("a target that needs another epoch has the slots served until it has one", 
   source.nowMs = 5;
   expect(source.hear("-EPOCH")).toEqual([
     { type: "release", isDoubtful: false },
-    { type: "say", words: ["MARK", 2] },
+    { type: "send", words: ["MARK", 2] },
   ]);
   expect(source.machine.phase).toBe("following");
   source.nowMs = 50;
   expect(source.hear(":2 9")).toEqual([{ type: "hold", epoch: 9 }]);
-  expect(source.step({ type: "held" })).toEqual([{ type: "say", words: ["TAKE", 9] }]);
+  expect(source.step({ type: "held" })).toEqual([{ type: "send", words: ["TAKE", 9] }]);
   source.nowMs = 53;
   source.step({ type: "tick", fate: "given" });
   expect(source.machine).toMatchObject({ phase: "done", pauseMs: 3 });
@@ -97,7 +97,7 @@ test("slots whose fate nobody knows are asked for until the target says it, and 
       expect(source.hear(line)).toEqual([]);
     expect(source.wait(1500)).toContainEqual({ type: "connect" });
     expect(source.step({ type: "connected" })).toEqual([
-      { type: "say", words: ["OUTCOME", ID, SOURCE, 0, 99] },
+      { type: "send", words: ["OUTCOME", ID, SOURCE, 0, 99] },
     ]);
     expect(source.hear("+NEVER")).toContainEqual({ type: "release", isDoubtful: false });
     expect(source.machine.phase).toBe("failed");

@@ -10,7 +10,7 @@ function follow(): SlotImport {
   machine.step({ type: "copied" }, 0);
   machine.step({ type: "marked", mark: 1 }, 0);
   expect(machine.step({ type: "followed" }, 0)).toEqual([{ type: "reserve" }]);
-  expect(machine.step({ type: "reserved", epoch: 7 }, 0)).toEqual([{ type: "say", line: ":1 7" }]);
+  expect(machine.step({ type: "reserved", epoch: 7 }, 0)).toEqual([{ type: "send", line: ":1 7" }]);
   return machine;
 }
 
@@ -34,7 +34,7 @@ test("where replicas must have the keys, no slot is taken before", () => {
   const machine = follow();
   machine.step({ type: "takeRequested", epoch: 7 }, 0);
   const waiting = [
-    { type: "say", line: "" },
+    { type: "send", line: "" },
     { type: "follow", withinMs: 100 },
   ] as const;
   expect(machine.step({ type: "lagging" }, 100)).toEqual(waiting);
@@ -60,7 +60,7 @@ test("one that cannot use its epoch any more goes on, and asks for another", () 
   const machine = follow();
   machine.step({ type: "takeRequested", epoch: 7 }, 0);
   machine.step({ type: "followed" }, 0);
-  expect(machine.step({ type: "answered", refusal: "EPOCH" }, 0)).toEqual([{ type: "say", line: "-EPOCH" }]);
+  expect(machine.step({ type: "answered", refusal: "EPOCH" }, 0)).toEqual([{ type: "send", line: "-EPOCH" }]);
   machine.step({ type: "marked", mark: 2 }, 1);
   expect(machine.step({ type: "followed" }, 1)).toEqual([{ type: "reserve" }]);
 });
@@ -69,7 +69,7 @@ test("FLUSHALL here ends the move, up to the moment at which the slots are taken
   const machine = follow();
   machine.step({ type: "takeRequested", epoch: 7 }, 0);
   expect(machine.step({ type: "flushed" }, 0)).toEqual([
-    { type: "say", line: "-ERR all keys of the target were deleted" },
+    { type: "send", line: "-ERR all keys of the target were deleted" },
     { type: "discard" },
     { type: "ended" },
   ]);

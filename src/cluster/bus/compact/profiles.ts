@@ -34,7 +34,7 @@ export class Profiles {
   /** Returns the profile with these fields, creating it if needed. */
   of(entry: Facts): Profile {
     const known = this.#known.get(entry.id);
-    if (known !== undefined && saysTheSame(known, entry)) return known;
+    if (known !== undefined && areEqual(known, entry)) return known;
     // When the table is full, reuse the numbers. This is safe, because each link sees a new object and sends
     // it again.
     if (known === undefined && this.#known.size === MOST_PROFILES) this.#known.clear();
@@ -60,7 +60,7 @@ export class Profiles {
   }
 }
 
-function saysTheSame(a: Facts, b: Facts): boolean {
+function areEqual(a: Facts, b: Facts): boolean {
   return (
     a.flags === b.flags &&
     a.port === b.port &&

@@ -59,7 +59,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   #stage: "greeting" | "proof" | "pieces" | "over" = "greeting";
   readonly #came = new PendingBytes();
   /** The handshake messages of both sides, in order. */
-  readonly #said: Uint8Array[] = [];
+  readonly #transcript: Uint8Array[] = [];
   /** Outgoing data that is queued until the peer is authenticated. */
   #unsent: Uint8Array[] = [];
   /** True if the connection must close once `#unsent` has been sent. */
@@ -159,11 +159,11 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
     const greeting = new Uint8Array(MARK_BYTES + NONCE_BYTES);
     new DataView(greeting.buffer).setUint32(0, SIGNED_MARK);
     greeting.set(this.signer.randomBytes(NONCE_BYTES), MARK_BYTES);
-    this.#say(greeting);
+    this.#sendHandshake(greeting);
   }
 
-  #say(message: Uint8Array): void {
-    this.#said.push(message);
+  #sendHandshake(message: Uint8Array): void {
+    this.#transcript.push(message);
     this.connection.send(message);
   }
 
@@ -174,7 +174,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
       return this.#refuse(
         "the peer does not sign its messages: it is a redis-server or has no cluster-bus-secret",
       );
-    this.#said.push(greeting.slice());
+    this.#transcript.push(greeting.slice());
     this.#stage = "proof";
     if (this.isOurs)
       this.#prove(Array.from({ length: MOST_SECRETS }, (_, i) => this.secrets[i] ?? this.secrets[0]!));
@@ -186,7 +186,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
     const proofs = new Uint8Array(secrets.length * SIGNATURE_BYTES);
     for (const [i, secret] of secrets.entries())
       proofs.set(this.#proof(secret, this.isOurs), i * SIGNATURE_BYTES);
-    this.#say(proofs);
+    this.#sendHandshake(proofs);
   }
 
   #proof(secret: Uint8Array, isOfWhoConnected: boolean): Uint8Array {
@@ -203,7 +203,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
       return false;
     });
     if (secret === undefined) return this.#refuse("the peer does not know this node's cluster-bus-secret");
-    this.#said.push(proofs.slice());
+    this.#transcript.push(proofs.slice());
     if (!this.isOurs) this.#prove([secret]);
     this.#out.key = this.#derive(secret, KEY, this.isOurs);
     this.#in.key = this.#derive(secret, KEY, !this.isOurs);
@@ -238,7 +238,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   }
 
   #derive(secret: Uint8Array, use: number, isOfWhoConnected: boolean): Uint8Array {
-    return this.signer.sign(secret, Uint8Array.of(use + Number(isOfWhoConnected)), ...this.#said);
+    return this.signer.sign(secret, Uint8Array.of(use + Number(isOfWhoConnected)), ...this.#transcript);
   }
 
   #refuse(reason: string): false {

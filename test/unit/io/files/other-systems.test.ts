@@ -51,7 +51,7 @@ async function runNode(): Promise<void> {
     node.aof.begin();
     const peer = new Peer(node);
     for (const request of ["INCR n", "SAVE", "BGSAVE", "SAVE", "BGREWRITEAOF"])
-      peer.say(...request.split(" "));
+      peer.submit(...request.split(" "));
     await eventually(() => !node.aof.isRewriting && !node.persistence.isSaving, 5000);
     expect([node.aof.lastSucceeded, node.persistence.lastSucceeded]).toEqual([true, true]);
     await eventually(() => peer.peek().includes("rewriting started"), 5000);

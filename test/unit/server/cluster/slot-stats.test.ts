@@ -270,12 +270,12 @@ describe("memory", () => {
     const keys = Array.from({ length: 30_000 }, (_, i) => encodeRequest(["SET", `{${i % 3}}${i}`, "value"]));
     peer.chunk(Buffer.concat(keys));
     const request = ["CLUSTER", "SLOT-STATS", "ORDERBY", "memory-bytes", "LIMIT", "3"] as const;
-    peer.say(...request);
-    peer.say("PING");
+    peer.submit(...request);
+    peer.submit("PING");
     expect(peer.taken()).toBe("");
     expect(new Peer(node).ask("PING")).toBe("+PONG\r\n");
     const gone = new Peer(node);
-    gone.say(...request);
+    gone.submit(...request);
     gone.close();
     await eventually(() => peer.peek().endsWith("+PONG\r\n"), 10_000, "the reply");
     const later = parse(peer.taken().replace(/\+PONG\r\n$/, "")) as unknown as Row[];

@@ -141,7 +141,7 @@ test("nobody is told of what arrives", () => {
   const [listener, waiting, watching] = [new Peer(node), new Peer(node), new Peer(node)];
   peer.ask("CONFIG", "SET", "notify-keyspace-events", "KEA");
   listener.ask("PSUBSCRIBE", "*");
-  waiting.say("BLPOP", "list", "0");
+  waiting.submit("BLPOP", "list", "0");
   watching.ask("WATCH", "there");
   const monitor = new Peer(node);
   monitor.ask("MONITOR");
@@ -180,7 +180,7 @@ test.each(["its own", "its master's"])(
     reader!.ask("CLIENT", "TRACKING", "ON");
     reader!.ask("MGET", "read", "absent");
     listener!.ask("CLIENT", "TRACKING", "ON", "BCAST", "PREFIX", "rea");
-    waiter!.say("XREAD", "BLOCK", 0, "STREAMS", "awaited", "$");
+    waiter!.submit("XREAD", "BLOCK", 0, "STREAMS", "awaited", "$");
     ["watched", "{watched}", "expired", "absent"].forEach((key, i) => watchers[i]!.ask("WATCH", key));
     node.importStaging.open(streamTo(node)).feed(rdbOf(source));
     const stream = streamTo(node);

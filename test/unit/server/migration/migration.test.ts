@@ -48,7 +48,7 @@ test("reads of a key in flight are served, and so are writes of others", async (
   expect(other.ask("GET", "k")).toBe("$5\r\nold k\r\n");
   expect(other.ask("SET", "another", 1)).toBe(OK);
   expect(other.ask("MGET", "k", "another")).toBe("*2\r\n$5\r\nold k\r\n$1\r\n1\r\n");
-  target.say("+OK\r\n+OK\r\n");
+  target.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
   expect(other.ask("EXISTS", "k")).toBe(":0\r\n");
 });
@@ -60,7 +60,7 @@ test("a snapshot begun while a key is in flight holds it, though it arrives befo
   const origin = { createdAtMs: 0, usedMemory: 0, aofBase: false };
   const snapshot = new Snapshot(node.snapshots.source, writer, origin);
   node.snapshots.add(snapshot, { failed: (error) => expect(error).toBeUndefined(), isWaitedFor: () => {} });
-  target.say("+OK\r\n+OK\r\n");
+  target.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
   expect(node.keys.size(0)).toBe(0);
   snapshot.complete();
@@ -75,7 +75,7 @@ test("a clean stop waits for a key in flight, and the key is not here any more",
   node.ended = () => (hasEnded = true);
   node.shutdown.ask({ save: false, now: false, force: false }, (refusal) => answers.push(refusal));
   expect(answers).toEqual([]);
-  target.say("+OK\r\n+OK\r\n");
+  target.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
   await eventually(() => hasEnded, WAIT_MS, "the end");
   expect(answers).toEqual([undefined]);
@@ -90,7 +90,7 @@ for (const [how, said, left] of [
     const { target, mover, other } = await inFlight(["k"]);
     expect(other.ask("APPEND", "k", "new")).toBe("");
     expect(other.ask("PING")).toBe(""); // behind it
-    target.say(said);
+    target.write(said);
     const error = "-ERR Target instance replied with error: BUSYKEY Target key name already exists.\r\n";
     expect(await told(mover)).toBe(said.includes("BUSYKEY") ? error : OK);
     expect(await told(other)).toBe(`:${left.length}\r\n+PONG\r\n`);
@@ -109,7 +109,7 @@ for (const [about, request, answer] of waiting) {
   test(`it waits for ${about}: ${request.join(" ")}`, async () => {
     const { target, other } = await inFlight(["k"]);
     expect(other.ask(...request)).toBe("");
-    target.say("+OK\r\n+OK\r\n");
+    target.write("+OK\r\n+OK\r\n");
     expect(await told(other)).toBe(answer);
   });
 }
@@ -118,7 +118,7 @@ test("EXEC waits when one of its requests would, and not before", async () => {
   const { target, other } = await inFlight(["k"]);
   for (const request of [["MULTI"], ["INCR", "n"], ["SET", "k", "new"]]) other.ask(...request);
   expect(other.ask("EXEC")).toBe("");
-  target.say("+OK\r\n+OK\r\n");
+  target.write("+OK\r\n+OK\r\n");
   expect(await told(other)).toBe("*2\r\n:1\r\n+OK\r\n");
 });
 
@@ -137,7 +137,7 @@ test("a client that waits for a list, to move it to a key in flight, waits for b
   expect(blocked.ask("BLMOVE", "source", "k", "LEFT", "LEFT", 0)).toBe("");
   expect(other.ask("RPUSH", "source", "new")).toBe(":1\r\n");
   expect(blocked.taken()).toBe("");
-  target.say("+OK\r\n+OK\r\n");
+  target.write("+OK\r\n+OK\r\n");
   expect(await told(blocked)).toBe("$3\r\nnew\r\n");
   expect(other.ask("LRANGE", "k", 0, -1)).toBe("*1\r\n$3\r\nnew\r\n");
 });
@@ -158,7 +158,7 @@ test("a client that waited before the key it feeds set out is served when both k
   // Both elements are on their way: nobody is given one.
   expect([feeder.taken(), popper.taken()]).toEqual(["", ""]);
   expect(other.ask("LLEN", "source")).toBe(":2\r\n");
-  target.say("+OK\r\n-BUSYKEY Target key name already exists.\r\n");
+  target.write("+OK\r\n-BUSYKEY Target key name already exists.\r\n");
   await told(second);
   expect(await told(feeder)).toBe("$1\r\na\r\n");
   expect(await told(popper)).toBe("*2\r\n$6\r\nsource\r\n$1\r\nb\r\n");
@@ -167,7 +167,7 @@ test("a client that waited before the key it feeds set out is served when both k
 test("a second MIGRATE of the same key waits, and finds nothing", async () => {
   const { target, mover, other } = await inFlight(["k"]);
   expect(other.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, LONG_MS)).toBe("");
-  target.say("+OK\r\n+OK\r\n");
+  target.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
   expect(await told(other)).toBe("+NOKEY\r\n");
 });
@@ -178,7 +178,7 @@ test("several move at once over connections of their own, which are kept and nee
   const [first] = target.sockets;
   other.ask("MIGRATE", "127.0.0.1", target.port, "j", 0, LONG_MS);
   await target.got(4);
-  target.say("+OK\r\n+OK\r\n");
+  target.write("+OK\r\n+OK\r\n");
   expect(await told(other)).toBe(OK);
   first!.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
@@ -201,7 +201,7 @@ test("a connection that broke before any key was answered is made anew, once", a
 
 test("keys answered before the connection broke are gone, the others stay", async () => {
   const { target, mover, other } = await inFlight(["a", "b", "c"]);
-  target.say("+OK\r\n+OK\r\n+OK\r\n-BUSY");
+  target.write("+OK\r\n+OK\r\n+OK\r\n-BUSY");
   await eventually(() => target.sockets[0]!.bytesWritten > 15, WAIT_MS, "it was read");
   target.sockets[0]!.end();
   expect(await told(mover)).toBe("-IOERR error or timeout reading to target instance\r\n");
@@ -220,7 +220,7 @@ test("a target that says nothing in time has not got the key", async () => {
 
 test("a connection whose target says more than it was asked is not used again", async () => {
   const { node, target, mover, other } = await inFlight(["k"]);
-  target.say("+OK\r\n+OK\r\n+OK\r\n");
+  target.write("+OK\r\n+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
   expect(other.ask("EXISTS", "k")).toBe(":0\r\n");
   expect(node.migration.cachedLinkCount).toBe(0);
@@ -255,7 +255,7 @@ test("a connection whose target answers before it has got all is not used again"
   other.ask("SET", "short", "value");
   mover.ask("MIGRATE", "127.0.0.1", target.port, "long", 0, LONG_MS);
   await target.got(1);
-  target.say("-ERR no\r\n-ERR no\r\n");
+  target.write("-ERR no\r\n-ERR no\r\n");
   expect(await told(mover)).toBe("-ERR Target instance replied with error: ERR no\r\n");
   expect(node.migration.cachedLinkCount).toBe(0);
   mover.ask("MIGRATE", "127.0.0.1", target.port, "short", 0, LONG_MS);
@@ -339,7 +339,7 @@ test("a timeout longer than a timer of the runtime is one", async () => {
   process.on("warning", note);
   mover.ask("MIGRATE", "127.0.0.1", target.port, "k", 0, "9223372036854775807");
   await target.got(2);
-  target.say("+OK\r\n+OK\r\n");
+  target.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
   process.off("warning", note);
   expect(warnings).toEqual([]); // "TimeoutOverflowWarning … set to 1": who is not there within a millisecond, is not
@@ -348,7 +348,7 @@ test("a timeout longer than a timer of the runtime is one", async () => {
 test("the client may leave: what the target has is gone here all the same", async () => {
   const { target, mover, other, node } = await inFlight(["k"]);
   mover.close();
-  target.say("+OK\r\n+OK\r\n");
+  target.write("+OK\r\n+OK\r\n");
   await eventually(() => node.migration.inFlight.isEmpty, WAIT_MS, "the key has landed");
   expect(other.ask("EXISTS", "k")).toBe(":0\r\n");
 });
@@ -424,7 +424,7 @@ for (const [what, fill, write, left] of big) {
     expect(other.ask(...write)).toBe("");
     await target.got(2);
     expect(target.words[1]).toEqual(["RESTORE", "k", "0", payload, "REPLACE"]);
-    target.say("+OK\r\n+OK\r\n");
+    target.write("+OK\r\n+OK\r\n");
     expect(await told(mover)).toBe(OK);
     expect(await told(other)).toBe(left);
   });
@@ -438,7 +438,7 @@ test("a big value that expires while it is written is not sent", async () => {
   mover.ask("MIGRATE", "127.0.0.1", target.port, "", 0, LONG_MS, "KEYS", "k", "j");
   await eventually(() => target.requests.includes("RESTORE j"), WAIT_MS);
   const sent = target.requests.length;
-  target.say("+OK\r\n".repeat(sent));
+  target.write("+OK\r\n".repeat(sent));
   expect(await told(mover)).toBe(OK);
   expect(other.ask("EXISTS", "k", "j")).toBe(":0\r\n");
 });
@@ -482,7 +482,7 @@ for (const count of COUNTS) {
     await target.got(sent.length);
     expect(target.words).toEqual(sent);
     const isRefused = keys.map(() => random.below(3) === 0);
-    target.say(OK + isRefused.map((refused) => (refused ? "-ERR no\r\n" : OK)).join(""));
+    target.write(OK + isRefused.map((refused) => (refused ? "-ERR no\r\n" : OK)).join(""));
     const error = "-ERR Target instance replied with error: ERR no\r\n";
     expect(await told(mover)).toBe(isRefused.includes(true) ? error : OK);
     for (const [i, key] of keys.entries())

@@ -62,7 +62,7 @@ function besideOwner(): Node {
 test("slots that are imported key by key do not arrive whole as well", async () => {
   const node = besideOwner();
   const [from, peer] = [new Peer(node), new Peer(node)];
-  from.say("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
+  from.submit("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
   await eventually(() => from.peek() !== "", WAIT_MS, "the node answers");
   expect(from.taken()).toBe("+OK\r\n");
   const source = bareNode(scope);
@@ -88,7 +88,7 @@ test("a node that still has keys of slots that are to come deletes them first, a
   node.importStaging.adopt([0]); // and leaves
   node.importStaging.open(streamTo(node)).feed(rdb); // comes again, in vain
   const from = new Peer(node);
-  from.say("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
+  from.submit("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
   await eventually(() => from.peek() !== "", WAIT_MS, "the node says something");
   expect(from.peek()).toMatch(/^\n+$/);
   expect(held()).toBeGreaterThan(0);
@@ -112,7 +112,7 @@ test("a target that is too slow for what is written ends the move, and costs no 
   const node = bareNode(scope, { dir, "cluster-enabled": "yes", ...limits });
   node.cluster!.start(false);
   const peer = new Peer(node);
-  peer.say("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", TARGET);
+  peer.submit("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", TARGET);
   await eventually(() => peer.peek() !== "", WAIT_MS, "the target has agreed");
   expect(peer.taken()).toBe("+OK\r\n");
   node.changes.log.append(0, 0, new Uint8Array(32 << 20)); // more than sockets hold

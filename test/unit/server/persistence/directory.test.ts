@@ -59,7 +59,7 @@ test("a file without a name is never there, and cannot be written", () => {
 
 test("a clock that is set back keeps no save point waiting", () => {
   const node = bareNode(scope, { save: "60 1" });
-  new Peer(node).say("SET", "a", "1");
+  new Peer(node).submit("SET", "a", "1");
   node.persistence.savedAtMs += 3_600_000; // it was an hour later then
   node.persistence.savedAtClockMs -= 59_000;
   node.cron.run();

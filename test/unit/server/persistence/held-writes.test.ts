@@ -46,7 +46,7 @@ test.each(WRITES)(
     const { node, peer } = start();
     const other = new Peer(node);
     expect(peer.ask("BGSAVE")).toBe("+Background saving started\r\n");
-    for (const request of requests) peer.say(...request);
+    for (const request of requests) peer.submit(...request);
     expect(peer.peek().endsWith(answer)).toBe(false);
     expect(other.ask("HGET", "big", "field 7")).toBe("$7\r\nvalue 7\r\n");
     expect(other.ask("SET", "another", "x")).toBe("+OK\r\n");
@@ -91,7 +91,7 @@ test("who waits for a key that is to go into a long value gets it when that is w
   for (let from = 0; from < long.length; from += 5000)
     peer.ask("RPUSH", "{big}list", ...long.slice(from, from + 5000));
   const waiting = new Peer(node);
-  waiting.say("BLMOVE", "{big}source", "{big}list", "LEFT", "LEFT", 0);
+  waiting.submit("BLMOVE", "{big}source", "{big}list", "LEFT", "LEFT", 0);
   peer.ask("BGSAVE");
   expect(peer.ask("RPUSH", "{big}source", "it")).toBe(":1\r\n");
   expect(waiting.peek()).toBe("");

@@ -57,7 +57,7 @@ test("a replica that must be told the size of its copy gets all of it, though FL
   peer.ask("CONFIG", "SET", "rdbcompression", "no");
   node.snapshots.patienceUs = 10_000_000;
   const replica = new Peer(node);
-  replica.say("SYNC");
+  replica.submit("SYNC");
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");
   let text = "";
   await eventually(() => {

@@ -84,7 +84,7 @@ function act(random: Random, node: Node, peers: Peer[], writer: Peer): void {
   }
   const peer = random.pick(peers);
   random.weighted<void>([
-    [12, () => peer.say(...request(random, node))],
+    [12, () => peer.submit(...request(random, node))],
     [1, () => void peer.chunk(random.bytes(random.between(1, 60)))],
     [1, () => void peer.chunk("\n".repeat(random.between(1, 1000)))],
     [2, () => peer.drain()],
@@ -105,7 +105,7 @@ function act(random: Random, node: Node, peers: Peer[], writer: Peer): void {
 async function follow(node: Node): Promise<void> {
   const replica = new Peer(node);
   for (const name of ["eof", "psync2"]) replica.ask("REPLCONF", "capa", name);
-  replica.say("PSYNC", "?", -1);
+  replica.submit("PSYNC", "?", -1);
   let sent = "";
   let mark: string | undefined;
   // Turns, not time: as many as the whole of it may take.
@@ -123,7 +123,7 @@ async function follow(node: Node): Promise<void> {
   reader.feed(Buffer.from(sent.slice(from, -40), "latin1"));
   reader.finish();
   expect(keys).toBe(node.keys.total());
-  replica.say("REPLCONF", "ACK", Number(offset));
+  replica.submit("REPLCONF", "ACK", Number(offset));
   const writer = new Peer(node);
   writer.ask("SET", "last", "word");
   await turn();

@@ -56,7 +56,7 @@ function replica(node: Node, { reads = true, capabilities = ["eof", "psync2"], r
   const peer = new Peer(node);
   for (const name of capabilities) peer.ask("REPLCONF", "capa", name);
   peer.reads = reads;
-  peer.say(...(request ?? ["PSYNC", "?", -1]));
+  peer.submit(...(request ?? ["PSYNC", "?", -1]));
   return peer;
 }
 
@@ -193,7 +193,7 @@ test("a copy does not begin within a transaction, which has changed what it has 
   const id = Number(first.ask("CLIENT", "ID").slice(1));
   first.ask("REPLCONF", "capa", "eof");
   first.reads = false;
-  first.say("PSYNC", "?", -1);
+  first.submit("PSYNC", "?", -1);
   await quiet(node, [first]);
   const late = replica(node); // waits for the first one's end
   const writer = new Peer(node);
@@ -221,7 +221,7 @@ test("replicas of small data share a copy as long as anybody has not taken it", 
   expect(piecesOf(node)).toBe(20);
   const { keys, line } = read(node, late.taken());
   expect(keys).toBe(20);
-  late.say("REPLCONF", "ACK", Number(line.split(" ")[2]));
+  late.submit("REPLCONF", "ACK", Number(line.split(" ")[2]));
   await turn();
   expect(node.replication.master.replicas.at(-1)?.phase).toBe("online");
   expect(late.taken()).toEndWith("$9\r\nmeanwhile\r\n$1\r\n1\r\n");
@@ -273,7 +273,7 @@ test("a write meanwhile leaves the copy as of its cut, and follows it", async ()
   await quiet(node, [one, fast]);
   const { keys, line } = read(node, one.taken());
   expect(keys).toBe(300);
-  one.say("REPLCONF", "ACK", Number(line.split(" ")[2]));
+  one.submit("REPLCONF", "ACK", Number(line.split(" ")[2]));
   await turn();
   expect(one.taken().match(/\$3\r\nSET\r\n/g)?.length).toBe(301);
 }, 60_000);

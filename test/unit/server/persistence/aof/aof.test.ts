@@ -48,13 +48,13 @@ const digest = (node: Node): string => new Peer(node).ask("DEBUG", "DIGEST");
 test("a rewrite under writes holds each change once", async () => {
   const node = startedNode({ "enable-debug-command": "yes" });
   const peer = new Peer(node);
-  for (let i = 0; i < 5000; i++) peer.say("INCR", `key:${i % 2500}`);
+  for (let i = 0; i < 5000; i++) peer.submit("INCR", `key:${i % 2500}`);
   expect(peer.ask("BGREWRITEAOF")).toContain("+Background append only file rewriting started");
   expect(peer.ask("BGREWRITEAOF")).toStartWith(
     "-ERR Background append only file rewriting already in progress",
   );
   while (node.aof.isRewriting) {
-    for (let i = 0; i < 50; i++) peer.say("INCR", `key:${(i * 97) % 2500}`);
+    for (let i = 0; i < 50; i++) peer.submit("INCR", `key:${(i * 97) % 2500}`);
     await new Promise(setImmediate);
   }
   expect([node.aof.lastSucceeded, node.aof.rewrites]).toEqual([true, 1]);
@@ -67,13 +67,13 @@ test("a rewrite under writes holds each change once", async () => {
 test("what is published is not written", () => {
   const node = startedNode({ "cluster-enabled": "no" });
   const peer = new Peer(node);
-  peer.say("PUBLISH", "channel", "alone");
+  peer.submit("PUBLISH", "channel", "alone");
   node.aof.finish();
   expect(node.aof.loggedTo).toBe(0);
   for (const request of [["MULTI"], ["PUBLISH", "channel", "first"], ["SET", "a", "1"], ["SET", "b", "2"]])
-    peer.say(...request);
-  peer.say("PUBLISH", "channel", "last");
-  peer.say("EXEC");
+    peer.submit(...request);
+  peer.submit("PUBLISH", "channel", "last");
+  peer.submit("EXEC");
   node.aof.finish();
   const text = readFileSync(join(node.directory, "appendonlydir", "appendonly.aof.1.incr.aof"), "latin1");
   const words = text.split("\r\n").filter((line) => /^[A-Za-z]/.test(line));
@@ -83,10 +83,10 @@ test("what is published is not written", () => {
 test("a key that has expired since is what it was to the requests that follow, and gone in the end", () => {
   const node = startedNode();
   const peer = new Peer(node);
-  peer.say("RPUSH", "list", "a");
-  peer.say("PEXPIREAT", "list", node.memory.nowMs + 60_000);
-  peer.say("RPUSH", "list", "b");
-  peer.say("SET", "other", "1");
+  peer.submit("RPUSH", "list", "a");
+  peer.submit("PEXPIREAT", "list", node.memory.nowMs + 60_000);
+  peer.submit("RPUSH", "list", "b");
+  peer.submit("SET", "other", "1");
   node.aof.finish();
   const path = join(node.directory, "appendonlydir", "appendonly.aof.1.incr.aof");
   const written = readFileSync(path, "latin1");
@@ -103,7 +103,7 @@ test("a rewrite begins by itself when the files have grown, and is put off when 
   const peer = new Peer(node);
   node.aof.tick();
   expect(node.aof.isRewriting).toBe(false);
-  peer.say("SET", "key", "x".repeat(2000));
+  peer.submit("SET", "key", "x".repeat(2000));
   await eventually(() => node.aof.waitingBytes === 0, 5000);
   node.aof.tick();
   expect(node.aof.isRewriting).toBe(true);
@@ -111,7 +111,7 @@ test("a rewrite begins by itself when the files have grown, and is put off when 
   const directory = join(node.directory, "appendonlydir");
   for (const seq of [3, 4, 5, 6])
     mkdirSync(join(directory, `appendonly.aof.${seq}.base.rdb`, "x"), { recursive: true });
-  peer.say("SET", "other", "x".repeat(9000));
+  peer.submit("SET", "other", "x".repeat(9000));
   await eventually(() => node.aof.waitingBytes === 0, 5000);
   for (let failures = 1; failures <= 3; failures++) {
     node.aof.tick();
@@ -146,7 +146,7 @@ test("turned on at run time, and the node ends before the first base is there", 
   const peer = new Peer(node);
   expect(peer.ask("SET", "before", "1")).toBe("+OK\r\n");
   expect(peer.ask("CONFIG", "SET", "appendonly", "yes")).toBe("+OK\r\n");
-  peer.say("SET", "behind", "1");
+  peer.submit("SET", "behind", "1");
   expect(node.aof.state).toBe("waiting");
   expect(node.shutdown.prepare({ save: undefined, now: true, force: false })).toBeUndefined();
   expect(startedNode({}, node).keys.total()).toBe(2);
@@ -159,7 +159,7 @@ test("a node whose disk takes nothing does not end with what it has logged, unle
   const increment = join(directory, "appendonly.aof.1.incr.aof");
   symlinkSync("/dev/full", increment);
   load(node);
-  new Peer(node).say("SET", "key", "value");
+  new Peer(node).submit("SET", "key", "value");
   await eventually(() => node.aof.fault !== undefined, 5000, "the disk has refused it");
   const request = { save: undefined, now: true, force: false };
   expect(node.shutdown.prepare(request)).toBe("Errors trying to SHUTDOWN. Check logs.");
@@ -168,12 +168,12 @@ test("a node whose disk takes nothing does not end with what it has logged, unle
 
 test("turned on again after a start without it, new files follow the old ones, which go", async () => {
   const old = startedNode();
-  new Peer(old).say("SET", "old", "1");
+  new Peer(old).submit("SET", "old", "1");
   old.aof.finish();
   const node = bareNode(scope, { save: "" });
   cpSync(join(old.directory, "appendonlydir"), join(node.directory, "appendonlydir"), { recursive: true });
   const peer = new Peer(node);
-  peer.say("SET", "new", "1");
+  peer.submit("SET", "new", "1");
   expect(peer.ask("CONFIG", "SET", "appendonly", "yes")).toContain("+OK");
   await done(node);
   const files = ["appendonly.aof.2.base.rdb", "appendonly.aof.2.incr.aof", "appendonly.aof.manifest"];
@@ -233,14 +233,14 @@ test("what is in the way is named: a lock, a new increment", () => {
 test("removed while the node runs, it is made anew", async () => {
   const node = startedNode();
   const peer = new Peer(node);
-  peer.say("SET", "before", "1");
+  peer.submit("SET", "before", "1");
   rmSync(join(node.directory, "appendonlydir"), { recursive: true });
-  peer.say("SET", "behind", "1");
+  peer.submit("SET", "behind", "1");
   node.aof.tick();
   expect(node.aof.state).toBe("waiting");
   await done(node);
   node.aof.tick();
-  peer.say("SET", "later", "1");
+  peer.submit("SET", "later", "1");
   expect([node.aof.state, startedNode({}, node).keys.total()]).toEqual(["on", 3]);
   expect(readFileSync(join(node.directory, "node.log"), "utf8")).toContain(
     "was removed while it was written",
@@ -249,7 +249,7 @@ test("removed while the node runs, it is made anew", async () => {
 
 test("a start writes nothing where all files are there: the disk may be full", () => {
   const node = startedNode();
-  new Peer(node).say("SET", "key", "1");
+  new Peer(node).submit("SET", "key", "1");
   node.aof.finish();
   const manifest = join(node.directory, "appendonlydir", "appendonly.aof.manifest");
   const before = statSync(manifest).ino;
@@ -287,7 +287,7 @@ test("the data move nowhere while an append-only file is kept where they are", (
 
 test("a rewrite does not follow the data into another directory, whose files stay as they are", async () => {
   const other = startedNode();
-  new Peer(other).say("SET", "key", "value");
+  new Peer(other).submit("SET", "key", "value");
   other.aof.finish();
   const node = bareNode(scope, { save: "", "enable-protected-configs": "yes" });
   const peer = new Peer(node);
@@ -302,13 +302,13 @@ test("a rewrite does not follow the data into another directory, whose files sta
 test("data that are replaced leave the files as they were until the new ones are all there", async () => {
   const node = startedNode();
   const peer = new Peer(node);
-  peer.say("SET", "old", "1");
+  peer.submit("SET", "old", "1");
   node.frame.run(() => node.databases.discard(true));
   expect(startedNode({}, node).keys.total()).toBe(1);
-  peer.say("MSET", "a", "1", "b", "2");
+  peer.submit("MSET", "a", "1", "b", "2");
   node.databases.settled();
   await done(node);
-  peer.say("SET", "c", "3");
+  peer.submit("SET", "c", "3");
   expect([node.aof.state, startedNode({}, node).keys.total()]).toEqual(["on", 3]);
 });
 
@@ -328,11 +328,11 @@ test("a rewrite that a master's copy has cut short begins anew when all of that 
 test("FLUSHALL amid a rewrite has it begin anew", async () => {
   const node = startedNode();
   const peer = new Peer(node);
-  for (let i = 0; i < 20_000; i++) peer.say("SET", `key:${i}`, "value");
+  for (let i = 0; i < 20_000; i++) peer.submit("SET", `key:${i}`, "value");
   node.snapshots.patienceUs = 0;
-  peer.say("BGREWRITEAOF");
-  peer.say("FLUSHALL");
-  peer.say("SET", "only", "one");
+  peer.submit("BGREWRITEAOF");
+  peer.submit("FLUSHALL");
+  peer.submit("SET", "only", "one");
   expect([node.aof.isRewriting, node.aof.isScheduled, node.aof.failures]).toEqual([false, true, 0]);
   node.aof.tick();
   await done(node);
@@ -341,7 +341,7 @@ test("FLUSHALL amid a rewrite has it begin anew", async () => {
 
 test("without an append-only file the data of a dump begin one", () => {
   const first = bareNode(scope);
-  new Peer(first).say("SET", "a", "1");
+  new Peer(first).submit("SET", "a", "1");
   first.persistence.save();
   const node = bareNode(scope, ON);
   cpSync(first.persistence.path, node.persistence.path);

@@ -59,7 +59,7 @@ class Story {
       // Writes are postponed until then.
       if (this.node.aof.lacksBase) await this.steps.done();
       for (let i = 0; i < 3; i++) {
-        this.#writer.say("SET", `key:${this.#ends.length}`, "value");
+        this.#writer.submit("SET", `key:${this.#ends.length}`, "value");
         this.#ends.push(this.node.aof.loggedTo);
       }
       await eventually(() => {

@@ -39,7 +39,7 @@ test("a write is waited for until a sync comes by itself; others' writes are not
   const node = nodeWithFile();
   const [writer, idle] = [new Peer(node), new Peer(node)];
   expect(idle.ask("WAITAOF", 1, 0, 0)).toBe(found(1, 0));
-  writer.say("SET", "a", "1");
+  writer.submit("SET", "a", "1");
   expect(writer.taken()).toBe("+OK\r\n");
   expect(writer.ask("WAITAOF", 1, 0, 0)).toBe("");
   expect(idle.ask("WAITAOF", 1, 0, 0)).toBe(found(1, 0));
@@ -52,7 +52,7 @@ test("the time's end and a transaction tell what there is", async () => {
   const node = nodeWithFile();
   const [peer, other] = [new Peer(node), new Peer(node)];
   expect(peer.ask("SET", "a", "1")).toBe("+OK\r\n");
-  peer.say("WAITAOF", 1, 0, 1);
+  peer.submit("WAITAOF", 1, 0, 1);
   await eventually(() => peer.peek() !== "", 5000, "the time is over");
   expect(peer.taken()).toBe(found(0, 0));
   other.chunk("SET b 1\r\nMULTI\r\nWAITAOF 1 3 0\r\n");
@@ -72,16 +72,16 @@ test("who waits for a file that is turned off is told", () => {
 test("replicas count by what they have on disk, and none by more than there is", async () => {
   const node = bareNode(scope);
   const [peer, replica] = [new Peer(node), new Peer(node)];
-  replica.say("PSYNC", "?", "-1");
+  replica.submit("PSYNC", "?", "-1");
   await eventually(() => replica.peek().includes("REDIS"), 5000, "the copy is here");
-  replica.say("REPLCONF", "ACK", 0);
+  replica.submit("REPLCONF", "ACK", 0);
   peer.ask("SET", "a", "1");
   const { end } = node.backlog;
   expect(peer.ask("WAITAOF", 0, 1, 0)).toBe("");
-  replica.say("REPLCONF", "ACK", end);
-  replica.say("REPLCONF", "ACK", end, "FACK", end - 1);
-  replica.say("REPLCONF", "ACK", end, "FACK", end + 1_000_000);
+  replica.submit("REPLCONF", "ACK", end);
+  replica.submit("REPLCONF", "ACK", end, "FACK", end - 1);
+  replica.submit("REPLCONF", "ACK", end, "FACK", end + 1_000_000);
   expect(peer.taken()).toBe("");
-  replica.say("REPLCONF", "ACK", end, "FACK", end);
+  replica.submit("REPLCONF", "ACK", end, "FACK", end);
   expect(peer.taken()).toBe(found(0, 1));
 });
