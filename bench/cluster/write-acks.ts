@@ -67,8 +67,8 @@ async function measure(
   const found: [Measured[], Measured[]] = [[], []];
   const client = await Client.open(master.port);
   for (let round = 0; round < rounds; round++)
-    for (const [copies, all] of found.entries()) {
-      await client.ok("CONFIG", "SET", "cluster-write-acks", copies);
+    for (const [requiredAcks, all] of found.entries()) {
+      await client.ok("CONFIG", "SET", "cluster-write-acks", requiredAcks);
       while ((await client.ask("SET", "first", "1")) !== "OK") await Bun.sleep(1);
       all.push(await runBenchmark(master, load));
     }

@@ -127,11 +127,11 @@ export function servesAsking({ ok, slots, myself }: RoutingState, slot: number):
 function routeSettled(state: RoutingState, owner: ClusterNode, request: RouteRequest): Verdict {
   if (owner === state.myself) return HERE;
   const mayRead = (request.readonly || request.shardPubsub) && !request.write;
-  return mayRead && copies(state, owner) ? HERE : redirect(state, "moved", request.slot, owner);
+  return mayRead && isReplicaOf(state, owner) ? HERE : redirect(state, "moved", request.slot, owner);
 }
 
 /** Returns true if this node is a replica of the given node. */
-function copies({ myself }: RoutingState, { id }: ClusterNode): boolean {
+function isReplicaOf({ myself }: RoutingState, { id }: ClusterNode): boolean {
   return isReplica(myself) && myself.masterId === id;
 }
 
@@ -158,7 +158,7 @@ export function routeWaiting(state: ClusterState, { slot, crossSlot, mayRead }: 
   const owner = state.slots.owner(slot);
   if (owner === state.myself || state.slots.importing.has(slot)) return HERE;
   if (owner === undefined) return { type: "unbound" };
-  return mayRead && copies(state, owner) ? HERE : redirect(state, "moved", slot, owner);
+  return mayRead && isReplicaOf(state, owner) ? HERE : redirect(state, "moved", slot, owner);
 }
 
 function redirect(state: RoutingState, type: "moved" | "ask", slot: number, node: ClusterNode): Settled {

@@ -84,7 +84,7 @@ export interface ReplicationFacts {
   /** True if writes are paused after a `pauseWrites` effect, so `offset` is final. */
   readonly writesPaused: boolean;
   /** Replica: true while a full sync is being loaded, replacing the previous data. */
-  readonly isLoadingCopy?: true;
+  readonly isLoadingFullSync?: true;
   /** Replica: set if the master uses cluster-write-acks. */
   readonly acked?: AckedWrites;
 }
@@ -106,7 +106,7 @@ export interface AckedWrites {
   /** The configEpoch of the master that wrote this state to the stream. */
   readonly epoch: number;
   /** Number of in-sync replicas that must have a write before it is acknowledged. */
-  readonly copies: number;
+  readonly requiredAcks: number;
   readonly inSyncReplicas: readonly NodeId[];
   /** True if this replica is in sync: it still has every write that its master may have counted it for. */
   readonly isInSync: boolean;

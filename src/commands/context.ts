@@ -248,7 +248,7 @@ export type ReplicaFact =
   | { readonly type: "address"; readonly address: string }
   | { readonly type: "capability"; readonly name: string }
   /** REPLCONF RDB-ONLY: the replica wants the RDB but no command stream after it. */
-  | { readonly type: "copyOnly"; readonly on: boolean }
+  | { readonly type: "rdbOnly"; readonly on: boolean }
   /** REPLCONF RDB-FILTER-ONLY: the replica wants an RDB without keys. */
   | { readonly type: "withoutKeys"; readonly on: boolean };
 

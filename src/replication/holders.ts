@@ -22,7 +22,7 @@ import { CONTROL_RECORD_PREFIX } from "../log/record-stream.ts";
 
 export interface InSyncReplicas {
   /** Number of in-sync replicas that must have a write before it is committed. */
-  readonly copies: number;
+  readonly requiredAcks: number;
   /**
    * The master's configEpoch. The stream of a later master contains every write that earlier masters
    * acknowledged.
@@ -60,24 +60,25 @@ export function parseMember(text: string): Member | undefined {
   return id === undefined || session === undefined ? undefined : { id, session };
 }
 
-export function formatInSyncReplicas({ copies, epoch, sessions }: InSyncReplicas): string {
+export function formatInSyncReplicas({ requiredAcks, epoch, sessions }: InSyncReplicas): string {
   return (
-    NAME + [copies, epoch, ...Array.from(sessions, ([id, session]) => memberName(id, session))].join(" ")
+    NAME +
+    [requiredAcks, epoch, ...Array.from(sessions, ([id, session]) => memberName(id, session))].join(" ")
   );
 }
 
 /** Parses a `slotmesh:holders` control record. Returns undefined for any other text. */
 export function parseInSyncReplicas(text: string): InSyncReplicas | undefined {
   if (!text.startsWith(NAME)) return undefined;
-  const [copies = "", epoch = "", ...names] = text.slice(NAME.length).split(" ");
+  const [requiredAcks = "", epoch = "", ...names] = text.slice(NAME.length).split(" ");
   const members = names.map(parseMember);
-  if (!/^\d{1,9} \d{1,16}$/.test(`${copies} ${epoch}`)) return undefined;
+  if (!/^\d{1,9} \d{1,16}$/.test(`${requiredAcks} ${epoch}`)) return undefined;
   const sessions = new Map<string, string>();
   for (const member of members) {
     if (member === undefined) return undefined;
     sessions.set(member.id, member.session);
   }
-  return { copies: Number(copies), epoch: Number(epoch), sessions };
+  return { requiredAcks: Number(requiredAcks), epoch: Number(epoch), sessions };
 }
 
 /**
@@ -97,7 +98,7 @@ interface Former {
   readonly until: number;
 }
 
-const NOBODY: InSyncReplicas = { copies: 0, epoch: 0, sessions: new Map() };
+const NOBODY: InSyncReplicas = { requiredAcks: 0, epoch: 0, sessions: new Map() };
 
 /** Master-side state: the current in-sync replica set and the committed offset. */
 export class CommitTracker {
@@ -130,12 +131,12 @@ export class CommitTracker {
     this.#former = [];
     // The old master and this node both have everything up to `offset`, which is enough when `requiredAcks`
     // is 1.
-    this.committedOffset = this.#inSyncReplicas.copies > 1 ? 0 : offset;
+    this.committedOffset = this.#inSyncReplicas.requiredAcks > 1 ? 0 : offset;
   }
 
   /** The set that was announced last; undefined if there is none. */
   get inSyncReplicas(): InSyncReplicas | undefined {
-    return this.#inSyncReplicas.copies > 0 ? this.#inSyncReplicas : undefined;
+    return this.#inSyncReplicas.requiredAcks > 0 ? this.#inSyncReplicas : undefined;
   }
 
   isNamed(follower: Follower): boolean {
@@ -148,18 +149,18 @@ export class CommitTracker {
    * @returns the new set, or undefined if it is unchanged. The caller appends it to the stream and then calls
    * `onAnnounced`.
    */
-  choose(copies: number, followers: readonly Follower[]): InSyncReplicas | undefined {
+  choose(requiredAcks: number, followers: readonly Follower[]): InSyncReplicas | undefined {
     const present = followers.filter(({ member }) => member !== undefined);
     const sessions = new Map(present.map(({ member }) => [member!.id, member!.session]));
     const old = this.#inSyncReplicas;
-    if (sessions.size < copies)
+    if (sessions.size < requiredAcks)
       for (const [id, session] of old.sessions) if (!sessions.has(id)) sessions.set(id, session);
     const isSame =
-      copies === old.copies &&
+      requiredAcks === old.requiredAcks &&
       sessions.size === old.sessions.size &&
       present.every((follower) => this.#named.has(follower));
-    if (isSame || (copies === 0 && old.copies === 0)) return undefined;
-    return { copies, epoch: this.epoch(), sessions };
+    if (isSame || (requiredAcks === 0 && old.requiredAcks === 0)) return undefined;
+    return { requiredAcks, epoch: this.epoch(), sessions };
   }
 
   /**
@@ -167,7 +168,7 @@ export class CommitTracker {
    * @param end offset of the end of the control record
    */
   named(inSyncReplicas: InSyncReplicas, followers: readonly Follower[], end: number): void {
-    if (this.#inSyncReplicas.copies > 0)
+    if (this.#inSyncReplicas.requiredAcks > 0)
       this.#former.push({ inSyncReplicas: this.#inSyncReplicas, until: end });
     this.#inSyncReplicas = inSyncReplicas;
     for (const follower of followers) this.#named.add(follower);
@@ -192,12 +193,12 @@ export class CommitTracker {
   count(followers: readonly Follower[]): boolean {
     this.#former = this.#former.filter((former) => !this.#isOver(former, followers));
     if (this.#former.length > 0) return false;
-    const { copies } = this.#inSyncReplicas;
+    const { requiredAcks } = this.#inSyncReplicas;
     const offsets = followers
       .filter(({ member }) => isAmong(this.#inSyncReplicas, member))
       .map(({ ackOffset }) => ackOffset)
       .toSorted((a, b) => b - a);
-    const committed = copies === 0 ? 0 : (offsets[copies - 1] ?? 0);
+    const committed = requiredAcks === 0 ? 0 : (offsets[requiredAcks - 1] ?? 0);
     if (committed <= this.committedOffset) return false;
     this.committedOffset = committed;
     this.#passIdle();
@@ -208,10 +209,10 @@ export class CommitTracker {
    * Returns true if the given replicas are enough to commit more writes, once they have acknowledged the
    * pending control records.
    */
-  suffice(copies: number, followers: readonly Follower[]): boolean {
+  suffice(requiredAcks: number, followers: readonly Follower[]): boolean {
     const named = followers.filter((follower) => this.#named.has(follower));
     return (
-      named.length >= copies &&
+      named.length >= requiredAcks &&
       this.#former.every(({ inSyncReplicas }) => this.#isOver({ inSyncReplicas, until: 0 }, named))
     );
   }
@@ -227,6 +228,6 @@ export class CommitTracker {
       (id) =>
         id === own || followers.some(({ member, ackOffset }) => member?.id === id && ackOffset >= until),
     );
-    return having.length >= Math.min(inSyncReplicas.copies, ids.length);
+    return having.length >= Math.min(inSyncReplicas.requiredAcks, ids.length);
   }
 }

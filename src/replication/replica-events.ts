@@ -69,13 +69,13 @@ export type ReplicaEffect =
   | { readonly type: "disconnect" }
   /** An RDB transfer starts. Once the RDB is loaded, the data has this replication ID and offset. */
   | {
-      readonly type: "copyBegins";
+      readonly type: "rdbStart";
       readonly replId: string | undefined;
       readonly offset: number;
       readonly size: number | undefined;
     }
-  | { readonly type: "copy"; readonly bytes: Uint8Array }
-  | { readonly type: "copyEnds" }
+  | { readonly type: "rdbData"; readonly bytes: Uint8Array }
+  | { readonly type: "rdbEnd" }
   /** The master accepted a partial resync. `replId` is its current ID, if it sent one. */
   | { readonly type: "continues"; readonly replId: string | undefined }
   /**

@@ -22,7 +22,7 @@ type Phase =
   | { readonly name: "loading"; readonly isLastOfLink?: true }
   | { readonly name: "introducing"; readonly awaited: string[] }
   | {
-      readonly name: "copying";
+      readonly name: "transfer";
       readonly replId: string | undefined;
       readonly offset: number;
       payload: PayloadReader;
@@ -73,7 +73,7 @@ export class ReplicaMachine {
         return "none";
       case "waiting":
         return "connect";
-      case "copying":
+      case "transfer":
       case "loading":
         return "sync";
       case "online":
@@ -100,8 +100,8 @@ export class ReplicaMachine {
   }
 
   /** Bytes of the RDB received so far, and the total size if the master announced it. */
-  get copyProgress(): { readonly received: number; readonly total: number | undefined } | undefined {
-    return this.#phase.name === "copying" ? this.#phase.payload.progress : undefined;
+  get transferProgress(): { readonly received: number; readonly total: number | undefined } | undefined {
+    return this.#phase.name === "transfer" ? this.#phase.payload.progress : undefined;
   }
 
   step(event: ReplicaEvent, nowMs: number): readonly ReplicaEffect[] {
@@ -201,8 +201,8 @@ export class ReplicaMachine {
         case "waiting":
         case "connecting":
           return;
-        case "copying":
-          rest = this.#copy(phase, rest);
+        case "transfer":
+          rest = this.#receiveRdb(phase, rest);
           break;
         case "loading":
           return this.#bufferStream(rest);
@@ -296,7 +296,7 @@ export class ReplicaMachine {
     switch (answer.type) {
       case "full":
         this.#log("notice", `Full resync from master: ${answer.replId}:${answer.offset}`);
-        return this.#expectCopy(answer.replId, answer.offset);
+        return this.#expectRdb(answer.replId, answer.offset);
       case "partial":
         this.#log("notice", "Successful partial resynchronization with master.");
         this.#effects.push({ type: "continues", replId: answer.replId });
@@ -308,18 +308,18 @@ export class ReplicaMachine {
       case "unknown":
         // Fall back to SYNC. The RDB then has no replication ID, so a later partial resync is not possible.
         this.#log("notice", `Master does not support PSYNC, retrying with SYNC: ${line}`);
-        this.#expectCopy(undefined, 0);
+        this.#expectRdb(undefined, 0);
         return this.#send("SYNC");
       default:
         answer satisfies never;
     }
   }
 
-  #expectCopy(replId: string | undefined, offset: number): void {
-    this.#phase = { name: "copying", replId, offset, payload: new PayloadReader() };
+  #expectRdb(replId: string | undefined, offset: number): void {
+    this.#phase = { name: "transfer", replId, offset, payload: new PayloadReader() };
   }
 
-  #copy(phase: Phase & { name: "copying" }, bytes: Uint8Array): Uint8Array {
+  #receiveRdb(phase: Phase & { name: "transfer" }, bytes: Uint8Array): Uint8Array {
     const begun = phase.payload.begun;
     const found = phase.payload.take(bytes);
     if (found.problem !== undefined) {
@@ -328,12 +328,12 @@ export class ReplicaMachine {
     }
     if (!begun && phase.payload.begun) {
       const { replId, offset } = phase;
-      this.#effects.push({ type: "copyBegins", replId, offset, size: phase.payload.progress.total });
+      this.#effects.push({ type: "rdbStart", replId, offset, size: phase.payload.progress.total });
     }
-    for (const piece of found.pieces) this.#effects.push({ type: "copy", bytes: piece });
+    for (const piece of found.pieces) this.#effects.push({ type: "rdbData", bytes: piece });
     if (found.ended) {
       this.#phase = { name: "loading" };
-      this.#effects.push({ type: "copyEnds" });
+      this.#effects.push({ type: "rdbEnd" });
     }
     return found.rest;
   }

@@ -8,7 +8,7 @@ const LIMIT_MS = 300_000;
 
 function failOver(blow: Blow): Promise<void> {
   return seeded(async (random) => {
-    const report = await strikeMasters(random, { copies: 1, replicas: 2 }, blow, 2);
+    const report = await strikeMasters(random, { requiredAcks: 1, replicas: 2 }, blow, 2);
     expect(report).toMatchObject({ errors: 0, lost: 0, stale: 0, wrong: 0, findings: [] });
   });
 }

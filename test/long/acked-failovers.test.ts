@@ -13,12 +13,12 @@ const HOURS_MS = 4 * 3_600_000;
 const ROUNDS = canBreakNetwork ? Math.ceil(FAILOVERS / 2) : FAILOVERS;
 
 /** @param check of what the clients saw */
-function failOver(copies: number, blow: Blow, check?: (report: Report) => void): Promise<void> {
+function failOver(requiredAcks: number, blow: Blow, check?: (report: Report) => void): Promise<void> {
   return seeded(async (random) => {
-    const report = await strikeMasters(random, { copies, replicas: 2 }, blow, ROUNDS);
+    const report = await strikeMasters(random, { requiredAcks, replicas: 2 }, blow, ROUNDS);
     const { lost, stale, wrong, findings } = report;
     console.log(
-      `cluster-write-acks ${copies}, ${ROUNDS} masters ${blow}: acknowledged writes missing ${lost + stale} times, ` +
+      `cluster-write-acks ${requiredAcks}, ${ROUNDS} masters ${blow}: acknowledged writes missing ${lost + stale} times, ` +
         `wrong ${wrong} times${findings.length === 0 ? "" : `, such as ${findings[0]}`}`,
     );
     check?.(report);

@@ -13,14 +13,14 @@ export interface Shards {
 }
 
 /** Creates three shards and starts a continuous write load on one slot of each. */
-export function begin(copies: number, options: Omit<WorldOptions, "masters">): Shards {
+export function begin(requiredAcks: number, options: Omit<WorldOptions, "masters">): Shards {
   let streams: AckedStreams | undefined;
   const world = new World({
     masters: 3,
     compact: true, // a node without compact frames would be treated as a redis-server
     ...options,
-    options: { ...options.options, writeAcks: copies },
-    replicate: (sim, wires) => (streams = new AckedStreams(sim, wires, copies)),
+    options: { ...options.options, writeAcks: requiredAcks },
+    replicate: (sim, wires) => (streams = new AckedStreams(sim, wires, requiredAcks)),
   });
   const write = (): void => {
     for (const slot of SLOTS) for (const node of world.nodes) if (node.running) streams!.put(node, slot);
@@ -39,8 +39,8 @@ export function untilWritten(shards: Shards, slot: number, withinMs: number): nu
 }
 
 /** Creates the shards and runs them until all replicas are in sync. */
-export function settled(copies: number, replicas: number, spares = 0): Shards {
-  const shards = begin(copies, { seed: 1, replicas, spares, delayMs: [10, 10] });
+export function settled(requiredAcks: number, replicas: number, spares = 0): Shards {
+  const shards = begin(requiredAcks, { seed: 1, replicas, spares, delayMs: [10, 10] });
   untilWritten(shards, 0, 5000);
   shards.world.run(2000);
   return shards;
@@ -99,8 +99,8 @@ function loseCandidate(world: World, random: Random): void {
 export function survive(seed: number): void {
   const random = new Random(seed);
   const perMaster = random.between(1, 3);
-  const copies = random.between(1, Math.min(2, perMaster));
-  const shards = begin(copies, { seed, replicas: 3 * perMaster, delayMs: [1, random.pick([5, 60])] });
+  const requiredAcks = random.between(1, Math.min(2, perMaster));
+  const shards = begin(requiredAcks, { seed, replicas: 3 * perMaster, delayMs: [1, random.pick([5, 60])] });
   const { world, streams } = shards;
   world.run(2000);
   for (let n = 0; n < FAULTS; n++) {

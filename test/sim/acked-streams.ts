@@ -274,7 +274,7 @@ export class AckedStreams extends Replication {
     const data = this.#of(node);
     if (data.source !== undefined) this.#close(data.source.master, data.source.link);
     data.source = undefined;
-    node.copy = "none";
+    node.fullSync = "none";
   }
 
   #close(master: SimNode, link: Link): void {
@@ -295,13 +295,13 @@ export class AckedStreams extends Replication {
       this.unlink(node);
     if (master !== undefined && data.source === undefined && this.net.reach(node, master))
       this.#ask(node, master);
-    const masterLinkUp = node.copy === "complete";
+    const masterLinkUp = node.fullSync === "complete";
     if (masterLinkUp) node.masterSeenAtMs = this.sim.nowMs;
     const { masterSeenAtMs } = node;
     const acked = data.holders !== undefined && {
       replId: data.history.replId,
       epoch: data.holders.epoch,
-      copies: data.holders.copies,
+      requiredAcks: data.holders.requiredAcks,
       inSyncReplicas: [...data.holders.sessions.keys()],
       isInSync: this.#isInSync(node),
       isFenced: data.isFenced,
@@ -344,7 +344,7 @@ export class AckedStreams extends Replication {
     const member = { id: node.id, session };
     const link: Link = { replica: node, session, member, ackOffset: 0, isOpen: true, clearAtMs: 0 };
     data.source = { master, link };
-    node.copy = "underway";
+    node.fullSync = "underway";
     const { incarnation } = master;
     this.sim.later(this.net.delay(), () => {
       if (!link.isOpen) return;
@@ -384,7 +384,7 @@ export class AckedStreams extends Replication {
           data.hasHistory = true;
           data.isOverrun = false;
         } else if (newId !== data.history.replId) data.history.shift(newId, data.stream.length);
-        node.copy = "complete";
+        node.fullSync = "complete";
         node.origin = origin;
         this.#take(node, master, link, stream, length);
       });

@@ -60,7 +60,7 @@ export class Replication {
 
   /** Closes a replica's link to its master and drops the changes in flight. */
   unlink(node: SimNode): void {
-    node.copy = "none";
+    node.fullSync = "none";
     node.session++;
     node.changesInFlight = 0;
     node.missed = false;
@@ -89,7 +89,7 @@ export class Replication {
     const look = (): void => {
       if (node.incarnation !== incarnation) return;
       const isReplicated = this.#followers(node).every(
-        (one) => one.copy !== "complete" || one.offset >= offset,
+        (one) => one.fullSync !== "complete" || one.offset >= offset,
       );
       if (isReplicated || this.world.nowMs >= endAtMs) this.world.dispatch(node, run);
       else this.world.later(1, look);
@@ -116,13 +116,13 @@ export class Replication {
     const master = this.#masterOf(node);
     const connected = master !== undefined && this.wires.reach(node, master);
     if (!connected || (node.missed && !node.stuck)) {
-      if (node.copy !== "none") this.unlink(node);
+      if (node.fullSync !== "none") this.unlink(node);
     }
     if (connected && !node.stuck) {
-      if (node.copy === "none") this.#beginCopy(node, master);
-      else if (node.copy === "complete" && node.changesInFlight === 0) node.offset = master.offset;
+      if (node.fullSync === "none") this.#startFullSync(node, master);
+      else if (node.fullSync === "complete" && node.changesInFlight === 0) node.offset = master.offset;
     }
-    return this.#facts(node, nodeNowMs, connected && node.copy === "complete");
+    return this.#facts(node, nodeNowMs, connected && node.fullSync === "complete");
   }
 
   #facts(node: SimNode, nodeNowMs: number, masterLinkUp: boolean): ReplicationFacts {
@@ -143,10 +143,10 @@ export class Replication {
   }
 
   /** Starts a full sync. The snapshot is taken when the request reaches the master. */
-  #beginCopy(node: SimNode, master: SimNode): void {
+  #startFullSync(node: SimNode, master: SimNode): void {
     const { session } = node;
     const { incarnation } = master;
-    node.copy = "underway";
+    node.fullSync = "underway";
     this.world.later(this.wires.delay(), () => {
       if (node.session !== session || !node.running) return;
       if (!master.awake || master.incarnation !== incarnation || !this.wires.reach(node, master))
@@ -161,7 +161,7 @@ export class Replication {
         node.leaving.clear();
         for (const [slot, target] of leaving) node.leaving.set(slot, target);
         node.offset = offset;
-        node.copy = "complete";
+        node.fullSync = "complete";
         node.origin = origin;
         for (const follower of this.#followers(node)) this.unlink(follower);
       });
@@ -179,7 +179,7 @@ export class Replication {
     const { offset } = node;
     for (const follower of this.#followers(node)) {
       if (follower.stuck) follower.missed = true;
-      else if (follower.copy === "none" || !this.wires.reach(node, follower)) this.unlink(follower);
+      else if (follower.fullSync === "none" || !this.wires.reach(node, follower)) this.unlink(follower);
       else {
         this.#ship(follower, () => {
           follower.offset = offset;

@@ -44,7 +44,7 @@ test("a shard recovers when its new master restarts after only one replica has s
   const winner = world.node(replicas.find(hasWon)!);
   const [near, far] = replicas.filter((name) => !hasWon(name)).map((name) => world.node(name));
   world.cut(winner.name, far!.name);
-  world.runUntil(() => near!.following === winner.id && near!.copy === "complete", 3000);
+  world.runUntil(() => near!.following === winner.id && near!.fullSync === "complete", 3000);
   world.crash(winner.name); // before it has announced its in-sync replicas
   world.run(200);
   world.heal();
@@ -59,7 +59,7 @@ test.each(["restarts immediately", "stays down"])(
     const { world, streams } = shards;
     const replica = world.node("r0");
     streams.overrun(replica);
-    world.runUntil(() => replica.copy === "complete", 3000);
+    world.runUntil(() => replica.fullSync === "complete", 3000);
     world.crash("m0"); // before it has announced the in-sync replicas again
     if (fate === "restarts immediately") world.restart("m0");
     world.runUntil(() => isMaster(replica.machine.state.myself), 5000);

@@ -51,7 +51,7 @@ export class SimNode {
   offset = 0;
   following: NodeId | undefined;
   /** State of the full sync from the master. */
-  copy: "none" | "underway" | "complete" = "none";
+  fullSync: "none" | "underway" | "complete" = "none";
   /**
    * Name of the node whose dataset this node's dataset derives from. Either node may be ahead of the other.
    */

@@ -13,7 +13,7 @@ export type Blow = "killed" | "cut off";
 
 export interface Shard {
   /** The value of `cluster-write-acks`. */
-  readonly copies: number;
+  readonly requiredAcks: number;
   /**
    * Replicas per master. With more than `requiredAcks`, a replica may lack acknowledged writes, so a failover
    * candidate must consult its sibling replicas.
@@ -30,11 +30,15 @@ class AckedFailovers {
   ) {}
 
   /** Starts three masters, their replicas and the workload. */
-  static async begin(scope: Scope, random: Random, { copies, replicas }: Shard): Promise<AckedFailovers> {
+  static async begin(
+    scope: Scope,
+    random: Random,
+    { requiredAcks, replicas }: Shard,
+  ): Promise<AckedFailovers> {
     const flags = {
       "cluster-enabled": "yes",
       "cluster-node-timeout": NODE_TIMEOUT_MS,
-      "cluster-write-acks": copies,
+      "cluster-write-acks": requiredAcks,
       "repl-diskless-sync-delay": 0,
     };
     return new AckedFailovers(await LoadedCluster.begin(scope, startOurs, random, flags, replicas), random);

@@ -37,7 +37,7 @@ export interface LoadOptions {
 }
 
 /** The version of each key on one node, or ABSENT, in the order of `ClusterLoad.names`. */
-export type Copies = Int32Array;
+export type KeyVersions = Int32Array;
 
 const CLIENTS = 8;
 const KEYS_PER_CLIENT = 256;
@@ -123,7 +123,7 @@ export class ClusterLoad {
   }
 
   /** Reads the version of every key from a standalone server, which has loaded a cluster node's RDB file. */
-  async copiesAt(port: number): Promise<Copies> {
+  async readVersions(port: number): Promise<KeyVersions> {
     const client = await Client.open(port);
     try {
       const pieces = this.#keys.flatMap(piecesOf);
@@ -146,13 +146,13 @@ export class ClusterLoad {
    * @param snapshots the versions on each surviving node, read after another node died
    * @returns the number of keys whose last acknowledged write had not reached any surviving node
    */
-  async settle(copies?: readonly Copies[]): Promise<number> {
+  async settle(snapshots?: readonly KeyVersions[]): Promise<number> {
     let first = 0;
     const forgone = await Promise.all(
       this.#clients.map((client) => {
         const from = first;
         first += client.pieceCount;
-        const own = copies?.map((nodeVersions) => nodeVersions.subarray(from, from + client.pieceCount));
+        const own = snapshots?.map((nodeVersions) => nodeVersions.subarray(from, from + client.pieceCount));
         return client.settle(own);
       }),
     );
@@ -211,14 +211,14 @@ class LoadClient {
     }
   }
 
-  async settle(copies: readonly Copies[] | undefined): Promise<number> {
+  async settle(snapshots: readonly KeyVersions[] | undefined): Promise<number> {
     this.router.isGivingUp = false;
     let forgone = 0;
     let at = 0;
     for (const key of this.keys) {
       let [oldest, newest] = [Infinity, 0];
       for (const piece of piecesOf(key)) {
-        const nodeVersions = copies?.map((versions) => versions[at] ?? ABSENT);
+        const nodeVersions = snapshots?.map((versions) => versions[at] ?? ABSENT);
         at++;
         const due = nodeVersions === undefined ? key.acked : Math.max(...nodeVersions);
         const version = await this.#versionOf(key.slot, piece);

@@ -104,7 +104,7 @@ export interface Story {
    * Differences between the replicas' keys and the written data. Checked with eight nodes and again at the
    * end.
    */
-  readonly copiesChanged: readonly string[];
+  readonly replicaChanges: readonly string[];
   readonly load: Report;
   /** The state of the two removed nodes. */
   readonly deleted: readonly Alone[];
@@ -132,15 +132,15 @@ export async function runScenario(scope: Scope, kinds: readonly Kind[], movingSl
   scope.defer(() => load.close());
   await load.start();
 
-  await cluster.startCopy("8007");
+  await cluster.startClone("8007");
   const joined = await cluster.run(["add-node", at("8007"), at("8006")], SEVEN);
   const all = ["8001", "8002", "8003"].map(id).join(",");
   const away = ["reshard", at("8003"), "--cluster-from", all, "--cluster-to", id("8007")];
   const given = await cluster.run(away, SEVEN, answers);
-  await cluster.startCopy("8008");
+  await cluster.startClone("8008");
   const asReplica = ["--cluster-slave", "--cluster-master-id", id("8007")];
   const replicated = await cluster.run(["add-node", at("8008"), at("8001"), ...asReplica], EIGHT);
-  const copiesChanged = await cluster.copiesChanged();
+  const replicaChanges = await cluster.replicaChanges();
   const withoutReplica = await cluster.run(["del-node", at("8001"), id("8008")], SEVEN);
   const back = ["reshard", at("8003"), "--cluster-from", id("8007"), "--cluster-to", id("8003")];
   const gathered = await cluster.run(back, SEVEN, answers);
@@ -163,7 +163,7 @@ export async function runScenario(scope: Scope, kinds: readonly Kind[], movingSl
     },
     keyCount: cluster.keyCount,
     load: await load.stop(),
-    copiesChanged: [...copiesChanged, ...(await cluster.copiesChanged())],
+    replicaChanges: [...replicaChanges, ...(await cluster.replicaChanges())],
     deleted: [await cluster.alone("8007"), await cluster.alone("8008")],
   };
 }
@@ -180,10 +180,10 @@ export const kinds = (six: Kind, seventh: Kind, eighth: Kind): Kind[] => [
  */
 const REDIS_IS_DOWN = /^\w+: CLUSTERDOWN The cluster is down$/;
 
-export function expectNothingLost({ isRedis, steps, keyCount, copiesChanged, load, deleted }: Story): void {
+export function expectNothingLost({ isRedis, steps, keyCount, replicaChanges, load, deleted }: Story): void {
   expect(keyCount).toBeGreaterThan(500);
   for (const step of STEPS) expect(steps[step].changes).toEqual([]);
-  expect(copiesChanged).toEqual([]);
+  expect(replicaChanges).toEqual([]);
   expect(load).toMatchObject({ lost: 0, stale: 0, wrong: 0 });
   expect(Object.keys(load.errorTexts).filter((text) => !isRedis || !REDIS_IS_DOWN.test(text))).toEqual([]);
   expect(load.requests).toBeGreaterThan(500);

@@ -95,7 +95,7 @@ export class GrowingCluster {
     const nodes = await untilAgreed(this.ports);
     await untilOk(this.ports);
     this.#nameReplicas(nodes);
-    await this.#untilCopied(nodes);
+    await this.#untilReplicasLinked(nodes);
     return this.#step(output, nodes);
   }
 
@@ -111,7 +111,7 @@ export class GrowingCluster {
   /**
    * Starts a new node from a copy of 8001's directory, without nodes.conf and dump.rdb, on a different port.
    */
-  async startCopy(name: string): Promise<void> {
+  async startClone(name: string): Promise<void> {
     const dir = tempDir(this.scope);
     cpSync(this.server("8001").dir, dir, { recursive: true });
     for (const own of ["nodes.conf", "dump.rdb"]) rmSync(join(dir, own), { force: true });
@@ -129,7 +129,7 @@ export class GrowingCluster {
     this.#members = [...members];
     const nodes = await untilAgreed(this.ports);
     await untilOk(this.ports); // a node that has just joined does not accept requests yet
-    await this.#untilCopied(nodes);
+    await this.#untilReplicasLinked(nodes);
     return this.#step(output, nodes);
   }
 
@@ -143,7 +143,7 @@ export class GrowingCluster {
   }
 
   /** Gives the replicas time to catch up, then describes how their keys differ from the written data. */
-  async copiesChanged(): Promise<string[]> {
+  async replicaChanges(): Promise<string[]> {
     const replicas = (await nodesOf(this.ports[0] ?? 0)).filter(({ flags }) => flags.includes("slave"));
     let found: string[] = [];
     const areEqual = async (): Promise<boolean> => {
@@ -179,7 +179,7 @@ export class GrowingCluster {
     return nodes.filter(({ flags }) => flags.includes("master")).map(({ port }) => port);
   }
 
-  async #untilCopied(nodes: readonly NodeLine[]): Promise<void> {
+  async #untilReplicasLinked(nodes: readonly NodeLine[]): Promise<void> {
     await untilReplicating(nodes.filter(({ flags }) => flags.includes("slave")).map(({ port }) => port));
   }
 

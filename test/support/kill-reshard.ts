@@ -12,7 +12,7 @@
 // 5. The dead node restarts from its directory, and the checks must still hold.
 import { Scope } from "./cleanup.ts";
 import { Client } from "./client.ts";
-import type { Copies } from "./cluster-load.ts";
+import type { KeyVersions } from "./cluster-load.ts";
 import { type NodeLine, nodesOf, untilOk } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import {
@@ -122,21 +122,21 @@ export class Reshards {
 
     const living = nodes.filter(({ port }) => port !== dying.port).map(({ port }) => port);
     const others = masters.filter((node) => node !== dying).map(({ port }) => port);
-    const copies: Copies[] = [];
+    const snapshots: KeyVersions[] = [];
     let failoverMs = 0;
     const takesOver = async (): Promise<boolean> => {
       if (!isMaster(await lineOf(candidate.port, candidate.id))) return false;
       failoverMs = performance.now() - diedAtMs;
       return true;
     };
-    const readCopies = async (): Promise<void> => {
+    const readSnapshots = async (): Promise<void> => {
       for (const port of [candidate.port, ...others])
-        copies.push(await cluster.copiesOf(scope, port, startRedis));
+        snapshots.push(await cluster.readVersions(scope, port, startRedis));
     };
-    await Promise.all([eventually(takesOver, LIMIT_MS, "the replica is promoted"), readCopies()]);
+    await Promise.all([eventually(takesOver, LIMIT_MS, "the replica is promoted"), readSnapshots()]);
     const fixes = await this.#fix(candidate.port);
     await untilOk(living);
-    const forgone = await load.settle(copies);
+    const forgone = await load.settle(snapshots);
     cluster.expectClean();
     const places = await cluster.places([candidate.port, ...others]);
 

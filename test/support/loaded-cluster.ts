@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { BreakableNetwork, canBreakNetwork } from "./breakable-network.ts";
 import type { Scope } from "./cleanup.ts";
 import { Client } from "./client.ts";
-import { type Copies, ClusterLoad } from "./cluster-load.ts";
+import { type KeyVersions, ClusterLoad } from "./cluster-load.ts";
 import { createWithCli, type NodeLine, nodesOf, untilAgreed, untilOk, untilReplicating } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { freePorts } from "./ports.ts";
@@ -166,8 +166,8 @@ export class LoadedCluster {
    * Returns the versions of the workload's keys on a node. Saves an RDB file and loads it in a server started
    * with `startReader`.
    */
-  copiesOf(scope: Scope, port: number, startReader: typeof startOurs): Promise<Copies> {
-    return this.#readFile(scope, port, startReader, (reader) => this.load.copiesAt(reader.port));
+  readVersions(scope: Scope, port: number, startReader: typeof startOurs): Promise<KeyVersions> {
+    return this.#readFile(scope, port, startReader, (reader) => this.load.readVersions(reader.port));
   }
 
   /** Saves a node's RDB file and returns the number of keys that redis-server loads from it. */

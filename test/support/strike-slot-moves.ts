@@ -10,7 +10,7 @@
 import { expect } from "bun:test";
 import { Scope } from "./cleanup.ts";
 import { Client } from "./client.ts";
-import type { Copies } from "./cluster-load.ts";
+import type { KeyVersions } from "./cluster-load.ts";
 import { type NodeLine, nodesOf } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { AGREE_MS, FULL_SLOTS, isMaster, LIMIT_MS, LoadedCluster, pickEnds } from "./loaded-cluster.ts";
@@ -133,7 +133,7 @@ export class StruckMoves {
     const server = cluster.serverAt(struck.port);
     const from = [source, target].map(({ port }) => port);
     cluster.notes.push(`migration from ${from.join(" to ")}: fault on ${struck.port} in state ${phase}`);
-    const copies: Copies[] = [];
+    const snapshots: KeyVersions[] = [];
     if (isKilled) await server.stop("SIGKILL");
     else if (isCutOff) await cluster.network!.cutOff(struck.port);
     else server.child.kill("SIGSTOP");
@@ -142,7 +142,7 @@ export class StruckMoves {
         await load.pause(HUNG_MS);
         const living = nodes.filter((node) => node === candidate || (isMaster(node) && node !== struck));
         // Load the RDB files with slotmesh, which discards the staged keys of an unfinished import.
-        for (const { port } of living) copies.push(await cluster.copiesOf(scope, port, startOurs));
+        for (const { port } of living) snapshots.push(await cluster.readVersions(scope, port, startOurs));
         const isAlive = async (): Promise<boolean> =>
           isMaster((await nodesOf(candidate.port)).find(({ id }) => id === candidate.id)!);
         await eventually(isAlive, LIMIT_MS, "the replica is promoted");
@@ -161,7 +161,7 @@ export class StruckMoves {
     const check = await run(["redis-cli", "--cluster", "check", `127.0.0.1:${source.port}`], {}, LIMIT_MS);
     expect(check).toMatchObject({ code: 0 });
     await load.pause();
-    const forgone = await load.settle(copies.length === 0 ? undefined : copies);
+    const forgone = await load.settle(snapshots.length === 0 ? undefined : snapshots);
     cluster.expectClean();
     await eventually(() => this.#expectInPlace(masters), AGREE_MS, "every key is on the owner of its slot");
     await cluster.resumeLoad();

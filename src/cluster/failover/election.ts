@@ -165,7 +165,7 @@ function reasonToStay(step: StepContext, manual: boolean): string | undefined {
  * replacing that data.
  */
 const hasAll = ({ state: { manual, replication } }: StepContext): boolean =>
-  manual.phase === "ready" && manual.hasAll && replication.isLoadingCopy !== true;
+  manual.phase === "ready" && manual.hasAll && replication.isLoadingFullSync !== true;
 
 function scheduleElection(step: StepContext, master: ClusterNode, manual: boolean): void {
   const { state, nowMs } = step;

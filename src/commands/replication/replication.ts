@@ -63,7 +63,7 @@ function factAt(args: Args, index: number): ReplicaFact {
   if (args.is(index, "RDB-ONLY")) {
     const on = numberAt(args, value);
     if (on !== 0 && on !== 1) throw outOfRange(0, 1);
-    return { type: "copyOnly", on: on === 1 };
+    return { type: "rdbOnly", on: on === 1 };
   }
   if (args.is(index, "RDB-FILTER-ONLY")) {
     const wanted = args

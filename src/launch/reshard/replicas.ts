@@ -15,17 +15,18 @@ export function placeReplicas(
   const moving = new Set(replicas.map(({ id }) => id));
   const others = nodes.filter((line) => !moving.has(line.id) && isAlive(line));
   const masters = others.filter(({ masterId, slots }) => masterId === undefined && slots.length > 0);
-  const copies = new Map(
+  const replicaCounts = new Map(
     masters.map(({ id }) => [id, others.filter(({ masterId }) => masterId === id).length]),
   );
   const placed = new Map<string, string>();
   for (const { id, ip } of replicas) {
     const [master] = masters.toSorted(
-      (a, b) => copies.get(a.id)! - copies.get(b.id)! || Number(a.ip === ip) - Number(b.ip === ip),
+      (a, b) =>
+        replicaCounts.get(a.id)! - replicaCounts.get(b.id)! || Number(a.ip === ip) - Number(b.ip === ip),
     );
     if (master === undefined) break;
     placed.set(id, master.id);
-    copies.set(master.id, copies.get(master.id)! + 1);
+    replicaCounts.set(master.id, replicaCounts.get(master.id)! + 1);
   }
   return placed;
 }

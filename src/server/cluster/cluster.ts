@@ -206,7 +206,7 @@ export class Cluster implements ClusterFace {
       masterLastSeenAtMs: replication.masterSeenAtMs,
       // Keys in flight may still be deleted here, and a script that runs may write.
       writesPaused: pauses.areWritesPaused && migration.inFlight.isEmpty && scripting.busy === undefined,
-      ...(replication.replica.isLoading && { isLoadingCopy: true }),
+      ...(replication.replica.isLoading && { isLoadingFullSync: true }),
       ...(acked === undefined ? {} : { acked }),
     };
   }

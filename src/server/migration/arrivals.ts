@@ -113,7 +113,7 @@ export class ImportStaging {
       this.run(() => this.parts.dispatcher.receive(stream, request));
       if (stream.isFinishing) throw OUT_OF_MEMORY;
     };
-    return new Copy(this.parts, run, takeRest);
+    return new SnapshotLoader(this.parts, run, takeRest);
   }
 
   /** Runs requests of the source's stream, in ARRIVING_DATABASE: what has expired there is deleted when the source says so. */
@@ -202,7 +202,7 @@ export class ImportStaging {
  * While nobody reads the log, nearly all keys are loaded by the engine alone. Otherwise each is told; a value that comes in
  * several pieces is gathered in any case, for somebody may begin to read meanwhile, unless it is a long collection.
  */
-class Copy implements ImportSnapshotLoader {
+class SnapshotLoader implements ImportSnapshotLoader {
   readonly #keyspace: KeyspaceSink;
   readonly #reader: RdbReader;
   /** What followed the copy in the piece at hand. */

@@ -65,8 +65,8 @@ export class SlotSource {
   #link: PeerLink | undefined;
   #snapshot: Snapshot | undefined;
   /** What the snapshot has written, and what has happened since its cut. */
-  readonly #copy = new SharedBytes();
-  readonly #copyReader = this.#copy.open("target")!;
+  readonly #rdb = new SharedBytes();
+  readonly #rdbReader = this.#rdb.open("target")!;
   readonly #log: SlotLog;
   #logReader: LogReader | undefined;
   /** Where the log ended when the target was asked last how far it is. */
@@ -244,7 +244,7 @@ export class SlotSource {
       sizes: () => ({ keys: keyCount, expires: 0 }),
       begin: (database, slot) => (this.#isMoved[slot] === 1 ? source.begin(database, slot) : undefined),
     };
-    const writer = new RdbWriter(undefined, (bytes) => this.#copy.write(bytes));
+    const writer = new RdbWriter(undefined, (bytes) => this.#rdb.write(bytes));
     const snapshot = new Snapshot(moved, writer, { createdAtMs: nowMs(), usedMemory: 0, aofBase: false });
     this.#snapshot = snapshot;
     snapshots.add(snapshot, {
@@ -295,7 +295,7 @@ export class SlotSource {
     if (snapshot === undefined) return;
     const endUs = monotonicUs() + BUDGET_US;
     const hasRoom = (): boolean =>
-      snapshot.isWaitedFor || this.#copy.end - this.#copyReader.position < AHEAD_BYTES;
+      snapshot.isWaitedFor || this.#rdb.end - this.#rdbReader.position < AHEAD_BYTES;
     if (!hasRoom()) return; // it goes on when the socket has taken some
     try {
       snapshot.step(() => monotonicUs() < endUs && hasRoom());
@@ -313,11 +313,11 @@ export class SlotSource {
     const link = this.#link;
     if (link === undefined || this.#logReader === undefined || this.machine.phase === "doubting") return;
     for (let left = BYTES_PER_ITERATION; link.isFree;) {
-      const isCopy = !this.#isSnapshotSent;
-      const [bytes, reader] = isCopy ? [this.#copy, this.#copyReader] : [this.#log, this.#logReader];
+      const isSnapshot = !this.#isSnapshotSent;
+      const [bytes, reader] = isSnapshot ? [this.#rdb, this.#rdbReader] : [this.#log, this.#logReader];
       const run = bytes.peek(reader);
       if (run.length === 0) {
-        if (!isCopy || this.#snapshot !== undefined) break;
+        if (!isSnapshot || this.#snapshot !== undefined) break;
         this.#isSnapshotSent = true;
         this.#feed({ type: "copied" });
         return;
@@ -325,7 +325,7 @@ export class SlotSource {
       if (left <= 0) return this.#schedule();
       link.send(run);
       bytes.advance(reader, run.length);
-      if (isCopy || reader.position <= this.#markedAt) this.machine.progressed(monotonicMs());
+      if (isSnapshot || reader.position <= this.#markedAt) this.machine.progressed(monotonicMs());
       left -= run.length;
     }
     // A socket that takes no more says when it does.
@@ -340,6 +340,6 @@ export class SlotSource {
     this.parts.changes.log.remove(this.#log);
     this.#log.close(this.#logReader);
     this.#logReader = undefined;
-    this.#copy.close(this.#copyReader);
+    this.#rdb.close(this.#rdbReader);
   }
 }

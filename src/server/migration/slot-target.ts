@@ -37,7 +37,7 @@ export class SlotTarget {
   readonly machine: SlotImport;
   /** Runs what follows the copy, and long collections within it. */
   readonly client: ClientConnection;
-  readonly #copy: ImportSnapshotLoader;
+  readonly #loader: ImportSnapshotLoader;
   readonly times = new JobTimes();
   /** The slots pass to this node at this moment. */
   #isTaking = false;
@@ -62,7 +62,7 @@ export class SlotTarget {
       stopped: (what) => this.#feed({ type: "closed", reason: `the source sent ${what}` }),
     });
     this.client.database = IMPORTING_DATABASE;
-    this.#copy = importStaging.open(this.client, (rest) => this.#run(rest));
+    this.#loader = importStaging.open(this.client, (rest) => this.#run(rest));
     connection.user = {
       received: (bytes) => this.#received(bytes),
       closed: () => this.#feed({ type: "closed", reason: "the source closed the connection" }),
@@ -97,10 +97,10 @@ export class SlotTarget {
     // Nothing may reach the log then: a replica that takes over is to have all of it.
     if (this.parts.pauses.areWritesPaused)
       return this.#feed({ type: "closed", reason: "writes are paused on the target" });
-    if (this.#copy.done) return this.#run(bytes);
-    if (this.#copy.mustWait) return this.#wait(bytes);
+    if (this.#loader.done) return this.#run(bytes);
+    if (this.#loader.mustWait) return this.#wait(bytes);
     try {
-      this.parts.importStaging.run(() => this.#copy.feed(bytes));
+      this.parts.importStaging.run(() => this.#loader.feed(bytes));
     } catch (error) {
       if (!(error instanceof RdbError) && !(error instanceof ReplyError)) throw error;
       this.#feed({ type: "closed", reason: error.message });
@@ -166,7 +166,7 @@ export class SlotTarget {
           importStaging.adopt(slots);
           break;
         case "discard":
-          this.#copy.abandon();
+          this.#loader.abandon();
           importStaging.discard(slots);
           this.cluster.ask({ type: "forgoEpoch", slots, from: source });
           break;

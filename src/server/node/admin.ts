@@ -74,7 +74,7 @@ export class Admin implements Administration {
 
   memoryFacts(): MemoryFacts {
     const { memory, keys, stats, backlog } = this.node;
-    let replicaBuffers = this.node.replication.master.copyBytes;
+    let replicaBuffers = this.node.replication.master.fullSyncBytes;
     let clientBuffers = 0;
     let scriptBytes = replicaBuffers;
     for (const client of this.clients.all()) {

@@ -58,9 +58,9 @@ export class NodePersistence implements Persistence {
   #isScheduled = false;
   #running: SnapshotFile | undefined;
   /** What a master's copy holds, on its way to disk. Nobody asked for it: whatever else saves goes before it. */
-  #copied: SnapshotFile | undefined;
+  #fullSyncSave: SnapshotFile | undefined;
   /** A database was flushed that it had not written yet: it begins again. */
-  #isCopyDue = false;
+  #isFullSyncSaveDue = false;
 
   readonly #claim: FileClaim;
   readonly #name: DataFileName;
@@ -127,7 +127,7 @@ export class NodePersistence implements Persistence {
     if (fault !== undefined) throw new ConfigError(fault);
     this.directory = directory;
     config.recordPath("dir", directory);
-    if (this.#running === undefined && this.#copied === undefined) this.#claim.release(); // another node may use it
+    if (this.#running === undefined && this.#fullSyncSave === undefined) this.#claim.release(); // another node may use it
   }
 
   /** Writes the file while everything waits; false = it could not be, and the log says why. */
@@ -178,13 +178,13 @@ export class NodePersistence implements Persistence {
    * where `rdb-del-sync-files` says so, which costs it an older file too.
    * @param wasEmpty there were no data before
    */
-  keepCopy(wasEmpty: boolean): void {
+  persistFullSync(wasEmpty: boolean): void {
     const { config, log } = this.host;
     const how = config.value("repl-diskless-load");
     const isLeft = how === "disabled" || (how === "on-empty-db" && !wasEmpty);
     // The append-only file begins anew with the copy, and is what a start reads; nobody starts again with what need not last.
     if (!isLeft || config.flag("appendonly") || !this.host.isLasting || this.path === "") return;
-    if (this.isWanted || !config.flag("rdb-del-sync-files")) return this.#writeCopy();
+    if (this.isWanted || !config.flag("rdb-del-sync-files")) return this.#saveFullSync();
     try {
       this.#lockFile();
       if (!exists(this.path)) return;
@@ -195,19 +195,19 @@ export class NodePersistence implements Persistence {
     }
   }
 
-  #writeCopy(): void {
+  #saveFullSync(): void {
     const fail = (problem: unknown): void =>
       this.host.log.warn(
         `Cannot save the data of the full sync, which is now only in memory: ${this.path}: ${refusalText(problem)}`,
       );
     try {
-      const copied = this.#cut();
-      this.#copied = copied;
-      copied.write((problem) => {
-        this.#copied = undefined;
-        if (problem === OVERTAKEN) this.#isCopyDue = true;
+      const file = this.#cut();
+      this.#fullSyncSave = file;
+      file.write((problem) => {
+        this.#fullSyncSave = undefined;
+        if (problem === OVERTAKEN) this.#isFullSyncSaveDue = true;
         else if (problem !== undefined) fail(problem);
-        else this.host.changes.sinceSave -= copied.changes;
+        else this.host.changes.sinceSave -= file.changes;
       });
     } catch (error) {
       fail(error);
@@ -216,7 +216,7 @@ export class NodePersistence implements Persistence {
 
   /** Gives up what is being written: its data is about to be replaced, or is written anew. */
   abandon(): void {
-    this.#abandonCopy();
+    this.#abandonFullSyncSave();
     this.abandonSave();
   }
 
@@ -228,10 +228,10 @@ export class NodePersistence implements Persistence {
     this.#running = undefined;
   }
 
-  #abandonCopy(): void {
-    this.#copied?.abandon();
-    this.#copied = undefined;
-    this.#isCopyDue = false;
+  #abandonFullSyncSave(): void {
+    this.#fullSyncSave?.abandon();
+    this.#fullSyncSave = undefined;
+    this.#isFullSyncSaveDue = false;
   }
 
   /**
@@ -247,7 +247,7 @@ export class NodePersistence implements Persistence {
   tick(): void {
     const { config, changes, isLoading, scripting } = this.host;
     if (this.#running !== undefined || isLoading || scripting.isHalfDone) return;
-    if (this.#isCopyDue) this.#writeCopy();
+    if (this.#isFullSyncSaveDue) this.#saveFullSync();
     const now = monotonicMs();
     if (!this.lastSucceeded && now - this.#triedAtMs <= RETRY_MS) return;
     if (this.#isScheduled) return void this.saveInBackground();
@@ -308,7 +308,7 @@ export class NodePersistence implements Persistence {
   /** The node ends, maybe before its data is in memory. */
   stop(): void {
     this.#load?.close();
-    this.#abandonCopy();
+    this.#abandonFullSyncSave();
     this.#claim.release();
   }
 
@@ -366,7 +366,7 @@ export class NodePersistence implements Persistence {
     this.filesBegun++;
     if (this.path === "") throw new DiskError(this.path, "dbfilename is empty");
     this.#lockFile();
-    this.#abandonCopy();
+    this.#abandonFullSyncSave();
     return new SnapshotFile(host, this.path, {
       isAofBase: false,
       history: () => host.replication.present(),

@@ -10,7 +10,7 @@ import type { Part } from "../../resp/encode.ts";
 import { WAITAOF_WITHOUT_FILE } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { ClientConnection } from "../client/client.ts";
-import { ReplicaCopies } from "./replica-copies.ts";
+import { FullSyncScheduler } from "./replica-copies.ts";
 import { ReplicaLink } from "./replica-link.ts";
 import type { ReplicationHost } from "./host.ts";
 import { WriteAcks } from "./write-acks.ts";
@@ -41,7 +41,7 @@ export class ReplicationMaster {
   #pingedAtMs = 0;
   #leftAtMs = 0;
   #isAsking = false;
-  readonly #copies: ReplicaCopies;
+  readonly #fullSyncs: FullSyncScheduler;
   readonly acks: WriteAcks;
   /** Bytes that may still be sent in this turn. */
   #allowance = BYTES_PER_ITERATION;
@@ -54,7 +54,7 @@ export class ReplicationMaster {
     /** The database the stream of our own master is in; undefined = we have no master. */
     private readonly streamDatabase: () => number | undefined,
   ) {
-    this.#copies = new ReplicaCopies(host, history, {
+    this.#fullSyncs = new FullSyncScheduler(host, history, {
       streamDatabase,
       inSyncReplicas: () => this.acks.inSyncReplicas,
       produced: () => this.flush(),
@@ -95,8 +95,8 @@ export class ReplicationMaster {
   }
 
   /** Bytes of copies kept until replicas have taken them. */
-  get copyBytes(): number {
-    return this.#copies.memoryBytes;
+  get fullSyncBytes(): number {
+    return this.#fullSyncs.memoryBytes;
   }
 
   isReplica(client: { readonly id: number }): boolean {
@@ -135,8 +135,8 @@ export class ReplicationMaster {
         if (fact.name.startsWith(MASTER_CAPABILITY))
           link.masterId = fact.name.slice(MASTER_CAPABILITY.length);
         break;
-      case "copyOnly":
-        link.copyOnly = fact.on;
+      case "rdbOnly":
+        link.rdbOnly = fact.on;
         break;
       case "withoutKeys":
         link.withoutKeys = fact.on;
@@ -182,7 +182,7 @@ export class ReplicationMaster {
     stats.totals.fullSyncs++;
     this.#keepBacklog();
     let isLater = false;
-    this.#copies.ask(link, ({ replId, offset }) => {
+    this.#fullSyncs.ask(link, ({ replId, offset }) => {
       const line = `FULLRESYNC ${replId} ${offset}`;
       if (isLater) {
         if (request !== undefined) link.send(encoder.encode(`+${line}\r\n`));
@@ -192,7 +192,7 @@ export class ReplicationMaster {
     });
     isLater = true;
     link.afterReply(() => this.#pump(link));
-    if (!link.copyOnly && link.port !== 0) this.#beginStream();
+    if (!link.rdbOnly && link.port !== 0) this.#beginStream();
   }
 
   /**
@@ -227,7 +227,7 @@ export class ReplicationMaster {
     const { end } = this.host.backlog;
     if (offset <= end) link.ackOffset = Math.max(link.ackOffset, offset);
     if (syncedOffset <= end) link.syncedOffset = Math.max(link.syncedOffset, syncedOffset);
-    if (link.phase === "awaiting" && !link.copyOnly) {
+    if (link.phase === "awaiting" && !link.rdbOnly) {
       link.phase = "online";
       this.host.log.notice(`Synchronization with replica ${link.ip}:${link.port} succeeded`);
       this.#pump(link);
@@ -260,8 +260,8 @@ export class ReplicationMaster {
       link.client.close(`full SYNC failed: ${error.message}`);
     }
     if (phase === "copying") {
-      if (link.phase !== "copying") this.#copies.leave(link);
-      this.#copies.wake();
+      if (link.phase !== "copying") this.#fullSyncs.leave(link);
+      this.#fullSyncs.wake();
     }
     if (this.#allowance > 0) return true;
     this.#isResting = true;
@@ -287,7 +287,7 @@ export class ReplicationMaster {
       this.#leftAtMs = nowMs();
       this.host.log.notice(`Connection with replica ${link.ip}:${link.port} lost.`);
     }
-    this.#copies.leave(link);
+    this.#fullSyncs.leave(link);
     link.wasClosed(this.host.backlog);
     this.acks.look();
     this.host.gates.refresh(); // min-replicas-to-write
@@ -355,7 +355,7 @@ export class ReplicationMaster {
     const { backlog, config } = host;
     const now = nowMs();
     for (const link of this.#links.values()) if (link.phase !== "introduced") this.#check(link, now);
-    this.#copies.wake();
+    this.#fullSyncs.wake();
     this.answerWaiters(); // the append-only file may have been turned off
     if (!isMaster) return;
     this.acks.look();
@@ -477,7 +477,7 @@ export class ReplicationMaster {
     const { config, backlog } = this.host;
     // A replica that loads its copy sends empty lines instead of acknowledgements.
     const lastActivityAtMs = Math.max(link.ackAtMs, link.client.lastActiveAtMs);
-    const mustSpeak = link.phase === "online" || (link.phase === "awaiting" && !link.copyOnly);
+    const mustSpeak = link.phase === "online" || (link.phase === "awaiting" && !link.rdbOnly);
     if (mustSpeak && now - lastActivityAtMs > config.number("repl-timeout") * 1000) {
       return link.client.close(
         "Disconnecting timedout replica (streaming sync): nothing received within repl-timeout",

@@ -10,25 +10,25 @@ import type { History } from "../../replication/history.ts";
 import { type InSyncReplicas, isAmong } from "../../replication/holders.ts";
 import type { SnapshotSource } from "../../rdb/snapshot.ts";
 import { isRefusal } from "../persistence/rdb-refusal.ts";
-import { type CopyOrigin, ReplicaCopy } from "./replica-copy.ts";
+import { type FullSyncOrigin, FullSync } from "./replica-copy.ts";
 import type { ReplicaLink } from "./replica-link.ts";
 import type { ReplicationHost } from "./host.ts";
 
 /** Microseconds a snapshot may take of the event loop at a time. */
 const BUDGET_US = 1000;
 /** Copies that replicas have not taken to the end; while there are so many, no other begins. */
-const MOST_COPIES = 4;
+const MAX_FULL_SYNCS = 4;
 /** Replicas that have waited so long are not kept waiting any more by those that take the copy before them. */
 const URGENT_MS = 5000;
 
 interface Waiter {
   readonly sinceMs: number;
   /** Told when it has its share. */
-  readonly begun: (origin: CopyOrigin) => void;
+  readonly begun: (origin: FullSyncOrigin) => void;
 }
 
-export class ReplicaCopies {
-  readonly #copies = new Set<ReplicaCopy>();
+export class FullSyncScheduler {
+  readonly #fullSyncs = new Set<FullSync>();
   readonly #waiting = new Map<ReplicaLink, Waiter>();
   #isScheduled = false;
 
@@ -48,26 +48,27 @@ export class ReplicaCopies {
   /** What is kept of copies until replicas have taken it. */
   get memoryBytes(): number {
     let total = 0;
-    for (const copy of this.#copies) total += copy.bytes.memoryBytes;
+    for (const fullSync of this.#fullSyncs) total += fullSync.bytes.memoryBytes;
     return total;
   }
 
   /** Gives a replica its share of a copy, at once if one can be had. @param begun told when it has it */
-  ask(link: ReplicaLink, begun: (origin: CopyOrigin) => void): void {
+  ask(link: ReplicaLink, begun: (origin: FullSyncOrigin) => void): void {
     link.phase = "waiting";
     this.#waiting.set(link, { sinceMs: nowMs(), begun });
-    if (link.withoutKeys) return this.#begin(new ReplicaCopy(this.host, this.#cut(NO_KEYS)), [link]);
-    for (const copy of this.#copies) if (this.#isShared(copy, link)) return this.#begin(copy, [link]);
+    if (link.withoutKeys) return this.#begin(new FullSync(this.host, this.#cut(NO_KEYS)), [link]);
+    for (const fullSync of this.#fullSyncs)
+      if (this.#isShared(fullSync, link)) return this.#begin(fullSync, [link]);
     this.#beginIfDue();
   }
 
   /** A replica has all of its copy, or is gone. */
   leave(link: ReplicaLink): void {
     this.#waiting.delete(link);
-    for (const copy of this.#copies) {
-      if (!copy.links.includes(link)) continue;
-      copy.leave(link);
-      if (copy.links.length === 0) this.#drop(copy);
+    for (const fullSync of this.#fullSyncs) {
+      if (!fullSync.links.includes(link)) continue;
+      fullSync.leave(link);
+      if (fullSync.links.length === 0) this.#drop(fullSync);
     }
     this.wake();
   }
@@ -87,12 +88,12 @@ export class ReplicaCopies {
   }
 
   get #hasWork(): boolean {
-    if (this.#waiting.size > 0 && this.#copies.size < MOST_COPIES) return true;
-    return this.#producing().some((copy) => copy.mayProduce(this.#isUrgent));
+    if (this.#waiting.size > 0 && this.#fullSyncs.size < MAX_FULL_SYNCS) return true;
+    return this.#producing().some((fullSync) => fullSync.mayProduce(this.#isUrgent));
   }
 
-  #producing(): readonly ReplicaCopy[] {
-    return [...this.#copies].filter((copy) => !copy.isDone);
+  #producing(): readonly FullSync[] {
+    return [...this.#fullSyncs].filter((fullSync) => !fullSync.isDone);
   }
 
   /** Somebody has waited for long. */
@@ -103,11 +104,11 @@ export class ReplicaCopies {
 
   /** Somebody has waited for long, and no other copy can be begun. */
   get #isUrgent(): boolean {
-    return this.#copies.size >= MOST_COPIES && this.#isPressing;
+    return this.#fullSyncs.size >= MAX_FULL_SYNCS && this.#isPressing;
   }
 
   #beginIfDue(): void {
-    if (this.#copies.size >= MOST_COPIES || this.host.scripting.isHalfDone) return;
+    if (this.#fullSyncs.size >= MAX_FULL_SYNCS || this.host.scripting.isHalfDone) return;
     if (this.#producing().length > 0 && !this.#isPressing) return;
     const { config } = this.host;
     const delayMs = config.number("repl-diskless-sync-delay") * 1000;
@@ -115,12 +116,12 @@ export class ReplicaCopies {
     for (const { sinceMs } of this.#waiting.values()) {
       const isDue = nowMs() - sinceMs >= delayMs || (enough > 0 && this.#waiting.size >= enough);
       if (!isDue) return;
-      const copy = new ReplicaCopy(this.host, this.#cut(this.host.snapshots.source));
-      return this.#begin(copy, [...this.#waiting.keys()]);
+      const fullSync = new FullSync(this.host, this.#cut(this.host.snapshots.source));
+      return this.#begin(fullSync, [...this.#waiting.keys()]);
     }
   }
 
-  #cut(source: SnapshotSource): CopyOrigin {
+  #cut(source: SnapshotSource): FullSyncOrigin {
     const { backlog } = this.host;
     const database = this.parts.streamDatabase();
     // A reader that begins here must be told the database; in our master's stream nothing can be inserted.
@@ -137,21 +138,21 @@ export class ReplicaCopies {
   }
 
   /** Whether a copy can still be had, and the log from its cut on. */
-  #isShared(copy: ReplicaCopy, link: ReplicaLink): boolean {
-    const { replId, offset, inSyncReplicas, source } = copy.origin;
+  #isShared(fullSync: FullSync, link: ReplicaLink): boolean {
+    const { replId, offset, inSyncReplicas, source } = fullSync.origin;
     if (isAmong(inSyncReplicas, link.member)) return false; // it may have been counted for writes behind the cut
-    if (!copy.isOpen || source === NO_KEYS || replId !== this.history.replId) return false;
-    return link.copyOnly || offset >= this.host.backlog.start;
+    if (!fullSync.isOpen || source === NO_KEYS || replId !== this.history.replId) return false;
+    return link.rdbOnly || offset >= this.host.backlog.start;
   }
 
-  #begin(copy: ReplicaCopy, links: readonly ReplicaLink[]): void {
+  #begin(fullSync: FullSync, links: readonly ReplicaLink[]): void {
     const { backlog, snapshots } = this.host;
-    const hasKeys = copy.origin.source !== NO_KEYS;
-    if (!this.#copies.has(copy)) {
-      this.#copies.add(copy);
+    const hasKeys = fullSync.origin.source !== NO_KEYS;
+    if (!this.#fullSyncs.has(fullSync)) {
+      this.#fullSyncs.add(fullSync);
       if (hasKeys)
-        snapshots.add(copy.snapshot, {
-          failed: (error) => this.#failed(copy, error),
+        snapshots.add(fullSync.snapshot, {
+          failed: (error) => this.#failed(fullSync, error),
           isWaitedFor: () => this.wake(),
         });
     }
@@ -159,51 +160,51 @@ export class ReplicaCopies {
       const waiter = this.#waiting.get(link);
       this.#waiting.delete(link);
       try {
-        link.beginCopy(
-          copy.share(link),
-          link.copyOnly ? undefined : backlog.open("replica", copy.origin.offset),
+        link.beginFullSync(
+          fullSync.share(link),
+          link.rdbOnly ? undefined : backlog.open("replica", fullSync.origin.offset),
         );
-        if (!hasKeys) copy.produce(() => true, true);
+        if (!hasKeys) fullSync.produce(() => true, true);
       } catch (error) {
         if (!isRefusal(error)) throw error;
         link.client.close(`full SYNC failed: ${error.message}`);
         continue;
       }
-      waiter?.begun(copy.origin);
+      waiter?.begun(fullSync.origin);
     }
-    if (copy.links.length === 0) this.#drop(copy);
+    if (fullSync.links.length === 0) this.#drop(fullSync);
     this.wake();
   }
 
   /** Each copy that may go on has its part of the time. */
   #produce(): void {
     const isUrgent = this.#isUrgent;
-    const due = this.#producing().filter((copy) => copy.mayProduce(isUrgent));
-    for (const copy of due) {
+    const due = this.#producing().filter((fullSync) => fullSync.mayProduce(isUrgent));
+    for (const fullSync of due) {
       const endUs = monotonicUs() + BUDGET_US / due.length;
       try {
-        copy.produce(() => monotonicUs() < endUs, isUrgent);
+        fullSync.produce(() => monotonicUs() < endUs, isUrgent);
       } catch (error) {
-        this.#failed(copy, error);
+        this.#failed(fullSync, error);
         continue;
       }
-      if (copy.isDone) this.host.snapshots.remove(copy.snapshot);
+      if (fullSync.isDone) this.host.snapshots.remove(fullSync.snapshot);
     }
     if (due.length === 0) return;
     this.parts.produced();
     this.wake();
   }
 
-  #failed(copy: ReplicaCopy, error: unknown): void {
+  #failed(fullSync: FullSync, error: unknown): void {
     if (!isRefusal(error)) throw error;
-    this.#drop(copy);
-    for (const link of copy.links) link.client.close(`full SYNC failed: ${error.message}`);
+    this.#drop(fullSync);
+    for (const link of fullSync.links) link.client.close(`full SYNC failed: ${error.message}`);
   }
 
-  #drop(copy: ReplicaCopy): void {
-    this.#copies.delete(copy);
-    this.host.snapshots.remove(copy.snapshot);
-    copy.close();
+  #drop(fullSync: FullSync): void {
+    this.#fullSyncs.delete(fullSync);
+    this.host.snapshots.remove(fullSync.snapshot);
+    fullSync.close();
   }
 }
 

@@ -15,7 +15,7 @@ import type { ReplicaLink } from "./replica-link.ts";
 import type { ReplicationHost } from "./host.ts";
 
 /** Bytes of a copy kept in memory, as long as every replica takes them. */
-export const COPY_WINDOW = 16 << 20;
+export const FULL_SYNC_WINDOW_BYTES = 16 << 20;
 /** Bytes read from the file at a time. */
 const PIECE = 65536;
 
@@ -23,7 +23,7 @@ const NO_BYTES = new Uint8Array(0);
 const encoder = new TextEncoder();
 
 /** One replica's share of a copy. */
-export interface CopyReader {
+export interface FullSyncReader {
   /** What comes next, as far as it is there; use or copy it before anything else is done to the copy. */
   peek(): Uint8Array;
   /** So much of that was taken. */
@@ -37,7 +37,7 @@ export interface CopyReader {
 }
 
 /** Which history the copy is part of, and what is in it. */
-export interface CopyOrigin {
+export interface FullSyncOrigin {
   readonly replId: string;
   readonly offset: number;
   /** The database the stream goes on in. */
@@ -50,7 +50,7 @@ export interface CopyOrigin {
   readonly source: SnapshotSource;
 }
 
-export class ReplicaCopy {
+export class FullSync {
   readonly snapshot: Snapshot;
   /** How many bytes it has, as far as it is produced. */
   readonly bytes = new SharedBytes();
@@ -66,7 +66,7 @@ export class ReplicaCopy {
       ReplicationHost,
       "exportTracker" | "functions" | "rdb" | "memory" | "persistence"
     >,
-    readonly origin: CopyOrigin,
+    readonly origin: FullSyncOrigin,
   ) {
     const { rdb, memory } = host;
     const { replId, offset, database, inSyncReplicas, createdAtMs } = origin;
@@ -101,7 +101,7 @@ export class ReplicaCopy {
   }
 
   /** Gives a replica a share. To be called while the copy is open. Throws what the disk refuses. */
-  share(link: ReplicaLink): CopyReader {
+  share(link: ReplicaLink): FullSyncReader {
     const reader = link.endsByMark ? this.#marked() : this.#counted();
     this.#readers.set(link, reader);
     return reader;
@@ -145,15 +145,15 @@ export class ReplicaCopy {
       if (reader instanceof CountedReader) continue;
       isAllCounted = false;
       const isWaitedFor = !link.isStuck && !(isUrgent && link.isSlow);
-      if (isWaitedFor && reader.lagBytes >= COPY_WINDOW) return false;
+      if (isWaitedFor && reader.lagBytes >= FULL_SYNC_WINDOW_BYTES) return false;
       leastLag = Math.min(leastLag, reader.lagBytes);
     }
-    return isAllCounted || isUrgent || leastLag < COPY_WINDOW;
+    return isAllCounted || isUrgent || leastLag < FULL_SYNC_WINDOW_BYTES;
   }
 
   /** What was produced goes to the file, and leaves memory when it may. */
   spoolProduced(): void {
-    if (this.#door !== undefined && this.bytes.end >= COPY_WINDOW) {
+    if (this.#door !== undefined && this.bytes.end >= FULL_SYNC_WINDOW_BYTES) {
       this.bytes.close(this.#door);
       this.#door = undefined;
     }
@@ -184,7 +184,7 @@ export class ReplicaCopy {
 }
 
 /** `$EOF:<mark>`, the copy, the mark. */
-class MarkedReader implements CopyReader {
+class MarkedReader implements FullSyncReader {
   isOver = false;
   readonly isWaiting = false;
   /** The head, and later the mark, as far as it was not taken. */
@@ -192,19 +192,19 @@ class MarkedReader implements CopyReader {
   #hasEnded = false;
 
   constructor(
-    private readonly copy: ReplicaCopy,
+    private readonly fullSync: FullSync,
     private readonly reader: LogReader,
   ) {
-    this.#frame = encoder.encode(`$EOF:${copy.origin.mark}\r\n`);
+    this.#frame = encoder.encode(`$EOF:${fullSync.origin.mark}\r\n`);
   }
 
   get lagBytes(): number {
-    return this.copy.bytes.end - this.reader.position;
+    return this.fullSync.bytes.end - this.reader.position;
   }
 
   peek(): Uint8Array {
     if (this.#frame.length > 0 || this.#hasEnded) return this.#frame;
-    const { bytes, isDone, origin } = this.copy;
+    const { bytes, isDone, origin } = this.fullSync;
     const run = bytes.peek(this.reader);
     if (run.length > 0 || !isDone) return run;
     this.#hasEnded = true;
@@ -213,40 +213,40 @@ class MarkedReader implements CopyReader {
   }
 
   advance(length: number): void {
-    if (this.#frame.length === 0) return this.copy.bytes.advance(this.reader, length);
+    if (this.#frame.length === 0) return this.fullSync.bytes.advance(this.reader, length);
     this.#frame = this.#frame.subarray(length);
     this.isOver = this.#hasEnded && this.#frame.length === 0;
   }
 
   close(): void {
-    this.copy.bytes.close(this.reader);
+    this.fullSync.bytes.close(this.reader);
   }
 }
 
 /** `$<size>`, the copy. */
-class CountedReader implements CopyReader {
+class CountedReader implements FullSyncReader {
   readonly lagBytes = 0;
   #head: Uint8Array | undefined;
   #taken = 0;
 
   constructor(
-    private readonly copy: ReplicaCopy,
+    private readonly fullSync: FullSync,
     private readonly spool: Spool,
   ) {}
 
   get isWaiting(): boolean {
-    return !this.copy.isDone;
+    return !this.fullSync.isDone;
   }
 
   get isOver(): boolean {
-    return this.#head?.length === 0 && this.#taken === this.copy.bytes.end;
+    return this.#head?.length === 0 && this.#taken === this.fullSync.bytes.end;
   }
 
   peek(): Uint8Array {
     if (this.isWaiting) return NO_BYTES;
     if (this.#head === undefined) {
-      this.copy.spoolProduced(); // FLUSHALL may have had the snapshot completed outside of `produce`
-      this.#head = encoder.encode(`$${this.copy.bytes.end}\r\n`);
+      this.fullSync.spoolProduced(); // FLUSHALL may have had the snapshot completed outside of `produce`
+      this.#head = encoder.encode(`$${this.fullSync.bytes.end}\r\n`);
     }
     return this.#head.length > 0 ? this.#head : this.spool.readAt(this.#taken, PIECE);
   }

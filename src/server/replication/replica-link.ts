@@ -7,7 +7,7 @@ import type { Backlog } from "../../replication/backlog.ts";
 import type { LogReader } from "../../log/shared-bytes.ts";
 import type { Follower, Member } from "../../replication/holders.ts";
 import type { ClientConnection } from "../client/client.ts";
-import type { CopyReader } from "./replica-copy.ts";
+import type { FullSyncReader } from "./replica-copy.ts";
 import type { Totals } from "../node/stats.ts";
 
 /** A replica whose socket has taken nothing for so long is not waited for. */
@@ -32,7 +32,7 @@ export class ReplicaLink implements Follower {
   /** Whom it takes us for, where it says so. */
   masterId: string | undefined;
   /** Wants a copy and no stream. */
-  copyOnly = false;
+  rdbOnly = false;
   withoutKeys = false;
   reader: LogReader | undefined;
   ackOffset = 0;
@@ -46,7 +46,7 @@ export class ReplicaLink implements Follower {
   /** It takes something, and hardly anything. */
   isSlow = false;
   /** Its share of a copy. */
-  #copy: CopyReader | undefined;
+  #fullSync: FullSyncReader | undefined;
   /** The line that answers PSYNC has not gone out yet: what follows it is kept. */
   #buffered: Uint8Array[] | undefined;
   #isClosed = false;
@@ -71,7 +71,7 @@ export class ReplicaLink implements Follower {
   /** Bytes kept for it: not yet read from the copy and the log, and queued for its socket. */
   lagBytes(backlog: Backlog): number {
     const unread = this.reader === undefined ? 0 : backlog.end - this.reader.position;
-    return unread + (this.#copy?.lagBytes ?? 0) + this.client.connection.queuedBytes;
+    return unread + (this.#fullSync?.lagBytes ?? 0) + this.client.connection.queuedBytes;
   }
 
   /** The reply at hand is about to be sent; `then` runs once it was. */
@@ -95,9 +95,9 @@ export class ReplicaLink implements Follower {
   }
 
   /** @param reader what follows the copy; undefined = nothing */
-  beginCopy(copy: CopyReader, reader: LogReader | undefined): void {
+  beginFullSync(fullSync: FullSyncReader, reader: LogReader | undefined): void {
     this.phase = "copying";
-    this.#copy = copy;
+    this.#fullSync = fullSync;
     this.reader = reader;
   }
 
@@ -113,7 +113,7 @@ export class ReplicaLink implements Follower {
       const run = this.#next(backlog);
       if (run === undefined || run.length === 0) break;
       this.send(run);
-      if (this.#copy !== undefined) this.#tookOfCopy(this.#copy, run.length);
+      if (this.#fullSync !== undefined) this.#advanceFullSync(this.#fullSync, run.length);
       else if (this.reader !== undefined) backlog.advance(this.reader, run.length);
       sent += run.length;
     }
@@ -121,16 +121,16 @@ export class ReplicaLink implements Follower {
   }
 
   #next(backlog: Backlog): Uint8Array | undefined {
-    if (this.#copy !== undefined) return this.#copy.peek();
+    if (this.#fullSync !== undefined) return this.#fullSync.peek();
     return this.phase === "online" && this.reader !== undefined ? backlog.peek(this.reader) : undefined;
   }
 
   /** A copy that ended by a mark is followed by nothing until the replica speaks. */
-  #tookOfCopy(copy: CopyReader, length: number): void {
-    copy.advance(length);
-    if (!copy.isOver) return;
-    this.#copy = undefined;
-    this.phase = this.endsByMark || this.copyOnly ? "awaiting" : "online";
+  #advanceFullSync(fullSync: FullSyncReader, length: number): void {
+    fullSync.advance(length);
+    if (!fullSync.isOver) return;
+    this.#fullSync = undefined;
+    this.phase = this.endsByMark || this.rdbOnly ? "awaiting" : "online";
   }
 
   /**
@@ -144,7 +144,7 @@ export class ReplicaLink implements Follower {
     this.#seenBytes = this.#sentBytes;
     this.isStuck = nowMs - this.#tookAtMs > STUCK_MS;
     this.#rate(nowMs, isOwed);
-    const waits = this.phase === "waiting" || this.#copy?.isWaiting === true;
+    const waits = this.phase === "waiting" || this.#fullSync?.isWaiting === true;
     if (waits && !isOwed && this.#buffered === undefined && nowMs - this.#signAtMs >= SIGN_EVERY_MS) {
       this.#signAtMs = nowMs;
       this.send(LINE_BREAK);
@@ -162,7 +162,7 @@ export class ReplicaLink implements Follower {
 
   wasClosed(backlog: Backlog): void {
     this.#isClosed = true;
-    this.#copy = undefined;
+    this.#fullSync = undefined;
     if (this.reader !== undefined) backlog.close(this.reader);
     this.reader = undefined;
   }

@@ -154,7 +154,7 @@ export class ReplicationReplica {
   get loading(): LoadProgress | undefined {
     if (!this.isLoading || this.#loader === undefined) return undefined;
     const { progress } = this.#loader;
-    const totalBytes = progress.totalBytes ?? this.machine.copyProgress?.total;
+    const totalBytes = progress.totalBytes ?? this.machine.transferProgress?.total;
     return { ...progress, totalBytes, sinceMs: this.#loadingSinceMs };
   }
 
@@ -259,11 +259,11 @@ export class ReplicationReplica {
         return this.#connection?.send(effect.bytes);
       case "disconnect":
         return this.#disconnect();
-      case "copyBegins":
-        return this.#copyBegins(effect.replId, effect.offset, effect.size);
-      case "copy":
+      case "rdbStart":
+        return this.#beginFullSync(effect.replId, effect.offset, effect.size);
+      case "rdbData":
         return this.#loader?.take(effect.bytes);
-      case "copyEnds":
+      case "rdbEnd":
         return this.#loader?.end();
       case "continues":
         return this.#continues(effect.replId);
@@ -322,7 +322,7 @@ export class ReplicationReplica {
     this.#connection = undefined;
   }
 
-  #copyBegins(replId: string | undefined, offset: number, size: number | undefined): void {
+  #beginFullSync(replId: string | undefined, offset: number, size: number | undefined): void {
     const { backlog } = this.host;
     const hasData = this.host.keys.total() > 0 || this.isInSync;
     const senderId = this.#masterId;
@@ -356,7 +356,7 @@ export class ReplicationReplica {
         backlog.restart(offset);
         this.#synced.forget();
         this.host.databases.settled();
-        this.host.persistence.keepCopy(!hasData);
+        this.host.persistence.persistFullSync(!hasData);
         this.feed({ type: "loaded" });
       },
       failed: (reason: string, hadReplaced: boolean): void => {
@@ -450,7 +450,7 @@ export class ReplicationReplica {
       client.onControlRecord = (text) => {
         const inSyncReplicas = parseInSyncReplicas(text);
         if (inSyncReplicas === undefined) this.host.importStaging.onControlRecord(client, text);
-        else this.inSyncReplicas = inSyncReplicas.copies === 0 ? undefined : inSyncReplicas;
+        else this.inSyncReplicas = inSyncReplicas.requiredAcks === 0 ? undefined : inSyncReplicas;
       };
       this.#client = client;
     }

@@ -228,9 +228,9 @@ export class NodeReplication implements Replication {
   get acked(): AckedWrites | undefined {
     const { inSyncReplicas, isInSync, isFenced } = this.replica;
     if (!this.isFollowing || inSyncReplicas === undefined) return undefined;
-    const { copies, epoch, sessions } = inSyncReplicas;
+    const { requiredAcks, epoch, sessions } = inSyncReplicas;
     const { replId } = this.history;
-    return { replId, epoch, copies, inSyncReplicas: [...sessions.keys()], isInSync, isFenced };
+    return { replId, epoch, requiredAcks, inSyncReplicas: [...sessions.keys()], isInSync, isFenced };
   }
 
   get isFailingOver(): boolean {
@@ -319,7 +319,7 @@ export class NodeReplication implements Replication {
       ["slave_read_repl_offset", this.offset],
       ["slave_repl_offset", this.offset],
     ];
-    const progress = machine.copyProgress;
+    const progress = machine.transferProgress;
     if (progress !== undefined) {
       const { received, total } = progress;
       fields.push(

@@ -35,7 +35,7 @@ export interface WriteAcksHost {
 
 export class WriteAcks implements OutputBuffer {
   /** How many replicas must have a write; 0 = its reply waits for none. */
-  #copies = 0;
+  #requiredAcks = 0;
   readonly #writes: CommitTracker;
   readonly #bufferedReplies = new BufferedReplies(() => this.#wake());
   #isWoken = false;
@@ -59,15 +59,15 @@ export class WriteAcks implements OutputBuffer {
       (id) => host.cluster?.isPossibleCandidate(id) === true,
       () => host.cluster?.state.myself.configEpoch ?? 0,
     );
-    this.#copies = config.number("cluster-write-acks");
-    if (this.#copies > 0) this.#shortSinceMs = nowMs();
-    clients.awaitReplicas(this.#copies > 0 ? this : undefined);
-    config.onChange("cluster-write-acks", (copies) => {
-      if (copies > 0 && !config.flag("cluster-enabled")) throw new ConfigError(ACKS_WITHOUT_CLUSTER);
-      if (this.#copies === 0) this.#writes.committedOffset = host.backlog.end; // nothing was promised so far
-      this.#copies = copies;
-      clients.awaitReplicas(copies > 0 ? this : undefined);
-      if (copies === 0) this.#release(Infinity);
+    this.#requiredAcks = config.number("cluster-write-acks");
+    if (this.#requiredAcks > 0) this.#shortSinceMs = nowMs();
+    clients.awaitReplicas(this.#requiredAcks > 0 ? this : undefined);
+    config.onChange("cluster-write-acks", (requiredAcks) => {
+      if (requiredAcks > 0 && !config.flag("cluster-enabled")) throw new ConfigError(ACKS_WITHOUT_CLUSTER);
+      if (this.#requiredAcks === 0) this.#writes.committedOffset = host.backlog.end; // nothing was promised so far
+      this.#requiredAcks = requiredAcks;
+      clients.awaitReplicas(requiredAcks > 0 ? this : undefined);
+      if (requiredAcks === 0) this.#release(Infinity);
       this.look();
     });
   }
@@ -89,9 +89,9 @@ export class WriteAcks implements OutputBuffer {
 
   /** Whether replicas have the stream up to there, as many as must. */
   isAcknowledged(offset: number): boolean {
-    if (this.#copies === 0) return true;
+    if (this.#requiredAcks === 0) return true;
     const having = this.master.followers.filter(({ ackOffset }) => ackOffset >= offset);
-    return having.length >= this.#copies && this.#writes.committedOffset >= offset;
+    return having.length >= this.#requiredAcks && this.#writes.committedOffset >= offset;
   }
 
   // --- Replies -------------------------------------------------------------------------------------------------
@@ -150,12 +150,12 @@ export class WriteAcks implements OutputBuffer {
 
   /** The stream has something else than a write from there to its end. */
   pass(from: number): void {
-    if (this.#copies > 0) this.#writes.pass(from, this.host.backlog.end);
+    if (this.#requiredAcks > 0) this.#writes.pass(from, this.host.backlog.end);
   }
 
   /** A replica has more. */
   acknowledged(link: ReplicaLink): void {
-    if (this.#copies === 0) return;
+    if (this.#requiredAcks === 0) return;
     if (!this.#writes.isNamed(link)) this.look();
     else this.#count();
   }
@@ -169,10 +169,10 @@ export class WriteAcks implements OutputBuffer {
   /** Replicas may have come or gone. To be called now and then too. */
   look(): void {
     const { backlog, changes, cluster, pauses } = this.host;
-    const isOff = this.#copies === 0 && this.inSyncReplicas === undefined && !this.hasTooFewReplicas;
+    const isOff = this.#requiredAcks === 0 && this.inSyncReplicas === undefined && !this.hasTooFewReplicas;
     if (isOff || !this.master.isLeading) return;
     const followers = this.master.followers;
-    const inSyncReplicas = this.#writes.choose(this.#copies, followers);
+    const inSyncReplicas = this.#writes.choose(this.#requiredAcks, followers);
     const mayAnnounce = followers.length > 0 && !pauses.areWritesPaused && !changes.isAmidUnit;
     // Were this process started anew, it would have to know whom to ask.
     if (inSyncReplicas !== undefined && mayAnnounce && cluster?.isOnDisk === true) {
@@ -190,11 +190,12 @@ export class WriteAcks implements OutputBuffer {
     const isResponsive = ({ ackAtMs }: ReplicaLink): boolean => nowMs() - ackAtMs <= timeoutMs + ACK_EVERY_MS;
     const wasShort = this.hasTooFewReplicas;
     const responsive = this.master.followers.filter(isResponsive);
-    if (this.#copies === 0 || this.#writes.suffice(this.#copies, responsive)) this.#shortSinceMs = undefined;
+    if (this.#requiredAcks === 0 || this.#writes.suffice(this.#requiredAcks, responsive))
+      this.#shortSinceMs = undefined;
     else this.#shortSinceMs ??= nowMs();
     const isLong = nowMs() - (this.#shortSinceMs ?? Infinity) > timeoutMs;
     const wasGivenUp = this.#isGivenUp;
-    this.#isGivenUp = this.#copies > 0 && !this.#isAllAcknowledged() && (wasGivenUp || isLong);
+    this.#isGivenUp = this.#requiredAcks > 0 && !this.#isAllAcknowledged() && (wasGivenUp || isLong);
     if (this.#isGivenUp && !wasGivenUp)
       this.#abandon(
         "too few replicas acknowledged the data that this client wrote or read (cluster-write-acks)",

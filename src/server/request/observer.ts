@@ -71,7 +71,7 @@ export class Observer implements Copyable {
     const { args, us } = client.keptRequest ?? { args: [], us: 0 };
     client.keptRequest = undefined;
     if (args.length > 0 && slowlog.concerns(us + moreUs))
-      slowlog.addCopied(args, us + moreUs, nowMs(), client.address, client.name);
+      slowlog.addTruncated(args, us + moreUs, nowMs(), client.address, client.name);
   }
 
   /** A request is about to run: one that calls others is shown to monitors before them. */

@@ -39,11 +39,11 @@ export class Slowlog implements SlowEntries {
   }
 
   add(args: Copyable, us: number, nowMs: number, address: string, clientName: string): void {
-    this.addCopied(abridged(args), us, nowMs, address, clientName);
+    this.addTruncated(abridged(args), us, nowMs, address, clientName);
   }
 
   /** @param args what `abridged` made of them */
-  addCopied(
+  addTruncated(
     args: readonly Uint8Array[],
     us: number,
     nowMs: number,

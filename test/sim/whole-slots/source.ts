@@ -29,7 +29,7 @@ export class MoveSource {
   /** Number of the latest connection attempt. Results of earlier attempts are ignored. */
   #attempt = 0;
   /** Snapshot keys that have not been sent yet. */
-  #copy: Sent[] = [];
+  #snapshot: Sent[] = [];
   /**
    * Writes and requests to send after the snapshot. Undefined before the snapshot is taken and after the
    * migration ends.
@@ -134,7 +134,7 @@ export class MoveSource {
           break;
         case "ended":
           this.#log = undefined;
-          this.#copy = [];
+          this.#snapshot = [];
           if (isMaster(node.machine.state.myself)) world.replication.note(node, { note: "staying", slots });
           break;
         default:
@@ -179,7 +179,7 @@ export class MoveSource {
     this.#log = [];
     for (const slot of this.slots) {
       for (const key of this.node.keys.in(slot))
-        this.#copy.push({ type: "key", slot, key, version: this.node.keys.get(slot, key)! });
+        this.#snapshot.push({ type: "key", slot, key, version: this.node.keys.get(slot, key)! });
     }
     this.#schedule(PACE_MS);
   }
@@ -201,7 +201,7 @@ export class MoveSource {
     if (link === undefined || this.#log === undefined || this.machine.phase === "doubting") return;
     if (!link.isFree) return this.#schedule(PACE_MS);
     this.machine.progressed(this.world.nowMs);
-    const piece = this.#copy.shift();
+    const piece = this.#snapshot.shift();
     if (piece !== undefined) {
       link.send(piece);
       return this.#schedule(PACE_MS);

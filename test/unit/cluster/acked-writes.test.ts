@@ -44,7 +44,7 @@ describe("a replica whose master has failed", () => {
     const acked = {
       replId: REPL_ID,
       epoch: 2,
-      copies: 1,
+      requiredAcks: 1,
       inSyncReplicas: [D, E],
       isInSync: true,
       isFenced: true,

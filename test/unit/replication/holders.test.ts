@@ -48,11 +48,15 @@ class Master {
 
 describe("the remark", () => {
   test("says who the holders are, and is read back", () => {
-    const holders = { copies: 2, epoch: 7, sessions: new Map([[idOf("a"), "12345678"]]) };
+    const holders = { requiredAcks: 2, epoch: 7, sessions: new Map([[idOf("a"), "12345678"]]) };
     const text = formatInSyncReplicas(holders);
     expect(text).toBe(`slotmesh:holders 2 7 ${idOf("a")}/12345678`);
     expect(parseInSyncReplicas(text)).toEqual(holders);
-    expect(parseInSyncReplicas("slotmesh:holders 0 7")).toEqual({ copies: 0, epoch: 7, sessions: new Map() });
+    expect(parseInSyncReplicas("slotmesh:holders 0 7")).toEqual({
+      requiredAcks: 0,
+      epoch: 7,
+      sessions: new Map(),
+    });
   });
 
   test.each([
@@ -138,7 +142,7 @@ describe("a write", () => {
   test("of a new master waits for those who could still be elected without it", () => {
     const master = new Master(idOf("a"));
     const names = ["a", "b", "c"].map((digit) => [idOf(digit), "0".repeat(8)] as const);
-    master.writes.onPromoted({ copies: 2, epoch: 7, sessions: new Map(names) }, 100);
+    master.writes.onPromoted({ requiredAcks: 2, epoch: 7, sessions: new Map(names) }, 100);
     master.end = 100;
     const [d, e] = [replica("d", 200), replica("e", 200)]; // the old master, and one that is new
     expect(master.choose(2, [d, e])).toBe("de");

@@ -77,9 +77,9 @@ function words(effects: readonly ReplicaEffect[]): string[] {
             .replace(/^\*\d+\r\n|\$\d+\r\n/g, "")
             .trim()
             .replace(/\r\n/g, " ")}`;
-        case "copyBegins":
+        case "rdbStart":
           return `copyBegins ${effect.replId} ${effect.offset} ${effect.size}`;
-        case "copy":
+        case "rdbData":
         case "stream":
           return `${effect.type} ${text(effect.bytes)}`;
         case "continues":
@@ -105,8 +105,8 @@ describe("a replica", () => {
     expect(bench.hear(`+FULLRESYNC ${ID} 77\r\n`)).toEqual([]);
     expect(bench.machine.state).toBe("sync");
     expect(bench.hear("\n\n$8\r\nREDI")).toEqual([`copyBegins ${ID} 77 8`, "copy REDI"]);
-    expect(bench.machine.copyProgress).toEqual({ received: 4, total: 8 });
-    expect(bench.hear("S010*1\r\n")).toEqual(["copy S010", "copyEnds"]);
+    expect(bench.machine.transferProgress).toEqual({ received: 4, total: 8 });
+    expect(bench.hear("S010*1\r\n")).toEqual(["copy S010", "rdbEnd"]);
     expect(bench.hear("more")).toEqual([]);
     bench.around.offset = 77;
     expect(bench.loaded()).toEqual(["send REPLCONF ACK 77", "stream *1\r\n", "stream more"]);
@@ -117,7 +117,7 @@ describe("a replica", () => {
     const bench = new Bench();
     bench.ask();
     const effects = bench.hear(`+FULLRESYNC ${ID} 0\r\n\n$EOF:${MARK}\r\nbody${MARK}`);
-    expect(effects).toEqual([`copyBegins ${ID} 0 undefined`, "copy body", "copyEnds"]);
+    expect(effects).toEqual([`copyBegins ${ID} 0 undefined`, "copy body", "rdbEnd"]);
     expect(bench.loaded()).toEqual(["send REPLCONF ACK 0"]);
   });
 
@@ -208,7 +208,7 @@ describe("a replica", () => {
     const bench = new Bench();
     bench.ask();
     expect(bench.hear("-ERR unknown command 'PSYNC'\r\n")).toEqual(["send SYNC"]);
-    expect(bench.hear("$2\r\nxy")).toEqual(["copyBegins undefined 0 2", "copy xy", "copyEnds"]);
+    expect(bench.hear("$2\r\nxy")).toEqual(["copyBegins undefined 0 2", "copy xy", "rdbEnd"]);
   });
 
   test("acknowledges each second and when asked", () => {

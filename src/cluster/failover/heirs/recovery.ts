@@ -54,9 +54,9 @@ const hasMore = (a: ReplicaStatus, b: ReplicaStatus): boolean =>
  */
 export function answerMaster(step: StepContext, sender: ClusterNode, question: string): void {
   const { state } = step;
-  const { acked, isLoadingCopy, masterLinkUp } = state.replication;
+  const { acked, isLoadingFullSync, masterLinkUp } = state.replication;
   const master = state.masterOf(state.myself);
-  if (master === undefined || isLoadingCopy === true) return;
+  if (master === undefined || isLoadingFullSync === true) return;
   if (master === sender) return sendStatus(step, sender, question, acked);
   // The sender asks the replicas of every master without slots, because it may have replaced one of them. If
   // this replica's master is simply a new, empty master, reply that there is no data from the sender.

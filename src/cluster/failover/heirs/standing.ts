@@ -102,13 +102,13 @@ interface Asked {
   readonly someCount: number;
 }
 
-function whomToAsk(state: ClusterState, { inSyncReplicas, copies }: AckedWrites): Asked {
+function whomToAsk(state: ClusterState, { inSyncReplicas, requiredAcks }: AckedWrites): Asked {
   const isOther = (id: NodeId): boolean => id !== state.myself.id;
   const compared = chosenAmong(state);
   if (compared !== undefined) return { each: compared.filter(isOther), some: [], someCount: 0 };
   const siblings = inSyncReplicas.filter(isOther);
   const someCount =
-    Math.max(1, inSyncReplicas.length - copies + 1) - (inSyncReplicas.length - siblings.length);
+    Math.max(1, inSyncReplicas.length - requiredAcks + 1) - (inSyncReplicas.length - siblings.length);
   // Also ask competing candidates that are not listed as in sync. One of them may have replaced the master
   // and acknowledged writes of its own.
   const each = competingCandidatesOf(state).filter((id) => !siblings.includes(id));

@@ -1,7 +1,7 @@
 // A node that takes another's place, or comes back, deletes the keys of slots that were handed over meanwhile.
 import { expect, test } from "bun:test";
 import { ExportTracker } from "../../../../src/server/migration/departures.ts";
-import { ReplicaCopy } from "../../../../src/server/replication/replica-copy.ts";
+import { FullSync } from "../../../../src/server/replication/replica-copy.ts";
 import { ReplicaLoader } from "../../../../src/server/replication/replica-loader.ts";
 import { streamTo } from "../../../support/arriving.ts";
 import { fileScope } from "../../../support/cleanup.ts";
@@ -59,7 +59,7 @@ test("a replica that gets a copy knows which slots are leaving, and forgets what
   replica.exportTracker.leaving([5], TARGET);
   const [replId, mark] = ["1".repeat(40), "2".repeat(40)];
   const origin = { replId, mark, offset: 0, database: 0, createdAtMs: 0, source: master.snapshots.source };
-  const copy = new ReplicaCopy(master, { ...origin, inSyncReplicas: undefined });
+  const copy = new FullSync(master, { ...origin, inSyncReplicas: undefined });
   const reader = copy.bytes.open("test", 0)!;
   copy.snapshot.complete();
   const failed = (reason: string): never => {

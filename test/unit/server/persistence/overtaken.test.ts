@@ -110,7 +110,7 @@ test.each(["FLUSHDB", "FLUSHALL"])(
   "%s of many keys has the file of a master's copy made anew",
   async (how) => {
     const { node, peer } = filled(200_000, { save: "" }, true);
-    node.persistence.keepCopy(false);
+    node.persistence.persistFullSync(false);
     expect(peer.ask(how)).toBe("+OK\r\n");
     peer.ask("SET", "after", "1");
     node.cron.run();

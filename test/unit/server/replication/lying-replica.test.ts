@@ -148,13 +148,13 @@ test("a master outlives the lies of replicas", async () => {
         expect(writer.ask("PING")).toBe("+PONG\r\n");
         if (random.chance(0.3)) await turn();
       }
-      expect(node.replication.master.copyBytes).toBeLessThan(40 << 20);
+      expect(node.replication.master.fullSyncBytes).toBeLessThan(40 << 20);
       for (const { ackOffset } of node.replication.master.replicas)
         expect(ackOffset).toBeLessThanOrEqual(node.backlog.end);
       for (const peer of peers) peer.close();
       await turn();
       expect(node.replication.master.replicas).toEqual([]);
-      expect(node.replication.master.copyBytes).toBe(0);
+      expect(node.replication.master.fullSyncBytes).toBe(0);
       expect([...node.clients.all()].length).toBe(1);
       setSystemTime();
       node.config.set([["repl-diskless-sync-delay", "0"]]);

@@ -5,7 +5,7 @@ import { rmSync } from "node:fs";
 import { RdbReader } from "../../../../src/rdb/reader.ts";
 import type { Node } from "../../../../src/server/node/node.ts";
 import { codecOf } from "../../../../src/rdb/keyspace-sink.ts";
-import { COPY_WINDOW } from "../../../../src/server/replication/replica-copy.ts";
+import { FULL_SYNC_WINDOW_BYTES } from "../../../../src/server/replication/replica-copy.ts";
 import { BYTES_PER_ITERATION } from "../../../../src/server/replication/master.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
@@ -112,7 +112,7 @@ test("twenty that ask and do not read cost a window, and no turn more than its s
   const peers = Array.from({ length: 20 }, (_, i) => replica(node, { ...asked[i % 3], reads: false }));
   const most = await quiet(node, peers);
   expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 20 * 65536);
-  expect(node.replication.master.copyBytes).toBeLessThan(COPY_WINDOW + (2 << 20));
+  expect(node.replication.master.fullSyncBytes).toBeLessThan(FULL_SYNC_WINDOW_BYTES + (2 << 20));
   for (const { queuedBytes } of peers) expect(queuedBytes).toBeLessThanOrEqual(2 * 65536);
   // As much was serialised as the window holds, once: a quarter of the values.
   expect(piecesOf(node)).toBeLessThan(300);
@@ -120,7 +120,7 @@ test("twenty that ask and do not read cost a window, and no turn more than its s
   later(node, 1);
   later(node, 62_000);
   expect(peers.every(({ isClosed }) => isClosed)).toBe(true);
-  expect(node.replication.master.copyBytes).toBe(0);
+  expect(node.replication.master.fullSyncBytes).toBe(0);
   expect(node.snapshots.source.databases()).toEqual([0]);
 }, 60_000);
 
@@ -138,7 +138,7 @@ test("who reads is not held up by those who do not, and all read the same", asyn
   expect(read(node, sent[0] as string).keys).toBe(240);
   expect(read(node, sent[0] as string).line).toMatch(/^\+FULLRESYNC [0-9a-f]{40} \d+$/);
   expect(new Set(sent).size).toBe(1);
-  expect(node.replication.master.copyBytes).toBeLessThan(26 << 20); // once, for those who lag
+  expect(node.replication.master.fullSyncBytes).toBeLessThan(26 << 20); // once, for those who lag
 }, 60_000);
 
 test("one that lags beyond the limit of replicas is closed, and the memory given back", async () => {
@@ -152,7 +152,7 @@ test("one that lags beyond the limit of replicas is closed, and the memory given
   expect(read(node, reader.taken()).keys).toBe(240);
   later(node, 100);
   expect([stuck.isClosed, reader.isClosed]).toEqual([true, false]);
-  expect(node.replication.master.copyBytes).toBe(0);
+  expect(node.replication.master.fullSyncBytes).toBe(0);
 }, 60_000);
 
 test("who comes when the beginning is gone has the next copy, with what was written since", async () => {
@@ -225,7 +225,7 @@ test("replicas of small data share a copy as long as anybody has not taken it", 
   await turn();
   expect(node.replication.master.replicas.at(-1)?.phase).toBe("online");
   expect(late.taken()).toEndWith("$9\r\nmeanwhile\r\n$1\r\n1\r\n");
-  expect(node.replication.master.copyBytes).toBeLessThan(4 << 20);
+  expect(node.replication.master.fullSyncBytes).toBeLessThan(4 << 20);
 });
 
 test("those that must know the size share a file", async () => {
@@ -236,7 +236,7 @@ test("those that must know the size share a file", async () => {
   const most = await quiet(node, all);
   expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 12 * 65536);
   expect(piecesOf(node)).toBe(200);
-  expect(node.replication.master.copyBytes).toBeLessThan(3 << 20);
+  expect(node.replication.master.fullSyncBytes).toBeLessThan(3 << 20);
   for (const [i, peer] of all.entries()) {
     if (i % 2 === 0) expect(read(node, peer.taken()).keys).toBe(200);
     else expect(peer.queuedBytes).toBeLessThanOrEqual(2 * 65536);
@@ -252,12 +252,12 @@ test("a copy whose file the disk refuses to one replica is not kept for it", asy
   let most = 0;
   for (let i = 0; i < 400; i++) {
     await turn();
-    most = Math.max(most, node.replication.master.copyBytes);
+    most = Math.max(most, node.replication.master.fullSyncBytes);
   }
   await quiet(node, [reader]);
   expect(refused.isClosed).toBe(true);
   expect(read(node, reader.taken()).keys).toBe(400);
-  expect(most).toBeLessThan(COPY_WINDOW + (1 << 20));
+  expect(most).toBeLessThan(FULL_SYNC_WINDOW_BYTES + (1 << 20));
 }, 60_000);
 
 test("a write meanwhile leaves the copy as of its cut, and follows it", async () => {
@@ -330,6 +330,6 @@ test("a copy nobody wants any more ends, and so does a wait for one", async () =
   await quiet(node, [late]);
   expect(read(node, late.taken()).keys).toBe(240);
   late.close();
-  expect(node.replication.master.copyBytes).toBe(0);
+  expect(node.replication.master.fullSyncBytes).toBe(0);
   expect(node.gates.closed & 256).toBe(0); // writes pass no snapshot
 }, 60_000);

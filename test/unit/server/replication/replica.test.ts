@@ -32,7 +32,7 @@ test.each([
   });
   const node = bareNode(scope);
   const stillToCome = (): number =>
-    whole.length - (node.replication.replica.machine.copyProgress?.received ?? 0);
+    whole.length - (node.replication.replica.machine.transferProgress?.received ?? 0);
   node.replication.follow("127.0.0.1", master.port);
   await eventually(() => stillToCome() === 10, 5000, "the copy has come but for its end");
   // A small one is put in place in one go: until then nobody finds the node loading.
