@@ -50,7 +50,7 @@ export { rdbCheckPayload, rdbDump } from "./rdb/payload";
 export {
   rdbSlotClose,
   rdbSlotEnd,
-  rdbSlotFollow,
+  rdbSlotSetDatabase,
   rdbSlotKey,
   rdbSlotLong,
   rdbSlotMore,

@@ -7,9 +7,9 @@
 import { free } from "../heap/heap";
 import { ID_BYTES, INNER_CELL, IdNode, IdTree } from "./idtree";
 
-const LEADS: u32 = 0x8000;
+const HAS_LISTPACKS: u32 = 0x8000;
 /** Payload size in bytes of a leaf cell that points to a listpack. */
-export const LEADING: u32 = INNER_CELL - ID_BYTES;
+export const INDEX_PAYLOAD_BYTES: u32 = INNER_CELL - ID_BYTES;
 
 let parts: usize = 0;
 /** Temporary tree header for the subtree being freed. */
@@ -22,8 +22,8 @@ export function hasLeftParts(): bool {
 
 /** Queues a subtree that has been detached from `tree` to be freed later. */
 export function leaveNode(tree: usize, node: usize, height: u32): void {
-  const leads = IdTree.cellBytes(tree) == INNER_CELL;
-  store<u16>(node, <u16>(leads ? height | LEADS : height), 2);
+  const hasListpacks = IdTree.cellBytes(tree) == INNER_CELL;
+  store<u16>(node, <u16>(hasListpacks ? height | HAS_LISTPACKS : height), 2);
   store<u32>(node, <u32>parts, 4);
   parts = node;
 }
@@ -40,8 +40,8 @@ export function releaseParts(budget: i32): i32 {
     const part = parts;
     const shape = load<u16>(part, 2);
     const next = load<u32>(part, 4);
-    IdTree.init(PART, (shape & LEADS) != 0 ? LEADING : 0);
-    IdTree.setRoot(PART, part, shape & (LEADS - 1));
+    IdTree.init(PART, (shape & HAS_LISTPACKS) != 0 ? INDEX_PAYLOAD_BYTES : 0);
+    IdTree.setRoot(PART, part, shape & (HAS_LISTPACKS - 1));
     left = releaseIds(PART, left);
     if (IdTree.root(PART) == 0) parts = next;
   }

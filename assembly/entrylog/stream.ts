@@ -22,7 +22,7 @@
 //
 //     clone:      address of this consumer's copy; valid only while the group is being copied
 import { IdTree } from "./idtree";
-import { LEADING } from "./idrelease";
+import { INDEX_PAYLOAD_BYTES } from "./idrelease";
 
 export const STREAM_BYTES: u32 = 88;
 const GROUPS: usize = 12;
@@ -40,7 +40,7 @@ export abstract class Stream {
   /** Initializes the STREAM_BYTES at `stream` as an empty stream. */
   static init(stream: usize): void {
     memory.fill(stream, 0, STREAM_BYTES);
-    IdTree.init(stream, LEADING);
+    IdTree.init(stream, INDEX_PAYLOAD_BYTES);
   }
   @inline static index(stream: usize): usize {
     return stream;

@@ -163,7 +163,7 @@ export function rdbSlotLong(writer: usize, key: usize, length: u32, enough: u32)
 }
 
 /** Points the writer at another database index, after its database has been swapped. */
-export function rdbSlotFollow(writer: usize, database: u32): void {
+export function rdbSlotSetDatabase(writer: usize, database: u32): void {
   store<u32>(writer, database);
 }
 

@@ -13,7 +13,7 @@ import { broadcastPong } from "./gossip/heartbeats.ts";
 import { noteLost, noteReplaced } from "./lost-slots.ts";
 import { addFlags, dropFlags, isMaster, isReplica, setAddress, type ClusterNode } from "./node.ts";
 import { senderAddress } from "./links.ts";
-import { becomeReplicaOf, followMaster, followMastersMaster } from "./roles.ts";
+import { becomeReplicaOf, replicateFromMaster, replicateFromGrandmaster } from "./roles.ts";
 import { adoptSlots } from "./slot-table.ts";
 import { keepsKeys } from "./solo.ts";
 import { checkClaims, markDeparted, openImport } from "./stale-keys.ts";
@@ -62,7 +62,7 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   const isPromotedReplica = state.isOfOurShard(sender);
   applyRole(step, sender, header);
   if (isPromotedReplica) noteMemberRole(step, sender);
-  followMastersMaster(step, isPromotedReplica);
+  replicateFromGrandmaster(step, isPromotedReplica);
   const seat = state.mastersSeat(sender);
   if (seat !== undefined && !hasSlots(seat, header.slots)) {
     if (isMaster(sender)) takeClaim(step, sender, header.configEpoch, header.slots, isPromotedReplica);
@@ -360,6 +360,6 @@ export function updateAddress(step: StepContext, sender: ClusterNode, link: Link
   step.saveSoon();
   step.noteTopology();
   if (!isReached) step.openLink(sender);
-  if (step.state.masterOf(step.state.myself) === sender) followMaster(step);
+  if (step.state.masterOf(step.state.myself) === sender) replicateFromMaster(step);
   return true;
 }

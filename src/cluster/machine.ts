@@ -57,7 +57,7 @@ import { handlePacket } from "./packets.ts";
 import { intern } from "./interning.ts";
 import { addSubscription } from "./bus/publications.ts";
 import type { Answer, ClusterRequest } from "./requests/request.ts";
-import { followMaster } from "./roles.ts";
+import { replicateFromMaster } from "./roles.ts";
 import { RouteTable } from "./route.ts";
 import { slotsIn } from "./bus/slot-bitmap.ts";
 import { isAlone, settleSlotsWithKeys, settleWhenDue } from "./solo.ts";
@@ -170,7 +170,7 @@ class Machine implements ClusterMachine {
         if (hadReplied) this.#step.openLink(node);
         else connectOrWait(this.#step, node);
       }
-      followMaster(this.#step);
+      replicateFromMaster(this.#step);
       if (this.state.recovery !== undefined)
         this.#step.log(
           "notice",

@@ -44,8 +44,8 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   const sharesHistory =
     isPromotedReplica && state.replication.acked?.inSyncReplicas.includes(master.id) !== false;
   if (!sharesHistory) state.replication = NOTHING_REPLICATED;
-  step.followed = undefined;
-  followMaster(step, sharesHistory);
+  step.replicationTarget = undefined;
+  replicateFromMaster(step, sharesHistory);
   step.saveNow();
   step.noteTopology();
   step.notes.announceLater = true;
@@ -55,14 +55,14 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
  * Starts replicating from this node's master once its address is known, and again whenever the address
  * changes.
  */
-export function followMaster(step: StepContext, sharesHistory = true): void {
+export function replicateFromMaster(step: StepContext, sharesHistory = true): void {
   const { state } = step;
   const { myself } = state;
   const master = isMaster(myself) ? undefined : state.masterOf(myself);
   if (master === undefined || master.ip === "" || master.port === 0) return;
   const target = `${master.id} ${master.ip} ${master.port}`;
-  if (step.followed === target) return;
-  step.followed = target;
+  if (step.replicationTarget === target) return;
+  step.replicationTarget = target;
   step.do({ type: "replicateFrom", node: master.id, ip: master.ip, port: master.port, sharesHistory });
 }
 
@@ -70,7 +70,7 @@ export function followMaster(step: StepContext, sharesHistory = true): void {
 export function becomeMaster(step: StepContext): void {
   const { state } = step;
   if (!state.turnIntoMaster(state.myself)) return;
-  step.followed = undefined;
+  step.replicationTarget = undefined;
   state.shardChange = undefined;
   releaseWinner(step, state.myself.id);
   step.do({ type: "promote" });
@@ -84,7 +84,7 @@ export function becomeMaster(step: StepContext): void {
  * replicas.
  * @param isPromotedReplica see `becomeReplicaOf`
  */
-export function followMastersMaster(step: StepContext, isPromotedReplica = false): void {
+export function replicateFromGrandmaster(step: StepContext, isPromotedReplica = false): void {
   const { state } = step;
   const master = isMaster(state.myself) ? undefined : state.masterOf(state.myself);
   if (master === undefined || isMaster(master)) return;

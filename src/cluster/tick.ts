@@ -13,7 +13,7 @@ import { driveManual, pingSuccessor } from "./failover/manual-failover.ts";
 import { hasNoAddress, isInHandshake, isReplica, isSuspectedOrFailed, type ClusterNode } from "./node.ts";
 import { endAnswers } from "./bus/publications.ts";
 import { moveToOrphan } from "./failover/replica-migration.ts";
-import { followMaster, followMastersMaster } from "./roles.ts";
+import { replicateFromMaster, replicateFromGrandmaster } from "./roles.ts";
 import { type ClusterState, isForeign } from "./state.ts";
 import type { StepContext } from "./turn.ts";
 
@@ -34,8 +34,8 @@ export function tick(step: StepContext, tickNumber: number): void {
   inquire(step);
   recover(step);
   if (isReplica(step.state.myself)) {
-    followMastersMaster(step);
-    followMaster(step);
+    replicateFromGrandmaster(step);
+    replicateFromMaster(step);
   }
   if (isSecondOver) moveToOrphan(step);
   deleteLostKeys(step);

@@ -61,7 +61,7 @@ export class StepContext {
   /** Number of unsolicited PONGs that may still be sent before the next tick. */
   allowance = UNASKED_PER_TICK;
   /** Target of the last `replicateFrom` effect. The effect is emitted again only if the target changes. */
-  followed: string | undefined;
+  replicationTarget: string | undefined;
   /** Cached list of the PFAIL nodes to include in gossip; undefined = must be recomputed. */
   suspects: readonly ClusterNode[] | undefined;
   /** Set once the current step has taken a checkpoint. */
@@ -133,12 +133,12 @@ export class StepContext {
   }
 
   #remember(scope: "everything" | "slot", putBack: () => void): void {
-    const { followed, venture } = this;
+    const { replicationTarget, venture } = this;
     const { announce } = this.notes;
     const undo = (): void => {
       putBack();
       venture?.undo();
-      this.followed = followed;
+      this.replicationTarget = replicationTarget;
       this.notes.announce = announce;
       this.noteTopology();
       this.saveSoon();

@@ -266,8 +266,8 @@ export interface FailoverRequest {
 export interface Replication {
   readonly role: Role;
   /** Starts replicating from the given master. Returns false if this server already replicates from it. */
-  follow(host: string, port: number): boolean;
-  followNobody(): void;
+  replicateFrom(host: string, port: number): boolean;
+  promote(): void;
   /** True while FAILOVER is in progress. REPLICAOF is rejected during that time. */
   readonly isFailingOver: boolean;
   /**

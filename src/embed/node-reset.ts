@@ -155,7 +155,7 @@ export function flushData(node: Node): void {
         databases.discard(false);
         databases.settled();
         node.persistence.saveFlushed(0);
-      } else if (!node.replication.isFollowing) {
+      } else if (!node.replication.isReplicating) {
         // Delete the functions first, because FLUSHALL saves a snapshot.
         functions.clear();
         changes.propagate(0, ["FUNCTION", "FLUSH"]);

@@ -48,21 +48,22 @@ export async function startWatched(
   const { masters, replicas, sentinels: count, timeoutMs, config = {}, onCrash, port } = options;
   const deadlineMs = nowMs() + timeoutMs;
   const shared = forReplication(config);
-  const start = async (i: number, follows?: EmbeddedNode): Promise<EmbeddedNode> => {
-    const replicaof = follows === undefined ? {} : { replicaof: [follows.host, follows.port] };
+  const start = async (i: number, master?: EmbeddedNode): Promise<EmbeddedNode> => {
+    const replicaof = master === undefined ? {} : { replicaof: [master.host, master.port] };
     const directives = { ...shared, "cluster-enabled": false, ...replicaof };
     const own = port === undefined ? undefined : port + i;
     const node = await startNode({ port: own, dir: dirs[i], isTemporary: true, config: directives, onCrash });
     nodes.push(node);
     return node;
   };
-  const leading: EmbeddedNode[] = [];
-  for (let i = 0; i < masters; i++) leading.push(await start(i));
-  const following: EmbeddedNode[] = [];
-  for (let i = 0; i < masters * replicas; i++) following.push(await start(masters + i, leading[i % masters]));
-  await Promise.all(following.map((node) => untilLinked(node, deadlineMs)));
+  const masterNodes: EmbeddedNode[] = [];
+  for (let i = 0; i < masters; i++) masterNodes.push(await start(i));
+  const replicaNodes: EmbeddedNode[] = [];
+  for (let i = 0; i < masters * replicas; i++)
+    replicaNodes.push(await start(masters + i, masterNodes[i % masters]));
+  await Promise.all(replicaNodes.map((node) => untilLinked(node, deadlineMs)));
 
-  const watched = leading.map(({ host, port: own, password: secret }, i) => ({
+  const watched = masterNodes.map(({ host, port: own, password: secret }, i) => ({
     name: masterName(i),
     host,
     port: own,
@@ -89,10 +90,11 @@ export async function startWatched(
   } finally {
     for (const link of links) link.close();
   }
-  const replicasOf = (master: number): EmbeddedNode[] => following.filter((_, i) => i % masters === master);
+  const replicasOf = (master: number): EmbeddedNode[] =>
+    replicaNodes.filter((_, i) => i % masters === master);
   return {
     sentinels: sentinels.map(createNodeHandle),
-    masters: leading.map((node, i) => createMasterHandle(masterName(i), node, replicasOf(i))),
+    masters: masterNodes.map((node, i) => createMasterHandle(masterName(i), node, replicasOf(i))),
   };
 }
 

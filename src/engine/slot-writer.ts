@@ -71,8 +71,8 @@ export class SlotWriter {
   }
 
   /** Updates the database number after the slot's keys have moved, for example by SWAPDB. */
-  follow(database: number): void {
-    this.memory.wasm.rdbSlotFollow(this.#writer, database);
+  setDatabase(database: number): void {
+    this.memory.wasm.rdbSlotSetDatabase(this.#writer, database);
   }
 
   /** Skips all unwritten keys. A partly written value is still completed. */

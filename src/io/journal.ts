@@ -30,8 +30,8 @@ export function readJournal(path: string, text: string): string | undefined {
   if (!exists(journal)) return undefined;
   refuseSpecialFile(journal); // reading a pipe would block until it has a writer
   const bytes = attempt(journal, () => readFileSync(journal));
-  const [head, follows, expected, length] = HEAD.exec(bytes.toString("latin1", 0, 100)) ?? [];
-  if (head === undefined || follows !== hashOf(text)) return undefined;
+  const [head, baseHash, expected, length] = HEAD.exec(bytes.toString("latin1", 0, 100)) ?? [];
+  if (head === undefined || baseHash !== hashOf(text)) return undefined;
   const end = head.length + Number(length);
   if (end > bytes.length) return undefined;
   const newest = bytes.toString("utf8", head.length, end);
@@ -44,8 +44,8 @@ export class Journal implements Resource {
   /**
    * Cached content of the main file and its hash. Thousands of records may be written for the same content.
    */
-  #follows: string | undefined;
-  #followsHash = "";
+  #baseText: string | undefined;
+  #baseHash = "";
   /** Reusable buffer for building records. */
   #record = Buffer.alloc(0);
   /** True if the journal has no record. Undefined while unknown: an earlier process may have left one. */
@@ -59,10 +59,10 @@ export class Journal implements Resource {
    * DiskError.
    * @param baseText content of the main file
    */
-  prepare(follows: string): void {
-    if (follows !== this.#follows) {
-      this.#follows = follows;
-      this.#followsHash = hashOf(follows);
+  prepare(baseText: string): void {
+    if (baseText !== this.#baseText) {
+      this.#baseText = baseText;
+      this.#baseHash = hashOf(baseText);
     }
     this.#open();
   }
@@ -71,14 +71,14 @@ export class Journal implements Resource {
    * Records `text` as the latest content. Throws DiskError.
    * @param baseText content of the main file
    */
-  write(text: string, follows: string): void {
-    this.prepare(follows);
+  write(text: string, baseText: string): void {
+    this.prepare(baseText);
     this.#isClear = false;
     const longest = HEAD_BYTES + 3 * text.length; // UTF-8 needs at most 3 bytes per UTF-16 code unit
     if (this.#record.length < longest) this.#record = Buffer.alloc(2 * longest);
     const record = this.#record;
     const length = record.write(text, HEAD_BYTES);
-    record.write(`${this.#followsHash} ${hashOf(text)} ${String(length).padStart(10, "0")}\n`, 0, "latin1");
+    record.write(`${this.#baseHash} ${hashOf(text)} ${String(length).padStart(10, "0")}\n`, 0, "latin1");
     this.#put(record, HEAD_BYTES + length);
   }
 

@@ -22,7 +22,7 @@ export type ImportEvent =
   | { readonly type: "marked"; readonly mark: number }
   | { readonly type: "takeRequested"; readonly epoch: number }
   /** The replicas have reached the offset of the `waitForReplicas` effect, or the wait has timed out. */
-  | { readonly type: "followed" }
+  | { readonly type: "replicasCaughtUp" }
   /**
    * The cluster state machine's response to `reserve`. `epoch` is undefined if the masters have not voted
    * yet.
@@ -50,7 +50,7 @@ export type ImportEffect =
   /** Send a reply line to the source. `line` has no line ending. */
   | { readonly type: "send"; readonly line: string }
   /** Wait until the replicas have reached the current replication offset. */
-  | { readonly type: "follow"; readonly withinMs: number }
+  | { readonly type: "waitForReplicas"; readonly withinMs: number }
   /** Ask the cluster state machine to reserve an epoch for the ownership transfer. */
   | { readonly type: "reserve" }
   /** Ask the cluster state machine to take ownership of the slots. */
@@ -61,7 +61,7 @@ export type ImportEffect =
   | { readonly type: "ended" };
 
 /** Timeouts for lagging replicas. The shorter one applies while the slots are paused. */
-const FOLLOW_MS = 1000;
+const REPLICA_TIMEOUT_MS = 1000;
 const PAUSED_REPLICA_TIMEOUT_MS = 100;
 /** The import is aborted if the source sends nothing for this long. */
 const SILENCE_MS = 10_000;
@@ -116,14 +116,14 @@ export class SlotImport {
         this.phase = "following";
         return;
       case "marked":
-        return this.#await({ mark: event.mark }, FOLLOW_MS);
+        return this.#await({ mark: event.mark }, REPLICA_TIMEOUT_MS);
       case "takeRequested":
         if (this.#isLate(nowMs)) return;
         this.phase = "taking";
         this.#epoch = event.epoch;
         return this.#await({ epoch: event.epoch }, PAUSED_REPLICA_TIMEOUT_MS);
-      case "followed":
-        return this.#followed(nowMs);
+      case "replicasCaughtUp":
+        return this.#onReplicasCaughtUp(nowMs);
       case "reserved":
         return this.#reserved(event.epoch, nowMs);
       case "lagging":
@@ -151,10 +151,10 @@ export class SlotImport {
 
   #await(awaited: { readonly mark: number } | { readonly epoch: number }, withinMs: number): void {
     this.#awaited = awaited;
-    this.#effects.push({ type: "follow", withinMs });
+    this.#effects.push({ type: "waitForReplicas", withinMs });
   }
 
-  #followed(nowMs: number): void {
+  #onReplicasCaughtUp(nowMs: number): void {
     const awaited = this.#awaited;
     this.#awaited = undefined;
     if (awaited === undefined) return;
@@ -185,7 +185,10 @@ export class SlotImport {
   #goOnWaiting(nowMs: number): void {
     const awaited = this.#awaited;
     if (awaited === undefined || ("epoch" in awaited && this.#isLate(nowMs))) return;
-    this.#effects.push({ type: "send", line: "" }, { type: "follow", withinMs: PAUSED_REPLICA_TIMEOUT_MS });
+    this.#effects.push(
+      { type: "send", line: "" },
+      { type: "waitForReplicas", withinMs: PAUSED_REPLICA_TIMEOUT_MS },
+    );
   }
 
   #isLate(nowMs: number): boolean {

@@ -46,7 +46,7 @@ export interface SlotSource {
   /** Starts writing a large value out of order and returns its first chunk. */
   long(key: Uint8Array): Uint8Array;
   /** Updates the database number after the slot's keys have moved, for example by SWAPDB. */
-  follow(database: number): void;
+  setDatabase(database: number): void;
   /** Skips all unwritten keys. A partly written value is still completed. */
   end(): void;
   close(): void;
@@ -167,7 +167,7 @@ export class Snapshot {
       const { places, open } = remaining;
       remaining.current = placeOf(remaining.current);
       for (let slot = 0; slot < SLOT_COUNT; slot++) places[slot] = placeOf(places[slot]!);
-      for (const [slot, source] of open) source.follow(places[slot]!);
+      for (const [slot, source] of open) source.setDatabase(places[slot]!);
     }
   }
 
@@ -177,7 +177,7 @@ export class Snapshot {
       const { places, open } = remaining;
       if (places[slot] === from) {
         places[slot] = to;
-        open.get(slot)?.follow(to);
+        open.get(slot)?.setDatabase(to);
       } else if (places[slot] === to) this.#end(remaining, slot); // the incoming keys are written under their original database, or not at all
     }
   }

@@ -7,11 +7,11 @@ import { RecordStream } from "../log/record-stream.ts";
 export class Backlog extends RecordStream {
   readonly audience = "replicas";
   /** True on a replica: the backlog contains the master's stream and accepts no local records. */
-  isFollowing = false;
+  isReplicating = false;
   readonly wantsMessages = true;
 
   get wantsRecords(): boolean {
-    return !this.isFollowing && this.wanted;
+    return !this.isReplicating && this.wanted;
   }
 
   /** Appends bytes received from the master, unchanged. */

@@ -85,7 +85,7 @@ export function parseInSyncReplicas(text: string): InSyncReplicas | undefined {
  * A replica that receives the replication stream. The object's identity is stable for the lifetime of the
  * connection.
  */
-export interface Follower {
+export interface ConnectedReplica {
   readonly member: Member | undefined;
   /** Replication offset that the replica has acknowledged. */
   readonly ackOffset: number;
@@ -109,7 +109,7 @@ export class CommitTracker {
   #inSyncReplicas = NOBODY;
   #former: Former[] = [];
   /** Replicas that a control record has listed since they connected. */
-  readonly #named = new WeakSet<Follower>();
+  readonly #named = new WeakSet<ConnectedReplica>();
 
   /**
    * @param ownId returns this node's ID; a promoted replica is itself a member of the set that its old master
@@ -139,8 +139,8 @@ export class CommitTracker {
     return this.#inSyncReplicas.requiredAcks > 0 ? this.#inSyncReplicas : undefined;
   }
 
-  isNamed(follower: Follower): boolean {
-    return this.#named.has(follower);
+  isNamed(replica: ConnectedReplica): boolean {
+    return this.#named.has(replica);
   }
 
   /**
@@ -149,8 +149,8 @@ export class CommitTracker {
    * @returns the new set, or undefined if it is unchanged. The caller appends it to the stream and then calls
    * `onAnnounced`.
    */
-  choose(requiredAcks: number, followers: readonly Follower[]): InSyncReplicas | undefined {
-    const present = followers.filter(({ member }) => member !== undefined);
+  choose(requiredAcks: number, replicas: readonly ConnectedReplica[]): InSyncReplicas | undefined {
+    const present = replicas.filter(({ member }) => member !== undefined);
     const sessions = new Map(present.map(({ member }) => [member!.id, member!.session]));
     const old = this.#inSyncReplicas;
     if (sessions.size < requiredAcks)
@@ -158,7 +158,7 @@ export class CommitTracker {
     const isSame =
       requiredAcks === old.requiredAcks &&
       sessions.size === old.sessions.size &&
-      present.every((follower) => this.#named.has(follower));
+      present.every((replica) => this.#named.has(replica));
     if (isSame || (requiredAcks === 0 && old.requiredAcks === 0)) return undefined;
     return { requiredAcks, epoch: this.epoch(), sessions };
   }
@@ -167,11 +167,11 @@ export class CommitTracker {
    * Records that a new set was appended to the stream.
    * @param end offset of the end of the control record
    */
-  named(inSyncReplicas: InSyncReplicas, followers: readonly Follower[], end: number): void {
+  named(inSyncReplicas: InSyncReplicas, replicas: readonly ConnectedReplica[], end: number): void {
     if (this.#inSyncReplicas.requiredAcks > 0)
       this.#former.push({ inSyncReplicas: this.#inSyncReplicas, until: end });
     this.#inSyncReplicas = inSyncReplicas;
-    for (const follower of followers) this.#named.add(follower);
+    for (const replica of replicas) this.#named.add(replica);
   }
 
   /**
@@ -190,11 +190,11 @@ export class CommitTracker {
   }
 
   /** Recomputes the committed offset. Returns true if it advanced. */
-  count(followers: readonly Follower[]): boolean {
-    this.#former = this.#former.filter((former) => !this.#isOver(former, followers));
+  count(replicas: readonly ConnectedReplica[]): boolean {
+    this.#former = this.#former.filter((former) => !this.#isOver(former, replicas));
     if (this.#former.length > 0) return false;
     const { requiredAcks } = this.#inSyncReplicas;
-    const offsets = followers
+    const offsets = replicas
       .filter(({ member }) => isAmong(this.#inSyncReplicas, member))
       .map(({ ackOffset }) => ackOffset)
       .toSorted((a, b) => b - a);
@@ -209,8 +209,8 @@ export class CommitTracker {
    * Returns true if the given replicas are enough to commit more writes, once they have acknowledged the
    * pending control records.
    */
-  suffice(requiredAcks: number, followers: readonly Follower[]): boolean {
-    const named = followers.filter((follower) => this.#named.has(follower));
+  suffice(requiredAcks: number, replicas: readonly ConnectedReplica[]): boolean {
+    const named = replicas.filter((replica) => this.#named.has(replica));
     return (
       named.length >= requiredAcks &&
       this.#former.every(({ inSyncReplicas }) => this.#isOver({ inSyncReplicas, until: 0 }, named))
@@ -221,12 +221,11 @@ export class CommitTracker {
    * Returns true if a previous set is obsolete: a replica that lacks the record that replaced it can no
    * longer win an election.
    */
-  #isOver({ inSyncReplicas, until }: Former, followers: readonly Follower[]): boolean {
+  #isOver({ inSyncReplicas, until }: Former, replicas: readonly ConnectedReplica[]): boolean {
     const own = this.ownId();
     const ids = [...inSyncReplicas.sessions.keys()].filter((id) => id === own || this.canBePromoted(id));
     const having = ids.filter(
-      (id) =>
-        id === own || followers.some(({ member, ackOffset }) => member?.id === id && ackOffset >= until),
+      (id) => id === own || replicas.some(({ member, ackOffset }) => member?.id === id && ackOffset >= until),
     );
     return having.length >= Math.min(inSyncReplicas.requiredAcks, ids.length);
   }

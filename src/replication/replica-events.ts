@@ -47,7 +47,7 @@ export type ReplicaEvent =
    * or the replica promoted in its place. In that case an RDB that was received completely is loaded first.
    */
   | {
-      readonly type: "follow";
+      readonly type: "replicate";
       readonly host: string;
       readonly port: number;
       readonly sharesHistory?: boolean;

@@ -108,7 +108,7 @@ export class ReplicaMachine {
     this.#nowMs = nowMs;
     this.#effects = [];
     switch (event.type) {
-      case "follow":
+      case "replicate":
         this.#master = { host: event.host, port: event.port };
         if (this.#phase.name === "loading" && event.sharesHistory === true)
           this.#phase = { name: "loading", isLastOfLink: true };

@@ -124,7 +124,7 @@ function promote(step: StepContext, master: Master, failover: In<"promoting">): 
   const { nowMs } = step;
   const { replica, isRequestSent, sinceMs } = failover;
   if (!isRequestSent && isConnected(replica)) {
-    follow(step, replica, undefined);
+    sendReplicaOf(step, replica, undefined);
     step.emitInstanceEvent("notice", "+failover-state-wait-promotion", replica);
     master.failover = { ...failover, isRequestSent: true, sinceMs: nowMs };
     return ask(step, replica, ["INFO"], { type: "info", instance: replica });
@@ -190,7 +190,7 @@ function reconfigure(
   for (const replica of others) {
     if (room <= 0) break;
     if (replica.reconfiguration !== "not asked" || !isConnected(replica)) continue;
-    followPromoted(step, replica, promoted, "+slave-reconf-sent");
+    reconfigureReplica(step, replica, promoted, "+slave-reconf-sent");
     room--;
   }
   const isLate = nowMs - sinceMs > master.settings.failoverTimeoutMs;
@@ -202,13 +202,13 @@ function reconfigure(
   step.emitInstanceEvent("warning", "+failover-end", master);
   for (const replica of isLate ? others : []) {
     if (replica.reconfiguration === "not asked" && isConnected(replica))
-      followPromoted(step, replica, promoted, "+slave-reconf-sent-be");
+      reconfigureReplica(step, replica, promoted, "+slave-reconf-sent-be");
   }
   switchMaster(step, master, master.address, promoted.address);
 }
 
-function followPromoted(step: StepContext, replica: Replica, promoted: Replica, event: string): void {
-  follow(step, replica, promoted.address);
+function reconfigureReplica(step: StepContext, replica: Replica, promoted: Replica, event: string): void {
+  sendReplicaOf(step, replica, promoted.address);
   replica.reconfiguration = "asked";
   replica.askedAtMs = step.nowMs;
   step.emitInstanceEvent("notice", event, replica);
@@ -246,7 +246,7 @@ function abort(step: StepContext, master: Master, event: string): void {
  * configuration file and disconnects its clients, so that they look up the master again. The replies are
  * ignored: a later INFO shows the result.
  */
-export function follow(step: StepContext, server: Server, master: Address | undefined): void {
+export function sendReplicaOf(step: StepContext, server: Server, master: Address | undefined): void {
   const { state } = step;
   const whom = master === undefined ? ["NO", "ONE"] : [state.announced(master), String(master.port)];
   for (const request of [

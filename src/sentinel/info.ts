@@ -1,7 +1,7 @@
 // Processes the INFO replies of monitored masters and replicas. The sentinel uses them to discover replicas,
 // confirm promotions, and reconfigure servers that have the wrong role or replicate from the wrong master.
 import { infoFields } from "../resp/info-fields.ts";
-import { follow, confirmPromotion } from "./failover.ts";
+import { sendReplicaOf, confirmPromotion } from "./failover.ts";
 import type { Master, Replica, Role, Server } from "./instance.ts";
 import { addReplica } from "./masters.ts";
 import { isPromoted } from "./phase.ts";
@@ -69,12 +69,12 @@ function updateReplicationState(
   server: Server,
   fields: ReadonlyMap<string, string>,
 ): void {
-  const host = fields.get("master_host") ?? server.followsHost;
-  const port = Number(fields.get("master_port") ?? server.followsPort);
-  if (host?.toLowerCase() !== server.followsHost?.toLowerCase() || port !== server.followsPort)
-    server.followsSinceMs = step.nowMs;
-  server.followsHost = host;
-  server.followsPort = port;
+  const host = fields.get("master_host") ?? server.masterHost;
+  const port = Number(fields.get("master_port") ?? server.masterPort);
+  if (host?.toLowerCase() !== server.masterHost?.toLowerCase() || port !== server.masterPort)
+    server.masterChangedAtMs = step.nowMs;
+  server.masterHost = host;
+  server.masterPort = port;
   server.isLinkedToMaster = fields.get("master_link_status") === "up";
   server.priority = Number(fields.get("slave_priority") ?? server.priority);
   server.offset = Number(fields.get("slave_repl_offset") ?? server.offset);
@@ -84,7 +84,7 @@ function updateReplicationState(
 function updateRole(step: StepContext, server: Server, role: Role): void {
   server.reportedRole = role;
   server.reportedRoleAtMs = step.nowMs;
-  if (role === "replica") server.followsSinceMs = step.nowMs;
+  if (role === "replica") server.masterChangedAtMs = step.nowMs;
   const name = server.kind === role ? "+role-change" : "-role-change";
   step.emitInstanceEvent(
     "verbose",
@@ -101,14 +101,14 @@ function updateRole(step: StepContext, server: Server, role: Role): void {
  */
 function breakReplicationCycle(step: StepContext, master: Master): void {
   const { nowMs, state } = step;
-  const { reportedRole, reportedRoleAtMs, followsHost: host = "", followsPort: port } = master;
+  const { reportedRole, reportedRoleAtMs, masterHost: host = "", masterPort: port } = master;
   const waitMs = state.timings.publishPeriod * HELLO_PERIODS;
   if (reportedRole === "master" || nowMs - reportedRoleAtMs <= waitMs) return;
   const replicas = [...master.replicas.values()];
   if (!replicas.some(({ address }) => state.isSame(address, { host, port }))) return;
   if (master.failover.phase !== "none" || replicas.some((replica) => replica.reportedRole === "master"))
     return;
-  follow(step, master, undefined);
+  sendReplicaOf(step, master, undefined);
   step.emitInstanceEvent("notice", "+convert-to-master", master);
 }
 
@@ -121,25 +121,29 @@ function handleMasterRole(step: StepContext, replica: Replica): void {
   const waitMs = step.state.timings.publishPeriod * HELLO_PERIODS;
   if (!isSane(step, replica.master) || !hasBeenUp(step, replica, waitMs)) return;
   if (step.nowMs - replica.reportedRoleAtMs <= waitMs) return;
-  follow(step, replica, replica.master.address);
+  sendReplicaOf(step, replica, replica.master.address);
   step.emitInstanceEvent("notice", "+convert-to-slave", replica);
 }
 
 function handleReplicaRole(step: StepContext, replica: Replica): void {
   const { state, nowMs } = step;
-  const { master, followsHost: host = "", followsPort: port } = replica;
-  const followed = { host, port };
-  if (state.mayName(host) && state.ipOf(followed) === "") return step.do({ type: "resolve", host });
-  if (!state.isSame(master.address, followed)) {
+  const { master, masterHost: host = "", masterPort: port } = replica;
+  const reportedMaster = { host, port };
+  if (state.mayName(host) && state.ipOf(reportedMaster) === "") return step.do({ type: "resolve", host });
+  if (!state.isSame(master.address, reportedMaster)) {
     const waitMs = master.settings.failoverTimeoutMs;
-    if (isSane(step, master) && hasBeenUp(step, replica, waitMs) && nowMs - replica.followsSinceMs > waitMs) {
-      follow(step, replica, master.address);
+    if (
+      isSane(step, master) &&
+      hasBeenUp(step, replica, waitMs) &&
+      nowMs - replica.masterChangedAtMs > waitMs
+    ) {
+      sendReplicaOf(step, replica, master.address);
       step.emitInstanceEvent("notice", "+fix-slave-config", replica);
     }
   }
   const { failover } = master;
   if (failover.phase !== "promoted") return;
-  if (replica.reconfiguration === "asked" && state.isSame(failover.replica.address, followed)) {
+  if (replica.reconfiguration === "asked" && state.isSame(failover.replica.address, reportedMaster)) {
     replica.reconfiguration = "synchronising";
     step.emitInstanceEvent("notice", "+slave-reconf-inprog", replica);
   }

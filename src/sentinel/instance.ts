@@ -41,10 +41,10 @@ interface WatchedServer extends Watched {
   reportedRole: Role;
   reportedRoleAtMs: number;
   /** Address of the server's master, as last reported in the replica role. */
-  followsHost: string | undefined;
-  followsPort: number;
+  masterHost: string | undefined;
+  masterPort: number;
   /** Time at which the server became a replica or changed its master. */
-  followsSinceMs: number;
+  masterChangedAtMs: number;
   isLinkedToMaster: boolean;
   /** Downtime of the replication link according to the last INFO reply, or 0 if the link was up. */
   linkDownMs: number;
@@ -169,9 +169,9 @@ function watchedServer(role: Role, name: string, address: Address, link: Link, n
     info: undefined,
     reportedRole: role,
     reportedRoleAtMs: nowMs,
-    followsHost: undefined,
-    followsPort: 0,
-    followsSinceMs: nowMs,
+    masterHost: undefined,
+    masterPort: 0,
+    masterChangedAtMs: nowMs,
     isLinkedToMaster: false,
     linkDownMs: 0,
     priority: DEFAULT_PRIORITY,

@@ -11,7 +11,7 @@ import { eventually } from "../support/eventually.ts";
 import { bareNode, nodeIn, Peer } from "../support/node.ts";
 import { freePort } from "../support/ports.ts";
 import { Random } from "../support/random.ts";
-import { follow } from "../support/replication.ts";
+import { attachReplica } from "../support/replication.ts";
 import { encodeRequest } from "../support/resp.ts";
 import { type Server, startOurs, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -123,7 +123,7 @@ async function expectSame(target: Target, followers: readonly Client[]): Promise
 /** Two followers that come before anything arrives, or in the middle. */
 async function followersOf(target: Target): Promise<readonly [redis: Client, ours: Client]> {
   const servers: Server[] = await Promise.all([startRedis(scope), startOurs(scope, ALONE)]);
-  const [redis, ours] = await Promise.all(servers.map((server) => follow(server, target)));
+  const [redis, ours] = await Promise.all(servers.map((server) => attachReplica(server, target)));
   return [redis!, ours!];
 }
 
@@ -224,12 +224,12 @@ test("killed when it has the slots and not taken their keys over, it does so whe
 test("replicas of a replica that come amid what arrives go on there", async () => {
   const target = await Target.start();
   const middle = await startOurs(scope, { ...ALONE, "repl-diskless-sync-delay": 0 });
-  const replica = await follow(middle, target);
+  const replica = await attachReplica(middle, target);
   const half = Math.floor(rdb.length / 2);
   const copy = arrive(target, 0, half);
   await expectSame(target, [replica]);
   const servers = await Promise.all([startRedis(scope), startOurs(scope, ALONE)]);
-  const [redis, ours] = await Promise.all(servers.map((server) => follow(server, middle)));
+  const [redis, ours] = await Promise.all(servers.map((server) => attachReplica(server, middle)));
   arrive(target, half, rdb.length, copy);
   change(target);
   await expectSame(target, [replica, redis!, ours!]);

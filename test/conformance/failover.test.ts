@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
-import { follow, replicationInfo, untilCaughtUp, untilLinked } from "../support/replication.ts";
+import { attachReplica, replicationInfo, untilCaughtUp, untilLinked } from "../support/replication.ts";
 import { type Server, startOurs, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -23,7 +23,7 @@ async function pair(startMaster: Start, startReplica: Start): Promise<Pair> {
   const servers = await Promise.all([startMaster(), startReplica()] as const);
   const master = await servers[0].connect();
   await master.ok("SET", "before", "1");
-  const replica = await follow(servers[1], servers[0]);
+  const replica = await attachReplica(servers[1], servers[0]);
   const isOnline = async (): Promise<boolean> =>
     (await master.text("INFO", "replication")).includes("state=online");
   await eventually(isOnline, 20_000, "the replica has told its master that it has everything");

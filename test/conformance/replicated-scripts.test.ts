@@ -1,7 +1,7 @@
 // Redis 6 propagates SCRIPT LOAD, SCRIPT FLUSH and EVALSHA to its replicas. DEBUG REPLICATE makes Redis 7 send the same stream.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
-import { follow, untilCaughtUp } from "../support/replication.ts";
+import { attachReplica, untilCaughtUp } from "../support/replication.ts";
 import { startRedis, startSubject } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -9,7 +9,7 @@ const scope = fileScope();
 test("a replica applies SCRIPT LOAD and SCRIPT FLUSH without a second full sync", async () => {
   const flags = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0 };
   const [master, subject] = await Promise.all([startRedis(scope, flags), startSubject(scope, flags)]);
-  const [client, replica] = await Promise.all([master.connect(), follow(subject, master)]);
+  const [client, replica] = await Promise.all([master.connect(), attachReplica(subject, master)]);
   const scripts = ["return 1", "return redis.call('incr', KEYS[1])"];
   const [flushed, kept] = scripts.map((script) => new Bun.CryptoHasher("sha1").update(script).digest("hex"));
   for (const request of [

@@ -5,7 +5,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
-import { follow } from "../support/replication.ts";
+import { attachReplica } from "../support/replication.ts";
 import { type Flags, type Server, startOurs, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -54,7 +54,7 @@ describe.each(servers)("%s", (_name, start) => {
       expect(await client.ask("CONFIG", "GET", name)).toEqual([name, value]);
     }
 
-    await follow(replica, master);
+    await attachReplica(replica, master);
     // One that is being written when the link is up has another name yet.
     const isWritten = (): boolean => !readdirSync(replica.dir).some((name) => /temp-|\.tmp-/.test(name));
     await eventually(isWritten, 10_000, "no file is being written");

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
-import { follow, untilCaughtUp } from "../support/replication.ts";
+import { attachReplica, untilCaughtUp } from "../support/replication.ts";
 import { plain } from "../support/resp.ts";
 import { type Server, startRedis, startSubject } from "../support/servers.ts";
 
@@ -13,7 +13,7 @@ const WAIT = ["WAIT", 1, 30] as const;
 /** The answers of one server, one after another. */
 async function answers(master: Server): Promise<unknown[]> {
   const replica = await startRedis(scope);
-  const follower = await follow(replica, master);
+  const follower = await attachReplica(replica, master);
   const [first, writer, reader, popper] = (await Promise.all(
     Array.from({ length: 4 }, () => master.connect()),
   )) as [Client, Client, Client, Client];

@@ -6,7 +6,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { parseInfo } from "../support/info.ts";
-import { follow, untilCaughtUp } from "../support/replication.ts";
+import { attachReplica, untilCaughtUp } from "../support/replication.ts";
 import { type Flags, type Server, startOurs, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -43,7 +43,7 @@ test.each([
   await populated(master);
   const replica = await startOurs(scope, { ...ALWAYS, ...STALLED_REWRITE, appendfsync });
   if (hasData) await (await replica.connect()).ok("SET", "old", "data");
-  const client = await follow(replica, master);
+  const client = await attachReplica(replica, master);
   await client.ok("REPLICAOF", "NO", "ONE");
   await client.ok("SET", "after", "promotion");
   const restarted = await killAndRestart(replica);
@@ -55,7 +55,7 @@ test("a replica that is killed right after a full sync has every write that it a
   const master = await startOurs(scope, STANDALONE);
   const writer = await populated(master);
   const replica = await startOurs(scope, { ...ALWAYS, ...STALLED_REWRITE });
-  await follow(replica, master);
+  await attachReplica(replica, master);
   await writer.ok("SET", "streamed", "write");
   expect(Number(await writer.ask("WAIT", 1, 0))).toBe(1);
   await replica.stop("SIGKILL");
@@ -68,7 +68,7 @@ test("with aof-use-rdb-preamble no, the received RDB is rewritten as commands", 
   const master = await startRedis(scope, STANDALONE);
   await populated(master);
   const replica = await startOurs(scope, { ...ALWAYS, "aof-use-rdb-preamble": "no" });
-  await follow(replica, master);
+  await attachReplica(replica, master);
   const directory = join(replica.dir, "appendonlydir");
   await eventually(() => readdirSync(directory).every((name) => !name.includes(".rdb")), 10_000);
   expect(readFileSync(join(directory, "appendonly.aof.manifest"), "utf8")).toContain(".base.aof");
@@ -107,7 +107,7 @@ test.each([
     const flags = { ...ALWAYS, ...STALLED_REWRITE, appendonly: "no", appendfsync };
     const server = await startOurs(scope, flags);
     const client = await populated(server);
-    await follow(await startRedis(scope), server); // writes are logged before the AOF is enabled
+    await attachReplica(await startRedis(scope), server); // writes are logged before the AOF is enabled
     await client.pipeline(["MULTI", ...commands, "EXEC"].map((command) => command.split(" ")));
     const restarted = await killAndRestart(server);
     expect([await restarted.text("GET", "n"), Number(await restarted.ask("DBSIZE"))]).toEqual([
@@ -139,7 +139,7 @@ test("a replica acknowledges nothing until its first base is on disk", async () 
   const writer = await populated(master);
   const flags = { ...ALWAYS, ...STALLED_REWRITE, appendonly: "no" };
   const replica = await startOurs(scope, flags);
-  const client = await follow(replica, master);
+  const client = await attachReplica(replica, master);
   await client.ok("CONFIG", "SET", "appendonly", "yes");
   await writer.ok("SET", "streamed", "write");
   await untilCaughtUp(writer, client);

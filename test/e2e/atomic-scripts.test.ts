@@ -7,7 +7,7 @@ import { clusterInfo, untilAgreed, untilOk } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { FakeTarget } from "../support/fake-target.ts";
 import { GATE, spin, startLongScript } from "../support/long-script.ts";
-import { follow, replicationInfo, untilCaughtUp, untilLinked } from "../support/replication.ts";
+import { attachReplica, replicationInfo, untilCaughtUp, untilLinked } from "../support/replication.ts";
 import { encodeRequest } from "../support/resp.ts";
 import { type Flags, type Server, startOurs } from "../support/servers.ts";
 import { listenToStream } from "../support/stream-listener.ts";
@@ -116,7 +116,7 @@ describe("a replica", () => {
 
   test("has nothing of a script whose master is killed", async () => {
     const [master] = await startWithKeys(STANDALONE);
-    const replica = await follow(await startOurs(scope, STANDALONE), master);
+    const replica = await attachReplica(await startOurs(scope, STANDALONE), master);
     await startLongScript(master, twoWrites(GATE), { keys: KEYS });
     await master.stop("SIGKILL");
     await eventually(
@@ -150,7 +150,7 @@ describe("a replica", () => {
   ])("applies %s only after its own long script has ended", async (_, flags) => {
     const [master, client] = await startWithKeys({ ...STANDALONE, ...flags });
     const server = await startOurs(scope, STANDALONE);
-    const replica = await follow(server, master);
+    const replica = await attachReplica(server, master);
     await untilCaughtUp(client, replica);
     const readTwice = `local a = redis.call('get', KEYS[1]) ${GATE} return a .. ' ' .. tostring(redis.call('get', KEYS[2]))`;
     const script = await startLongScript(server, readTwice, { keys: KEYS });
@@ -169,7 +169,7 @@ describe("a replica", () => {
   test("does not expire its own keys under its long script", async () => {
     const [master] = await startWithKeys(STANDALONE);
     const server = await startOurs(scope, { ...STANDALONE, "replica-read-only": "no" });
-    await follow(server, master);
+    await attachReplica(server, master);
     const script = `redis.call('set', 'own', 1, 'px', 50) ${spin(400)} ${GATE} return redis.call('exists', 'own')`;
     expect(await (await startLongScript(server, script)).finish()).toBe(":1");
   });
@@ -179,7 +179,7 @@ test("WAIT after a long script covers the script's writes", async () => {
   const [master] = await startWithKeys(STANDALONE);
   const replica = await startOurs(scope, STANDALONE);
   const client = await master.connect();
-  await untilCaughtUp(client, await follow(replica, master));
+  await untilCaughtUp(client, await attachReplica(replica, master));
   await client.ok("CONFIG", "SET", "busy-reply-threshold", 20);
   expect(await client.ask("WAIT", 1, LIMIT_MS)).toBe(1);
   replica.child.kill("SIGSTOP");

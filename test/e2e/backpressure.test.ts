@@ -5,7 +5,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { serverLines, startProxy } from "../support/proxy.ts";
-import { follow, untilCaughtUp } from "../support/replication.ts";
+import { attachReplica, untilCaughtUp } from "../support/replication.ts";
 import { encodeRequest } from "../support/resp.ts";
 import { SOCKET_RUNTIMES } from "../support/runtimes.ts";
 import { type Flags, type Server, startOurs, startRedis } from "../support/servers.ts";
@@ -62,8 +62,8 @@ describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
     const servers = await Promise.all([startServer(), startServer(), startServer()]);
     const [master, middle, last] = servers;
     const writer = await master.connect();
-    const middleClient = await follow(middle, master);
-    const reader = await follow(last, middle);
+    const middleClient = await attachReplica(middle, master);
+    const reader = await attachReplica(last, middle);
     last.child.kill("SIGSTOP");
     const length = 3 * PIECE_BYTES;
     const count = QUEUED_BYTES / length;
@@ -79,7 +79,7 @@ describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
   test("a full sync transfers a large value", async () => {
     const [master, replica] = await Promise.all([startServer({ rdbcompression: "no" }), startServer()]);
     await storeValues(await master.connect(), 1, QUEUED_BYTES);
-    const reader = await follow(replica, master);
+    const reader = await attachReplica(replica, master);
     requestValues(reader, 1);
     expect(await wrongReplies(reader, 1, QUEUED_BYTES)).toEqual([]);
   }, 60_000);

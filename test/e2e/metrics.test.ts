@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { exchange } from "../support/half-close.ts";
 import { freePort } from "../support/ports.ts";
-import { follow } from "../support/replication.ts";
+import { attachReplica } from "../support/replication.ts";
 import { startOurs } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -62,7 +62,7 @@ test("a master and its replica label each other by address", async () => {
   const [master, replica] = await Promise.all(
     ports.map((port) => startOurs(scope, { "metrics-port": port, "cluster-enabled": "no" })),
   );
-  await follow(replica!, master!);
+  await attachReplica(replica!, master!);
   const [ofMaster, ofReplica] = await Promise.all(
     ports.map(async (port) => (await fetch(`http://127.0.0.1:${port}/metrics`)).text()),
   );

@@ -6,7 +6,13 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { startFakeMaster } from "../support/fakemaster.ts";
 import { eventually } from "../support/eventually.ts";
-import { contents, follow, replicationInfo, untilCaughtUp, untilLinked } from "../support/replication.ts";
+import {
+  contents,
+  attachReplica,
+  replicationInfo,
+  untilCaughtUp,
+  untilLinked,
+} from "../support/replication.ts";
 import { SOCKET_RUNTIMES } from "../support/runtimes.ts";
 import { type Flags, type Server, startOurs, startRedis } from "../support/servers.ts";
 
@@ -128,7 +134,7 @@ test("a chain ours - ours - theirs - ours passes every byte on, and its middle c
   await fill(top, 2000);
   const clients = [top];
   for (let i = 1; i < servers.length; i++) {
-    clients.push(await follow(servers[i] as Server, servers[i - 1] as Server));
+    clients.push(await attachReplica(servers[i] as Server, servers[i - 1] as Server));
   }
   await fill(top, 2000, 2000);
   await top.ok("SET", "last", "word");
@@ -165,7 +171,7 @@ test("a replica that cannot reach its master serves what it has, unless told not
   ];
   const master = await masterServer.connect();
   await master.ok("SET", "a", "1");
-  const replica = await follow(replicaServer, masterServer);
+  const replica = await attachReplica(replicaServer, masterServer);
   await untilCaughtUp(master, replica);
   expect(await replica.ask("GET", "a")).toBe("1");
   await masterServer.stop("SIGKILL");
@@ -187,14 +193,14 @@ test("a master asks for good replicas before it writes, where it is told to", as
   ];
   const master = await masterServer.connect();
   expect(await master.ask("SET", "a", "1")).toBe("-NOREPLICAS Not enough good replicas to write.");
-  const replica = await follow(replicaServer, masterServer);
+  const replica = await attachReplica(replicaServer, masterServer);
   await eventually(async () => (await master.ask("SET", "a", "1")) === "OK", 5000, "the replica counts");
   expect(await master.ask("WAIT", 1, 5000)).toBe(1);
   expect(await master.ask("WAIT", 2, 50)).toBe(1);
   // One that waits for ever is answered as soon as enough replicas are there, one on a new replica is told so.
   const other = await start("ours");
   const patient = master.ask("WAIT", 2, 0);
-  const second = await follow(other, masterServer);
+  const second = await attachReplica(other, masterServer);
   expect(await patient).toBe(2);
   const outsider = await masterServer.connect();
   const impatient = outsider.ask("WAIT", 3, 0);
@@ -220,7 +226,7 @@ test("a replica with a password follows a master that asks for one", async () =>
   const master = await masterServer.connect();
   await master.ok("SET", "a", "1");
   const replicaServer = await start("ours", { masterauth: "secret" });
-  const replica = await follow(replicaServer, masterServer);
+  const replica = await attachReplica(replicaServer, masterServer);
   expect(await replica.ask("GET", "a")).toBe("1");
 }, 120_000);
 
@@ -254,7 +260,7 @@ test.each(SOCKET_RUNTIMES)(
     );
     socket.resume();
     await dropped.promise;
-    const replica = await follow(await start("theirs"), server);
+    const replica = await attachReplica(await start("theirs"), server);
     await expectSame(master, replica);
   },
   120_000,
@@ -263,7 +269,7 @@ test.each(SOCKET_RUNTIMES)(
 test("transactions and publications of a real master pass", async () => {
   const [masterServer, replicaServer] = [await start("theirs"), await start("ours")];
   const master = await masterServer.connect();
-  const replica = await follow(replicaServer, masterServer);
+  const replica = await attachReplica(replicaServer, masterServer);
   await master.pipeline([
     ["MULTI"],
     ["SET", "a", "1"],

@@ -1,7 +1,7 @@
 // WAITAOF over real links: replicas of ours tell what they have on disk, and an older redis-server does not mind.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
-import { follow } from "../support/replication.ts";
+import { attachReplica } from "../support/replication.ts";
 import { startOurs, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -12,7 +12,7 @@ test("a write is on the disks of a master and its replica", async () => {
     startOurs(scope, { ...WITH_FILE, appendfsync: "always" }),
     startOurs(scope, { ...WITH_FILE, appendfsync: "always" }),
   ]);
-  await follow(replica, master);
+  await attachReplica(replica, master);
   const client = await master.connect();
   for (const key of ["a", "b"]) {
     expect(await client.ask("SET", key, "1")).toBe("OK");
@@ -29,13 +29,13 @@ test("redis-server 7.0 as a master takes our acknowledgements, and as a replica 
     startRedis(scope, { save: "", "repl-diskless-sync-delay": "0" }),
     startOurs(scope, WITH_FILE),
   ]);
-  await follow(ours, theirs);
+  await attachReplica(ours, theirs);
   const master = await theirs.connect();
   expect(await master.ask("SET", "a", "1")).toBe("OK");
   expect(await master.ask("WAIT", 1, 10_000)).toBe(1);
   const client = await ours.connect();
   await client.ok("REPLICAOF", "NO", "ONE");
-  await follow(theirs, ours);
+  await attachReplica(theirs, ours);
   expect(await client.ask("SET", "b", "1")).toBe("OK");
   expect(await client.ask("WAIT", 1, 10_000)).toBe(1);
   expect(await client.ask("WAITAOF", 0, 1, 50)).toEqual([expect.any(Number), 0]);

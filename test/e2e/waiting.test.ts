@@ -7,7 +7,7 @@ import { ask, Client } from "../support/client.ts";
 import { startCluster } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { seeded, type Random } from "../support/random.ts";
-import { follow, untilCaughtUp } from "../support/replication.ts";
+import { attachReplica, untilCaughtUp } from "../support/replication.ts";
 import { type Server, startOurs, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -175,7 +175,7 @@ describe("replicas are told what those who waited took", () => {
 });
 
 async function replicate(master: Server, replica: Server, random: Random): Promise<void> {
-  const follower = await follow(replica, master);
+  const follower = await attachReplica(replica, master);
   const writer = await master.connect();
   const waiters = await Promise.all(Array.from({ length: 8 }, () => master.connect()));
   const key = (): string => `k${random.below(4)}`;

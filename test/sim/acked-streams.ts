@@ -8,7 +8,7 @@ import type { NodeId } from "../../src/cluster/bus/message.ts";
 import { isMaster } from "../../src/cluster/node.ts";
 import type { ReplicationFacts } from "../../src/cluster/state.ts";
 import { History } from "../../src/replication/history.ts";
-import { type Follower, CommitTracker, type InSyncReplicas } from "../../src/replication/holders.ts";
+import { type ConnectedReplica, CommitTracker, type InSyncReplicas } from "../../src/replication/holders.ts";
 import { answerPsync } from "../../src/replication/psync.ts";
 import { Replication } from "./replication.ts";
 import type { SimNode } from "./sim-node.ts";
@@ -18,7 +18,7 @@ import type { Wires } from "./wires.ts";
 /** A stream entry: the number of a client write, or a control record that lists the in-sync replicas. */
 type Entry = number | InSyncReplicas;
 
-interface Link extends Follower {
+interface Link extends ConnectedReplica {
   readonly replica: SimNode;
   readonly session: string;
   ackOffset: number;
@@ -162,16 +162,20 @@ export class AckedStreams extends Replication {
   #count(master: SimNode): void {
     const data = this.#of(master);
     const { committedOffset } = data.writes;
-    if (!isMaster(master.machine.state.myself) || !data.writes.count(this.#followersOf(master))) return;
+    if (!isMaster(master.machine.state.myself) || !data.writes.count(this.#eligibleLinks(master))) return;
     for (const entry of data.stream.slice(committedOffset, data.writes.committedOffset)) {
       if (typeof entry !== "number") continue;
       const slot = this.#slots[entry]!;
       const writes = this.acknowledged.get(slot) ?? new Set();
       this.acknowledged.set(slot, writes.add(entry));
-      const leader = this.#leaderOf(slot);
-      if (leader !== undefined && leader !== master && !this.#of(leader).stream.includes(entry))
+      const currentMaster = this.#masterOfSlot(slot);
+      if (
+        currentMaster !== undefined &&
+        currentMaster !== master &&
+        !this.#of(currentMaster).stream.includes(entry)
+      )
         this.sim.fail(
-          `${master.name} acknowledged a write that the current master ${leader.name} does not have`,
+          `${master.name} acknowledged a write that the current master ${currentMaster.name} does not have`,
         );
     }
   }
@@ -190,7 +194,7 @@ export class AckedStreams extends Replication {
   // --- Checking for lost writes ----------------------------------------------------------------------------
 
   /** Returns the node that claims the slot with the highest config epoch, whether or not it is running. */
-  #leaderOf(slot: number): SimNode | undefined {
+  #masterOfSlot(slot: number): SimNode | undefined {
     const claims = this.sim.nodes.filter(
       ({ machine: { state } }) => state.slots.owner(slot) === state.myself,
     );
@@ -206,7 +210,7 @@ export class AckedStreams extends Replication {
     const { myself, recovery } = node.machine.state;
     // A master that was replaced does not count.
     if (isMaster(myself))
-      return recovery === undefined && SLOTS.some((slot) => this.#leaderOf(slot) === node);
+      return recovery === undefined && SLOTS.some((slot) => this.#masterOfSlot(slot) === node);
     return data.hasHistory && data.holders?.sessions.get(node.id) === data.session;
   }
 
@@ -290,7 +294,7 @@ export class AckedStreams extends Replication {
     const data = this.#of(node);
     if (this.sim.random() < 0.01) data.save();
     const master = this.sim.nodes.find((other) => other.running && other.id === node.following);
-    if (node.following === undefined) this.#lead(node, data);
+    if (node.following === undefined) this.#announceInSync(node, data);
     else if (master === undefined || !this.net.reach(node, master) || data.source?.link.isOpen === false)
       this.unlink(node);
     if (master !== undefined && data.source === undefined && this.net.reach(node, master))
@@ -319,7 +323,7 @@ export class AckedStreams extends Replication {
    * Returns the links whose acknowledgements count: those of replicas that the cluster state allows to be
    * promoted.
    */
-  #followersOf(node: SimNode): Link[] {
+  #eligibleLinks(node: SimNode): Link[] {
     const { state } = node.machine;
     return [...this.#of(node).links].filter(({ replica }) => {
       const known = state.nodes.get(replica.id);
@@ -327,14 +331,14 @@ export class AckedStreams extends Replication {
     });
   }
 
-  #lead(node: SimNode, data: Data): void {
-    const followers = this.#followersOf(node);
-    if (node.unsaved || node.writesPaused || followers.length === 0 || !isMaster(node.machine.state.myself))
+  #announceInSync(node: SimNode, data: Data): void {
+    const links = this.#eligibleLinks(node);
+    if (node.unsaved || node.writesPaused || links.length === 0 || !isMaster(node.machine.state.myself))
       return;
-    const holders = data.writes.choose(this.copies, followers);
+    const holders = data.writes.choose(this.copies, links);
     if (holders === undefined) return;
     this.#append(node, holders);
-    data.writes.named(holders, followers, data.stream.length);
+    data.writes.named(holders, links, data.stream.length);
   }
 
   /** Sends PSYNC to the master. */

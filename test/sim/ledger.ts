@@ -77,7 +77,7 @@ export class Ledger {
   }
 
   /** Records that a node starts to replicate from a master, which replaces its dataset. */
-  follows(node: SimNode): void {
+  onReplicate(node: SimNode): void {
     if (this.forcedClaims.leave(node)) for (const slot of this.#endings.keys()) this.#discard(node, slot);
     for (const slot of this.#inheritedImports.get(node) ?? []) this.clearsForImport(node, slot);
     this.#inheritedImports.delete(node);

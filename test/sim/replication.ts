@@ -55,7 +55,7 @@ export class Replication {
   /** Handles a crash. Changes in flight to the node's replicas are lost. */
   died(node: SimNode): void {
     this.unlink(node);
-    for (const follower of this.#followers(node)) if (follower.changesInFlight > 0) this.unlink(follower);
+    for (const replica of this.#replicasOf(node)) if (replica.changesInFlight > 0) this.unlink(replica);
   }
 
   /** Closes a replica's link to its master and drops the changes in flight. */
@@ -88,7 +88,7 @@ export class Replication {
     const endAtMs = this.world.nowMs + withinMs;
     const look = (): void => {
       if (node.incarnation !== incarnation) return;
-      const isReplicated = this.#followers(node).every(
+      const isReplicated = this.#replicasOf(node).every(
         (one) => one.fullSync !== "complete" || one.offset >= offset,
       );
       if (isReplicated || this.world.nowMs >= endAtMs) this.world.dispatch(node, run);
@@ -105,7 +105,7 @@ export class Replication {
     node.keys.clear();
     node.staged.clear();
     node.leaving.clear();
-    for (const follower of this.#followers(node)) this.unlink(follower);
+    for (const replica of this.#replicasOf(node)) this.unlink(replica);
   }
 
   /**
@@ -138,7 +138,7 @@ export class Replication {
     return this.world.nodes.find((other) => other.running && other.id === node.following);
   }
 
-  #followers(node: SimNode): SimNode[] {
+  #replicasOf(node: SimNode): SimNode[] {
     return this.world.nodes.filter((other) => other.running && other.following === node.id);
   }
 
@@ -163,7 +163,7 @@ export class Replication {
         node.offset = offset;
         node.fullSync = "complete";
         node.origin = origin;
-        for (const follower of this.#followers(node)) this.unlink(follower);
+        for (const replica of this.#replicasOf(node)) this.unlink(replica);
       });
     });
   }
@@ -177,14 +177,14 @@ export class Replication {
       else keys.put(slot, key, version);
     }
     const { offset } = node;
-    for (const follower of this.#followers(node)) {
-      if (follower.stuck) follower.missed = true;
-      else if (follower.fullSync === "none" || !this.wires.reach(node, follower)) this.unlink(follower);
+    for (const replica of this.#replicasOf(node)) {
+      if (replica.stuck) replica.missed = true;
+      else if (replica.fullSync === "none" || !this.wires.reach(node, replica)) this.unlink(replica);
       else {
-        this.#ship(follower, () => {
-          follower.offset = offset;
-          this.#apply(follower, record);
-          this.#reportImport(follower, record);
+        this.#ship(replica, () => {
+          replica.offset = offset;
+          this.#apply(replica, record);
+          this.#reportImport(replica, record);
         });
       }
     }

@@ -512,7 +512,7 @@ export class World implements Surroundings {
   #carryOut(node: SimNode, effect: NodeEffect): void {
     switch (effect.type) {
       case "replicateFrom":
-        this.ledger.follows(node);
+        this.ledger.onReplicate(node);
         return this.replication.follow(node, effect.node, effect.sharesHistory);
       case "promote": {
         const { following } = node;

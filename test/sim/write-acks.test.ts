@@ -12,7 +12,7 @@ setDefaultTimeout(120_000);
 const RUNS = Number(process.env["SLOTMESH_RUNS"] ?? 12);
 const FAILOVER_MS = 2250;
 
-const isLeading = ({ machine: { state } }: SimNode): boolean => isMaster(state.myself) && state.ok;
+const isServingMaster = ({ machine: { state } }: SimNode): boolean => isMaster(state.myself) && state.ok;
 
 describe("a master with cluster-write-acks 1", () => {
   test("is replaced promptly after a crash by a replica that has every acknowledged write", () => {
@@ -21,7 +21,7 @@ describe("a master with cluster-write-acks 1", () => {
       untilWritten(shards, 0, 5000);
       shards.world.run(1000);
       shards.world.crash("m0");
-      const isReplaced = (): boolean => ["r0", "r3"].some((name) => isLeading(shards.world.node(name)));
+      const isReplaced = (): boolean => ["r0", "r3"].some((name) => isServingMaster(shards.world.node(name)));
       shards.world.runUntil(isReplaced, FAILOVER_MS);
       untilWritten(shards, 0, 500); // the other replica has connected to the new master
     }
@@ -35,7 +35,7 @@ describe("a master with cluster-write-acks 1", () => {
       untilWritten(shards, 0, 5000);
       world.run(1000);
       world.pause("m0");
-      const isPromoted = (node: SimNode): boolean => node.name.startsWith("r") && isLeading(node);
+      const isPromoted = (node: SimNode): boolean => node.name.startsWith("r") && isServingMaster(node);
       world.runUntil(() => world.nodes.some(isPromoted), FAILOVER_MS + 1000); // detection starts at the next PING
       world.resume("m0");
       world.runUntil("agreed", 5000);
@@ -50,7 +50,7 @@ describe("a master with cluster-write-acks 1", () => {
       shards.world.run(1000);
       shards.world.crash("m0");
       shards.world.restart("m0");
-      shards.world.runUntil(() => isLeading(shards.world.node("r0")), 3000);
+      shards.world.runUntil(() => isServingMaster(shards.world.node("r0")), 3000);
       untilWritten(shards, 0, 5000);
     }
   });
@@ -76,7 +76,7 @@ describe("a master with cluster-write-acks 1", () => {
     for (const name of ["r0", "m0"]) world.crash(name);
     for (const name of ["m0", "r0"]) world.restart(name);
     untilWritten(shards, 0, 10_000);
-    expect(isLeading(world.node("m0"))).toBe(true);
+    expect(isServingMaster(world.node("m0"))).toBe(true);
   });
 });
 

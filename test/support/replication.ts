@@ -11,7 +11,7 @@ export async function replicationInfo(client: Client): Promise<ReadonlyMap<strin
 }
 
 /** Sends REPLICAOF and waits until the link is up. Returns the connection to the replica. */
-export async function follow(replica: Server, master: { readonly port: number }): Promise<Client> {
+export async function attachReplica(replica: Server, master: { readonly port: number }): Promise<Client> {
   const client = await replica.connect();
   await client.ok("REPLICAOF", "127.0.0.1", master.port);
   await untilLinked(client);

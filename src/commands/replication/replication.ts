@@ -114,13 +114,13 @@ export function replicaof(ctx: Context, args: Args, reply: Reply): void {
   const { replication } = ctx.server;
   if (replication.isFailingOver) throw REPLICAOF_IN_FAILOVER;
   if (args.is(1, "NO") && args.is(2, "ONE")) {
-    replication.followNobody();
+    replication.promote();
     return reply.ok();
   }
   if (replication.isReplica(ctx.client)) throw CLIENT_IS_REPLICA;
   const port = args.number(2);
   if (port === undefined || port < 0 || port > LARGEST_PORT) throw INVALID_MASTER_PORT;
-  if (replication.follow(args.text(1), port)) reply.ok();
+  if (replication.replicateFrom(args.text(1), port)) reply.ok();
   else reply.simple("OK Already connected to specified master");
 }
 

@@ -2,7 +2,7 @@
 import { family } from "../family.ts";
 import { failover, psync, replconf, replicaof, role, sync, wait, waitaof } from "./replication.ts";
 
-const followRow = {
+const replicaofRow = {
   arity: 3,
   flags: ["admin", "noscript", "stale", "no_async_loading"],
   complexity: "O(1)",
@@ -40,9 +40,9 @@ export const replicationFamily = family("server", [
     summary: "Requests a full sync followed by the replication stream (sent by replicas).",
     run: sync,
   },
-  { ...followRow, name: "replicaof", since: "5.0.0" },
+  { ...replicaofRow, name: "replicaof", since: "5.0.0" },
   {
-    ...followRow,
+    ...replicaofRow,
     name: "slaveof",
     since: "1.0.0",
     deprecated: { since: "5.0.0", replacedBy: "`REPLICAOF`" },

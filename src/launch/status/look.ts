@@ -17,7 +17,7 @@ export interface Vitals {
   /** Number of healthy peers to which the node has a cluster bus link. */
   readonly links: number;
   /** True if a replica's link to its master is up. Undefined for a master. */
-  readonly isFollowing: boolean | undefined;
+  readonly isReplicating: boolean | undefined;
 }
 
 export interface ClusterStatus {
@@ -88,7 +88,7 @@ export class Observer {
       opsPerSecond: number("instantaneous_ops_per_sec"),
       clients: number("connected_clients"),
       links: parseView(nodes).nodes.filter((other) => !other.flags.has("myself") && !isAway(other)).length,
-      isFollowing: line.masterId === undefined ? undefined : fields.get("master_link_status") === "up",
+      isReplicating: line.masterId === undefined ? undefined : fields.get("master_link_status") === "up",
     };
   }
 }

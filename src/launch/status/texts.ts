@@ -27,7 +27,7 @@ export function statusTable({ isOk, unreachable, nodes, vitals }: ClusterStatus)
     const { id, masterId, slots } = line;
     const own = vitals.get(id);
     const isHere = typeof own === "object";
-    const link = isHere && own.isFollowing === false ? ", link down" : "";
+    const link = isHere && own.isReplicating === false ? ", link down" : "";
     const serves = masterId === undefined ? rangesText(slots) : `replica of ${nameOf(masterId)}${link}`;
     const slotCount = masterId === undefined ? grouped(countSlots(slots)) : "";
     const cells = isHere ? cellsOf(own, nodes.length - 1) : NOTHING;

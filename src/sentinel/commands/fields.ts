@@ -61,8 +61,8 @@ function replicaFields(replica: Server): Fields {
   return [
     ["master-link-down-time", replica.linkDownMs],
     ["master-link-status", replica.isLinkedToMaster ? "ok" : "err"],
-    ["master-host", replica.followsHost ?? "?"],
-    ["master-port", replica.followsPort],
+    ["master-host", replica.masterHost ?? "?"],
+    ["master-port", replica.masterPort],
     ["slave-priority", replica.priority],
     ["slave-repl-offset", replica.offset],
     ["replica-announced", replica.isAnnounced ? 1 : 0],

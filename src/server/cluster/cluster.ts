@@ -202,7 +202,7 @@ export class Cluster implements ClusterFace {
     const { acked } = replication;
     return {
       offset: replication.electionOffset,
-      masterLinkUp: replication.isFollowing && !replication.isCutOff,
+      masterLinkUp: replication.isReplicating && !replication.isCutOff,
       masterLastSeenAtMs: replication.masterSeenAtMs,
       // Keys in flight may still be deleted here, and a script that runs may write.
       writesPaused: pauses.areWritesPaused && migration.inFlight.isEmpty && scripting.busy === undefined,
@@ -273,7 +273,7 @@ export class Cluster implements ClusterFace {
 
   noteImport(slot: number): void {
     this.parts.exportTracker.noteImport(slot);
-    if (!this.parts.replication.isFollowing || this.state.isLoading) return;
+    if (!this.parts.replication.isReplicating || this.state.isLoading) return;
     // The machine is notified once per chunk of the stream, when the offset includes the chunk.
     if (this.#imported.size === 0) queueMicrotask(contained(() => this.#reportImports()));
     this.#imported.add(slot);

@@ -64,9 +64,9 @@ export class ClusterEffects {
         return this.#wakeLater();
       case "replicateFrom":
         slotDeletions.forget();
-        return void replication.follow(effect.ip, effect.port, effect.sharesHistory);
+        return void replication.replicateFrom(effect.ip, effect.port, effect.sharesHistory);
       case "promote":
-        replication.followNobody();
+        replication.promote();
         slotMigrations.settle(exportTracker.settle());
         return cron.wake();
       case "pauseWrites":

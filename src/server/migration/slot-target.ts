@@ -145,9 +145,9 @@ export class SlotTarget {
         case "send":
           this.#send(effect.line);
           break;
-        case "follow":
+        case "waitForReplicas":
           replication.master.whenAcknowledged(effect.withinMs, (isAcknowledged) =>
-            this.#feed({ type: isAcknowledged ? "followed" : "lagging" }),
+            this.#feed({ type: isAcknowledged ? "replicasCaughtUp" : "lagging" }),
           );
           break;
         case "reserve": {

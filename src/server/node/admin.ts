@@ -57,7 +57,7 @@ export class Admin implements Administration {
   }
 
   get isReplica(): boolean {
-    return this.node.replication.isFollowing;
+    return this.node.replication.isReplicating;
   }
 
   microseconds(): number {

@@ -75,7 +75,7 @@ export class NodeDebugging implements Debugging {
 
   propagateToReplicas(parts: readonly Uint8Array[]): void {
     const { master } = this.node.replication;
-    if (master.isLeading && this.node.backlog.wanted) master.propagateControl(parts);
+    if (master.isMaster && this.node.backlog.wanted) master.propagateControl(parts);
   }
 
   /** Not within the request: those of the file share its place in memory. */

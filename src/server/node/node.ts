@@ -478,7 +478,7 @@ export class Node implements ClientHost, Server {
   }
 
   get keepsExpired(): boolean {
-    return this.replication.isFollowing || this.memory.getU32(STATE_KEEP_EXPIRED) === EXPIRED_ALIVE;
+    return this.replication.isReplicating || this.memory.getU32(STATE_KEEP_EXPIRED) === EXPIRED_ALIVE;
   }
 
   /** Role, link or loading changed. */
@@ -486,8 +486,8 @@ export class Node implements ClientHost, Server {
     const { cluster, gates, log, migration, ownExpiries, replication } = this;
     gates.refresh();
     ownExpiries.refresh();
-    if (replication.isFollowing && log.role === "M") migration.abort();
-    if (this.sentinel === undefined) log.role = replication.isFollowing ? "S" : "M";
+    if (replication.isReplicating && log.role === "M") migration.abort();
+    if (this.sentinel === undefined) log.role = replication.isReplicating ? "S" : "M";
     cluster?.reportReplication();
   }
 }

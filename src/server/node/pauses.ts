@@ -39,7 +39,7 @@ export class Pauses {
    * master, while writes are held nothing may reach the log, and what is being loaded is whole first.
    */
   get allowOwnDeletions(): boolean {
-    return !this.areWritesPaused && !this.parts.isLoading && !this.parts.replication.isFollowing;
+    return !this.areWritesPaused && !this.parts.isLoading && !this.parts.replication.isReplicating;
   }
 
   /** Holds requests until then; a pause never makes one of its purpose that lasts already shorter or weaker. */
@@ -77,7 +77,7 @@ export class Pauses {
     gates.set(NEEDS_GO, reaches.has("all"));
     gates.set(NEEDS_WRITE_GO, reaches.has("write"));
     // Nothing may reach the log, the death of keys included: they are hidden until then. A replica hides them anyway.
-    if (!replication.isFollowing)
+    if (!replication.isReplicating)
       memory.setU32(STATE_KEEP_EXPIRED, this.areWritesPaused ? EXPIRED_HIDDEN : EXPIRED_DELETED);
   }
 }

@@ -343,7 +343,7 @@ export class NodePersistence implements Persistence {
   /** @param how differs from a load at the start. @returns undefined when there is no file. Throws StartError */
   #loadAtOnce(how: Partial<LoadOptions>): Loaded | undefined {
     const { host } = this;
-    const options = this.#loadOptions(!host.replication.isFollowing);
+    const options = this.#loadOptions(!host.replication.isReplicating);
     const load = openDump(this.path, host, { ...options, begun: () => {}, ...how });
     while (load?.step() === false);
     return load?.loaded;

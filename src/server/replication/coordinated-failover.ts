@@ -19,9 +19,9 @@ import type { ReplicaLink } from "./replica-link.ts";
 /** The node whose place another is to take. */
 interface Master {
   readonly master: ReplicationMaster;
-  readonly isFollowing: boolean;
-  follow(host: string, port: number): boolean;
-  followNobody(): void;
+  readonly isReplicating: boolean;
+  replicateFrom(host: string, port: number): boolean;
+  promote(): void;
 }
 
 export class CoordinatedFailover {
@@ -48,9 +48,9 @@ export class CoordinatedFailover {
   /** Throws a ReplyError when there is nobody to take over, or not now. */
   begin({ target, isForced, timeoutMs }: FailoverRequest): void {
     const { log, pauses } = this.host;
-    const { isFollowing, master } = this.node;
+    const { isReplicating, master } = this.node;
     if (this.isRunning) throw FAILOVER_RUNS;
-    if (isFollowing) throw FAILOVER_OF_REPLICA;
+    if (isReplicating) throw FAILOVER_OF_REPLICA;
     if (master.replicas.length === 0) throw FAILOVER_WITHOUT_REPLICAS;
     if (isForced && (timeoutMs === 0 || target === undefined)) throw FAILOVER_FORCED_ANYWHERE;
     this.#target = target;
@@ -116,12 +116,12 @@ export class CoordinatedFailover {
   #switchRoles(): void {
     this.#stopWaiting();
     this.state = "failover-in-progress";
-    this.node.follow(this.#target!.host, this.#target!.port);
+    this.node.replicateFrom(this.#target!.host, this.#target!.port);
   }
 
   #giveUp(reason: string): void {
     this.host.log.warn(`FAILOVER to ${this.#name} aborted: ${reason}`);
-    if (this.isOffered) this.node.followNobody();
+    if (this.isOffered) this.node.promote();
     this.#end();
   }
 

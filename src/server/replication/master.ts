@@ -63,16 +63,16 @@ export class ReplicationMaster {
   }
 
   /** Replicas that count for cluster-write-acks: they follow our stream, and may take our place. */
-  get followers(): readonly ReplicaLink[] {
+  get eligibleReplicas(): readonly ReplicaLink[] {
     const { cluster } = this.host;
-    if (!this.isLeading || cluster === undefined) return [];
+    if (!this.isMaster || cluster === undefined) return [];
     const counts = ({ member, phase }: ReplicaLink): boolean =>
       phase === "online" && member !== undefined && cluster.isEligibleCandidate(member.id);
     return [...this.#links.values()].filter(counts);
   }
 
   /** Nobody is followed: the stream is our own. */
-  get isLeading(): boolean {
+  get isMaster(): boolean {
     return this.streamDatabase() === undefined;
   }
 
@@ -201,7 +201,7 @@ export class ReplicationMaster {
    */
   #beginStream(): void {
     const { backlog, cluster } = this.host;
-    if (cluster === undefined || backlog.end > 0 || !this.isLeading || this.host.pauses.areWritesPaused)
+    if (cluster === undefined || backlog.end > 0 || !this.isMaster || this.host.pauses.areWritesPaused)
       return;
     this.#pingedAtMs = nowMs();
     this.propagateControl(["PING"]);
@@ -359,16 +359,16 @@ export class ReplicationMaster {
     this.answerWaiters(); // the append-only file may have been turned off
     if (!isMaster) return;
     this.acks.look();
-    const isFollowed = this.#hasReplicas;
-    if (!isFollowed) this.#pingedAtMs = now; // the first PING follows a whole period after a replica attaches
+    const hasReplicas = this.#hasReplicas;
+    if (!hasReplicas) this.#pingedAtMs = now; // the first PING follows a whole period after a replica attaches
     const pingEveryMs = config.number("repl-ping-replica-period") * 1000;
-    if (isFollowed && !host.pauses.areWritesPaused && now - this.#pingedAtMs >= pingEveryMs) {
+    if (hasReplicas && !host.pauses.areWritesPaused && now - this.#pingedAtMs >= pingEveryMs) {
       this.#pingedAtMs = now;
       this.propagateControl(["PING"]);
       this.flush();
     }
     const keptForMs = config.number("repl-backlog-ttl") * 1000;
-    if (!isFollowed && backlog.window > 0 && keptForMs > 0 && now - this.#leftAtMs > keptForMs) {
+    if (!hasReplicas && backlog.window > 0 && keptForMs > 0 && now - this.#leftAtMs > keptForMs) {
       // What is written from here on is in no log: whoever comes back must not think it has everything.
       backlog.window = 0;
       this.history.renew(randomHex(20));
@@ -437,7 +437,7 @@ export class ReplicationMaster {
   /** Replicas are asked to say at once how far they are, unless nothing may reach the log now. */
   askForOffsets(): void {
     const { backlog, changes, pauses } = this.host;
-    if (!this.isLeading || !backlog.wanted || pauses.areWritesPaused) return;
+    if (!this.isMaster || !backlog.wanted || pauses.areWritesPaused) return;
     changes.flush();
     this.propagateControl(["REPLCONF", "GETACK", "*"]);
     this.flush();

@@ -5,7 +5,7 @@
 import { soon } from "../../io/clock.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import type { LogReader } from "../../log/shared-bytes.ts";
-import type { Follower, Member } from "../../replication/holders.ts";
+import type { ConnectedReplica, Member } from "../../replication/holders.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { FullSyncReader } from "./replica-copy.ts";
 import type { Totals } from "../node/stats.ts";
@@ -20,7 +20,7 @@ const SIGN_EVERY_MS = 1000;
 
 const LINE_BREAK = Uint8Array.of(10);
 
-export class ReplicaLink implements Follower {
+export class ReplicaLink implements ConnectedReplica {
   phase: "introduced" | "waiting" | "copying" | "awaiting" | "online" = "introduced";
   port = 0;
   address = "";

@@ -146,7 +146,7 @@ export class ReplicationReplica {
     return this.host.cluster?.state.myself.masterId ?? undefined;
   }
 
-  get isFollowing(): boolean {
+  get isReplicating(): boolean {
     return this.machine.master !== undefined;
   }
 
@@ -165,7 +165,7 @@ export class ReplicationReplica {
 
   /** The database of the master's stream; undefined = there is no master. */
   get streamDatabase(): number | undefined {
-    return this.isFollowing ? this.#database : undefined;
+    return this.isReplicating ? this.#database : undefined;
   }
 
   /** Whether the data is part of the history; false after a copy that failed half-way. */
@@ -186,21 +186,21 @@ export class ReplicationReplica {
   follow(host: string, port: number, sharesHistory: boolean | undefined): void {
     const { backlog, config, changes, memory, scripting } = this.host;
     // The writes of a suspended script are in memory and will never be in the backlog: the offset does not describe the data.
-    const hasDiverged = !this.isFollowing && scripting.isHalfDone;
+    const hasDiverged = !this.isReplicating && scripting.isHalfDone;
     changes.apart(); // in a transaction, what it wrote before this ends here
-    backlog.isFollowing = true;
+    backlog.isReplicating = true;
     backlog.window = config.number("repl-backlog-size");
     memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_HIDDEN);
-    this.feed({ type: "follow", host, port, sharesHistory: sharesHistory === true });
+    this.feed({ type: "replicate", host, port, sharesHistory: sharesHistory === true });
     if (sharesHistory === false || hasDiverged) this.forgetHistory();
   }
 
   /** The data is our own from here on. */
   stop(): void {
     const { backlog, memory } = this.host;
-    if (!this.isFollowing) return;
+    if (!this.isReplicating) return;
     this.feed({ type: "stop" });
-    backlog.isFollowing = false;
+    backlog.isReplicating = false;
     memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_DELETED);
     if (this.#hasHistory) this.history.shift(randomHex(20), backlog.end);
     else this.history.renew(randomHex(20));
@@ -212,7 +212,7 @@ export class ReplicationReplica {
   /** The data is no longer what its history says. */
   forgetHistory(): void {
     this.inSyncReplicas = undefined;
-    if (this.isFollowing) this.#hasHistory = false;
+    if (this.isReplicating) this.#hasHistory = false;
     else this.history.renew(randomHex(20));
   }
 
@@ -228,7 +228,7 @@ export class ReplicationReplica {
   }
 
   tick(): void {
-    if (this.isFollowing) this.feed({ type: "tick" });
+    if (this.isReplicating) this.feed({ type: "tick" });
   }
 
   /** REPLCONF GETACK came down the stream: answered once what came with it is counted. */
@@ -389,7 +389,7 @@ export class ReplicationReplica {
     // Our master's commands see what the master saw when it ran them.
     host.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
     host.dispatcher.receive(client, bytes);
-    host.memory.setU32(STATE_KEEP_EXPIRED, this.isFollowing ? EXPIRED_HIDDEN : EXPIRED_DELETED);
+    host.memory.setU32(STATE_KEEP_EXPIRED, this.isReplicating ? EXPIRED_HIDDEN : EXPIRED_DELETED);
     const fault = this.#fault ?? (client.isFinishing ? "the replication stream cannot be parsed" : undefined);
     this.#fault = undefined;
     if (fault !== undefined) {

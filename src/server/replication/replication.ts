@@ -91,8 +91,8 @@ export class NodeReplication implements Replication {
   start(): void {
     const { config } = this.host;
     const configured = config.value("replicaof");
-    if (configured !== undefined) this.follow(toUnicode(configured.host), configured.port);
-    if (this.#hasRestoredReplicaState && !this.isFollowing) this.history.shift(randomHex(20), this.offset);
+    if (configured !== undefined) this.replicateFrom(toUnicode(configured.host), configured.port);
+    if (this.#hasRestoredReplicaState && !this.isReplicating) this.history.shift(randomHex(20), this.offset);
     this.#hasRestoredReplicaState = false;
     this.host.replicationChanged();
     const { cron } = this.host;
@@ -100,7 +100,7 @@ export class NodeReplication implements Replication {
     this.#timer = every(TICK_MS, () => {
       this.replica.tick();
       if (++ticks % IDLE_TICKS !== 0 && cron.isIdle) return;
-      this.master.tick(!this.replica.isFollowing);
+      this.master.tick(!this.replica.isReplicating);
       this.host.gates.refresh();
     });
   }
@@ -124,8 +124,8 @@ export class NodeReplication implements Replication {
     if (!this.#reportedZeroOffset) this.host.replicationChanged();
   }
 
-  get isFollowing(): boolean {
-    return this.replica.isFollowing;
+  get isReplicating(): boolean {
+    return this.replica.isReplicating;
   }
 
   get loading(): ReplicationReplica["loading"] {
@@ -138,11 +138,11 @@ export class NodeReplication implements Replication {
 
   /** A replica that does not hear its master. */
   get isCutOff(): boolean {
-    return this.isFollowing && !this.replica.machine.isOnline;
+    return this.isReplicating && !this.replica.machine.isOnline;
   }
 
   get isReadOnly(): boolean {
-    return this.isFollowing && this.host.config.flag("replica-read-only");
+    return this.isReplicating && this.host.config.flag("replica-read-only");
   }
 
   get isStale(): boolean {
@@ -152,7 +152,7 @@ export class NodeReplication implements Replication {
   get hasTooFewReplicas(): boolean {
     const { config } = this.host;
     const least = config.number("min-replicas-to-write");
-    if (this.isFollowing) return false;
+    if (this.isReplicating) return false;
     if (this.master.acks.hasTooFewReplicas) return true;
     if (least === 0 || config.number("min-replicas-max-lag") === 0) return false;
     return this.master.goodCount < least;
@@ -173,7 +173,7 @@ export class NodeReplication implements Replication {
   /** How much of the master's data this node would bring into an election. */
   get electionOffset(): number {
     const hasData = this.replica.hasMasterData && !this.host.persistence.isLoading;
-    return this.isFollowing && !hasData ? 0 : this.offset;
+    return this.isReplicating && !hasData ? 0 : this.offset;
   }
 
   get role(): Role {
@@ -188,7 +188,7 @@ export class NodeReplication implements Replication {
   }
 
   /** @param sharesHistory whether what the node holds is of this master's history, where the cluster knows */
-  follow(host: string, port: number, sharesHistory?: boolean): boolean {
+  replicateFrom(host: string, port: number, sharesHistory?: boolean): boolean {
     const { master } = this.replica.machine;
     if (master?.host === host && master.port === port) return false;
     this.host.importStaging.forget();
@@ -202,8 +202,8 @@ export class NodeReplication implements Replication {
     return true;
   }
 
-  followNobody(): void {
-    if (!this.isFollowing) return;
+  promote(): void {
+    if (!this.isReplicating) return;
     this.replica.stop();
     this.master.acks.onPromoted(this.replica.inSyncReplicas);
     this.replica.inSyncReplicas = undefined;
@@ -227,7 +227,7 @@ export class NodeReplication implements Replication {
   /** What this replica knows of acknowledged writes, for elections. */
   get acked(): AckedWrites | undefined {
     const { inSyncReplicas, isInSync, isFenced } = this.replica;
-    if (!this.isFollowing || inSyncReplicas === undefined) return undefined;
+    if (!this.isReplicating || inSyncReplicas === undefined) return undefined;
     const { requiredAcks, epoch, sessions } = inSyncReplicas;
     const { replId } = this.history;
     return { replId, epoch, requiredAcks, inSyncReplicas: [...sessions.keys()], isInSync, isFenced };
@@ -246,11 +246,11 @@ export class NodeReplication implements Replication {
   }
 
   takeOver(replId: string): void {
-    if (!this.isFollowing) throw TAKEOVER_OF_MASTER;
+    if (!this.isReplicating) throw TAKEOVER_OF_MASTER;
     // After an interrupted full sync the id is still the master's, but the data is not.
     if (replId.toLowerCase() !== this.history.replId || !this.replica.hasHistory) throw TAKEOVER_OF_OTHERS;
     this.host.log.warn("MASTER MODE enabled (failover request from the master)");
-    this.followNobody();
+    this.promote();
   }
 
   refusal(client: Client): string | undefined {
@@ -291,8 +291,8 @@ export class NodeReplication implements Replication {
     const { backlog } = host;
     const isActive = backlog.window > 0;
     return [
-      ["role", this.isFollowing ? "slave" : "master"],
-      ...(this.isFollowing ? this.#replicaFields() : []),
+      ["role", this.isReplicating ? "slave" : "master"],
+      ...(this.isReplicating ? this.#replicaFields() : []),
       ...this.#masterFields(),
       ["master_failover_state", this.#failover.state],
       ["master_replid", history.replId],

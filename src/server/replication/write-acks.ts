@@ -50,7 +50,7 @@ export class WriteAcks implements OutputBuffer {
     private readonly host: WriteAcksHost,
     private readonly master: Pick<
       ReplicationMaster,
-      "followers" | "flush" | "isLeading" | "propagateControl"
+      "eligibleReplicas" | "flush" | "isMaster" | "propagateControl"
     >,
   ) {
     const { clients, config } = host;
@@ -90,7 +90,7 @@ export class WriteAcks implements OutputBuffer {
   /** Whether replicas have the stream up to there, as many as must. */
   isAcknowledged(offset: number): boolean {
     if (this.#requiredAcks === 0) return true;
-    const having = this.master.followers.filter(({ ackOffset }) => ackOffset >= offset);
+    const having = this.master.eligibleReplicas.filter(({ ackOffset }) => ackOffset >= offset);
     return having.length >= this.#requiredAcks && this.#writes.committedOffset >= offset;
   }
 
@@ -99,7 +99,7 @@ export class WriteAcks implements OutputBuffer {
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
     const { changes, clients } = this.host;
     const isSafe = !changes.isAmidUnit && this.#bufferedReplies.isEmpty && this.#isAllAcknowledged();
-    if (isSafe || this.#isGivenUp || !this.master.isLeading)
+    if (isSafe || this.#isGivenUp || !this.master.isMaster)
       return clients.output.take(outlet, bytes, from, to);
     return this.#bufferedReplies.take(outlet, bytes, from, to);
   }
@@ -161,7 +161,7 @@ export class WriteAcks implements OutputBuffer {
   }
 
   #count(): void {
-    if (!this.#writes.count(this.master.followers)) return;
+    if (!this.#writes.count(this.master.eligibleReplicas)) return;
     this.#release(this.#writes.committedOffset);
     if (this.#isGivenUp) this.#notice();
   }
@@ -170,14 +170,14 @@ export class WriteAcks implements OutputBuffer {
   look(): void {
     const { backlog, changes, cluster, pauses } = this.host;
     const isOff = this.#requiredAcks === 0 && this.inSyncReplicas === undefined && !this.hasTooFewReplicas;
-    if (isOff || !this.master.isLeading) return;
-    const followers = this.master.followers;
-    const inSyncReplicas = this.#writes.choose(this.#requiredAcks, followers);
-    const mayAnnounce = followers.length > 0 && !pauses.areWritesPaused && !changes.isAmidUnit;
+    if (isOff || !this.master.isMaster) return;
+    const replicas = this.master.eligibleReplicas;
+    const inSyncReplicas = this.#writes.choose(this.#requiredAcks, replicas);
+    const mayAnnounce = replicas.length > 0 && !pauses.areWritesPaused && !changes.isAmidUnit;
     // Were this process started anew, it would have to know whom to ask.
     if (inSyncReplicas !== undefined && mayAnnounce && cluster?.isOnDisk === true) {
       this.master.propagateControl(["ECHO", formatInSyncReplicas(inSyncReplicas)]);
-      this.#writes.named(inSyncReplicas, followers, backlog.end);
+      this.#writes.named(inSyncReplicas, replicas, backlog.end);
       this.master.flush();
     }
     this.#count();
@@ -189,7 +189,7 @@ export class WriteAcks implements OutputBuffer {
     const timeoutMs = config.number("cluster-node-timeout");
     const isResponsive = ({ ackAtMs }: ReplicaLink): boolean => nowMs() - ackAtMs <= timeoutMs + ACK_EVERY_MS;
     const wasShort = this.hasTooFewReplicas;
-    const responsive = this.master.followers.filter(isResponsive);
+    const responsive = this.master.eligibleReplicas.filter(isResponsive);
     if (this.#requiredAcks === 0 || this.#writes.suffice(this.#requiredAcks, responsive))
       this.#shortSinceMs = undefined;
     else this.#shortSinceMs ??= nowMs();

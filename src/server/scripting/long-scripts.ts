@@ -88,7 +88,7 @@ export class LongScripts {
     waiting.begin(this.#client!, 0, {});
     pauses.begin("script", "all", Infinity);
     replication.replica.pauseInput();
-    this.#wasMaster = !replication.isFollowing;
+    this.#wasMaster = !replication.isReplicating;
     soon(() => this.#slice(goOn));
   }
 
@@ -121,7 +121,7 @@ export class LongScripts {
 
   /** The script has written on a master that has become a replica since. */
   get isOverruled(): boolean {
-    return this.#wasMaster && this.isHalfDone && this.node.replication.isFollowing;
+    return this.#wasMaster && this.isHalfDone && this.node.replication.isReplicating;
   }
 
   /** Runs `work` now, or when the suspended script has ended. */

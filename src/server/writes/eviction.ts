@@ -130,7 +130,7 @@ export class Eviction {
   get #isAllowed(): boolean {
     const { config, pauses, replication, isLoading } = this.parts;
     if (isLoading || pauses.areWritesPaused) return false;
-    return !replication.isFollowing || !config.flag("replica-ignore-maxmemory");
+    return !replication.isReplicating || !config.flag("replica-ignore-maxmemory");
   }
 
   /** Memory exceeds its ceiling. */

@@ -38,7 +38,7 @@ export class OwnExpiries implements KeyListener {
   /** The node may follow a master now, or none any more. */
   refresh(): void {
     const { config, feed, replication } = this.parts;
-    const isOn = replication.isFollowing && !config.flag("replica-read-only");
+    const isOn = replication.isReplicating && !config.flag("replica-read-only");
     if (isOn === this.isOn) return;
     this.isOn = isOn;
     this.#changed.clear();

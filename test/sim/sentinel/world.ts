@@ -231,17 +231,17 @@ export class SentinelWorld {
   }
 
   #disagreementOn(master: string): string | undefined {
-    const leading = this.masterOf(master);
-    if (leading === undefined) return "sentinels see different masters";
-    if (!leading.isRunning) return `the master ${leading.name} is down`;
-    if (leading.follows !== undefined)
-      return `the master ${leading.name} is a replica of port ${leading.follows}`;
+    const current = this.masterOf(master);
+    if (current === undefined) return "sentinels see different masters";
+    if (!current.isRunning) return `the master ${current.name} is down`;
+    if (current.follows !== undefined)
+      return `the master ${current.name} is a replica of port ${current.follows}`;
     const stray = this.servers.find(
       (server) =>
-        server !== leading &&
-        server.name[0] === leading.name[0] &&
+        server !== current &&
+        server.name[0] === current.name[0] &&
         server.isRunning &&
-        (server.follows !== leading.port || !server.isLinked),
+        (server.follows !== current.port || !server.isLinked),
     );
     if (stray !== undefined)
       return `${stray.name} is not connected to the master (its master port is ${stray.follows})`;

@@ -68,8 +68,10 @@ export class MoveTarget {
         case "send":
           this.#reply(effect.line);
           break;
-        case "follow":
-          world.replication.whenReplicated(node, effect.withinMs, () => this.feed({ type: "followed" }));
+        case "waitForReplicas":
+          world.replication.whenReplicated(node, effect.withinMs, () =>
+            this.feed({ type: "replicasCaughtUp" }),
+          );
           break;
         case "reserve": {
           const answer = world.ask(node.name, { type: "reserveEpoch", slots, from: source });

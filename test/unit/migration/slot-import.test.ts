@@ -9,7 +9,7 @@ function follow(): SlotImport {
   const machine = new SlotImport(GRACE_MS, 0);
   machine.step({ type: "copied" }, 0);
   machine.step({ type: "marked", mark: 1 }, 0);
-  expect(machine.step({ type: "followed" }, 0)).toEqual([{ type: "reserve" }]);
+  expect(machine.step({ type: "replicasCaughtUp" }, 0)).toEqual([{ type: "reserve" }]);
   expect(machine.step({ type: "reserved", epoch: 7 }, 0)).toEqual([{ type: "send", line: ":1 7" }]);
   return machine;
 }
@@ -17,7 +17,7 @@ function follow(): SlotImport {
 test("a request to take the slots counts for a while only", () => {
   const machine = follow();
   machine.step({ type: "takeRequested", epoch: 7 }, GRACE_MS);
-  expect(machine.step({ type: "followed" }, GRACE_MS)).toEqual([{ type: "take", epoch: 7 }]);
+  expect(machine.step({ type: "replicasCaughtUp" }, GRACE_MS)).toEqual([{ type: "take", epoch: 7 }]);
   const late = follow();
   expect(late.step({ type: "takeRequested", epoch: 7 }, GRACE_MS + 1)).toContainEqual({ type: "discard" });
   expect(late.phase).toBe("dropped");
@@ -26,7 +26,7 @@ test("a request to take the slots counts for a while only", () => {
 test("nor is it forgotten how old it is while replicas are waited for", () => {
   const machine = follow();
   machine.step({ type: "takeRequested", epoch: 7 }, GRACE_MS);
-  expect(machine.step({ type: "followed" }, GRACE_MS + 1)).toContainEqual({ type: "discard" });
+  expect(machine.step({ type: "replicasCaughtUp" }, GRACE_MS + 1)).toContainEqual({ type: "discard" });
   expect(machine.phase).toBe("dropped");
 });
 
@@ -35,10 +35,10 @@ test("where replicas must have the keys, no slot is taken before", () => {
   machine.step({ type: "takeRequested", epoch: 7 }, 0);
   const waiting = [
     { type: "send", line: "" },
-    { type: "follow", withinMs: 100 },
+    { type: "waitForReplicas", withinMs: 100 },
   ] as const;
   expect(machine.step({ type: "lagging" }, 100)).toEqual(waiting);
-  expect(machine.step({ type: "followed" }, 200)).toEqual([{ type: "take", epoch: 7 }]);
+  expect(machine.step({ type: "replicasCaughtUp" }, 200)).toEqual([{ type: "take", epoch: 7 }]);
   const late = follow();
   late.step({ type: "takeRequested", epoch: 7 }, 0);
   expect(late.step({ type: "lagging" }, GRACE_MS + 1)).toContainEqual({ type: "discard" });
@@ -48,7 +48,7 @@ test("the source hears that all is here once the masters have voted for an epoch
   const machine = new SlotImport(GRACE_MS, 0);
   machine.step({ type: "copied" }, 0);
   machine.step({ type: "marked", mark: 1 }, 0);
-  machine.step({ type: "followed" }, 0);
+  machine.step({ type: "replicasCaughtUp" }, 0);
   expect(machine.step({ type: "reserved", epoch: undefined }, 0)).toEqual([]);
   expect(machine.step({ type: "tick" }, 100)).toEqual([{ type: "reserve" }]);
   expect(machine.step({ type: "reserved", epoch: undefined }, 8000)).toEqual([]);
@@ -59,10 +59,10 @@ test("the source hears that all is here once the masters have voted for an epoch
 test("one that cannot use its epoch any more goes on, and asks for another", () => {
   const machine = follow();
   machine.step({ type: "takeRequested", epoch: 7 }, 0);
-  machine.step({ type: "followed" }, 0);
+  machine.step({ type: "replicasCaughtUp" }, 0);
   expect(machine.step({ type: "answered", refusal: "EPOCH" }, 0)).toEqual([{ type: "send", line: "-EPOCH" }]);
   machine.step({ type: "marked", mark: 2 }, 1);
-  expect(machine.step({ type: "followed" }, 1)).toEqual([{ type: "reserve" }]);
+  expect(machine.step({ type: "replicasCaughtUp" }, 1)).toEqual([{ type: "reserve" }]);
 });
 
 test("FLUSHALL here ends the move, up to the moment at which the slots are taken", () => {
@@ -73,7 +73,7 @@ test("FLUSHALL here ends the move, up to the moment at which the slots are taken
     { type: "discard" },
     { type: "ended" },
   ]);
-  expect(machine.step({ type: "followed" }, 0)).toEqual([]);
+  expect(machine.step({ type: "replicasCaughtUp" }, 0)).toEqual([]);
 });
 
 test("a source that is silent is given up, and keeps its slots", () => {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import {
-  type Follower,
+  type ConnectedReplica,
   formatInSyncReplicas,
   CommitTracker,
   parseInSyncReplicas,
@@ -8,7 +8,7 @@ import {
 
 const idOf = (digit: string): string => digit.repeat(40);
 
-interface Replica extends Follower {
+interface Replica extends ConnectedReplica {
   ackOffset: number;
 }
 
@@ -32,7 +32,7 @@ class Master {
   }
 
   /** @returns the holders' digits when others are chosen */
-  choose(copies: number, followers: readonly Follower[]): string | undefined {
+  choose(copies: number, followers: readonly ConnectedReplica[]): string | undefined {
     const holders = this.writes.choose(copies, followers);
     if (holders === undefined) return undefined;
     this.end += 10;
@@ -40,7 +40,7 @@ class Master {
     return [...holders.sessions.keys()].map((id) => id[0]).join("");
   }
 
-  heldTo(followers: readonly Follower[]): number {
+  heldTo(followers: readonly ConnectedReplica[]): number {
     this.writes.count(followers);
     return this.writes.committedOffset;
   }

@@ -30,7 +30,7 @@ class Bench {
   nowMs = 1000;
 
   follow(): string[] {
-    return words(this.machine.step({ type: "follow", host: "10.0.0.1", port: 7000 }, this.nowMs));
+    return words(this.machine.step({ type: "replicate", host: "10.0.0.1", port: 7000 }, this.nowMs));
   }
   connected(): string[] {
     return words(this.machine.step({ type: "connected" }, this.nowMs));
@@ -283,7 +283,7 @@ describe("a replica", () => {
   test("stops and follows another at once", () => {
     const bench = new Bench();
     bench.online();
-    expect(words(bench.machine.step({ type: "follow", host: "b", port: 2 }, bench.nowMs))).toEqual([
+    expect(words(bench.machine.step({ type: "replicate", host: "b", port: 2 }, bench.nowMs))).toEqual([
       "disconnect",
       "connect b:2",
     ]);
@@ -322,7 +322,7 @@ test("a copy that came whole is loaded before its master's heir is followed, and
   const bench = new Bench();
   bench.ask();
   bench.hear(`+FULLRESYNC ${ID} 10\r\n$4\r\nRDB!first`);
-  const follow = { type: "follow", host: "b", port: 2, sharesHistory: true } as const;
+  const follow = { type: "replicate", host: "b", port: 2, sharesHistory: true } as const;
   expect(bench.machine.step(follow, bench.nowMs)).toEqual([]);
   expect(bench.loaded()).toEqual(["disconnect", "connect b:2"]);
 });

@@ -37,7 +37,7 @@ test("a master's error is decoded as UTF-8 for the log", () => {
     password: undefined,
   };
   const machine = new ReplicaMachine({ ...around, timeoutMs: 1000 });
-  machine.step({ type: "follow", host: "10.0.0.1", port: 7000 }, 1);
+  machine.step({ type: "replicate", host: "10.0.0.1", port: 7000 }, 1);
   machine.step({ type: "connected" }, 1);
   const bytes = Uint8Array.of(45, 0xe2, 0x82, 0xac, 13, 10);
   const effects = machine.step({ type: "received", bytes }, 1);

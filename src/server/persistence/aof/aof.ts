@@ -49,7 +49,7 @@ export interface AofHost extends SnapshotFileHost, AofFilesHost, AofReplayHost, 
   readonly frame: ExecutionFrame;
   readonly persistence: NodePersistence;
   readonly cluster: Cluster | undefined;
-  readonly replication: { readonly isFollowing: boolean };
+  readonly replication: { readonly isReplicating: boolean };
   readonly scripting: { readonly isHalfDone: boolean };
   /** The data are on their way into memory. */
   readonly isLoading: boolean;
@@ -377,7 +377,7 @@ export class NodeAof implements AppendOnly {
    */
   #savePassedWrites(): boolean {
     const { host } = this;
-    if (!this.#barrier.wasPassed || host.replication.isFollowing || host.scripting.isHalfDone) return true;
+    if (!this.#barrier.wasPassed || host.replication.isReplicating || host.scripting.isHalfDone) return true;
     try {
       this.#writeFirstBase();
       return true;

@@ -29,5 +29,5 @@ test("a replica that lost its data in an interrupted full sync refuses PSYNC FAI
   const { replica } = node.replication;
   await eventually(() => !replica.hasHistory && replica.machine.state === "connect", 30_000);
   expect(peer.ask("PSYNC", replId, 101, "FAILOVER")).toStartWith("-ERR PSYNC FAILOVER replid must match");
-  expect(node.replication.isFollowing).toBe(true);
+  expect(node.replication.isReplicating).toBe(true);
 }, 60_000);

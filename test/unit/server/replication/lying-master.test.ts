@@ -303,7 +303,7 @@ async function follow(random: Random): Promise<void> {
   };
   const peer = new Peer(node);
   if (random.chance(0.5)) peer.ask("SET", "mine", "before");
-  node.replication.follow("127.0.0.1", master.port);
+  node.replication.replicateFrom("127.0.0.1", master.port);
   node.replication.start();
   const what = `the honest master is followed after ${lie.step}: ${JSON.stringify(Buffer.concat(lie.pieces).subarray(0, 300).toString("latin1"))}`;
   await eventually(() => liar !== undefined && peer.ask("GET", "new") === "$1\r\nn\r\n", 15_000, what);

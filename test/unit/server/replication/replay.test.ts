@@ -79,7 +79,7 @@ function mirror(node: Node): { copy: Node; update: () => void } {
     client.replyMode = "off";
   }
   copy.memory.setU32(STATE_KEEP_EXPIRED, IGNORE);
-  copy.backlog.isFollowing = true;
+  copy.backlog.isReplicating = true;
   Object.defineProperty(copy, "keepsExpired", { get: () => true });
   node.backlog.window = 1 << 24;
   const reader = node.backlog.open("mirror");

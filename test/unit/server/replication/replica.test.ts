@@ -33,7 +33,7 @@ test.each([
   const node = bareNode(scope);
   const stillToCome = (): number =>
     whole.length - (node.replication.replica.machine.transferProgress?.received ?? 0);
-  node.replication.follow("127.0.0.1", master.port);
+  node.replication.replicateFrom("127.0.0.1", master.port);
   await eventually(() => stillToCome() === 10, 5000, "the copy has come but for its end");
   // A small one is put in place in one go: until then nobody finds the node loading.
   expect(node.replication.isLoading).toBe(whole === LARGE);
@@ -70,12 +70,12 @@ test("a copy given up while it is loaded leaves the file of the data it was to r
   expect(peer.ask("SAVE")).toBe("+OK\r\n");
   const before = readFileSync(node.persistence.path);
   const { replication } = node;
-  replication.follow("127.0.0.1", master.port);
+  replication.replicateFrom("127.0.0.1", master.port);
   await new Promise<void>((resolve) => {
     const look = (): unknown => (replication.isLoading ? resolve() : setImmediate(look));
     look();
   });
-  replication.follow("127.0.0.1", 1);
+  replication.replicateFrom("127.0.0.1", 1);
   expect(node.keys.total()).toBe(0);
   node.cron.run();
   await eventually(() => !node.persistence.isSaving, 5000);
@@ -86,9 +86,9 @@ test("a replica that becomes a master keeps its history for replicas that are st
   const master = await startFakeMaster(scope, (socket) => void socket.write(headed(GOOD)));
   const node = bareNode(scope);
   const { replication } = node;
-  replication.follow("127.0.0.1", master.port);
+  replication.replicateFrom("127.0.0.1", master.port);
   await eventually(() => isOnline(node), 5000, "the copy is in place");
-  replication.followNobody();
+  replication.promote();
   replication.master.tick(true);
   const info = new Peer(node).ask("INFO", "replication");
   expect(info).toContain(`\r\nmaster_replid2:${ID}\r\n`);
@@ -104,7 +104,7 @@ test("a master that asks its replica for data leaves nothing behind", async () =
     } else socket.write(headed(GOOD));
   });
   const node = bareNode(scope);
-  node.replication.follow("127.0.0.1", master.port);
+  node.replication.replicateFrom("127.0.0.1", master.port);
   node.replication.start();
   await eventually(() => master.asked.length === 2 && isOnline(node), 5000, "it came back");
   expect(node.replication.master.replicas).toEqual([]);
@@ -118,7 +118,7 @@ test("what memory has no room for breaks the link: data that differ must not be 
     full.socket = (bytes) => socket.write(bytes);
   });
   const node = bareNode(scope);
-  node.replication.follow("127.0.0.1", master.port);
+  node.replication.replicateFrom("127.0.0.1", master.port);
   await eventually(() => isOnline(node), 5000, "the copy is in place");
   expect(new Peer(node).ask("GET", "old")).toBe("$1\r\no\r\n");
   const seen = node.replication.masterSeenAtMs;
@@ -146,7 +146,7 @@ test.each(["1e9", "-1", "16", "x", "1.5"])(
       socket.write(encodeRequest(["SET", "new", "n"]));
     });
     const node = bareNode(scope);
-    node.replication.follow("127.0.0.1", master.port);
+    node.replication.replicateFrom("127.0.0.1", master.port);
     node.replication.start();
     const peer = new Peer(node);
     peer.ask("SELECT", 3);
@@ -180,7 +180,7 @@ test.each([
   node.ended = () => {
     throw new Error("the master ended the node");
   };
-  node.replication.follow("127.0.0.1", master.port);
+  node.replication.replicateFrom("127.0.0.1", master.port);
   node.replication.start();
   const peer = new Peer(node);
   await eventually(() => peer.ask("GET", "new") === "$1\r\nn\r\n", 5000, "the second stream is followed");
@@ -191,7 +191,7 @@ test.each([
 test("a transaction in fifty thousand pieces counts once its end is here", async () => {
   const master = await startFakeMaster(scope, (socket) => void socket.write(headed(GOOD)));
   const node = bareNode(scope);
-  node.replication.follow("127.0.0.1", master.port);
+  node.replication.replicateFrom("127.0.0.1", master.port);
   await eventually(() => isOnline(node), 5000, "the copy is in place");
   const { replica } = node.replication;
   const before = node.replication.offset;

@@ -99,7 +99,7 @@ test("a link that breaks within a transaction brings it again from its beginning
     } else socket.write(Buffer.concat([Buffer.from("+CONTINUE\r\n"), transaction]));
   });
   const node = bareNode(scope);
-  node.replication.follow("127.0.0.1", master.port);
+  node.replication.replicateFrom("127.0.0.1", master.port);
   node.replication.start();
   await eventually(() => master.asked.length === 2, 5000, "it came back");
   expect(master.asked[1]).toBe(`PSYNC ${ID} ${101 + all(["PING"]).length}`);

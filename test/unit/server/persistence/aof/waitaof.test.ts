@@ -31,7 +31,7 @@ test("arguments are refused as in Redis, and so is a wait for a file that is not
   for (const [args, text] of refused) expect(peer.ask("WAITAOF", ...args)).toBe(`-ERR ${text}\r\n`);
   expect(peer.ask("WAITAOF", 1, 0, 0)).toBe(WITHOUT_FILE);
   expect(peer.ask("WAITAOF", 0, 0, 0)).toBe(found(0, 0));
-  node.replication.follow("127.0.0.1", 1);
+  node.replication.replicateFrom("127.0.0.1", 1);
   expect(peer.ask("WAITAOF", 1, 0, 0)).toStartWith("-ERR WAITAOF cannot be used with replica instances.");
 });
 
