@@ -137,7 +137,7 @@ export const REFUSED_HLL_DAMAGED = -81;
 export const REFUSED_HLL_MISSING = -82;
 export const REFUSED_HLL_NOT_SPARSE = -83;
 /** PFSELFTEST failed. */
-export const REFUSED_HLL_FAULT = -84;
+export const REFUSED_HLL_SELFTEST = -84;
 // Lists.
 /** The LSET index is out of range. */
 export const REFUSED_INDEX = -40;

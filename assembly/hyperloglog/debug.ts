@@ -3,7 +3,7 @@ import {
   ENCODING_RAW,
   LEFT_TO_HANDLER,
   REFUSED_HLL_DAMAGED,
-  REFUSED_HLL_FAULT,
+  REFUSED_HLL_SELFTEST,
   REFUSED_HLL_MISSING,
   REFUSED_HLL_NOT_SPARSE,
   REFUSED_OUT_OF_MEMORY,
@@ -113,7 +113,7 @@ const ELEMENT: usize = memory.data(8);
 /** PFSELFTEST */
 export function pfselftest(): i32 {
   if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
-  if (!testRegisters() || !testEstimates()) return REFUSED_HLL_FAULT;
+  if (!testRegisters() || !testEstimates()) return REFUSED_HLL_SELFTEST;
   replyOk();
   return 0;
 }

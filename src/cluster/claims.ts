@@ -321,7 +321,7 @@ function settleCollision(step: StepContext, sender: ClusterNode, senderEpoch: nu
   if (!isMaster(myself) || senderEpoch !== myself.configEpoch || sender.id <= myself.id) return;
   // In these cases a later heartbeat resolves the collision.
   if (mayBeReplaced(state)) return;
-  if (state.saveFault !== undefined || !hasNextEpoch(state.currentEpoch)) return;
+  if (state.saveError !== undefined || !hasNextEpoch(state.currentEpoch)) return;
   step.beginDurableChange();
   state.currentEpoch++;
   myself.configEpoch = state.currentEpoch;

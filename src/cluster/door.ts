@@ -20,7 +20,10 @@ export const highestBelieved = ({ currentEpoch }: Readonly<ClusterState>): numbe
   Math.min(currentEpoch + EPOCH_LEAP, LAST_EPOCH);
 
 /** Returns the reason to reject a packet, or undefined if it is valid. */
-export function packetFlaw(state: Readonly<ClusterState>, { header, body }: BusMessage): string | undefined {
+export function validatePacket(
+  state: Readonly<ClusterState>,
+  { header, body }: BusMessage,
+): string | undefined {
   const highest = highestBelieved(state);
   const epochs = [header.currentEpoch, header.configEpoch, body.type === "update" ? body.configEpoch : 0];
   const absurd = epochs.find((epoch) => epoch > highest);

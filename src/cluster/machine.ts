@@ -32,7 +32,7 @@
 //   changes during a manual failover.
 import { answerRequest } from "./requests/answers.ts";
 import { SteadyClock } from "./clock.ts";
-import { packetFlaw } from "./door.ts";
+import { validatePacket } from "./door.ts";
 import { ageElection, driveElection } from "./failover/election.ts";
 import type { ClusterEffect, ClusterEvent } from "./events.ts";
 import { broadcastPong, sendNews } from "./gossip/heartbeats.ts";
@@ -237,8 +237,8 @@ class Machine implements ClusterMachine {
       case "saveFailed":
         return this.#onSaveFailed(event.reason, event.ofStep);
       case "saved":
-        if (state.saveFault === undefined) return;
-        state.saveFault = undefined;
+        if (state.saveError === undefined) return;
+        state.saveError = undefined;
         return step.log("notice", "The cluster configuration file can be saved again.");
       case "subscribed":
         return addSubscription(step, event.mark);
@@ -295,9 +295,9 @@ class Machine implements ClusterMachine {
 
   #receive(link: LinkId, message: BusMessage): void {
     if (!this.state.links.has(link)) return; // the link was closed before this message was processed
-    const flaw = packetFlaw(this.state, message);
-    if (flaw === undefined) handlePacket(this.#step, link, message);
-    else this.#refuseLink(link, flaw);
+    const problem = validatePacket(this.state, message);
+    if (problem === undefined) handlePacket(this.#step, link, message);
+    else this.#refuseLink(link, problem);
   }
 
   /**
@@ -311,12 +311,12 @@ class Machine implements ClusterMachine {
     last?.venture?.undo();
     step.effects.push(...(last?.effects.slice(0, last.venture?.effectsBefore) ?? []));
     step.saveSoon();
-    if (state.saveFault === undefined) {
+    if (state.saveError === undefined) {
       const meanwhile =
         "until it can be saved, this node does not vote and rejects changes to the cluster configuration";
       step.log("warning", `Cannot save the cluster configuration file: ${reason}; ${meanwhile}.`);
     }
-    state.saveFault = reason;
+    state.saveError = reason;
   }
 
   #refuseLink(id: LinkId, reason: string): void {

@@ -214,7 +214,7 @@ export class ClusterState {
    * The error from the last attempt to save nodes.conf; undefined if it succeeded. While set, this node does
    * not vote or take a new epoch.
    */
-  saveFault: string | undefined;
+  saveError: string | undefined;
   currentEpoch = 0;
   lastVoteEpoch = 0;
   /** cluster_state: false = fail. */

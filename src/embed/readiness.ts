@@ -70,10 +70,10 @@ export function lackOf({ running, port }: EmbeddedNode, ended = NOBODY): Lack {
   if (!state.ok) return `port ${port} reports cluster_state:fail`;
   const flawed = state.peers().find((node) => (ended.has(node.id) ? node.slotCount > 0 : !isWell(node)));
   if (flawed !== undefined) {
-    const flaw = ended.has(flawed.id)
+    const problem = ended.has(flawed.id)
       ? "still assigns slots to the stopped node on"
       : "has not yet seen a healthy node on";
-    return `port ${port} ${flaw} port ${flawed.port}`;
+    return `port ${port} ${problem} port ${flawed.port}`;
   }
   if (isReplica(myself)) {
     const isInStep = replication.masterLinkUp && replication.offset > 0;

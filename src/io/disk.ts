@@ -259,7 +259,7 @@ export const listDirectory = (path: string): readonly string[] =>
  * Returns the reason why a directory cannot be entered or, with `mustBeWritable`, written to. Returns
  * undefined if it is usable.
  */
-export function directoryFault(path: string, mustBeWritable = true): string | undefined {
+export function checkDirectoryAccess(path: string, mustBeWritable = true): string | undefined {
   try {
     attempt(path, () => {
       if (!statSync(path).isDirectory()) throw new DiskError(path, "Not a directory");

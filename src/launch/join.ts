@@ -15,7 +15,7 @@ import { ReplyError } from "../resp/errors.ts";
 import { type CommandLink, isLoading, onceLoaded } from "./command-link.ts";
 import {
   countSlots,
-  flawIn,
+  checkView,
   isAway,
   isBlank,
   type NodeLine,
@@ -247,8 +247,8 @@ async function agreed(links: readonly CommandLink[], ids: ReadonlySet<string>): 
     for (const [i, found] of looks.entries()) {
       if (found === undefined) return `port ${asked[i]!.target.port} is loading its dataset`;
       first ??= found.view;
-      const flaw = flawOf(found, first, ids);
-      if (flaw !== undefined) return flaw;
+      const problem = checkNodeReady(found, first, ids);
+      if (problem !== undefined) return problem;
     }
   }
   if (first === undefined) return "there are no nodes";
@@ -293,15 +293,15 @@ async function viewOf(link: CommandLink): Promise<NodeView> {
  * externally managed node.
  * @param first the first node's view, which every node must agree with
  */
-function flawOf(
+function checkNodeReady(
   { view, info, replication, slots }: Look,
   first: NodeView,
   ids: ReadonlySet<string>,
 ): string | undefined {
   const { myself, nodes } = view;
   const who = `port ${myself.port}`;
-  const flaw = flawIn(view, ids);
-  if (flaw !== undefined) return flaw;
+  const problem = checkView(view, ids);
+  if (problem !== undefined) return problem;
   if (signatureOf(view) !== signatureOf(first))
     return `${who} disagrees with the others about roles or slots`;
   const away = new Set(nodes.filter((node) => !ids.has(node.id) && isAway(node)).map(({ id }) => id));

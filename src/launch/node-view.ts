@@ -101,7 +101,7 @@ export const isAway = (node: NodeLine): boolean => !node.connected || unsettledF
  * Returns the reason why a view does not show a healthy cluster, or undefined if it does.
  * @param ids the nodes that must be present and healthy; the view may contain others that were added later
  */
-export function flawIn({ myself, nodes }: NodeView, ids: ReadonlySet<string>): string | undefined {
+export function checkView({ myself, nodes }: NodeView, ids: ReadonlySet<string>): string | undefined {
   const who = `${myself.ip}:${myself.port}`;
   const known = nodes.filter(({ id }) => ids.has(id));
   if (known.length !== ids.size) return `${who} knows ${known.length} of ${ids.size} nodes`;

@@ -119,7 +119,7 @@ class Supervisor implements Supervised {
       this.#startNodes();
       const ready = await this.#untilReady();
       if (ready !== undefined) {
-        const control = await this.#takeFaults();
+        const control = await this.#openControlSocket();
         this.#announce(ready, nowMs() - startedAtMs);
         await this.#ended;
         control?.stop();
@@ -132,7 +132,7 @@ class Supervisor implements Supervised {
   }
 
   /** Opens the control socket. A failure is only reported, because the cluster works without it. */
-  async #takeFaults(): Promise<Listener | undefined> {
+  async #openControlSocket(): Promise<Listener | undefined> {
     try {
       return await listenForControl(this.plan.ports[0]!, (words) => this.#faults.carryOut(words));
     } catch (error) {

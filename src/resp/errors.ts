@@ -77,7 +77,9 @@ export const NOT_HLL = fixed("WRONGTYPE Key is not a valid HyperLogLog string va
 export const HLL_DAMAGED = fixed("INVALIDOBJ Corrupted HLL object detected");
 export const HLL_MISSING = fixed("ERR The specified key does not exist");
 export const HLL_NOT_SPARSE = fixed("ERR HLL encoding is not sparse");
-export const HLL_FAULT = fixed("ERR TESTFAILED the HyperLogLog self-test found wrong registers or estimates");
+export const HLL_SELFTEST_FAILED = fixed(
+  "ERR TESTFAILED the HyperLogLog self-test found wrong registers or estimates",
+);
 
 // Hashes.
 export const FIELD_NOT_INTEGER = fixed("ERR hash value is not an integer");

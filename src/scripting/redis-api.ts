@@ -65,12 +65,12 @@ export function pushRedisApi(
     (at) => {
       running(at, "redis.call/pcall");
       lua.enterServer(at);
-      const fault = words.take(at, lua);
+      const problem = words.take(at, lua);
       const isLong = requests.memory.u32[ARGC]! > FEW_WORDS;
-      const refusal = fault === undefined ? host.call() : BAD_ARGUMENTS[fault];
+      const refusal = problem === undefined ? host.call() : BAD_ARGUMENTS[problem];
       lua.leaveServer();
       if (isLong) api.lua_settop(at, 0); // free stack space for the reply
-      if (refusal !== undefined) pushError(at, lua, refusal, fault === undefined);
+      if (refusal !== undefined) pushError(at, lua, refusal, problem === undefined);
       else {
         const { bytes, start } = replies;
         const from = start + host.replyAt;
@@ -145,8 +145,8 @@ export function pushRedisApi(
     },
     acl_check_cmd: (at) => {
       running(at, "redis.acl_check_cmd");
-      const fault = lua.inServer(at, () => words.take(at, lua));
-      if (fault !== undefined) refuse(at, BAD_ARGUMENTS[fault]);
+      const problem = lua.inServer(at, () => words.take(at, lua));
+      if (problem !== undefined) refuse(at, BAD_ARGUMENTS[problem]);
       if (!lua.inServer(at, () => host.knowsCommand()))
         refuse(at, "ERR Invalid command passed to redis.acl_check_cmd()");
       api.lua_pushboolean(at, 1); // there is only one user, and it has all permissions

@@ -41,7 +41,7 @@ const LINES: Readonly<
   "leader-epoch": (state, [name = "", epoch = ""]) =>
     ofMaster(state, name, (master) => {
       master.voteEpoch = epochOf(epoch) ?? 0;
-      return epochFault(epoch);
+      return validateEpoch(epoch);
     }),
   "known-replica": readReplica,
   "known-slave": readReplica,
@@ -131,12 +131,12 @@ function ofMaster(
   return master === undefined ? "No such master with specified name." : read(master);
 }
 
-const epochFault = (word: string): string | undefined =>
+const validateEpoch = (word: string): string | undefined =>
   epochOf(word) === undefined ? `Invalid epoch '${word}'` : undefined;
 
 function raiseEpoch(state: SentinelState, word: string): string | undefined {
   state.currentEpoch = Math.max(state.currentEpoch, epochOf(word) ?? 0);
-  return epochFault(word);
+  return validateEpoch(word);
 }
 
 function readMonitor(

@@ -50,10 +50,10 @@ export function* fix(world: World, entry: SimNode, options: FixOptions = {}): Sc
   );
   const mayMend = options.force === true || unreachableMasters(world, entry) === 0;
   if (!mayMend && open.size > 0) throw new StepFailed("masters are unreachable");
-  const fault = yield* attempt(fixOpenSlots(world, seen, open));
+  const error = yield* attempt(fixOpenSlots(world, seen, open));
   // Cover unassigned slots even after an error: missing coverage may be the reason why MIGRATE failed.
   yield* coverAll(world, seen, mayMend);
-  if (fault !== undefined) throw new StepFailed(fault);
+  if (error !== undefined) throw new StepFailed(error);
   if (options.searchOwners === true) yield* fixManyOwners(world, seen);
 }
 

@@ -13,7 +13,7 @@ const FAILOVER_MS = 20_000;
 
 const isOk = (world: World, name: string): boolean => world.node(name).machine.state.ok;
 const canSave = (world: World, name: string): boolean =>
-  world.node(name).machine.state.saveFault === undefined;
+  world.node(name).machine.state.saveError === undefined;
 
 test.each(SEEDS)("seed %d: a master with a full disk keeps serving and is not replaced", (seed) => {
   const world = new World({ seed, masters: 3, replicas: 3 });

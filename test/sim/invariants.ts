@@ -135,7 +135,7 @@ export class Invariants {
     // Ignore a packet with an outdated epoch.
     if (state.nodes.get(sender)?.configEpoch !== configEpoch) return;
     if (configEpoch === myself.configEpoch) {
-      if (myself.id > sender || state.saveFault !== undefined) return; // the sender must resolve the collision, or this node once it can save
+      if (myself.id > sender || state.saveError !== undefined) return; // the sender must resolve the collision, or this node once it can save
       if (deferredCollisions || mayBeReplaced(state)) return; // this node resolves the collision once its view is up to date
       for (const slot of this.watched)
         if (hasSlot(slots, slot) && state.slots.owner(slot) === myself)

@@ -38,7 +38,7 @@ test("a master that was down during a forced claim may lose its keys", () => {
   world.restart("m0");
   world.run(5000);
   expect(world.node("m0").keys.has(SLOT, KEY)).toBe(false);
-  expect(world.ledger.fault()).toBeUndefined();
+  expect(world.ledger.findViolation()).toBeUndefined();
 });
 
 test("a master that was up to date during a forced claim must not delete its keys", () => {

@@ -204,7 +204,7 @@ export class Ledger {
    * Checks the final state, after repairs. Returns an error message if a key is duplicated, is not on its
    * slot's owner or has a disallowed version.
    */
-  fault(): string | undefined {
+  findViolation(): string | undefined {
     for (const [slot, keys] of this.#endings) {
       const owner = this.ownerOf(slot);
       for (const [key, endings] of keys) {

@@ -200,7 +200,7 @@ describe("keys in a slot that the node has lost", () => {
     world.run(10_000);
     expect(isMasterNow(world, "m0")).toBe(false);
     expect(openSlots(world)).toEqual([]);
-    expect(world.ledger.fault()).toBe(undefined);
+    expect(world.ledger.findViolation()).toBe(undefined);
   });
 
   test("are deleted again if a restart loads them from an old file", () => {

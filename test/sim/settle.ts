@@ -92,10 +92,10 @@ export function settle(world: World): void {
     const error = finish(world, attempt(fix(world, world.nodes[0]!, { searchOwners })), SETTLE_MS);
     decideConflicts(world);
     world.run(5000);
-    trouble = error ?? world.disagreement() ?? openSlots(world)[0] ?? world.ledger.fault();
+    trouble = error ?? world.disagreement() ?? openSlots(world)[0] ?? world.ledger.findViolation();
   }
   if (trouble !== undefined) world.fail(trouble);
   world.run(5000);
-  const after = world.disagreement() ?? openSlots(world)[0] ?? world.ledger.fault();
+  const after = world.disagreement() ?? openSlots(world)[0] ?? world.ledger.findViolation();
   if (after !== undefined) world.fail(`5 s after the repair: ${after}`);
 }

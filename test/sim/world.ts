@@ -257,9 +257,9 @@ export class World implements Surroundings {
       node.machine.ask(request, this.clockOf(node)),
     );
     this.#note(name, `runs ${describe(request)}: ${"error" in answer ? answer.error : "OK"}`);
-    const fault = node.bus.perform(effects);
+    const saveError = node.bus.perform(effects);
     this.invariants.stepped(node);
-    return fault === undefined ? answer : unsaved(fault);
+    return saveError === undefined ? answer : unsaved(saveError);
   }
 
   /** Sends CLUSTER MEET to node `name`, with the address of node `to`. */
@@ -505,7 +505,7 @@ export class World implements Surroundings {
     node.disk = formatNodesConf(node.machine.state);
     if (when === "now") node.syncedDisk = node.disk;
     node.unsaved = when === "briefly";
-    if (node.machine.state.saveFault !== undefined) this.later(0, () => this.feed(node, { type: "saved" }));
+    if (node.machine.state.saveError !== undefined) this.later(0, () => this.feed(node, { type: "saved" }));
     return undefined;
   }
 

@@ -39,5 +39,5 @@ export function accept(config: Config, pairs: [string, string][]): void {
   expect(config.set(pairs)).toBeUndefined();
 }
 
-export const ADDRESS_FAULT =
+export const ADDRESS_ERROR =
   "Addresses may only contain alphanumeric characters, hyphens, underscores, dots, colons or percent signs";

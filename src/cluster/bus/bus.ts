@@ -162,16 +162,16 @@ export class ClusterBus {
   perform(effects: readonly ClusterEffect[]): string | undefined {
     if (this.#feeding) return this.#carryOut(effects);
     this.#feeding = true;
-    let fault: string | undefined;
+    let saveError: string | undefined;
     try {
-      fault = this.#carryOut(effects);
+      saveError = this.#carryOut(effects);
       for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift()) {
         this.#carryOut(this.machine.step(next, this.transport.nowMs()));
       }
     } finally {
       this.#feeding = false;
     }
-    return fault;
+    return saveError;
   }
 
   /**

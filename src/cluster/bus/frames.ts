@@ -76,10 +76,10 @@ export class FrameDecoder {
     return decoded;
   }
 
-  #break(flaw: Malformed): Malformed {
-    this.#broken = flaw;
+  #break(problem: Malformed): Malformed {
+    this.#broken = problem;
     this.#pending.clear();
-    return flaw;
+    return problem;
   }
 }
 

@@ -145,9 +145,9 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
  *    (automatic failover only).
  */
 function reasonToStay(step: StepContext, manual: boolean): string | undefined {
-  const { options, replication, saveFault } = step.state;
+  const { options, replication, saveError } = step.state;
   const lack = hasAll(step) ? undefined : whyItMayLackWrites(step);
-  if (saveFault !== undefined || !hasNextEpoch(step.state.currentEpoch))
+  if (saveError !== undefined || !hasNextEpoch(step.state.currentEpoch))
     return "a new epoch cannot be saved to the cluster configuration file";
   if (lack !== undefined) return lack;
   if (manual) return undefined;
@@ -318,7 +318,7 @@ export function handleAuthAck(step: StepContext, sender: ClusterNode, header: He
   if (election.phase !== "voting" || step.nowMs > election.endAtMs) return;
   if (!isVoter(sender) || header.currentEpoch < election.epoch) return;
   election.votes.add(sender.id);
-  if (election.votes.size < votesNeeded(step) || step.state.saveFault !== undefined) return;
+  if (election.votes.size < votesNeeded(step) || step.state.saveError !== undefined) return;
   step.beginDurableChange();
   step.log("notice", `Failover election won: I'm the new master.`);
   takeOver(step, election.epoch);
@@ -544,7 +544,7 @@ export function reasonToKeepVote(step: StepContext, header: Header, isForOurs: b
     return `reqEpoch (${header.currentEpoch}) < curEpoch(${state.currentEpoch})`;
   // 2. One vote per epoch.
   if (state.lastVoteEpoch >= state.currentEpoch) return `already voted for epoch ${state.currentEpoch}`;
-  if (state.saveFault !== undefined) return `the vote cannot be saved (${state.saveFault})`;
+  if (state.saveError !== undefined) return `the vote cannot be saved (${state.saveError})`;
   // 3. A master whose replica may have taken over leaves the voting to that replica.
   if (!isForOurs && isVoteWithOurs(step)) return "my own replica is taking over";
   // 4. No claimed slot may have an owner with a greater configEpoch.

@@ -32,8 +32,8 @@ export function answerRequest(step: StepContext, request: ClusterRequest): Answe
   if (request.type === "forgoEpoch") return forgoEpoch(step, request.slots, request.from);
   if (request.type === "releaseSlots" && !request.isDoubtful) return releaseSlots(step, request);
   // An error reply must mean that nothing changed, so take a checkpoint to roll back to if the save fails.
-  const { saveFault } = step.state;
-  if (saveFault !== undefined) return unsaved(saveFault);
+  const { saveError } = step.state;
+  if (saveError !== undefined) return unsaved(saveError);
   if (request.type !== "setSlot" || step.state.solo) step.beginVenture();
   else if (request.to !== "unreadable") step.beginSlotVenture(request.slot);
   return answerChange(step, request);

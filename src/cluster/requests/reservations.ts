@@ -95,7 +95,7 @@ export function reserveEpoch(step: StepContext, moved: readonly number[], from: 
   }
   if (isAsked) return WAITING;
   const greatest = greatestEpoch(state);
-  if (state.saveFault !== undefined || !hasNextEpoch(greatest))
+  if (state.saveError !== undefined || !hasNextEpoch(greatest))
     return refuse("A new epoch cannot be saved to the cluster configuration file");
   if (mayBeReplaced(step, myself) || isElectionDue(step)) return WAITING;
   step.beginDurableChange();

@@ -58,13 +58,13 @@ export function* readLibraries(rdb: Rdb, payload: Uint8Array): Iterable<Uint8Arr
   const reader = new RdbReader(sink, codecOf(rdb), false);
   const whole = joinBytes([HEAD, payload.subarray(0, length), END]);
   reader.expect(whole.length);
-  let fault: unknown;
+  let failure: unknown;
   try {
     reader.feed(whole);
     reader.finish();
   } catch (error) {
-    fault = error instanceof RdbError ? DAMAGED_FUNCTIONS : error;
+    failure = error instanceof RdbError ? DAMAGED_FUNCTIONS : error;
   }
   yield* codes;
-  if (fault !== undefined) throw fault;
+  if (failure !== undefined) throw failure;
 }

@@ -7,7 +7,7 @@ import type { Attempt, ListenOptions, SocketEvents, Transport } from "./transpor
  * Wraps an exception thrown by an event handler. Bun passes both these and socket errors to `error`, which
  * must distinguish them.
  */
-class Defect extends Error {}
+class HandlerError extends Error {}
 
 function guarded<T, A>(
   handler: (socket: Socket<T>, about: A) => void,
@@ -16,7 +16,7 @@ function guarded<T, A>(
     try {
       handler(socket, about);
     } catch (cause) {
-      throw new Defect("exception in a socket event handler", { cause });
+      throw new HandlerError("exception in a socket event handler", { cause });
     }
   };
 }
@@ -38,7 +38,7 @@ function handlers<T>(events: SocketEvents<T>, hasAddresses = true) {
     end: guarded<T, void>(events.end),
     close: guarded<T, unknown>(events.close),
     error(socket: Socket<T>, error: Error): void {
-      if (error instanceof Defect) throw error.cause;
+      if (error instanceof HandlerError) throw error.cause;
       events.error(socket);
     },
     connectError(): void {

@@ -64,14 +64,14 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
 async function refuseUsed(node: LiveNode): Promise<void> {
   const { myself, nodes } = node.first;
   const keyspace = await node.text("INFO", "keyspace");
-  const flaw = [
+  const problem = [
     nodes.length > 1 && `belongs to another cluster of ${nodes.length} nodes`,
     /^db\d+:/m.test(keyspace) && "contains keys",
     myself.slots.length > 0 && "already owns slots",
   ].find((text) => text !== false);
-  if (flaw !== undefined)
+  if (problem !== undefined)
     throw new OperatorError(
-      `${node.address} ${flaw}: check the address, or start a new node in an empty directory`,
+      `${node.address} ${problem}: check the address, or start a new node in an empty directory`,
     );
 }
 

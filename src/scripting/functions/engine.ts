@@ -14,8 +14,8 @@ import { type ScriptFailure, type ScriptStop, SUSPENDED } from "../sandbox/sandb
 import { pushError } from "../values/reply-values.ts";
 import { World, type WorldParts } from "../world.ts";
 import { Catalogue } from "./catalogue.ts";
-import { type Library, type LibraryFunction, nameFault, readLibraryHead } from "./library.ts";
-import { readRegistration, type Registration, RegistrationFault } from "./registration.ts";
+import { type Library, type LibraryFunction, validateName, readLibraryHead } from "./library.ts";
+import { readRegistration, type Registration, RegistrationError } from "./registration.ts";
 
 /**
  * Fields of the `redis` table that are available while a library is loading, in addition to
@@ -304,7 +304,7 @@ export class FunctionEngine {
       this.#add(lua, L);
       return 0;
     } catch (error) {
-      if (!(error instanceof RegistrationFault)) throw error;
+      if (!(error instanceof RegistrationError)) throw error;
       pushError(L, lua, `ERR ${error.message}`, false);
     }
     return lua.api.lua_error(L);
@@ -313,17 +313,17 @@ export class FunctionEngine {
   #add(lua: Lua, L: Pointer): void {
     const registered = this.#registered;
     if (registered === undefined)
-      throw new RegistrationFault("redis.register_function can only be called on FUNCTION LOAD command");
+      throw new RegistrationError("redis.register_function can only be called on FUNCTION LOAD command");
     const entry = readRegistration(lua, L);
     this.#registeredBytes += entry.name.length + (entry.description?.length ?? 0);
     if (this.#registeredBytes > this.parts.limitBytes()) throw new LuaOutOfMemory();
-    const fault =
-      nameFault(entry.name) ??
+    const problem =
+      validateName(entry.name) ??
       (registered.has(entry.name) ? "Function already exists in the library" : undefined);
-    if (fault === undefined) registered.set(entry.name, entry);
+    if (problem === undefined) registered.set(entry.name, entry);
     else {
       lua.api.luaL_unref(L, LUA_REGISTRYINDEX, entry.reference);
-      throw new RegistrationFault(fault);
+      throw new RegistrationError(problem);
     }
   }
 }

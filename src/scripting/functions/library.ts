@@ -24,7 +24,7 @@ const BAD_NAME =
   "Library names can only contain letters, numbers, or underscores(_) and must be at least one character long";
 
 /** Returns the error message for an invalid library or function name, or undefined if the name is valid. */
-export const nameFault = (name: string): string | undefined => (/^\w+$/.test(name) ? undefined : BAD_NAME);
+export const validateName = (name: string): string | undefined => (/^\w+$/.test(name) ? undefined : BAD_NAME);
 
 /**
  * Parses a library's first line. Returns the library name and the line's length without the newline. Throws a
@@ -46,8 +46,8 @@ export function readLibraryHead(code: Uint8Array): { readonly name: string; read
     name = option.slice("name=".length);
   }
   if (name === undefined) throw new ReplyError("ERR Library name was not given");
-  const fault = nameFault(name);
-  if (fault !== undefined) throw new ReplyError(`ERR ${fault}`);
+  const problem = validateName(name);
+  if (problem !== undefined) throw new ReplyError(`ERR ${problem}`);
   if (!/^#!lua$/i.test(engine)) throw new ReplyError(`ERR Engine '${engine.slice(2)}' not found`);
   return { name, length };
 }

@@ -21,19 +21,19 @@ export interface Registration extends LibraryFunction {
 }
 
 /** An invalid call of `redis.register_function`. The library receives the message as a Lua error. */
-export class RegistrationFault extends Error {}
+export class RegistrationError extends Error {}
 
 /** Parses the arguments on the Lua stack. Throws a RegistrationError if they are invalid. */
 export function readRegistration(lua: Lua, L: Pointer): Registration {
   const { api } = lua;
   const count = api.lua_gettop(L);
   if (count === 1) return new NamedArguments(lua, L).read();
-  if (count !== 2) throw new RegistrationFault("wrong number of arguments to redis.register_function");
+  if (count !== 2) throw new RegistrationError("wrong number of arguments to redis.register_function");
   const name = textAt(lua, L, 1);
   if (name === undefined)
-    throw new RegistrationFault("first argument to redis.register_function must be a string");
+    throw new RegistrationError("first argument to redis.register_function must be a string");
   if (api.lua_type(L, 2) !== LUA_TFUNCTION)
-    throw new RegistrationFault("second argument to redis.register_function must be a function");
+    throw new RegistrationError("second argument to redis.register_function must be a function");
   const reference = api.luaL_ref(L, LUA_REGISTRYINDEX);
   return { name: byteText(name), description: undefined, flags: new Set(), reference };
 }
@@ -62,15 +62,15 @@ class NamedArguments {
     const { L, lua } = this;
     const { api } = lua;
     if (api.lua_type(L, 1) !== LUA_TTABLE)
-      throw new RegistrationFault(
+      throw new RegistrationError(
         "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments).",
       );
     try {
       for (api.lua_pushnil(L); api.lua_next(L, 1) !== 0; api.lua_settop(L, 2)) this.#take();
       if (this.#name === undefined)
-        throw new RegistrationFault("redis.register_function must get a function name argument");
+        throw new RegistrationError("redis.register_function must get a function name argument");
       if (this.#reference === undefined)
-        throw new RegistrationFault("redis.register_function must get a callback argument");
+        throw new RegistrationError("redis.register_function must get a callback argument");
     } catch (error) {
       if (this.#reference !== undefined) api.luaL_unref(L, LUA_REGISTRYINDEX, this.#reference);
       throw error;
@@ -89,9 +89,9 @@ class NamedArguments {
     const { api } = lua;
     const type = api.lua_type(L, 2);
     if (type === LUA_TNUMBER)
-      throw new RegistrationFault("unknown argument given to redis.register_function");
+      throw new RegistrationError("unknown argument given to redis.register_function");
     if (type !== LUA_TSTRING)
-      throw new RegistrationFault("named argument key given to redis.register_function is not a string");
+      throw new RegistrationError("named argument key given to redis.register_function is not a string");
     switch (byteText(lua.readBytes(L, 2)!).toLowerCase()) {
       case "function_name":
         this.#name = this.#text("function_name");
@@ -101,27 +101,27 @@ class NamedArguments {
         return;
       case "callback":
         if (api.lua_type(L, 3) !== LUA_TFUNCTION)
-          throw new RegistrationFault(
+          throw new RegistrationError(
             "callback argument given to redis.register_function must be a function",
           );
         this.#reference = api.luaL_ref(L, LUA_REGISTRYINDEX);
         return;
       case "flags":
         if (api.lua_type(L, 3) !== LUA_TTABLE)
-          throw new RegistrationFault(
+          throw new RegistrationError(
             "flags argument to redis.register_function must be a table representing function flags",
           );
         this.#flags = this.#readFlags();
         return;
       default:
-        throw new RegistrationFault("unknown argument given to redis.register_function");
+        throw new RegistrationError("unknown argument given to redis.register_function");
     }
   }
 
   #text(name: string): Uint8Array {
     const text = textAt(this.lua, this.L, 3);
     if (text === undefined)
-      throw new RegistrationFault(`${name} argument given to redis.register_function must be a string`);
+      throw new RegistrationError(`${name} argument given to redis.register_function must be a string`);
     return text;
   }
 
@@ -133,7 +133,7 @@ class NamedArguments {
       if (lua.api.lua_type(L, 4) === LUA_TNIL) return flags;
       const name = textAt(lua, L, 4);
       const flag = name && FLAGS.find((known) => known === byteText(name).toLowerCase());
-      if (flag === undefined) throw new RegistrationFault("unknown flag given");
+      if (flag === undefined) throw new RegistrationError("unknown flag given");
       flags.add(flag);
       lua.api.lua_settop(L, 3);
     }

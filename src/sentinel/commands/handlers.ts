@@ -143,7 +143,7 @@ export function flushConfig(sentinel: SentinelFace, _args: Args, reply: Reply): 
 export function checkQuorum(sentinel: SentinelFace, args: Args, reply: Reply): void {
   const { sentinels: others, settings } = masterAt(sentinel, args);
   const usable = 1 + [...others.values()].filter(({ isDown }) => !isDown).length;
-  const faults = [
+  const problems = [
     ...(usable < settings.quorum
       ? ["Not enough available Sentinels to reach the specified quorum for this master"]
       : []),
@@ -151,7 +151,8 @@ export function checkQuorum(sentinel: SentinelFace, args: Args, reply: Reply): v
       ? ["Not enough available Sentinels to reach the majority and authorize a failover"]
       : []),
   ];
-  if (faults.length > 0) throw new ReplyError(`NOQUORUM ${usable} usable Sentinels. ${faults.join(". ")}`);
+  if (problems.length > 0)
+    throw new ReplyError(`NOQUORUM ${usable} usable Sentinels. ${problems.join(". ")}`);
   reply.simple(`OK ${usable} usable Sentinels. Quorum and failover authorization can be reached`);
 }
 

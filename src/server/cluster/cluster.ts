@@ -88,7 +88,7 @@ export class Cluster implements ClusterFace {
   /** The state has moved on from what was saved. */
   #saveIsDue = false;
   /** Why nodes.conf could not be saved the last time. */
-  #fault: string | undefined;
+  #saveError: string | undefined;
   #triedAtMs = 0;
 
   /** Throws StartError when nodes.conf is in use or cannot be understood. */
@@ -149,8 +149,8 @@ export class Cluster implements ClusterFace {
    */
   start(isLoading: boolean): void {
     if (isLoading) this.#bus.feed({ type: "loading" });
-    const fault = this.#bus.perform(this.#machine.start(nowMs()));
-    if (fault !== undefined) throw new StartError(`can't update cluster config file ${this.#path}: ${fault}`);
+    const error = this.#bus.perform(this.#machine.start(nowMs()));
+    if (error !== undefined) throw new StartError(`can't update cluster config file ${this.#path}: ${error}`);
     this.#busPort.start(() => this.#beforeTick());
   }
 
@@ -180,7 +180,7 @@ export class Cluster implements ClusterFace {
 
   /** Whether nodes.conf says all that is known at this moment. */
   get isOnDisk(): boolean {
-    return !this.#saveIsDue && this.#fault === undefined;
+    return !this.#saveIsDue && this.#saveError === undefined;
   }
 
   /** See ClusterState. */
@@ -242,13 +242,13 @@ export class Cluster implements ClusterFace {
 
   ask(request: ClusterRequest): Answer {
     // Perhaps there is room again: the client is not to wait for the next try.
-    if (this.#fault !== undefined && request.type !== "publish") this.#save();
+    if (this.#saveError !== undefined && request.type !== "publish") this.#save();
     // Whoever begins anew may serve any slot soon: nothing of it may be left to be deleted.
     if (request.type === "replicate" || request.type === "reset")
       this.parts.frame.run(() => this.parts.slotDeletions.finish());
     const { answer, effects } = this.#machine.ask(request, nowMs());
-    const fault = this.#bus.perform(effects);
-    return fault === undefined ? answer : unsaved(fault);
+    const error = this.#bus.perform(effects);
+    return error === undefined ? answer : unsaved(error);
   }
 
   /** Gets ready for requests that clients will have to wait for. */
@@ -263,7 +263,7 @@ export class Cluster implements ClusterFace {
 
   /** Whether nodes.conf holds what it should, as far as is known. */
   get isSaved(): boolean {
-    return this.#fault === undefined;
+    return this.#saveError === undefined;
   }
 
   /** How replication stands has changed in a way that cannot wait for the next tick. */
@@ -344,7 +344,7 @@ export class Cluster implements ClusterFace {
 
   #saveWhenDue(): string | undefined {
     if (!this.#saveIsDue && !this.#file.isBehind) return undefined;
-    if (this.#fault !== undefined && monotonicMs() - this.#triedAtMs < RETRY_MS) return undefined;
+    if (this.#saveError !== undefined && monotonicMs() - this.#triedAtMs < RETRY_MS) return undefined;
     if (this.#file.isDue) return this.#save();
     return this.#saveIsDue ? this.#save(true) : undefined;
   }
@@ -368,12 +368,12 @@ export class Cluster implements ClusterFace {
       else this.#file.replace(text);
     } catch (error) {
       this.#saveIsDue = true;
-      this.#fault = reasonOf(error);
-      return this.#fault;
+      this.#saveError = reasonOf(error);
+      return this.#saveError;
     }
     this.#saveIsDue = false;
-    if (this.#fault === undefined) return undefined;
-    this.#fault = undefined;
+    if (this.#saveError === undefined) return undefined;
+    this.#saveError = undefined;
     this.#bus.feed({ type: "saved" });
     return undefined;
   }

@@ -1,7 +1,14 @@
 // `slotmesh check-config redis.conf`: what a start would make of a configuration, without starting anything. All faults are
 // told at once, each where it stands.
 import { commandTable } from "../../commands/families.ts";
-import { absolute, directoryFault, directoryOf, DiskError, exists, placeAndReasonOf } from "../../io/disk.ts";
+import {
+  absolute,
+  checkDirectoryAccess,
+  directoryOf,
+  DiskError,
+  exists,
+  placeAndReasonOf,
+} from "../../io/disk.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import type { Config } from "./config.ts";
 import { ABOUT } from "./about.ts";
@@ -25,7 +32,7 @@ interface Findings {
   readonly passedOver: Map<string, Entry>;
   /** Directives that are set to their defaults. */
   idleCount: number;
-  readonly faults: FatalConfigError[];
+  readonly errors: FatalConfigError[];
 }
 
 interface Verdict {
@@ -42,9 +49,9 @@ export async function checkConfig(args: readonly string[]): Promise<Verdict> {
   let input: string | undefined;
   const sources = { ...AROUND, readStandardInput: () => (input ??= AROUND.readStandardInput()) };
   const asServer = await find(args, sources, "server");
-  const hasSentinelLines = asServer.faults.some(({ reason }) => reason === NOT_A_SENTINEL);
+  const hasSentinelLines = asServer.errors.some(({ reason }) => reason === NOT_A_SENTINEL);
   const findings = hasSentinelLines ? await find(args, sources, "sentinel") : asServer;
-  return { report: describe(findings), isFit: findings.faults.length === 0 };
+  return { report: describe(findings), isFit: findings.errors.length === 0 };
 }
 
 async function checkProxy([name = "", ...rest]: readonly string[]): Promise<Verdict> {
@@ -69,18 +76,18 @@ async function find(args: readonly string[], sources: Sources, mode: Mode): Prom
     set: new Map(),
     passedOver: new Map(),
     idleCount: 0,
-    faults: [],
+    errors: [],
   };
   try {
     await examine(args, sources, mode, findings);
   } catch (error) {
     if (error instanceof DiskError)
-      findings.faults.push(new FatalConfigError(`${error.path}: ${error.reason}`));
-    else if (error instanceof FatalConfigError) findings.faults.push(error);
+      findings.errors.push(new FatalConfigError(`${error.path}: ${error.reason}`));
+    else if (error instanceof FatalConfigError) findings.errors.push(error);
     else throw error;
   }
   // Some are taken first and turn out to be wrong with others.
-  for (const { line } of findings.faults) {
+  for (const { line } of findings.errors) {
     const { text = "" } = line ?? {};
     if (line !== undefined && findings.set.get(text)?.place === placeOf(line)) findings.set.delete(text);
   }
@@ -93,11 +100,11 @@ async function examine(
   mode: Mode,
   findings: Findings,
 ): Promise<void> {
-  const { set, passedOver, faults } = findings;
+  const { set, passedOver, errors } = findings;
   const lines = new Map<Name, Line>();
-  const refuse = (fault: FatalConfigError): void => {
-    const isKnown = faults.some(({ message }) => message === fault.message); // its file is included twice
-    if (!isKnown) faults.push(fault);
+  const refuse = (error: FatalConfigError): void => {
+    const isKnown = errors.some(({ message }) => message === error.message); // its file is included twice
+    if (!isKnown) errors.push(error);
   };
   const config = configure(args, sources, mode, {
     refuse,
@@ -117,12 +124,12 @@ async function examine(
     else set.set(name, entry);
   }
   const directory = absolute(config.path("dir"));
-  const fault = directoryFault(directory, !config.isSentinel);
-  if (fault !== undefined) refuse(new FatalConfigError(`cannot use dir ${directory}: ${fault}`));
+  const error = checkDirectoryAccess(directory, !config.isSentinel);
+  if (error !== undefined) refuse(new FatalConfigError(`cannot use dir ${directory}: ${error}`));
   const logfile = config.path("logfile") && absolute(config.path("logfile"), directory);
-  const logFault = logfile === "" || exists(logfile) ? undefined : directoryFault(directoryOf(logfile));
-  if (logFault !== undefined)
-    refuse(new FatalConfigError(`cannot open the log file ${logfile}: ${logFault}`));
+  const logError = logfile === "" || exists(logfile) ? undefined : checkDirectoryAccess(directoryOf(logfile));
+  if (logError !== undefined)
+    refuse(new FatalConfigError(`cannot open the log file ${logfile}: ${logError}`));
   if (!config.isSentinel) return void renameCommands(commandTable, config.renames, refuse);
   (await import("../sentinel/role.ts")).readState(config, refuse);
 }
@@ -139,17 +146,17 @@ function textOf(config: Config, name: Name): string {
 /** As a reader goes through the files. */
 const byPlace = (a = "~", b = "~"): number => a.localeCompare(b, "en", { numeric: true });
 
-function describe({ subject, set, passedOver, idleCount, faults }: Findings): string {
-  const inOrder = faults.toSorted((a, b) => byPlace(a.line?.place, b.line?.place));
-  const count = faults.length === 1 ? "1 error" : `${faults.length} errors`;
+function describe({ subject, set, passedOver, idleCount, errors }: Findings): string {
+  const inOrder = errors.toSorted((a, b) => byPlace(a.line?.place, b.line?.place));
+  const count = errors.length === 1 ? "1 error" : `${errors.length} errors`;
   const verdict =
-    faults.length === 0
+    errors.length === 0
       ? `The ${subject} configuration is valid.`
       : `The ${subject} configuration is invalid: ${count}.`;
   return [
     ...table("Set:", [...set.values()]),
     ...table("Ignored:", [...passedOver.values()]),
-    ...(faults.length === 0 ? [] : ["Errors:", ...inOrder.map(describeFault), ""]),
+    ...(errors.length === 0 ? [] : ["Errors:", ...inOrder.map(describeError), ""]),
     ...(idleCount === 0 ? [] : [`Directives set to their default value (not listed): ${idleCount}`]),
     verdict,
     "",
@@ -167,7 +174,7 @@ function table(title: string, entries: readonly Entry[]): readonly string[] {
   return [title, ...rows, ""];
 }
 
-function describeFault({ reason, line }: FatalConfigError): string {
+function describeError({ reason, line }: FatalConfigError): string {
   if (line === undefined) return `  ${reason}`;
   return `  ${placeOf(line)}: ${shown(line.text)}\n      ${reason}`;
 }

@@ -23,7 +23,7 @@ import {
   string,
 } from "./kinds.ts";
 import { eventClasses, oomScores, outputLimits, percentiles, savePoints, slotCounts } from "./lists.ts";
-import { titleFault } from "./title.ts";
+import { validateTitleTemplate } from "./title.ts";
 
 export interface Directive<V = unknown> {
   readonly kind: Kind<V>;
@@ -150,7 +150,7 @@ const general = {
   dir: row(fileName(), ".", { change: "protected", watched: true }),
   "always-show-logo": no(MOOT_START),
   "set-proc-title": yes({ ...START, ...TITLE }),
-  "proc-title-template": row(string(titleFault), "{title} {listen-addr} {server-mode}", TITLE),
+  "proc-title-template": row(string(validateTitleTemplate), "{title} {listen-addr} {server-mode}", TITLE),
   "crash-log-enabled": yes(),
   "crash-memcheck-enabled": yes(MOOT),
   "enable-protected-configs": guarded(),

@@ -46,10 +46,10 @@ export class FatalConfigError extends Error {
 }
 
 /** Told of what is wrong. A start ends at the first fault; whoever looks for all of them goes on. */
-export type Refuse = (fault: FatalConfigError) => void;
+export type Refuse = (error: FatalConfigError) => void;
 
-export const endAtOnce: Refuse = (fault) => {
-  throw fault;
+export const endAtOnce: Refuse = (error) => {
+  throw error;
 };
 
 /** A line as a terminal may be given it: what would steer it is escaped, and it is no longer than needed to find it. */

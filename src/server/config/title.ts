@@ -16,7 +16,7 @@ const MARKS = /\{(?:\{|([^}]*)\}?)/g;
 const isVariable = (name: string): name is keyof typeof VARIABLES => Object.hasOwn(VARIABLES, name);
 
 /** Why a template cannot be used, if it cannot. */
-export function titleFault(template: string): string | undefined {
+export function validateTitleTemplate(template: string): string | undefined {
   const isKnown = ([mark, name = ""]: RegExpExecArray): boolean =>
     mark === "{{" || (mark.endsWith("}") && isVariable(name));
   const isBlank = template.replaceAll(/\{(title|unixsocket)\}/g, "").trim() === ""; // as redis-server finds it

@@ -34,7 +34,7 @@ export function crashReport(node: CrashedNode, cause: unknown): readonly string[
   const stack = stackLines(cause); // first: see stack.ts
   return [
     "=== SLOTMESH BUG REPORT START: the node crashed; include every line up to the end marker ===",
-    faultLine(cause),
+    errorLine(cause),
     ...safeSection("Request", () => requestLines(node)),
     `Build: slotmesh ${VERSION}, ${chosenEngine()} engine ${digest("sha256", engineBytes())}, ${runtime}, ${operatingSystem()}`,
     ...safeSection("Memory", () => [`Memory: ${node.memory.bytes.length} bytes reserved by the engine`]),
@@ -49,7 +49,7 @@ function isTrap(cause: unknown): boolean {
 }
 
 /** What is left of the report where `crash-log-enabled` is no. */
-export function faultLine(cause: unknown): string {
+export function errorLine(cause: unknown): string {
   const kind = isTrap(cause) ? "engine trap" : "exception";
   return `Error: ${kind}, ${causesOf(cause).map(String).join("; caused by ")}`;
 }

@@ -48,8 +48,8 @@ export class GateKeeping implements GateFacts {
 
   get diskRefusal(): ReplyError | undefined {
     if (this.node.persistence.stopsWrites) return MISCONF;
-    const { fault } = this.node.aof;
-    return fault === undefined ? undefined : aofMisconf(fault);
+    const { writeError } = this.node.aof;
+    return writeError === undefined ? undefined : aofMisconf(writeError);
   }
 
   prepareSnapshot(id: number): void {

@@ -46,7 +46,7 @@ export interface AofFacts {
   /** How often rewrites have failed since one succeeded. */
   readonly failures: number;
   /** Why the disk does not take what is logged; undefined = it does. */
-  readonly fault: string | undefined;
+  readonly writeError: string | undefined;
   /** Bytes of its files, and what they were after the last rewrite. */
   readonly sizeBytes: number;
   readonly baseBytes: number;
@@ -341,7 +341,7 @@ function persistenceSection({ persistence, nowUs }: InfoFacts): readonly Field[]
     ["aof_last_bgrewrite_status", aof.lastSucceeded ? "ok" : "err"],
     ["aof_rewrites", aof.rewrites],
     ["aof_rewrites_consecutive_failures", aof.failures],
-    ["aof_last_write_status", aof.fault === undefined ? "ok" : "err"],
+    ["aof_last_write_status", aof.writeError === undefined ? "ok" : "err"],
     ["aof_last_cow_size", 0],
     ["module_fork_in_progress", 0],
     ["module_fork_last_cow_size", 0],

@@ -26,7 +26,7 @@ export class Log {
   ) {}
 
   /** Why nothing can be appended to the file; undefined = it can. */
-  fault(): string | undefined {
+  checkWritable(): string | undefined {
     try {
       if (this.file !== undefined) append(this.file, "");
       return undefined;

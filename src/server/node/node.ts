@@ -20,7 +20,7 @@ import { Memory } from "../../engine/memory.ts";
 import { Rdb } from "../../engine/rdb.ts";
 import { RequestArena } from "../../engine/request-memory.ts";
 import { nowMs } from "../../io/clock.ts";
-import { absolute, directoryFault } from "../../io/disk.ts";
+import { absolute, checkDirectoryAccess } from "../../io/disk.ts";
 import { FaultDomain } from "../../io/fault-domain.ts";
 import { printError } from "../../io/process.ts";
 import { randomFraction, randomWords } from "../../io/random.ts";
@@ -40,7 +40,7 @@ import { SlotDeletions } from "../migration/slot-deletions.ts";
 import { NodeSlotStats } from "../cluster/slot-stats.ts";
 import type { Config } from "../config/config.ts";
 import { renameCommands } from "../config/renamed-commands.ts";
-import { crashReport, faultLine } from "./crash-report.ts";
+import { crashReport, errorLine } from "./crash-report.ts";
 import { Cron } from "../upkeep/cron.ts";
 import { CallTimer } from "../request/call-timer.ts";
 import { Dispatcher } from "../request/dispatch.ts";
@@ -204,14 +204,15 @@ export class Node implements ClientHost, Server {
     this.stats = new Stats(this.table.rows.length);
     this.busPort = config.busPort;
     this.directory = absolute(config.path("dir"));
-    const fault = directoryFault(this.directory, !config.isSentinel);
-    if (fault !== undefined) throw new StartError(`cannot use dir ${this.directory}: ${fault}`);
+    const directoryError = checkDirectoryAccess(this.directory, !config.isSentinel);
+    if (directoryError !== undefined)
+      throw new StartError(`cannot use dir ${this.directory}: ${directoryError}`);
     config.recordPath("dir", this.directory); // as CONFIG GET and a rewritten file are to name it
     const logfile = config.path("logfile");
     this.log = new Log(logfile === "" ? undefined : absolute(logfile, this.directory), nowMs);
     if (role !== undefined) this.log.role = "X";
-    const logFault = this.log.fault();
-    if (logFault !== undefined) throw new StartError(`cannot open the log file ${logfile}: ${logFault}`);
+    const logError = this.log.checkWritable();
+    if (logError !== undefined) throw new StartError(`cannot open the log file ${logfile}: ${logError}`);
     config.watch("loglevel", (level) => (this.log.level = level));
     config.watch("log-format", (format) => (this.log.format = format));
     this.memory.nowMs = nowMs();
@@ -417,7 +418,7 @@ export class Node implements ClientHost, Server {
   /** Nothing of the node can be trusted any more: it says why and is gone, as if the process were. */
   #crash(cause: unknown): void {
     try {
-      const lines = this.config.flag("crash-log-enabled") ? crashReport(this, cause) : [faultLine(cause)];
+      const lines = this.config.flag("crash-log-enabled") ? crashReport(this, cause) : [errorLine(cause)];
       for (const line of lines) this.log.write("warning", line);
     } catch (error) {
       printError(`slotmesh: the crash report failed: ${String(error)}\n`);

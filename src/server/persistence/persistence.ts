@@ -3,7 +3,7 @@
 import type { Persistence, ReloadRequest } from "../../commands/administration.ts";
 import { HOW_PEEK } from "../../engine/keys.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
-import { absolute, directoryFault, DiskError, exists, removeLater } from "../../io/disk.ts";
+import { absolute, checkDirectoryAccess, DiskError, exists, removeLater } from "../../io/disk.ts";
 import { keyText, RdbError, type RdbKey } from "../../rdb/reader.ts";
 import type { RdbOrigin } from "../../rdb/writer.ts";
 import { LOADING, OVERTAKEN } from "../../resp/errors.ts";
@@ -123,8 +123,8 @@ export class NodePersistence implements Persistence {
     if (isLoading) throw LOADING;
     const path = config.path("dir");
     const directory = absolute(path, this.directory);
-    const fault = path === "" ? "No such file or directory" : directoryFault(directory);
-    if (fault !== undefined) throw new ConfigError(fault);
+    const error = path === "" ? "No such file or directory" : checkDirectoryAccess(directory);
+    if (error !== undefined) throw new ConfigError(error);
     this.directory = directory;
     config.recordPath("dir", directory);
     if (this.#running === undefined && this.#fullSyncSave === undefined) this.#claim.release(); // another node may use it

@@ -194,14 +194,14 @@ export class ProxyClient implements ConnectionUser, Answered {
     }
     const { table, routes } = pool.commands;
     const id = table.resolve(requests.bytes, requests.u32, requests.argv, count);
-    const fault =
+    const rejection =
       id === UNKNOWN
         ? notFound(table, args)
         : table.acceptsCount(id, count)
           ? undefined
           : wrongArity(table, id);
     if (id === UNKNOWN && (args.is(0, "POST") || args.is(0, "HOST:"))) return this.#dropBrowser();
-    if (fault !== undefined) return this.transaction.reject(fault, id);
+    if (rejection !== undefined) return this.transaction.reject(rejection, id);
     const flags = table.flags[id]!;
     if (!this.isAuthenticated && (flags & flagBit.no_auth) === 0) return this.refuse(NO_AUTH);
     if (this.isOnlyListening && table.rows[id]!.command.whileSubscribed !== true)

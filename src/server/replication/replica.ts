@@ -62,7 +62,7 @@ export class ReplicationReplica {
   /** Nothing is acknowledged until the cluster says so: another replica may be taking our master's place. */
   isFenced = false;
   /** A command of the stream that we cannot run at all. */
-  #fault: string | undefined;
+  #streamError: string | undefined;
 
   constructor(
     private readonly host: ReplicationHost,
@@ -390,12 +390,13 @@ export class ReplicationReplica {
     host.memory.setU32(STATE_KEEP_EXPIRED, EXPIRED_ALIVE);
     host.dispatcher.receive(client, bytes);
     host.memory.setU32(STATE_KEEP_EXPIRED, this.isReplicating ? EXPIRED_HIDDEN : EXPIRED_DELETED);
-    const fault = this.#fault ?? (client.isFinishing ? "the replication stream cannot be parsed" : undefined);
-    this.#fault = undefined;
-    if (fault !== undefined) {
+    const error =
+      this.#streamError ?? (client.isFinishing ? "the replication stream cannot be parsed" : undefined);
+    this.#streamError = undefined;
+    if (error !== undefined) {
       // What cannot be read or run leaves our data another than the master's: only a full copy puts that right.
       this.#hasHistory = false;
-      this.feed({ type: "closed", reason: fault });
+      this.feed({ type: "closed", reason: error });
       return;
     }
     this.#database = client.database;
@@ -444,7 +445,7 @@ export class ReplicationReplica {
           this.host.log.warn(
             `== CRITICAL == A command from the master failed on this replica, so their data may differ: ${text}`,
           ),
-        stopped: (what) => (this.#fault ??= `the replication stream contains ${what}`),
+        stopped: (what) => (this.#streamError ??= `the replication stream contains ${what}`),
       });
       client.database = this.#database;
       client.onControlRecord = (text) => {

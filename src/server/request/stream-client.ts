@@ -14,7 +14,7 @@ const HARMLESS = new Set(["PUBLISH", "SPUBLISH", "SCRIPT"]);
 
 const NO_DATABASE = "keys for a database that this server does not have";
 /** Errors after which nothing that follows can be right, as what the requests hold. */
-const FAULTS: ReadonlyMap<string, string> = new Map([
+const FATAL_ERRORS: ReadonlyMap<string, string> = new Map([
   [OUT_OF_MEMORY.message, "more data than fits in this server's memory"],
   [DATABASE_OUT_OF_RANGE.message, NO_DATABASE],
   [SELECT_IN_CLUSTER.message, NO_DATABASE],
@@ -50,7 +50,7 @@ export function adoptStream(
   };
   client.onError = (text) => {
     listener.failed(toUnicode(text));
-    const what = FAULTS.get(text);
+    const what = FATAL_ERRORS.get(text);
     if (what !== undefined) stop(what);
   };
   return client;

@@ -57,7 +57,7 @@ function checkWriting(
   if (!isMaster) {
     if (replication.isReadOnly) throw READ_ONLY_FOR_SCRIPT;
     if (persistence.stopsWrites) throw MISCONF_FOR_SCRIPT;
-    if (aof.fault !== undefined) throw aofMisconfForScript(aof.fault);
+    if (aof.writeError !== undefined) throw aofMisconfForScript(aof.writeError);
   }
   if (isReadOnly) throw SCRIPT_WRITES;
   if (replication.hasTooFewReplicas) throw NO_REPLICAS;

@@ -2,7 +2,7 @@
 // scripts. Its clients are those of the node it is part of.
 import { every, nowMs, type Timer } from "../../io/clock.ts";
 import { startScript, type Script } from "../../io/children.ts";
-import { absolute, directoryFault, DiskError, isExecutable, readOld } from "../../io/disk.ts";
+import { absolute, checkDirectoryAccess, DiskError, isExecutable, readOld } from "../../io/disk.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { rewriteFile } from "../../io/files/rewrite-file.ts";
 import { addressBehind } from "../../io/names.ts";
@@ -58,9 +58,9 @@ export class Sentinel implements SentinelFace {
 
   /** Begins to watch. Throws StartError when the configuration file cannot be written. */
   start(): void {
-    const fault = this.#save();
-    if (fault !== undefined)
-      throw new StartError(`Sentinel config file ${this.#file} is not writable: ${fault}`);
+    const error = this.#save();
+    if (error !== undefined)
+      throw new StartError(`Sentinel config file ${this.#file} is not writable: ${error}`);
     this.parts.log.write("warning", `Sentinel ID is ${this.state.id}`);
     this.#carryOut(this.#machine.start(nowMs()));
     this.#feed({ type: "tick" });
@@ -139,7 +139,7 @@ export class Sentinel implements SentinelFace {
     const { config } = this.parts;
     // A script with an absolute path must still run if `dir` has been removed.
     const directory =
-      directoryFault(config.path("dir"), false) === undefined ? config.path("dir") : undefined;
+      checkDirectoryAccess(config.path("dir"), false) === undefined ? config.path("dir") : undefined;
     const script = startScript([scriptPath(config, path), ...args.map(toUnicode)], ended, directory);
     this.#scripts.set(job, script);
     this.#feed({ type: "scriptStarted", job, pid: script.pid });

@@ -292,8 +292,8 @@ export class SentinelWorld {
     const environment = { port: sentinel.port, password: "", isExecutable: () => true };
     const state = new SentinelState(id, environment, new ScriptQueue());
     for (const line of sentinel.disk.toSorted((a, b) => readingOrder(a) - readingOrder(b))) {
-      const fault = readLine(state, line, this.#clock(sentinel));
-      if (fault !== undefined) this.fail(`${sentinel.name} cannot read '${line.join(" ")}': ${fault}`);
+      const error = readLine(state, line, this.#clock(sentinel));
+      if (error !== undefined) this.fail(`${sentinel.name} cannot read '${line.join(" ")}': ${error}`);
     }
     const random = new Random(this.random.below(2 ** 31));
     sentinel.machine = new SentinelMachine(state, () => random.unit(), this.#clock(sentinel));

@@ -23,15 +23,15 @@ function movesUnderWay(world: World): string | undefined {
 
 /** Returns the reason why the cluster has not converged, or undefined if it has. */
 export function unrest(world: World): string | undefined {
-  const fault =
+  const problem =
     movesUnderWay(world) ?? world.disagreement() ?? openSlots(world)[0] ?? world.invariants.collision();
-  if (fault !== undefined) return fault;
+  if (problem !== undefined) return problem;
   for (const { name, staged, leaving } of world.nodes) {
     const [slot] = staged.slots;
     if (slot !== undefined) return `${name} still has staged keys of slot ${slot}`;
     if (leaving.size > 0) return `${name} still marks slot ${[...leaving.keys()][0]} as leaving`;
   }
-  return world.ledger.fault();
+  return world.ledger.findViolation();
 }
 
 /**

@@ -5,7 +5,7 @@ import { createMachine } from "../../../src/cluster/machine.ts";
 import { parseNodesConf } from "../../../src/cluster/nodes-conf.ts";
 import { BUS_OFFSET, DEFAULT_OPTIONS } from "../../../src/cluster/options.ts";
 import { newNodesConfs } from "../../../src/launch/new-cluster.ts";
-import { flawIn, parseView, signatureOf } from "../../../src/launch/node-view.ts";
+import { checkView, parseView, signatureOf } from "../../../src/launch/node-view.ts";
 import { Random } from "../../support/random.ts";
 
 const START_MS = 1_700_000_000_000;
@@ -25,7 +25,7 @@ test("all remember the same whole cluster, each itself in it, with epochs that d
   const ids = new Set(views.map(({ myself }) => myself.id));
   expect(ids.size).toBe(7);
   for (const [i, view] of views.entries()) {
-    expect(flawIn(view, ids)).toBeUndefined();
+    expect(checkView(view, ids)).toBeUndefined();
     expect(signatureOf(view)).toBe(signatureOf(views[0]!));
     expect(view.myself.port).toBe(7001 + i);
     expect(view.myself.masterId).toBe(i < 3 ? undefined : views[i % 3]!.myself.id);

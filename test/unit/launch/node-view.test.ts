@@ -1,6 +1,6 @@
 // What is read from CLUSTER NODES, and when nodes count as one whole cluster.
 import { expect, test } from "bun:test";
-import { flawIn, isBlank, parseView, signatureOf, splitSlots } from "../../../src/launch/node-view.ts";
+import { checkView, isBlank, parseView, signatureOf, splitSlots } from "../../../src/launch/node-view.ts";
 
 const A = "a".repeat(40);
 const B = "b".repeat(40);
@@ -33,17 +33,17 @@ test("text that is no CLUSTER NODES names the line", () => {
 const all = new Set([A, B, C]);
 
 test("a whole view has no flaw; each thing missing is named", () => {
-  expect(flawIn(parseView(whole), all)).toBeUndefined();
-  expect(flawIn(parseView(whole), new Set([...all, "d"]))).toBe("127.0.0.1:7001 knows 3 of 4 nodes");
-  expect(flawIn(parseView(whole.replace("0-99 ", "0-98 ")), all)).toContain("16383 of 16384");
-  expect(flawIn(parseView(whole.replace(` slave ${A}`, ` slave,fail? ${A}`)), all)).toContain("fail?");
-  expect(flawIn(parseView(whole.replace("2 connected", "2 disconnected")), all)).toContain("no link");
+  expect(checkView(parseView(whole), all)).toBeUndefined();
+  expect(checkView(parseView(whole), new Set([...all, "d"]))).toBe("127.0.0.1:7001 knows 3 of 4 nodes");
+  expect(checkView(parseView(whole.replace("0-99 ", "0-98 ")), all)).toContain("16383 of 16384");
+  expect(checkView(parseView(whole.replace(` slave ${A}`, ` slave,fail? ${A}`)), all)).toContain("fail?");
+  expect(checkView(parseView(whole.replace("2 connected", "2 disconnected")), all)).toContain("no link");
 });
 
 test("nodes that joined later may be away, but not half met", () => {
   const view = (flags: string): string => whole.replace(` slave ${A}`, ` ${flags} ${A}`);
-  expect(flawIn(parseView(view("slave,fail")), new Set([A, B]))).toBeUndefined();
-  expect(flawIn(parseView(view("handshake")), new Set([A, B]))).toContain("handshake");
+  expect(checkView(parseView(view("slave,fail")), new Set([A, B]))).toBeUndefined();
+  expect(checkView(parseView(view("handshake")), new Set([A, B]))).toContain("handshake");
 });
 
 test("views are the same story whatever the order and the speaker", () => {

@@ -134,8 +134,10 @@ export class CompactReader {
       const body = this.#readBody(values, type);
       if (!values.isAtEnd) throw new Error("unexpected trailing values");
       return { header, body };
-    } catch (flaw) {
-      return { malformed: `a compact frame with ${flaw instanceof Error ? flaw.message : "invalid data"}` };
+    } catch (problem) {
+      return {
+        malformed: `a compact frame with ${problem instanceof Error ? problem.message : "invalid data"}`,
+      };
     }
   }
 

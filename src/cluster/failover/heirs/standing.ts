@@ -179,7 +179,7 @@ export function handleStatusRequest(step: StepContext, sender: ClusterNode, ques
   if (!isReplica(state.myself)) return;
   if (isMaster(sender)) return answerMaster(step, sender, question);
   if (sender.masterId !== state.myself.masterId) return;
-  if (state.replication.acked?.isInSync !== true || state.saveFault !== undefined) return;
+  if (state.replication.acked?.isInSync !== true || state.saveError !== undefined) return;
   step.beginDurableChange(); // the fence must survive a restart
   addFence(step, sender.id, question);
 }

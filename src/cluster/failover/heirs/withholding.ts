@@ -34,8 +34,8 @@ export function release(step: StepContext, candidate: NodeId): void {
  * that acknowledgements have stopped, because only then can candidates rely on the offset.
  */
 export function answerCandidates(step: StepContext): void {
-  const { nodes, replication, saveFault, fence } = step.state;
-  if (fence === undefined || replication.acked?.isFenced !== true || saveFault !== undefined) return;
+  const { nodes, replication, saveError, fence } = step.state;
+  if (fence === undefined || replication.acked?.isFenced !== true || saveError !== undefined) return;
   for (const [id, question] of fence.candidates) {
     const node = nodes.get(id);
     if (node !== undefined && question !== undefined) sendStatus(step, node, question, replication.acked);

@@ -50,7 +50,7 @@ export class AofReplay implements DataReader {
   #scanner: AofScanner | undefined;
   #client: ClientConnection | undefined;
   /** What the requests hold that cannot be run here, and how far before their end. */
-  #fault: { readonly what: string; readonly beforeEnd: number } | undefined;
+  #unsupported: { readonly what: string; readonly beforeEnd: number } | undefined;
 
   constructor(
     private readonly host: AofReplayHost,
@@ -130,8 +130,11 @@ export class AofReplay implements DataReader {
     // They see what they saw when they ran first: a key that has expired since was there.
     memory.withExpired(EXPIRED_ALIVE, () => dispatcher.receive(client, requests));
     mutations.isMuted = false;
-    if (this.#fault !== undefined)
-      throw new AofCommandError(`the file contains ${this.#fault.what}`, endsAt - this.#fault.beforeEnd);
+    if (this.#unsupported !== undefined)
+      throw new AofCommandError(
+        `the file contains ${this.#unsupported.what}`,
+        endsAt - this.#unsupported.beforeEnd,
+      );
     if (client.isFinishing) throw new AofError("a command cannot be parsed", endsAt);
   }
 
@@ -139,7 +142,7 @@ export class AofReplay implements DataReader {
     const client = adoptStream(this.host.clients, unconnected(), {
       failed: (text) => this.host.log.warn(`A command from the append only file failed: ${text}`),
       stopped: (what) => {
-        this.#fault ??= { what, beforeEnd: client.input.end - client.decoder.start };
+        this.#unsupported ??= { what, beforeEnd: client.input.end - client.decoder.start };
       },
     });
     client.onControlRecord = (text) => this.host.importStaging.onControlRecord(client, text);

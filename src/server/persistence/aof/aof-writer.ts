@@ -49,7 +49,7 @@ export interface AofWriterHost {
   /** The disk may lack some of what it was given, and will not tell again: only a new base is sure to hold it. */
   needsBase(): void;
   /** Whether writing works, has changed. */
-  faultChanged(): void;
+  onErrorChanged(): void;
   /** Nothing can be promised any more: the node ends. */
   giveUp(reason: string): void;
   notice(text: string): void;
@@ -58,7 +58,7 @@ export interface AofWriterHost {
 
 export class AofWriter {
   /** Why the last write or sync failed; undefined = it did not. */
-  fault: string | undefined;
+  writeError: string | undefined;
   /** Writes that did not wait for a sync any longer. */
   delayedSyncs = 0;
   /** DEBUG AOF-FLUSH-SLEEP: each write is held up for so long, and everything with it. */
@@ -78,7 +78,7 @@ export class AofWriter {
   #syncedAtMs: number;
   #errorLoggedAtMs = -Infinity;
   /** What failed last was a sync: only one that works puts an end to that. */
-  #isSyncFault = false;
+  #isSyncError = false;
   readonly #bufferedReplies = new BufferedReplies(() => this.#wake());
   /** Ends that writes are made before replies go out. */
   #endPreparing: (() => void) | undefined;
@@ -176,10 +176,10 @@ export class AofWriter {
     this.host.mutations.remove(this.stream);
     this.stream.stop();
     this.#chooseOutput();
-    if (this.fault === undefined) return;
-    this.fault = undefined;
-    this.#isSyncFault = false;
-    this.host.faultChanged();
+    if (this.writeError === undefined) return;
+    this.writeError = undefined;
+    this.#isSyncError = false;
+    this.host.onErrorChanged();
   }
 
   /** Holds the caller until all that was logged is on disk, and lets replies go; none where the disk fails. */
@@ -199,7 +199,12 @@ export class AofWriter {
   /** Gives the file what was logged, unless that is put off. */
   write(): void {
     const file = this.#file;
-    if (file === undefined || this.stream.length === 0 || this.fault !== undefined || this.#isPutOff(file))
+    if (
+      file === undefined ||
+      this.stream.length === 0 ||
+      this.writeError !== undefined ||
+      this.#isPutOff(file)
+    )
       return;
     this.#tryToWrite(file);
   }
@@ -208,7 +213,7 @@ export class AofWriter {
   tick(): void {
     const file = this.#file;
     if (file === undefined) return;
-    if (this.fault !== undefined) this.#tryToWrite(file);
+    if (this.writeError !== undefined) this.#tryToWrite(file);
     else if (this.#policy !== "always") this.write();
     if (this.#policy === "everysec") this.#syncEachSecond(file);
     file.checkJournal();
@@ -219,7 +224,7 @@ export class AofWriter {
   #tryToWrite(file: AppendFile): void {
     try {
       this.#append(file);
-      if (!this.#isSyncFault) this.#recovered();
+      if (!this.#isSyncError) this.#recovered();
     } catch (error) {
       this.#failed(error);
     }
@@ -271,7 +276,7 @@ export class AofWriter {
     this.#sync(file, (problem) => {
       if (file !== this.#file) return;
       if (problem !== undefined) return this.#failed(problem, true);
-      if (this.#isSyncFault) this.#recovered();
+      if (this.#isSyncError) this.#recovered();
       this.write();
     });
   }
@@ -372,9 +377,9 @@ export class AofWriter {
     this.#endPreparing = isPreparing ? writeBatch.prepareBy(() => this.write()) : undefined;
   }
 
-  #failed(error: unknown, isSyncFault = false): void {
+  #failed(error: unknown, isSyncError = false): void {
     if (!(error instanceof DiskError)) throw error;
-    this.#isSyncFault = isSyncFault;
+    this.#isSyncError = isSyncError;
     const { host } = this;
     if (this.#policy === "always") {
       // Replies that tell of it are made already, and what was done cannot be undone.
@@ -387,18 +392,18 @@ export class AofWriter {
       this.#errorLoggedAtMs = this.host.nowMs();
       host.warn(`Error writing to the AOF file: ${error.reason}`);
     }
-    if (isSyncFault) host.needsBase();
-    const isNew = this.fault !== error.reason;
-    this.fault = error.reason;
-    if (isNew) host.faultChanged();
+    if (isSyncError) host.needsBase();
+    const isNew = this.writeError !== error.reason;
+    this.writeError = error.reason;
+    if (isNew) host.onErrorChanged();
   }
 
   #recovered(): void {
-    if (this.fault === undefined) return;
-    this.fault = undefined;
-    this.#isSyncFault = false;
+    if (this.writeError === undefined) return;
+    this.writeError = undefined;
+    this.#isSyncError = false;
     this.host.warn("AOF write error looks solved, writes are accepted again.");
-    this.host.faultChanged();
+    this.host.onErrorChanged();
   }
 }
 

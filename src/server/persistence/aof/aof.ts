@@ -116,7 +116,7 @@ export class NodeAof implements AppendOnly {
       synced: () => this.synced(),
       waited: (event, ms) => host.latencyMonitor.note(event, ms),
       needsBase: () => (this.isScheduled = true),
-      faultChanged: () => host.gates.refresh(),
+      onErrorChanged: () => host.gates.refresh(),
       giveUp: (reason) => host.giveUp(reason),
       notice: (text) => log.notice(text),
       warn: (text) => log.warn(text),
@@ -230,8 +230,8 @@ export class NodeAof implements AppendOnly {
   }
 
   /** Why the disk does not take what is logged; undefined = it does. */
-  get fault(): string | undefined {
-    return this.#writer.fault ?? this.#barrier.fault;
+  get writeError(): string | undefined {
+    return this.#writer.writeError ?? this.#barrier.writeError;
   }
 
   /** Of files that are there, but lack what changes now, since nothing is logged to them. */
@@ -285,7 +285,7 @@ export class NodeAof implements AppendOnly {
       return false;
     }
     this.#writer.finish();
-    return this.fault === undefined;
+    return this.writeError === undefined;
   }
 
   /** Replaces the data by what the files hold, as a start would. Throws StartError when they cannot be loaded. */

@@ -13,7 +13,7 @@ export interface WriteBarrierParts {
 export class WriteBarrier {
   isRaised = false;
   /** Why writes are refused; undefined = they are postponed, or the barrier is down. */
-  fault: string | undefined;
+  writeError: string | undefined;
   #loggedWrites = 0;
 
   constructor(private readonly parts: WriteBarrierParts) {}
@@ -27,7 +27,7 @@ export class WriteBarrier {
     if (isRaised === this.isRaised) return;
     const { gates, pauses } = this.parts;
     this.isRaised = isRaised;
-    this.fault = undefined;
+    this.writeError = undefined;
     if (isRaised) {
       this.ignorePastWrites();
       pauses.begin("aof", "write", Infinity);
@@ -46,7 +46,7 @@ export class WriteBarrier {
   /** An attempt to write the base has failed. */
   failed(reason: string): void {
     if (!this.isRaised) return;
-    this.fault = reason;
+    this.writeError = reason;
     this.parts.gates.refresh();
     this.parts.pauses.end("aof");
   }

@@ -92,7 +92,7 @@ class Watcher {
   #questions: Connection | undefined;
   #isConnecting = false;
   /** What was wrong with it last, and not only for this moment. */
-  #flaw = "";
+  #lastError = "";
 
   /**
    * @param login the request that a connection begins with
@@ -184,13 +184,13 @@ class Watcher {
         value instanceof Error ? value.message : `it does not monitor a master named ${name}`,
       );
     }
-    this.#flaw = "";
+    this.#lastError = "";
     this.known.set(name, { host: String(value[0]), port: Number(value[1]) });
     this.onMasterAddress(name, undefined);
   }
 
-  #note(flaw: string): void {
-    if (flaw !== this.#flaw) this.complain(flaw);
-    this.#flaw = flaw;
+  #note(error: string): void {
+    if (error !== this.#lastError) this.complain(error);
+    this.#lastError = error;
   }
 }

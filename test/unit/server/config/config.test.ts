@@ -5,7 +5,7 @@ import { argumentOf, readArguments } from "../../../../src/server/config/argumen
 import { editDistance, nearest } from "../../../../src/server/config/nearest.ts";
 import { quote, quoteIfNeeded, splitWords } from "../../../../src/resp/words.ts";
 import { rewriteConfiguration } from "../../../../src/server/config/rewrite.ts";
-import { accept, ADDRESS_FAULT, failure, fromFile, refused, start } from "../../../support/configuration.ts";
+import { accept, ADDRESS_ERROR, failure, fromFile, refused, start } from "../../../support/configuration.ts";
 
 describe("words of a line", () => {
   test.each([
@@ -284,10 +284,10 @@ describe("start", () => {
     ["dbfilename a/b", "dbfilename can't be a path, just a filename"],
     ["dbfilename ..", "dbfilename can't be a path, just a filename"],
     ["cluster-announce-hostname a_b", "Hostnames may only contain alphanumeric characters, hyphens or dots"],
-    ['cluster-announce-ip "10.0.0.9,x"', ADDRESS_FAULT],
-    ["cluster-announce-ip '10.0.0.9 x'", ADDRESS_FAULT],
+    ['cluster-announce-ip "10.0.0.9,x"', ADDRESS_ERROR],
+    ["cluster-announce-ip '10.0.0.9 x'", ADDRESS_ERROR],
     [`cluster-announce-ip ${"1".repeat(46)}`, "Addresses must be less than 46 characters"],
-    ['replica-announce-ip "a\\nrole:master"', ADDRESS_FAULT],
+    ['replica-announce-ip "a\\nrole:master"', ADDRESS_ERROR],
     ['masteruser "a\\x00"', "argument must not hold a NUL byte"],
     ["shutdown-on-sigint save nosave", "shutdown options SAVE and NOSAVE can't be used simultaneously"],
     ["replicaof 127.0.0.1", "wrong number of arguments"],

@@ -4,7 +4,7 @@ import { Config } from "../../../../src/server/config/config.ts";
 import { DIRECTIVES } from "../../../../src/server/config/directives.ts";
 import { ConfigError } from "../../../../src/server/config/kinds.ts";
 import { rewriteConfiguration } from "../../../../src/server/config/rewrite.ts";
-import { accept, ADDRESS_FAULT, fromFile, refused, start } from "../../../support/configuration.ts";
+import { accept, ADDRESS_ERROR, fromFile, refused, start } from "../../../support/configuration.ts";
 
 describe("CONFIG GET and SET", () => {
   test("names are echoed as asked, patterns find aliases too", () => {
@@ -104,7 +104,7 @@ describe("CONFIG GET and SET", () => {
         ["replica-announce-ip", ip],
       ]);
     }
-    expect(refused(config, ["cluster-announce-ip", "a,b"])).toEqual(["cluster-announce-ip", ADDRESS_FAULT]);
+    expect(refused(config, ["cluster-announce-ip", "a,b"])).toEqual(["cluster-announce-ip", ADDRESS_ERROR]);
   });
 
   test.each([

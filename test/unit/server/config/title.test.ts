@@ -1,7 +1,7 @@
 // Titles and refusals are those of redis-server 7.0.15.
 import { expect, test } from "bun:test";
 import { Config } from "../../../../src/server/config/config.ts";
-import { titleFault, titleOf } from "../../../../src/server/config/title.ts";
+import { validateTitleTemplate, titleOf } from "../../../../src/server/config/title.ts";
 
 test.each([
   ["{title} {listen-addr} {server-mode}", "slotmesh 127.0.0.1:6379 [cluster]"],
@@ -13,13 +13,13 @@ test.each([
 ])("%p", (template, title) => {
   const config = new Config();
   config.record("proc-title-template", [template]);
-  expect([titleFault(template), titleOf(config)]).toEqual([undefined, title]);
+  expect([validateTitleTemplate(template), titleOf(config)]).toEqual([undefined, title]);
 });
 
 test.each(["", " ", "{title}", "{nosuch}", "{title", "{TITLE}", "{constructor}", "{title} {"])(
   "%p is no template",
   (template) => {
-    expect(titleFault(template)).toBe("template format is invalid or contains unknown variables");
+    expect(validateTitleTemplate(template)).toBe("template format is invalid or contains unknown variables");
   },
 );
 

@@ -116,7 +116,7 @@ class World implements AofWriterHost {
   setOutput(output: OutputBuffer = writeBatch): void {
     this.output = output;
   }
-  faultChanged(): void {
+  onErrorChanged(): void {
     this.faults++;
   }
   syncBegins(): void {
@@ -434,7 +434,7 @@ test.each(["everysec", "no"] as const)("%s: a full disk is told of, and loses no
   world.set("2");
   await turnOver();
   world.writer.tick();
-  expect([world.writer.fault, world.faults, world.log]).toEqual([
+  expect([world.writer.writeError, world.faults, world.log]).toEqual([
     FULL,
     1,
     [`Error writing to the AOF file: ${FULL}`],
@@ -442,7 +442,7 @@ test.each(["everysec", "no"] as const)("%s: a full disk is told of, and loses no
   const waiting = world.stream.length;
   world.file.isFull = false;
   world.writer.tick();
-  expect([world.writer.fault, world.faults, world.stream.length]).toEqual([undefined, 2, 0]);
+  expect([world.writer.writeError, world.faults, world.stream.length]).toEqual([undefined, 2, 0]);
   expect(world.file.sizeBytes).toBe(waiting);
 });
 
@@ -453,13 +453,13 @@ test("everysec: a sync that fails is told of until one works, and has a new base
   world.ms += 1000;
   world.writer.tick();
   world.file.synced(new DiskError("file", "Input/output error"));
-  expect(world.writer.fault).toBe("Input/output error");
+  expect(world.writer.writeError).toBe("Input/output error");
   world.writer.tick();
-  expect(world.writer.fault).toBe("Input/output error");
+  expect(world.writer.writeError).toBe("Input/output error");
   world.ms += 1000;
   world.writer.tick();
   world.file.synced();
-  expect([world.writer.fault, world.faults, world.basesNeeded]).toEqual([undefined, 2, 1]);
+  expect([world.writer.writeError, world.faults, world.basesNeeded]).toEqual([undefined, 2, 1]);
 });
 
 test("another file takes over where one ends, and one that is full gives nothing up", async () => {

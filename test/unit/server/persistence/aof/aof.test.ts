@@ -160,7 +160,7 @@ test("a node whose disk takes nothing does not end with what it has logged, unle
   symlinkSync("/dev/full", increment);
   load(node);
   new Peer(node).submit("SET", "key", "value");
-  await eventually(() => node.aof.fault !== undefined, 5000, "the disk has refused it");
+  await eventually(() => node.aof.writeError !== undefined, 5000, "the disk has refused it");
   const request = { save: undefined, now: true, force: false };
   expect(node.shutdown.prepare(request)).toBe("Errors trying to SHUTDOWN. Check logs.");
   expect(node.shutdown.prepare({ ...request, force: true })).toBeUndefined();
