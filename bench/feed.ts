@@ -17,10 +17,10 @@ export async function feed(port: number, requests: Iterable<readonly Argument[]>
     for (const request of requests) {
       batch.push(encodeRequest(request));
       if (batch.length < BATCH) continue;
-      await lines.answer(batch);
+      await lines.sendBatch(batch);
       batch = [];
     }
-    if (batch.length > 0) await lines.answer(batch);
+    if (batch.length > 0) await lines.sendBatch(batch);
   } finally {
     socket.destroy();
   }
@@ -40,7 +40,7 @@ class LineCounter {
     socket.on("close", () => this.#failed(new Error("the server closed the connection")));
   }
 
-  async answer(batch: readonly Buffer[]): Promise<void> {
+  async sendBatch(batch: readonly Buffer[]): Promise<void> {
     this.#awaited += batch.length;
     const answered = new Promise<void>((resolve, reject) => {
       this.#done = resolve;

@@ -27,7 +27,7 @@ class Probe {
     private readonly pid: number,
   ) {
     this.#socket = connect({ port, host: "127.0.0.1", noDelay: true });
-    this.#socket.on("data", (chunk) => this.#answered(chunk.length / PONG_BYTES));
+    this.#socket.on("data", (chunk) => this.#onReplies(chunk.length / PONG_BYTES));
   }
 
   ask(): void {
@@ -35,7 +35,7 @@ class Probe {
     this.#socket.write("PING\r\n");
   }
 
-  #answered(count: number): void {
+  #onReplies(count: number): void {
     const [nowMs, nowWorkedMs] = [performance.now(), this.#workedMs()];
     for (const ping of this.#underWay.splice(0, count))
       this.#waits.push({ ms: nowMs - ping.sentMs, workMs: nowWorkedMs - ping.workedMs });

@@ -4,7 +4,7 @@ import { byteText } from "../resp/byte-text.ts";
 import { handleAuthAck, handleAuthRequest, handleElectionDenied } from "./failover/election.ts";
 import { handleFail, trustAgain } from "./failure.ts";
 import { applyClaims, applyHeader, handleUpdate, updateAddress } from "./claims.ts";
-import { noteAnswer, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
+import { recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { admitPeer, completeHandshake, confirmJoin } from "./gossip/handshake.ts";
 import { applyExtensions, applyGossip } from "./gossip/hearsay.ts";
 import { isOurs, KINDS, type ModuleMessage } from "./failover/heirs/messages.ts";
@@ -167,7 +167,7 @@ function handleHeartbeat(
   header: Header,
   body: Heartbeat,
 ): void {
-  if (body.type !== "pong") answer(step, link, known, header, body.type);
+  if (body.type !== "pong") replyToHeartbeat(step, link, known, header, body.type);
   const sender = link.inbound ? known : identify(step, link, known, header, body.type);
   if (sender === undefined) return;
   if (body.type === "ping") updateAddress(step, sender, link, header);
@@ -177,7 +177,7 @@ function handleHeartbeat(
     sender.pongReceivedAtMs = step.nowMs;
     sender.pingSentAtMs = 0;
     trustAgain(step, sender);
-    noteAnswer(step, sender);
+    recordResponder(step, sender);
   }
   applyClaims(step, sender, header);
   applyGossip(step, sender, body.gossip);
@@ -188,7 +188,7 @@ function handleHeartbeat(
  * Replies to a PING or MEET from any sender. A MEET from an unknown peer also starts a handshake. If too many
  * handshakes are in progress, the MEET gets no reply and the sender retries it.
  */
-function answer(
+function replyToHeartbeat(
   step: StepContext,
   link: Link,
   sender: ClusterNode | undefined,

@@ -196,7 +196,7 @@ export class ClusterState {
    */
   readonly delayedFails = new Map<NodeId, number>();
   /** The nodes that replied most recently, oldest first (see gossip/heartbeats.ts). */
-  readonly lastAnswered: NodeId[] = [];
+  readonly recentResponders: NodeId[] = [];
   /**
    * Ticks skip the per-peer checks until this time (see tick.ts). Code that adds a node, removes a link,
    * queues news or changes the node timeout must reset it to 0.
@@ -273,7 +273,7 @@ export class ClusterState {
   lastSubscription = 0;
   knownSubscription = 0;
   /** Ticks until the last advertisement of subscriptions expires; 0 = no link has one (see bus/pubsub.ts). */
-  answerTicksLeft = 0;
+  advertisedTicksLeft = 0;
   election: Election = { phase: "idle" };
   manual: ManualFailover = { phase: "idle" };
   /**

@@ -11,7 +11,7 @@ import { connectOrWait } from "./links.ts";
 import { deleteLostKeys } from "./lost-slots.ts";
 import { driveManual, pingSuccessor } from "./failover/manual-failover.ts";
 import { hasNoAddress, isInHandshake, isReplica, isSuspectedOrFailed, type ClusterNode } from "./node.ts";
-import { endAnswers } from "./bus/publications.ts";
+import { expireLeases } from "./bus/publications.ts";
 import { moveToOrphan } from "./failover/replica-migration.ts";
 import { replicateFromMaster, replicateFromGrandmaster } from "./roles.ts";
 import { type ClusterState, isForeign } from "./state.ts";
@@ -27,7 +27,7 @@ export function tick(step: StepContext, tickNumber: number): void {
   const isSecondOver = tickNumber % TICKS_PER_SECOND === 0;
   if (isSecondOver || step.nowMs >= step.state.peersDueAtMs) tendPeers(step, isSecondOver);
   sendDelayedFails(step);
-  endAnswers(step);
+  expireLeases(step);
   if (step.state.isLoading) return;
   pingSuccessor(step);
   driveManual(step);

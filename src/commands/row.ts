@@ -131,7 +131,7 @@ export interface Command {
    * The command writes its reply before it modifies the key that it reads. Push messages to the same
    * connection about the change then follow the reply. Without this flag they precede it.
    */
-  readonly answersFirst?: true;
+  readonly repliesFirst?: true;
   /**
    * The command deletes any expired keys that it encounters. These deletions are unrelated, so they are
    * propagated separately and not as one transaction.

@@ -25,7 +25,7 @@ export interface EngineEvent {
   /**
    * Length of the reply arena when the event occurred; undefined if a TypeScript handler raised the event.
    */
-  readonly answeredBytes: number | undefined;
+  readonly replyOffset: number | undefined;
 }
 
 export interface MemoryOptions {
@@ -263,7 +263,7 @@ export class Memory {
         database: head >>> 16,
         slot: this.getU32(at + 12),
         key: this.copy({ ptr: at + 16, length }),
-        answeredBytes: this.getU32(at + 8),
+        replyOffset: this.getU32(at + 8),
       });
       at += (16 + length + 3) & ~3;
     }

@@ -16,7 +16,7 @@ const DOWN_AFTER_MS = 1000;
 /** Timeout for the sentinels to complete a failover, including failed attempts. */
 const REPLACED_MS = 30_000;
 const LOOK_EVERY_MS = 100;
-const ANSWER_TIMEOUT_MS = 2000;
+const REPLY_TIMEOUT_MS = 2000;
 
 export class SentinelFormation implements Formation {
   /** The path of each server's configuration file, by port. */
@@ -133,7 +133,7 @@ export class SentinelFormation implements Formation {
   async #placementWith(target: LinkTarget, port: number): Promise<Placement | undefined> {
     let link: CommandLink | undefined;
     try {
-      const opened = (link = await CommandLink.open(target, ANSWER_TIMEOUT_MS));
+      const opened = (link = await CommandLink.open(target, REPLY_TIMEOUT_MS));
       const placements = await Promise.all(this.#names.map((name) => placementOf(opened, name)));
       return placements.find((placement) => isIn(placement, port));
     } catch {

@@ -6,7 +6,7 @@ import { CommandLink, type LinkTarget } from "./command-link.ts";
 import { type NodeView, parseView } from "./node-view.ts";
 
 const LOOK_EVERY_MS = 100;
-const ANSWER_TIMEOUT_MS = 2000;
+const REPLY_TIMEOUT_MS = 2000;
 
 /** Time allowed for a forced takeover to complete and for the other nodes to learn of it. */
 const TAKEOVER_TIMEOUT_MS = 10_000;
@@ -65,7 +65,7 @@ const viewOf = async (link: CommandLink): Promise<NodeView> => parseView(await l
 async function asked<T>(target: LinkTarget, ask: (link: CommandLink) => Promise<T>): Promise<T | undefined> {
   let link: CommandLink | undefined;
   try {
-    link = await CommandLink.open(target, ANSWER_TIMEOUT_MS);
+    link = await CommandLink.open(target, REPLY_TIMEOUT_MS);
     return await ask(link);
   } catch {
     return undefined; // this node may be stopping too

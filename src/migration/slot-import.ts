@@ -129,7 +129,7 @@ export class SlotImport {
       case "lagging":
         return this.#goOnWaiting(nowMs);
       case "answered":
-        return this.#answered(event.refusal);
+        return this.#onTakeResult(event.refusal);
       case "asked":
         return this.#drop("the source aborted the migration");
       case "cancelled":
@@ -197,7 +197,7 @@ export class SlotImport {
     return isLate;
   }
 
-  #answered(refusal: string | undefined): void {
+  #onTakeResult(refusal: string | undefined): void {
     if (refusal === undefined) {
       this.phase = "taken";
       this.#effects.push(

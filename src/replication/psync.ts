@@ -69,7 +69,7 @@ export type PsyncReply =
  * Parses the master's reply to PSYNC.
  * @param hasData true if the replica has a replication ID and offset to resume from
  */
-export function readPsyncAnswer(line: string, hasData: boolean): PsyncReply {
+export function parsePsyncReply(line: string, hasData: boolean): PsyncReply {
   const [word, replId, offset = ""] = line.split(" ");
   if (word === "+FULLRESYNC") {
     const isRight = isReplId(replId ?? "") && /^\d+$/.test(offset) && isOffset(Number(offset));

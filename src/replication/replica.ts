@@ -8,7 +8,7 @@ import { byteText, toUnicode } from "../resp/byte-text.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import { MASTER_CAPABILITY, MEMBER_CAPABILITY } from "./holders.ts";
 import { PayloadReader } from "./payload.ts";
-import { readPsyncAnswer } from "./psync.ts";
+import { parsePsyncReply } from "./psync.ts";
 import type { ReplicaEffect, ReplicaEvent, ReplicaSurroundings } from "./replica-events.ts";
 
 type Phase =
@@ -239,17 +239,17 @@ export class ReplicaMachine {
       return new Uint8Array(0);
     }
     this.#line = new Uint8Array(0);
-    this.#answer(toUnicode(byteText(line)).replace(/\r$/, ""));
+    this.#onReply(toUnicode(byteText(line)).replace(/\r$/, ""));
     return bytes.subarray(end + 1);
   }
 
-  #answer(line: string): void {
+  #onReply(line: string): void {
     // An empty line is a keepalive that the master sends while it prepares its reply.
     if (line === "") return;
     const phase = this.#phase;
     if (phase.name === "greeting") this.#greeted(line);
     else if (phase.name === "introducing") this.#introduced(phase.awaited, line);
-    else if (phase.name === "asking") this.#answered(line);
+    else if (phase.name === "asking") this.#onPsyncReply(line);
   }
 
   #greeted(line: string): void {
@@ -286,8 +286,8 @@ export class ReplicaMachine {
     this.#send("PSYNC", ...asksFor, ...(isFailingOver ? ["FAILOVER"] : []));
   }
 
-  #answered(line: string): void {
-    const answer = readPsyncAnswer(line, this.around.replId !== undefined);
+  #onPsyncReply(line: string): void {
+    const answer = parsePsyncReply(line, this.around.replId !== undefined);
     if (this.around.isFailingOver) {
       const isTaken = answer.type === "full" || answer.type === "partial";
       this.#effects.push({ type: "failoverResult", refusal: isTaken ? undefined : line });

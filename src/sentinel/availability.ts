@@ -50,7 +50,7 @@ function renewLink(step: StepContext, instance: Instance): void {
   const halfMs = masterOf(instance).settings.downAfterMs / 2;
   const isOld = (sinceMs: number): boolean => nowMs - sinceMs > minLinkReconnectPeriod;
   const isSilent =
-    link.waitsSinceMs !== 0 && nowMs - link.waitsSinceMs > halfMs && nowMs - link.answeredAtMs > halfMs;
+    link.waitsSinceMs !== 0 && nowMs - link.waitsSinceMs > halfMs && nowMs - link.lastPingReplyAtMs > halfMs;
   if (isSilent && isOld(link.commandsSinceMs)) dropCommands(step, link);
   if (isOld(link.hellosSinceMs) && nowMs - link.lastHelloAtMs > publishPeriod * HELLO_PERIODS)
     dropHellos(step, link);

@@ -205,7 +205,8 @@ export function sendPeriodically(step: StepContext, instance: Instance): void {
   if (instance.kind !== "sentinel" && nowMs - instance.infoAtMs > infoPeriod(step, instance))
     askInfo(step, instance);
   const period = Math.min(pingPeriod, masterOf(instance).settings.downAfterMs);
-  if (nowMs - link.answeredAtMs > period && nowMs - link.pingSentAtMs > period / 2) sendPing(step, instance);
+  if (nowMs - link.lastPingReplyAtMs > period && nowMs - link.pingSentAtMs > period / 2)
+    sendPing(step, instance);
   if (nowMs - instance.helloSentAtMs > publishPeriod) sendHello(step, instance);
 }
 

@@ -17,7 +17,7 @@ const CLOSE_ASK_MS = 100;
 /** How long the shorter period applies after the master became SDOWN. */
 const CLOSE_ASKING_MS = 2000;
 /** Another sentinel's reply expires after this many ask periods. */
-const ANSWER_PERIODS = 5;
+const REPLY_EXPIRY_PERIODS = 5;
 
 /**
  * Largest accepted epoch. Real failovers never reach it, and a bogus higher epoch would spread to all
@@ -116,14 +116,14 @@ export function askPeers(step: StepContext, master: Master, isUrgent = false): v
   const { askPeriod } = state.timings;
   const isUndecided = !master.isObjectivelyDown && nowMs - master.downSinceMs < CLOSE_ASKING_MS;
   for (const peer of master.sentinels.values()) {
-    const answeredMs = nowMs - peer.answeredAtMs;
-    if (answeredMs > askPeriod * ANSWER_PERIODS) {
+    const replyAgeMs = nowMs - peer.lastReplyAtMs;
+    if (replyAgeMs > askPeriod * REPLY_EXPIRY_PERIODS) {
       peer.reportsMasterDown = false;
       peer.votedFor = undefined;
     }
     if (!master.isDown || !isConnected(peer)) continue;
     const period = isUndecided && !peer.reportsMasterDown ? Math.min(CLOSE_ASK_MS, askPeriod) : askPeriod;
-    if (!isUrgent && (peer.isAsked || answeredMs < period)) continue;
+    if (!isUrgent && (peer.isAsked || replyAgeMs < period)) continue;
     const candidate = master.failover.phase === "none" ? "*" : state.id;
     const address = [state.announced(master.address), String(master.address.port)];
     const request = ["SENTINEL", "is-master-down-by-addr", ...address, String(state.currentEpoch), candidate];

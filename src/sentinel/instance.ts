@@ -114,7 +114,7 @@ export interface Peer extends Watched {
   votedFor: string | undefined;
   voteEpoch: number;
   /** Time of the last reply to IS-MASTER-DOWN-BY-ADDR. */
-  answeredAtMs: number;
+  lastReplyAtMs: number;
   /** True while an IS-MASTER-DOWN-BY-ADDR request is pending. */
   isAsked: boolean;
   /** Time of the last hello from this peer. */
@@ -233,7 +233,7 @@ export function createPeer(master: Master, id: string, address: Address, link: L
     reportsMasterDown: false,
     votedFor: undefined,
     voteEpoch: 0,
-    answeredAtMs: nowMs,
+    lastReplyAtMs: nowMs,
     isAsked: false,
     lastHelloAtMs: nowMs,
   };

@@ -43,7 +43,7 @@ export interface Link {
   /** Time of the last PING sent. */
   pingSentAtMs: number;
   /** Time of the last PING reply of any kind, and of the last valid one (PONG, LOADING or MASTERDOWN). */
-  answeredAtMs: number;
+  lastPingReplyAtMs: number;
   availableAtMs: number;
 }
 
@@ -64,7 +64,7 @@ export function createLink(nowMs: number): Link {
     triedAtMs: 0,
     waitsSinceMs: nowMs,
     pingSentAtMs: 0,
-    answeredAtMs: nowMs,
+    lastPingReplyAtMs: nowMs,
     availableAtMs: nowMs,
   };
 }

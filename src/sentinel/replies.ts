@@ -47,7 +47,7 @@ function dispatchReply(step: StepContext, awaited: Awaited, value: ReplyValue): 
 
 function handlePingReply(step: StepContext, instance: Instance, text: string): void {
   const { link } = instance;
-  link.answeredAtMs = step.nowMs;
+  link.lastPingReplyAtMs = step.nowMs;
   if (AVAILABLE.test(text)) {
     link.availableAtMs = step.nowMs;
     link.waitsSinceMs = 0;
@@ -69,7 +69,7 @@ function handleMasterStateReply(step: StepContext, peer: Peer, value: ReplyValue
   if (!Array.isArray(value)) return;
   const [isDown, leader, epoch] = value as readonly ReplyValue[];
   if (value.length !== 3 || typeof leader !== "string" || typeof epoch !== "number") return;
-  peer.answeredAtMs = step.nowMs;
+  peer.lastReplyAtMs = step.nowMs;
   peer.reportsMasterDown = isDown === 1;
   if (leader === "*") return;
   if (peer.voteEpoch !== epoch) step.log("warning", `${peer.name} voted for ${leader} ${epoch}`);

@@ -358,11 +358,11 @@ export class AckedStreams extends Replication {
         link.isOpen = false;
         return;
       }
-      this.#answer(node, master, link);
+      this.#replyToPsync(node, master, link);
     });
   }
 
-  #answer(node: SimNode, master: SimNode, link: Link): void {
+  #replyToPsync(node: SimNode, master: SimNode, link: Link): void {
     const theirs = this.#of(master);
     const data = this.#of(node);
     const replId = data.hasHistory && !data.isOverrun ? data.history.replId : "?";

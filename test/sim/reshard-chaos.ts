@@ -44,14 +44,14 @@ function accident(world: World, random: Random): void {
 function blunder(world: World, random: Random, slots: readonly number[]): void {
   if (random.chance(0.6)) return accident(world, random);
   const { name, awake } = random.pick(world.nodes);
-  const { id: node, awake: answers } = random.pick(world.nodes);
+  const { id: node, awake: isTargetAwake } = random.pick(world.nodes);
   const slot = random.pick(slots);
   if (!awake) return;
   random.weighted<() => void>([
     [1, () => () => world.ask(name, { type: "failover", how: "force" })],
     [1, () => () => world.ask(name, { type: "bumpEpoch" })],
     // Never forget a node that is down: fix would reassign its slots, which loses their keys.
-    [1, () => () => answers && world.ask(name, { type: "forget", node })],
+    [1, () => () => isTargetAwake && world.ask(name, { type: "forget", node })],
     [1, () => () => world.ask(name, { type: "reset", hard: false })],
     [1, () => () => world.ask(name, { type: "setSlot", slot, to: "importing", node })],
     [1, () => () => world.ask(name, { type: "setSlot", slot, to: "migrating", node })],

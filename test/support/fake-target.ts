@@ -16,7 +16,7 @@ export const HANG_UP = Symbol("hang up");
  * @param request the command name and its first argument
  * @param connection zero-based index of the connection
  */
-export type AnswerTo = (request: string, connection: number) => string | typeof HANG_UP | undefined;
+export type Responder = (request: string, connection: number) => string | typeof HANG_UP | undefined;
 
 const nameOf = (words: readonly string[]): string => words.slice(0, 2).join(" ");
 
@@ -28,17 +28,17 @@ export class FakeTarget {
   port = 0;
 
   private constructor(
-    private readonly answerTo: AnswerTo,
+    private readonly respond: Responder,
     private readonly greet: (socket: Socket) => void,
   ) {}
 
   /** Starts the server on a free port. `onConnect` is called for each new connection. */
   static async start(
     scope: Scope,
-    answerTo: AnswerTo = () => undefined,
+    respond: Responder = () => undefined,
     greet: (socket: Socket) => void = () => {},
   ): Promise<FakeTarget> {
-    const target = new FakeTarget(answerTo, greet);
+    const target = new FakeTarget(respond, greet);
     const server = createServer((socket) => target.#accept(socket));
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     target.port = (server.address() as AddressInfo).port;
@@ -78,7 +78,7 @@ export class FakeTarget {
       input = Buffer.concat([input, chunk]); // quadratic, but large requests are rare in these tests
       for (let end = this.#take(input); end > 0; end = this.#take(input)) {
         input = input.subarray(end);
-        const answer = this.answerTo(nameOf(this.words.at(-1)!), connection);
+        const answer = this.respond(nameOf(this.words.at(-1)!), connection);
         if (answer === HANG_UP) return void socket.destroy();
         if (answer !== undefined) socket.write(answer);
       }

@@ -120,10 +120,10 @@ export function addSubscription(step: StepContext, mark: Mark): void {
 }
 
 /** Called at every tick. Expires the leases that this node has granted. */
-export function endAnswers(step: StepContext): void {
+export function expireLeases(step: StepContext): void {
   const { state } = step;
-  if (state.answerTicksLeft > 0) {
-    state.answerTicksLeft--;
+  if (state.advertisedTicksLeft > 0) {
+    state.advertisedTicksLeft--;
     for (const link of state.links.values())
       if (link.advertised !== undefined && --link.advertised.ticksLeft === 0) delete link.advertised;
   }
@@ -181,6 +181,6 @@ function advertiseInterest(step: StepContext, link: Link, askedAtMs: number): vo
     addedNumber: lastSubscription,
     ackedNumber: lastSubscription,
   };
-  step.state.answerTicksLeft = LEASE_TICKS;
+  step.state.advertisedTicksLeft = LEASE_TICKS;
   step.send(link.id, { type: "interestReply", askedAtMs, interest });
 }

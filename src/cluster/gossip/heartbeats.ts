@@ -87,7 +87,7 @@ function selectGossip(step: StepContext, to: ClusterNode | undefined, atLeast: n
   // A node that has just started has only its saved state, which is not worth gossiping.
   const usual = step.isStarting ? 0 : usualEntries(state);
   const wanted = chosen.size + Math.min(all.length - 2, Math.max(usual, atLeast));
-  if (usual > 0) choose(state.lastAnswered);
+  if (usual > 0) choose(state.recentResponders);
   const start = Math.floor(state.random() * all.length);
   // For a new node, scan the list from a random start. Otherwise sample at random, so that a node's position
   // in the list does not matter.
@@ -108,10 +108,10 @@ const usualEntries = ({ nodes }: ClusterState): number =>
   Math.max(RANDOM_ENTRIES, Math.floor(nodes.size / 10));
 
 /** Records that a node has replied, so that the next heartbeats gossip about it. */
-export function noteAnswer({ state }: StepContext, { id }: ClusterNode): void {
-  const { lastAnswered } = state;
-  lastAnswered.push(id);
-  while (lastAnswered.length > usualEntries(state) - RANDOM_ENTRIES) lastAnswered.shift();
+export function recordResponder({ state }: StepContext, { id }: ClusterNode): void {
+  const { recentResponders } = state;
+  recentResponders.push(id);
+  while (recentResponders.length > usualEntries(state) - RANDOM_ENTRIES) recentResponders.shift();
 }
 
 function isGossipable(node: ClusterNode): boolean {

@@ -52,7 +52,7 @@ export interface Reservation {
 const ELECTION_MS = 2000;
 const ID_LENGTH = 40;
 /** Fraction of a reservation's lifetime during which its epoch may still be offered to the source. */
-const ANSWERED_WITHIN = 0.75;
+const USABLE_FRACTION = 0.75;
 /**
  * Fraction of a reservation's lifetime after which missing votes are presumed lost and another epoch is
  * requested. The first epoch to be granted is used.
@@ -89,7 +89,7 @@ export function reserveEpoch(step: StepContext, moved: readonly number[], from: 
     if (epoch <= myself.configEpoch || ageMs > limitMs) reservations.delete(epoch);
     else if (epoch > least && giver === from && bitmapsEqual(others, slots)) {
       // Leave the rest of the lifetime for the source to freeze the slots and complete the transfer.
-      if (isGranted && ageMs < limitMs * ANSWERED_WITHIN) return { status: String(epoch) };
+      if (isGranted && ageMs < limitMs * USABLE_FRACTION) return { status: String(epoch) };
       if (!isGranted && nowMs < againAtMs) isAsked = true;
     }
   }

@@ -50,7 +50,7 @@ export const bitmaps = family("bitmap", [
     summary: "Reads, sets or increments integer fields at arbitrary bit offsets in a string.",
     syntax:
       "key [operation(GET encoding_offset(encoding offset) | write([OVERFLOW wrap_sat_fail(WRAP | SAT | FAIL)] write_operation(SET encoding_offset_value(encoding offset value:integer) | INCRBY encoding_offset_increment(encoding offset increment:integer))))...]",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.bitfield,
   },
   {

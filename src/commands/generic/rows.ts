@@ -58,7 +58,7 @@ export const generic = family("generic", [
     summary: "Sets a key's time to live in seconds.",
     syntax: "key seconds [condition(NX | XX | GT | LT) ^7.0.0]",
     history: [["7.0.0", "Added options: `NX`, `XX`, `GT` and `LT`."]],
-    answersFirst: true,
+    repliesFirst: true,
     run: expire,
   },
   {
@@ -71,7 +71,7 @@ export const generic = family("generic", [
     summary: "Sets a key's expiry to a Unix time in seconds.",
     syntax: "key unix-time-seconds [condition(NX | XX | GT | LT) ^7.0.0]",
     history: [["7.0.0", "Added options: `NX`, `XX`, `GT` and `LT`."]],
-    answersFirst: true,
+    repliesFirst: true,
     run: expireat,
   },
   {
@@ -197,7 +197,7 @@ export const generic = family("generic", [
     summary: "Sets a key's time to live in milliseconds.",
     syntax: "key milliseconds [condition(NX | XX | GT | LT) ^7.0.0]",
     history: [["7.0.0", "Added options: `NX`, `XX`, `GT` and `LT`."]],
-    answersFirst: true,
+    repliesFirst: true,
     run: pexpire,
   },
   {
@@ -210,7 +210,7 @@ export const generic = family("generic", [
     summary: "Sets a key's expiry to a Unix time in milliseconds.",
     syntax: "key unix-time-milliseconds [condition(NX | XX | GT | LT) ^7.0.0]",
     history: [["7.0.0", "Added options: `NX`, `XX`, `GT` and `LT`."]],
-    answersFirst: true,
+    repliesFirst: true,
     run: pexpireat,
   },
   {

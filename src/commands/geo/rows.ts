@@ -56,7 +56,7 @@ export const places = family("geo", [
     syntax:
       "key [condition(NX | XX) ^6.2.0] [change=CH ^6.2.0] longitude_latitude_member(longitude:double latitude:double member)...",
     history: [["6.2.0", "Added the `CH`, `NX` and `XX` options."]],
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.geoadd,
   },
   {

@@ -64,7 +64,7 @@ export const hashes = family("hash", [
     complexity: "O(1)",
     summary: "Adds an integer to a hash field, treating a missing field as 0.",
     syntax: "key field increment:integer",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.hincrby,
   },
   {
@@ -122,7 +122,7 @@ export const hashes = family("hash", [
     summary: "Sets fields of a hash and replies with OK.",
     syntax: PAIRS,
     deprecated: { since: "4.0.0", replacedBy: "`HSET` with multiple field-value pairs" },
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.hmset,
   },
   {
@@ -161,7 +161,7 @@ export const hashes = family("hash", [
     summary: "Sets fields of a hash and returns the number of new fields.",
     syntax: PAIRS,
     history: [["4.0.0", "Accepts multiple `field` and `value` arguments."]],
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.hset,
   },
   {
@@ -173,7 +173,7 @@ export const hashes = family("hash", [
     complexity: "O(1)",
     summary: "Sets a hash field unless it already exists.",
     syntax: "key field value",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.hsetnx,
   },
   {

@@ -62,7 +62,7 @@ export const lists = family("list", [
     complexity: "O(N+M) where N is the number of provided keys and M is the number of elements returned.",
     syntax: "numkeys key... where(LEFT | RIGHT) [COUNT count]",
     summary: "Pops elements from the first non-empty list of several.",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.lmpop,
   },
   {
@@ -75,7 +75,7 @@ export const lists = family("list", [
     syntax: "key [count ^6.2.0]",
     history: [["6.2.0", "Added the `count` argument."]],
     summary: "Pops elements from the head of a list.",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.lpop,
   },
   {
@@ -101,7 +101,7 @@ export const lists = family("list", [
     syntax: "key element...",
     history: [["2.4.0", "Accepts multiple `element` arguments."]],
     summary: "Pushes elements onto the head of a list, creating the list if needed.",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.lpush,
   },
   {
@@ -115,7 +115,7 @@ export const lists = family("list", [
     syntax: "key element...",
     history: [["4.0.0", "Accepts multiple `element` arguments."]],
     summary: "Pushes elements onto the head of an existing list.",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.lpushx,
   },
   {
@@ -151,7 +151,7 @@ export const lists = family("list", [
       "O(N) where N is the length of the list. Setting either the first or the last element of the list is O(1).",
     syntax: "key index:integer element",
     summary: "Replaces the list element at an index.",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.lset,
   },
   {
@@ -175,7 +175,7 @@ export const lists = family("list", [
     syntax: "key [count ^6.2.0]",
     history: [["6.2.0", "Added the `count` argument."]],
     summary: "Pops elements from the tail of a list.",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.rpop,
   },
   {
@@ -201,7 +201,7 @@ export const lists = family("list", [
     syntax: "key element...",
     history: [["2.4.0", "Accepts multiple `element` arguments."]],
     summary: "Pushes elements onto the tail of a list, creating the list if needed.",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.rpush,
   },
   {
@@ -215,7 +215,7 @@ export const lists = family("list", [
     syntax: "key element...",
     history: [["4.0.0", "Accepts multiple `element` arguments."]],
     summary: "Pushes elements onto the tail of an existing list.",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.rpushx,
   },
 ]);

@@ -63,7 +63,7 @@ export const streams = family("stream", [
       ["7.0.0", "Added support for the `<ms>-*` explicit ID form."],
     ],
     summary: "Appends an entry to a stream, creating the stream if needed.",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.xadd,
   },
   {
@@ -126,7 +126,7 @@ export const streams = family("stream", [
         syntax: 'key groupname id(id | new_id="$") [MKSTREAM] [ENTRIESREAD entries_read:integer]',
         history: [["7.0.0", "Added the `entries_read` named argument."]],
         summary: "Creates a consumer group that reads the entries after an ID.",
-        answersFirst: true,
+        repliesFirst: true,
         run: engine.xgroupcreate,
       },
       {
@@ -160,7 +160,7 @@ export const streams = family("stream", [
         complexity: "O(N) where N is the number of entries in the group's pending entries list (PEL).",
         syntax: "key groupname",
         summary: "Deletes a consumer group.",
-        answersFirst: true,
+        repliesFirst: true,
         run: engine.xgroupdestroy,
       },
       {
@@ -182,7 +182,7 @@ export const streams = family("stream", [
         syntax: 'key groupname id(id | new_id="$") [ENTRIESREAD entries_read:integer]',
         history: [["7.0.0", "Added the optional `entries_read` argument."]],
         summary: "Sets a consumer group's last delivered ID.",
-        answersFirst: true,
+        repliesFirst: true,
         run: engine.xgroupsetid,
       },
     ],
@@ -341,7 +341,7 @@ export const streams = family("stream", [
       "key last-id [ENTRIESADDED entries_added:integer ^7.0.0] [MAXDELETEDID max_deleted_entry_id ^7.0.0]",
     history: [["7.0.0", "Added the `entries_added` and `max_deleted_entry_id` arguments."]],
     summary: "Sets a stream's last generated ID.",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.xsetid,
   },
   {

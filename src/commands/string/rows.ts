@@ -66,7 +66,7 @@ export const strings = family("string", [
     complexity: "O(1)",
     summary: "Returns a string and deletes its key.",
     syntax: "key",
-    answersFirst: true,
+    repliesFirst: true,
     run: getdel,
   },
   {
@@ -79,7 +79,7 @@ export const strings = family("string", [
     summary: "Returns a string and optionally sets or removes its expiry.",
     syntax:
       "key [expiration(EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | PERSIST)]",
-    answersFirst: true,
+    repliesFirst: true,
     run: getex,
   },
   {
@@ -103,7 +103,7 @@ export const strings = family("string", [
     summary: "Sets a string and returns the previous value.",
     syntax: "key value",
     deprecated: { since: "6.2.0", replacedBy: "`SET` with the `!GET` argument" },
-    answersFirst: true,
+    repliesFirst: true,
     run: getset,
   },
   {
@@ -219,7 +219,7 @@ export const strings = family("string", [
       ["6.2.0", "Added the `GET`, `EXAT` and `PXAT` option."],
       ["7.0.0", "Allowed the `NX` and `GET` options to be used together."],
     ],
-    answersFirst: true,
+    repliesFirst: true,
     run: set,
     shortcut: { count: 3, run: engine.set },
   },

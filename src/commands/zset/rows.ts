@@ -21,7 +21,7 @@ export const sortedSets = family("sorted-set", [
       ["6.2.0", "Added the `GT` and `LT` options."],
     ],
     summary: "Adds members to a sorted set or updates their scores, optionally with conditions.",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.zadd,
   },
   {
@@ -79,7 +79,7 @@ export const sortedSets = family("sorted-set", [
     complexity: "O(log(N)) where N is the number of elements in the sorted set.",
     syntax: "key increment:integer member",
     summary: "Adds a number to a member's score, treating a missing member as 0.",
-    answersFirst: true,
+    repliesFirst: true,
     run: engine.zincrby,
   },
   {

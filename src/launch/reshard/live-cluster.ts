@@ -12,7 +12,7 @@ import { OperatorError } from "../command-line/operator-error.ts";
 
 const CONNECT_MS = 5000;
 /** Default request timeout. A node that takes longer is considered stalled. */
-const ANSWER_MS = 30_000;
+const REPLY_TIMEOUT_MS = 30_000;
 /** Timeout for the nodes to agree about the topology. Gossip normally reaches all nodes within seconds. */
 const AGREE_MS = 30_000;
 const LOOK_EVERY_MS = 50;
@@ -39,18 +39,20 @@ export class LiveNode {
 
   private constructor(
     private readonly link: CommandLink,
-    readonly answerMs: number,
+    readonly replyTimeoutMs: number,
   ) {}
 
   /**
    * Connects to a node and reads its view. Rejects with an OperatorError if the node is unreachable or does
    * not support CLUSTER NODES.
    */
-  static async open(target: LinkTarget, answerMs = ANSWER_MS): Promise<LiveNode> {
-    const link = await CommandLink.open(target, Math.min(CONNECT_MS, answerMs)).catch((error: unknown) => {
-      throw failureOf(error, target, "AUTH");
-    });
-    const node = new LiveNode(link, answerMs);
+  static async open(target: LinkTarget, replyTimeoutMs = REPLY_TIMEOUT_MS): Promise<LiveNode> {
+    const link = await CommandLink.open(target, Math.min(CONNECT_MS, replyTimeoutMs)).catch(
+      (error: unknown) => {
+        throw failureOf(error, target, "AUTH");
+      },
+    );
+    const node = new LiveNode(link, replyTimeoutMs);
     try {
       node.#first = await node.look();
       return node;
@@ -87,14 +89,15 @@ export class LiveNode {
    */
   async ask(...request: readonly Part[]): Promise<ReplyValue> {
     let isLate = false;
-    const limit = after(this.answerMs, () => {
+    const limit = after(this.replyTimeoutMs, () => {
       isLate = true;
       this.link.close();
     });
     try {
       return await this.link.ask(...request);
     } catch (error) {
-      if (isLate) throw new OperatorError(`${this.address} has not answered for ${this.answerMs / 1000} s`);
+      if (isLate)
+        throw new OperatorError(`${this.address} has not answered for ${this.replyTimeoutMs / 1000} s`);
       throw failureOf(error, this.target, request.slice(0, 2).join(" "));
     } finally {
       limit.stop();
@@ -132,8 +135,8 @@ export class LiveCluster {
    * Connects to the entry node, through which the other nodes are discovered.
    * @param replyTimeoutMs the timeout of every request
    */
-  static async enter(target: LinkTarget, answerMs?: number): Promise<LiveCluster> {
-    return new LiveCluster(await LiveNode.open(target, answerMs));
+  static async enter(target: LinkTarget, replyTimeoutMs?: number): Promise<LiveCluster> {
+    return new LiveCluster(await LiveNode.open(target, replyTimeoutMs));
   }
 
   close(): void {
@@ -221,7 +224,7 @@ export class LiveCluster {
     for (const host of [line.ip === "" ? this.entry.target.host : line.ip, line.hostname]) {
       if (host === undefined) continue;
       try {
-        const node = await LiveNode.open({ ...this.entry.target, host, port }, this.entry.answerMs);
+        const node = await LiveNode.open({ ...this.entry.target, host, port }, this.entry.replyTimeoutMs);
         if (node.id === id) {
           this.add(node);
           return node;

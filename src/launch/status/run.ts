@@ -11,7 +11,7 @@ import { Observer } from "./look.ts";
 import { statusJson, statusTable } from "./texts.ts";
 
 /** Request timeout. A node that takes longer is shown as down. */
-const ANSWER_MS = 2000;
+const REPLY_TIMEOUT_MS = 2000;
 const REFRESH_MS = 1000;
 
 /** @param args the arguments after `status`, as byte strings (one character per byte) */
@@ -23,7 +23,7 @@ export async function runStatus(args: readonly string[]): Promise<void> {
     const entry = readEntry(flags);
     const target =
       address === undefined ? entry : { ...entry, ...parseAddress(toUnicode(address), entry.host) };
-    const cluster = await LiveCluster.enter(target, ANSWER_MS);
+    const cluster = await LiveCluster.enter(target, REPLY_TIMEOUT_MS);
     const observer = new Observer(cluster);
     const [textOf, show] = flags.has("json") ? [statusJson, print] : [statusTable, showAlone];
     onReaderGone(() => exit(0));

@@ -26,7 +26,7 @@ export function fieldsOf(state: SentinelState, instance: Instance, nowMs: number
       : []),
     ["last-ping-sent", sinceMs(link.waitsSinceMs)],
     ["last-ok-ping-reply", sinceMs(link.availableAtMs)],
-    ["last-ping-reply", sinceMs(link.answeredAtMs)],
+    ["last-ping-reply", sinceMs(link.lastPingReplyAtMs)],
     ...(isDown ? [["s-down-time", sinceMs(downSinceMs)] as const] : []),
     ...(instance.kind === "master" && instance.isObjectivelyDown
       ? [["o-down-time", sinceMs(instance.objectivelyDownSinceMs)] as const]

@@ -17,7 +17,7 @@ const REPLY = STATE_REPLY >> 2;
 const REPLY_END = STATE_REPLY_END >> 2;
 const REPLY_LIMIT = STATE_REPLY_LIMIT >> 2;
 
-export class Answers {
+export class ReplyOutput {
   constructor(
     private readonly memory: Memory,
     private readonly replies: ReplyArena,

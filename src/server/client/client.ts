@@ -134,7 +134,7 @@ export class ClientConnection implements Client, ConnectionUser {
   waitsForKeys = false;
   /** The request it does so in, for the slow log: what is kept of its arguments, and how long it took so far. */
   keptRequest: { readonly args: readonly Uint8Array[]; readonly us: number } | undefined;
-  #isAnswered = false;
+  #isUnblocked = false;
 
   constructor(
     readonly id: number,
@@ -414,22 +414,22 @@ export class ClientConnection implements Client, ConnectionUser {
 
   /** It has been answered; what came after it is about to run. */
   unblock(): void {
-    this.#isAnswered = true;
+    this.#isUnblocked = true;
   }
 
   resume(): void {
     this.#isBlocked = false;
-    this.#isAnswered = false;
+    this.#isUnblocked = false;
     this.release();
   }
 
   /** Its request has begun to run, and is answered later. */
   get isBlocked(): boolean {
-    return this.#isBlocked && !this.#isAnswered;
+    return this.#isBlocked && !this.#isUnblocked;
   }
 
   get isWaiting(): boolean {
-    return this.isPostponedOrBlocked && !this.#isAnswered;
+    return this.isPostponedOrBlocked && !this.#isUnblocked;
   }
 
   bufferChunk(chunk: Uint8Array): void {

@@ -16,7 +16,7 @@ export function parseRequestLine(text: string): HttpRequest {
  * Returns a whole response. The response to HEAD has the headers of a GET and no body.
  * @param type the Content-Type of the body
  */
-export function httpAnswer(
+export function formatHttpResponse(
   { method }: HttpRequest,
   status: string,
   body: string,

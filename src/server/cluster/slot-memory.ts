@@ -74,7 +74,7 @@ export class SlotMemory {
   step(): boolean {
     for (const { client, sum, answer } of this.#asked) {
       sum.step();
-      if (sum.isDone) this.parts.waiting.answer(client, (reply) => answer(reply, sum.bytes));
+      if (sum.isDone) this.parts.waiting.unblockWithReply(client, (reply) => answer(reply, sum.bytes));
       return this.#asked.size > 0;
     }
     return false;

@@ -4,7 +4,7 @@ import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Connection, ConnectionUser } from "../../io/sockets.ts";
 import { byteText } from "../../resp/byte-text.ts";
-import { endWith, httpAnswer, type HttpRequest, parseRequestLine } from "../client/http-answer.ts";
+import { endWith, formatHttpResponse, type HttpRequest, parseRequestLine } from "../client/http-answer.ts";
 import { Ports, type PortsParts } from "../client/ports.ts";
 import { expose, type Sample } from "./exposition.ts";
 
@@ -58,13 +58,13 @@ export class MetricsPort {
   /** Never rejects. Collecting only reads, so an exception leaves the node intact and fails just the scrape. */
   async #respond(request: HttpRequest): Promise<string> {
     if (!["GET", "HEAD"].includes(request.method) || request.path !== "/metrics")
-      return httpAnswer(request, "404 Not Found", "GET /metrics\n", "text/plain");
+      return formatHttpResponse(request, "404 Not Found", "GET /metrics\n", "text/plain");
     try {
       const { text, type } = await expose(this.collect());
-      return httpAnswer(request, "200 OK", text, type);
+      return formatHttpResponse(request, "200 OK", text, type);
     } catch (error) {
       this.parts.log.warn(`Cannot collect metrics: ${reasonOf(error)}`);
-      return httpAnswer(
+      return formatHttpResponse(
         request,
         "500 Internal Server Error",
         "Cannot collect metrics: see the log.\n",

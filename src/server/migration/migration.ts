@@ -116,7 +116,7 @@ export class NodeMigration implements Migration {
       if (!request.copy) this.#delete(client, database, keys, outcome.acknowledged.length);
       this.#land(keys);
       if (error === undefined)
-        parts.waiting.answer(
+        parts.waiting.unblockWithReply(
           client,
           (reply) => reply.ok(),
           () => this.#goOn(client),
@@ -132,12 +132,12 @@ export class NodeMigration implements Migration {
     client.resume();
   }
 
-  #delete(client: ClientConnection, database: number, keys: MovingKeys, answers: number): void {
+  #delete(client: ClientConnection, database: number, keys: MovingKeys, replyCount: number): void {
     const { memory, changes, feed, snapshots } = this.parts;
     // A snapshot that was begun after the request was let through has yet to write them.
     if (!snapshots.isEmpty) for (const key of keys.sent()) snapshots.prepare(key, true);
     memory.database = database;
-    const count = keys.drop(answers);
+    const count = keys.drop(replyCount);
     if (count > 0) feed.running = client;
     changes.handleEvents();
     if (count === 0) return;

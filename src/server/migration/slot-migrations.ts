@@ -85,7 +85,7 @@ interface Agreement {
   readonly client: ClientConnection;
   /** Those that have not been heard yet. */
   readonly open: Set<SlotSource>;
-  answer(reply: Reply): void;
+  writeReply(reply: Reply): void;
 }
 
 export class NodeSlotMigrations implements SlotMigrations {
@@ -135,7 +135,7 @@ export class NodeSlotMigrations implements SlotMigrations {
       connected: () => link.request("CLUSTER", "SYNCSLOTS", "EXPORT", id, state.myself.id, ...words),
       onLine: (line) => {
         if (line.startsWith("-")) return refuse(line.slice(1));
-        this.parts.waiting.answer(connection, (reply) => reply.bulk(id));
+        this.parts.waiting.unblockWithReply(connection, (reply) => reply.bulk(id));
       },
       closed: refuse,
     });
@@ -173,7 +173,7 @@ export class NodeSlotMigrations implements SlotMigrations {
         return this.#beginImport(connection, id, words[2] ?? "", readRanges(words.slice(3)));
       case "EXPORT": {
         const source = this.#source(id, readRanges(words.slice(3)), words[2] ?? "");
-        return this.#begin(client, [source], (answer) => answer.ok());
+        return this.#begin(client, [source], (writeReply) => writeReply.ok());
       }
       case "OUTCOME":
         return reply.simple(this.#outcome(words[2] ?? "", slotsIn(readRanges(words.slice(3)))));
@@ -246,9 +246,9 @@ export class NodeSlotMigrations implements SlotMigrations {
     for (const source of sources) source.begin();
   }
 
-  #begin(client: Client, sources: readonly SlotSource[], answer: (reply: Reply) => void): void {
+  #begin(client: Client, sources: readonly SlotSource[], writeReply: (reply: Reply) => void): void {
     const connection = connectionOf(client);
-    const agreement = { client: connection, open: new Set(sources), answer };
+    const agreement = { client: connection, open: new Set(sources), writeReply };
     this.#agreements.add(agreement);
     this.parts.waiting.begin(connection, 0, {
       // Unless all have agreed by then, the client was refused or has left, and nothing is to begin.
@@ -357,7 +357,7 @@ export class NodeSlotMigrations implements SlotMigrations {
         );
       else if (agreement.open.size === 0) {
         this.#agreements.delete(agreement);
-        this.parts.waiting.answer(agreement.client, agreement.answer);
+        this.parts.waiting.unblockWithReply(agreement.client, agreement.writeReply);
       }
     }
   }

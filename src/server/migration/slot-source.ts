@@ -267,16 +267,16 @@ export class SlotSource {
     if (this.#isOvertaken) return this.stop("failed", FLUSHED);
     const { slots, target: node } = this.move;
     if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
-    const answer = this.cluster.ask({ type: "freezeSlots", slots, node, epoch });
-    if ("error" in answer) return this.#refused(answer);
+    const result = this.cluster.ask({ type: "freezeSlots", slots, node, epoch });
+    if ("error" in result) return this.#refused(result);
     this.#feed({ type: "held" });
   }
 
   #release(isDoubtful: boolean): void {
     const { slots } = this.move;
-    const answer = this.cluster.ask({ type: "releaseSlots", slots, isDoubtful });
+    const result = this.cluster.ask({ type: "releaseSlots", slots, isDoubtful });
     // Otherwise it is tried again.
-    if (isDoubtful && !("error" in answer)) this.#feed({ type: "released" });
+    if (isDoubtful && !("error" in result)) this.#feed({ type: "released" });
   }
 
   /** There is something to be written or sent. */

@@ -151,15 +151,15 @@ export class SlotTarget {
           );
           break;
         case "reserve": {
-          const answer = this.cluster.ask({ type: "reserveEpoch", slots, from: source });
-          this.#feed({ type: "reserved", epoch: "error" in answer ? undefined : Number(answer.status) });
+          const result = this.cluster.ask({ type: "reserveEpoch", slots, from: source });
+          this.#feed({ type: "reserved", epoch: "error" in result ? undefined : Number(result.status) });
           break;
         }
         case "take": {
           this.#isTaking = true;
-          const answer = this.cluster.ask({ type: "takeSlots", slots, source, epoch: effect.epoch });
+          const result = this.cluster.ask({ type: "takeSlots", slots, source, epoch: effect.epoch });
           this.#isTaking = false;
-          this.#feed({ type: "answered", refusal: "error" in answer ? answer.error : undefined });
+          this.#feed({ type: "answered", refusal: "error" in result ? result.error : undefined });
           break;
         }
         case "adopt":

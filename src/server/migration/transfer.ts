@@ -124,12 +124,12 @@ export class Transfer implements Deadline {
     }
     if (shipment === undefined) return soon(() => this.#pack(packing, connection));
     this.#unsent = shipment.blocks;
-    const areAnswers = this.#replies.expect(shipment.preludes, shipment.restores);
+    const areRepliesValid = this.#replies.expect(shipment.preludes, shipment.restores);
     this.#send(connection);
     this.#watch(connection);
-    if (!areAnswers) this.#later(connection, () => this.#broke(false));
+    if (!areRepliesValid) this.#later(connection, () => this.#broke(false));
     // Every key has expired meanwhile, or the target spoke before it was asked.
-    else if (this.#replies.isWhole) this.#later(connection, () => this.#answered());
+    else if (this.#replies.isWhole) this.#later(connection, () => this.#onAllReplies());
   }
 
   /** In the next turn, if it is still this connection that is used. */
@@ -171,10 +171,10 @@ export class Transfer implements Deadline {
   #received(chunk: Uint8Array): void {
     this.#hasProgress = true;
     if (!this.#replies.feed(chunk)) this.#broke(false);
-    else if (this.#replies.isWhole) this.#answered();
+    else if (this.#replies.isWhole) this.#onAllReplies();
   }
 
-  #answered(): void {
+  #onAllReplies(): void {
     const link = this.#link;
     if (link === undefined) return;
     const { acknowledged, error } = this.#replies;

@@ -179,7 +179,7 @@ export class Admin implements Administration {
     const connection = connectionOf(client);
     waiting.begin(connection, 0, {});
     const found = contained((ip: string | undefined) =>
-      waiting.answer(connection, (reply) => answer(reply, ip)),
+      waiting.unblockWithReply(connection, (reply) => answer(reply, ip)),
     );
     void addressBehind(name).then(found);
   }

@@ -51,7 +51,7 @@ export function configure(node: Node, client: Client, pairs: Pairs, answer: Answ
   const connection = connectionOf(client);
   waiting.begin(connection, 0, {});
   const respond = (refused?: SettingRefused): void =>
-    waiting.answer(connection, (reply) => answer(reply, refused));
+    waiting.unblockWithReply(connection, (reply) => answer(reply, refused));
   const failed = (refused: SettingRefused): ((error: unknown) => void) =>
     contained((error: unknown) => {
       log.warn(reasonOf(error));

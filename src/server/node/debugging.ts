@@ -91,7 +91,7 @@ export class NodeDebugging implements Debugging {
         return node.giveUp(error.message);
       }
       node.log.warn("Append Only File loaded by DEBUG LOADAOF");
-      node.waiting.answer(connection, (reply) => reply.ok());
+      node.waiting.unblockWithReply(connection, (reply) => reply.ok());
     });
   }
 

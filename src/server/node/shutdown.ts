@@ -26,13 +26,13 @@ export function signalRequest(node: Node, signal: "SIGTERM" | "SIGINT"): Shutdow
 }
 
 /** Told why the node goes on; undefined = it ends. */
-type Answer = (refusal: string | undefined) => void;
+type ShutdownCallback = (refusal: string | undefined) => void;
 
 interface Wait {
   readonly timer: Timer;
   /** When it is over at the latest. */
   readonly untilMs: number;
-  readonly answers: Answer[];
+  readonly callbacks: ShutdownCallback[];
   readonly failover?: ShutdownFailover;
 }
 
@@ -46,23 +46,23 @@ export class Shutdown {
    * @param answer called once, before this returns if there is nothing to wait for; whoever asks while the end is
    * under way is answered with the others
    */
-  ask(request: ShutdownRequest, answer: Answer): void {
+  ask(request: ShutdownRequest, callback: ShutdownCallback): void {
     const { scripting } = this.node;
     const isUnsaved = request.save === false;
     // While a script holds the end that a signal asked for, SHUTDOWN NOSAVE is the way out.
     if (this.#wait !== undefined && !(scripting.isHalfDone && isUnsaved))
-      return void this.#wait.answers.push(answer);
-    const answers = [...(this.#wait?.answers ?? []), answer];
+      return void this.#wait.callbacks.push(callback);
+    const callbacks = [...(this.#wait?.callbacks ?? []), callback];
     this.stop();
-    if (!this.#awaitsScript(request, answers)) this.#awaitFailover(request, answers);
+    if (!this.#awaitsScript(request, callbacks)) this.#awaitFailover(request, callbacks);
   }
 
   /** Returns true if a suspended script has written. The shutdown then starts over when the script has ended. */
-  #awaitsScript(request: ShutdownRequest, answers: Answer[]): boolean {
+  #awaitsScript(request: ShutdownRequest, callbacks: ShutdownCallback[]): boolean {
     const { scripting } = this.node;
     if (request.save === false || !scripting.isHalfDone) return false;
     const hasEnded = (): boolean => !scripting.isHalfDone;
-    this.#await({ untilMs: Infinity, answers }, hasEnded, () => this.#awaitFailover(request, answers));
+    this.#await({ untilMs: Infinity, callbacks }, hasEnded, () => this.#awaitFailover(request, callbacks));
     return true;
   }
 
@@ -77,16 +77,18 @@ export class Shutdown {
   }
 
   /** A replica takes over from a master before it ends, where that is wanted. */
-  #awaitFailover(request: ShutdownRequest, answers: Answer[]): void {
+  #awaitFailover(request: ShutdownRequest, callbacks: ShutdownCallback[]): void {
     const { node } = this;
     const untilMs = nowMs() + node.config.number("shutdown-timeout") * 1000;
     const failover = request.now ? undefined : ShutdownFailover.begin(node);
-    if (failover === undefined) return this.#awaitOthers(request, answers, untilMs);
+    if (failover === undefined) return this.#awaitOthers(request, callbacks, untilMs);
     const isOver = (): boolean => failover.isOver || nowMs() >= untilMs;
-    this.#await({ untilMs, answers, failover }, isOver, () => this.#awaitOthers(request, answers, untilMs));
+    this.#await({ untilMs, callbacks, failover }, isOver, () =>
+      this.#awaitOthers(request, callbacks, untilMs),
+    );
   }
 
-  #awaitOthers(request: ShutdownRequest, answers: Answer[], untilMs: number): void {
+  #awaitOthers(request: ShutdownRequest, callbacks: ShutdownCallback[], untilMs: number): void {
     const { node } = this;
     node.frame.flushLog();
     // Nothing is added to the stream to hurry them: a replica that ends at the same time shall have all of it.
@@ -94,11 +96,11 @@ export class Shutdown {
     const lagging = (): number => node.replication.master.laggards((offset ??= node.replication.offset));
     const { inFlight } = node.migration;
     const isReady = (): boolean => nowMs() >= untilMs || (inFlight.isEmpty && lagging() === 0);
-    if (request.now || isReady()) return this.#saveAndEnd(request, answers);
+    if (request.now || isReady()) return this.#saveAndEnd(request, callbacks);
     const awaited = inFlight.isEmpty ? "replicas" : "in-flight MIGRATE transfers";
     node.log.write("notice", `Waiting for ${awaited} before shutting down.`);
     node.pauses.begin("shutdown", "write", untilMs);
-    this.#await({ untilMs, answers }, isReady, () => {
+    this.#await({ untilMs, callbacks }, isReady, () => {
       if (!inFlight.isEmpty)
         node.log.write(
           "warning",
@@ -110,15 +112,16 @@ export class Shutdown {
           "warning",
           `Lagging replicas after shutdown-timeout: ${count}. They may miss the latest writes.`,
         );
-      this.#saveAndEnd(request, answers);
+      this.#saveAndEnd(request, callbacks);
     });
   }
 
   /** Many keys are saved as BGSAVE does it, with everybody held: whoever insists on the end is heard meanwhile. */
-  #saveAndEnd(request: ShutdownRequest, answers: Answer[]): void {
-    if (this.#awaitsScript(request, answers)) return; // it may have started to write while replicas were awaited
+  #saveAndEnd(request: ShutdownRequest, callbacks: ShutdownCallback[]): void {
+    if (this.#awaitsScript(request, callbacks)) return; // it may have started to write while replicas were awaited
     const { changes, isLoading, keys, log, pauses, persistence } = this.node;
-    if (!this.#mustSave(request) || isLoading || keys.total() <= FEW_KEYS) return this.#end(request, answers);
+    if (!this.#mustSave(request) || isLoading || keys.total() <= FEW_KEYS)
+      return this.#end(request, callbacks);
     const untilMs = nowMs() + SAVE_MS;
     pauses.begin("shutdown", "all", untilMs);
     persistence.abandon();
@@ -126,11 +129,11 @@ export class Shutdown {
     const beforeMs = persistence.savedAtClockMs;
     persistence.saveInBackground(true);
     this.#await(
-      { untilMs, answers },
+      { untilMs, callbacks },
       () => !persistence.isSaving,
       () => {
         const isSaved = persistence.savedAtClockMs !== beforeMs && changes.sinceSave === 0;
-        this.#end(isSaved ? { ...request, save: false } : request, answers);
+        this.#end(isSaved ? { ...request, save: false } : request, callbacks);
       },
     );
   }
@@ -153,7 +156,7 @@ export class Shutdown {
   abort(): boolean {
     if (this.#wait === undefined) return false;
     this.node.log.write("warning", "Shutdown manually aborted.");
-    this.#goOn(REFUSAL, this.#wait.answers);
+    this.#goOn(REFUSAL, this.#wait.callbacks);
     return true;
   }
 
@@ -200,17 +203,17 @@ export class Shutdown {
     this.#wait = undefined;
   }
 
-  #end(request: ShutdownRequest, answers: readonly Answer[]): void {
+  #end(request: ShutdownRequest, callbacks: readonly ShutdownCallback[]): void {
     const refusal = this.prepare(request);
-    if (refusal !== undefined) return this.#goOn(refusal, answers);
+    if (refusal !== undefined) return this.#goOn(refusal, callbacks);
     this.stop();
-    for (const answer of answers) answer(undefined);
+    for (const callback of callbacks) callback(undefined);
     soon(() => this.node.ended());
   }
 
-  #goOn(refusal: string, answers: readonly Answer[]): void {
+  #goOn(refusal: string, callbacks: readonly ShutdownCallback[]): void {
     this.stop();
     this.node.pauses.end("shutdown");
-    for (const answer of answers) answer(refusal);
+    for (const callback of callbacks) callback(refusal);
   }
 }

@@ -5,7 +5,7 @@ import { type Asker, giveWhole } from "./shards/link.ts";
 import { errorBytes } from "./shards/whole-reply.ts";
 
 /** Whose answers they are. */
-export interface Answered {
+export interface ReplyQueueOwner {
   /** It will read nothing more. */
   readonly isGone: boolean;
   /** Bytes of answers that wait for those before them. */
@@ -13,20 +13,20 @@ export interface Answered {
   /** An answer begins. */
   begins(): void;
   /** Whether all answers before this one have gone out. */
-  isNext(answer: Answer): boolean;
+  isNext(pendingReply: PendingReply): boolean;
   send(bytes: Uint8Array, from: number, to: number): void;
   /** The answer is whole: those behind it may go out too. */
-  answered(answer: Answer): void;
+  onReplyComplete(pendingReply: PendingReply): void;
   /** Part of an answer has gone out, and the rest will never come. */
   breakOff(): void;
 }
 
-export class Answer implements Asker {
+export class PendingReply implements Asker {
   isWhole = false;
   #kept: Uint8Array[] | undefined;
   #hasBegun = false;
 
-  constructor(private readonly client: Answered) {}
+  constructor(private readonly client: ReplyQueueOwner) {}
 
   /** Some of it is there, and more is to come. */
   get isPartial(): boolean {
@@ -44,7 +44,7 @@ export class Answer implements Asker {
     }
     if (!isLast) return;
     this.isWhole = true;
-    client.answered(this);
+    client.onReplyComplete(this);
   }
 
   fail(error: ReplyError): void {

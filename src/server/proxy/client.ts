@@ -12,7 +12,7 @@ import { NO_AUTH, ReplyError, TOO_MANY_CLIENTS } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { clientEnd, serverEnd } from "../client/addresses.ts";
 import { onlyWhileSubscribed } from "../client/gates.ts";
-import { Answer, type Answered } from "./answer.ts";
+import { PendingReply, type ReplyQueueOwner } from "./answer.ts";
 import { sendIfAllowed, split } from "./fan-out.ts";
 import { ProxyInput } from "./input.ts";
 import type { Pool } from "./pool.ts";
@@ -32,13 +32,13 @@ const LEAST_UNANSWERED = 64;
 /** Answers that were not read, or requests that a shard has not taken: with more of them no more requests are taken. */
 const MOST_BYTES = 16_777_216;
 /** What answers are taken for before there were any, bytes. */
-const USUAL_ANSWER = 65_536;
+const INITIAL_REPLY_ESTIMATE_BYTES = 65_536;
 /** Bytes that may wait to be decoded meanwhile, beyond the request at hand. */
 const MOST_INPUT = 1_048_576;
 /** A subscriber that leaves so much unread is sent away, as redis-server does with its usual limits. */
 const MOST_MESSAGES = 33_554_432;
 
-export class ProxyClient implements ConnectionUser, Answered {
+export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   readonly createdAtMs = nowMs();
   name = "";
   libraryName = "";
@@ -49,16 +49,16 @@ export class ProxyClient implements ConnectionUser, Answered {
   lane: Lane;
   readonly decoder = new Decoder();
   readonly #input: ProxyInput;
-  #answers = new Fifo<Answer>();
+  #pendingReplies = new Fifo<PendingReply>();
   keptBytes = 0;
   /** What is sent next must not overtake this answer. */
-  #awaited: Answer | undefined;
+  #awaited: PendingReply | undefined;
   /** It was asked on a connection of the client's own, and may take long. */
   #isAlone = false;
   /** The next request is one that must not overtake any other: it is taken when all before it are answered. */
   #isDraining = false;
   /** The answer expected last, and how many there were. */
-  #latest: Answer | undefined;
+  #latest: PendingReply | undefined;
   #expectedCount = 0;
   #sentBytes = 0;
   /** A shard that does not take requests as fast as they come. */
@@ -91,7 +91,7 @@ export class ProxyClient implements ConnectionUser, Answered {
     this.#set = pool.set;
     this.lane = { protocol: 2, database: pool.settings.database };
     this.links = this.#set.linksOf(this.lane, id);
-    this.#outbox = new Outbox(connection, () => this.#answers.count > 0);
+    this.#outbox = new Outbox(connection, () => this.#pendingReplies.count > 0);
     this.#input = new ProxyInput(pool.requests, this.decoder);
     this.transaction = new Transaction(this);
   }
@@ -111,7 +111,7 @@ export class ProxyClient implements ConnectionUser, Answered {
 
   closed(): void {
     this.pool.left(this, (this.#hasAllCome || this.#isEnding) && !this.#isMistaken);
-    this.#answers = new Fifo(); // a shard may take long over the first, and others are kept until then
+    this.#pendingReplies = new Fifo(); // a shard may take long over the first, and others are kept until then
     leaveAll(this);
     this.#closeOwn();
   }
@@ -153,17 +153,18 @@ export class ProxyClient implements ConnectionUser, Answered {
     input.close();
     if (this.#hasAllCome && !this.#isInputSuspended) this.finish();
     this.#isRunning = false;
-    if (this.#isEnding && this.#answers.count === 0) this.#end();
+    if (this.#isEnding && this.#pendingReplies.count === 0) this.#end();
   }
 
   #isTooMuch(): boolean {
     // Without an answer to come nobody would look again: others may keep the shard busy for ever.
-    if (this.#answers.count === 0 || (this.#slow?.queuedBytes ?? 0) <= MOST_BYTES) this.#slow = undefined;
+    if (this.#pendingReplies.count === 0 || (this.#slow?.queuedBytes ?? 0) <= MOST_BYTES)
+      this.#slow = undefined;
     if (this.#slow !== undefined || this.connection.queuedBytes > MOST_BYTES) return true;
-    const { count } = this.#answers;
+    const { count } = this.#pendingReplies;
     if (count < LEAST_UNANSWERED) return false;
     const answered = this.#expectedCount - count;
-    const average = (USUAL_ANSWER + this.#sentBytes) / (answered + 1);
+    const average = (INITIAL_REPLY_ESTIMATE_BYTES + this.#sentBytes) / (answered + 1);
     return count >= Math.max(LEAST_UNANSWERED, Math.min(MOST_UNANSWERED, MOST_BYTES / average));
   }
 
@@ -187,7 +188,7 @@ export class ProxyClient implements ConnectionUser, Answered {
     const { pool } = this;
     const { requests, args } = pool;
     if ((this.#set !== pool.set || this.#revision !== pool.set.revision) && !this.transaction.isUnderWay) {
-      if (this.#answers.count > 0) return this.#postpone();
+      if (this.#pendingReplies.count > 0) return this.#postpone();
       this.#set = pool.set;
       if (pool.settings.password === "") this.isAuthenticated = true;
       this.#link();
@@ -207,7 +208,11 @@ export class ProxyClient implements ConnectionUser, Answered {
     if (this.isOnlyListening && table.rows[id]!.command.whileSubscribed !== true)
       return this.refuse(onlyWhileSubscribed(table.rows[id]!.fullName));
     const isWaiting = (flags & flagBit.blocking) !== 0;
-    if (this.#answers.count > 0 && (isWaiting || pool.commands.alone[id] === 1) && !this.transaction.isShared)
+    if (
+      this.#pendingReplies.count > 0 &&
+      (isWaiting || pool.commands.alone[id] === 1) &&
+      !this.transaction.isShared
+    )
       return this.#postpone();
     const own = pool.commands.own[id];
     try {
@@ -370,18 +375,18 @@ export class ProxyClient implements ConnectionUser, Answered {
     const link = this.ownLink(place);
     link.isPatient = isWaiting;
     if (isWaiting) this.connection.letGo();
-    const answer = this.expectAlone(isWaiting);
-    if (redirects === undefined) return link.send(answer, bytes);
+    const pendingReply = this.expectAlone(isWaiting);
+    if (redirects === undefined) return link.send(pendingReply, bytes);
     const way = { redirects, linkTo: (shard: Shard): Link => this.#ownLinkTo(shard), mayRepeat: () => true };
-    new Redirected(bytes, answer, way, link).send();
+    new Redirected(bytes, pendingReply, way, link).send();
   }
 
   /** The place of an answer that comes on a connection of its own. */
-  expectAlone(isWaiting = false): Answer {
-    const answer = this.expect();
-    this.#awaited = answer;
+  expectAlone(isWaiting = false): PendingReply {
+    const pendingReply = this.expect();
+    this.#awaited = pendingReply;
     this.#isAlone = isWaiting;
-    return answer;
+    return pendingReply;
   }
 
   /** Throws a ReplyError when there are no more connections to be had. */
@@ -416,17 +421,17 @@ export class ProxyClient implements ConnectionUser, Answered {
   }
 
   /** What is to come waits until this has been answered. */
-  await(answer: Answer): void {
-    if (!answer.isWhole) this.#awaited = answer;
+  await(pendingReply: PendingReply): void {
+    if (!pendingReply.isWhole) this.#awaited = pendingReply;
   }
 
   /** The place of the next answer. */
-  expect(): Answer {
-    const answer = new Answer(this);
-    this.#answers.push(answer);
-    this.#latest = answer;
+  expect(): PendingReply {
+    const pendingReply = new PendingReply(this);
+    this.#pendingReplies.push(pendingReply);
+    this.#latest = pendingReply;
     this.#expectedCount++;
-    return answer;
+    return pendingReply;
   }
 
   /** Answers the request at hand here. */
@@ -454,7 +459,7 @@ export class ProxyClient implements ConnectionUser, Answered {
   finish(): void {
     if (this.#isEnding) return;
     this.#isEnding = true;
-    if (this.#answers.count === 0 && !this.#isRunning) this.#end();
+    if (this.#pendingReplies.count === 0 && !this.#isRunning) this.#end();
   }
 
   #end(): void {
@@ -472,8 +477,8 @@ export class ProxyClient implements ConnectionUser, Answered {
     if (unread > 0 && unread > this.pool.settings.mostUnread) this.pool.sendAway(this, unread);
   }
 
-  isNext(answer: Answer): boolean {
-    return this.#answers.first === answer;
+  isNext(pendingReply: PendingReply): boolean {
+    return this.#pendingReplies.first === pendingReply;
   }
 
   send(bytes: Uint8Array, from: number, to: number): void {
@@ -481,21 +486,21 @@ export class ProxyClient implements ConnectionUser, Answered {
     this.#outbox.put(bytes, from, to);
   }
 
-  answered(answer: Answer): void {
-    const answers = this.#answers;
-    while (answers.first?.isWhole === true) {
-      answers.shift();
-      answers.first?.release();
+  onReplyComplete(pendingReply: PendingReply): void {
+    const pendingReplies = this.#pendingReplies;
+    while (pendingReplies.first?.isWhole === true) {
+      pendingReplies.shift();
+      pendingReplies.first?.release();
     }
     if (this.#pushes.length > 0) this.releasePushes();
-    if (this.#isEnding && answers.count === 0 && !this.#isRunning) return this.#end();
+    if (this.#isEnding && pendingReplies.count === 0 && !this.#isRunning) return this.#end();
     let wasSuspended = this.#isCrowded;
-    if (this.#awaited === answer) {
+    if (this.#awaited === pendingReply) {
       this.#awaited = undefined;
       this.#isAlone = false;
       wasSuspended = true;
     }
-    if (this.#isDraining && answers.count === 0) {
+    if (this.#isDraining && pendingReplies.count === 0) {
       this.#isDraining = false;
       wasSuspended = true;
     }
@@ -516,7 +521,7 @@ export class ProxyClient implements ConnectionUser, Answered {
   }
 
   releasePushes(): void {
-    if (this.isSubscribing || this.#answers.first?.isPartial === true) return;
+    if (this.isSubscribing || this.#pendingReplies.first?.isPartial === true) return;
     for (const message of this.#pushes.splice(0)) this.#outbox.put(message, 0, message.length);
   }
 

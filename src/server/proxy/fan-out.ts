@@ -5,7 +5,7 @@ import { type Merge, Merger } from "../../proxy/merge.ts";
 import { returnRoom } from "../../proxy/rooms.ts";
 import { type Parts, writeParts } from "../../proxy/split.ts";
 import { ReplyError } from "../../resp/errors.ts";
-import { type Answer } from "./answer.ts";
+import { type PendingReply } from "./answer.ts";
 import type { ProxyClient } from "./client.ts";
 import type { Asker } from "./shards/link.ts";
 import { errorBytes } from "./shards/whole-reply.ts";
@@ -73,7 +73,7 @@ class Gathering {
   readonly #merger = new Merger();
 
   constructor(
-    private readonly answer: Answer,
+    private readonly pendingReply: PendingReply,
     private readonly merge: Merge,
     private count: number,
     private readonly keys: Parts,
@@ -105,9 +105,9 @@ class Gathering {
     const merger = this.#merger;
     try {
       const [start, end] = merger.merge(this.merge, this.keys);
-      this.answer.take(merger.bytes, start, end, true);
+      this.pendingReply.take(merger.bytes, start, end, true);
     } catch (error) {
-      this.answer.fail(new ReplyError(`ERR ${error instanceof Error ? error.message : String(error)}`));
+      this.pendingReply.fail(new ReplyError(`ERR ${error instanceof Error ? error.message : String(error)}`));
     }
     merger.release();
   }

@@ -156,7 +156,7 @@ export class Hub {
     const confirmed = CONFIRMATIONS.get(word);
     const topic = confirmed === undefined ? undefined : this.#topics.get(`${confirmed} ${name}`);
     if (topic?.unconfirmed.delete(feed) !== true || topic.unconfirmed.size > 0) return;
-    answerAll(topic, undefined);
+    resolveWaiting(topic, undefined);
   }
 
   /**
@@ -167,7 +167,7 @@ export class Hub {
     for (const topic of this.#topics.values()) {
       if (topic.kind !== "shard" || !topic.unconfirmed.has(feed)) continue;
       if (++topic.redirections <= MOST_REDIRECTIONS) feed.want(topic.kind, topic.name);
-      else answerAll(topic, NOBODYS_SLOT);
+      else resolveWaiting(topic, NOBODYS_SLOT);
     }
   }
 
@@ -181,13 +181,13 @@ export class Hub {
 
   #missed(feed: Feed, problem: ReplyError): void {
     for (const topic of this.#topics.values()) {
-      if (topic.unconfirmed.has(feed)) answerAll(topic, problem);
+      if (topic.unconfirmed.has(feed)) resolveWaiting(topic, problem);
     }
   }
 }
 
 /** Tells all who wait for its confirmation. @param problem why there is none */
-function answerAll(topic: Topic, problem: ReplyError | undefined): void {
+function resolveWaiting(topic: Topic, problem: ReplyError | undefined): void {
   topic.redirections = 0;
   for (const done of topic.waiting.splice(0)) done(problem);
 }

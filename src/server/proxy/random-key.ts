@@ -15,14 +15,14 @@ export function randomKey(client: ProxyClient, _args: Args): void {
   if (client.transaction.isOpen) return client.transaction.spoil(NOT_IN_TRANSACTION);
   const { all } = client.links;
   const request = client.request();
-  const answer = client.expect();
-  client.await(answer);
+  const pendingReply = client.expect();
+  client.await(pendingReply);
   void Promise.all(all.map(sizeOf)).then((sizes) => {
     const problem = sizes.find((size) => size instanceof ReplyError);
-    if (problem !== undefined) return answer.fail(problem);
+    if (problem !== undefined) return pendingReply.fail(problem);
     let left = randomFraction() * sizes.reduce<number>((sum, size) => sum + Number(size), 0);
     const chosen = sizes.findIndex((size) => (left -= Number(size)) < 0);
-    all[Math.max(0, chosen)]!.send(answer, request);
+    all[Math.max(0, chosen)]!.send(pendingReply, request);
   });
 }
 

@@ -12,7 +12,7 @@ import { StartError } from "../config/start-error.ts";
 import { Log } from "../node/log.ts";
 import { VERSION } from "../node/version.ts";
 import { Proxy } from "./proxy.ts";
-import { answerForNumbers, Workers } from "./workers.ts";
+import { serveCounters, Workers } from "./workers.ts";
 
 const MISUSED = "expected one configuration file and an optional --port: see slotmesh proxy --help";
 /** Operators of Twemproxy change its log with them. */
@@ -31,7 +31,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
   const proxy = new Proxy(log, (pool) => workers.numbers(pool));
   onAbandoned(() => exit(0));
   ignoreSignals("SIGALRM", ...SIGNALS_OF_TWEMPROXY);
-  if (isWorker) answerForNumbers(() => proxy.numbers());
+  if (isWorker) serveCounters(() => proxy.numbers());
   try {
     const { file, port } = readWords(args);
     limitClients();

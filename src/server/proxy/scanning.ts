@@ -72,19 +72,19 @@ function step(
 ): void {
   const words = Array.from({ length: args.count }, (_, i) => args.bytes(i));
   words[1] = bytesOf(String(own));
-  const answer = client.expect();
+  const pendingReply = client.expect();
   const asker = new WholeReply((reply) => {
     // `*2`, the cursor as a bulk, and the keys.
     const head = /^\*2\r\n\$\d+\r\n(\d+)\r\n/.exec(byteText(reply, 0, Math.min(reply.length, 64)));
-    if (head === null) return giveWhole(answer, reply);
+    if (head === null) return giveWhole(pendingReply, reply);
     const cursor = after(BigInt(head[1]!));
     if (cursor >= CURSORS)
-      return answer.fail(
+      return pendingReply.fail(
         new ReplyError("ERR the SCAN cursor of a shard is too large for the proxy to encode"),
       );
     const text = String(cursor);
     const cursorBytes = bytesOf(`*2\r\n$${text.length}\r\n${text}\r\n`);
-    giveWhole(answer, joinBytes([cursorBytes, reply.subarray(head[0].length)]));
+    giveWhole(pendingReply, joinBytes([cursorBytes, reply.subarray(head[0].length)]));
   });
   link.send(asker, encodeRequest(words));
 }
@@ -99,8 +99,8 @@ function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void 
 /** Lists the keys of slots that have moved since the iteration began. */
 function listMoved(client: ProxyClient, args: Args, slots: SlotHistory<Shard>, stop: SlotStop): void {
   const { glob, type, count } = readOptions(args);
-  const answer = client.expect();
-  const sendReply = (reply: Uint8Array): void => giveWhole(answer, reply);
+  const pendingReply = client.expect();
+  const sendReply = (reply: Uint8Array): void => giveWhole(pendingReply, reply);
   void movedKeys(client, slots, stop, count)
     .then(async ({ keys, next }) => {
       const fitting = keys.filter((key) => glob === undefined || glob.matches(bytesOf(key)));
@@ -109,7 +109,7 @@ function listMoved(client: ProxyClient, args: Args, slots: SlotHistory<Shard>, s
     })
     .catch((error: unknown) => {
       if (!(error instanceof ReplyError)) throw error;
-      answer.fail(error);
+      pendingReply.fail(error);
     });
 }
 

@@ -10,7 +10,7 @@ import {
   ReplyError,
   SELECT_IN_CLUSTER,
 } from "../../resp/errors.ts";
-import type { Answer } from "./answer.ts";
+import type { PendingReply } from "./answer.ts";
 import type { ProxyClient } from "./client.ts";
 import { giveWhole } from "./shards/link.ts";
 import type { Shard } from "./shards/shard.ts";
@@ -28,16 +28,16 @@ export function select(client: ProxyClient, args: Args): void {
   if (database < 0) throw DATABASE_OUT_OF_RANGE;
   if (client.redirects !== undefined && database !== 0) throw SELECT_IN_CLUSTER;
   const { databases, set } = client.pool;
-  const answer = client.expect();
-  if (database === 0 || databases.has(database)) return choose(client, database, answer);
-  client.await(answer);
+  const pendingReply = client.expect();
+  if (database === 0 || databases.has(database)) return choose(client, database, pendingReply);
+  client.await(pendingReply);
   void Promise.all(set.shards.map((shard) => objectionOf(shard, database))).then((results) => {
     const refusal = results.find((reason) => reason !== undefined && reason !== UNREACHED);
-    if (refusal !== undefined) return answer.fail(new ReplyError(refusal));
+    if (refusal !== undefined) return pendingReply.fail(new ReplyError(refusal));
     if (!results.includes(undefined))
-      return answer.fail(new ReplyError("ERR cannot select the database: no shard is reachable"));
+      return pendingReply.fail(new ReplyError("ERR cannot select the database: no shard is reachable"));
     if (!results.includes(UNREACHED)) databases.add(database);
-    choose(client, database, answer);
+    choose(client, database, pendingReply);
   });
 }
 
@@ -51,7 +51,7 @@ async function objectionOf(shard: Shard, database: number): Promise<string | und
   return text?.startsWith("ERR shard ") === true ? UNREACHED : text;
 }
 
-function choose(client: ProxyClient, database: number, answer: Answer): void {
+function choose(client: ProxyClient, database: number, pendingReply: PendingReply): void {
   if (client.lane.database !== database) client.changeLane({ ...client.lane, database });
-  giveWhole(answer, OK);
+  giveWhole(pendingReply, OK);
 }

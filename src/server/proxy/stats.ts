@@ -6,7 +6,7 @@ import type { Connection, ConnectionUser, Listener } from "../../io/sockets.ts";
 import { addedUp, type Numbers } from "../../proxy/numbers.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
-import { endWith, httpAnswer, type HttpRequest, parseRequestLine } from "../client/http-answer.ts";
+import { endWith, formatHttpResponse, type HttpRequest, parseRequestLine } from "../client/http-answer.ts";
 import { listenOnAll } from "../client/listen.ts";
 import { VERSION } from "../node/version.ts";
 import type { Pool } from "./pool.ts";
@@ -42,17 +42,17 @@ export class Stats {
   #accept(connection: Connection): ConnectionUser {
     let isAnswered = false;
     /** @param request undefined = the client sent nothing, and gets the counters without HTTP */
-    const answer = (request?: HttpRequest): void => {
+    const respond = (request?: HttpRequest): void => {
       if (isAnswered) return;
       isAnswered = true;
       silence.stop();
       if (request?.path === "/health") void this.#sendHealth(connection, request);
       else void this.#sendCounters(connection, request);
     };
-    const silence = after(SILENCE_MS, answer);
+    const silence = after(SILENCE_MS, respond);
     return {
-      received: (chunk) => answer(parseRequestLine(byteText(chunk))),
-      ended: answer, // a half-closed client still reads
+      received: (chunk) => respond(parseRequestLine(byteText(chunk))),
+      ended: respond, // a half-closed client still reads
       closed: () => silence.stop(),
     };
   }
@@ -70,7 +70,7 @@ export class Stats {
     };
     endWith(
       connection,
-      httpAnswer(request, isWell ? "200 OK" : "503 Service Unavailable", JSON.stringify(health)),
+      formatHttpResponse(request, isWell ? "200 OK" : "503 Service Unavailable", JSON.stringify(health)),
     );
   }
 
@@ -93,6 +93,6 @@ export class Stats {
       ...addedUp([pool.numbers(), ...(await this.others())]),
     };
     const text = `${JSON.stringify(counters)}\n`;
-    endWith(connection, request === undefined ? text : httpAnswer(request, "200 OK", text));
+    endWith(connection, request === undefined ? text : formatHttpResponse(request, "200 OK", text));
   }
 }

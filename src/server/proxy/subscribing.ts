@@ -47,8 +47,8 @@ const subscribe =
       subscriptions[kind].add(name);
       return confirmation(client, VERBS[kind][0], name, countOf(subscriptions, kind));
     });
-    const answer = client.expect();
-    client.await(answer);
+    const pendingReply = client.expect();
+    client.await(pendingReply);
     client.isSubscribing = true;
     let left = names.length;
     let problem: ReplyError | undefined;
@@ -58,10 +58,10 @@ const subscribe =
       client.isSubscribing = false;
       if (problem !== undefined) {
         for (const name of names) leave(client, kind, name);
-        return answer.fail(problem);
+        return pendingReply.fail(problem);
       }
       for (const [i, bytes] of confirmations.entries())
-        answer.take(bytes, 0, bytes.length, i === confirmations.length - 1);
+        pendingReply.take(bytes, 0, bytes.length, i === confirmations.length - 1);
     };
     for (const name of names) client.pool.hub.subscribe(client, kind, name, done);
   };
@@ -79,13 +79,13 @@ const unsubscribe =
     const { subscriptions } = client;
     const asked = Array.from({ length: args.count - 1 }, (_, i) => args.latin1(i + 1));
     const names = asked.length > 0 ? asked : [...subscriptions[kind]];
-    const answer = client.expect();
+    const pendingReply = client.expect();
     const confirmations = (names.length === 0 ? [undefined] : names).map((name) => {
       if (name !== undefined) leave(client, kind, name);
       return confirmation(client, VERBS[kind][1], name, countOf(subscriptions, kind));
     });
     for (const [i, bytes] of confirmations.entries())
-      answer.take(bytes, 0, bytes.length, i === confirmations.length - 1);
+      pendingReply.take(bytes, 0, bytes.length, i === confirmations.length - 1);
   };
 
 /** It is subscribed to nothing any more. */

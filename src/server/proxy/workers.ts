@@ -7,13 +7,13 @@ import type { Log } from "../node/log.ts";
 
 const RESTART_MS = 1000;
 /** A worker that has not told its numbers by then has only just been started, or hangs: the sums are without it. */
-const ANSWER_MS = 500;
+const REPLY_TIMEOUT_MS = 500;
 
 /** What a worker knows, by pool. */
 type CountersByPool = Readonly<Record<string, Numbers | undefined>>;
 
 /** In a worker. @param numbers what it knows by now */
-export function answerForNumbers(numbers: () => CountersByPool): void {
+export function serveCounters(numbers: () => CountersByPool): void {
   onParentMessage(() => sendToParent(numbers()));
 }
 
@@ -45,7 +45,7 @@ export class Workers {
   /** What each worker knows of a pool. */
   async numbers(pool: string): Promise<readonly Numbers[]> {
     const all = await Promise.all(
-      [...this.#workers].map((worker) => Promise.race([ask(worker), pause(ANSWER_MS)])),
+      [...this.#workers].map((worker) => Promise.race([ask(worker), pause(REPLY_TIMEOUT_MS)])),
     );
     return all.flatMap((report) => {
       const numbers = report?.[pool];

@@ -83,7 +83,7 @@ export class CoordinatedFailover {
   }
 
   /** The replica has answered: it is our master now, or does not want to be. */
-  answered(refusal: string | undefined): void {
+  onPsyncReply(refusal: string | undefined): void {
     if (refusal === undefined) return this.#end();
     // Not amid what the link does with the answer.
     soon(() => {

@@ -233,13 +233,13 @@ export class ReplicationMaster {
       this.#pump(link);
     }
     this.acks.acknowledged(link);
-    this.answerWaiters();
+    this.checkWaiters();
   }
 
   /** Replicas or our own disk have more: it may be enough for some who wait. */
-  answerWaiters(): void {
+  checkWaiters(): void {
     for (const [client, { hasEnough, notify }] of this.#waiters)
-      if (hasEnough()) this.host.waiting.answer(client, notify);
+      if (hasEnough()) this.host.waiting.unblockWithReply(client, notify);
     for (const watcher of this.#watchers) if (watcher.isDone()) watcher.notify();
   }
 
@@ -356,7 +356,7 @@ export class ReplicationMaster {
     const now = nowMs();
     for (const link of this.#links.values()) if (link.phase !== "introduced") this.#check(link, now);
     this.#fullSyncs.wake();
-    this.answerWaiters(); // the append-only file may have been turned off
+    this.checkWaiters(); // the append-only file may have been turned off
     if (!isMaster) return;
     this.acks.look();
     const hasReplicas = this.#hasReplicas;

@@ -40,14 +40,14 @@ export class NodeReplication implements Replication {
       replicasMustReturn: (reason) => this.master.dropReplicas(reason),
       logged: () => this.#streamed(),
       changed: () => this.host.replicationChanged(),
-      onFailoverReply: (refusal) => failover.answered(refusal),
+      onFailoverReply: (refusal) => failover.onPsyncReply(refusal),
       get isFailingOver() {
         return failover.isOffered;
       },
     });
     host.aof.synced = () => {
       this.replica.fileSynced();
-      this.master.answerWaiters();
+      this.master.checkWaiters();
     };
     host.config.onChange("repl-backlog-size", (size) => {
       if (host.backlog.window > 0) host.backlog.window = size;

@@ -28,7 +28,7 @@ import type { RequestArena } from "../../engine/request-memory.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { Answers } from "../client/answers.ts";
+import type { ReplyOutput } from "../client/answers.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { ClientConnection } from "../client/client.ts";
@@ -75,7 +75,7 @@ export class CommandRunner {
   constructor(
     private readonly parts: RunnerParts,
     private readonly timer: CallTimer,
-    private readonly answers: Answers,
+    private readonly replyOutput: ReplyOutput,
     private readonly refusals: Refusals,
   ) {
     const { table, requests } = parts;
@@ -138,7 +138,7 @@ export class CommandRunner {
         this.refusals.fail(client, id, replyAt, engineRefusal(table, id, status, requests.memory, args));
       }
     }
-    if (client.replyMode !== "on") this.answers.muffle(client, replyAt);
+    if (client.replyMode !== "on") this.replyOutput.muffle(client, replyAt);
     const { observer, feed } = this.parts;
     if (requests.memory.u32[EVENT_COUNT] !== 0 || feed.isOn || observer.hasMonitors)
       return this.#propagateAndNotify(client, id, source, status, replyAt);
@@ -187,9 +187,9 @@ export class CommandRunner {
   /** Events of an engine command: its reply stands, so where it would have stood when they were told is looked up. */
   #handleEvents(id: number): void {
     const { table, changes, notifications } = this.parts;
-    const { answersFirst, shortcut } = table.rows[id]!.command;
+    const { repliesFirst, shortcut } = table.rows[id]!.command;
     // A shortcut serves the plain form of a command, which reads nothing.
-    notifications.place = answersFirst === true && shortcut === undefined ? "after" : "before";
+    notifications.place = repliesFirst === true && shortcut === undefined ? "after" : "before";
     changes.handleEvents();
     notifications.place = "here";
   }
@@ -214,7 +214,7 @@ export class CommandRunner {
       if (!(error instanceof ReplyError)) throw error;
       this.refusals.fail(client, id, replyAt, error);
     }
-    if (client.replyMode !== "on") this.answers.muffle(client, replyAt);
+    if (client.replyMode !== "on") this.replyOutput.muffle(client, replyAt);
     const { start, at, multibulk } = source;
     context.end(database, multibulk ? start : at, at);
     if (isUnit) changes.apart();

@@ -6,7 +6,7 @@ import { wrongArity } from "../../commands/refusal.ts";
 import { UNKNOWN } from "../../commands/table.ts";
 import { INCOMPLETE, MALFORMED } from "../../resp/decoder.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
-import { Answers } from "../client/answers.ts";
+import { ReplyOutput } from "../client/answers.ts";
 import type { BlockedKeys } from "../subscribe/blocked-keys.ts";
 import { CallTimer } from "./call-timer.ts";
 import type { ClientConnection, Logs } from "../client/client.ts";
@@ -45,7 +45,7 @@ export interface DispatchParts extends RunnerParts, ExecParts, RefusalParts, Scr
 }
 
 export class Dispatcher {
-  readonly #answers: Answers;
+  readonly #replyOutput: ReplyOutput;
   readonly #refusals: Refusals;
   readonly #runner: CommandRunner;
   readonly #exec: Exec;
@@ -56,10 +56,10 @@ export class Dispatcher {
     private readonly timer: CallTimer,
   ) {
     const { requests, replies, reply } = parts;
-    this.#answers = new Answers(requests.memory, replies, reply);
-    this.#refusals = new Refusals(parts, this.#answers);
-    this.#runner = new CommandRunner(parts, timer, this.#answers, this.#refusals);
-    this.#exec = new Exec(parts, this.#runner, timer, this.#answers, this.#refusals);
+    this.#replyOutput = new ReplyOutput(requests.memory, replies, reply);
+    this.#refusals = new Refusals(parts, this.#replyOutput);
+    this.#runner = new CommandRunner(parts, timer, this.#replyOutput, this.#refusals);
+    this.#exec = new Exec(parts, this.#runner, timer, this.#replyOutput, this.#refusals);
   }
 
   /** What runs the commands that scripts call; made when the first script comes. */
@@ -68,7 +68,7 @@ export class Dispatcher {
     if (this.#scriptCalls !== undefined) return this.#scriptCalls;
     // A script is one call, however many it makes: these are timed by themselves.
     const timer = new CallTimer(parts.stats, parts.observer);
-    const runner = new CommandRunner(parts, timer, this.#answers, this.#refusals);
+    const runner = new CommandRunner(parts, timer, this.#replyOutput, this.#refusals);
     return (this.#scriptCalls = new ScriptCalls(parts, runner, timer, this.timer));
   }
 
@@ -107,7 +107,7 @@ export class Dispatcher {
       }
       this.#request(client);
       if (this.parts.blocking.hasReady) this.#serve(client);
-      this.#answers.keepRoom(client);
+      this.#replyOutput.keepRoom(client);
     }
     this.timer.stop(client);
     frame.flushLog();
@@ -189,7 +189,7 @@ export class Dispatcher {
       if ((shut & NEEDS_TRACKING) !== 0) gates.notice(NEEDS_TRACKING, id, client);
       const replyAt = this.parts.replies.length;
       reply.raw(QUEUED);
-      if (client.replyMode !== "on") this.#answers.muffle(client, replyAt);
+      if (client.replyMode !== "on") this.#replyOutput.muffle(client, replyAt);
     }
     if (client.transaction === undefined) client.asking = false;
   }

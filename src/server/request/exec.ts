@@ -4,7 +4,7 @@ import type { RequestArena } from "../../engine/request-memory.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { Answers } from "../client/answers.ts";
+import type { ReplyOutput } from "../client/answers.ts";
 import type { CallTimer } from "./call-timer.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { ClientConnection } from "../client/client.ts";
@@ -36,7 +36,7 @@ export class Exec {
     private readonly parts: ExecParts,
     private readonly runner: CommandRunner,
     private readonly timer: CallTimer,
-    private readonly answers: Answers,
+    private readonly replyOutput: ReplyOutput,
     private readonly refusals: Refusals,
   ) {}
 
@@ -57,7 +57,7 @@ export class Exec {
     this.timer.stop(client);
     stats.called(id, this.timer.sinceUs - sinceUs, 1);
     transactions.discard(client);
-    if (isMute) this.answers.muffle(client, replyAt);
+    if (isMute) this.replyOutput.muffle(client, replyAt);
     else if (client.replyMode === "skip") client.mutesReply(); // CLIENT REPLY SKIP was about the next request
     this.runner.conclude(client, id, true);
   }
@@ -74,7 +74,7 @@ export class Exec {
     transaction.queue.each((decoder) => this.#runQueued(client, decoder, isMute));
     notifications.isTogether = false;
     changes.apart();
-    if (client.written !== written) pushes.answered(); // part of the reply has gone out: nothing can stand before it
+    if (client.written !== written) pushes.onReplyPartlySent(); // part of the reply has gone out: nothing can stand before it
   }
 
   /** One request of a transaction that EXEC runs. */
@@ -88,6 +88,6 @@ export class Exec {
     this.runner.run(client, id, decoder);
     // CLIENT REPLY OFF among them silences what follows, itself included.
     if (isMute || client.replyMode === "off") replies.truncate(Math.min(replyAt, replies.length));
-    if (!client.isFinishing) this.answers.keepRoom(client);
+    if (!client.isFinishing) this.replyOutput.keepRoom(client);
   }
 }

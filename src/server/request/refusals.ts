@@ -5,7 +5,7 @@ import type { CommandTable } from "../../commands/table.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
 import type { Args } from "../../engine/args.ts";
 import type { ReplyError } from "../../resp/errors.ts";
-import type { Answers } from "../client/answers.ts";
+import type { ReplyOutput } from "../client/answers.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { Observer } from "./observer.ts";
 import type { Stats } from "../node/stats.ts";
@@ -25,7 +25,7 @@ export interface RefusalParts {
 export class Refusals {
   constructor(
     private readonly parts: RefusalParts,
-    private readonly answers: Answers,
+    private readonly replyOutput: ReplyOutput,
   ) {}
 
   /** No row has the name of the request at hand. */
@@ -44,8 +44,8 @@ export class Refusals {
     client.onError?.(refusal.message);
     stats.errorReply(refusal.message);
     const replyAt = replies.length;
-    this.answers.error(refusal.message);
-    if (client.replyMode !== "on") this.answers.muffle(client, replyAt);
+    this.replyOutput.error(refusal.message);
+    if (client.replyMode !== "on") this.replyOutput.muffle(client, replyAt);
   }
 
   /** Refused before it ran, and with it the transaction it was to be part of. */
@@ -61,11 +61,11 @@ export class Refusals {
     const replyAt = replies.length;
     client.onError?.(refusal.message);
     stats.refused(id, refusal.message);
-    this.answers.error(refusal.message);
+    this.replyOutput.error(refusal.message);
     if (client.transaction === undefined && table.rows[id]!.command.keepsAsking !== true)
       client.asking = false;
     if (tracking.isOn) tracking.refused(client, id);
-    if (client.replyMode !== "on") this.answers.muffle(client, replyAt);
+    if (client.replyMode !== "on") this.replyOutput.muffle(client, replyAt);
   }
 
   /** Ran, and ended in an error: that is its whole reply, which begins at `replyAt`. */
@@ -73,7 +73,7 @@ export class Refusals {
     const { replies, stats } = this.parts;
     client.onError?.(error.message);
     replies.truncate(replyAt);
-    this.answers.error(error.message);
+    this.replyOutput.error(error.message);
     stats.failedWith(id, error.message);
   }
 
@@ -81,7 +81,7 @@ export class Refusals {
   malformed(client: ClientConnection): void {
     const text = `ERR ${client.decoder.error}`;
     this.parts.stats.errorReply(text);
-    this.answers.error(text);
+    this.replyOutput.error(text);
     client.finish();
   }
 }

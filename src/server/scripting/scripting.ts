@@ -226,7 +226,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     // The full sync from the new master will discard the script's writes, so they must not be acknowledged.
     if (this.#long.isOverruled) waiting.refuseForRole(client);
     else
-      waiting.answer(client, () => {
+      waiting.unblockWithReply(client, () => {
         const failure = stop ?? engine.reply();
         if (failure !== undefined) throw new ReplyError(textOf(name, failure));
       });

@@ -209,7 +209,7 @@ export class BlockedKeys implements Blocking {
       client.noteLogs(this.parts); // what it was given is a write of its own
       client.resume();
     };
-    waiting.answer(client, (reply) => want.take(context, key, reply), goOn);
+    waiting.unblockWithReply(client, (reply) => want.take(context, key, reply), goOn);
     context.end(client.database, 0, 0);
     this.parts.observer.served(client, monotonicUs() - startUs);
   }

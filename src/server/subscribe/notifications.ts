@@ -36,10 +36,10 @@ export class Notifications {
     config.watch("notify-keyspace-events", (classes) => this.#choose(classes));
   }
 
-  notify({ kind, database, key, answeredBytes }: EngineEvent): void {
+  notify({ kind, database, key, replyOffset }: EngineEvent): void {
     const event = EVENT_NAMES.get(kind);
     if (event === undefined || !this.#wanted.has(kind & CLASS)) return;
-    const place = this.#placeOf(kind, answeredBytes);
+    const place = this.#placeOf(kind, replyOffset);
     const name = bytesOf(event);
     if (this.#classes.includes("K")) {
       const head = bytesOf(`__keyspace@${database}__:`);

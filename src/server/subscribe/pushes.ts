@@ -63,12 +63,12 @@ export class Pushes {
   }
 
   /** Where a push stands that arose when the arena reached so far, in bytes from its start. */
-  placeAt(answeredBytes: number): Place {
-    return answeredBytes > this.#replyAt ? "after" : "before";
+  placeAt(replyBytes: number): Place {
+    return replyBytes > this.#replyAt ? "after" : "before";
   }
 
   /** Its reply has begun to go out: what comes for it stands behind what is written now. */
-  answered(): void {
+  onReplyPartlySent(): void {
     this.#replyAt = this.replies.length;
   }
 

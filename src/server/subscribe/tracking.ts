@@ -132,7 +132,7 @@ export class KeyTracking implements Tracking, KeyListener {
   /** A request has run, and its reply stands or, if it is one of a transaction, its part of one. */
   ran(client: ClientConnection, id: number): void {
     if (this.#changes.length > 0)
-      this.#invalidateForCaller(client, this.#answersFirst(id) ? "after" : "before", "after");
+      this.#invalidateForCaller(client, this.#repliesBeforeWrite(id) ? "after" : "before", "after");
     this.#remember(client, id);
     if (client.transaction === undefined && client.tracking !== undefined && this.#keepsCaching[id] === 0)
       client.tracking.hasCaching = false;
@@ -211,9 +211,9 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   /** Whether the request at hand answers before it changes what it reads; SET reads only for its GET. */
-  #answersFirst(id: number): boolean {
+  #repliesBeforeWrite(id: number): boolean {
     const { table, args } = this.parts;
-    if (table.rows[id]!.command.answersFirst !== true) return false;
+    if (table.rows[id]!.command.repliesFirst !== true) return false;
     return findKeys(table, id, args, this.#places) && !this.#places.flags(0).includes("OW");
   }
 

@@ -53,7 +53,7 @@ export class Waiting {
     const { timedOut } = wait;
     const timer =
       timeoutMs > 0 && timedOut !== undefined
-        ? after(timeoutMs, () => this.answer(client, timedOut))
+        ? after(timeoutMs, () => this.unblockWithReply(client, timedOut))
         : undefined;
     this.#waiters.set(client, { wait, isMute: client.replyMode !== "on", timer });
     client.block();
@@ -64,7 +64,11 @@ export class Waiting {
    * @param write may throw a ReplyError, which is the reply then
    * @param goOn what happens soon
    */
-  answer(client: ClientConnection, write: (reply: Reply) => void, goOn = () => client.resume()): void {
+  unblockWithReply(
+    client: ClientConnection,
+    write: (reply: Reply) => void,
+    goOn = () => client.resume(),
+  ): void {
     const waiter = this.#forget(client);
     if (waiter === undefined) return;
     const { replies, pushes, slotStats } = this.parts;
@@ -82,13 +86,13 @@ export class Waiting {
   unblock(client: ClientConnection, how: "timeout" | "error"): boolean {
     const timedOut = this.#waiters.get(client)?.wait.timedOut;
     if (timedOut === undefined) return false;
-    if (how === "timeout") this.answer(client, timedOut);
+    if (how === "timeout") this.unblockWithReply(client, timedOut);
     else this.refuse(client, UNBLOCKED);
     return true;
   }
 
   refuse(client: ClientConnection, error: ReplyError): void {
-    this.answer(client, refusing(error));
+    this.unblockWithReply(client, refusing(error));
   }
 
   /** The node has become a replica: nothing that could end their waits is to happen here any more. */
@@ -100,7 +104,7 @@ export class Waiting {
 
   /** The node is a replica now, and what the client waits for was a master's to do. */
   refuseForRole(client: ClientConnection): void {
-    this.answer(client, refusing(ROLE_CHANGED), () => client.end());
+    this.unblockWithReply(client, refusing(ROLE_CHANGED), () => client.end());
   }
 
   /** A client is gone. */

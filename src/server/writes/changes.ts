@@ -176,7 +176,7 @@ export class Changes {
     if (!this.memory.wants(kind)) return;
     this.handleEvents();
     const bytes = key instanceof Uint8Array ? key : this.memory.copy(key);
-    this.listener({ kind, database, slot: this.memory.slot, key: bytes, answeredBytes: undefined });
+    this.listener({ kind, database, slot: this.memory.slot, key: bytes, replyOffset: undefined });
   }
 
   #gone({ kind, database, slot, key }: EngineEvent): void {

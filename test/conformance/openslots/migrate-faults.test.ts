@@ -5,7 +5,7 @@ import { beforeAll, expect, test } from "bun:test";
 import type { Socket } from "node:net";
 import { fileScope } from "../../support/cleanup.ts";
 import type { Client } from "../../support/client.ts";
-import { type AnswerTo, FakeTarget, HANG_UP } from "../../support/fake-target.ts";
+import { type Responder, FakeTarget, HANG_UP } from "../../support/fake-target.ts";
 import { encodeRequest, printable } from "../../support/resp.ts";
 import { startRedis, startSubject } from "../../support/servers.ts";
 
@@ -19,7 +19,7 @@ beforeAll(async () => {
 }, 60_000);
 
 interface Scene {
-  readonly answerTo: AnswerTo;
+  readonly answerTo: Responder;
   /** Words after MIGRATE, for `$P` the port of the target and for `$KEYS` all keys; the keys 1 to 5 are there. */
   readonly requests: readonly string[];
   /** How many there are, if not five: of some hundreds not all are written at once. */
@@ -39,10 +39,10 @@ const MANY = "127.0.0.1 $P '' 0 5000 KEYS $KEYS";
 /** On a busy machine it may try three times, for five seconds each. */
 const REPLY_MS = 25_000;
 const full = (socket: Socket): void => void socket.end("-ERR max number of clients reached\r\n");
-const ok: AnswerTo = () => "+OK\r\n";
+const ok: Responder = () => "+OK\r\n";
 
 /** Says OK but for some requests. */
-function but(exceptions: Readonly<Record<string, string | typeof HANG_UP | undefined>>): AnswerTo {
+function but(exceptions: Readonly<Record<string, string | typeof HANG_UP | undefined>>): Responder {
   return (request) => (Object.hasOwn(exceptions, request) ? exceptions[request] : "+OK\r\n");
 }
 

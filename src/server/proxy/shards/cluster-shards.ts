@@ -19,7 +19,7 @@ import { WholeReply } from "./whole-reply.ts";
 const ASK_EVERY_MS = 5000;
 const ASK_AGAIN_MS = 100;
 /** A node that is silent for so long is not waited for, and may soon be replaced: the slots are asked for more often. */
-const ANSWER_MS = 1000;
+const REPLY_TIMEOUT_MS = 1000;
 const ASK_OFTEN_MS = 500;
 const CLUSTER_SLOTS = encodeRequest(["CLUSTER", "SLOTS"]);
 const LANE: Lane = { protocol: 2, database: 0 };
@@ -126,7 +126,7 @@ export class ClusterShards implements ShardSet, Redirects {
   #tick(): void {
     const nodes = [...this.#nodes.values()];
     for (const node of nodes) node.checkTime();
-    const isOneSilent = nodes.some((node) => node.isSilent(ANSWER_MS));
+    const isOneSilent = nodes.some((node) => node.isSilent(REPLY_TIMEOUT_MS));
     if (monotonicMs() - this.#askedAtMs >= (isOneSilent ? ASK_OFTEN_MS : ASK_EVERY_MS)) this.#ask();
   }
 
@@ -159,11 +159,11 @@ export class ClusterShards implements ShardSet, Redirects {
     after(waitMs, () => {
       this.#askedAtMs = monotonicMs();
       const all = [...this.#nodes.values()];
-      const prompt = all.filter((node) => !node.isSilent(ANSWER_MS));
+      const prompt = all.filter((node) => !node.isSilent(REPLY_TIMEOUT_MS));
       const nodes = prompt.length === 0 ? all : prompt;
       const node = nodes[this.#next++ % nodes.length]!;
       let isOver = false;
-      const late = after(ANSWER_MS, () => {
+      const late = after(REPLY_TIMEOUT_MS, () => {
         isOver = true;
         this.#isAsked = false;
         this.#ask();

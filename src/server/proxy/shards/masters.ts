@@ -78,9 +78,9 @@ export class Masters {
 
   /** What more than half of those say that answered. */
   #majority(name: string): Address | undefined {
-    const answers = this.#watchers.flatMap((watcher) => watcher.known.get(name) ?? []);
-    return answers.find(
-      (answer) => answers.filter((other) => isSamePlace(other, answer)).length * 2 > answers.length,
+    const addresses = this.#watchers.flatMap((watcher) => watcher.known.get(name) ?? []);
+    return addresses.find(
+      (reported) => addresses.filter((other) => isSamePlace(other, reported)).length * 2 > addresses.length,
     );
   }
 }
@@ -138,7 +138,9 @@ class Watcher {
       this.#questions = questions;
       this.#listen(subscription, (value) => this.#onSwitchMaster(value));
       let next = 0;
-      this.#listen(questions, (value) => this.#answered(this.names[next++ % this.names.length]!, value));
+      this.#listen(questions, (value) =>
+        this.#onAddressReply(this.names[next++ % this.names.length]!, value),
+      );
       subscription.send(encodeRequest(["SUBSCRIBE", "+switch-master"]));
       this.ask();
     });
@@ -177,7 +179,7 @@ class Watcher {
     this.onMasterAddress(name, address);
   }
 
-  #answered(name: string, value: ReplyValue): void {
+  #onAddressReply(name: string, value: ReplyValue): void {
     if (!Array.isArray(value)) {
       this.known.delete(name);
       return this.#note(
