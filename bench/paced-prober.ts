@@ -30,7 +30,7 @@ class Probe {
     this.#socket.on("data", (chunk) => this.#onReplies(chunk.length / PONG_BYTES));
   }
 
-  ask(): void {
+  sendPing(): void {
     this.#underWay.push({ sentMs: performance.now(), workedMs: this.#workedMs() });
     this.#socket.write("PING\r\n");
   }
@@ -59,7 +59,7 @@ class Probe {
 const words = process.argv.slice(2).map(Number);
 const probes = words.flatMap((port, i) => (i % 2 === 0 ? [new Probe(port, words[i + 1]!)] : []));
 setInterval(() => {
-  for (const probe of probes) probe.ask();
+  for (const probe of probes) probe.sendPing();
 }, 1);
 process.stdout.write("ready\n");
 process.stdin.on("data", () =>

@@ -98,7 +98,7 @@ function pop(fromFront: bool): i32 {
   if (Args.count() > 3) return REFUSED_ARITY;
   const hasCount = Args.count() == 3;
   if (hasCount && !(parse(Args.ptr(2), Args.length(2)) && parsed >= 0)) return REFUSED_NOT_POSITIVE;
-  const asked = hasCount ? parsed : 1;
+  const requested = hasCount ? parsed : 1;
   const found = openToWrite();
   if (found < 0) return found;
   if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
@@ -108,7 +108,7 @@ function pop(fromFront: bool): i32 {
     return 0;
   }
   if (hasCount) {
-    const count = <u32>min(asked, <i64>List.count());
+    const count = <u32>min(requested, <i64>List.count());
     if (count == 0) {
       replyArray(0);
       return 0;

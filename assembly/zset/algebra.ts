@@ -4,7 +4,7 @@ import { Item } from "../table/item";
 import { Member } from "../set/member";
 import { addSought, dropSought, seekResult, sortResult } from "./result";
 import { Result } from "./result";
-import { Sources, askSource, askedScore, walkOn, walkSource, walkedScore } from "./sources";
+import { Sources, findInSource, sourceScore, walkOn, walkSource, walkedScore } from "./sources";
 
 /** Values of the AGGREGATE option, which combines the scores of a member that occurs in several inputs. */
 export const AGGREGATE_SUM: u32 = 0;
@@ -48,8 +48,8 @@ export function intersect(aggregate: u32): bool {
   for (let goesOn = walkSource(0); goesOn; goesOn = walkOn()) {
     let score = orZero(walkedScore * Sources.weight(0));
     let i: u32 = 1;
-    for (; i < Sources.count() && askSource(i); i++) {
-      score = combine(score, askedScore * Sources.weight(i), aggregate);
+    for (; i < Sources.count() && findInSource(i); i++) {
+      score = combine(score, sourceScore * Sources.weight(i), aggregate);
     }
     if (i != Sources.count()) continue;
     assert(seekMember() == 0);
@@ -63,7 +63,7 @@ export function intersectionSize(limit: i64): u32 {
   let size: u32 = 0;
   for (let goesOn = walkSource(0); goesOn; goesOn = walkOn()) {
     let i: u32 = 1;
-    while (i < Sources.count() && askSource(i)) i++;
+    while (i < Sources.count() && findInSource(i)) i++;
     if (i == Sources.count()) size++;
     if (limit != 0 && <i64>size == limit) break;
   }
@@ -83,7 +83,7 @@ export function subtract(): bool {
 function subtractEach(): bool {
   for (let goesOn = walkSource(0); goesOn; goesOn = walkOn()) {
     let i: u32 = 1;
-    while (i < Sources.count() && !askSource(i)) i++;
+    while (i < Sources.count() && !findInSource(i)) i++;
     if (i != Sources.count()) continue;
     assert(seekMember() == 0);
     if (!addSought(Member.ptr(), Member.length(), walkedScore)) return false;

@@ -33,7 +33,7 @@ let cellsLeft: u32 = 0;
 /** The score of the current member in the input being iterated. */
 export let walkedScore: f64 = 0;
 /** The score that `findInSource` found last. */
-export let askedScore: f64 = 0;
+export let sourceScore: f64 = 0;
 
 export abstract class Sources {
   @inline static count(): u32 {
@@ -164,20 +164,20 @@ function takeCell(): void {
  * Returns true if an input contains the current member, and sets `sourceScore`. Does not affect the
  * iteration.
  */
-export function askSource(index: u32): bool {
+export function findInSource(index: u32): bool {
   const entry = Sources.entry(index);
   if (entry == 0) return false;
   if (Entry.type(entry) == TYPE_SET) {
-    askedScore = 1;
+    sourceScore = 1;
     return hasMember(entry);
   }
   const value = Entry.value(entry);
   if (Entry.encoding(entry) == ENCODING_LISTPACK) {
     const at = findPacked(value, Member.ptr(), Member.length());
-    if (at != 0) askedScore = packedScore(at);
+    if (at != 0) sourceScore = packedScore(at);
     return at != 0;
   }
   const item = findHashed(value, Member.hash(), Member.ptr(), Member.length());
-  if (item != 0) askedScore = Item.score(item);
+  if (item != 0) sourceScore = Item.score(item);
   return item != 0;
 }

@@ -79,7 +79,7 @@ async function costsOf({ command, start }: Subject, keys: number): Promise<Costs
     const background = await saveInBackground(server, keys);
     await server.stop("SIGKILL");
     const loading = await load(scope, command, server.dir);
-    const asked = await loadWhileAsked(scope, command, server.dir);
+    const asked = await loadWhileProbed(scope, command, server.dir);
     return { saveSeconds, fileBytes, ...loading, ...asked, ...background };
   } finally {
     await scope.close();
@@ -178,7 +178,7 @@ async function load(
 /**
  * Loads the file while a client sends PING. This is a separate run because the client slows the load down.
  */
-async function loadWhileAsked(
+async function loadWhileProbed(
   scope: Scope,
   command: readonly string[],
   dir: string,

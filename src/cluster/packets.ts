@@ -86,7 +86,7 @@ function dispatch(
       return handleHeartbeat(step, link, sender, header, body);
     case "unknown":
       return;
-    case "interestAsked":
+    case "interestRequest":
     case "interestReply":
     case "interestAdded":
     case "interestAck":
@@ -134,7 +134,7 @@ function handleModuleMessage(
   if (!isOurs(message)) return;
   const text = byteText(message.payload);
   switch (message.kind) {
-    case KINDS.ask:
+    case KINDS.statusRequest:
       return handleStatusRequest(step, sender, text);
     case KINDS.statusReply:
       return handleStatusReply(step, sender, text);

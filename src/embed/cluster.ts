@@ -198,8 +198,8 @@ export class Cluster {
   /** Copies the function libraries of the first running master to a new master. */
   async #bringFunctions(to: Member): Promise<void> {
     const from = this.members.find(({ node, handle }) => node.isRunning && handle.role === "master")!;
-    const asked = ({ node }: Member) => ({ ask: (...request: readonly Part[]) => ask(node, ...request) });
-    await copyFunctions(asked(from), asked(to), (why) => {
+    const clientOf = ({ node }: Member) => ({ ask: (...request: readonly Part[]) => ask(node, ...request) });
+    await copyFunctions(clientOf(from), clientOf(to), (why) => {
       throw new Error(why);
     });
   }

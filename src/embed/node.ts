@@ -193,7 +193,7 @@ export class EmbeddedNode {
     const { node } = this;
     let problem: string | undefined;
     const ask = (): void =>
-      node.shutdown.ask({ save: mustSave || undefined, now: false, force: false }, (refusal) => {
+      node.shutdown.request({ save: mustSave || undefined, now: false, force: false }, (refusal) => {
         if (refusal === undefined) return;
         problem = this.#loss;
         if (!mustSave) node.stop();

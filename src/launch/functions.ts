@@ -3,7 +3,7 @@
 import type { Part } from "../resp/encode.ts";
 import type { ReplyValue } from "../resp/reply-reader.ts";
 
-interface Asked {
+interface NodeClient {
   ask(...request: readonly Part[]): Promise<ReplyValue>;
 }
 
@@ -12,7 +12,7 @@ interface Library {
   readonly code: string;
 }
 
-async function librariesOf(node: Asked): Promise<readonly Library[]> {
+async function librariesOf(node: NodeClient): Promise<readonly Library[]> {
   const libraries = (await node.ask("FUNCTION", "LIST", "WITHCODE")) as readonly (readonly ReplyValue[])[];
   return libraries.map((library) => {
     const field = (name: string): string => String(library[library.indexOf(name) + 1]);
@@ -26,8 +26,8 @@ async function librariesOf(node: Asked): Promise<readonly Library[]> {
  * @param existing what to do with a library that the target already has under the same name
  */
 export async function copyFunctions(
-  from: Asked,
-  to: Asked,
+  from: NodeClient,
+  to: NodeClient,
   leaveOut: (why: string) => void,
   existing: "replace" | "keep" = "replace",
 ): Promise<void> {

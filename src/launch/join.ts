@@ -242,10 +242,10 @@ async function agreement(
 async function agreed(links: readonly CommandLink[], ids: ReadonlySet<string>): Promise<Agreement | string> {
   let first: NodeView | undefined;
   for (let at = 0; at < links.length; at = 2 * at + 1) {
-    const asked = links.slice(at, 2 * at + 1);
-    const looks = await Promise.all(asked.map(lookUnlessLoading));
+    const batch = links.slice(at, 2 * at + 1);
+    const looks = await Promise.all(batch.map(lookUnlessLoading));
     for (const [i, found] of looks.entries()) {
-      if (found === undefined) return `port ${asked[i]!.target.port} is loading its dataset`;
+      if (found === undefined) return `port ${batch[i]!.target.port} is loading its dataset`;
       first ??= found.view;
       const problem = checkNodeReady(found, first, ids);
       if (problem !== undefined) return problem;

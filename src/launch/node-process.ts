@@ -126,7 +126,7 @@ function endWithSignals(node: Node, removePidFile: () => void): void {
     }
     if (!isUnderWay) signalledAtMs = nowMs();
     node.log.write("warning", `Received ${signal} scheduling shutdown...`);
-    node.shutdown.ask(signalRequest(node, signal), () => {});
+    node.shutdown.request(signalRequest(node, signal), () => {});
   };
   // Run in the node's fault domain, like a client's SHUTDOWN, so that the temporary file of an aborted save
   // is removed with the domain.

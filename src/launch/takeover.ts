@@ -35,7 +35,7 @@ async function isTakenOver(
   untilMs: number,
 ): Promise<boolean> {
   while (nowMs() < untilMs) {
-    const views = await Promise.all(others().map((target) => asked(target, viewOf)));
+    const views = await Promise.all(others().map((target) => tryQuery(target, viewOf)));
     if (views.length === 0) return true;
     const received = views.filter((view) => view !== undefined);
     if (received.length > 0 && !received.some((view) => awaitsTakeover(view, port))) return true;
@@ -45,10 +45,10 @@ async function isTakenOver(
 }
 
 async function forceTakeover(port: number, others: readonly LinkTarget[]): Promise<void> {
-  const offsets = await Promise.all(others.map((target) => asked(target, (link) => offsetOf(link, port))));
+  const offsets = await Promise.all(others.map((target) => tryQuery(target, (link) => offsetOf(link, port))));
   const most = Math.max(...offsets.map((offset) => offset ?? -1));
   const chosen = others[offsets.indexOf(most)];
-  if (chosen !== undefined) await asked(chosen, (link) => link.ask("CLUSTER", "FAILOVER", "TAKEOVER"));
+  if (chosen !== undefined) await tryQuery(chosen, (link) => link.ask("CLUSTER", "FAILOVER", "TAKEOVER"));
 }
 
 /** Returns a node's replication offset if it is a replica of the node on `port`, otherwise undefined. */
@@ -62,7 +62,10 @@ async function offsetOf(link: CommandLink, port: number): Promise<number | undef
 const viewOf = async (link: CommandLink): Promise<NodeView> => parseView(await link.text("CLUSTER", "NODES"));
 
 /** Runs a query on a new connection to a node. Returns undefined on any error. */
-async function asked<T>(target: LinkTarget, ask: (link: CommandLink) => Promise<T>): Promise<T | undefined> {
+async function tryQuery<T>(
+  target: LinkTarget,
+  ask: (link: CommandLink) => Promise<T>,
+): Promise<T | undefined> {
   let link: CommandLink | undefined;
   try {
     link = await CommandLink.open(target, REPLY_TIMEOUT_MS);

@@ -35,7 +35,7 @@ export type ImportEvent =
    */
   | { readonly type: "answered"; readonly refusal: string | undefined }
   /** OUTCOME: the source asks for the result. If the slots have not been taken yet, the import is aborted. */
-  | { readonly type: "asked" }
+  | { readonly type: "outcomeRequested" }
   /** An operator cancelled the migration. */
   | { readonly type: "cancelled" }
   /**
@@ -130,7 +130,7 @@ export class SlotImport {
         return this.#goOnWaiting(nowMs);
       case "answered":
         return this.#onTakeResult(event.refusal);
-      case "asked":
+      case "outcomeRequested":
         return this.#drop("the source aborted the migration");
       case "cancelled":
         this.#refuse("ERR the migration was cancelled on the target");

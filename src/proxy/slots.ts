@@ -31,7 +31,7 @@ export interface SlotOwners {
  * is malformed.
  * @param queriedHost the host of the queried node, which omits its own address if it does not know it
  */
-export function readSlots(reply: ReplyValue, asked: string): readonly SlotOwners[] {
+export function readSlots(reply: ReplyValue, queriedHost: string): readonly SlotOwners[] {
   return listOf(reply).map((range) => {
     const [first, last, ...nodes] = listOf(range);
     return {
@@ -39,7 +39,7 @@ export function readSlots(reply: ReplyValue, asked: string): readonly SlotOwners
       last: slotNumber(last),
       nodes: nodes.map((node) => {
         const [host, port] = listOf(node);
-        return { host: typeof host === "string" && host !== "" ? host : asked, port: Number(port) };
+        return { host: typeof host === "string" && host !== "" ? host : queriedHost, port: Number(port) };
       }),
     };
   });

@@ -14,7 +14,7 @@ import type { ReplicaEffect, ReplicaEvent, ReplicaSurroundings } from "./replica
 type Phase =
   | { readonly name: "idle" }
   | { readonly name: "waiting"; readonly retryAtMs: number }
-  | { readonly name: "connecting" | "greeting" | "asking" }
+  | { readonly name: "connecting" | "greeting" | "psync" }
   /**
    * `switchesMaster`: after the load, connect to the new master instead of going online with the sender of
    * the RDB.
@@ -249,7 +249,7 @@ export class ReplicaMachine {
     const phase = this.#phase;
     if (phase.name === "greeting") this.#greeted(line);
     else if (phase.name === "introducing") this.#introduced(phase.awaited, line);
-    else if (phase.name === "asking") this.#onPsyncReply(line);
+    else if (phase.name === "psync") this.#onPsyncReply(line);
   }
 
   #greeted(line: string): void {
@@ -280,7 +280,7 @@ export class ReplicaMachine {
       this.#log("notice", `(Non critical) Master does not understand ${asked}: ${line}`);
     }
     if (awaited.length > 0) return;
-    this.#phase = { name: "asking" };
+    this.#phase = { name: "psync" };
     const { replId, offset, isFailingOver } = this.around;
     const asksFor = replId === undefined ? ["?", -1] : [replId, offset + 1];
     this.#send("PSYNC", ...asksFor, ...(isFailingOver ? ["FAILOVER"] : []));

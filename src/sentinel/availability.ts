@@ -1,7 +1,7 @@
 // Sentinel failure detection. An instance is SDOWN (subjectively down) when this sentinel considers it down.
 // A master is ODOWN (objectively down) when a quorum of sentinels considers it down, which triggers a
 // failover.
-import { dropCommands, dropHellos, askInfo } from "./connections.ts";
+import { dropCommands, dropHellos, requestInfo } from "./connections.ts";
 import { type Instance, type Master, masterOf } from "./instance.ts";
 import type { StepContext } from "./turn.ts";
 
@@ -28,7 +28,7 @@ export function checkDown(step: StepContext, instance: Instance): void {
   // The replicas' offsets are final now. Refresh them, because a failover may soon need them to select a
   // replica.
   if (isDown && instance.kind === "master")
-    for (const replica of instance.replicas.values()) askInfo(step, replica);
+    for (const replica of instance.replicas.values()) requestInfo(step, replica);
 }
 
 function seemsDown({ nowMs, state }: StepContext, instance: Instance): boolean {

@@ -90,7 +90,7 @@ function commandOf(instance: Instance, command: string): string {
 }
 
 /** Sends a request on the command connection, after applying `rename-command`. */
-export function ask(
+export function sendCommand(
   step: StepContext,
   instance: Instance,
   [command = "", ...words]: readonly string[],
@@ -120,7 +120,7 @@ export function dropCommands({ state, effects }: StepContext, link: Link, isClos
   if (!isClosed) effects.push({ type: "disconnect", channel: link.commands });
   link.commands = undefined;
   link.localIp = "";
-  for (const awaited of link.awaited) if (awaited.type === "state") awaited.peer.isAsked = false;
+  for (const awaited of link.awaited) if (awaited.type === "state") awaited.peer.hasPendingQuery = false;
   link.awaited = [];
 }
 
@@ -149,14 +149,14 @@ export function release(step: StepContext, instance: Instance): void {
 
 function sendPing(step: StepContext, instance: Instance): void {
   const { link } = instance;
-  ask(step, instance, ["PING"], { type: "ping", instance });
+  sendCommand(step, instance, ["PING"], { type: "ping", instance });
   link.pingSentAtMs = step.nowMs;
   if (link.waitsSinceMs === 0) link.waitsSinceMs = step.nowMs;
 }
 
-export function askInfo(step: StepContext, instance: Server): void {
+export function requestInfo(step: StepContext, instance: Server): void {
   if (instance.link.awaited.some(({ type }) => type === "info")) return;
-  ask(step, instance, ["INFO"], { type: "info", instance });
+  sendCommand(step, instance, ["INFO"], { type: "info", instance });
 }
 
 /**
@@ -183,7 +183,7 @@ export function sendHello(step: StepContext, instance: Instance): void {
     address.port,
     master.configEpoch,
   ];
-  ask(step, instance, ["PUBLISH", HELLO_CHANNEL, hello.join()], { type: "hello", instance });
+  sendCommand(step, instance, ["PUBLISH", HELLO_CHANNEL, hello.join()], { type: "hello", instance });
   instance.helloSentAtMs = nowMs;
 }
 
@@ -203,7 +203,7 @@ export function sendPeriodically(step: StepContext, instance: Instance): void {
   if (link.commands === undefined || link.awaited.length >= MOST_AWAITED * link.owners.size) return;
   const { publishPeriod, pingPeriod } = state.timings;
   if (instance.kind !== "sentinel" && nowMs - instance.infoAtMs > infoPeriod(step, instance))
-    askInfo(step, instance);
+    requestInfo(step, instance);
   const period = Math.min(pingPeriod, masterOf(instance).settings.downAfterMs);
   if (nowMs - link.lastPingReplyAtMs > period && nowMs - link.pingSentAtMs > period / 2)
     sendPing(step, instance);

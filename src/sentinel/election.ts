@@ -1,7 +1,7 @@
 // Elects the sentinel that leads a failover. Each sentinel has one vote per epoch and master, and saves that
 // vote to disk before revealing it. A candidate needs votes from a majority of all known sentinels, and at
 // least the master's quorum, so an epoch has at most one leader.
-import { ask } from "./connections.ts";
+import { sendCommand } from "./connections.ts";
 import type { Master, Peer } from "./instance.ts";
 import { isConnected } from "./link.ts";
 import { numberOf } from "./number.ts";
@@ -15,7 +15,7 @@ const DESYNC_MS = 1000;
 /** Shorter period for querying the other sentinels while a master is SDOWN but not yet ODOWN. */
 const CLOSE_ASK_MS = 100;
 /** How long the shorter period applies after the master became SDOWN. */
-const CLOSE_ASKING_MS = 2000;
+const FAST_ASK_WINDOW_MS = 2000;
 /** Another sentinel's reply expires after this many ask periods. */
 const REPLY_EXPIRY_PERIODS = 5;
 
@@ -114,7 +114,7 @@ const hasVoted = ({ votedFor, voteEpoch }: Peer, epoch: number): boolean =>
 export function askPeers(step: StepContext, master: Master, isUrgent = false): void {
   const { state, nowMs } = step;
   const { askPeriod } = state.timings;
-  const isUndecided = !master.isObjectivelyDown && nowMs - master.downSinceMs < CLOSE_ASKING_MS;
+  const isUndecided = !master.isObjectivelyDown && nowMs - master.downSinceMs < FAST_ASK_WINDOW_MS;
   for (const peer of master.sentinels.values()) {
     const replyAgeMs = nowMs - peer.lastReplyAtMs;
     if (replyAgeMs > askPeriod * REPLY_EXPIRY_PERIODS) {
@@ -123,11 +123,11 @@ export function askPeers(step: StepContext, master: Master, isUrgent = false): v
     }
     if (!master.isDown || !isConnected(peer)) continue;
     const period = isUndecided && !peer.reportsMasterDown ? Math.min(CLOSE_ASK_MS, askPeriod) : askPeriod;
-    if (!isUrgent && (peer.isAsked || replyAgeMs < period)) continue;
+    if (!isUrgent && (peer.hasPendingQuery || replyAgeMs < period)) continue;
     const candidate = master.failover.phase === "none" ? "*" : state.id;
     const address = [state.announced(master.address), String(master.address.port)];
     const request = ["SENTINEL", "is-master-down-by-addr", ...address, String(state.currentEpoch), candidate];
-    ask(step, peer, request, { type: "state", peer });
-    peer.isAsked = true;
+    sendCommand(step, peer, request, { type: "state", peer });
+    peer.hasPendingQuery = true;
   }
 }

@@ -1,7 +1,7 @@
 // Runs a Sentinel failover: elect a leader, promote a replica, reconfigure the other replicas to replicate
 // from it, and finally switch the master's address. Each phase starts as soon as the previous one is
 // confirmed.
-import { ask, askInfo, sendHellos } from "./connections.ts";
+import { sendCommand, requestInfo, sendHellos } from "./connections.ts";
 import { askPeers, canElect, countVotes } from "./election.ts";
 import type { Address, Master, Peer, Replica, Server } from "./instance.ts";
 import { isConnected } from "./link.ts";
@@ -127,7 +127,7 @@ function promote(step: StepContext, master: Master, failover: In<"promoting">): 
     sendReplicaOf(step, replica, undefined);
     step.emitInstanceEvent("notice", "+failover-state-wait-promotion", replica);
     master.failover = { ...failover, isRequestSent: true, sinceMs: nowMs };
-    return ask(step, replica, ["INFO"], { type: "info", instance: replica });
+    return sendCommand(step, replica, ["INFO"], { type: "info", instance: replica });
   }
   if (nowMs - sinceMs > master.settings.failoverTimeoutMs)
     abort(step, master, "-failover-abort-slave-timeout");
@@ -180,7 +180,7 @@ function reconfigure(
     // (info.ts).
     if (
       replica.reconfiguration !== "asked" ||
-      nowMs - replica.askedAtMs <= state.timings.replicaReconfTimeout
+      nowMs - replica.reconfigSentAtMs <= state.timings.replicaReconfTimeout
     )
       continue;
     step.emitInstanceEvent("notice", "-slave-reconf-sent-timeout", replica);
@@ -210,9 +210,9 @@ function reconfigure(
 function reconfigureReplica(step: StepContext, replica: Replica, promoted: Replica, event: string): void {
   sendReplicaOf(step, replica, promoted.address);
   replica.reconfiguration = "asked";
-  replica.askedAtMs = step.nowMs;
+  replica.reconfigSentAtMs = step.nowMs;
   step.emitInstanceEvent("notice", event, replica);
-  askInfo(step, replica);
+  requestInfo(step, replica);
 }
 
 /**
@@ -257,5 +257,5 @@ export function sendReplicaOf(step: StepContext, server: Server, master: Address
     ["CLIENT", "KILL", "TYPE", "pubsub"],
     ["EXEC"],
   ])
-    ask(step, server, request);
+    sendCommand(step, server, request);
 }

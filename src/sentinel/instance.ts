@@ -101,7 +101,7 @@ export interface Replica extends WatchedServer {
   readonly master: Master;
   /** Progress of switching this replica to the promoted replica during a failover. */
   reconfiguration: "not asked" | "asked" | "synchronising" | "done";
-  askedAtMs: number;
+  reconfigSentAtMs: number;
 }
 
 /** Another sentinel. There is one Peer for each master that both sentinels monitor. */
@@ -116,7 +116,7 @@ export interface Peer extends Watched {
   /** Time of the last reply to IS-MASTER-DOWN-BY-ADDR. */
   lastReplyAtMs: number;
   /** True while an IS-MASTER-DOWN-BY-ADDR request is pending. */
-  isAsked: boolean;
+  hasPendingQuery: boolean;
   /** Time of the last hello from this peer. */
   lastHelloAtMs: number;
 }
@@ -220,7 +220,7 @@ export function createReplica(
     kind: "replica",
     master,
     reconfiguration: "not asked",
-    askedAtMs: 0,
+    reconfigSentAtMs: 0,
   };
 }
 
@@ -234,7 +234,7 @@ export function createPeer(master: Master, id: string, address: Address, link: L
     votedFor: undefined,
     voteEpoch: 0,
     lastReplyAtMs: nowMs,
-    isAsked: false,
+    hasPendingQuery: false,
     lastHelloAtMs: nowMs,
   };
 }

@@ -54,7 +54,7 @@ export class SentinelMachine {
   }
 
   /** Runs a client's request as one step. Returns the request's result and the effects to execute. */
-  ask<Answer>(
+  runRequest<Answer>(
     decide: (step: StepContext) => Answer,
     nowMs: number,
   ): { readonly answer: Answer; readonly effects: readonly SentinelEffect[] } {

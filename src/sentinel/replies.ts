@@ -2,7 +2,7 @@
 // hello channel.
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import { ReplyError } from "../resp/errors.ts";
-import { ask, dropHellos, HELLO_CHANNEL } from "./connections.ts";
+import { sendCommand, dropHellos, HELLO_CHANNEL } from "./connections.ts";
 import { handleHello } from "./hello.ts";
 import { handleInfo } from "./info.ts";
 import type { Instance, Peer } from "./instance.ts";
@@ -58,14 +58,14 @@ function handlePingReply(step: StepContext, instance: Instance, text: string): v
     instance.isDown &&
     !instance.isScriptKilled
   ) {
-    ask(step, instance, ["SCRIPT", "KILL"]);
+    sendCommand(step, instance, ["SCRIPT", "KILL"]);
     instance.isScriptKilled = true;
   }
 }
 
 /** Handles a reply to IS-MASTER-DOWN-BY-ADDR: `[1 if the master is down, voted leader or *, vote epoch]`. */
 function handleMasterStateReply(step: StepContext, peer: Peer, value: ReplyValue): void {
-  peer.isAsked = false;
+  peer.hasPendingQuery = false;
   if (!Array.isArray(value)) return;
   const [isDown, leader, epoch] = value as readonly ReplyValue[];
   if (value.length !== 3 || typeof leader !== "string" || typeof epoch !== "number") return;

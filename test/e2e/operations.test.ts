@@ -28,7 +28,11 @@ test("a plan that cannot be confirmed exits with 1 and names --yes", async () =>
     const child = spawn(scope, [process.execPath, MAIN, ...words, "--port", first], { stdin: "" });
     expect(await child.exited).toMatchObject({ code: 1, output: expect.stringContaining("--yes") });
   }
-  expect([cluster.slotCounts, cluster.asked("MEET"), cluster.asked("FORGET")]).toEqual([before, [], []]);
+  expect([cluster.slotCounts, cluster.requestsOf("MEET"), cluster.requestsOf("FORGET")]).toEqual([
+    before,
+    [],
+    [],
+  ]);
 });
 
 describe("add-node", () => {
@@ -36,7 +40,7 @@ describe("add-node", () => {
     const cluster = await FakeCluster.start(scope, 3);
     const child = begin(cluster, "add-node", cluster.ports[3]!);
     await child.waitForOutput("(yes/no) ");
-    expect(cluster.asked("MEET")).toEqual([]);
+    expect(cluster.requestsOf("MEET")).toEqual([]);
     child.writeInput("yes\n");
     const { code, output } = await child.exited;
     expect(code, output).toBe(0);
@@ -58,7 +62,7 @@ describe("add-node", () => {
       code: 0,
       output: expect.stringContaining("4,096"),
     });
-    expect(cluster.asked("MEET")).toEqual([]);
+    expect(cluster.requestsOf("MEET")).toEqual([]);
     expect(cluster.jobs).toEqual([]);
   });
 
@@ -74,7 +78,7 @@ describe("add-node", () => {
     expect((await run(cluster, "add-node", second, "--by", "keys")).output).toContain("has its share.");
     const refused = await run(cluster, "add-node", second, "--replica-of", first, "--yes");
     expect(refused).toMatchObject({ code: 1, output: expect.stringContaining(`--weight ${second}=0`) });
-    expect(cluster.asked("REPLICATE")).toEqual([]);
+    expect(cluster.requestsOf("REPLICATE")).toEqual([]);
   });
 
   test("a redis-server is sent to redis-cli", async () => {
@@ -94,7 +98,7 @@ test("a master that is drained gives each of the others as much, and is forgotte
   const { code, output } = await run(cluster, "drain", cluster.ports[1]!, "--yes");
   expect(code, output).toBe(0);
   expect(cluster.slotCounts.toSorted()).toEqual([0, 0, 5461, 5461, 5462]);
-  expect(cluster.asked("FORGET").length).toBe(3);
+  expect(cluster.requestsOf("FORGET").length).toBe(3);
 });
 
 describe("rebalance", () => {

@@ -320,7 +320,7 @@ test("a copy that breaks off, or is damaged, costs a replica nothing of what it 
   const replica = await server.connect();
   await replica.ok("SET", "old", "o");
   await replica.ok("REPLICAOF", "127.0.0.1", master.port);
-  await eventually(() => master.asked.length >= 2, 10_000, "the replica comes again");
+  await eventually(() => master.psyncRequests.length >= 2, 10_000, "the replica comes again");
   expect(await replica.ask("GET", "old")).toBe("o");
   hasLooked.resolve();
   await eventually(async () => (await replica.ask("GET", "k")) === "v", 10_000, "the third copy is taken");
@@ -328,7 +328,7 @@ test("a copy that breaks off, or is damaged, costs a replica nothing of what it 
   // Only whole commands count.
   const offset = 100 + "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n".length;
   expect((await replicationInfo(replica)).get("slave_repl_offset")).toBe(String(offset));
-  expect(master.asked.slice(1).map((line) => line.split(" ")[1] === id)).toEqual([false, false]);
+  expect(master.psyncRequests.slice(1).map((line) => line.split(" ")[1] === id)).toEqual([false, false]);
   await replica.ask("REPLICAOF", "NO", "ONE");
   expect((await replicationInfo(replica)).get("master_replid2")).toBe(id);
 }, 120_000);

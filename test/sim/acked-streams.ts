@@ -298,7 +298,7 @@ export class AckedStreams extends Replication {
     else if (master === undefined || !this.net.reach(node, master) || data.source?.link.isOpen === false)
       this.unlink(node);
     if (master !== undefined && data.source === undefined && this.net.reach(node, master))
-      this.#ask(node, master);
+      this.#sendPsync(node, master);
     const masterLinkUp = node.fullSync === "complete";
     if (masterLinkUp) node.masterSeenAtMs = this.sim.nowMs;
     const { masterSeenAtMs } = node;
@@ -342,7 +342,7 @@ export class AckedStreams extends Replication {
   }
 
   /** Sends PSYNC to the master. */
-  #ask(node: SimNode, master: SimNode): void {
+  #sendPsync(node: SimNode, master: SimNode): void {
     const data = this.#of(node);
     const { session } = data;
     const member = { id: node.id, session };

@@ -45,7 +45,7 @@ export class SimClient {
     let asking = false;
     let last = "";
     for (let n = 0; n < MAX_REDIRECTIONS; n++) {
-      const answer: Done | Verdict | undefined = yield* this.#ask(node, job, asking);
+      const answer: Done | Verdict | undefined = yield* this.#send(node, job, asking);
       if (answer === undefined) {
         this.#owners.delete(job.slot);
         this.failures.push(`no answer from ${node.name}`);
@@ -80,7 +80,7 @@ export class SimClient {
    * Sends the request to one node. If the node postpones it (writes are paused, or a key or the slot is being
    * transferred), the request waits and is routed again.
    */
-  *#ask(node: SimNode, job: Job, asking: boolean): Script<Done | Verdict | undefined> {
+  *#send(node: SimNode, job: Job, asking: boolean): Script<Done | Verdict | undefined> {
     for (;;) {
       const answer = yield* call(this.world, node, () => this.#handle(node, job, asking));
       if (answer !== "postponed") return answer;

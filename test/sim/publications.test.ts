@@ -79,7 +79,7 @@ describe("a publishing node", () => {
     const world = new World({ seed: 3, masters: 5, compact: true });
     for (let n = 0; n < 10; n++) publish(world, "m0", "news", String(n));
     world.run(100);
-    expect(world.node("m0").machine.state.sent.has("interestAsked")).toBe(false);
+    expect(world.node("m0").machine.state.sent.has("interestRequest")).toBe(false);
     expect(world.node("m1").listener.vainCount).toBe(10);
   });
 });

@@ -2,7 +2,7 @@
 import type { RouteRequest } from "../../src/cluster/route.ts";
 import type { SimNode } from "./sim-node.ts";
 
-export interface Asked {
+export interface RequestOptions {
   readonly keys?: readonly string[];
   readonly asking?: boolean;
   readonly migrate?: boolean;
@@ -12,8 +12,8 @@ export interface Asked {
  * Returns a write request for keys of one slot. Without `keys`, the request is for a single key that exists
  * on the node.
  */
-export function plainRequest(node: SimNode, slot: number, asked: Asked = {}): RouteRequest {
-  const { keys, asking = false, migrate = false } = asked;
+export function plainRequest(node: SimNode, slot: number, options: RequestOptions = {}): RouteRequest {
+  const { keys, asking = false, migrate = false } = options;
   return {
     slot,
     crossSlot: false,

@@ -64,7 +64,7 @@ export class FakeCluster {
   }
 
   /** Returns the requests with the given subcommand, from all nodes. */
-  asked(name: string): readonly string[][] {
+  requestsOf(name: string): readonly string[][] {
     return this.#nodes.flatMap(({ target }) => target.words.filter((words) => words[1] === name));
   }
 

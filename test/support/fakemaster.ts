@@ -7,7 +7,7 @@ import type { Scope } from "./cleanup.ts";
 export interface FakeMaster {
   readonly port: number;
   /** The PSYNC requests received so far, one string each. */
-  readonly asked: string[];
+  readonly psyncRequests: string[];
 }
 
 /**
@@ -20,7 +20,7 @@ export async function startFakeMaster(
   afterPsync: (socket: Socket, attempt: number) => void,
   instead: (socket: Socket, words: readonly string[]) => boolean = () => false,
 ): Promise<FakeMaster> {
-  const asked: string[] = [];
+  const psyncRequests: string[] = [];
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket);
@@ -37,7 +37,7 @@ export async function startFakeMaster(
         if (name !== "PSYNC" && instead(socket, words)) continue;
         if (name === "PING") socket.write("+PONG\r\n");
         else if (name === "REPLCONF" && words[1]?.toUpperCase() !== "ACK") socket.write("+OK\r\n");
-        else if (name === "PSYNC") afterPsync(socket, asked.push(words.join(" ")) - 1);
+        else if (name === "PSYNC") afterPsync(socket, psyncRequests.push(words.join(" ")) - 1);
       }
     });
   });
@@ -46,5 +46,5 @@ export async function startFakeMaster(
     for (const socket of sockets) socket.destroy();
     server.close();
   });
-  return { port: (server.address() as AddressInfo).port, asked };
+  return { port: (server.address() as AddressInfo).port, psyncRequests };
 }

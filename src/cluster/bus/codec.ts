@@ -121,7 +121,7 @@ function writeBody(bytes: Uint8Array, view: DataView, body: Body): void {
     case "mfStart":
     case "unknown":
       return;
-    case "interestAsked":
+    case "interestRequest":
     case "interestReply":
     case "interestAdded":
     case "interestAck":

@@ -87,7 +87,7 @@ export interface Extensions {
 /** Messages with which slotmesh nodes exchange their Pub/Sub subscriptions (see pubsub.ts). */
 export type InterestBody =
   /** Requests the peer's subscriptions. `askedAtMs` is the requester's time, and the reply echoes it. */
-  | { readonly type: "interestAsked"; readonly askedAtMs: number }
+  | { readonly type: "interestRequest"; readonly askedAtMs: number }
   | { readonly type: "interestReply"; readonly askedAtMs: number; readonly interest: Interest }
   /** Adds one subscription to the last reply. */
   | { readonly type: "interestAdded"; readonly number: number; readonly mark: Mark }

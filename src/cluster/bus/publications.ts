@@ -21,7 +21,7 @@ import type { StepContext } from "../turn.ts";
 /** How long the publisher may use a summary, counted from its request. */
 const LEASE_MS = 1000;
 /** While publishing continues, the lease is renewed at this interval, before it expires. */
-const ASK_AGAIN_MS = LEASE_MS / 2;
+const RENEW_MS = LEASE_MS / 2;
 /**
  * Lease duration on the subscriber's side, in ticks. It must outlast LEASE_MS even if the first tick comes
  * immediately.
@@ -77,10 +77,10 @@ export function publish(step: StepContext, { shard, channel, payload }: Publicat
     if (link === undefined || (shard && state.mastersSeat(node) !== seat)) continue;
     const wanted = (link.wanted ??= { askedAtMs: 0, bytes: 0, answer: undefined });
     wanted.bytes += PUBLICATION_BYTES + payload.length;
-    if (wanted.bytes >= ASK_BYTES && !isWithin(ASK_AGAIN_MS, wanted.askedAtMs, nowMs)) {
+    if (wanted.bytes >= ASK_BYTES && !isWithin(RENEW_MS, wanted.askedAtMs, nowMs)) {
       wanted.askedAtMs = nowMs;
       wanted.bytes = 0;
-      step.send(link.id, { type: "interestAsked", askedAtMs: nowMs });
+      step.send(link.id, { type: "interestRequest", askedAtMs: nowMs });
     }
     const { answer } = wanted;
     if (answer !== undefined && isWithin(LEASE_MS, answer.askedAtMs, nowMs)) {
@@ -146,7 +146,7 @@ function noteKnown(step: StepContext): void {
 
 export function handleInterest(step: StepContext, link: Link, body: InterestBody): void {
   switch (body.type) {
-    case "interestAsked":
+    case "interestRequest":
       return advertiseInterest(step, link, body.askedAtMs);
     case "interestReply":
       if (link.wanted !== undefined) link.wanted.answer = body;

@@ -57,7 +57,7 @@ const USABLE_FRACTION = 0.75;
  * Fraction of a reservation's lifetime after which missing votes are presumed lost and another epoch is
  * requested. The first epoch to be granted is used.
  */
-const ASKED_AGAIN_AFTER = 0.5;
+const RETRY_FRACTION = 0.5;
 
 const WAITING = refuse("The masters have not voted yet");
 
@@ -108,7 +108,7 @@ export function reserveEpoch(step: StepContext, moved: readonly number[], from: 
     if (source !== undefined) noteTaker(step, source, myself.id, epoch);
   }
   const isGranted = votes.size >= votesNeeded(step) || !canBeElected(step);
-  const againAtMs = nowMs + limitMs * ASKED_AGAIN_AFTER;
+  const againAtMs = nowMs + limitMs * RETRY_FRACTION;
   const denials = new Set<NodeId>();
   reservations.set(epoch, { slots, from, votes, denials, askedAtMs: nowMs, againAtMs, isGranted });
   if (isGranted) return { status: String(epoch) };

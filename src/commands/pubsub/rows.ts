@@ -14,7 +14,7 @@ const publishing = {
   flags: ["pubsub", "loading", "stale", "fast", "may_replicate"],
 } as const satisfies Partial<Command>;
 
-const asking = { flags: ["pubsub", "loading", "stale"] } as const satisfies Partial<Command>;
+const introspection = { flags: ["pubsub", "loading", "stale"] } as const satisfies Partial<Command>;
 
 const pubsubRow: Command = {
   name: "pubsub",
@@ -25,7 +25,7 @@ const pubsubRow: Command = {
   summary: "Groups the subcommands that inspect Pub/Sub subscriptions.",
   subcommands: [
     {
-      ...asking,
+      ...introspection,
       name: "channels",
       arity: -2,
       since: "2.8.0",
@@ -46,7 +46,7 @@ const pubsubRow: Command = {
       run: pubsub.help,
     },
     {
-      ...asking,
+      ...introspection,
       name: "numpat",
       arity: 2,
       since: "2.8.0",
@@ -55,7 +55,7 @@ const pubsubRow: Command = {
       run: pubsub.numpat,
     },
     {
-      ...asking,
+      ...introspection,
       name: "numsub",
       arity: -2,
       since: "2.8.0",
@@ -65,7 +65,7 @@ const pubsubRow: Command = {
       run: pubsub.numsub,
     },
     {
-      ...asking,
+      ...introspection,
       name: "shardchannels",
       arity: -2,
       since: "7.0.0",
@@ -76,7 +76,7 @@ const pubsubRow: Command = {
       run: pubsub.shardChannels,
     },
     {
-      ...asking,
+      ...introspection,
       name: "shardnumsub",
       arity: -2,
       since: "7.0.0",

@@ -11,7 +11,7 @@ import { beginSync } from "./limited-sync.ts";
 import { SyncJournal } from "./sync-journal.ts";
 
 /** Polling interval for an fsync that outlasted its blocking wait. */
-const ASK_EVERY_MS = 1;
+const POLL_INTERVAL_MS = 1;
 
 export class AppendFile implements Resource {
   /** Current size of the file. */
@@ -104,7 +104,7 @@ export class AppendFile implements Resource {
       let problem: Error | null = null;
       try {
         if (sync === undefined) syncData(file);
-        else if (!sync.wait(waitMs)) return void startTimeout(() => look(0), ASK_EVERY_MS);
+        else if (!sync.wait(waitMs)) return void startTimeout(() => look(0), POLL_INTERVAL_MS);
       } catch (error) {
         problem = error as Error;
       }

@@ -60,9 +60,9 @@ export function importsOf(world: World): Imports {
     emscripten_memcpy_js(to: number, from: number, length: number): void {
       new Uint8Array(world.instance().api.memory.buffer).copyWithin(to, from, from + length);
     },
-    emscripten_resize_heap(asked: number): number {
+    emscripten_resize_heap(requested: number): number {
       const { memory } = world.instance().api;
-      const wanted = asked >>> 0;
+      const wanted = requested >>> 0;
       const limit = world.limitBytes();
       if (wanted > limit) return refuse();
       const currentBytes = memory.buffer.byteLength;

@@ -35,7 +35,7 @@ export interface SentinelFace {
    * Runs `action` as one step of the state machine and executes its effects before returning. Afterwards,
    * `state.isSaved` is true if the changes are on disk.
    */
-  ask<Answer>(decide: (step: StepContext) => Answer): Answer;
+  runRequest<Answer>(decide: (step: StepContext) => Answer): Answer;
 }
 
 /** A command handler that also receives the sentinel. */
@@ -101,7 +101,9 @@ export function isMasterDown(sentinel: SentinelFace, args: Args, reply: Reply): 
   const epoch = Number(integerAt(args, 4));
   const word = args.latin1(5);
   const candidate = word === "*" ? undefined : word;
-  const view = sentinel.ask((step) => requests.viewOfMaster(step, args.latin1(2), port, epoch, candidate));
+  const view = sentinel.runRequest((step) =>
+    requests.viewOfMaster(step, args.latin1(2), port, epoch, candidate),
+  );
   const { isDown, leader = "*", epoch: voteEpoch } = requests.withoutUnsavedVote(sentinel.state, view);
   reply.array(3);
   reply.integer(isDown ? 1 : 0);
@@ -112,31 +114,33 @@ export function isMasterDown(sentinel: SentinelFace, args: Args, reply: Reply): 
 export function reset(sentinel: SentinelFace, args: Args, reply: Reply): void {
   const glob = new Glob(bytesOf(args.latin1(2)));
   const named = [...sentinel.state.masters.values()].filter(({ name }) => glob.matches(bytesOf(name)));
-  sentinel.ask((step) => requests.reset(step, named));
+  sentinel.runRequest((step) => requests.reset(step, named));
   reply.integer(named.length);
 }
 
 export function failover(sentinel: SentinelFace, args: Args, reply: Reply): void {
   const found = masterAt(sentinel, args);
-  sentinel.ask((step) => requests.failOver(step, found));
+  sentinel.runRequest((step) => requests.failOver(step, found));
   reply.ok();
 }
 
 export function monitor(sentinel: SentinelFace, args: Args, reply: Reply): void {
   const quorum = intAt(args, 5, new ReplyError("ERR Invalid quorum"));
   intAt(args, 4, new ReplyError("ERR Invalid port"));
-  sentinel.ask((step) => requests.monitor(step, args.latin1(2), args.latin1(3), args.latin1(4), quorum));
+  sentinel.runRequest((step) =>
+    requests.monitor(step, args.latin1(2), args.latin1(3), args.latin1(4), quorum),
+  );
   confirm(sentinel, reply);
 }
 
 export function remove(sentinel: SentinelFace, args: Args, reply: Reply): void {
   const found = masterAt(sentinel, args);
-  sentinel.ask((step) => requests.forget(step, found));
+  sentinel.runRequest((step) => requests.forget(step, found));
   confirm(sentinel, reply);
 }
 
 export function flushConfig(sentinel: SentinelFace, _args: Args, reply: Reply): void {
-  sentinel.ask((step) => step.save());
+  sentinel.runRequest((step) => step.save());
   confirm(sentinel, reply);
 }
 
@@ -168,7 +172,7 @@ export function set(sentinel: SentinelFace, args: Args, reply: Reply, ctx: Conte
     const values = Array.from({ length: count }, (_, i) => args.latin1(at + 1 + i));
     if (option.type === "credential") ctx.redact(at + 1);
     if (option.type === "script") checkScript(sentinel, option.name, values[0]!);
-    const wrong = sentinel.ask((step) => requests.changeMaster(step, found, option, typed, values));
+    const wrong = sentinel.runRequest((step) => requests.changeMaster(step, found, option, typed, values));
     if (wrong !== undefined)
       throw new ReplyError(`ERR Invalid argument '${values[wrong]}' for SENTINEL SET '${typed}'`);
     at += 1 + count;
@@ -203,7 +207,7 @@ function configSet(sentinel: SentinelFace, args: Args, reply: Reply, ctx: Contex
   const [typed, value] = [args.latin1(3), args.latin1(4)];
   const name = lowerAscii(typed);
   if (name === "sentinel-pass") ctx.redact(4);
-  const isSet = sentinel.ask((step) => requests.changeOwn(step, name, value));
+  const isSet = sentinel.runRequest((step) => requests.changeOwn(step, name, value));
   if (isSet === undefined) throw new ReplyError(`ERR Invalid argument '${typed}' to SENTINEL CONFIG SET`);
   if (!isSet) throw new ReplyError(`ERR Invalid value '${value}' to SENTINEL CONFIG SET '${typed}'`);
   confirm(sentinel, reply);
@@ -332,6 +336,6 @@ export function publishHello(sentinel: SentinelFace, args: Args, reply: Reply): 
   if (args.latin1(1) !== HELLO_CHANNEL)
     throw new ReplyError("ERR Only HELLO messages are accepted by Sentinel instances.");
   const hello = args.latin1(2);
-  sentinel.ask((step) => handleHello(step, hello));
+  sentinel.runRequest((step) => handleHello(step, hello));
   reply.integer(1);
 }

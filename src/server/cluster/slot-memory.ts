@@ -44,7 +44,7 @@ class Sum {
   }
 }
 
-interface Asked {
+interface PendingRequest {
   readonly client: ClientConnection;
   readonly sum: Sum;
   readonly answer: (reply: Reply, bytes: SlotBytes) => void;
@@ -52,7 +52,7 @@ interface Asked {
 
 export class SlotMemory {
   /** In the order in which they are answered. */
-  readonly #asked = new Set<Asked>();
+  readonly #pending = new Set<PendingRequest>();
 
   constructor(private readonly parts: SlotMemoryParts) {}
 
@@ -64,18 +64,18 @@ export class SlotMemory {
       while (!sum.isDone) sum.step();
       return answer(reply, sum.bytes);
     }
-    const asked = { client: connectionOf(client), sum, answer };
-    this.#asked.add(asked);
-    waiting.begin(asked.client, 0, { ended: () => void this.#asked.delete(asked) });
+    const request = { client: connectionOf(client), sum, answer };
+    this.#pending.add(request);
+    waiting.begin(request.client, 0, { ended: () => void this.#pending.delete(request) });
     cron.wake();
   }
 
   /** Adds up a few keys; whether there are more. */
   step(): boolean {
-    for (const { client, sum, answer } of this.#asked) {
+    for (const { client, sum, answer } of this.#pending) {
       sum.step();
       if (sum.isDone) this.parts.waiting.unblockWithReply(client, (reply) => answer(reply, sum.bytes));
-      return this.#asked.size > 0;
+      return this.#pending.size > 0;
     }
     return false;
   }

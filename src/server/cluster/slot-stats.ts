@@ -51,8 +51,8 @@ export class NodeSlotStats implements SlotStats {
     return this.#counters?.get(slot, KEPT[metric][1]) ?? 0;
   }
 
-  weigh(...asked: Parameters<SlotStats["weigh"]>): void {
-    this.#memory.weigh(...asked);
+  weigh(...args: Parameters<SlotStats["weigh"]>): void {
+    this.#memory.weigh(...args);
   }
 
   /** Adds up some memory that was asked for; whether there is more. */

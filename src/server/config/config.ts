@@ -277,7 +277,7 @@ export class Config implements Configuration {
     try {
       const next = this.#choose(pairs, isLocal).map((each) => ({
         name: each.name,
-        setting: this.#parse(each.name, each.asked, each.text),
+        setting: this.#parse(each.name, each.spelling, each.text),
       }));
       const own = next.find((each) => each.name === name)?.setting ?? this.#setting(name);
       return own.value as ValueOf<N>;
@@ -307,13 +307,13 @@ export class Config implements Configuration {
 
   #set(pairs: Pairs, isLocal: boolean): void {
     const chosen = this.#choose(pairs, isLocal);
-    const next = chosen.map(({ name, asked, text }) => this.#parse(name, asked, text));
+    const next = chosen.map(({ name, spelling, text }) => this.#parse(name, spelling, text));
     const before = chosen.map(({ name }) => this.#setting(name));
     for (const [i, { name }] of chosen.entries()) {
       const setting = next[i];
       if (setting !== undefined) this.#settings.set(name, setting);
     }
-    for (const [i, { name, asked }] of chosen.entries()) {
+    for (const [i, { name, spelling }] of chosen.entries()) {
       if (isSame(next[i], before[i])) continue;
       try {
         this.#notifyWatchers(name);
@@ -321,7 +321,7 @@ export class Config implements Configuration {
         for (const [j, other] of chosen.entries())
           this.#settings.set(other.name, before[j] ?? defaultOf(other.name));
         for (const notified of chosen.slice(0, i + 1)) this.#notifyWatchers(notified.name);
-        if (error instanceof ConfigError) throw new SetError(asked, error.message);
+        if (error instanceof ConfigError) throw new SetError(spelling, error.message);
         throw error;
       }
     }
@@ -360,26 +360,26 @@ export class Config implements Configuration {
   }
 
   /** The directives of a CONFIG SET, each allowed to change at run time; the first that is not ends it. */
-  #choose(pairs: Pairs, isLocal: boolean): { name: Name; asked: string; text: string }[] {
-    const chosen: { name: Name; asked: string; text: string }[] = [];
+  #choose(pairs: Pairs, isLocal: boolean): { name: Name; spelling: string; text: string }[] {
+    const chosen: { name: Name; spelling: string; text: string }[] = [];
     const whoMay = this.value("enable-protected-configs");
-    for (const [asked, text] of pairs) {
-      const name = findDirective(asked);
-      if (name === undefined) throw new SetError(asked, undefined);
+    for (const [spelling, text] of pairs) {
+      const name = findDirective(spelling);
+      if (name === undefined) throw new SetError(spelling, undefined);
       const { change } = directiveOf(name);
-      if (change === "start") throw new SetError(asked, "can't set immutable config");
+      if (change === "start") throw new SetError(spelling, "can't set immutable config");
       if (change === "protected" && whoMay !== "yes" && !(isLocal && whoMay === "local")) {
-        throw new SetError(asked, "can't set protected config");
+        throw new SetError(spelling, "can't set protected config");
       }
-      if (chosen.some((other) => other.name === name && other.asked === asked.toLowerCase())) {
-        throw new SetError(asked, "duplicate parameter");
+      if (chosen.some((other) => other.name === name && other.spelling === spelling.toLowerCase())) {
+        throw new SetError(spelling, "duplicate parameter");
       }
-      chosen.push({ name, asked: asked.toLowerCase(), text });
+      chosen.push({ name, spelling: spelling.toLowerCase(), text });
     }
     return chosen;
   }
 
-  #parse(name: Name, asked: string, text: string): Setting {
+  #parse(name: Name, spelling: string, text: string): Setting {
     const { kind, watched } = directiveOf(name);
     const before = this.#setting(name);
     const words = kind.takesSeveral !== true ? [text] : text === "" ? [] : text.split(" ");
@@ -391,7 +391,7 @@ export class Config implements Configuration {
       }
       return setting;
     } catch (error) {
-      if (error instanceof ConfigError) throw new SetError(asked, error.message);
+      if (error instanceof ConfigError) throw new SetError(spelling, error.message);
       throw error;
     }
   }

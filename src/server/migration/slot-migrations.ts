@@ -290,7 +290,7 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   /** The source does not know whether we have taken them; if not, we never will. Throws where nobody can say. */
   #outcome(source: string, slots: readonly number[]): string {
-    this.#giveUp(slots, { type: "asked" });
+    this.#giveUp(slots, { type: "outcomeRequested" });
     const outcome = outcomeOf(this.#cluster.state, slots, source);
     if (outcome === undefined) throw new ReplyError("ERR the slots are a third node's");
     return outcome;

@@ -191,7 +191,7 @@ export class Admin implements Administration {
     node.log.write("warning", "User requested shutdown...");
     let isAnswered = false;
     let refusal: string | undefined;
-    node.shutdown.ask(request, (answer) => {
+    node.shutdown.request(request, (answer) => {
       if (!isAnswered) return void ([isAnswered, refusal] = [true, answer]);
       if (answer !== undefined) node.waiting.refuse(connection, new ReplyError(`ERR ${answer}`));
     });

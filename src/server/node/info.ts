@@ -192,11 +192,11 @@ export const readSections = (facts: InfoFacts, isWanted: (name: string) => boole
  * @param asked section names in lower case; none = the default ones
  * @returns text that stands for bytes
  */
-export function renderInfo(facts: InfoFacts, asked: ReadonlySet<string>): string {
-  const all = asked.has("all") || asked.has("everything");
-  const byDefault = asked.size === 0 || asked.has("default");
+export function renderInfo(facts: InfoFacts, requested: ReadonlySet<string>): string {
+  const all = requested.has("all") || requested.has("everything");
+  const byDefault = requested.size === 0 || requested.has("default");
   const isWanted = (name: string): boolean =>
-    all || (byDefault && !NOT_BY_DEFAULT.has(name)) || asked.has(name.toLowerCase());
+    all || (byDefault && !NOT_BY_DEFAULT.has(name)) || requested.has(name.toLowerCase());
   return renderSections(readSections(facts, isWanted));
 }
 

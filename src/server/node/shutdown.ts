@@ -46,7 +46,7 @@ export class Shutdown {
    * @param answer called once, before this returns if there is nothing to wait for; whoever asks while the end is
    * under way is answered with the others
    */
-  ask(request: ShutdownRequest, callback: ShutdownCallback): void {
+  request(request: ShutdownRequest, callback: ShutdownCallback): void {
     const { scripting } = this.node;
     const isUnsaved = request.save === false;
     // While a script holds the end that a signal asked for, SHUTDOWN NOSAVE is the way out.

@@ -131,8 +131,8 @@ export class NodePersistence implements Persistence {
   }
 
   /** Writes the file while everything waits; false = it could not be, and the log says why. */
-  save(isAsked = true): boolean {
-    if (isAsked) this.saves++;
+  save(isRequested = true): boolean {
+    if (isRequested) this.saves++;
     return this.#saveAtOnce();
   }
 

@@ -22,8 +22,8 @@ export class StepPacer {
     const { totals } = this.stats;
     const before = totals.inputBytes;
     behindReplies(() => {
-      const isAsked = totals.inputBytes !== before;
-      if (isAsked && monotonicUs() - this.#restedAtUs >= this.workUs) this.rest(step);
+      const hasClientInput = totals.inputBytes !== before;
+      if (hasClientInput && monotonicUs() - this.#restedAtUs >= this.workUs) this.rest(step);
       else step();
     });
   }

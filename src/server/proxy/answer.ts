@@ -1,7 +1,7 @@
 // What one request of a client gets. Answers go out in the order of the requests, whichever shard is quicker: one whose turn
 // has come passes bytes on as they arrive, others keep them.
 import type { ReplyError } from "../../resp/errors.ts";
-import { type Asker, giveWhole } from "./shards/link.ts";
+import { type ReplyReceiver, giveWhole } from "./shards/link.ts";
 import { errorBytes } from "./shards/whole-reply.ts";
 
 /** Whose answers they are. */
@@ -21,7 +21,7 @@ export interface ReplyQueueOwner {
   breakOff(): void;
 }
 
-export class PendingReply implements Asker {
+export class PendingReply implements ReplyReceiver {
   isWhole = false;
   #kept: Uint8Array[] | undefined;
   #hasBegun = false;

@@ -17,7 +17,7 @@ import { sendIfAllowed, split } from "./fan-out.ts";
 import { ProxyInput } from "./input.ts";
 import type { Pool } from "./pool.ts";
 import { Fifo } from "./shards/fifo.ts";
-import { type Asker, type Lane, type Link, giveWhole } from "./shards/link.ts";
+import { type ReplyReceiver, type Lane, type Link, giveWhole } from "./shards/link.ts";
 import { Outbox } from "./shards/outbox.ts";
 import { Redirected } from "./shards/redirected.ts";
 import type { Links, Redirects, ShardSet } from "./shards/shard-set.ts";
@@ -315,12 +315,12 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   }
 
   /** Sends the request at hand to a shard, on a connection that others use too. */
-  forward(place: number, asker: Asker, flags = 0): void {
+  forward(place: number, receiver: ReplyReceiver, flags = 0): void {
     const { decoder } = this;
     const links = this.linksFor(flags);
     if (decoder.multibulk)
-      return this.sendOn(links, place, asker, this.pool.requests.bytes, decoder.start, decoder.at);
-    this.sendOn(links, place, asker, this.request());
+      return this.sendOn(links, place, receiver, this.pool.requests.bytes, decoder.start, decoder.at);
+    this.sendOn(links, place, receiver, this.request());
   }
 
   /** @param flags of the command's row */
@@ -335,20 +335,20 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   sendOn(
     links: readonly Link[],
     index: number,
-    asker: Asker,
+    receiver: ReplyReceiver,
     bytes: Uint8Array,
     from = 0,
     to = bytes.length,
   ): void {
     const { redirects } = this.#set;
     const link = links[index]!;
-    if (redirects === undefined) link.send(asker, bytes, from, to);
+    if (redirects === undefined) link.send(receiver, bytes, from, to);
     else {
       const linkTo = (shard: Shard): Link => shard.link(this.lane, this.id);
       const { reads, writes } = this.links;
       const master = links === reads && reads !== writes ? writes[index] : undefined;
       const way = { redirects, linkTo, mayRepeat: this.repeater(), master };
-      new Redirected(bytes.slice(from, to), asker, way, link).send();
+      new Redirected(bytes.slice(from, to), receiver, way, link).send();
     }
     if (link.queuedBytes > MOST_BYTES) this.#slow = link;
   }

@@ -7,7 +7,7 @@ import { type Parts, writeParts } from "../../proxy/split.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { type PendingReply } from "./answer.ts";
 import type { ProxyClient } from "./client.ts";
-import type { Asker } from "./shards/link.ts";
+import type { ReplyReceiver } from "./shards/link.ts";
 import { errorBytes } from "./shards/whole-reply.ts";
 
 /** Of what every shard is asked whole. */
@@ -81,8 +81,8 @@ class Gathering {
   ) {}
 
   /** Who waits for the part of this number. */
-  part(part: number): Asker {
-    return new PartAsker(this, part);
+  part(part: number): ReplyReceiver {
+    return new PartReceiver(this, part);
   }
 
   add(reply: Uint8Array, from: number, to: number, part: number): void {
@@ -113,7 +113,7 @@ class Gathering {
   }
 }
 
-class PartAsker implements Asker {
+class PartReceiver implements ReplyReceiver {
   /** Of a reply that comes in pieces. */
   #pieces: Uint8Array[] | undefined;
 

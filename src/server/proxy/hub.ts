@@ -23,7 +23,7 @@ interface Topic {
 }
 
 /** A sharded channel is asked for again so long after a redirection, whoever serves its slot by then; and so often. */
-const ASK_AGAIN_MS = 200;
+const RESUBSCRIBE_DELAY_MS = 200;
 const MOST_REDIRECTIONS = 25;
 
 const MESSAGES: Readonly<Record<string, Kind>> = {
@@ -145,7 +145,7 @@ export class Hub {
       const problem = errorText(message);
       if (wantsNoPassword(problem)) return;
       if (this.set.redirects?.follow(problem) !== undefined)
-        return void after(ASK_AGAIN_MS, () => this.#askAgain(feed));
+        return void after(RESUBSCRIBE_DELAY_MS, () => this.#resubscribe(feed));
       return this.#missed(feed, new ReplyError(problem));
     }
     const [word = "", name = ""] = bulksOf(message, 2);
@@ -163,7 +163,7 @@ export class Hub {
    * A node has said that a slot is another's. Where its new master is known by now, that has been asked. Otherwise the nodes do not agree
    * yet, and may come to say that it was this one's all along.
    */
-  #askAgain(feed: Feed): void {
+  #resubscribe(feed: Feed): void {
     for (const topic of this.#topics.values()) {
       if (topic.kind !== "shard" || !topic.unconfirmed.has(feed)) continue;
       if (++topic.redirections <= MOST_REDIRECTIONS) feed.want(topic.kind, topic.name);

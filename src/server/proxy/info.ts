@@ -39,9 +39,10 @@ const sectionsOf = (pool: Pool): readonly Section[] => [
 ];
 
 export function info({ pool }: ProxyClient, args: Args, reply: Reply): void {
-  const asked = new Set<string>();
-  for (let i = 1; i < args.count; i++) asked.add(lowerAscii(args.latin1(i)));
-  const wantsAll = asked.size === 0 || ["all", "everything", "default"].some((word) => asked.has(word));
-  const wanted = sectionsOf(pool).filter(([name]) => wantsAll || asked.has(name.toLowerCase()));
+  const requested = new Set<string>();
+  for (let i = 1; i < args.count; i++) requested.add(lowerAscii(args.latin1(i)));
+  const wantsAll =
+    requested.size === 0 || ["all", "everything", "default"].some((word) => requested.has(word));
+  const wanted = sectionsOf(pool).filter(([name]) => wantsAll || requested.has(name.toLowerCase()));
   reply.verbatim("txt", bytesOf(renderSections(wanted)));
 }

@@ -119,7 +119,7 @@ const everywhere =
   };
 
 /** Any shard can tell. */
-const askFirst: OwnHandler = (client) => {
+const forwardToFirstShard: OwnHandler = (client) => {
   if (client.transaction.isOpen) client.transaction.add(undefined);
   else client.forward(0, client.expect());
 };
@@ -171,14 +171,14 @@ const OWN: ReadonlyMap<string, OwnHandler> = new Map<string, OwnHandler>([
   ["script|load", everywhere("any")],
   ["script|exists", everywhere("every")],
   ["randomkey", randomKey],
-  ["time", askFirst],
-  ["command", askFirst],
-  ["command|count", askFirst],
-  ["command|docs", askFirst],
-  ["command|getkeys", askFirst],
-  ["command|getkeysandflags", askFirst],
-  ["command|info", askFirst],
-  ["command|list", askFirst],
+  ["time", forwardToFirstShard],
+  ["command", forwardToFirstShard],
+  ["command|count", forwardToFirstShard],
+  ["command|docs", forwardToFirstShard],
+  ["command|getkeys", forwardToFirstShard],
+  ["command|getkeysandflags", forwardToFirstShard],
+  ["command|info", forwardToFirstShard],
+  ["command|list", forwardToFirstShard],
   ...subscribing,
   ["multi", (client) => client.transaction.begin()],
   ["exec", (client) => client.transaction.execute()],
@@ -195,4 +195,4 @@ const OWN: ReadonlyMap<string, OwnHandler> = new Map<string, OwnHandler>([
 
 /** @returns undefined = the proxy does not answer it by itself */
 export const ownHandler = (fullName: string): OwnHandler | undefined =>
-  OWN.get(fullName) ?? (fullName.endsWith("|help") ? askFirst : undefined);
+  OWN.get(fullName) ?? (fullName.endsWith("|help") ? forwardToFirstShard : undefined);

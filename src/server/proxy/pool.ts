@@ -181,7 +181,7 @@ export class Pool {
   /** Asks shards, one after the other, which commands they know. */
   #learn(learned: () => void, index = 0): void {
     const { shards, settings } = this.set;
-    const asker = new WholeReply((reply) => {
+    const receiver = new WholeReply((reply) => {
       try {
         this.commands = commandsWith(reply);
         learned();
@@ -191,7 +191,7 @@ export class Pool {
       }
     });
     const link = shards[index % shards.length]!.link({ protocol: 2, database: settings.database }, 0);
-    link.send(asker, COMMAND);
+    link.send(receiver, COMMAND);
   }
 
   #accept(connection: Connection): ProxyClient | undefined {

@@ -73,7 +73,7 @@ function step(
   const words = Array.from({ length: args.count }, (_, i) => args.bytes(i));
   words[1] = bytesOf(String(own));
   const pendingReply = client.expect();
-  const asker = new WholeReply((reply) => {
+  const receiver = new WholeReply((reply) => {
     // `*2`, the cursor as a bulk, and the keys.
     const head = /^\*2\r\n\$\d+\r\n(\d+)\r\n/.exec(byteText(reply, 0, Math.min(reply.length, 64)));
     if (head === null) return giveWhole(pendingReply, reply);
@@ -86,7 +86,7 @@ function step(
     const cursorBytes = bytesOf(`*2\r\n$${text.length}\r\n${text}\r\n`);
     giveWhole(pendingReply, joinBytes([cursorBytes, reply.subarray(head[0].length)]));
   });
-  link.send(asker, encodeRequest(words));
+  link.send(receiver, encodeRequest(words));
 }
 
 function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void {
@@ -139,7 +139,7 @@ async function movedKeys(
   if (owners.some(isLost) && (await hasNews(shardSet))) return { keys: [], next: cursorOf(stop) };
   const keys: string[] = [];
   let slot = stop.slot;
-  for (let asked = 0; slot < SLOT_COUNT && keys.length < count && asked < SLOTS_A_STEP;) {
+  for (let queriedCount = 0; slot < SLOT_COUNT && keys.length < count && queriedCount < SLOTS_A_STEP;) {
     const listings: Promise<readonly string[]>[] = [];
     for (; slot < SLOT_COUNT && listings.length < SLOTS_AT_ONCE; slot++) {
       const owner = owners[slot];
@@ -150,7 +150,7 @@ async function movedKeys(
       const target = to === undefined ? undefined : redirects?.follow(`ASK ${slot} ${to}`)?.shard;
       listings.push(keysOf(slot, [shard, target]));
     }
-    asked += listings.length;
+    queriedCount += listings.length;
     for (const listing of await Promise.all(listings)) keys.push(...listing);
   }
   return { keys, next: slot === SLOT_COUNT ? 0n : cursorOf({ ...stop, slot }) };
@@ -171,7 +171,7 @@ interface MasterSlots {
 }
 
 async function fetchMasterSlots(shard: Shard): Promise<MasterSlots> {
-  return { shard, own: readOwnSlots(String(readReply(await ask(shard, "CLUSTER", "NODES")))) };
+  return { shard, own: readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES")))) };
 }
 
 /** @param shards first the one that keys leave, then the one where they arrive: none can slip through between */
@@ -179,7 +179,7 @@ async function keysOf(slot: number, shards: readonly (Shard | undefined)[]): Pro
   const keys: string[] = [];
   for (const shard of shards)
     if (shard !== undefined)
-      keys.push(...bulksOf(await ask(shard, "CLUSTER", "GETKEYSINSLOT", slot, ALL_KEYS)));
+      keys.push(...bulksOf(await query(shard, "CLUSTER", "GETKEYSINSLOT", slot, ALL_KEYS)));
   return keys;
 }
 
@@ -206,7 +206,7 @@ async function ofType(
 }
 
 /** Rejects with a ReplyError when that is the reply. */
-async function ask(shard: Shard, ...request: readonly Part[]): Promise<Uint8Array> {
+async function query(shard: Shard, ...request: readonly Part[]): Promise<Uint8Array> {
   const reply = await replyOf(shard.link(LANE, 0), encodeRequest(request));
   if (isError(reply)) throw new ReplyError(errorText(reply));
   return reply;

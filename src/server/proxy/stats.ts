@@ -77,8 +77,8 @@ export class Stats {
   #reaches(shard: Shard): Promise<boolean> {
     const { database } = this.pool.settings;
     return new Promise((resolve) => {
-      const asker = new WholeReply((reply) => resolve(reply[0] === "+".charCodeAt(0)));
-      shard.link({ protocol: 2, database }, 0).send(asker, PING);
+      const receiver = new WholeReply((reply) => resolve(reply[0] === "+".charCodeAt(0)));
+      shard.link({ protocol: 2, database }, 0).send(receiver, PING);
     });
   }
 

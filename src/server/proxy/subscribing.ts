@@ -77,8 +77,8 @@ const unsubscribe =
   (client: ProxyClient, args: Args): void => {
     if (client.transaction.isOpen) return client.transaction.spoil(NOT_IN_TRANSACTION);
     const { subscriptions } = client;
-    const asked = Array.from({ length: args.count - 1 }, (_, i) => args.latin1(i + 1));
-    const names = asked.length > 0 ? asked : [...subscriptions[kind]];
+    const requested = Array.from({ length: args.count - 1 }, (_, i) => args.latin1(i + 1));
+    const names = requested.length > 0 ? requested : [...subscriptions[kind]];
     const pendingReply = client.expect();
     const confirmations = (names.length === 0 ? [undefined] : names).map((name) => {
       if (name !== undefined) leave(client, kind, name);

@@ -14,7 +14,7 @@ import {
   WATCH_INSIDE,
 } from "../../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
-import { type Asker, type Link, giveWhole } from "./shards/link.ts";
+import { type ReplyReceiver, type Link, giveWhole } from "./shards/link.ts";
 import { ASKING, MOST_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirected.ts";
 import type { Redirects } from "./shards/shard-set.ts";
 import { errorText, ignoreReply, WholeReply } from "./shards/whole-reply.ts";
@@ -116,8 +116,8 @@ export class Transaction {
     const { client } = this;
     this.#watch = undefined;
     if (watch === undefined) {
-      const asker = client.expect();
-      return new Attempt(client, requests, asker, client.repeater()).send(client.links.writes[place]!);
+      const receiver = client.expect();
+      return new Attempt(client, requests, receiver, client.repeater()).send(client.links.writes[place]!);
     }
     if (watch.place !== place) {
       watch.link.send(ignoreReply, UNWATCH);
@@ -181,7 +181,7 @@ class Attempt {
   constructor(
     private readonly client: ProxyClient,
     private readonly requests: readonly Uint8Array[],
-    private readonly asker: Asker,
+    private readonly receiver: ReplyReceiver,
     private readonly mayRepeat: () => boolean,
     private readonly isWatching = false,
   ) {}
@@ -197,7 +197,7 @@ class Attempt {
       );
     link.send(
       redirects === undefined
-        ? this.asker
+        ? this.receiver
         : new WholeReply((reply) => this.#executed(reply, link, redirects)),
       EXEC,
     );
@@ -211,17 +211,17 @@ class Attempt {
   #executed(reply: Uint8Array, link: Link, redirects: Redirects): void {
     this.#checkRedirect(reply);
     const redirect = this.#redirect;
-    if (redirect === undefined || ++this.#tries > MOST_REDIRECTS) return giveWhole(this.asker, reply);
+    if (redirect === undefined || ++this.#tries > MOST_REDIRECTS) return giveWhole(this.receiver, reply);
     if (redirect.startsWith("TRYAGAIN ")) {
-      if (!this.mayRepeat()) return giveWhole(this.asker, reply);
+      if (!this.mayRepeat()) return giveWhole(this.receiver, reply);
       return void after(TRY_AGAIN_MS, () => this.send(link));
     }
     const found = redirects.follow(redirect);
-    if (found === undefined) return giveWhole(this.asker, reply);
+    if (found === undefined) return giveWhole(this.receiver, reply);
     // The keys were watched where they are no more: as good as a change.
     if (this.isWatching) {
       const none = this.client.pool.written(this.client.lane.protocol, (to) => to.nullArray());
-      return giveWhole(this.asker, none);
+      return giveWhole(this.receiver, none);
     }
     const next = found.shard.link(this.client.lane, this.client.id);
     if (found.isAsking) next.send(ignoreReply, ASKING);

@@ -45,7 +45,7 @@ export class Workers {
   /** What each worker knows of a pool. */
   async numbers(pool: string): Promise<readonly Numbers[]> {
     const all = await Promise.all(
-      [...this.#workers].map((worker) => Promise.race([ask(worker), pause(REPLY_TIMEOUT_MS)])),
+      [...this.#workers].map((worker) => Promise.race([requestCounters(worker), pause(REPLY_TIMEOUT_MS)])),
     );
     return all.flatMap((report) => {
       const numbers = report?.[pool];
@@ -68,7 +68,7 @@ export class Workers {
   }
 }
 
-function ask(worker: Worker): Promise<CountersByPool> {
+function requestCounters(worker: Worker): Promise<CountersByPool> {
   return new Promise((resolve) => {
     if (worker.waiting.push(resolve) === 1) worker.child.send("numbers");
   });

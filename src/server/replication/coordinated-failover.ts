@@ -61,7 +61,7 @@ export class CoordinatedFailover {
     }
     log.notice(`FAILOVER requested to ${this.#name}.`);
     this.state = "waiting-for-sync";
-    master.askForOffsets();
+    master.requestAcks();
     pauses.begin("failover", "write", Infinity);
     if (timeoutMs > 0) this.#timeout = after(timeoutMs, () => this.#timedOut(isForced));
     this.#stopWatching = master.watch(

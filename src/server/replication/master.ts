@@ -40,7 +40,7 @@ export class ReplicationMaster {
   readonly #watchers = new Set<Watcher>();
   #pingedAtMs = 0;
   #leftAtMs = 0;
-  #isAsking = false;
+  #isGetAckScheduled = false;
   readonly #fullSyncs: FullSyncScheduler;
   readonly acks: WriteAcks;
   /** Bytes that may still be sent in this turn. */
@@ -182,7 +182,7 @@ export class ReplicationMaster {
     stats.totals.fullSyncs++;
     this.#keepBacklog();
     let isLater = false;
-    this.#fullSyncs.ask(link, ({ replId, offset }) => {
+    this.#fullSyncs.request(link, ({ replId, offset }) => {
       const line = `FULLRESYNC ${replId} ${offset}`;
       if (isLater) {
         if (request !== undefined) link.send(encoder.encode(`+${line}\r\n`));
@@ -320,7 +320,7 @@ export class ReplicationMaster {
     const timer = after(withinMs, () => {
       if (stop()) notify();
     });
-    if (!isDone()) this.#askSoon();
+    if (!isDone()) this.#scheduleGetAck();
   }
 
   /**
@@ -418,24 +418,24 @@ export class ReplicationMaster {
       timedOut: waiter.notify,
       ended: () => this.#waiters.delete(client),
     });
-    this.#askSoon();
+    this.#scheduleGetAck();
   }
 
   /**
    * Replicas are asked how far they are, once for all who began to wait in this turn, and behind the batch at hand: what
    * its client has seen of the log ends before the question, as the replicas' answers do.
    */
-  #askSoon(): void {
-    if (this.#isAsking) return;
-    this.#isAsking = true;
+  #scheduleGetAck(): void {
+    if (this.#isGetAckScheduled) return;
+    this.#isGetAckScheduled = true;
     soon(() => {
-      this.#isAsking = false;
-      this.askForOffsets();
+      this.#isGetAckScheduled = false;
+      this.requestAcks();
     });
   }
 
   /** Replicas are asked to say at once how far they are, unless nothing may reach the log now. */
-  askForOffsets(): void {
+  requestAcks(): void {
     const { backlog, changes, pauses } = this.host;
     if (!this.isMaster || !backlog.wanted || pauses.areWritesPaused) return;
     changes.flush();

@@ -53,7 +53,7 @@ export class FullSyncScheduler {
   }
 
   /** Gives a replica its share of a copy, at once if one can be had. @param begun told when it has it */
-  ask(link: ReplicaLink, begun: (origin: FullSyncOrigin) => void): void {
+  request(link: ReplicaLink, begun: (origin: FullSyncOrigin) => void): void {
     link.phase = "waiting";
     this.#waiting.set(link, { sinceMs: nowMs(), begun });
     if (link.withoutKeys) return this.#begin(new FullSync(this.host, this.#cut(NO_KEYS)), [link]);

@@ -54,7 +54,7 @@ export class ReplicationReplica {
   #isInputPaused = false;
   readonly #synced: SyncedOffset;
   /** Our master asked how far we are when not all up to here was on disk; it is told again as that changes. */
-  #askedAt: number | undefined;
+  #getAckOffset: number | undefined;
   /** Drawn at the start: what this process holds in memory is gone with it. */
   readonly #session = randomHex(4);
   /** Who must have a write before our master acknowledges it, as its stream says; undefined = it does not wait for anybody. */
@@ -408,18 +408,18 @@ export class ReplicationReplica {
       return;
     }
     this.#mustAcknowledge = false;
-    this.#askedAt = host.backlog.end;
+    this.#getAckOffset = host.backlog.end;
     this.#sendAck();
   }
 
   /** The append-only file has more on disk. */
   fileSynced(): void {
-    if (this.#askedAt !== undefined) this.#sendAck();
+    if (this.#getAckOffset !== undefined) this.#sendAck();
   }
 
   #sendAck(): void {
     const synced = this.#synced.value;
-    if (synced === undefined || synced >= this.#askedAt!) this.#askedAt = undefined;
+    if (synced === undefined || synced >= this.#getAckOffset!) this.#getAckOffset = undefined;
     this.feed({ type: "acknowledge" });
   }
 

@@ -84,7 +84,7 @@ export class ScriptCalls {
   /** What the script has selected. */
   #scriptDatabase = 0;
   /** ASKING was said before the script: it holds for all that it calls. */
-  #isAsked = false;
+  #wasAsking = false;
   #asking = false;
   #replyMode: ClientConnection["replyMode"] = "on";
   /** Its bytes are no RESP: what is logged is put together from the words. */
@@ -117,7 +117,7 @@ export class ScriptCalls {
     this.#slot = u32[SLOT]!;
     this.hasWritten = false;
     this.#pinnedRouter = undefined;
-    this.#isAsked = client.asking;
+    this.#wasAsking = client.asking;
     this.#enter(client, client.database);
   }
 
@@ -151,7 +151,7 @@ export class ScriptCalls {
     client.replyProtocol = 2;
     client.isInScript = true;
     this.#asking = client.asking;
-    client.asking = this.#isAsked;
+    client.asking = this.#wasAsking;
     if (!notifications.isTogether) notifications.isBeforeReply = true;
     this.timer.sinceUs = this.outer.sinceUs;
   }

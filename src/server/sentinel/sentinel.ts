@@ -73,8 +73,8 @@ export class Sentinel implements SentinelFace {
     this.#scripts.clear(); // they run on to their end: half a move of an address is worse than none
   }
 
-  ask<Answer>(decide: (step: StepContext) => Answer): Answer {
-    const { answer, effects } = this.#machine.ask(decide, nowMs());
+  runRequest<Answer>(decide: (step: StepContext) => Answer): Answer {
+    const { answer, effects } = this.#machine.runRequest(decide, nowMs());
     this.#carryOut(effects);
     return answer;
   }

@@ -314,7 +314,7 @@ export class SentinelWorld {
 
   /** Runs an external request on a sentinel's state machine, executes the effects and returns the result. */
   ask<Answer>(sentinel: SimSentinel, decide: (step: StepContext) => Answer): Answer {
-    const { answer, effects } = sentinel.machine.ask(decide, this.#clock(sentinel));
+    const { answer, effects } = sentinel.machine.runRequest(decide, this.#clock(sentinel));
     this.#carryOut(sentinel, effects);
     return answer;
   }

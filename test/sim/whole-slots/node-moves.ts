@@ -135,7 +135,7 @@ export class NodeMoves {
 
   /** Handles an OUTCOME request. Aborts any import of the slots first, so that the reply is final. */
   #outcome(source: string, slots: readonly number[]): string {
-    this.#giveUp(slots, { type: "asked" });
+    this.#giveUp(slots, { type: "outcomeRequested" });
     const outcome = outcomeOf(this.node.machine.state, slots, source);
     return outcome === undefined ? "-ERR a third node owns the slots" : `+${outcome}`;
   }

@@ -5,7 +5,7 @@ import type { Random } from "../random.ts";
 import { type Argument, plain, type Plain, type Value } from "../resp.ts";
 
 /** Maximum number of elements to look up individually in one value. */
-const MOST_ASKED = 12;
+const MAX_LOOKUPS = 12;
 
 class Probe {
   constructor(
@@ -41,7 +41,7 @@ const isDistinct = (all: readonly Uint8Array[]): boolean => new Set(all.map(lati
 function checkList(probe: Probe): void {
   const all = probe.list("LRANGE", 0, -1);
   probe.same("LLEN", probe.text("LLEN"), all.length);
-  for (let i = 0; i < Math.min(all.length, MOST_ASKED); i++) {
+  for (let i = 0; i < Math.min(all.length, MAX_LOOKUPS); i++) {
     probe.same("LINDEX", probe.text("LINDEX", i), latin(all[i]!));
     probe.same("LINDEX", probe.text("LINDEX", -1 - i), latin(all[all.length - 1 - i]!));
   }
@@ -51,7 +51,7 @@ function checkSet(probe: Probe): void {
   const all = probe.list("SMEMBERS");
   probe.same("SCARD", probe.text("SCARD"), all.length);
   probe.same("members are distinct", isDistinct(all), true);
-  for (const member of all.slice(0, MOST_ASKED))
+  for (const member of all.slice(0, MAX_LOOKUPS))
     probe.same("SISMEMBER", probe.text("SISMEMBER", member), "1");
 }
 
@@ -60,7 +60,7 @@ function checkHash(probe: Probe): void {
   probe.same("HLEN", Number(probe.text("HLEN")) * 2, all.length);
   const fields = all.filter((_, i) => i % 2 === 0);
   probe.same("fields are distinct", isDistinct(fields), true);
-  for (let i = 0; i < Math.min(all.length, MOST_ASKED); i += 2)
+  for (let i = 0; i < Math.min(all.length, MAX_LOOKUPS); i += 2)
     probe.same("HGET", probe.text("HGET", all[i]!), latin(all[i + 1]!));
 }
 
@@ -80,7 +80,7 @@ function checkScored(probe: Probe): void {
       (scores[i - 1] === scores[i] && Buffer.compare(members[i - 1]!, members[i]!) < 0);
     probe.same("members are in order", isSorted, true);
   }
-  for (let i = 0; i < Math.min(members.length, MOST_ASKED); i++) {
+  for (let i = 0; i < Math.min(members.length, MAX_LOOKUPS); i++) {
     probe.same("ZSCORE", probe.text("ZSCORE", members[i]!), latin(all[i * 2 + 1]!));
     probe.same("ZRANK", probe.text("ZRANK", members[i]!), i);
   }

@@ -20,7 +20,7 @@ describe("a master that was started anew", () => {
   test("is replaced by the replica that has its stream, not by one that has more of the master's before", () => {
     const node = new Heard(withReplicas(THREE_MASTERS, A), { writeAcks: 1 });
     node.wait(100);
-    const asked = node.saidOurs("ask");
+    const asked = node.saidOurs("statusRequest");
     expect(asked.map(({ to }) => to)).toEqual([D, E]);
     tell(node, D, asked[0]!.text, "1 500 1");
     tell(node, E, asked[1]!.text, "2 300 1");
@@ -58,7 +58,7 @@ describe("a replica whose master has failed", () => {
 
   test("stands once its sibling has said that it has no more", () => {
     const node = candidate();
-    const [asked] = node.saidOurs("ask");
+    const [asked] = node.saidOurs("statusRequest");
     expect(asked!.to).toBe(E);
     tell(node, E, asked!.text, "2 100 1");
     node.live(200, [B]);
@@ -67,7 +67,7 @@ describe("a replica whose master has failed", () => {
 
   test("asks it again when its master turns out to have been alive for longer", () => {
     const node = candidate();
-    tell(node, E, node.saidOurs("ask")[0]!.text, "2 100 1");
+    tell(node, E, node.saidOurs("statusRequest")[0]!.text, "2 100 1");
     node.live(1500, [B]);
     const { slots } = node.header(B);
     node.take("send");
@@ -79,7 +79,7 @@ describe("a replica whose master has failed", () => {
 
   test("does not go by what that one said while it slept, and that may hold no more", () => {
     const node = candidate();
-    const [asked] = node.saidOurs("ask");
+    const [asked] = node.saidOurs("statusRequest");
     node.nowMs += 60_000;
     tell(node, E, asked!.text, "2 100 1");
     node.live(200, [B]);

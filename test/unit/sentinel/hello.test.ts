@@ -22,7 +22,7 @@ function sentinel(): SentinelMachine {
 
 test("a hello makes a sentinel known, and tells of a newer master", () => {
   const machine = sentinel();
-  machine.ask((turn) => handleHello(turn, `10.0.0.2,26379,${OTHER},3,m,10.0.0.5,6380,3`), 0);
+  machine.runRequest((turn) => handleHello(turn, `10.0.0.2,26379,${OTHER},3,m,10.0.0.5,6380,3`), 0);
   const master = machine.state.masters.get("m")!;
   expect([...master.sentinels.keys()]).toEqual([OTHER]);
   expect([master.address.host, master.configEpoch, machine.state.currentEpoch]).toEqual(["10.0.0.5", 3, 3]);
@@ -31,7 +31,10 @@ test("a hello makes a sentinel known, and tells of a newer master", () => {
 test("of two masters of one epoch the higher id's holds, but never the one before", () => {
   const machine = sentinel();
   const hear = (address: string, epoch: number): string => {
-    machine.ask((turn) => handleHello(turn, `10.0.0.2,26379,${OTHER},3,m,${address},6379,${epoch}`), 0);
+    machine.runRequest(
+      (turn) => handleHello(turn, `10.0.0.2,26379,${OTHER},3,m,${address},6379,${epoch}`),
+      0,
+    );
     return machine.state.masters.get("m")!.address.host;
   };
   expect(hear("10.0.0.5", 3)).toBe("10.0.0.5");
@@ -46,7 +49,7 @@ test("of a name it is found out first which server that is", () => {
   const { state } = machine;
   const master = state.masters.get("m")!;
   const hello = `10.0.0.2,26379,${OTHER},1,m,db.example,6379,1`;
-  const hear = () => machine.ask((turn) => handleHello(turn, hello), 0).effects;
+  const hear = () => machine.runRequest((turn) => handleHello(turn, hello), 0).effects;
   hear();
   expect(master.configEpoch).toBe(0); // names are no addresses here
   state.settings.resolvesHostnames = true;
@@ -83,9 +86,9 @@ test("whatever is sent, what is written can be read again", async () => {
     for (let i = 0; i < 3000; i++) {
       const hello = [random.pick(hosts), number(), random.pick(ids), number(), random.pick(names)];
       const text = [...hello, random.pick(hosts), number(), number()].join();
-      machine.ask((turn) => handleHello(turn, text), i);
+      machine.runRequest((turn) => handleHello(turn, text), i);
       const candidate = random.pick(ids);
-      machine.ask((turn) => viewOfMaster(turn, "10.0.0.1", 6379, Number(number()), candidate), i);
+      machine.runRequest((turn) => viewOfMaster(turn, "10.0.0.1", 6379, Number(number()), candidate), i);
       machine.step({ type: "saved" }, i);
     }
     const { state } = machine;
@@ -101,7 +104,10 @@ test("no more sentinels are believed than anybody runs", () => {
   const machine = sentinel();
   for (let i = 1; i < 1000; i++) {
     const id = i.toString(16).padStart(40, "0");
-    machine.ask((turn) => handleHello(turn, `10.0.${i >> 8}.${i & 255},26379,${id},0,m,10.0.0.1,6379,0`), 0);
+    machine.runRequest(
+      (turn) => handleHello(turn, `10.0.${i >> 8}.${i & 255},26379,${id},0,m,10.0.0.1,6379,0`),
+      0,
+    );
   }
   expect(machine.state.masters.get("m")!.sentinels.size).toBe(128);
 });

@@ -15,7 +15,7 @@ import { TYPES } from "../layout.ts";
 import type { Body, BodyType, InterestBody } from "../message.ts";
 
 const INTEREST_TYPES = [
-  "interestAsked",
+  "interestRequest",
   "interestReply",
   "interestAdded",
   "interestAck",

@@ -234,7 +234,7 @@ export class CompactReader {
       case "authAck":
       case "mfStart":
         return { type };
-      case "interestAsked":
+      case "interestRequest":
         return { type, askedAtMs: values.count() };
       case "interestReply":
         return { type, askedAtMs: values.count(), interest: this.#readInterest(values) };

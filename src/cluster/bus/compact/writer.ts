@@ -82,7 +82,7 @@ export class CompactWriter {
       values.push(scratch.bytes.subarray(0, scratch.end));
     } else if (body.type === "fail") values.push(idBytes(body.node));
     else if (body.type === "update") values.push(idBytes(body.node), body.configEpoch, packSlots(body.slots));
-    else if (body.type === "interestAsked") values.push(body.askedAtMs);
+    else if (body.type === "interestRequest") values.push(body.askedAtMs);
     else if (body.type === "interestReply") this.#addInterest(values, body.askedAtMs, body.interest);
     else if (body.type === "interestAdded") values.push(body.number, body.mark);
     else if (body.type === "interestAck") values.push(body.number);

@@ -16,7 +16,7 @@ export const ASK_EVERY_MS = 500;
 
 export const KINDS = {
   /** Asks a replica for its replication status. Payload: `askedAtMs`, a token that the reply echoes. */
-  ask: 1,
+  statusRequest: 1,
   /** Reply to `statusRequest`. Payload: `askedAtMs replId epoch offset isInSync`. */
   statusReply: 2,
   /** The sender is no longer a candidate. */
@@ -50,8 +50,8 @@ export function isOurs({ moduleId }: ModuleMessage): boolean {
   return byteText(moduleId) === byteText(MODULE_ID);
 }
 
-export const ask = (step: StepContext, node: ClusterNode): void =>
-  sendToPeer(step, node, "ask", `${step.nowMs}`);
+export const requestStatus = (step: StepContext, node: ClusterNode): void =>
+  sendToPeer(step, node, "statusRequest", `${step.nowMs}`);
 
 export function sendToPeer(step: StepContext, node: ClusterNode, kind: keyof typeof KINDS, text = ""): void {
   if (node.link === undefined || !node.linkUp) return;

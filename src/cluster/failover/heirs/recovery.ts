@@ -13,7 +13,7 @@ import type { NodeId } from "../../bus/message.ts";
 import { isMaster, type ClusterNode } from "../../node.ts";
 import { type ClusterState, isForeign } from "../../state.ts";
 import type { StepContext } from "../../turn.ts";
-import { ask, type ReplicaStatus, sendToPeer, sendStatus } from "./messages.ts";
+import { requestStatus, type ReplicaStatus, sendToPeer, sendStatus } from "./messages.ts";
 
 export type ReplicaStatuses = Map<NodeId, ReplicaStatus>;
 
@@ -34,7 +34,7 @@ export function recover(step: StepContext): void {
   const { recovery } = state;
   if (recovery === undefined) return;
   const replicas = possibleCandidates(state);
-  for (const replica of replicas) ask(step, replica); // ask all again, because a replica may have restarted since its reply
+  for (const replica of replicas) requestStatus(step, replica); // ask all again, because a replica may have restarted since its reply
   const silent = replicas.filter((replica) => !recovery.has(replica.id) && !isForeign(state, replica));
   const inSyncReplicas = [...recovery].filter(([, { isInSync }]) => isInSync);
   if (inSyncReplicas.length === 0) return silent.length === 0 ? endRecovery(step) : undefined;

@@ -25,7 +25,13 @@ import { isMaster, isReplica, type ClusterNode } from "../../node.ts";
 import { electionMs } from "../../options.ts";
 import type { AckedWrites, ClusterState } from "../../state.ts";
 import type { StepContext } from "../../turn.ts";
-import { ask, ASK_EVERY_MS, type ReplicaStatus, parseReplicaStatus, sendToPeer } from "./messages.ts";
+import {
+  requestStatus,
+  ASK_EVERY_MS,
+  type ReplicaStatus,
+  parseReplicaStatus,
+  sendToPeer,
+} from "./messages.ts";
 import { answerMaster, recordRecoveryStatus } from "./recovery.ts";
 import { release, competingCandidatesOf, addFence } from "./withholding.ts";
 
@@ -52,7 +58,7 @@ export function hasEveryWrite(step: StepContext): boolean {
   // Without the list of in-sync replicas, no sibling can be asked. A master that is paused for a manual
   // failover does not send the list.
   if (acked === undefined) return state.options.writeAcks === 0 || !hasSibling(state);
-  const { each, some, someCount } = whomToAsk(state, acked);
+  const { each, some, someCount } = requiredReplies(state, acked);
   const answerOf = (id: NodeId): ReplicaStatus | undefined => {
     const status = state.siblingStatuses.get(id);
     return status !== undefined && nowMs - status.askedAtMs <= electionMs(state.options) / 2
@@ -80,7 +86,7 @@ export function hasEveryWrite(step: StepContext): boolean {
   addFence(step, state.myself.id);
   for (const id of [...each, ...some]) {
     const node = state.nodes.get(id);
-    if (node !== undefined) ask(step, node);
+    if (node !== undefined) requestStatus(step, node);
   }
   return isEnough;
 }
@@ -96,13 +102,16 @@ const chosenAmong = ({ manual }: ClusterState): readonly NodeId[] | undefined =>
  * The replies that a candidate needs: from all siblings in `each`, and from `someCount` of the siblings in
  * `some`.
  */
-interface Asked {
+interface RequiredReplies {
   readonly each: readonly NodeId[];
   readonly some: readonly NodeId[];
   readonly someCount: number;
 }
 
-function whomToAsk(state: ClusterState, { inSyncReplicas, requiredAcks }: AckedWrites): Asked {
+function requiredReplies(
+  state: ClusterState,
+  { inSyncReplicas, requiredAcks }: AckedWrites,
+): RequiredReplies {
   const isOther = (id: NodeId): boolean => id !== state.myself.id;
   const compared = chosenAmong(state);
   if (compared !== undefined) return { each: compared.filter(isOther), some: [], someCount: 0 };

@@ -16,11 +16,11 @@ import { Shard } from "./shard.ts";
 import { WholeReply } from "./whole-reply.ts";
 
 /** The slots are asked for so often, and at once when something does not fit; not more often than this, though. */
-const ASK_EVERY_MS = 5000;
-const ASK_AGAIN_MS = 100;
+const REFRESH_INTERVAL_MS = 5000;
+const MIN_REFRESH_INTERVAL_MS = 100;
 /** A node that is silent for so long is not waited for, and may soon be replaced: the slots are asked for more often. */
 const REPLY_TIMEOUT_MS = 1000;
-const ASK_OFTEN_MS = 500;
+const FAST_REFRESH_INTERVAL_MS = 500;
 const CLUSTER_SLOTS = encodeRequest(["CLUSTER", "SLOTS"]);
 const LANE: Lane = { protocol: 2, database: 0 };
 
@@ -46,8 +46,8 @@ export class ClusterShards implements ShardSet, Redirects {
   readonly #nobody: Shard;
   readonly #links = new Map<string, Links>();
   readonly #clock = new ShardClock(() => this.#tick());
-  #askedAtMs = -Infinity;
-  #isAsked = false;
+  #refreshedAtMs = -Infinity;
+  #isRefreshing = false;
   #next = 0;
   /** Nodes in a row that have said they are alone. */
   #isolatedReplyCount = 0;
@@ -61,7 +61,7 @@ export class ClusterShards implements ShardSet, Redirects {
     this.#nobody = this.#create("for this slot", undefined);
     this.#owners = Array.from({ length: SLOT_COUNT }, () => [this.#nobody]);
     this.shards = settings.cluster.map((address) => this.#node(address));
-    this.#ask();
+    this.#refresh();
   }
 
   get nodes(): readonly Shard[] {
@@ -105,12 +105,12 @@ export class ClusterShards implements ShardSet, Redirects {
     const [, kind, slot, host, port] = /^(MOVED|ASK) (\d+) (.*):(\d+)$/.exec(error) ?? [];
     if (kind === undefined || Number(slot) >= SLOT_COUNT) return undefined;
     const shard = this.#node({ host: host || (this.shards[0]?.address?.host ?? ""), port: Number(port) });
-    if (kind === "MOVED") this.#ask();
+    if (kind === "MOVED") this.#refresh();
     return { shard, isAsking: kind === "ASK" };
   }
 
   lookAgain(): void {
-    this.#ask();
+    this.#refresh();
   }
 
   retire(): void {
@@ -127,7 +127,8 @@ export class ClusterShards implements ShardSet, Redirects {
     const nodes = [...this.#nodes.values()];
     for (const node of nodes) node.checkTime();
     const isOneSilent = nodes.some((node) => node.isSilent(REPLY_TIMEOUT_MS));
-    if (monotonicMs() - this.#askedAtMs >= (isOneSilent ? ASK_OFTEN_MS : ASK_EVERY_MS)) this.#ask();
+    if (monotonicMs() - this.#refreshedAtMs >= (isOneSilent ? FAST_REFRESH_INTERVAL_MS : REFRESH_INTERVAL_MS))
+      this.#refresh();
   }
 
   #reader(nodes: readonly Shard[], n: number): Shard {
@@ -148,16 +149,16 @@ export class ClusterShards implements ShardSet, Redirects {
 
   #create(name: string, address: Address | undefined): Shard {
     const now = (): number => this.#clock.nowMs;
-    return new Shard({ name, weight: 1, address }, this.settings, now, () => this.#ask());
+    return new Shard({ name, weight: 1, address }, this.settings, now, () => this.#refresh());
   }
 
   /** Asks a node for the slots, each time another one, and none that owes others an answer if there is a choice. */
-  #ask(): void {
-    if (this.#isAsked) return;
-    this.#isAsked = true;
-    const waitMs = Math.max(0, this.#askedAtMs + ASK_AGAIN_MS - monotonicMs());
+  #refresh(): void {
+    if (this.#isRefreshing) return;
+    this.#isRefreshing = true;
+    const waitMs = Math.max(0, this.#refreshedAtMs + MIN_REFRESH_INTERVAL_MS - monotonicMs());
     after(waitMs, () => {
-      this.#askedAtMs = monotonicMs();
+      this.#refreshedAtMs = monotonicMs();
       const all = [...this.#nodes.values()];
       const prompt = all.filter((node) => !node.isSilent(REPLY_TIMEOUT_MS));
       const nodes = prompt.length === 0 ? all : prompt;
@@ -165,21 +166,21 @@ export class ClusterShards implements ShardSet, Redirects {
       let isOver = false;
       const late = after(REPLY_TIMEOUT_MS, () => {
         isOver = true;
-        this.#isAsked = false;
-        this.#ask();
+        this.#isRefreshing = false;
+        this.#refresh();
       });
-      const asker = new WholeReply((reply) => {
+      const receiver = new WholeReply((reply) => {
         if (isOver) return;
         late.stop();
-        this.#isAsked = false;
+        this.#isRefreshing = false;
         try {
           this.#handleSlots(readSlots(readReply(reply), node.address?.host ?? ""), node);
         } catch (error) {
           this.log.write("verbose", `CLUSTER SLOTS failed on node ${node.name}: ${String(error)}`);
-          this.#ask();
+          this.#refresh();
         }
       });
-      node.link(LANE, 0).send(asker, CLUSTER_SLOTS);
+      node.link(LANE, 0).send(receiver, CLUSTER_SLOTS);
     });
   }
 
@@ -192,7 +193,7 @@ export class ClusterShards implements ShardSet, Redirects {
     const isDoubtful = !others && this.revision > 0 && this.shards.some((shard) => shard !== sender);
     this.#isolatedReplyCount = isDoubtful ? this.#isolatedReplyCount + 1 : 0;
     if (this.#isolatedReplyCount > this.#nodes.size) this.#isolatedReplyCount = 0;
-    if (this.#isolatedReplyCount > 0) return this.#ask();
+    if (this.#isolatedReplyCount > 0) return this.#refresh();
     this.#take(ranges);
     this.#forgetOthers();
   }

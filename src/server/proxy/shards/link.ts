@@ -15,15 +15,15 @@ import { Outbox, SHARD_ROOM } from "./outbox.ts";
 import { errorText, wantsNoPassword, WholeReply } from "./whole-reply.ts";
 
 /** Who waits for a reply. */
-export interface Asker {
+export interface ReplyReceiver {
   /** A piece of the reply lies in [from, to); the bytes may be used again when this returns. */
   take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void;
   /** There will be no reply, or no more of it. */
   fail(error: ReplyError): void;
 }
 
-export function giveWhole(asker: Asker, reply: Uint8Array): void {
-  asker.take(reply, 0, reply.length, true);
+export function giveWhole(receiver: ReplyReceiver, reply: Uint8Array): void {
+  receiver.take(reply, 0, reply.length, true);
 }
 
 /** What the connections of a client are like: clients of the same kind share them. */
@@ -69,7 +69,7 @@ const RETRY_MS = 20;
 
 interface Early {
   readonly bytes: Uint8Array;
-  readonly asker: Asker;
+  readonly receiver: ReplyReceiver;
 }
 
 export class Link {
@@ -83,7 +83,7 @@ export class Link {
   /** Requests that wait for that; undefined = none is being made. */
   #early: Early[] | undefined;
   #earlyBytes = 0;
-  readonly #asked = new Fifo<Asker>();
+  readonly #inFlight = new Fifo<ReplyReceiver>();
   #scanner = new ReplyScanner();
   #failure: { readonly error: ReplyError; readonly untilMs: number } | undefined;
   #isRetired = false;
@@ -101,13 +101,13 @@ export class Link {
   }
 
   /** Requests without a reply. */
-  get askedCount(): number {
-    return this.#asked.count + this.earlyCount;
+  get pendingCount(): number {
+    return this.#inFlight.count + this.earlyCount;
   }
 
   /** Requests that have gone out and have no reply yet, and their bytes. */
   get sent(): { readonly count: number; readonly size: number } {
-    return this.#asked;
+    return this.#inFlight;
   }
 
   /** Requests that wait for the connection. */
@@ -130,20 +130,20 @@ export class Link {
   }
 
   /** Sends the request in [from, to); the bytes may be used again when this returns. */
-  send(asker: Asker, bytes: Uint8Array, from = 0, to = bytes.length): void {
-    if (this.#outbox !== undefined) return this.#ask(this.#outbox, bytes, from, to, asker);
+  send(receiver: ReplyReceiver, bytes: Uint8Array, from = 0, to = bytes.length): void {
+    if (this.#outbox !== undefined) return this.#write(this.#outbox, bytes, from, to, receiver);
     const failure = this.#early === undefined ? this.#connect() : undefined;
     if (failure !== undefined) {
       this.#counts.refused++;
-      return asker.fail(failure);
+      return receiver.fail(failure);
     }
-    this.#early?.push({ bytes: bytes.slice(from, to), asker });
+    this.#early?.push({ bytes: bytes.slice(from, to), receiver });
     this.#earlyBytes += to - from;
   }
 
-  #ask(outbox: Outbox, bytes: Uint8Array, from: number, to: number, asker: Asker): void {
-    if (this.#asked.count === 0) this.#movedAtMs = this.nowMs();
-    this.#asked.push(asker, to - from);
+  #write(outbox: Outbox, bytes: Uint8Array, from: number, to: number, receiver: ReplyReceiver): void {
+    if (this.#inFlight.count === 0) this.#movedAtMs = this.nowMs();
+    this.#inFlight.push(receiver, to - from);
     this.#counts.requests++;
     this.#counts.requestBytes += to - from;
     outbox.put(bytes, from, to);
@@ -164,18 +164,18 @@ export class Link {
 
   /** Whether nobody who waits for a reply, and not for an element of a list, has got one for so long. */
   isSilent(forMs: number): boolean {
-    return !this.isPatient && this.#asked.count > 0 && this.nowMs() - this.#movedAtMs > forMs;
+    return !this.isPatient && this.#inFlight.count > 0 && this.nowMs() - this.#movedAtMs > forMs;
   }
 
   /** Gives up what was asked by then, unless a reply has come since. */
-  giveUp(askedByMs: number, reason: string): void {
-    if (this.#asked.count > 0 && this.#movedAtMs <= askedByMs) this.close(reason);
+  giveUp(sinceMs: number, reason: string): void {
+    if (this.#inFlight.count > 0 && this.#movedAtMs <= sinceMs) this.close(reason);
   }
 
   /** Closes as soon as nobody waits for a reply any more. */
   retire(): void {
     this.#isRetired = true;
-    if (this.askedCount === 0) this.close();
+    if (this.pendingCount === 0) this.close();
   }
 
   /** Closes for good: whoever had it is gone. */
@@ -241,7 +241,7 @@ export class Link {
         if (this.#connection !== connection) return;
         if (hasEnded) this.#counts.lost++;
         else this.#counts.failed++;
-        if (this.askedCount > 0) this.destination.missed();
+        if (this.pendingCount > 0) this.destination.missed();
         this.close("the connection was lost; the command may have been executed");
       },
     };
@@ -263,14 +263,14 @@ export class Link {
   #greet(outbox: Outbox, [request, ...more]: readonly (readonly Part[])[]): void {
     if (request === undefined) return this.#begin(outbox);
     const bytes = encodeRequest(request);
-    const asker = new WholeReply((reply) => {
+    const receiver = new WholeReply((reply) => {
       if (this.#connection === undefined) return; // it was lost
       if (reply[0] !== MINUS) return this.#greet(outbox, more);
       const reason = errorText(reply);
       if (request[0] === "AUTH" && wantsNoPassword(reason)) return this.#greet(outbox, more);
       this.#refuse(request[0] === "SELECT" ? new ReplyError(reason) : this.#error(reason));
     });
-    this.#ask(outbox, bytes, 0, bytes.length, asker);
+    this.#write(outbox, bytes, 0, bytes.length, receiver);
   }
 
   #begin(outbox: Outbox): void {
@@ -280,7 +280,7 @@ export class Link {
     this.#failure = undefined;
     this.#outbox = outbox;
     this.connectionCount++;
-    for (const { bytes, asker } of early) this.send(asker, bytes);
+    for (const { bytes, receiver } of early) this.send(receiver, bytes);
   }
 
   #received(chunk: Uint8Array): void {
@@ -289,19 +289,19 @@ export class Link {
     const connection = this.#connection;
     for (let at = 0; at < chunk.length && this.#connection === connection;) {
       const end = this.#endOfReply(chunk, at);
-      const asker = this.#asked.first;
-      if (end === undefined || asker === undefined) {
+      const receiver = this.#inFlight.first;
+      if (end === undefined || receiver === undefined) {
         this.#counts.failed++;
         return this.close("protocol error: invalid or unexpected reply");
       }
-      if (end < 0) return asker.take(chunk, at, chunk.length, false);
-      this.#asked.shift();
+      if (end < 0) return receiver.take(chunk, at, chunk.length, false);
+      this.#inFlight.shift();
       this.#counts.responses++;
-      asker.take(chunk, at, end, true);
+      receiver.take(chunk, at, end, true);
       at = end;
     }
     this.destination.reached();
-    if (this.#isRetired && this.askedCount === 0) this.close();
+    if (this.#isRetired && this.pendingCount === 0) this.close();
   }
 
   #endOfReply(chunk: Uint8Array, from: number): number | undefined {
@@ -316,10 +316,11 @@ export class Link {
     const early = this.#early ?? [];
     this.#early = undefined;
     this.#earlyBytes = 0;
-    const asked: Asker[] = [];
-    for (let asker = this.#asked.shift(); asker !== undefined; asker = this.#asked.shift()) asked.push(asker);
-    for (const asker of asked) asker.fail(error);
-    for (const { asker } of early) asker.fail(error);
+    const inFlight: ReplyReceiver[] = [];
+    for (let receiver = this.#inFlight.shift(); receiver !== undefined; receiver = this.#inFlight.shift())
+      inFlight.push(receiver);
+    for (const receiver of inFlight) receiver.fail(error);
+    for (const { receiver } of early) receiver.fail(error);
   }
 
   #error(reason: string): ReplyError {

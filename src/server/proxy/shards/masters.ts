@@ -13,7 +13,7 @@ import { wantsNoPassword } from "./whole-reply.ts";
 
 const CONNECT_TIMEOUT_MS = 1000;
 /** A sentinel that could not be reached is tried again so often, and all are asked whether something was missed. */
-const ASK_EVERY_MS = 2000;
+const POLL_INTERVAL_MS = 2000;
 /** For so long after a failover a sentinel may not have heard of it. */
 const LATE_MS = 10_000;
 
@@ -44,11 +44,11 @@ export class Masters {
   }
 
   start(): void {
-    const ask = (): void => {
-      for (const watcher of this.#watchers) watcher.ask();
+    const poll = (): void => {
+      for (const watcher of this.#watchers) watcher.poll();
     };
-    ask();
-    this.#timer = every(ASK_EVERY_MS, ask);
+    poll();
+    this.#timer = every(POLL_INTERVAL_MS, poll);
   }
 
   stop(): void {
@@ -107,7 +107,7 @@ class Watcher {
   ) {}
 
   /** Subscribes if that is not so yet, and asks for all masters. */
-  ask(): void {
+  poll(): void {
     if (this.#subscription === undefined || this.#questions === undefined) return this.#connect();
     for (const name of this.names)
       this.#questions.send(encodeRequest(["SENTINEL", "get-master-addr-by-name", name]));
@@ -142,7 +142,7 @@ class Watcher {
         this.#onAddressReply(this.names[next++ % this.names.length]!, value),
       );
       subscription.send(encodeRequest(["SUBSCRIBE", "+switch-master"]));
-      this.ask();
+      this.poll();
     });
     void Promise.allSettled(attempts).then(settled);
   }

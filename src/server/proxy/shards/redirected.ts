@@ -3,7 +3,7 @@ import { after } from "../../../io/clock.ts";
 import { joinBytes } from "../../../resp/copies.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import type { ReplyError } from "../../../resp/errors.ts";
-import { type Asker, type Link, giveWhole } from "./link.ts";
+import { type ReplyReceiver, type Link, giveWhole } from "./link.ts";
 import type { Redirects } from "./shard-set.ts";
 import type { Shard } from "./shard.ts";
 import { errorText, ignoreReply } from "./whole-reply.ts";
@@ -25,14 +25,14 @@ export interface Way {
   readonly master?: Link | undefined;
 }
 
-export class Redirected implements Asker {
+export class Redirected implements ReplyReceiver {
   /** Undefined = what comes is no error, and passed on as it comes. */
   #error: Uint8Array[] | undefined = [];
   #redirects = 0;
 
   constructor(
     private readonly request: Uint8Array,
-    private readonly asker: Asker,
+    private readonly receiver: ReplyReceiver,
     private readonly way: Way,
     private link: Link,
   ) {}
@@ -43,19 +43,19 @@ export class Redirected implements Asker {
 
   take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void {
     if (this.#error?.length === 0 && bytes[from] !== MINUS) this.#error = undefined;
-    if (this.#error === undefined) return this.asker.take(bytes, from, to, isLast);
+    if (this.#error === undefined) return this.receiver.take(bytes, from, to, isLast);
     this.#error.push(bytes.slice(from, to));
     if (!isLast) return;
     const error = joinBytes(this.#error.splice(0));
-    if (!this.#follow(errorText(error))) giveWhole(this.asker, error);
+    if (!this.#follow(errorText(error))) giveWhole(this.receiver, error);
   }
 
   fail(error: ReplyError): void {
-    if (this.#error === undefined || !this.#askMaster()) this.asker.fail(error);
+    if (this.#error === undefined || !this.#retryOnMaster()) this.receiver.fail(error);
   }
 
   /** @returns whether that is of use, and was not done before */
-  #askMaster(): boolean {
+  #retryOnMaster(): boolean {
     const { master } = this.way;
     if (master === undefined || master === this.link) return false;
     this.#error = [];
@@ -67,7 +67,7 @@ export class Redirected implements Asker {
   /** @returns whether it was sent again */
   #follow(error: string): boolean {
     if (++this.#redirects > MOST_REDIRECTS) return false;
-    if (/^(LOADING|MASTERDOWN) /.test(error)) return this.#askMaster();
+    if (/^(LOADING|MASTERDOWN) /.test(error)) return this.#retryOnMaster();
     if (error.startsWith("TRYAGAIN ")) {
       if (!this.way.mayRepeat()) return false;
       after(TRY_AGAIN_MS, () => this.send());

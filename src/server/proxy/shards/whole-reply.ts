@@ -3,7 +3,7 @@ import { joinBytes } from "../../../resp/copies.ts";
 import { byteText, bytesOf } from "../../../resp/byte-text.ts";
 import { NO_PASSWORD, type ReplyError } from "../../../resp/errors.ts";
 import { errorLine } from "../../../resp/reply.ts";
-import type { Asker, Link } from "./link.ts";
+import type { ReplyReceiver, Link } from "./link.ts";
 
 const LF = 10;
 
@@ -32,7 +32,7 @@ export const wantsNoPassword = (error: string): boolean =>
   error === NO_PASSWORD.message || error === "ERR Client sent AUTH, but no password is set";
 
 /** Waits for a whole reply, an error included. */
-export class WholeReply implements Asker {
+export class WholeReply implements ReplyReceiver {
   readonly #pieces: Uint8Array[] = [];
 
   constructor(private readonly done: (reply: Uint8Array) => void) {}
@@ -52,4 +52,4 @@ export const replyOf = (link: Link, request: Uint8Array): Promise<Uint8Array> =>
   new Promise((resolve) => link.send(new WholeReply(resolve), request));
 
 /** Passes over a reply that says nothing new. */
-export const ignoreReply: Asker = { take: () => {}, fail: () => {} };
+export const ignoreReply: ReplyReceiver = { take: () => {}, fail: () => {} };

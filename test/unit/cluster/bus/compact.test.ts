@@ -103,7 +103,7 @@ test("any messages come back as they were, one after another, both ways", () => 
 test("what is said of subscriptions comes back, is told once, and never goes to who does not know it", () => {
   const interest = interestIn(2, [1, 0xffff_ffff, Buffer.from("news."), Buffer.from("")])!;
   const bodies: readonly Body[] = [
-    { type: "interestAsked", askedAtMs: 1_700_000_000_000 },
+    { type: "interestRequest", askedAtMs: 1_700_000_000_000 },
     { type: "interestReply", askedAtMs: 1, interest },
     { type: "interestReply", askedAtMs: 2, interest },
     { type: "interestAdded", number: 3, mark: 0 },

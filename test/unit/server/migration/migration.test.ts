@@ -73,7 +73,7 @@ test("a clean stop waits for a key in flight, and the key is not here any more",
   const answers: (string | undefined)[] = [];
   let hasEnded = false;
   node.ended = () => (hasEnded = true);
-  node.shutdown.ask({ save: false, now: false, force: false }, (refusal) => answers.push(refusal));
+  node.shutdown.request({ save: false, now: false, force: false }, (refusal) => answers.push(refusal));
   expect(answers).toEqual([]);
   target.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);

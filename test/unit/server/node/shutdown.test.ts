@@ -33,7 +33,7 @@ test("all is in the file, and nobody is served meanwhile", async () => {
   const answers: (string | undefined)[] = [];
   let hasEnded = false;
   node.ended = () => (hasEnded = true);
-  node.shutdown.ask(SAVE, (refusal) => answers.push(refusal));
+  node.shutdown.request(SAVE, (refusal) => answers.push(refusal));
   expect(answers).toEqual([]);
   expect(node.shutdown.isUnderWay).toBe(true);
   expect(peer.ask("SET", "late", "x")).toBe("");
@@ -49,7 +49,7 @@ test("a save under way is given up for one that has all", async () => {
   expect(peer.ask("SET", "late", "x")).toBe("+OK\r\n");
   let hasEnded = false;
   node.ended = () => (hasEnded = true);
-  node.shutdown.ask(SAVE, (refusal) => expect(refusal).toBeUndefined());
+  node.shutdown.request(SAVE, (refusal) => expect(refusal).toBeUndefined());
   await eventually(() => hasEnded, 10_000, "the end");
   expect(savedKeys(node)).toBe(KEYS + 1);
 });
@@ -58,7 +58,7 @@ test("SHUTDOWN ABORT during the save lets the node go on", async () => {
   const { node, peer } = withKeys();
   const answers: (string | undefined)[] = [];
   node.ended = () => expect.unreachable();
-  node.shutdown.ask(SAVE, (refusal) => answers.push(refusal));
+  node.shutdown.request(SAVE, (refusal) => answers.push(refusal));
   expect(peer.ask("SET", "late", "x")).toBe("");
   expect(node.shutdown.abort()).toBe(true);
   await eventually(() => peer.peek() !== "", 5000, "the write that was held");
@@ -75,11 +75,11 @@ test("a save that fails is said, unless the end is forced", async () => {
   const answers: (string | undefined)[] = [];
   let hasEnded = false;
   node.ended = () => (hasEnded = true);
-  node.shutdown.ask(SAVE, (refusal) => answers.push(refusal));
+  node.shutdown.request(SAVE, (refusal) => answers.push(refusal));
   await eventually(() => answers.length > 0, 10_000, "the refusal");
   expect(answers).toEqual(["Errors trying to SHUTDOWN. Check logs."]);
   expect(hasEnded).toBe(false);
   expect(peer.ask("SET", "late", "x")).toBe("+OK\r\n"); // no BGSAVE has failed
-  node.shutdown.ask({ ...SAVE, force: true }, (refusal) => answers.push(refusal));
+  node.shutdown.request({ ...SAVE, force: true }, (refusal) => answers.push(refusal));
   await eventually(() => hasEnded, 10_000, "the end");
 });

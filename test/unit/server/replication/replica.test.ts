@@ -58,8 +58,8 @@ test("a copy of one master's data counts for nothing in an election for another"
   node.cluster!.bus.perform([{ ...follow, port: second.port }]);
   expect(node.replication.masterSeenAtMs).toBe(0);
   expect(node.replication.electionOffset).toBe(0);
-  await eventually(() => second.asked.length > 0, 5000, "the other is asked for its data");
-  expect(second.asked).toEqual(["PSYNC ? -1"]);
+  await eventually(() => second.psyncRequests.length > 0, 5000, "the other is asked for its data");
+  expect(second.psyncRequests).toEqual(["PSYNC ? -1"]);
 });
 
 test("a copy given up while it is loaded leaves the file of the data it was to replace", async () => {
@@ -106,7 +106,7 @@ test("a master that asks its replica for data leaves nothing behind", async () =
   const node = bareNode(scope);
   node.replication.replicateFrom("127.0.0.1", master.port);
   node.replication.start();
-  await eventually(() => master.asked.length === 2 && isOnline(node), 5000, "it came back");
+  await eventually(() => master.psyncRequests.length === 2 && isOnline(node), 5000, "it came back");
   expect(node.replication.master.replicas).toEqual([]);
   expect(node.clients.monitorCount).toBe(0);
 });
@@ -184,7 +184,7 @@ test.each([
   node.replication.start();
   const peer = new Peer(node);
   await eventually(() => peer.ask("GET", "new") === "$1\r\nn\r\n", 5000, "the second stream is followed");
-  expect(master.asked.slice(1)).toEqual(["PSYNC ? -1"]);
+  expect(master.psyncRequests.slice(1)).toEqual(["PSYNC ? -1"]);
   expect(kept).toBe("$-1\r\n"); // nothing behind the fault was run
 });
 

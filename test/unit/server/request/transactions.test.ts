@@ -101,8 +101,8 @@ test("a link that breaks within a transaction brings it again from its beginning
   const node = bareNode(scope);
   node.replication.replicateFrom("127.0.0.1", master.port);
   node.replication.start();
-  await eventually(() => master.asked.length === 2, 5000, "it came back");
-  expect(master.asked[1]).toBe(`PSYNC ${ID} ${101 + all(["PING"]).length}`);
+  await eventually(() => master.psyncRequests.length === 2, 5000, "it came back");
+  expect(master.psyncRequests[1]).toBe(`PSYNC ${ID} ${101 + all(["PING"]).length}`);
   const end = 100 + all(["PING"]).length + transaction.length;
   await eventually(() => node.replication.offset === end, 5000, "all has come");
   expect(new Peer(node).ask("MGET", "a", "b")).toBe("*2\r\n$1\r\n1\r\n$1\r\n1\r\n");
