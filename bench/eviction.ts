@@ -39,7 +39,7 @@ function* uses(keys: number): Generator<readonly Argument[]> {
   for (let i = 0; i < keys; i += HOT) yield ["TOUCH", keyOf(i)];
 }
 
-function* looks(keys: number): Generator<readonly Argument[]> {
+function* checkHotKeys(keys: number): Generator<readonly Argument[]> {
   for (let i = 0; i < keys; i += HOT) yield ["EXISTS", keyOf(i)];
 }
 
@@ -72,7 +72,7 @@ async function keptBy(target: Target, policy: Policy, keys: number): Promise<Kep
         `${target.name} evicted ${evicted} keys and has ${keyCount} left; both must be above 0`,
       );
     const misses = await infoField(target.port, "stats", "keyspace_misses");
-    await feed(target.port, looks(keys));
+    await feed(target.port, checkHotKeys(keys));
     const gone = (await infoField(target.port, "stats", "keyspace_misses")) - misses;
     return { share: 1 - gone / Math.ceil(keys / HOT), evicted };
   } finally {

@@ -11,7 +11,7 @@ import type { Findings, Options } from "./report.ts";
 const KEYS = 1_000_000;
 /** Time between the first and the last expiry. */
 const SPAN_MS = 30_000;
-const LOOK_MS = 250;
+const POLL_MS = 250;
 const HOUR_MS = 3_600_000;
 const VALUE = "v".repeat(32);
 
@@ -43,7 +43,7 @@ async function measure(target: Target, keys: number, spanMs: number): Promise<Fo
   const waits = await waitsDuring(target.port, async () => {
     let alive = keys;
     while (alive > keys / 10) {
-      await Bun.sleep(LOOK_MS);
+      await Bun.sleep(POLL_MS);
       const keyCount = await countKeys(target.port);
       const now = Date.now();
       alive = deaths.length - deaths.findIndex((afterMs) => firstMs + afterMs > now);

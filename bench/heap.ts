@@ -6,7 +6,7 @@ import type { Findings, Options } from "./report.ts";
 
 const STEPS = 20;
 /** Interval for polling the request counter while the load runs. */
-const LOOK_MS = 20;
+const POLL_MS = 20;
 
 interface Sample {
   readonly requests: number;
@@ -50,7 +50,7 @@ async function sampleWhile(port: number, running: Promise<unknown>, every: numbe
       samples.push({ requests, used, total });
       next = requests + every;
     }
-    await Bun.sleep(LOOK_MS);
+    await Bun.sleep(POLL_MS);
   }
   await done;
   return samples;

@@ -3,7 +3,7 @@ import { BUMP, CLASS, CLASS_ROOM, CLASS_SIZE, CLASS_SLAB, USED } from "../heap/h
 import { FIRST, FREE, KIND, LARGE, NEXT, PAGE, PREV, Page, SLAB, freePageCount } from "../heap/pages";
 
 /** Maximum number of slabs and page runs to check, to limit the time taken. */
-const MOST_LOOKS: u32 = 16384;
+const MAX_CHECKED_SPANS: u32 = 16384;
 
 /** Asserts that `ptr` is the start of a heap block, which may be allocated or freed. */
 export function assertBlock(ptr: usize): void {
@@ -26,9 +26,9 @@ export function assertBlock(ptr: usize): void {
 /** Checks the heap's pages, up to MAX_CHECKED_SPANS slabs and runs. */
 export function checkHeap(): void {
   let free: u32 = 0;
-  let looks: u32 = 0;
+  let checked: u32 = 0;
   for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {
-    if (++looks > MOST_LOOKS) return;
+    if (++checked > MAX_CHECKED_SPANS) return;
     const record = Page.record(page);
     const kind = load<u8>(record, KIND);
     if (kind == SLAB) {

@@ -27,7 +27,7 @@ import { DIGITS, storePlain, storeString } from "./stringvalue";
 import { find, foundHash, insert, removeFound, replaceFound, reshapeFound, unlinkFound } from "./slottable";
 
 /** Returns a key's entry, or 0 if the key does not exist. `mode` is a LOOKUP_ constant from abi.ts. */
-export function look(key: usize, length: u32, how: u32): usize {
+export function lookupByMode(key: usize, length: u32, how: u32): usize {
   const slot = slotOf(key, length);
   if (how == HOW_READ) return lookupRead(slot, key, length);
   if (how == HOW_PEEK) return lookupPeek(slot, key, length);
@@ -36,13 +36,13 @@ export function look(key: usize, length: u32, how: u32): usize {
 
 /** Returns the key's TYPE_ constant, or TYPE_NONE if the key does not exist. */
 export function typeOf(key: usize, length: u32, how: u32): u32 {
-  const entry = look(key, length, how);
+  const entry = lookupByMode(key, length, how);
   return entry == 0 ? TYPE_NONE : Entry.type(entry);
 }
 
 /** Returns the key's TYPE_ constant + 8 * its ENCODING_ constant, or 0 if the key does not exist. */
 export function shapeOf(key: usize, length: u32, how: u32): u32 {
-  const entry = look(key, length, how);
+  const entry = lookupByMode(key, length, how);
   return entry == 0 ? 0 : Entry.type(entry) | (Entry.encoding(entry) << 3);
 }
 
@@ -51,7 +51,7 @@ export function shapeOf(key: usize, length: u32, how: u32): u32 {
  * @returns 1 on success, 0 if the key does not exist, or a REFUSED_ code
  */
 export function stringOf(key: usize, length: u32, how: u32): i32 {
-  const entry = look(key, length, how);
+  const entry = lookupByMode(key, length, how);
   if (entry == 0) return 0;
   if (!isString(entry)) return REFUSED_WRONG_TYPE;
   store<u32>(STATE_RESULT_LENGTH, stringLength(entry));
@@ -92,7 +92,7 @@ export function deleteKey(key: usize, length: u32): bool {
  * Returns the expiry time in Unix milliseconds, 0 if the key has no expiry, or -1 if the key does not exist.
  */
 export function expireAtOf(key: usize, length: u32, how: u32): f64 {
-  const entry = look(key, length, how);
+  const entry = lookupByMode(key, length, how);
   if (entry == 0) return -1;
   return Entry.expires(entry) ? Entry.expireAt(entry) : 0;
 }
@@ -169,7 +169,7 @@ function relocate(from: usize, fromLength: u32, database: u32, to: usize, toLeng
  * `renameKey`.
  */
 export function copyKey(from: usize, fromLength: u32, database: u32, to: usize, toLength: u32): i32 {
-  const entry = look(from, fromLength, HOW_TRACELESS);
+  const entry = lookupByMode(from, fromLength, HOW_TRACELESS);
   if (entry == 0) return 0;
   const fresh = copyOf(entry, to, toLength);
   if (fresh == 0) return REFUSED_OUT_OF_MEMORY;
@@ -212,7 +212,7 @@ export function placeAnew(database: u32, entry: usize): bool {
 
 /** Returns a key's 24-bit access clock (LRU time or LFU counter), or -1 if the key does not exist. */
 export function clockOf(key: usize, length: u32, how: u32): i32 {
-  const entry = look(key, length, how);
+  const entry = lookupByMode(key, length, how);
   return entry == 0 ? -1 : <i32>Entry.clock(entry);
 }
 
@@ -227,6 +227,6 @@ export function frequencyNow(clock: u32): u32 {
  * @param samples number of elements of a large value to measure before extrapolating; 0 measures all
  */
 export function memoryOf(key: usize, length: u32, samples: u32): f64 {
-  const entry = look(key, length, HOW_TRACELESS);
+  const entry = lookupByMode(key, length, HOW_TRACELESS);
   return entry == 0 ? 0 : <f64>sizeOf(entry) + 8 + bytesBeyond(entry, samples);
 }

@@ -2,7 +2,7 @@
 //
 //   | RDB type u8 | value | RDB version u16 | CRC-64 of all preceding bytes u64 |
 import { REFUSED_OUT_OF_MEMORY, STATE_ANY_CHECKSUM } from "../abi";
-import { look } from "../keyspace/access";
+import { lookupByMode } from "../keyspace/access";
 import { RDB_PAYLOAD_DAMAGED, RDB_PAYLOAD_FOOTER, RDB_PAYLOAD_REJECTED, RDB_VERSION } from "./format";
 import { rdbTypeOf, writeMore, writeValue } from "./value";
 import { Out, beginWriting, endPayload, publishWritten, reserve } from "./write";
@@ -15,7 +15,7 @@ import { Out, beginWriting, endPayload, publishWritten, reserve } from "./write"
  */
 export function rdbDump(key: usize, keyLength: u32, how: u32): i32 {
   beginWriting(u32.MAX_VALUE);
-  const entry = look(key, keyLength, how);
+  const entry = lookupByMode(key, keyLength, how);
   if (entry == 0) return 0;
   if (!reserve(1)) return REFUSED_OUT_OF_MEMORY;
   Out.byte(rdbTypeOf(entry));

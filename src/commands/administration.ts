@@ -265,7 +265,7 @@ export interface Administration {
    * Resolves a host name. The client waits until the lookup finishes.
    * @param answer receives the IP address, or undefined if the lookup failed. It may throw a ReplyError.
    */
-  lookUp(client: Client, name: string, answer: (reply: Reply, ip: string | undefined) => void): void;
+  resolveHost(client: Client, name: string, answer: (reply: Reply, ip: string | undefined) => void): void;
   /**
    * Starts a shutdown, which waits for the replicas to catch up and saves the dataset if required. Returns an
    * error message if the shutdown fails immediately. A later failure is sent to the waiting client instead.

@@ -8,7 +8,7 @@ import type { ClusterEvent, ClusterMember } from "./api.ts";
 import type { Member } from "./cluster-handle.ts";
 
 /** Polling interval. A change that is reverted between two polls is not reported. */
-const LOOK_EVERY_MS = 5;
+const POLL_INTERVAL_MS = 5;
 
 interface MemberState {
   readonly role: ClusterMember["role"];
@@ -64,27 +64,27 @@ function* gainsOf(
  */
 export function changesSince(
   before: TopologySnapshot,
-  look: () => TopologySnapshot | undefined,
+  takeSnapshot: () => TopologySnapshot | undefined,
 ): AsyncGenerator<ClusterEvent, void, void> {
   const queued: ClusterEvent[] = [];
   let last = before;
   let isOver = false;
-  const looking = every(LOOK_EVERY_MS, () => {
-    const now = look();
+  const poller = every(POLL_INTERVAL_MS, () => {
+    const now = takeSnapshot();
     if (now === undefined) return end();
     queued.push(...changesBetween(last, now));
     last = now;
   });
   const end = (): void => {
     isOver = true;
-    looking.stop();
+    poller.stop();
   };
   const iterate = async function* (): AsyncGenerator<ClusterEvent, void, void> {
     try {
       for (;;) {
         yield* queued.splice(0);
         if (isOver && queued.length === 0) return;
-        await pause(LOOK_EVERY_MS);
+        await pause(POLL_INTERVAL_MS);
       }
     } finally {
       end();

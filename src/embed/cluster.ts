@@ -80,7 +80,7 @@ export class Cluster {
 
   async #untilCondition(condition: ClusterCondition, timeoutMs = READY_TIMEOUT_MS): Promise<void> {
     await this.#wait(
-      this.#conditions.lookFor(condition),
+      this.#conditions.createCheck(condition),
       `timed out after ${timeoutMs} ms waiting for "${condition}"`,
       timeoutMs,
     );
@@ -89,13 +89,13 @@ export class Cluster {
 
   async failover(node: EmbeddedNode): Promise<void> {
     await ask(node, "CLUSTER", "FAILOVER");
-    const look = (): Lack => {
+    const check = (): Lack => {
       const { manual, myself } = node.cluster.state;
       if (!isReplica(myself)) return this.#conditions.unaware(node);
       if (manual.phase === "idle") throw new Error(`the failover to port ${node.port} failed: see its log`);
       return "it is still a replica";
     };
-    await this.#wait(look, `the failover to port ${node.port} timed out`);
+    await this.#wait(check, `the failover to port ${node.port} timed out`);
     this.#conditions.forgetFailovers();
   }
 
@@ -144,7 +144,7 @@ export class Cluster {
   async reshard(slots: readonly SlotRange[], node: EmbeddedNode): Promise<void> {
     const id = await ask(node, "CLUSTER", "MIGRATION", "IMPORT", ...rangeWords(slots));
     const wanted = bitmapOf(slotsIn(slots));
-    const look = (): Lack => {
+    const check = (): Lack => {
       const jobs = this.members.flatMap((each) =>
         each.node.isRunning ? each.node.running.slotMigrations.jobs : [],
       );
@@ -154,7 +154,7 @@ export class Cluster {
         ? this.#conditions.resharded()
         : `port ${node.port} does not own the slots yet`;
     };
-    await this.#wait(look, "the slot migration timed out");
+    await this.#wait(check, "the slot migration timed out");
   }
 
   /** The network fault injector. Throws an Error if the cluster has been stopped. */
@@ -183,12 +183,12 @@ export class Cluster {
     this.handles.splice(0, Infinity, ...this.members.map(({ handle }) => handle));
   }
 
-  #wait(look: () => Lack | Promise<Lack>, failure: string, timeoutMs = READY_TIMEOUT_MS): Promise<void> {
-    const lookWhileThere = (): Lack | Promise<Lack> => {
+  #wait(check: () => Lack | Promise<Lack>, failure: string, timeoutMs = READY_TIMEOUT_MS): Promise<void> {
+    const checkUnlessStopped = (): Lack | Promise<Lack> => {
       this.#requireStarted();
-      return look();
+      return check();
     };
-    return untilNothingLacks(lookWhileThere, timeoutMs, failure);
+    return untilNothingLacks(checkUnlessStopped, timeoutMs, failure);
   }
 
   #requireStarted(): void {

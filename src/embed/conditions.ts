@@ -27,7 +27,7 @@ export class Conditions {
   }
 
   /** Returns a function that checks the condition each time it is called. */
-  lookFor(condition: ClusterCondition): () => Lack {
+  createCheck(condition: ClusterCondition): () => Lack {
     switch (condition) {
       case "ok":
         return this.#whole();

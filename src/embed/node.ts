@@ -15,7 +15,7 @@ import { trackNode } from "./clock.ts";
 import { DataFiles } from "./data-files.ts";
 
 /** Interval for polling whether a shutdown has finished. */
-const LOOK_EVERY_MS = 1;
+const POLL_INTERVAL_MS = 1;
 
 /** A restartable node. Each start uses a new `Node` instance. */
 export class EmbeddedNode {
@@ -201,7 +201,7 @@ export class EmbeddedNode {
     this.resume();
     if (this.isRunning) node.domain.run(ask, undefined, undefined);
     const isOver = (): boolean => !this.isRunning || problem !== undefined;
-    while (!isOver()) await pause(LOOK_EVERY_MS);
+    while (!isOver()) await pause(POLL_INTERVAL_MS);
     return problem;
   }
 

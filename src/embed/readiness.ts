@@ -24,15 +24,15 @@ export type Lack = string | undefined;
  * test may advance the nodes' clock during the wait.
  */
 export async function untilNothingLacks(
-  look: () => Lack | Promise<Lack>,
+  check: () => Lack | Promise<Lack>,
   timeoutMs: number,
   failure: string,
 ): Promise<void> {
   const deadlineMs = processMs() + timeoutMs;
   let lack: Lack = "the first check did not finish";
   const late = (): Error => new Error(`${failure}: ${lack}`);
-  const looking = async (): Promise<void> => {
-    while ((lack = await look()) !== undefined) {
+  const poll = async (): Promise<void> => {
+    while ((lack = await check()) !== undefined) {
       if (processMs() >= deadlineMs) throw late();
       await pause(POLL_MS);
     }
@@ -44,7 +44,7 @@ export async function untilNothingLacks(
       else timer = after(leftMs, end);
     };
     let timer = after(timeoutMs, end);
-    void looking()
+    void poll()
       .then(resolve, reject)
       .finally(() => timer.stop());
   });

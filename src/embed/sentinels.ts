@@ -11,7 +11,7 @@ import { addressOf, createHandle, createNodeHandle, nodeMethods } from "./handle
 import { forReplication, startNode, startSentinelNode } from "./node-start.ts";
 import type { EmbeddedNode } from "./node.ts";
 
-const LOOK_EVERY_MS = 5;
+const POLL_INTERVAL_MS = 5;
 
 /** The node counts and the startup timeout, with defaults applied. */
 interface Shape {
@@ -104,7 +104,7 @@ async function untilLinked(node: EmbeddedNode, deadlineMs: number): Promise<void
     while (!(await link.text("INFO", "replication")).includes("master_link_status:up")) {
       if (nowMs() > deadlineMs)
         throw new Error(`the replica on port ${node.port} did not sync with its master in time`);
-      await pause(LOOK_EVERY_MS);
+      await pause(POLL_INTERVAL_MS);
     }
   } finally {
     link.close();

@@ -31,10 +31,10 @@ export class Deadlines {
   #set(atMs: number): void {
     this.#timer?.stop();
     this.#firesAtMs = atMs;
-    this.#timer = after(Math.max(0, atMs - nowMs()), () => this.#look());
+    this.#timer = after(Math.max(0, atMs - nowMs()), () => this.#expireDue());
   }
 
-  #look(): void {
+  #expireDue(): void {
     this.#firesAtMs = Infinity;
     const now = nowMs();
     const due = [...this.#waits].filter(({ dueAtMs }) => dueAtMs <= now);

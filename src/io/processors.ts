@@ -23,14 +23,14 @@ const NICE = 10;
 /** Longest time slice that the kernel accepts, in nanoseconds. */
 const MAX_TIME_SLICE_NS = 100_000_000n;
 /** Interval between scans for compiler threads, which exit when idle and are started again on demand. */
-const LOOK_EVERY_MS = 250;
+const SCAN_INTERVAL_MS = 250;
 
 /** `struct sched_attr`, and the offsets of its nice value and its time slice. */
 const attributes = new DataView(new ArrayBuffer(56));
 const NICE_AT = 16;
 const TIME_SLICE_AT = 24;
 
-let lookedAtMs = -Infinity;
+let scannedAtMs = -Infinity;
 let known: readonly string[] = [];
 
 /**
@@ -40,8 +40,8 @@ let known: readonly string[] = [];
  * node still warms up equally fast.
  */
 export function deprioritizeJitThreads(): void {
-  if (libc === undefined || calls === undefined || monotonicMs() - lookedAtMs < LOOK_EVERY_MS) return;
-  lookedAtMs = monotonicMs();
+  if (libc === undefined || calls === undefined || monotonicMs() - scannedAtMs < SCAN_INTERVAL_MS) return;
+  scannedAtMs = monotonicMs();
   try {
     const threads = readdirSync(THREADS);
     for (const thread of threads) if (!known.includes(thread) && isCompiler(thread)) weaken(thread);

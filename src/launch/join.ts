@@ -243,8 +243,8 @@ async function agreed(links: readonly CommandLink[], ids: ReadonlySet<string>): 
   let first: NodeView | undefined;
   for (let at = 0; at < links.length; at = 2 * at + 1) {
     const batch = links.slice(at, 2 * at + 1);
-    const looks = await Promise.all(batch.map(lookUnlessLoading));
-    for (const [i, found] of looks.entries()) {
+    const reports = await Promise.all(batch.map(queryUnlessLoading));
+    for (const [i, found] of reports.entries()) {
       if (found === undefined) return `port ${batch[i]!.target.port} is loading its dataset`;
       first ??= found.view;
       const problem = checkNodeReady(found, first, ids);
@@ -255,7 +255,7 @@ async function agreed(links: readonly CommandLink[], ids: ReadonlySet<string>): 
   return { view: first, elsewhere: first.nodes.filter(({ id }) => !ids.has(id)) };
 }
 
-interface Look {
+interface NodeReport {
   readonly view: NodeView;
   readonly info: string;
   readonly replication: string;
@@ -264,16 +264,16 @@ interface Look {
 }
 
 /** Queries a node. Returns undefined if it replies with LOADING, as a replica does during a full sync. */
-async function lookUnlessLoading(link: CommandLink): Promise<Look | undefined> {
+async function queryUnlessLoading(link: CommandLink): Promise<NodeReport | undefined> {
   try {
-    return await look(link);
+    return await queryNode(link);
   } catch (reason) {
     if (isLoading(reason)) return undefined;
     throw reason;
   }
 }
 
-async function look(link: CommandLink): Promise<Look> {
+async function queryNode(link: CommandLink): Promise<NodeReport> {
   const [view, info] = await Promise.all([viewOf(link), link.text("CLUSTER", "INFO")]);
   const hasReplicas = view.nodes.some(({ masterId }) => masterId !== undefined);
   if (!hasReplicas) return { view, info, replication: "", slots: "" };
@@ -294,7 +294,7 @@ async function viewOf(link: CommandLink): Promise<NodeView> {
  * @param first the first node's view, which every node must agree with
  */
 function checkNodeReady(
-  { view, info, replication, slots }: Look,
+  { view, info, replication, slots }: NodeReport,
   first: NodeView,
   ids: ReadonlySet<string>,
 ): string | undefined {

@@ -15,7 +15,7 @@ import { type Placement, placementOf, untilWatched } from "./watching.ts";
 const DOWN_AFTER_MS = 1000;
 /** Timeout for the sentinels to complete a failover, including failed attempts. */
 const REPLACED_MS = 30_000;
-const LOOK_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 const REPLY_TIMEOUT_MS = 2000;
 
 export class SentinelFormation implements Formation {
@@ -121,7 +121,7 @@ export class SentinelFormation implements Formation {
         setMaster(configuration, `${this.plan.host} ${[...masters][0]}`);
         return undefined;
       }
-      await pause(LOOK_EVERY_MS);
+      await pause(POLL_INTERVAL_MS);
     }
     return "its replica has the data but was not promoted: send SENTINEL FAILOVER to a sentinel";
   }

@@ -5,7 +5,7 @@ import { nowMs, pause } from "../io/clock.ts";
 import { CommandLink, type LinkTarget } from "./command-link.ts";
 import { type NodeView, parseView } from "./node-view.ts";
 
-const LOOK_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 const REPLY_TIMEOUT_MS = 2000;
 
 /** Time allowed for a forced takeover to complete and for the other nodes to learn of it. */
@@ -39,7 +39,7 @@ async function isTakenOver(
     if (views.length === 0) return true;
     const received = views.filter((view) => view !== undefined);
     if (received.length > 0 && !received.some((view) => awaitsTakeover(view, port))) return true;
-    await pause(LOOK_EVERY_MS);
+    await pause(POLL_INTERVAL_MS);
   }
   return false;
 }

@@ -26,10 +26,10 @@ export async function untilWatched(
 ): Promise<Placements> {
   const deadlineMs = nowMs() + timeoutMs;
   for (;;) {
-    const looks = await Promise.all(
+    const results = await Promise.all(
       links.flatMap((link) => names.map((name) => missing(link, name, replicas, links.length - 1))),
     );
-    const gap = looks.find((look) => look !== undefined);
+    const gap = results.find((result) => result !== undefined);
     if (gap === undefined) break;
     if (nowMs() > deadlineMs) throw new Error(`the sentinels are not ready: ${gap}`);
     await pause(POLL_MS);

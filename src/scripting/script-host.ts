@@ -14,7 +14,7 @@ export interface ScriptHost {
    * Called periodically to decide whether the running script continues, is suspended or is aborted.
    * @param canSuspend true if the script can be suspended at this point
    */
-  look(canSuspend: boolean): Verdict;
+  checkProgress(canSuspend: boolean): Verdict;
   /** Offset of the last command's reply from the start of the reply arena. */
   readonly replyAt: number;
   /** Removes the last command's reply from the reply arena. */

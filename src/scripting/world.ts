@@ -62,7 +62,7 @@ export class World {
       parts.host.log(WARNING, `Restarting the Lua interpreter after this error: ${text}`);
       discard();
     };
-    this.sandbox.longRuns.look = (canSuspend) => parts.host.look(canSuspend);
+    this.sandbox.longRuns.checkProgress = (canSuspend) => parts.host.checkProgress(canSuspend);
     this.#results = new Results(this.sandbox.lua, parts.reply, limitBytes, (text, isCounted, isWhole) => {
       parts.reply.error(text);
       parts.errorReturned(text, isCounted, isWhole);

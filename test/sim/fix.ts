@@ -4,7 +4,7 @@
 import { hasFailed, hasNoAddress, isMaster } from "../../src/cluster/node.ts";
 import type { NodeId } from "../../src/cluster/bus/message.ts";
 import { hasSlot } from "../../src/cluster/bus/slot-bitmap.ts";
-import { attempt, change, knownMasters, look, moveSlot, setSlot, StepFailed } from "./operator.ts";
+import { attempt, change, knownMasters, query, moveSlot, setSlot, StepFailed } from "./operator.ts";
 import { call, type Script } from "./script.ts";
 import type { SimNode } from "./sim-node.ts";
 import type { World } from "./world.ts";
@@ -43,7 +43,7 @@ export function* fix(world: World, entry: SimNode, options: FixOptions = {}): Sc
       importing: new Map(slots.importing),
       changed: new Map<number, boolean>(),
     });
-    seen.push(yield* look(world, node, copy));
+    seen.push(yield* query(world, node, copy));
   }
   const open = new Set(
     seen.flatMap(({ migrating, importing }) => [...migrating.keys(), ...importing.keys()]),
@@ -97,7 +97,7 @@ function owns(one: Seen, slot: number): boolean {
 }
 
 function* count(world: World, { node }: Seen, slot: number): Script<number> {
-  return yield* look(world, node, () => node.keys.countIn(slot));
+  return yield* query(world, node, () => node.keys.countIn(slot));
 }
 
 /** Returns the master with the most keys in the slot. The first wins a tie. */

@@ -37,7 +37,7 @@ export function* change(world: World, node: SimNode, request: ClusterRequest): S
 }
 
 /** Reads a value from a node, with the delay of a round trip. Throws StepFailed on a timeout. */
-export function* look<T>(world: World, node: SimNode, read: () => T): Script<T> {
+export function* query<T>(world: World, node: SimNode, read: () => T): Script<T> {
   const answer = yield* call(world, node, read);
   if (answer === undefined) throw new StepFailed(`no answer from ${node.name}`);
   return answer;
@@ -103,7 +103,7 @@ function* moveKeys(
   options: MoveOptions,
 ): Script {
   for (;;) {
-    const keys = yield* look(world, source, () => source.keys.in(slot, options.pipeline ?? PIPELINE));
+    const keys = yield* query(world, source, () => source.keys.in(slot, options.pipeline ?? PIPELINE));
     if (keys.length === 0) return;
     const { replace = false } = options;
     const answer = yield* send(world, source, target, slot, keys, replace);

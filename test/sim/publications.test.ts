@@ -21,11 +21,11 @@ function subscribe(world: World, at: string, name: string, confirmed: () => void
   const node = world.node(at);
   if (node.listener.add(name)) world.feed(node, { type: "subscribed", mark: markOf(name) });
   const number = node.machine.state.lastSubscription;
-  const look = (): void => {
+  const poll = (): void => {
     if (node.machine.state.knownSubscription >= number) confirmed();
-    else world.later(0.1, look);
+    else world.later(0.1, poll);
   };
-  look();
+  poll();
 }
 
 /**

@@ -86,15 +86,15 @@ export class Replication {
   whenReplicated(node: SimNode, withinMs: number, run: () => void): void {
     const { offset, incarnation } = node;
     const endAtMs = this.world.nowMs + withinMs;
-    const look = (): void => {
+    const poll = (): void => {
       if (node.incarnation !== incarnation) return;
       const isReplicated = this.#replicasOf(node).every(
         (one) => one.fullSync !== "complete" || one.offset >= offset,
       );
       if (isReplicated || this.world.nowMs >= endAtMs) this.world.dispatch(node, run);
-      else this.world.later(1, look);
+      else this.world.later(1, poll);
     };
-    this.world.later(this.wires.delay(), look);
+    this.world.later(this.wires.delay(), poll);
   }
 
   /** Does nothing: asynchronous replication has no acknowledgements to fence. */

@@ -71,7 +71,7 @@ class States {
   }
 
   /** Reports the crash states that follow the call described by `after`. */
-  look(after: string): void {
+  capture(after: string): void {
     if (this.isOver) return;
     const left = this.#files().map((name) => {
       const path = join(this.directory, name);
@@ -139,7 +139,7 @@ function watchedCalls(states: States): Record<string, unknown> {
   const watch = (name: string, call: (...args: never[]) => unknown): void => {
     watched[name] = (...args: never[]): unknown => {
       const result = call(...args);
-      states.look(`${name} ${args.filter((arg) => typeof arg === "string").join(" ")}`);
+      states.capture(`${name} ${args.filter((arg) => typeof arg === "string").join(" ")}`);
       return result;
     };
   };
@@ -151,7 +151,7 @@ function watchedCalls(states: States): Record<string, unknown> {
       const { size } = fs.fstatSync(file);
       fs[name](file, (error) => {
         states.synced(file, size);
-        states.look(name);
+        states.capture(name);
         done(error);
       });
     };
@@ -159,7 +159,7 @@ function watchedCalls(states: States): Record<string, unknown> {
   // copied.
   watched["rm"] = (path: string, options: live.RmOptions, done: Done): void => {
     fs.rmSync(path, options);
-    states.look(`rm ${path}`);
+    states.capture(`rm ${path}`);
     queueMicrotask(() => done(null));
   };
   return watched;

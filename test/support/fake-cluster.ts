@@ -88,7 +88,7 @@ export class FakeCluster {
       case "MIGRATESLOTS":
         return this.#begin(node, rest);
       case "GETSLOTMIGRATIONS":
-        return this.#look(node);
+        return this.#pollJobs(node);
       case "MEET":
         node.isApart = false;
         return "+OK\r\n";
@@ -131,7 +131,7 @@ export class FakeCluster {
     return "+OK\r\n";
   }
 
-  #look(source: FakeNode): string {
+  #pollJobs(source: FakeNode): string {
     const own = this.jobs.filter((job) => job.source === source);
     return array(
       own.map((job) => {

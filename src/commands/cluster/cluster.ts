@@ -25,7 +25,7 @@ export function meet(ctx: Context, args: Args, reply: Reply): void {
   const cluster = clusterOf(ctx);
   const [host = "", ...ports] = textsFrom(args, 2);
   if (!HOST_NAME.test(host) || ctx.client.cannotWait) return act(ctx, args, reply);
-  ctx.server.admin.lookUp(ctx.client, host, (later, ip = host) =>
+  ctx.server.admin.resolveHost(ctx.client, host, (later, ip = host) =>
     carryOut(cluster, "meet", [ip, ...ports], later),
   );
 }

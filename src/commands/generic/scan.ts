@@ -83,19 +83,19 @@ export function scan(ctx: Context, args: Args, reply: Reply): void {
   const { glob, count, type } = readOptions(args);
   const found = new Found();
   const expired: Uint8Array[] = [];
-  let looks = 0;
+  let lookups = 0;
   const visit = (key: Slice, code: TypeCode): void => {
     if (glob !== undefined && !glob.matchesAll && !glob.matches(ctx.keys.linear, key.ptr, key.length)) return;
     if (code === TYPE_NONE) return void expired.push(ctx.keys.bytesOf(key));
     if (type !== undefined) {
-      looks++;
+      lookups++;
       if (TYPE_NAMES[code] !== type) return;
     }
     found.add(key);
   };
   const next = ctx.keys.scan(cursor, count, visit, true);
   // Redis looks up each key for the TYPE filter, which counts as a keyspace hit.
-  ctx.keys.noteHits(looks);
+  ctx.keys.noteHits(lookups);
   reply.array(2);
   reply.bulk(next.toString());
   found.write(reply);

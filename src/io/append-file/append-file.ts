@@ -100,17 +100,17 @@ export class AppendFile implements Resource {
     const file = isJournaled ? this.#journal!.file : this.#file;
     const ended = this.#syncing(!isJournaled, done);
     const sync = mostMs === Infinity ? undefined : beginSync(file);
-    const look = (waitMs: number): void => {
+    const poll = (waitMs: number): void => {
       let problem: Error | null = null;
       try {
         if (sync === undefined) syncData(file);
-        else if (!sync.wait(waitMs)) return void startTimeout(() => look(0), POLL_INTERVAL_MS);
+        else if (!sync.wait(waitMs)) return void startTimeout(() => poll(0), POLL_INTERVAL_MS);
       } catch (error) {
         problem = error as Error;
       }
       ended(problem);
     };
-    look(mostMs);
+    poll(mostMs);
   }
 
   /**

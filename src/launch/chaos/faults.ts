@@ -38,7 +38,7 @@ export interface Supervised {
 
 /** Timeout for a manual failover. The nodes themselves abort one after five seconds. */
 const FAILOVER_MS = 6000;
-const LOOK_EVERY_MS = 10;
+const POLL_INTERVAL_MS = 10;
 /** Maximum time to wait for a node's process to exit. */
 const END_MS = 60_000;
 
@@ -208,7 +208,7 @@ export class Faults {
       while (parseView(await link.text("CLUSTER", "NODES")).myself.masterId !== undefined) {
         if (nowMs() > deadlineMs)
           throw new Error(`the failover to node ${node.port} failed: see ${node.logPath}`);
-        await pause(LOOK_EVERY_MS);
+        await pause(POLL_INTERVAL_MS);
       }
     } finally {
       link.close();

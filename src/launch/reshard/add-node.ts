@@ -15,7 +15,7 @@ import { placeReplicas } from "./replicas.ts";
 import { SlotMoves } from "./slot-moves.ts";
 import { type Survey, surveyCluster } from "./survey.ts";
 
-const LOOK_EVERY_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 export async function addNode(cluster: LiveCluster, options: Options, dialogue: Dialogue): Promise<void> {
   const { entry, replicaOf } = options;
@@ -132,6 +132,6 @@ async function replicate(
   dialogue.whenInterrupted = () =>
     `Interrupted: ${node.address} continues to sync with ${nameOf(master)} in the background.`;
   while (!(await node.text("INFO", "replication")).includes("master_link_status:up"))
-    await pause(LOOK_EVERY_MS);
+    await pause(POLL_INTERVAL_MS);
   dialogue.printLine(`${node.address} is a replica of ${nameOf(master)} and has finished its full sync.`);
 }

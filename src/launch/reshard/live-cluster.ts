@@ -15,7 +15,7 @@ const CONNECT_MS = 5000;
 const REPLY_TIMEOUT_MS = 30_000;
 /** Timeout for the nodes to agree about the topology. Gossip normally reaches all nodes within seconds. */
 const AGREE_MS = 30_000;
-const LOOK_EVERY_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 /** An error reply from a node. */
 export class Refusal extends OperatorError {
@@ -54,7 +54,7 @@ export class LiveNode {
     );
     const node = new LiveNode(link, replyTimeoutMs);
     try {
-      node.#first = await node.look();
+      node.#first = await node.fetchView();
       return node;
     } catch (error) {
       link.close();
@@ -108,7 +108,7 @@ export class LiveNode {
     return String(await this.ask(...request));
   }
 
-  async look(): Promise<NodeView> {
+  async fetchView(): Promise<NodeView> {
     return parseView(await this.text("CLUSTER", "NODES"));
   }
 
@@ -182,14 +182,14 @@ export class LiveCluster {
       });
       if (typeof found !== "string") return found;
       if (nowMs() > deadlineMs) throw new OperatorError(found);
-      await pause(LOOK_EVERY_MS);
+      await pause(POLL_INTERVAL_MS);
     }
   }
 
   /** Polls every node once. Returns the common view, or the reason why there is none. */
   async #agreed({ isSo = () => true, without, everybody = false }: Due): Promise<NodeView | string> {
     const asked = [...this.#nodes.values()].filter(({ id }) => id !== without);
-    const results = await Promise.allSettled(asked.map((node) => node.look()));
+    const results = await Promise.allSettled(asked.map((node) => node.fetchView()));
     const lines = results.flatMap((each) => (each.status === "fulfilled" ? each.value.nodes : []));
     // Take the union of all views, because a node that has just joined may know only itself.
     const living = new Map(lines.filter(isAlive).map((line) => [line.id, line]));
@@ -197,7 +197,7 @@ export class LiveCluster {
     const views = await Promise.all(
       Array.from(living.values(), async (line) => {
         try {
-          return await (await this.reach(line)).look();
+          return await (await this.reach(line)).fetchView();
         } catch (error) {
           const isLoading = error instanceof Refusal && error.reply.startsWith("LOADING ");
           if (!isLoading || everybody) throw error;

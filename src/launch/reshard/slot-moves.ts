@@ -18,8 +18,8 @@ import { count, countOf, duration, moveText, planText, progressText, rangesText 
  * a failure.
  */
 export const KEYS_OF_PIECE = 100_000;
-const FIRST_LOOK_MS = 5;
-const LONGEST_LOOK_MS = 200;
+const FIRST_POLL_MS = 5;
+const MAX_POLL_MS = 200;
 
 type Around = (commands: readonly string[]) => readonly string[];
 
@@ -128,7 +128,7 @@ export class SlotMoves {
     const words = rangeWords(ranges);
     await source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...words, "NODE", piece.target);
     this.#piece = piece;
-    for (let waitMs = FIRST_LOOK_MS; ; waitMs = Math.min(waitMs * 1.5, LONGEST_LOOK_MS)) {
+    for (let waitMs = FIRST_POLL_MS; ; waitMs = Math.min(waitMs * 1.5, MAX_POLL_MS)) {
       await pause(waitMs);
       const job = (await exportsOf(source))?.find(
         ({ name, target }) => !before.has(name) && target === piece.target,

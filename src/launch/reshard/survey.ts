@@ -11,7 +11,7 @@ import { isAlive, type LiveCluster, type LiveNode, namesOf, Refusal } from "./li
 import type { Measure } from "./options.ts";
 import { loadOf } from "./slot-plan.ts";
 
-const LOOK_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 const ALL_SLOTS: SlotRange = { start: 0, end: SLOT_COUNT - 1 };
 
 export interface Survey {
@@ -72,7 +72,7 @@ async function untilNothingMoves(cluster: LiveCluster, dialogue: Dialogue): Prom
     const moving = await Promise.all(
       masters.map(async ({ id }) => {
         const node = cluster.node(id);
-        const [open] = (await node.look()).myself.openSlots;
+        const [open] = (await node.fetchView()).myself.openSlots;
         if (open !== undefined)
           throw new OperatorError(
             `slot ${open} of ${nameOf(id)} has an unfinished key-by-key migration: see redis-cli --cluster fix ${node.address}`,
@@ -90,7 +90,7 @@ async function untilNothingMoves(cluster: LiveCluster, dialogue: Dialogue): Prom
     if (text === "") return await cluster.untilAgreed(); // a migration may have just finished
     if (text !== printed) dialogue.printLine(text);
     printed = text;
-    await pause(LOOK_EVERY_MS);
+    await pause(POLL_INTERVAL_MS);
   }
 }
 

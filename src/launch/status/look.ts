@@ -37,7 +37,7 @@ export class Observer {
     this.#view = cluster.entry.first;
   }
 
-  async look(): Promise<ClusterStatus> {
+  async collect(): Promise<ClusterStatus> {
     const speaker = await this.#speaker();
     const state = await speaker?.text("CLUSTER", "INFO").catch(reasonOf);
     const isOk = /^cluster_state:ok\r?$/m.test(state ?? "");
@@ -65,7 +65,7 @@ export class Observer {
     for (const line of [myself, ...nodes.filter(({ id }) => id !== myself.id)]) {
       try {
         const node = await this.cluster.reach(line);
-        this.#view = await node.look();
+        this.#view = await node.fetchView();
         return node;
       } catch {
         // Try the next node. This one will be shown as not responding.

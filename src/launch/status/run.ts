@@ -28,10 +28,10 @@ export async function runStatus(args: readonly string[]): Promise<void> {
     const [textOf, show] = flags.has("json") ? [statusJson, print] : [statusTable, showAlone];
     onReaderGone(() => exit(0));
     while (flags.has("watch")) {
-      show(textOf(await observer.look()));
+      show(textOf(await observer.collect()));
       await pause(REFRESH_MS);
     }
-    const status = await observer.look();
+    const status = await observer.collect();
     print(textOf(status));
     cluster.close();
     exitAtEnd(status.isOk ? 0 : 1);

@@ -257,10 +257,10 @@ export class FunctionEngine {
     this.#registeredBytes = 0;
     sandbox.useGlobals(globals);
     const { longRuns } = sandbox;
-    const { look } = longRuns;
-    longRuns.look = () => (isOverdue() ? TIMEOUT : "goes on");
+    const { checkProgress } = longRuns;
+    longRuns.checkProgress = () => (isOverdue() ? TIMEOUT : "goes on");
     const failure = sandbox.run(reference, () => 0) ?? sandbox.finish(() => 0); // ignore the return value
-    longRuns.look = look;
+    longRuns.checkProgress = checkProgress;
     if (failure === SUSPENDED) throw new Error("a function library was unexpectedly suspended while loading");
     sandbox.useGlobals(undefined);
     this.#registered = undefined;

@@ -15,7 +15,7 @@ import { STACK_SLOTS } from "../libraries/values.ts";
 import { unwrapError } from "./base-functions.ts";
 import { pushError } from "../values/reply-values.ts";
 
-const LOOK_EVERY = 100_000;
+const HOOK_INTERVAL_INSTRUCTIONS = 100_000;
 
 /** Chunk name of the `pcall` implementation, as it appears in Lua's debug information. */
 export const PCALL_SOURCE = "=pcall";
@@ -61,7 +61,7 @@ export class LongRuns {
    * Called periodically to decide what happens to the script. `canSuspend` is true if the script can be
    * suspended at this point.
    */
-  look: (canSuspend: boolean) => Verdict = () => "goes on";
+  checkProgress: (canSuspend: boolean) => Verdict = () => "goes on";
   /** The active `pcall` threads. Each can be suspended together with its calling thread. */
   readonly #protected = new Set<Pointer>();
   /** Number of polls since the hook last ran. Undefined while no script code is running. */
@@ -74,7 +74,7 @@ export class LongRuns {
     private readonly lua: Lua,
     private readonly script: () => Pointer,
   ) {
-    this.#hook = lua.hook((L) => this.#lookUp(L));
+    this.#hook = lua.hook((L) => this.#onHook(L));
     this.#debugRecord = lua.api.malloc(DEBUG.size);
     lua.onPoll = () => this.#poll();
   }
@@ -95,13 +95,13 @@ export class LongRuns {
     const { u32 } = this.lua;
     for (const thread of [this.script(), ...this.#protected]) u32[(thread + HOOK_COUNT) >>> 2] = 1;
     if (++this.#polls < STUCK_POLLS) return;
-    const verdict = this.lua.inServer(undefined, () => this.look(false));
+    const verdict = this.lua.inServer(undefined, () => this.checkProgress(false));
     if (typeof verdict === "object") throw new ReplyError(verdict.ends);
   }
 
   /** Installs the instruction count hook on a thread. Threads that it creates inherit the hook. */
   watch(L: Pointer): void {
-    this.lua.api.lua_sethook(L, this.#hook, LUA_MASKCOUNT, LOOK_EVERY);
+    this.lua.api.lua_sethook(L, this.#hook, LUA_MASKCOUNT, HOOK_INTERVAL_INSTRUCTIONS);
   }
 
   /**
@@ -118,10 +118,10 @@ export class LongRuns {
     return isBare && this.isScripts(L);
   }
 
-  #lookUp(L: Pointer): void {
+  #onHook(L: Pointer): void {
     const { api } = this.lua;
     this.#polls = 0;
-    const verdict = this.lua.inServer(L, () => this.look(this.#canSuspend(L)));
+    const verdict = this.lua.inServer(L, () => this.checkProgress(this.#canSuspend(L)));
     if (verdict === "goes on") return;
     if (verdict === "suspended") {
       api.lua_yield(L, 0);

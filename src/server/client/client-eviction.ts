@@ -27,7 +27,7 @@ export class ClientEviction {
   }
 
   /** To be called now and then. */
-  look(clients: Iterable<ClientConnection>): void {
+  evictIfNeeded(clients: Iterable<ClientConnection>): void {
     if (this.#limitBytes === Infinity) return;
     const counted = [...clients].filter(({ isCounted }) => isCounted);
     const takes = new Map(counted.map((client) => [client, client.memoryBytes]));

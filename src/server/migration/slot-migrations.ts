@@ -396,7 +396,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   /** Once the keys of slots that were handed over are gone, or a master's of ours, nobody who follows us need see to that. */
-  #look(slots: readonly number[]): void {
+  #checkCleanup(slots: readonly number[]): void {
     const { exportTracker, keys, pauses } = this.parts;
     if (pauses.areWritesPaused) return;
     const { isMaster } = this.#cluster;
@@ -409,7 +409,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   #watch(): void {
     this.#timer ??= every(TICK_MS, () => {
       for (const party of [...this.#sources, ...this.#targets]) party.tick();
-      for (const slots of this.#emptying) this.#look(slots);
+      for (const slots of this.#emptying) this.#checkCleanup(slots);
       if (this.#sources.size + this.#targets.size + this.#emptying.size > 0) return;
       this.#timer?.stop();
       this.#timer = undefined;

@@ -7,7 +7,7 @@ import type { Connection } from "../../io/sockets.ts";
 const MOST_IDLE = 64;
 /** Milliseconds one is kept unused. */
 const IDLE_MS = 10_000;
-const LOOK_EVERY_MS = 1000;
+const IDLE_CHECK_INTERVAL_MS = 1000;
 
 /** SELECT has to be sent, unless this is what was asked for: redis-server sends none then either. */
 export const NO_DATABASE = -1n;
@@ -59,7 +59,7 @@ export class TargetLinks {
     link.connection.user = { received: discard, closed: discard };
     this.#idle.push(link);
     if (this.#idle.length > MOST_IDLE) this.#discard(this.#idle[0]!);
-    this.#timer ??= every(LOOK_EVERY_MS, () => this.#look());
+    this.#timer ??= every(IDLE_CHECK_INTERVAL_MS, () => this.#closeExpired());
   }
 
   /** It is of no more use. */
@@ -82,7 +82,7 @@ export class TargetLinks {
     this.close(link);
   }
 
-  #look(): void {
+  #closeExpired(): void {
     const limitMs = nowMs() - IDLE_MS;
     for (const link of this.#idle.filter(({ idleSinceMs }) => idleSinceMs < limitMs)) this.#discard(link);
     if (this.#idle.length > 0) return;

@@ -174,7 +174,7 @@ export class Admin implements Administration {
     return found !== undefined && this.node.waiting.unblock(found, how);
   }
 
-  lookUp(client: Client, name: string, answer: (reply: Reply, ip: string | undefined) => void): void {
+  resolveHost(client: Client, name: string, answer: (reply: Reply, ip: string | undefined) => void): void {
     const { waiting } = this.node;
     const connection = connectionOf(client);
     waiting.begin(connection, 0, {});

@@ -16,7 +16,7 @@ const LAST_MS = 60_000;
 const SAVE_MS = 86_400_000;
 /** So many keys are saved in some milliseconds, while everything waits. */
 const FEW_KEYS = 10_000;
-const LOOK_EVERY_MS = 10;
+const POLL_INTERVAL_MS = 10;
 
 /** What `shutdown-on-sigterm` and `shutdown-on-sigint` ask for. */
 export function signalRequest(node: Node, signal: "SIGTERM" | "SIGINT"): ShutdownRequest {
@@ -68,7 +68,7 @@ export class Shutdown {
 
   /** Looks until it is so and then goes on; whoever asks meanwhile is among the answers. */
   #await(wait: Omit<Wait, "timer">, isSo: () => boolean, goOn: () => void): void {
-    const timer = every(LOOK_EVERY_MS, () => {
+    const timer = every(POLL_INTERVAL_MS, () => {
       if (!isSo()) return;
       this.stop();
       goOn();

@@ -316,7 +316,7 @@ export class NodePersistence implements Persistence {
   reload({ empties, merges }: ReloadRequest): boolean {
     const { host } = this;
     const adds = !empties && !merges;
-    const look = {
+    const validation = {
       notice: () => {},
       keeps: ({ database, key }: RdbKey): boolean => {
         if (adds && host.keys.hasIn(database, key, HOW_PEEK))
@@ -326,7 +326,7 @@ export class NodePersistence implements Persistence {
       library: (code: Uint8Array): void => host.functions.check(code, adds),
     };
     try {
-      if (this.#loadAtOnce(look) === undefined) throw new StartError(`${this.path} does not exist`);
+      if (this.#loadAtOnce(validation) === undefined) throw new StartError(`${this.path} does not exist`);
     } catch (error) {
       if (!(error instanceof StartError)) throw error;
       host.log.warn(`DEBUG RELOAD failed, the data in memory is unchanged: ${error.message}`);

@@ -152,7 +152,7 @@ export class Hub {
     const published = MESSAGES[word];
     if (published !== undefined) return this.#deliver(this.#topics.get(`${published} ${name}`), message);
     const isLost = word === LOST && this.#topics.get(`shard ${name}`)?.feeds.includes(feed) === true;
-    if (isLost) this.set.redirects?.lookAgain();
+    if (isLost) this.set.redirects?.refreshTopology();
     const confirmed = CONFIRMATIONS.get(word);
     const topic = confirmed === undefined ? undefined : this.#topics.get(`${confirmed} ${name}`);
     if (topic?.unconfirmed.delete(feed) !== true || topic.unconfirmed.size > 0) return;

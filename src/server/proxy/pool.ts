@@ -30,7 +30,7 @@ const LEARN_SOON_MS = 20;
 const LEARN_AGAIN_MS = 1000;
 /** How long clients wait until it is known where the shards are. */
 const LOCATE_MS = 5000;
-const LOOK_EVERY_MS = 5;
+const POLL_INTERVAL_MS = 5;
 /** After so many seconds of silence the system asks whether a client is still there: as redis-server has it. */
 const KEEP_ALIVE_S = 300;
 const COMMAND = encodeRequest(["COMMAND"]);
@@ -218,5 +218,5 @@ export async function listenTo(listen: ListenSettings): Promise<readonly Listene
 /** Waits until it is known where the shards are, though not for ever: there may be none. */
 async function located(set: ShardSet): Promise<void> {
   for (const endMs = monotonicMs() + LOCATE_MS; !set.isLocated && monotonicMs() < endMs;)
-    await pause(LOOK_EVERY_MS);
+    await pause(POLL_INTERVAL_MS);
 }

@@ -18,7 +18,7 @@ const MISUSED = "expected one configuration file and an optional --port: see slo
 /** Operators of Twemproxy change its log with them. */
 const SIGNALS_OF_TWEMPROXY = ["SIGUSR1", "SIGUSR2", "SIGTTIN", "SIGTTOU"] as const;
 /** How often the file is looked at. */
-const LOOK_EVERY_MS = 500;
+const CONFIG_POLL_INTERVAL_MS = 500;
 /** Open files a proxy can use, and those of them that clients leave to the connections to shards and sentinels. */
 const MOST_FILES = 65_536;
 const KEPT_FILES = 128;
@@ -50,7 +50,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
       });
     };
     onSignal("SIGHUP", reload);
-    every(LOOK_EVERY_MS, () => {
+    every(CONFIG_POLL_INTERVAL_MS, () => {
       if (versionOf(file) !== seen) reload();
     });
   } catch (error) {

@@ -35,7 +35,7 @@ const SLOTS_AT_ONCE = 16;
 const ALL_KEYS = 1_000_000_000;
 /** How long a slot that has gone is looked for, and how often. */
 const NEWS_MS = 1000;
-const LOOK_EVERY_MS = 20;
+const POLL_INTERVAL_MS = 20;
 const LANE: Lane = { protocol: 2, database: 0 };
 
 export function scan(client: ProxyClient, args: Args): void {
@@ -159,9 +159,9 @@ async function movedKeys(
 /** Looks for changed masters, though not for ever: slots may be without any. */
 async function hasNews(set: ShardSet): Promise<boolean> {
   const { revision } = set;
-  set.redirects?.lookAgain();
+  set.redirects?.refreshTopology();
   for (const endMs = monotonicMs() + NEWS_MS; set.revision === revision && monotonicMs() < endMs;)
-    await pause(LOOK_EVERY_MS);
+    await pause(POLL_INTERVAL_MS);
   return set.revision !== revision;
 }
 

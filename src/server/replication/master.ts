@@ -166,7 +166,7 @@ export class ReplicationMaster {
         return link.afterReply(() => {
           if (link.port !== 0) this.#beginStream();
           this.#pump(link);
-          this.acks.look();
+          this.acks.refresh();
         });
       }
       const address = `${link.ip}:${link.port}`;
@@ -289,7 +289,7 @@ export class ReplicationMaster {
     }
     this.#fullSyncs.leave(link);
     link.wasClosed(this.host.backlog);
-    this.acks.look();
+    this.acks.refresh();
     this.host.gates.refresh(); // min-replicas-to-write
   }
 
@@ -358,7 +358,7 @@ export class ReplicationMaster {
     this.#fullSyncs.wake();
     this.checkWaiters(); // the append-only file may have been turned off
     if (!isMaster) return;
-    this.acks.look();
+    this.acks.refresh();
     const hasReplicas = this.#hasReplicas;
     if (!hasReplicas) this.#pingedAtMs = now; // the first PING follows a whole period after a replica attaches
     const pingEveryMs = config.number("repl-ping-replica-period") * 1000;
@@ -483,7 +483,7 @@ export class ReplicationMaster {
         "Disconnecting timedout replica (streaming sync): nothing received within repl-timeout",
       );
     }
-    const tookAtMs = link.look(now);
+    const tookAtMs = link.checkProgress(now);
     if (link.phase === "copying" && now - tookAtMs > config.number("repl-timeout") * 1000) {
       return link.client.close(
         "Disconnecting timedout replica (full sync): the RDB transfer made no progress within repl-timeout",

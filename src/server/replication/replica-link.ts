@@ -138,7 +138,7 @@ export class ReplicaLink implements ConnectedReplica {
    * then.
    * @returns since when it has taken nothing, unix milliseconds
    */
-  look(nowMs: number): number {
+  checkProgress(nowMs: number): number {
     const isOwed = this.client.connection.queuedBytes > 0;
     if (!isOwed || this.#sentBytes !== this.#seenBytes || this.#tookAtMs === 0) this.#tookAtMs = nowMs;
     this.#seenBytes = this.#sentBytes;

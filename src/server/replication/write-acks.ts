@@ -68,7 +68,7 @@ export class WriteAcks implements OutputBuffer {
       this.#requiredAcks = requiredAcks;
       clients.awaitReplicas(requiredAcks > 0 ? this : undefined);
       if (requiredAcks === 0) this.#release(Infinity);
-      this.look();
+      this.refresh();
     });
   }
 
@@ -156,7 +156,7 @@ export class WriteAcks implements OutputBuffer {
   /** A replica has more. */
   acknowledged(link: ReplicaLink): void {
     if (this.#requiredAcks === 0) return;
-    if (!this.#writes.isNamed(link)) this.look();
+    if (!this.#writes.isNamed(link)) this.refresh();
     else this.#count();
   }
 
@@ -167,7 +167,7 @@ export class WriteAcks implements OutputBuffer {
   }
 
   /** Replicas may have come or gone. To be called now and then too. */
-  look(): void {
+  refresh(): void {
     const { backlog, changes, cluster, pauses } = this.host;
     const isOff = this.#requiredAcks === 0 && this.inSyncReplicas === undefined && !this.hasTooFewReplicas;
     if (isOff || !this.master.isMaster) return;
@@ -227,6 +227,6 @@ export class WriteAcks implements OutputBuffer {
     const { backlog, changes } = this.host;
     this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
     this.#writes.onPromoted(inSyncReplicas, backlog.end);
-    this.look();
+    this.refresh();
   }
 }

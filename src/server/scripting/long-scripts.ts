@@ -59,7 +59,7 @@ export class LongScripts {
     this.#sliceEndMs = this.#startMs + this.#thresholdMs;
   }
 
-  look(canSuspend: boolean): Verdict {
+  checkProgress(canSuspend: boolean): Verdict {
     if (this.#isKilled) return KILLED;
     const now = nowMs();
     if (now < this.#sliceEndMs) return "goes on";

@@ -129,9 +129,9 @@ export class NodeScripting implements Scripting, ScriptHost {
     this.#long.whenIdle(work);
   }
 
-  look(canSuspend: boolean): Verdict {
+  checkProgress(canSuspend: boolean): Verdict {
     this.#calls?.setTimeAside();
-    return this.#long.look(canSuspend);
+    return this.#long.checkProgress(canSuspend);
   }
 
   run(ctx: Context, form: ScriptForm, keyCount: number): void {

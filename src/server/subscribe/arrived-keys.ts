@@ -38,10 +38,10 @@ export class ImportInvalidations {
 
   /** Tells of a few; whether there are more. */
   step(): boolean {
-    return this.#whole.step() || this.#lookAtCached();
+    return this.#whole.step() || this.#checkCachedKeys();
   }
 
-  #lookAtCached(): boolean {
+  #checkCachedKeys(): boolean {
     const { keys, tracking } = this.parts;
     for (let i = 0; i < STEP_KEYS; i++) {
       const next = this.#left-- > 0 ? this.#cached?.next() : undefined;

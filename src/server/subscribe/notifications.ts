@@ -13,7 +13,7 @@ import type { Place, Pushes } from "./pushes.ts";
 const CLASS = 0xff00;
 
 /** Told by the engine the moment a key is looked for or made; a command tells the rest when it has made its change. */
-const LOOKED: ReadonlySet<number> = new Set([EVENT_EXPIRED, EVENT_KEYMISS, EVENT_NEW]);
+const LOOKUP_EVENTS: ReadonlySet<number> = new Set([EVENT_EXPIRED, EVENT_KEYMISS, EVENT_NEW]);
 
 export class Notifications {
   /** The classes wanted, and `K` or `E` or both for the kinds of channels; empty = none. */
@@ -54,7 +54,7 @@ export class Notifications {
   #placeOf(kind: number, answeredBytes: number | undefined): Place {
     if (this.isTogether) return "after";
     if (this.isBeforeReply) return "before";
-    if (answeredBytes === undefined || !LOOKED.has(kind)) return this.place;
+    if (answeredBytes === undefined || !LOOKUP_EVENTS.has(kind)) return this.place;
     return this.pushes.placeAt(answeredBytes);
   }
 

@@ -36,7 +36,7 @@ const SWEEP_LINES = 1024;
  */
 const RELEASE_BLOCKS = 128;
 /** What one look counts for in the share of keys past their time. */
-const LATEST_LOOK = 0.05;
+const SAMPLE_WEIGHT = 0.05;
 /** At the least effort: the share of the time between two rounds the sweep may take. */
 const SWEEP_SHARE = 0.25;
 /**
@@ -128,7 +128,7 @@ export class Cron {
   tick(atMs: number): void {
     if (this.isPaused) return;
     this.parts.stats.sample(atMs);
-    this.#idleness.look(atMs);
+    this.#idleness.update(atMs);
     const second = Math.floor(atMs / 1000);
     if (second !== this.#second || !this.isIdle) this.run();
     this.#second = second;
@@ -151,11 +151,11 @@ export class Cron {
     stats.observeMemory(memory.usedBytes);
     this.#closeIdle(now);
     this.#closeOverfull(now);
-    parts.clients.eviction.look(parts.clients.all());
+    parts.clients.eviction.evictIfNeeded(parts.clients.all());
     parts.clients.measure(now);
     if (parts.tracking.isOn) parts.tracking.limit();
     if (parts.ownExpiries.isOn && this.activeExpire && !parts.pauses.areWritesPaused)
-      parts.ownExpiries.look();
+      parts.ownExpiries.expireCycle();
     parts.persistence.tick();
     parts.aof.tick();
     if (this.#sweepUs > 0) stats.totals.expireCyclesCutShort++;
@@ -204,7 +204,7 @@ export class Cron {
     stats.totals.expireCycleMs += us / 1000;
     latencyMonitor.note("expire-cycle", us / 1000);
     if (examined > 0)
-      stats.totals.expiredShare += (expired / examined - stats.totals.expiredShare) * LATEST_LOOK;
+      stats.totals.expiredShare += (expired / examined - stats.totals.expiredShare) * SAMPLE_WEIGHT;
     const isWorthwhile = examined > 0 && expired >= examined * (WORTHWHILE - this.#effort * WORTHWHILE_STEP);
     this.#sweepUs = isWorthwhile ? this.#sweepUs - us : 0;
     if (isWorthwhile && this.#sweepUs <= 0) stats.totals.expireCyclesCutShort++;

@@ -8,7 +8,7 @@ import type { Config } from "../config/config.ts";
 /** Keys and elements looked at in one step: some tens of microseconds. */
 const STEP = 256;
 /** Between two looks at how much there is to gain. */
-const LOOK_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 /** After a pass that gained less than this share of what it could have: it is not tried again for a while. */
 const WORTHWHILE = 0.2;
 const REST_MS = 60_000;
@@ -25,14 +25,14 @@ export class Defrag {
   totalMs = 0;
   /** The share of the time given to it, percent; 0 = no pass is under way. */
   percent = 0;
-  #nextLookAtMs = 0;
+  #nextCheckAtMs = 0;
   /** What there was to gain when the pass began, bytes. */
   #sparseBytes = 0;
   #dueUs = 0;
 
   constructor(private readonly parts: DefragParts) {
     parts.config.watch("activedefrag", (isOn) => {
-      if (isOn) this.#nextLookAtMs = 0;
+      if (isOn) this.#nextCheckAtMs = 0;
       else if (this.percent > 0) this.#end();
     });
   }
@@ -41,7 +41,7 @@ export class Defrag {
   round(rate: number): void {
     const { config, memory } = this.parts;
     if (!config.flag("activedefrag")) return;
-    if (this.percent === 0 && memory.nowMs >= this.#nextLookAtMs) this.#look();
+    if (this.percent === 0 && memory.nowMs >= this.#nextCheckAtMs) this.#startIfNeeded();
     this.#dueUs = (1e6 / rate) * (this.percent / 100);
   }
 
@@ -64,9 +64,9 @@ export class Defrag {
   }
 
   /** Begins a pass when there is enough to gain. What is still to be given back would only be moved in vain. */
-  #look(): void {
+  #startIfNeeded(): void {
     const { config, memory, keys } = this.parts;
-    this.#nextLookAtMs = memory.nowMs + LOOK_MS;
+    this.#nextCheckAtMs = memory.nowMs + CHECK_INTERVAL_MS;
     if (keys.waitingObjects > 0) return;
     const sparse = memory.sparseBytes;
     const percent = (sparse / Math.max(memory.usedBytes, 1)) * 100;
@@ -89,7 +89,7 @@ export class Defrag {
   #finish(): void {
     const { memory } = this.parts;
     const gained = this.#sparseBytes - memory.sparseBytes;
-    if (gained < this.#sparseBytes * WORTHWHILE) this.#nextLookAtMs = memory.nowMs + REST_MS;
+    if (gained < this.#sparseBytes * WORTHWHILE) this.#nextCheckAtMs = memory.nowMs + REST_MS;
     this.#end();
   }
 

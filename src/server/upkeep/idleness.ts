@@ -30,8 +30,8 @@ export class Idleness {
   }
 
   /** Takes the traffic since the last look into account. @param nowMs unix milliseconds */
-  look(nowMs: number): void {
-    this.#lookAtTraffic();
+  update(nowMs: number): void {
+    this.#checkTraffic();
     this.#quietSinceMs ??= nowMs;
     this.#isIdle = nowMs - this.#quietSinceMs >= QUIET_MS;
   }
@@ -41,7 +41,7 @@ export class Idleness {
     this.#isIdle = false;
   }
 
-  #lookAtTraffic(): void {
+  #checkTraffic(): void {
     const { totals, calls } = this.#stats;
     const bytes =
       totals.inputBytes + totals.outputBytes + totals.replicationInputBytes + totals.replicationOutputBytes;

@@ -10,7 +10,7 @@ import type { NodeReplication } from "../replication/replication.ts";
 import type { KeyFeed, KeyListener } from "../request/key-feed.ts";
 
 /** Keys looked at in a round of the cron. */
-const LOOKS = 256;
+const KEYS_PER_CYCLE = 256;
 
 export interface OwnExpiriesParts {
   readonly clients: Clients;
@@ -51,10 +51,10 @@ export class OwnExpiries implements KeyListener {
   }
 
   /** To be called now and then: deletes some whose time has come, and forgets those that never expire. */
-  look(): void {
+  expireCycle(): void {
     const { keys, memory } = this.parts;
     // One that lives on goes behind the others: each is looked at once a round at most.
-    let left = Math.min(LOOKS, this.#changed.size);
+    let left = Math.min(KEYS_PER_CYCLE, this.#changed.size);
     for (const [place, [database, name]] of this.#changed) {
       if (left-- === 0) return;
       this.#changed.delete(place);

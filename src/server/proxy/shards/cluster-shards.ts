@@ -109,7 +109,7 @@ export class ClusterShards implements ShardSet, Redirects {
     return { shard, isAsking: kind === "ASK" };
   }
 
-  lookAgain(): void {
+  refreshTopology(): void {
     this.#refresh();
   }
 
