@@ -225,7 +225,7 @@ export const REFUSED_NO_GROUP = -166;
 export const REFUSED_NO_GROUP_OF_KEY = -167;
 export const REFUSED_NO_GROUP_TO_READ = -168;
 export const REFUSED_CLAIM_OPTION = -169;
-export const REFUSED_AUTOCLAIM_ROOM = -170;
+export const REFUSED_AUTOCLAIM_MEMORY = -170;
 
 // --- Sizes -------------------------------------------------------------------------------------------------
 export const SLOT_COUNT = 16384;

@@ -40,7 +40,7 @@ export { collectionOf, freeElements, listElements, setList } from "./host/collec
 // Fault injection and introspection
 export { fault, inspect } from "./keyspace/fault";
 export { listNode, listpackElement } from "./host/listpacks";
-export { databaseShape, heapShape, stringRoom, valueShape } from "./host/shapes";
+export { databaseShape, heapShape, stringSpareBytes, valueShape } from "./host/shapes";
 // MIGRATE
 export { frameMoving, nextMoving, packMoving, passMoving, rewindMoving } from "./rdb/movingkeys";
 export { dropMoved, isMoving, keepMoving, noteMoving, walkMoving } from "./rdb/movingkeys";

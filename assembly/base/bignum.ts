@@ -5,7 +5,7 @@
 // significant first.
 
 /** 128 words. The largest operands (770 decimal digits, or the matching power of five) need about 90. */
-const ROOM: u32 = 512;
+const REGISTER_BYTES: u32 = 512;
 const REGISTERS: usize = memory.data(1024);
 /** 5^13, the largest power of five that fits in a word. */
 const FIVES: u32 = 1220703125;
@@ -20,7 +20,7 @@ export const DIVISOR: u32 = 1;
 
 export abstract class Big {
   @inline static at(register: u32): usize {
-    return REGISTERS + register * ROOM;
+    return REGISTERS + register * REGISTER_BYTES;
   }
   /** Returns the length in words, without leading zero words. */
   @inline static length(register: u32): u32 {

@@ -70,8 +70,8 @@ let written: usize = 0;
  * Compresses `length` bytes (at least three) into a buffer of `capacity` bytes.
  * @returns the compressed size, or 0 if the output does not fit
  */
-export function lzfCompress(source: usize, length: u32, target: usize, room: u32): u32 {
-  if (length < 3 || room == 0) return 0;
+export function lzfCompress(source: usize, length: u32, target: usize, capacity: u32): u32 {
+  if (length < 3 || capacity == 0) return 0;
   if (origin > u32.MAX_VALUE - length) {
     memory.fill(SHARED, 0, LZF_TABLE);
     origin = 0;
@@ -81,8 +81,8 @@ export function lzfCompress(source: usize, length: u32, target: usize, room: u32
   seen = SHARED;
   const end = source + length;
   begin(source, target);
-  const fits = goOn(source, end, end, base, target + room);
-  return fits ? finish(end, target, target + room) : 0;
+  const fits = goOn(source, end, end, base, target + capacity);
+  return fits ? finish(end, target, target + capacity) : 0;
 }
 
 function begin(source: usize, target: usize): void {
@@ -172,13 +172,13 @@ function finish(end: usize, target: usize, limit: usize): u32 {
  */
 export abstract class LzfSteps {
   /** Initialises the state at `steps` and clears `table`, a buffer of LZF_TABLE bytes. */
-  static begin(steps: usize, length: u32, room: u32, table: usize): void {
+  static begin(steps: usize, length: u32, capacity: u32, table: usize): void {
     memory.fill(table, 0, LZF_TABLE);
     store<u32>(steps, 0);
     store<u32>(steps, 0, 4);
     store<u32>(steps, 1, 8);
     store<u32>(steps, length, 12);
-    store<u32>(steps, room, 16);
+    store<u32>(steps, capacity, 16);
   }
 
   /**
@@ -286,8 +286,8 @@ function expand(from: usize, end: usize, target: usize, to: usize, stop: usize, 
  * left in the output. Matches are too short for `memory.copy` to pay off, so this copies 16 bytes at a time
  * where possible. Later output overwrites any excess.
  */
-function copyBack(out: usize, back: usize, count: usize, room: usize): void {
-  if (back >= 16 && room >= count + 15) {
+function copyBack(out: usize, back: usize, count: usize, capacity: usize): void {
+  if (back >= 16 && capacity >= count + 15) {
     for (let i: usize = 0; i < count; i += 16) v128.store(out + i, v128.load(out + i - back));
   } else if (count <= 16) {
     for (let i: usize = 0; i < count; i++) store<u8>(out + i, load<u8>(out + i - back));

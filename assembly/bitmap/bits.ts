@@ -15,7 +15,7 @@ import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
 import { Place } from "../heap/heap";
-import { LINE_ROOM, Reply, replyInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 
 /** Returned by `parseBitOffset` if the argument is not a valid bit offset. */
 export const NO_PLACE: i64 = -1;
@@ -38,7 +38,7 @@ export function placeAt(index: u32, unit: u32): i64 {
 export function getbit(): i32 {
   const place = placeAt(2, 0);
   if (place == NO_PLACE) return REFUSED_BIT_OFFSET;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isString(entry)) return REFUSED_WRONG_TYPE;
   const byte = <u32>(place >> 3);
@@ -53,7 +53,7 @@ export function setbit(): i32 {
   if (place == NO_PLACE) return REFUSED_BIT_OFFSET;
   if (!parse(Args.ptr(3), Args.length(3)) || <u64>parsed > 1) return REFUSED_BIT_VALUE;
   const bit = <u32>parsed;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (found != 0 && !isString(found)) return REFUSED_WRONG_TYPE;
   const byte = <u32>(place >> 3);

@@ -21,7 +21,7 @@ import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { NO_PLACE, placeAt, reachByte } from "./bits";
 import { parse, parsed } from "../base/integers";
-import { LINE_ROOM, Reply, replyArray, replyInteger, replyNull } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNull } from "../wire/reply";
 
 const GET: u32 = 0;
 const SET: u32 = 1;
@@ -66,7 +66,7 @@ function runFields(mayWrite: bool): i32 {
     reach = max(reach, place + width - 1);
   }
   if (isWriting && !mayWrite) return REFUSED_FIELD_WRITE;
-  if (!Reply.reserve((replies + 1) * LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve((replies + 1) * MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   return isWriting ? changeFields(replies, <u32>(reach >> 3)) : readFields(replies);
 }
 
@@ -200,10 +200,10 @@ function fieldOf(bytes: usize, length: u32): i64 {
   let at = place;
   for (let left = width; left > 0;) {
     const byte = <u32>(at >> 3);
-    const room = 8 - ((<u32>at) & 7);
-    const part = min(room, left);
+    const bitsInByte = 8 - ((<u32>at) & 7);
+    const part = min(bitsInByte, left);
     const currentByte = byte < length ? <u32>load<u8>(bytes + byte) : 0;
-    value = (value << part) | ((currentByte >> (room - part)) & ((1 << part) - 1));
+    value = (value << part) | ((currentByte >> (bitsInByte - part)) & ((1 << part) - 1));
     at += part;
     left -= part;
   }
@@ -214,11 +214,11 @@ function writeField(bytes: usize, value: u64): void {
   let at = place;
   for (let left = width; left > 0;) {
     const to = bytes + <usize>(at >> 3);
-    const room = 8 - ((<u32>at) & 7);
-    const part = min(room, left);
-    const mask: u32 = ((1 << part) - 1) << (room - part);
+    const bitsInByte = 8 - ((<u32>at) & 7);
+    const part = min(bitsInByte, left);
+    const mask: u32 = ((1 << part) - 1) << (bitsInByte - part);
     left -= part;
-    const bits = ((<u32>(value >> left)) << (room - part)) & mask;
+    const bits = ((<u32>(value >> left)) << (bitsInByte - part)) & mask;
     store<u8>(to, ((<u32>load<u8>(to)) & ~mask) | bits);
     at += part;
   }

@@ -19,7 +19,7 @@ import { Entry, createEntry, isString, stringBytes, stringLength } from "../tabl
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { alloc, free } from "../heap/heap";
-import { LINE_ROOM, Reply, replyInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 import { find, foundHash, insert, removeFound, replaceFound } from "../keyspace/slottable";
 
 const AND: u32 = 0;
@@ -41,7 +41,7 @@ export function bitop(): i32 {
   if (operation == UNKNOWN) return REFUSED_SYNTAX;
   const count = Args.count() - 3;
   if (operation == NOT && count != 1) return REFUSED_BITOP_NOT;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const sources = alloc(count * SOURCE);
   if (sources == 0) return REFUSED_OUT_OF_MEMORY;
   const length = gather(sources, count);

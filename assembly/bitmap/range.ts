@@ -12,7 +12,7 @@ import { DIGITS } from "../keyspace/stringvalue";
 import { isString, stringBytes, stringLength } from "../table/entry";
 import { lookupRead } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
-import { LINE_ROOM, Reply, replyInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 
 /** The selected range as inclusive bit offsets. The range is empty if `last < first`. */
 let first: i64 = 0;
@@ -20,7 +20,7 @@ let last: i64 = 0;
 
 /** BITCOUNT key [start end [BYTE | BIT]] */
 export function bitcount(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry == 0) {
     replyInteger(0);
@@ -55,7 +55,7 @@ export function bitpos(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
   if (<u64>parsed > 1) return REFUSED_BIT_SOUGHT;
   const bit = <u32>parsed;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry == 0) {
     replyInteger(bit == 0 ? 0 : -1);

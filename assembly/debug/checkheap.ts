@@ -1,5 +1,5 @@
 // Consistency checks for the allocator: slabs and their free lists, runs of pages, and block addresses.
-import { BUMP, CLASS, CLASS_ROOM, CLASS_SIZE, CLASS_SLAB, USED } from "../heap/heap";
+import { BUMP, CLASS, CLASS_CAPACITY, CLASS_SIZE, CLASS_SLAB, USED } from "../heap/heap";
 import { FIRST, FREE, KIND, LARGE, NEXT, PAGE, PREV, Page, SLAB, freePageCount } from "../heap/pages";
 
 /** Maximum number of slabs and page runs to check, to limit the time taken. */
@@ -74,6 +74,6 @@ function checkSlab(page: u32, record: usize): void {
   assert(used == made - given, "a slab's count of used blocks is wrong");
   const isListed =
     load<u32>(CLASS_SLAB + index) == page || load<u32>(record, PREV) != 0 || load<u32>(record, NEXT) != 0;
-  const isFull = used == load<u32>(CLASS_ROOM + index);
+  const isFull = used == load<u32>(CLASS_CAPACITY + index);
   assert(isFull != isListed, "a slab with free space is not in its class's list, or a full slab is");
 }

@@ -11,9 +11,9 @@ import { compare } from "../base/bytes";
 const FEW: u32 = 64;
 
 /** Checks a listpack in a buffer of `capacity` bytes and returns its number of elements. */
-export function checkListpack(lp: usize, room: u32): u32 {
+export function checkListpack(lp: usize, capacity: u32): u32 {
   const bytes = Listpack.bytes(lp);
-  assert(bytes >= LISTPACK_EMPTY && bytes <= room, "a listpack's size is invalid or exceeds its buffer");
+  assert(bytes >= LISTPACK_EMPTY && bytes <= capacity, "a listpack's size is invalid or exceeds its buffer");
   assert(isListpack(lp, bytes), "a listpack is damaged");
   let count: u32 = 0;
   for (let at = Listpack.end(lp); at > lp + LISTPACK_HEAD; at = Listpack.previous(at)) count++;
@@ -24,8 +24,8 @@ export function checkListpack(lp: usize, room: u32): u32 {
  * Checks a listpack of field-value or member-score pairs, including that fields are unique. Returns the
  * number of pairs.
  */
-export function checkPairs(lp: usize, room: u32, longest: u32, isScored: bool): u32 {
-  const count = checkListpack(lp, room);
+export function checkPairs(lp: usize, capacity: u32, longest: u32, isScored: bool): u32 {
+  const count = checkListpack(lp, capacity);
   assert((count & 1) == 0, "a listpack of pairs has an odd number of elements");
   const end = Listpack.end(lp);
   for (let at = Listpack.first(lp); at < end;) {

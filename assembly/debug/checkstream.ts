@@ -58,7 +58,7 @@ function checkIds(tree: usize): void {
 function checkNode(node: usize, height: u32, size: u32): u32 {
   assertBlock(node);
   const count = IdNode.count(node);
-  assert(count != 0 && count <= IdNode.room(node), "an ID tree node is empty or exceeds its capacity");
+  assert(count != 0 && count <= IdNode.capacity(node), "an ID tree node is empty or exceeds its capacity");
   let sum: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
     const cell = IdNode.cell(node, i, height == 0 ? size : INNER_CELL);

@@ -62,17 +62,17 @@ function isFull(lp: usize, bytes: u32): bool {
 }
 
 /** Returns an upper bound on the size of an argument when encoded as a listpack element. */
-function roomOf(argument: u32): u32 {
+function maxElementSize(argument: u32): u32 {
   const length = Args.length(argument);
   return length + (length < 64 ? 2 : length < 4096 ? 4 : 10);
 }
 
 /** Returns an upper bound on the encoded size of every `step`th argument of an entry, starting at `first`. */
-function roomFrom(first: u32, fields: u32, step: u32): u32 {
-  let room: u32 = 0;
+function maxElementsSize(first: u32, fields: u32, step: u32): u32 {
+  let maxSize: u32 = 0;
   const end = first + fields * 2;
-  for (let i = first; i < end; i += step) room += roomOf(i);
-  return room;
+  for (let i = first; i < end; i += step) maxSize += maxElementSize(i);
+  return maxSize;
 }
 
 /** Creates a listpack that contains one entry and adds it to the index. Returns false if out of memory. */
@@ -83,8 +83,8 @@ function beginPack(stream: usize, tail: usize, ms: u64, seq: u64, first: u32, fi
     ahead = min(Listpack.bytes(load<u32>(tail, ID_BYTES)), AHEAD);
     store<u32>(tail, <u32>fitPack(load<u32>(tail, ID_BYTES)), ID_BYTES);
   }
-  const room = LISTPACK_EMPTY + 24 + roomFrom(first, fields, 1) + SPARE;
-  const lp = alloc(max(room, ahead));
+  const maxSize = LISTPACK_EMPTY + 24 + maxElementsSize(first, fields, 1) + SPARE;
+  const lp = alloc(max(maxSize, ahead));
   if (lp == 0) return false;
   const cell = insertId(Stream.index(stream), ms, seq);
   if (cell == 0) {
@@ -107,13 +107,13 @@ function appendToPack(cell: usize, ms: u64, seq: u64, first: u32, fields: u32): 
   const isSame = hasFields(lp, first, fields);
   const msMore = <i64>(ms - IdCell.ms(cell));
   const seqMore = <i64>(seq - IdCell.seq(cell));
-  const room =
+  const maxSize =
     16 +
     integerSize(msMore) +
     integerSize(seqMore) +
-    roomFrom(isSame ? first + 1 : first, fields, isSame ? 2 : 1);
+    maxElementsSize(isSame ? first + 1 : first, fields, isSame ? 2 : 1);
   const had = Listpack.bytes(lp);
-  const need = had + room + SPARE;
+  const need = had + maxSize + SPARE;
   if (need > sizeOf(lp)) {
     let moved = resize(lp, had, max(need, min(had * 2, AHEAD)));
     if (moved == 0) moved = resize(lp, had, need);

@@ -70,9 +70,9 @@ export function flagDeleted(flagsAt: usize): void {
 }
 
 /** Copies a listpack into a new block of at least `capacity` bytes. Returns 0 if out of memory. */
-export function copyPack(lp: usize, room: u32): usize {
+export function copyPack(lp: usize, capacity: u32): usize {
   const bytes = Listpack.bytes(lp);
-  const copy = alloc(max(room, bytes + SPARE));
+  const copy = alloc(max(capacity, bytes + SPARE));
   if (copy != 0) memory.copy(copy, lp, bytes);
   return copy;
 }

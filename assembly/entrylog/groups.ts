@@ -2,7 +2,7 @@
 // acknowledged. It is stored twice: in the group's PEL, together with its owner, and in the PEL of that
 // consumer.
 import { dropAll, insertId, removeCell } from "./idchange";
-import { hasRoom } from "../heap/heap";
+import { canAllocate } from "../heap/heap";
 import { ID_BYTES, IdCell, NODE_BYTES, endCell, findId, seekBehind } from "./idtree";
 import { Names, findName, insertName, nameIndex, removeLastName, removeNameAt } from "./names";
 import { releaseIds } from "./idrelease";
@@ -49,7 +49,7 @@ const LARGE: u32 = 32768;
 export function hasRoomForIds(count: u32, amidst: u32, nameLength: u32): bool {
   const nodes = <f64>(amidst + 16) * 2 * NODE_BYTES + <f64>count * (2 * ID_BYTES + PENDING) * 1.25;
   const name = <f64>nameLength + CONSUMER_BYTES + 64;
-  return hasRoom(nodes + (nameLength < LARGE ? name : 0), nameLength < LARGE ? 0 : name + 65536);
+  return canAllocate(nodes + (nameLength < LARGE ? name : 0), nameLength < LARGE ? 0 : name + 65536);
 }
 
 /**

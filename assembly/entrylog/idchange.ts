@@ -93,7 +93,7 @@ export function insertId(tree: usize, ms: u64, seq: u64): usize {
     IdPath.set(level, node, index);
     node = IdNode.child(node, index);
   }
-  if (IdNode.count(node) == IdNode.room(node)) {
+  if (IdNode.count(node) == IdNode.capacity(node)) {
     node = growRoot(tree, size);
     if (node == 0) return 0;
   }
@@ -112,8 +112,8 @@ export function insertId(tree: usize, ms: u64, seq: u64): usize {
  */
 function growRoot(tree: usize, size: u32): usize {
   const leaf = IdTree.root(tree);
-  const room = min(IdNode.room(leaf) * 2, mostCells(size));
-  const grown = createNode(room, size);
+  const capacity = min(IdNode.capacity(leaf) * 2, mostCells(size));
+  const grown = createNode(capacity, size);
   if (grown == 0) return 0;
   const count = IdNode.count(leaf);
   memory.copy(grown + NODE_HEAD, leaf + NODE_HEAD, count * size);

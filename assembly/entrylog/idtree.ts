@@ -59,7 +59,7 @@ export abstract class IdNode {
   @inline static setCount(node: usize, count: u32): void {
     store<u16>(node, <u16>count);
   }
-  @inline static room(node: usize): u32 {
+  @inline static capacity(node: usize): u32 {
     return load<u16>(node, 2);
   }
   @inline static cell(node: usize, index: u32, size: u32): usize {

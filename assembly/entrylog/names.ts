@@ -53,11 +53,11 @@ export function findName(names: usize, ptr: usize, length: u32): usize {
 }
 
 /** Grows the array if it is full. Returns false if out of memory. */
-function hasRoomForOneMore(names: usize, count: u32): bool {
+function growIfFull(names: usize, count: u32): bool {
   const row = Names.row(names);
-  const room: u32 = row == 0 ? 0 : sizeOf(row);
-  if ((count + 1) << 2 <= room) return true;
-  const moved = row == 0 ? alloc(8) : resize(row, count << 2, room * 2);
+  const capacity: u32 = row == 0 ? 0 : sizeOf(row);
+  if ((count + 1) << 2 <= capacity) return true;
+  const moved = row == 0 ? alloc(8) : resize(row, count << 2, capacity * 2);
   if (moved != 0) store<u32>(names, <u32>moved);
   return moved != 0;
 }
@@ -71,7 +71,7 @@ export function insertName(names: usize, ptr: usize, length: u32, bytes: u32): u
   const count = Names.count(names);
   const block = alloc(bytes + length);
   if (block == 0) return 0;
-  if (!hasRoomForOneMore(names, count)) {
+  if (!growIfFull(names, count)) {
     free(block);
     return 0;
   }

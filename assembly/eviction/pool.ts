@@ -6,7 +6,7 @@
 // A candidate identifies its key only by hash, and the key may no longer exist when the candidate is used.
 // Hash collisions are rare enough that evicting the wrong key does not matter.
 
-const ROOM: u32 = 16;
+const POOL_SIZE: u32 = 16;
 const SIZE: u32 = 24;
 const POOL: usize = memory.data(384);
 
@@ -31,7 +31,7 @@ export abstract class Candidate {
 export function offerCandidate(score: f64, hash: u64, slot: u32, database: u32): void {
   let place = count;
   while (place > 0 && Candidate.score(POOL + (place - 1) * SIZE) >= score) place--;
-  if (count == ROOM) {
+  if (count == POOL_SIZE) {
     if (place == 0) return;
     // Drop the worst candidate.
     place--;
@@ -49,7 +49,7 @@ export function offerCandidate(score: f64, hash: u64, slot: u32, database: u32):
 
 /** Returns true if a key with this score would be added to the pool. */
 export function isCandidate(score: f64): bool {
-  return count < ROOM || score > Candidate.score(POOL);
+  return count < POOL_SIZE || score > Candidate.score(POOL);
 }
 
 /**

@@ -13,7 +13,7 @@ import { alloc, free } from "../heap/heap";
 import { lookupRead } from "../keyspace/expiry";
 import { render } from "../base/integers";
 import { RECORD_HEAD, Record } from "../wire/record";
-import { LINE_ROOM, Reply, replyArray, replyBulk, replyNull, replyNullArray } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNull, replyNullArray } from "../wire/reply";
 import { Zset, findScore, foundScore } from "../zset/zset";
 import { zadd } from "../zset/zsets";
 import { FINEST, MOST_LATITUDE, cellOf, decodeScore, latitude, longitude } from "./cells";
@@ -111,7 +111,7 @@ export function geopos(): i32 {
   const count = Args.count() - 2;
   const zset = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (zset != 0 && !Zset.is(zset)) return REFUSED_WRONG_TYPE;
-  if (!Reply.reserve(count * GEO_ROOM * 2 + LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(count * GEO_ROOM * 2 + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyArray(count);
   for (let i: u32 = 2; i < Args.count(); i++) {
     if (zset == 0 || !findPlace(zset, i)) {
@@ -135,7 +135,7 @@ export function geohash(): i32 {
   const count = Args.count() - 2;
   const zset = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (zset != 0 && !Zset.is(zset)) return REFUSED_WRONG_TYPE;
-  if (!Reply.reserve(count * LINE_ROOM + LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(count * MAX_LINE_BYTES + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyArray(count);
   for (let i: u32 = 2; i < Args.count(); i++) {
     if (zset == 0 || !findPlace(zset, i)) {

@@ -5,7 +5,7 @@
 import { alloc, free, resize, sizeOf } from "../heap/heap";
 
 const POINT: u32 = 24;
-const FIRST_ROOM: u32 = 64 * POINT;
+const INITIAL_BYTES: u32 = 64 * POINT;
 /** Ranges with fewer points than this use insertion sort. */
 const FEW: u32 = 7;
 const MANY: u32 = 40;
@@ -19,7 +19,7 @@ let direction: i32 = 1;
 export abstract class Points {
   static begin(): bool {
     count = 0;
-    points = alloc(FIRST_ROOM);
+    points = alloc(INITIAL_BYTES);
     return points != 0;
   }
   static end(): void {

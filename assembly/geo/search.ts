@@ -21,7 +21,7 @@ import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { lookupRead } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
-import { LINE_ROOM, Reply, replyArray, replyBulk, replyInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyInteger } from "../wire/reply";
 import { Result, addResult, storeResult } from "../zset/result";
 import {
   Zset,
@@ -256,12 +256,12 @@ function finish(count: u32, takes: u32): i32 {
 function replyPoints(count: u32): i32 {
   const start = Reply.written();
   const parts = u32(withDistance) + u32(withHash) + u32(withPlace);
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyArray(count);
   for (let i: u32 = 0; i < count; i++) {
     seekCell(Points.rank(i));
     readCell();
-    if (!Reply.reserve(cellLength + LINE_ROOM * 3 + GEO_ROOM * 3)) {
+    if (!Reply.reserve(cellLength + MAX_LINE_BYTES * 3 + GEO_ROOM * 3)) {
       Reply.truncate(start);
       return REFUSED_OUT_OF_MEMORY;
     }

@@ -13,13 +13,13 @@ import { lookupWrite } from "../keyspace/expiry";
 import { putField } from "./create";
 import { findField, isHash, readValue, textLength, textPtr } from "./value";
 import { parse, parsed, render } from "../base/integers";
-import { LINE_ROOM, Reply, replyInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 
 const DIGITS: usize = memory.data(24);
 
 /** HINCRBY key field increment */
 export function hincrby(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (!parse(Args.ptr(3), Args.length(3))) return REFUSED_NOT_INTEGER;
   const by = parsed;
   const entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));

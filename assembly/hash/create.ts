@@ -16,10 +16,10 @@ import { createValue } from "../keyspace/value";
  * @param capacity the number of bytes to reserve for a listpack
  * @returns the entry, or 0 if out of memory
  */
-export function createHash(slot: u32, key: usize, keyLength: u32, isSmall: bool, room: u32): usize {
+export function createHash(slot: u32, key: usize, keyLength: u32, isSmall: bool, capacity: u32): usize {
   const encoding = isSmall ? ENCODING_LISTPACK : ENCODING_RECORD;
   const length = isSmall ? LISTPACK_EMPTY : TABLE_RECORD;
-  const entry = createValue(slot, key, keyLength, TYPE_HASH, encoding, length, isSmall ? room : length);
+  const entry = createValue(slot, key, keyLength, TYPE_HASH, encoding, length, isSmall ? capacity : length);
   if (entry == 0) return 0;
   if (isSmall) emptyListpack(Entry.value(entry));
   else initMembers(Entry.value(entry));
@@ -41,9 +41,9 @@ export function putField(
   length: u32,
 ): bool {
   if (entry != 0) return setField(entry, field, fieldLength, value, length) != 0;
-  const room = LISTPACK_EMPTY + elementSize(field, fieldLength) + elementSize(value, length);
+  const capacity = LISTPACK_EMPTY + elementSize(field, fieldLength) + elementSize(value, length);
   const isSmall = isSmallPair(fieldLength, length, 1);
-  const fresh = createHash(slot, key, keyLength, isSmall, room);
+  const fresh = createHash(slot, key, keyLength, isSmall, capacity);
   if (fresh == 0) return false;
   // The new entry has not been looked up, so it must not move. It does not: a listpack already has the
   // capacity, and a hashtable's header has a fixed size.

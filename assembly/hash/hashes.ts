@@ -24,11 +24,11 @@ import {
   setField,
   shrinkHash,
 } from "./value";
-import { classes, hasRoom, roundUp } from "../heap/heap";
+import { classes, canAllocate, roundUp } from "../heap/heap";
 import { itemSize } from "../table/item";
 import { LISTPACK_EMPTY } from "../formats/listpack";
 import { elementSize } from "../formats/listpackelement";
-import { LINE_ROOM, Reply, replyInteger, replyOk } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
 import { find, removeFound } from "../keyspace/slottable";
 import { Members } from "../prefetch/members";
 
@@ -62,7 +62,7 @@ export function hmset(): i32 {
 
 /** HSETNX key field value */
 export function hsetnx(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0) {
     if (!isHash(entry)) return REFUSED_WRONG_TYPE;
@@ -79,7 +79,7 @@ export function hsetnx(): i32 {
 
 /** HDEL key field … */
 export function hdel(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
   let removed: i32 = 0;
@@ -111,7 +111,7 @@ function pairCount(): i32 {
 /** Sets all field-value pairs of the request. Returns the number of new fields, or a REFUSED_ code. */
 function setPairs(): i32 {
   if ((Args.count() & 1) != 0) return REFUSED_ARITY;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   let entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
   let added: i32 = 0;
@@ -151,13 +151,13 @@ function putPair(entry: usize): bool {
  * Returns 0 if out of memory.
  */
 function createForPairs(): usize {
-  let room = LISTPACK_EMPTY;
+  let capacity = LISTPACK_EMPTY;
   let isSmall = true;
   for (let i: u32 = 2; i < Args.count() && isSmall; i += 2) {
     isSmall = isSmallPair(Args.length(i), Args.length(i + 1), 1);
-    room += elementSize(Args.ptr(i), Args.length(i)) + elementSize(Args.ptr(i + 1), Args.length(i + 1));
+    capacity += elementSize(Args.ptr(i), Args.length(i)) + elementSize(Args.ptr(i + 1), Args.length(i + 1));
   }
-  if (createHash(Args.slot(), Args.ptr(1), Args.length(1), isSmall, room) == 0) return 0;
+  if (createHash(Args.slot(), Args.ptr(1), Args.length(1), isSmall, capacity) == 0) return 0;
   return find(Args.slot(), Args.ptr(1), Args.length(1));
 }
 
@@ -184,5 +184,5 @@ function hasRoomForPairs(entry: usize): bool {
     if (listpack != 0 || entry == 0) listpack += Args.length(i) + Args.length(i + 1) + 20;
   }
   if (listpack > LARGE) large += 2 * listpack;
-  return hasRoom(small, large);
+  return canAllocate(small, large);
 }

@@ -18,7 +18,7 @@ import { parse, parsed } from "../base/integers";
 import { Listpack, seekElement, skipElements } from "../formats/listpack";
 import { drawMember } from "../table/members";
 import { Walk } from "../table/memberwalk";
-import { LINE_ROOM, Reply, replyArray, replyBulk, replyNull } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNull } from "../wire/reply";
 import { Sample } from "../heap/sample";
 
 /** Minimum number of bytes that a field takes in a reply. */
@@ -40,7 +40,7 @@ function replyOne(): i32 {
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
   if (entry == 0) {
-    if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+    if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
     replyNull();
     return 0;
   }
@@ -68,19 +68,19 @@ function replySeveral(): i32 {
  * uses one flat array.
  */
 function replyHead(count: u32): bool {
-  if (!Reply.reserve(LINE_ROOM)) return false;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return false;
   replyArray(withValues && load<u32>(STATE_PROTOCOL) == 2 ? count << 1 : count);
   return true;
 }
 
 function replyPlace(entry: usize, place: usize): bool {
   readField(entry, place);
-  if (!Reply.reserve(textLength + 2 * LINE_ROOM)) return false;
+  if (!Reply.reserve(textLength + 2 * MAX_LINE_BYTES)) return false;
   if (withValues && load<u32>(STATE_PROTOCOL) == 3) replyArray(2);
   replyBulk(textPtr, textLength);
   if (!withValues) return true;
   readValue(entry, place);
-  if (!Reply.reserve(textLength + LINE_ROOM)) return false;
+  if (!Reply.reserve(textLength + MAX_LINE_BYTES)) return false;
   replyBulk(textPtr, textLength);
   return true;
 }

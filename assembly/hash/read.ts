@@ -3,7 +3,7 @@ import { REFUSED_OUT_OF_MEMORY, REFUSED_WRONG_TYPE } from "../abi";
 import { Args } from "../wire/args";
 import { lookupRead } from "../keyspace/expiry";
 import { countFields, findField, isHash, readValue, textLength, textPtr } from "./value";
-import { LINE_ROOM, Reply, replyArray, replyBulk, replyInteger, replyNull } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyInteger, replyNull } from "../wire/reply";
 import { Members } from "../prefetch/members";
 
 /** HGET key field */
@@ -18,7 +18,7 @@ export function hmget(): i32 {
   const start = Reply.written();
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyArray(Args.count() - 2);
   for (let i: u32 = 2; i < Args.count(); i++) {
     Members.prefetch(entry, 2, i, 1);
@@ -31,7 +31,7 @@ export function hmget(): i32 {
 
 /** HEXISTS key field */
 export function hexists(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
   replyInteger(i64(entry != 0 && findField(entry, Args.ptr(2), Args.length(2)) != 0));
@@ -40,7 +40,7 @@ export function hexists(): i32 {
 
 /** HSTRLEN key field */
 export function hstrlen(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
   const place: usize = entry == 0 ? 0 : findField(entry, Args.ptr(2), Args.length(2));
@@ -51,7 +51,7 @@ export function hstrlen(): i32 {
 
 /** HLEN key */
 export function hlen(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
   replyInteger(entry == 0 ? 0 : countFields(entry));
@@ -65,12 +65,12 @@ export function hlen(): i32 {
 function replyFieldOf(entry: usize, index: u32): bool {
   const place: usize = entry == 0 ? 0 : findField(entry, Args.ptr(index), Args.length(index));
   if (place == 0) {
-    if (!Reply.reserve(LINE_ROOM)) return false;
+    if (!Reply.reserve(MAX_LINE_BYTES)) return false;
     replyNull();
     return true;
   }
   readValue(entry, place);
-  if (!Reply.reserve(textLength + LINE_ROOM)) return false;
+  if (!Reply.reserve(textLength + MAX_LINE_BYTES)) return false;
   replyBulk(textPtr, textLength);
   return true;
 }

@@ -8,7 +8,7 @@ import { Item } from "../table/item";
 import { Listpack } from "../formats/listpack";
 import { elementInteger, elementLength, elementPtr, readElement } from "../formats/listpackelement";
 import { Walk } from "../table/memberwalk";
-import { LINE_ROOM, Reply, replyArray, replyBulk, replyBulkInteger, replyMap } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyBulkInteger, replyMap } from "../wire/reply";
 
 /** Flags that select which parts of each field-value pair go into the reply. */
 const FIELDS: u32 = 1;
@@ -36,7 +36,7 @@ function replyWhole(parts: u32): i32 {
   const start = Reply.written();
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const count: u32 = entry == 0 ? 0 : countFields(entry);
   if (parts == (FIELDS | VALUES)) replyMap(count);
   else replyArray(count);
@@ -72,12 +72,12 @@ function replyTable(record: usize, parts: u32): bool {
     const item = Walk.item(place);
     if ((parts & FIELDS) != 0) {
       const length = Item.keyLength(item);
-      if (!Reply.reserve(length + LINE_ROOM)) return false;
+      if (!Reply.reserve(length + MAX_LINE_BYTES)) return false;
       replyBulk(Item.key(item), length);
     }
     if ((parts & VALUES) != 0) {
       const length = Item.valueLength(item);
-      if (!Reply.reserve(length + LINE_ROOM)) return false;
+      if (!Reply.reserve(length + MAX_LINE_BYTES)) return false;
       replyBulk(Item.value(item), length);
     }
   }

@@ -68,7 +68,7 @@ export const USED: usize = 2;
 export const BUMP: usize = 8;
 
 export const CLASS_SIZE: usize = memory.data(512);
-export const CLASS_ROOM: usize = memory.data(512);
+export const CLASS_CAPACITY: usize = memory.data(512);
 /** Per size class, the first slab that has free space. */
 export const CLASS_SLAB: usize = memory.data(512);
 /** Lookup tables from size to size class: in steps of 4 bytes up to FINE_LIMIT, then in steps of 64. */
@@ -109,7 +109,7 @@ function step(size: u32): u32 {
 function addClass(size: u32): void {
   const index = classes++;
   store<u32>(CLASS_SIZE + (index << 2), size);
-  store<u32>(CLASS_ROOM + (index << 2), PAGE / size);
+  store<u32>(CLASS_CAPACITY + (index << 2), PAGE / size);
   // Map all sizes above the previous class to this class.
   if (size <= FINE_LIMIT) {
     for (; fineEnd <= size >> 2; fineEnd++) store<u8>(FINE + fineEnd, <u8>index);
@@ -161,7 +161,7 @@ export function alloc(size: u32): usize {
   }
   const inUse = <u32>load<u16>(record, USED) + 1;
   store<u16>(record, <u16>inUse, USED);
-  if (inUse == load<u32>(CLASS_ROOM + (index << 2))) unlink(CLASS_SLAB + (index << 2), record);
+  if (inUse == load<u32>(CLASS_CAPACITY + (index << 2))) unlink(CLASS_SLAB + (index << 2), record);
   used += bytes;
   if (!ASC_NO_ASSERT) memory.fill(block, UNWRITTEN, min(bytes, MARKED));
   return block;
@@ -184,7 +184,7 @@ export function free(ptr: usize): void {
   const inUse = <u32>load<u16>(record, USED);
   store<u16>(record, <u16>(inUse - 1), USED);
   used -= load<u32>(CLASS_SIZE + (index << 2));
-  if (inUse == load<u32>(CLASS_ROOM + (index << 2))) {
+  if (inUse == load<u32>(CLASS_CAPACITY + (index << 2))) {
     link(head, page, record);
   } else if (inUse == 1 && load<u32>(record, PREV) + load<u32>(record, NEXT) != 0) {
     // The slab is empty and is not the class's only slab with free space, so release its page. The last slab
@@ -248,12 +248,12 @@ export function resize(ptr: usize, keep: u32, size: u32): Place {
  * Returns true if allocating `small` bytes of small blocks and `large` bytes of large blocks is guaranteed to
  * succeed. Completes pending lazy frees if necessary.
  */
-export function hasRoom(small: f64, large: f64): bool {
-  while (!hasRoomNow(small, large)) if (!reclaim()) return hasRoomNow(small, large);
+export function canAllocate(small: f64, large: f64): bool {
+  while (!canAllocateNow(small, large)) if (!reclaim()) return canAllocateNow(small, large);
   return true;
 }
 
-function hasRoomNow(small: f64, large: f64): bool {
+function canAllocateNow(small: f64, large: f64): bool {
   const needLarge = large / <f64>PAGE;
   const needSmall = small / <f64>PACKED + <f64>SPARE_PAGES - <f64>freePageCount();
   const growable = <f64>growablePages();

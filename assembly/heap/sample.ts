@@ -21,12 +21,12 @@ export abstract class Sample {
    */
   static begin(size: u32): bool {
     if (size > MOST) return false;
-    const room: u32 = 0x80000000 >> (clz(size | 1) - 2);
-    block = alloc((size + room) << 2);
+    const capacity: u32 = 0x80000000 >> (clz(size | 1) - 2);
+    block = alloc((size + capacity) << 2);
     if (block == 0) return false;
     places = block + (size << 2);
-    memory.fill(places, 0, room << 2);
-    mask = room - 1;
+    memory.fill(places, 0, capacity << 2);
+    mask = capacity - 1;
     count = 0;
     return true;
   }

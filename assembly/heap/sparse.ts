@@ -3,7 +3,18 @@
 // Deletions leave many slabs with only a few blocks in use. If the blocks of a size class would fit into
 // significantly fewer slabs, the emptiest slabs are quarantined: the allocator stops allocating from them,
 // host/defrag.ts moves their blocks elsewhere, and each slab is freed when it becomes empty.
-import { CLASS, CLASS_ROOM, CLASS_SIZE, CLASS_SLAB, Place, USED, alloc, classes, free, sizeOf } from "./heap";
+import {
+  CLASS,
+  CLASS_CAPACITY,
+  CLASS_SIZE,
+  CLASS_SLAB,
+  Place,
+  USED,
+  alloc,
+  classes,
+  free,
+  sizeOf,
+} from "./heap";
 import { Quarantine, unmarkQuarantined, markQuarantined, nextQuarantined } from "./quarantine";
 import { KIND, PAGE, Page, SLAB, link, unlink } from "./pages";
 
@@ -60,8 +71,8 @@ abstract class Tally {
   }
   /** Returns the utilisation level of a slab that is not full, from 0 to LEVELS - 1. */
   @inline static level(record: usize): u32 {
-    const room = load<u32>(CLASS_ROOM + ((<u32>load<u8>(record, CLASS)) << 2));
-    return (<u32>load<u16>(record, USED) * LEVELS) / room;
+    const capacity = load<u32>(CLASS_CAPACITY + ((<u32>load<u8>(record, CLASS)) << 2));
+    return (<u32>load<u16>(record, USED) * LEVELS) / capacity;
   }
 }
 
@@ -90,7 +101,7 @@ export function beginQuarantine(): u32 {
   memory.fill(TALLY, 0, classes << 7);
   for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {
     const record = Page.record(page);
-    if (!hasBlocksAndRoom(record)) continue;
+    if (!isPartlyUsed(record)) continue;
     const index = <u32>load<u8>(record, CLASS);
     const level = Tally.level(record);
     const slabs = Tally.slabs(index, level);
@@ -103,7 +114,7 @@ export function beginQuarantine(): u32 {
   let count: u32 = 0;
   for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {
     const record = Page.record(page);
-    if (!hasBlocksAndRoom(record)) continue;
+    if (!isPartlyUsed(record)) continue;
     if (Tally.level(record) >= load<u32>(Tally.slabs(load<u8>(record, CLASS), 0))) continue;
     quarantine(page, record);
     count++;
@@ -120,10 +131,10 @@ export function endQuarantine(): void {
   }
 }
 
-function hasBlocksAndRoom(record: usize): bool {
+function isPartlyUsed(record: usize): bool {
   if (load<u8>(record, KIND) != SLAB) return false;
   const inUse = <u32>load<u16>(record, USED);
-  return inUse != 0 && inUse < load<u32>(CLASS_ROOM + ((<u32>load<u8>(record, CLASS)) << 2));
+  return inUse != 0 && inUse < load<u32>(CLASS_CAPACITY + ((<u32>load<u8>(record, CLASS)) << 2));
 }
 
 /**
@@ -131,24 +142,24 @@ function hasBlocksAndRoom(record: usize): bool {
  * those slabs, or 0 if there is no such level.
  */
 function worthLevel(index: u32): u32 {
-  const room = load<u32>(CLASS_ROOM + (index << 2));
+  const capacity = load<u32>(CLASS_CAPACITY + (index << 2));
   let slabs: u32 = 0;
   let blocks: u32 = 0;
   for (let level: u32 = 0; level < LEVELS; level++) {
     slabs += load<u32>(Tally.slabs(index, level));
     blocks += load<u32>(Tally.blocks(index, level));
   }
-  let keptRoom: u32 = 0;
+  let spareBlocks: u32 = 0;
   for (let level = LEVELS; level > 0; level--) {
     if (level <= WORTH_LEVELS && slabs != 0) {
-      const rest = blocks - min(blocks, keptRoom);
-      if ((slabs - (rest + room - 1) / room) * 3 >= slabs) return level;
+      const rest = blocks - min(blocks, spareBlocks);
+      if ((slabs - (rest + capacity - 1) / capacity) * 3 >= slabs) return level;
     }
     const atLevel = load<u32>(Tally.slabs(index, level - 1));
     const blocksAtLevel = load<u32>(Tally.blocks(index, level - 1));
     slabs -= atLevel;
     blocks -= blocksAtLevel;
-    keptRoom += atLevel * room - blocksAtLevel;
+    spareBlocks += atLevel * capacity - blocksAtLevel;
   }
   return 0;
 }

@@ -36,7 +36,7 @@ import { Zset } from "../zset/zset";
 import { unpack } from "../zset/change";
 
 const HEAD: u32 = 4;
-const FIRST_ROOM: u32 = 4096;
+const INITIAL_CAPACITY: u32 = 4096;
 
 let block: usize = 0;
 let length: u32 = 0;
@@ -77,7 +77,7 @@ function countElements(entry: usize): u32 {
  */
 export function listElements(key: usize, keyLength: u32, from: u32, count: u32): i32 {
   length = 0;
-  block = alloc(FIRST_ROOM);
+  block = alloc(INITIAL_CAPACITY);
   if (block == 0) return REFUSED_OUT_OF_MEMORY;
   if (count > 0 && !copyElements(lookup(slotOf(key, keyLength), key, keyLength), from, count))
     return REFUSED_OUT_OF_MEMORY;
@@ -105,9 +105,9 @@ function copyElements(entry: usize, from: u32, count: u32): bool {
 function add(ptr: usize, size: u32): bool {
   const need = (HEAD + size + 3) & ~3;
   if (need > sizeOf(block) - length) {
-    const room = <u64>length + max<u64>(need, length);
-    if (room > 0xf0000000) return false;
-    const moved = resize(block, length, <u32>room);
+    const capacity = <u64>length + max<u64>(need, length);
+    if (capacity > 0xf0000000) return false;
+    const moved = resize(block, length, <u32>capacity);
     if (moved == 0) return false;
     block = moved;
   }

@@ -11,7 +11,7 @@ import { Bucket, bucketAt } from "../table/bucket";
 import { Cell } from "../table/chain";
 import { Database } from "../keyspace/database";
 import { isSmall, relocateRecord } from "../kinds/kind";
-import { Effort, RELOCATED, relocateRoom, relocatedLine } from "../kinds/relocation";
+import { Effort, RELOCATED, relocateBuckets, relocatedLine } from "../kinds/relocation";
 import { isPinned, pinCount } from "../keyspace/pins";
 import { TableRecord } from "../table/record";
 
@@ -57,7 +57,7 @@ function walkSlot(db: usize): void {
   const record = Database.slot(db, slot);
   for (; bucket < TableRecord.buckets(record); bucket++) {
     if (Effort.left <= 0) return;
-    relocateRoom(record, bucket);
+    relocateBuckets(record, bucket);
     if (!walkEntries(bucketAt(record, bucket))) return;
   }
   Effort.left--;

@@ -11,7 +11,7 @@ import {
   TYPE_STREAM,
 } from "../abi";
 import { slotOf } from "../base/crc16";
-import { CLASS, CLASS_ROOM, CLASS_SIZE, USED, classes, sizeOf } from "../heap/heap";
+import { CLASS, CLASS_CAPACITY, CLASS_SIZE, USED, classes, sizeOf } from "../heap/heap";
 import { FREE, KIND, LARGE, Page, SLAB } from "../heap/pages";
 import { Database } from "../keyspace/database";
 import { find } from "../keyspace/slottable";
@@ -52,7 +52,7 @@ export function heapShape(): void {
       const at = classAt(load<u8>(record, CLASS));
       add(at + WORD, 1);
       add(at + 2 * WORD, load<u16>(record, USED));
-      add(at + 3 * WORD, load<u32>(CLASS_ROOM + ((<usize>load<u8>(record, CLASS)) << 2)));
+      add(at + 3 * WORD, load<u32>(CLASS_CAPACITY + ((<usize>load<u8>(record, CLASS)) << 2)));
     }
   }
   publish(HEAP, length);
@@ -79,7 +79,7 @@ export function databaseShape(index: u32): void {
  * Returns the number of bytes by which a string can grow in place, or -1 if the key is not a string or is
  * integer-encoded.
  */
-export function stringRoom(key: usize, length: u32): i32 {
+export function stringSpareBytes(key: usize, length: u32): i32 {
   const entry = find(slotOf(key, length), key, length);
   if (entry == 0 || !isString(entry) || Entry.encoding(entry) == ENCODING_INT) return -1;
   return sizeOf(entry) - Entry.headLength(entry) - length - Entry.valueLength(entry);

@@ -17,7 +17,7 @@ import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { extendString } from "../keyspace/stringvalue";
 import { createValue, replaceValue } from "../keyspace/value";
-import { LINE_ROOM, Reply, replyInteger, replyOk } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
 import { areRunsWhole, estimateRegisters, estimateSparse } from "./estimate";
 import { Hll, REGISTER_COUNT, checkHll } from "./format";
 import { elementIndex, elementRank, hashElement } from "./hash";
@@ -26,7 +26,7 @@ import { DAMAGED, DRAFT, Draft, TOO_DENSE, mergeSparse, raiseSparse } from "./sp
 
 /** PFADD key [element …] */
 export function pfadd(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const slot = Args.slot();
   const entry = lookupWrite(slot, Args.ptr(1), Args.length(1));
   let hll = DRAFT;
@@ -92,7 +92,7 @@ export function storeDraft(slot: u32, key: u32, entry: usize): bool {
 
 /** PFCOUNT key … */
 export function pfcount(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (Args.count() == 2) return countOne();
   const refused = mergeAll();
   if (refused < 0) return refused;
@@ -135,7 +135,7 @@ function countOne(): i32 {
 
 /** PFMERGE destkey [sourcekey …] */
 export function pfmerge(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const refused = mergeAll();
   if (refused < 0) return refused;
   const slot = Args.slot();

@@ -14,7 +14,15 @@ import { equal } from "../base/bytes";
 import { Entry } from "../table/entry";
 import { lookupWrite } from "../keyspace/expiry";
 import { render } from "../base/integers";
-import { LINE_ROOM, Reply, replyArray, replyBulk, replyInteger, replyOk, replySimple } from "../wire/reply";
+import {
+  MAX_LINE_BYTES,
+  Reply,
+  replyArray,
+  replyBulk,
+  replyInteger,
+  replyOk,
+  replySimple,
+} from "../wire/reply";
 import { storeDraft } from "./commands";
 import { estimateRegisters, estimateSparse } from "./estimate";
 import { DENSE_BYTES, HLL_HEAD, Hll, REGISTER_COUNT, checkHll } from "./format";
@@ -41,7 +49,7 @@ export function pfdebug(): i32 {
   Entry.setEncoding(entry, ENCODING_RAW);
   if (isWord(1, "DECODE")) return replyRuns(entry);
   if (isWord(1, "GETREG")) return replyRegisters(slot, entry);
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (isWord(1, "ENCODING")) {
     replySimple(Hll.isSparse(Entry.value(entry)) ? "sparse" : "dense");
     return 0;
@@ -64,7 +72,7 @@ function makeDense(slot: u32, entry: usize): i32 {
 }
 
 function replyRegisters(slot: u32, entry: usize): i32 {
-  if (!Reply.reserve(REGISTER_COUNT * REGISTER_ROOM + LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(REGISTER_COUNT * REGISTER_ROOM + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const changes = makeDense(slot, entry);
   if (changes < 0) return changes;
   if (changes == 0) {
@@ -85,7 +93,7 @@ function replyRuns(entry: usize): i32 {
   const length = Entry.valueLength(entry);
   if (!Hll.isSparse(hll)) return REFUSED_HLL_NOT_SPARSE;
   if (length > LONGEST) return REFUSED_HLL_DAMAGED;
-  const room = (length - HLL_HEAD) * RUN_ROOM + LINE_ROOM;
+  const room = (length - HLL_HEAD) * RUN_ROOM + MAX_LINE_BYTES;
   if (!Reply.reserve(room * 2)) return REFUSED_OUT_OF_MEMORY;
   const text = Reply.end() + room;
   const end = hll + length;
@@ -112,7 +120,7 @@ const ELEMENT: usize = memory.data(8);
 
 /** PFSELFTEST */
 export function pfselftest(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (!testRegisters() || !testEstimates()) return REFUSED_HLL_SELFTEST;
   replyOk();
   return 0;

@@ -16,18 +16,18 @@ import { Database } from "../keyspace/database";
 import { Entry } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupCounted, lookupWrite } from "../keyspace/expiry";
-import { LINE_ROOM, Reply, replyInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 
 /** DBSIZE */
 export function dbsize(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyInteger(Database.keys(Database.selected()));
   return 0;
 }
 
 /** TYPE key */
 export function type(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupCounted(Args.slot(), Args.ptr(1), Args.length(1));
   // Write the type name directly. The constants are ASCII text packed into little-endian words.
   let end = Reply.end();
@@ -71,7 +71,7 @@ export function pexpiretime(): i32 {
 
 /** PERSIST key */
 export function persist(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry == 0 || !Entry.expires(entry)) {
     replyInteger(0);
@@ -88,7 +88,7 @@ export function persist(): i32 {
  * key has no expiry and -2 if it does not exist.
  */
 function replyExpiry(fromMs: f64, inSeconds: bool): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupCounted(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry == 0 || !Entry.expires(entry)) {
     replyInteger(entry == 0 ? -2 : -1);

@@ -32,15 +32,15 @@ import { alloc, free, resize, sizeOf } from "../heap/heap";
  * The buffer is allocated at startup, so that some expirations and evictions can be recorded even when memory
  * is full.
  */
-const FIRST_ROOM: u32 = 4096;
-const KEPT_ROOM: u32 = 65536;
+const INITIAL_CAPACITY: u32 = 4096;
+const MAX_RETAINED_CAPACITY: u32 = 65536;
 const HEAD: u32 = 16;
 
 let list: usize = 0;
 let listLength: u32 = 0;
 
 export function initEvents(): void {
-  list = alloc(FIRST_ROOM);
+  list = alloc(INITIAL_CAPACITY);
 }
 
 const APPEARED: u32 = (1 << (CLASS_NEW >> 8)) | (1 << (CLASS_READY >> 8));
@@ -125,8 +125,8 @@ export function takeEvents(): void {
 export function clearEvents(): void {
   store<u32>(STATE_EVENT_COUNT, 0);
   listLength = 0;
-  if (sizeOf(list) <= KEPT_ROOM) return;
-  const fresh = alloc(FIRST_ROOM);
+  if (sizeOf(list) <= MAX_RETAINED_CAPACITY) return;
+  const fresh = alloc(INITIAL_CAPACITY);
   if (fresh == 0) return;
   free(list);
   list = fresh;

@@ -5,14 +5,14 @@ import { Entry } from "../table/entry";
 import { alloc, free, resize, sizeOf } from "../heap/heap";
 
 const TRIPLE: u32 = 12;
-const KEPT_ROOM: u32 = 65536;
+const MAX_RETAINED_CAPACITY: u32 = 65536;
 
 let list: usize = 0;
 let count: u32 = 0;
 
 export function beginList(): void {
   count = 0;
-  if (list == 0 || sizeOf(list) <= KEPT_ROOM) return;
+  if (list == 0 || sizeOf(list) <= MAX_RETAINED_CAPACITY) return;
   free(list);
   list = 0;
 }

@@ -31,7 +31,7 @@ import { firstOfFamily, nextFamily, secondOfFamily } from "../table/families";
 import { matchesGlob } from "../base/glob";
 import { parse, parsed } from "../base/integers";
 import { Item } from "../table/item";
-import { LINE_ROOM, Reply, replyArray, replyBulk, replyBulkInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyBulkInteger } from "../wire/reply";
 
 const FIRST_COUNT: i64 = 10;
 /**
@@ -66,7 +66,7 @@ export abstract class Scan {
   }
   /** Appends one element to the reply. Returns false if out of memory. */
   static show(ptr: usize, length: u32): bool {
-    if (!Reply.reserve(length + LINE_ROOM)) return false;
+    if (!Reply.reserve(length + MAX_LINE_BYTES)) return false;
     replyBulk(ptr, length);
     shown++;
     return true;

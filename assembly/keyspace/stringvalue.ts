@@ -1,7 +1,7 @@
 // Stores and grows string values. Shared by all commands that write strings.
 import { EMBSTR_LIMIT, ENCODING_EMBSTR, ENCODING_INT, ENCODING_RAW, STATE_LFU, TYPE_STRING } from "../abi";
 import { Bytes } from "../base/bytes";
-import { Entry, createEntry, entrySize, hasRoomFor, stringBytes, stringLength } from "../table/entry";
+import { Entry, createEntry, entrySize, canHoldValue, stringBytes, stringLength } from "../table/entry";
 import { Place, resize, roundUp, sizeOf } from "../heap/heap";
 import { parse, parsed } from "../base/integers";
 import { dispose } from "./lazyfree";
@@ -126,7 +126,7 @@ export function createZeros(slot: u32, key: usize, keyLength: u32, length: u32):
  */
 export function extendString(slot: u32, entry: usize, length: u32): Place {
   const had = stringLength(entry);
-  if (Entry.encoding(entry) != ENCODING_INT && hasRoomFor(entry, length)) {
+  if (Entry.encoding(entry) != ENCODING_INT && canHoldValue(entry, length)) {
     if (length > had) {
       memory.fill(Entry.value(entry) + had, 0, length - had);
       Entry.setValueLength(entry, length);
@@ -135,19 +135,19 @@ export function extendString(slot: u32, entry: usize, length: u32): Place {
     return entry;
   }
   const total = max(length, had);
-  const moved = moveString(slot, entry, had, total, roomFor(total));
+  const moved = moveString(slot, entry, had, total, growthCapacity(total));
   return moved != 0 ? moved : moveString(slot, entry, had, total, total);
 }
 
 /** Reallocates a string with `capacity` bytes and zero-pads it from `oldLength` to `total` bytes. */
-function moveString(slot: u32, entry: usize, had: u32, total: u32, room: u32): Place {
+function moveString(slot: u32, entry: usize, had: u32, total: u32, capacity: u32): Place {
   const keyLength = Entry.keyLength(entry);
   const expires = Entry.expires(entry);
   if (Entry.encoding(entry) != ENCODING_INT && Entry.isWide(entry)) {
     // The header format stays the same, so the block may be able to grow in place.
     assert(isFound(entry), "the entry is not the result of the most recent lookup");
     const used = Entry.headLength(entry) + keyLength;
-    const moved = resize(entry, used + had, used + room);
+    const moved = resize(entry, used + had, used + capacity);
     if (moved == 0) return 0;
     memory.fill(Entry.value(moved) + had, 0, total - had);
     Entry.setValueLength(moved, total);
@@ -156,7 +156,15 @@ function moveString(slot: u32, entry: usize, had: u32, total: u32, room: u32): P
     return moved;
   }
   const expireAtMs = expires ? Entry.expireAt(entry) : 0;
-  const fresh = createEntry(Entry.key(entry), keyLength, TYPE_STRING, ENCODING_RAW, total, room, expireAtMs);
+  const fresh = createEntry(
+    Entry.key(entry),
+    keyLength,
+    TYPE_STRING,
+    ENCODING_RAW,
+    total,
+    capacity,
+    expireAtMs,
+  );
   if (fresh == 0) return 0;
   memory.copy(Entry.value(fresh), stringBytes(entry, DIGITS), had);
   memory.fill(Entry.value(fresh) + had, 0, total - had);
@@ -166,6 +174,6 @@ function moveString(slot: u32, entry: usize, had: u32, total: u32, room: u32): P
   return fresh;
 }
 
-function roomFor(length: u32): u32 {
+function growthCapacity(length: u32): u32 {
   return length < AHEAD ? length * 2 : length + max(AHEAD, length >> 3);
 }

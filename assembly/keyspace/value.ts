@@ -2,7 +2,7 @@
 //
 // These functions use the table position saved by the most recent lookup (`find` or `lookup…`), which must
 // have been for the same key. After looking up or inserting another key, the caller must repeat the lookup.
-import { Entry, createEntry, entrySize, hasRoomFor } from "../table/entry";
+import { Entry, createEntry, entrySize, canHoldValue } from "../table/entry";
 import { Place, free, roundUp, sizeOf } from "../heap/heap";
 import { foundHash, insert, isFound, movedFound } from "./slottable";
 
@@ -18,10 +18,10 @@ export function createValue(
   type: u32,
   encoding: u32,
   length: u32,
-  room: u32,
+  capacity: u32,
 ): usize {
   const hash = foundHash;
-  const entry = createEntry(key, keyLength, type, encoding, length, room, 0);
+  const entry = createEntry(key, keyLength, type, encoding, length, capacity, 0);
   if (entry == 0) return 0;
   if (insert(slot, entry, hash)) return entry;
   free(entry);
@@ -35,7 +35,7 @@ export function createValue(
  */
 export function resizeValue(entry: usize, length: u32): Place {
   const had = Entry.valueLength(entry);
-  if (hasRoomFor(entry, length) && (length > had || !isWasteful(entry, length))) {
+  if (canHoldValue(entry, length) && (length > had || !isWasteful(entry, length))) {
     Entry.setValueLength(entry, length);
     return entry;
   }

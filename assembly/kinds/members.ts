@@ -10,7 +10,7 @@ import { Walk, memberBytes } from "../table/memberwalk";
 import { TableRecord } from "../table/record";
 import { movedItem } from "../tree/move";
 import { Element } from "./element";
-import { Effort, RELOCATED, relocateRoom, relocatedLine } from "./relocation";
+import { Effort, RELOCATED, relocateBuckets, relocatedLine } from "./relocation";
 
 /** The table being iterated, and the position of its next item (0 at the end). */
 let walked: usize = 0;
@@ -82,7 +82,7 @@ export function copyItem(item: usize, to: usize, type: u32): usize {
 export function relocateItems(record: usize, from: u32, tree: usize): u32 {
   for (let index = from; index < TableRecord.buckets(record); index++) {
     if (Effort.left <= 0) return index;
-    relocateRoom(record, index);
+    relocateBuckets(record, index);
     for (let line = bucketAt(record, index); line != 0; line = relocatedLine(line)) {
       for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
         const cell = Cell.of(line, ctz(taken));

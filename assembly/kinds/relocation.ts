@@ -17,7 +17,7 @@ export abstract class Effort {
 /**
  * Relocates the parts of a table's bucket storage (block, directory or segment) that start at bucket `index`.
  */
-export function relocateRoom(record: usize, index: u32): void {
+export function relocateBuckets(record: usize, index: u32): void {
   const root = TableRecord.root(record);
   if ((root & SEGMENTED) == 0) {
     if (index == 0) TableRecord.setRoot(record, relocate(root));

@@ -2,7 +2,7 @@
 import { REFUSED_ARITY, REFUSED_NOT_POSITIVE, REFUSED_OUT_OF_MEMORY } from "../abi";
 import { Args } from "../wire/args";
 import { lookupWrite } from "../keyspace/expiry";
-import { hasRoom } from "../heap/heap";
+import { canAllocate } from "../heap/heap";
 import { parse, parsed } from "../base/integers";
 import { open, openToRead, openToWrite, replyOne, notifyPop, notifyPush } from "./access";
 import { ELEMENT_OVERHEAD } from "../formats/listpackelement";
@@ -16,7 +16,7 @@ import {
   pushElement,
   removeElements,
 } from "./value";
-import { LINE_ROOM, Reply, replyArray, replyInteger, replyNull, replyNullArray } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNull, replyNullArray } from "../wire/reply";
 import { removeFound } from "../keyspace/slottable";
 
 /** Size in bytes from which a block is allocated as a separate page run. */
@@ -43,7 +43,7 @@ export function rpushx(): i32 {
 }
 
 function push(atFront: bool, isForExisting: bool): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const key = Args.ptr(1);
   const keyLength = Args.length(1);
   const found = open(lookupWrite(Args.slot(), key, keyLength));
@@ -79,9 +79,9 @@ function bytesToPush(): u32 {
  * that the command cannot fail halfway.
  */
 export function hasRoomToPush(bytes: u32): bool {
-  if (bytes < LARGE) return hasRoom(<f64>bytes * 3 + 16384, 65536);
+  if (bytes < LARGE) return canAllocate(<f64>bytes * 3 + 16384, 65536);
   // A 64 KiB node needs an extra page, and the first node can be twice its needed size while it grows.
-  return hasRoom(<f64>bytes, <f64>bytes * 2 + 262144);
+  return canAllocate(<f64>bytes, <f64>bytes * 2 + 262144);
 }
 
 /** LPOP key [count] */
@@ -101,7 +101,7 @@ function pop(fromFront: bool): i32 {
   const requested = hasCount ? parsed : 1;
   const found = openToWrite();
   if (found < 0) return found;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (found == 0) {
     if (hasCount) replyNullArray();
     else replyNull();
@@ -141,7 +141,7 @@ export function popMany(count: u32, fromFront: bool): bool {
 
 /** LLEN key */
 export function llen(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = openToRead();
   if (found < 0) return found;
   replyInteger(found == 0 ? 0 : List.count());

@@ -16,7 +16,7 @@ import { elementLength, readText } from "../formats/listpackelement";
 import { hasRoomToPush, popMany } from "./lists";
 import { List, createList, endElement, openList, popElement, pushElement } from "./value";
 import { RECORD_HEAD, Record } from "../wire/record";
-import { LINE_ROOM, Reply, replyArray, replyBulk, replyNull, replyNullArray } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNull, replyNullArray } from "../wire/reply";
 import { find, removeFound } from "../keyspace/slottable";
 
 /** LMOVE source destination LEFT|RIGHT LEFT|RIGHT */
@@ -37,7 +37,7 @@ function move(fromFront: bool, toFront: bool): i32 {
   const from = Args.slot();
   const found = open(lookupWrite(from, Args.ptr(1), Args.length(1)));
   if (found < 0) return found;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (found == 0) {
     replyNull();
     return 0;
@@ -70,7 +70,7 @@ function isSameKey(): bool {
  * has space for the element.
  */
 function rotate(ptr: usize, length: u32, fromFront: bool, toFront: bool): i32 {
-  if (!hasRoomToPush(length + LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!hasRoomToPush(length + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   popElement(fromFront);
   assert(pushElement(ptr, length, toFront));
   return 0;
@@ -95,7 +95,7 @@ function pushMoved(slot: u32, ptr: usize, length: u32, atFront: bool): i32 {
   const keyLength = Args.length(2);
   const found = open(lookupWrite(slot, key, keyLength));
   if (found < 0) return found;
-  if (found == 0 && !createList(slot, key, keyLength, length + LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (found == 0 && !createList(slot, key, keyLength, length + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (pushElement(ptr, length, atFront)) return 0;
   if (List.count() == 0) removeFound(slot);
   return REFUSED_OUT_OF_MEMORY;
@@ -126,7 +126,7 @@ function popFromFirst(keys: u32, count: i64, fromFront: bool): i32 {
     if (found < 0) return found;
     if (found != 0) return popFromKey(slot, i, <u32>min(count, <i64>List.count()), fromFront);
   }
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyNullArray();
   return 0;
 }
@@ -140,7 +140,7 @@ function popFromKey(slot: u32, key: u32, count: u32, fromFront: bool): i32 {
   const length = Args.length(key);
   Record.begin();
   if (!Record.reserve(RECORD_HEAD * 5 + length)) return REFUSED_OUT_OF_MEMORY;
-  if (!Reply.reserve(LINE_ROOM * 2 + length)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES * 2 + length)) return REFUSED_OUT_OF_MEMORY;
   const written = Reply.written();
   replyArray(2);
   replyBulk(ptr, length);

@@ -14,7 +14,7 @@ import { openToRead } from "./access";
 import { Listpack } from "../formats/listpack";
 import { elementIs, seekText } from "../formats/listpackelement";
 import { Chunk, List } from "./value";
-import { LINE_ROOM, Reply, replyArray, replyInteger, replyNull } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNull } from "../wire/reply";
 
 let rank: i64 = 0;
 /** The COUNT option, or -1 if it was not given. */
@@ -28,7 +28,7 @@ export function lpos(): i32 {
   if (refused < 0) return refused;
   const found = openToRead();
   if (found < 0) return found;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (found == 0) {
     if (matchCount < 0) replyNull();
     else replyArray(0);
@@ -130,7 +130,7 @@ function replyPlaces(): i32 {
   while (<i64>count < most) {
     const index = Search.next();
     if (index == -1) break;
-    if (index < 0 || !Reply.reserve(LINE_ROOM)) {
+    if (index < 0 || !Reply.reserve(MAX_LINE_BYTES)) {
       Reply.truncate(start);
       return REFUSED_OUT_OF_MEMORY;
     }

@@ -5,7 +5,7 @@ import { parse, parsed } from "../base/integers";
 import { ELEMENT_REPLY_ROOM, openToRead, replyElement, replyOne } from "./access";
 import { Listpack, seekElement } from "../formats/listpack";
 import { Chunk, List, foundChunk, foundIndex, seekChunk } from "./value";
-import { LINE_ROOM, Reply, replyArray, replyNull } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyNull } from "../wire/reply";
 
 /** An inclusive index range of a list, in which negative indexes count from the end. */
 export abstract class Range {
@@ -28,7 +28,7 @@ export function lrange(): i32 {
   const start = parsed;
   if (!parse(Args.ptr(3), Args.length(3))) return REFUSED_NOT_INTEGER;
   const stop = parsed;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = openToRead();
   if (found < 0) return found;
   const count = found == 0 ? 0 : Range.within(start, stop, List.count());
@@ -47,7 +47,7 @@ export function lrange(): i32 {
  * possibly after a partial reply.
  */
 function replyRange(start: u32, count: u32): bool {
-  if (!Reply.reserve(LINE_ROOM)) return false;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return false;
   replyArray(count);
   seekChunk(start);
   let chunk = foundChunk;
@@ -93,7 +93,7 @@ function replyRun(at: usize, count: u32, end: usize): bool {
  */
 export function replyFromEnd(count: u32, fromFront: bool): bool {
   if (fromFront) return replyRange(0, count);
-  if (!Reply.reserve(LINE_ROOM)) return false;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return false;
   replyArray(count);
   let chunk = Chunk.first(false);
   for (let left = count; left > 0;) {
@@ -115,7 +115,7 @@ export function replyFromEnd(count: u32, fromFront: bool): bool {
 export function lindex(): i32 {
   const found = openToRead();
   if (found < 0) return found;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (found == 0) {
     replyNull();
     return 0;

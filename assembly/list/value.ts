@@ -88,9 +88,17 @@ export function openList(list: usize): void {
  * Adds an empty list and makes it the current list. The most recent key lookup must have been a miss for this
  * key. Returns false if out of memory.
  */
-export function createList(slot: u32, key: usize, keyLength: u32, room: u32): bool {
-  const inlineRoom = min(max(room, LISTPACK_EMPTY), INLINE_MOST);
-  const made = createValue(slot, key, keyLength, TYPE_LIST, ENCODING_LISTPACK, LISTPACK_EMPTY, inlineRoom);
+export function createList(slot: u32, key: usize, keyLength: u32, capacity: u32): bool {
+  const inlineCapacity = min(max(capacity, LISTPACK_EMPTY), INLINE_MOST);
+  const made = createValue(
+    slot,
+    key,
+    keyLength,
+    TYPE_LIST,
+    ENCODING_LISTPACK,
+    LISTPACK_EMPTY,
+    inlineCapacity,
+  );
   if (made == 0) return false;
   // Look the new entry up, because only the most recently found entry can be resized.
   entry = find(slot, key, keyLength);

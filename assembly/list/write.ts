@@ -12,7 +12,7 @@ import {
 } from "../abi";
 import { Args, isWord } from "../wire/args";
 import { Events } from "../keyspace/events";
-import { hasRoom } from "../heap/heap";
+import { canAllocate } from "../heap/heap";
 import { parse, parsed } from "../base/integers";
 import { openToWrite, removeIfEmpty } from "./access";
 import { insertBeside } from "../quicklist/insert";
@@ -36,7 +36,7 @@ import {
   unpackChunk,
   writableChunk,
 } from "./value";
-import { LINE_ROOM, Reply, replyInteger, replyOk } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
 
 /**
  * Memory that LREM may need to read, decompress and recompress nodes. SCAN_ROOM covers a few 64 KiB blocks.
@@ -48,7 +48,7 @@ const SCAN_SIZES: f64 = 262144;
 
 /** LSET key index element */
 export function lset(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = openToWrite();
   if (found < 0) return found;
   if (found == 0) return REFUSED_NO_SUCH_KEY;
@@ -87,7 +87,7 @@ let pivotIndex: u32 = 0;
 export function linsert(): i32 {
   const after = isWord(2, "AFTER");
   if (!after && !isWord(2, "BEFORE")) return REFUSED_SYNTAX;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = openToWrite();
   if (found < 0) return found;
   const place = found == 0 ? 0 : findPivot(Args.ptr(3), Args.length(3));
@@ -139,14 +139,14 @@ export function lrem(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
   const fromFront = parsed >= 0;
   const most = fromFront ? parsed : 0 - parsed;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = openToWrite();
   if (found < 0) return found;
   if (found == 0) {
     replyInteger(0);
     return 0;
   }
-  if (!List.isInline() && !hasRoom(SCAN_SIZES, SCAN_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!List.isInline() && !canAllocate(SCAN_SIZES, SCAN_ROOM)) return REFUSED_OUT_OF_MEMORY;
   const removed = removeEqual(
     Args.ptr(3),
     Args.length(3),
@@ -240,7 +240,7 @@ export function ltrim(): i32 {
   const start = parsed;
   if (!parse(Args.ptr(3), Args.length(3))) return REFUSED_NOT_INTEGER;
   const stop = parsed;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = openToWrite();
   if (found < 0) return found;
   let removed: u32 = 0;

@@ -20,7 +20,7 @@ export function nodeLimit(): u32 {
 }
 
 /** Returns the initial capacity of a new head or tail node that needs at least `bytes`. */
-export function firstRoom(bytes: u32): u32 {
+export function initialCapacity(bytes: u32): u32 {
   return load<i32>(STATE_LIST_MAX_LISTPACK_SIZE) < 0 ? max(bytes, nodeLimit() >> 2) : bytes;
 }
 

@@ -23,9 +23,9 @@ const BLOCK: usize = 12;
 const LISTPACK: usize = 16;
 export const BYTES: usize = 20;
 export const PACKED: usize = 24;
-const ROOM: usize = 28;
+const CAPACITY: usize = 28;
 
-const SMALL_ROOM: u32 = 256;
+const MIN_SHRINK_CAPACITY: u32 = 256;
 
 /**
  * Incremented whenever a node is freed or moved (wraps around). A saved node address is valid while this is
@@ -73,7 +73,7 @@ export abstract class Node {
     return load<u32>(node, LISTPACK) - load<u32>(node, BLOCK);
   }
   @inline static gapBehind(node: usize): u32 {
-    return load<u32>(node, ROOM) - Node.gapBefore(node) - Listpack.bytes(Node.listpack(node));
+    return load<u32>(node, CAPACITY) - Node.gapBefore(node) - Listpack.bytes(Node.listpack(node));
   }
   /** Returns the memory usage of the node and its block in bytes. */
   static size(node: usize): u32 {
@@ -157,7 +157,7 @@ export function relocateNode(node: usize): Place {
 export function setBlock(node: usize, block: usize, lp: usize): void {
   store<u32>(node, <u32>block, BLOCK);
   store<u32>(node, <u32>lp, LISTPACK);
-  store<u32>(node, sizeOf(block), ROOM);
+  store<u32>(node, sizeOf(block), CAPACITY);
 }
 
 function setCount(node: usize, count: u32): void {
@@ -204,7 +204,7 @@ export function spliceNode(node: usize, offset: u32, had: u32, size: u32, more: 
   const total = bytes - had + size;
   const isNearFront = offset < bytes - offset - had;
   let to: usize;
-  if (size > had && size - had > load<u32>(node, ROOM) - bytes) {
+  if (size > had && size - had > load<u32>(node, CAPACITY) - bytes) {
     to = moveListpack(node, offset, had, size, isNearFront);
     if (to == 0) return 0;
   } else {
@@ -239,7 +239,7 @@ function slide(node: usize, toEnd: bool): void {
   const lp = Node.listpack(node);
   const bytes = Listpack.bytes(lp);
   const block: usize = load<u32>(node, BLOCK);
-  const to = toEnd ? block + load<u32>(node, ROOM) - bytes : block;
+  const to = toEnd ? block + load<u32>(node, CAPACITY) - bytes : block;
   memory.copy(to, lp, bytes);
   store<u32>(node, <u32>to, LISTPACK);
 }
@@ -260,7 +260,7 @@ function moveListpack(node: usize, offset: u32, had: u32, size: u32, isNearFront
   const lp = Node.listpack(node);
   const bytes = Listpack.bytes(lp);
   const total = bytes - had + size;
-  let block = alloc(roomFor(total));
+  let block = alloc(growthCapacity(total));
   if (block == 0) block = alloc(total);
   if (block == 0) return 0;
   const to = isNearFront ? block + sizeOf(block) - total : block;
@@ -272,15 +272,15 @@ function moveListpack(node: usize, offset: u32, had: u32, size: u32, isNearFront
 }
 
 /** Returns the capacity for a growing listpack: twice its size, capped at the node size limit. */
-function roomFor(bytes: u32): u32 {
+function growthCapacity(bytes: u32): u32 {
   return max(bytes, min(nodeLimit(), bytes * 2));
 }
 
 /** Shrinks a block that is less than a quarter full. Returns the address of `offset` in the listpack. */
 function shrinkBlock(node: usize, offset: u32): usize {
-  const room = load<u32>(node, ROOM);
+  const capacity = load<u32>(node, CAPACITY);
   const bytes = Listpack.bytes(Node.listpack(node));
-  if (room > SMALL_ROOM && bytes < room >> 2) fitBlock(node, bytes * 2);
+  if (capacity > MIN_SHRINK_CAPACITY && bytes < capacity >> 2) fitBlock(node, bytes * 2);
   return Node.listpack(node) + offset;
 }
 
@@ -288,9 +288,9 @@ function shrinkBlock(node: usize, offset: u32): usize {
  * Shrinks an uncompressed node's block to about `capacity` bytes. Does nothing if that saves no space or
  * memory is full.
  */
-export function fitBlock(node: usize, room: u32): void {
-  if (roundUp(room) >= load<u32>(node, ROOM)) return;
-  const block = alloc(room);
+export function fitBlock(node: usize, capacity: u32): void {
+  if (roundUp(capacity) >= load<u32>(node, CAPACITY)) return;
+  const block = alloc(capacity);
   if (block == 0) return;
   const lp = Node.listpack(node);
   memory.copy(block, lp, Listpack.bytes(lp));

@@ -7,7 +7,7 @@
 // nodes at each end stay uncompressed, so that queue operations need no compression. A node is compressed
 // when new nodes push it further inwards.
 import { STATE_LIST_COMPRESS_DEPTH } from "../abi";
-import { firstRoom, takesOne } from "./limit";
+import { initialCapacity, takesOne } from "./limit";
 import { Node, appendToNode, createNode, freeNode, prependToNode, relocateNode, spliceNode } from "./node";
 import { packNode, unpackNode } from "./packing";
 import { LISTPACK_EMPTY, LISTPACK_HEAD, Listpack, seekElement, skipElements } from "../formats/listpack";
@@ -119,7 +119,7 @@ export function appendNode(list: usize, node: usize): void {
 export function pushQuicklist(list: usize, ptr: usize, length: u32, atFront: bool): bool {
   let node = atFront ? Quicklist.head(list) : Quicklist.tail(list);
   if (node == 0 || !takesOne(Node.bytes(node), Node.count(node), length)) {
-    node = createNode(firstRoom(LISTPACK_EMPTY + length + ELEMENT_OVERHEAD), atFront);
+    node = createNode(initialCapacity(LISTPACK_EMPTY + length + ELEMENT_OVERHEAD), atFront);
     if (node == 0) return false;
     linkNode(list, node, atFront ? Quicklist.head(list) : 0);
     packInside(list, atFront);

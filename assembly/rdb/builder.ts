@@ -7,7 +7,7 @@
 // Builder functions return true on success. On failure they set `buildError`. The value can then still be
 // freed, even if it contains a partial element.
 import { REFUSED_OUT_OF_MEMORY } from "../abi";
-import { Entry, createEntry, entrySize, hasRoomFor } from "../table/entry";
+import { Entry, createEntry, entrySize, canHoldValue } from "../table/entry";
 import { free, roundUp, sizeOf } from "../heap/heap";
 import { RDB_PAYLOAD_DAMAGED } from "./format";
 
@@ -36,10 +36,10 @@ export function nonsense(): bool {
  * Allocates an entry with the same key, type and expiry, and an uninitialized value. Returns 0 if out of
  * memory.
  */
-export function siblingOf(entry: usize, encoding: u32, length: u32, room: u32): usize {
+export function siblingOf(entry: usize, encoding: u32, length: u32, capacity: u32): usize {
   const expireAtMs = Entry.expires(entry) ? Entry.expireAt(entry) : 0;
   const type = Entry.type(entry);
-  return createEntry(Entry.key(entry), Entry.keyLength(entry), type, encoding, length, room, expireAtMs);
+  return createEntry(Entry.key(entry), Entry.keyLength(entry), type, encoding, length, capacity, expireAtMs);
 }
 
 /**
@@ -47,7 +47,7 @@ export function siblingOf(entry: usize, encoding: u32, length: u32, room: u32): 
  * allows.
  */
 export function growBuilt(length: u32): bool {
-  if (hasRoomFor(built, length)) {
+  if (canHoldValue(built, length)) {
     Entry.setValueLength(built, length);
     return true;
   }

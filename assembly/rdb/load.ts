@@ -193,8 +193,8 @@ function newBuilt(type: u32, key: usize, keyLength: u32, expireAtMs: f64): usize
     if (made != 0) Stream.init(Entry.value(made));
     return made;
   }
-  const room = LISTPACK_EMPTY;
-  const entry = createEntry(key, keyLength, type, ENCODING_LISTPACK, room, room, expireAtMs);
+  const size = LISTPACK_EMPTY;
+  const entry = createEntry(key, keyLength, type, ENCODING_LISTPACK, size, size, expireAtMs);
   if (entry != 0) emptyListpack(Entry.value(entry));
   return entry;
 }

@@ -113,9 +113,9 @@ abstract class Key {
  */
 export function noteMoving(from: u32, to: u32): i32 {
   const places = to - from > FEW ? placesFor(to - from) : 0;
-  let room: u64 = KEYS_HEAD + 4 * <u64>places;
-  for (let i = from; i < to; i++) room += Key.size(Args.length(i));
-  const keys: usize = room > <u64>i32.MAX_VALUE ? 0 : alloc(<u32>room);
+  let totalBytes: u64 = KEYS_HEAD + 4 * <u64>places;
+  for (let i = from; i < to; i++) totalBytes += Key.size(Args.length(i));
+  const keys: usize = totalBytes > <u64>i32.MAX_VALUE ? 0 : alloc(<u32>totalBytes);
   if (keys == 0) return REFUSED_OUT_OF_MEMORY;
   let count: i32 = 0;
   let key = Moving.first(keys);

@@ -25,7 +25,7 @@ import { RDB_PAYLOAD_CHECKSUM, RDB_PAYLOAD_FOOTER, RDB_TYPE_STRING, RDB_VALUE_WH
 import { rdbClose, rdbFeed, rdbOpen, rdbStore } from "./load";
 import { Input, readString, textLength, textPtr } from "./read";
 import { Record, RECORD_HEAD } from "../wire/record";
-import { LINE_ROOM, Reply, replyOk } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyOk } from "../wire/reply";
 import { storeString } from "../keyspace/stringvalue";
 import { find } from "../keyspace/slottable";
 
@@ -69,7 +69,7 @@ export function restore(): i32 {
   if (there != 0 && (!replaces || hasExpired(there))) return LEFT_TO_HANDLER;
   const isRewritten = expireAtMs != 0 && !isAbsolute;
   if (isRewritten && !reserveRecord(count)) return LEFT_TO_HANDLER;
-  if (!Reply.reserve(LINE_ROOM)) return LEFT_TO_HANDLER;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return LEFT_TO_HANDLER;
   const isStored =
     there == 0 && type == RDB_TYPE_STRING ? putString(<f64>expireAtMs) : putValue(type, <f64>expireAtMs);
   if (!isStored) return LEFT_TO_HANDLER;

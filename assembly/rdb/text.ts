@@ -116,8 +116,8 @@ function beginCopy(size: u32): bool {
 function copyMore(ptr: usize, size: u32, enough: u32): bool {
   const from = job == 0 ? ptr : job + HEAD + LZF_TABLE;
   const length = job == 0 ? size : load<u32>(job, LZF_STEPS);
-  const room = enough > Out.length() ? enough - Out.length() : 0;
-  const piece = min(length - copied, max(room, WHOLE_TEXT));
+  const remaining = enough > Out.length() ? enough - Out.length() : 0;
+  const piece = min(length - copied, max(remaining, WHOLE_TEXT));
   if (!reserve(piece)) return false;
   Out.bytes(from + copied, piece);
   copied += piece;

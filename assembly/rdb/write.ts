@@ -33,7 +33,7 @@ const INTEGER_LIMIT: u32 = 11;
 const DIGITS: usize = memory.data(24);
 
 let block: usize = 0;
-let room: u32 = 0;
+let capacity: u32 = 0;
 let length: u32 = 0;
 /** True if strings are compressed (rdbcompression). */
 export let compresses: bool = true;
@@ -87,10 +87,10 @@ export function isCompressed(size: u32): bool {
 export function beginWriting(upTo: u32): void {
   length = 0;
   compressUpTo = upTo;
-  if (room <= KEPT_ROOM) return;
+  if (capacity <= KEPT_ROOM) return;
   free(block);
   block = 0;
-  room = 0;
+  capacity = 0;
 }
 
 /**
@@ -114,9 +114,11 @@ export function publishWritten(): void {
 /** Ensures that there is space for `more` additional bytes. Returns false if out of memory. */
 export function reserve(more: u32): bool {
   const need = <u64>length + more;
-  if (need <= room) return true;
+  if (need <= capacity) return true;
   // Grow by an extra 50%, so that many small writes do not each reallocate the buffer.
-  return need <= 0xf0000000 && (growTo(<u32>min(need + (room >> 1), <u64>0xf0000000)) || growTo(<u32>need));
+  return (
+    need <= 0xf0000000 && (growTo(<u32>min(need + (capacity >> 1), <u64>0xf0000000)) || growTo(<u32>need))
+  );
 }
 
 function growTo(size: u32): bool {
@@ -124,7 +126,7 @@ function growTo(size: u32): bool {
   const moved = block == 0 ? alloc(wanted) : resize(block, length, wanted);
   if (moved == 0) return false;
   block = moved;
-  room = sizeOf(moved);
+  capacity = sizeOf(moved);
   return true;
 }
 

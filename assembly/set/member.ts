@@ -6,7 +6,7 @@
 import { hashOf } from "../base/siphash";
 import { parse, parsed, render } from "../base/integers";
 import { Item } from "../table/item";
-import { LINE_ROOM, Reply, replyBulk } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyBulk } from "../wire/reply";
 
 const DIGITS: usize = memory.data(24);
 
@@ -77,7 +77,7 @@ function writeText(): void {
 /** Writes the current member to the reply as a bulk string. Returns false if out of memory. */
 export function replyMember(): bool {
   const length = Member.length();
-  if (!Reply.reserve(length + LINE_ROOM)) return false;
+  if (!Reply.reserve(length + MAX_LINE_BYTES)) return false;
   replyBulk(Member.ptr(), length);
   return true;
 }

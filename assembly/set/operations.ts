@@ -18,7 +18,7 @@ import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
 import { dispose } from "../keyspace/lazyfree";
-import { LINE_ROOM, Reply, replyInteger, replySet } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger, replySet } from "../wire/reply";
 import {
   INTO_NOTHING,
   INTO_REPLY,
@@ -102,7 +102,7 @@ function replyBuilt(operation: u32): i32 {
   const isBuilt = build(operation);
   Sets.end();
   if (!isBuilt) return REFUSED_OUT_OF_MEMORY;
-  let done = Reply.reserve(LINE_ROOM);
+  let done = Reply.reserve(MAX_LINE_BYTES);
   if (done) {
     replySet(SetBuild.count());
     done = SetBuild.reply();
@@ -115,7 +115,7 @@ function replyBuilt(operation: u32): i32 {
 
 /** Stores the result of an operation under the key in argument 1. An empty result deletes that key. */
 function storeBuilt(operation: u32, event: u32): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const refused = gatherSets(2, Args.count() - 2);
   if (refused < 0) return refused;
   const isBuilt = build(operation);
@@ -165,7 +165,7 @@ export function sintercard(): i32 {
     if (!parse(Args.ptr(i + 1), Args.length(i + 1)) || parsed < 0) return REFUSED_NEGATIVE_LIMIT;
     limit = parsed;
   }
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const refused = gatherSets(2, number);
   if (refused < 0) return refused;
   assert(intersect(INTO_NOTHING, <u32>min(limit, <i64>u32.MAX_VALUE)));

@@ -22,7 +22,7 @@ import { Intset, moveInteger } from "../formats/intset";
 import { dispose } from "../keyspace/lazyfree";
 import { removeDrawn } from "../table/members";
 import { RECORD_HEAD, Record } from "../wire/record";
-import { LINE_ROOM, Reply, replyNull, replySet } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyNull, replySet } from "../wire/reply";
 import { Sample } from "../heap/sample";
 import { SetBuild } from "./build";
 import { drawSample, drawToken, memberOfToken, tokenAt } from "./draw";
@@ -47,7 +47,7 @@ export function spop(): i32 {
   if (Args.count() > 3) return REFUSED_SYNTAX;
   if (Args.count() == 3 && (!parse(Args.ptr(2), Args.length(2)) || parsed < 0)) return REFUSED_NOT_POSITIVE;
   const count = parsed;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const set = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (set != 0 && !isSet(set)) return REFUSED_WRONG_TYPE;
   Record.begin();

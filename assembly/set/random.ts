@@ -9,7 +9,7 @@ import {
 import { Args } from "../wire/args";
 import { lookupRead } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
-import { LINE_ROOM, Reply, replyArray, replyNull } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyNull } from "../wire/reply";
 import { Sample } from "../heap/sample";
 import { drawSample, drawToken, memberOfToken, tokenAt } from "./draw";
 import { replyMember } from "./member";
@@ -31,7 +31,7 @@ export function srandmember(): i32 {
   const set = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (set != 0 && !isSet(set)) return REFUSED_WRONG_TYPE;
   const start = Reply.written();
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   let done = true;
   if (Args.count() == 2) {
     if (set == 0) replyNull();

@@ -13,10 +13,10 @@ import { slotOf } from "../base/crc16";
 import { Entry, entrySize } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
-import { hasRoom, roundUp } from "../heap/heap";
+import { canAllocate, roundUp } from "../heap/heap";
 import { itemSize } from "../table/item";
 import { TABLE_SHARE } from "../string/manykeys";
-import { LINE_ROOM, Reply, replyArray, replyInteger, replySet } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replySet } from "../wire/reply";
 import { Member } from "./member";
 import { NO_MEMORY } from "./build";
 import { SetValue, addMember, changedSet, createSet, hasMember, takeMember } from "./value";
@@ -38,7 +38,7 @@ function memberAt(index: u32): void {
 
 /** SADD key member … */
 export function sadd(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const slot = Args.slot();
   const key = Args.ptr(1);
   const keyLength = Args.length(1);
@@ -84,12 +84,12 @@ function hasRoomForMembers(set: usize): bool {
     small += <f64>SetValue.count(set) * TABLE_SHARE;
     large += <f64>Entry.valueLength(set) * 4;
   }
-  return hasRoom(small, large + <f64>Args.count() * 8);
+  return canAllocate(small, large + <f64>Args.count() * 8);
 }
 
 /** SREM key member … */
 export function srem(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const slot = Args.slot();
   const key = Args.ptr(1);
   const keyLength = Args.length(1);
@@ -121,7 +121,7 @@ export function notifyRemoved(event: u32, slot: u32, set: usize, key: usize, key
 
 /** SMOVE source destination member */
 export function smove(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const fromSlot = Args.slot();
   const toSlot = slotOf(Args.ptr(2), Args.length(2));
   let from = lookupWrite(fromSlot, Args.ptr(1), Args.length(1));
@@ -154,7 +154,7 @@ export function smove(): i32 {
 
 /** SISMEMBER key member */
 export function sismember(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const set = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (set != 0 && !isSet(set)) return REFUSED_WRONG_TYPE;
   memberAt(2);
@@ -164,7 +164,7 @@ export function sismember(): i32 {
 
 /** SMISMEMBER key member … */
 export function smismember(): i32 {
-  if (!Reply.reserve(LINE_ROOM + Args.count() * 4)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES + Args.count() * 4)) return REFUSED_OUT_OF_MEMORY;
   const set = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (set != 0 && !isSet(set)) return REFUSED_WRONG_TYPE;
   replyArray(Args.count() - 2);
@@ -178,7 +178,7 @@ export function smismember(): i32 {
 
 /** SCARD key */
 export function scard(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const set = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (set != 0 && !isSet(set)) return REFUSED_WRONG_TYPE;
   replyInteger(set == 0 ? 0 : SetValue.count(set));
@@ -190,7 +190,7 @@ export function smembers(): i32 {
   const set = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (set != 0 && !isSet(set)) return REFUSED_WRONG_TYPE;
   const start = Reply.written();
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replySet(set == 0 ? 0 : SetValue.count(set));
   if (set == 0 || replyMembers(set)) return 0;
   Reply.truncate(start);

@@ -47,8 +47,8 @@ export function hasMember(entry: usize): bool {
  */
 export function createSet(slot: u32, key: usize, keyLength: u32): usize {
   if (Member.isInteger() && mostIntegers() != 0) {
-    const room = Intset.bytes(1, 8);
-    const entry = createValue(slot, key, keyLength, TYPE_SET, ENCODING_INTSET, INTSET_HEAD, room);
+    const capacity = Intset.bytes(1, 8);
+    const entry = createValue(slot, key, keyLength, TYPE_SET, ENCODING_INTSET, INTSET_HEAD, capacity);
     if (entry == 0) return 0;
     const set = Entry.value(entry);
     Intset.init(set);

@@ -7,11 +7,11 @@ import { Listpack } from "../formats/listpack";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { Entry } from "../table/entry";
 import { Args } from "../wire/args";
-import { LINE_ROOM, Reply, replyArray, replyBulk, replyBulkInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyBulkInteger } from "../wire/reply";
 
 /** Maximum size in bytes of an ID as text, and as a bulk string. */
 export const ID_TEXT: u32 = 44;
-export const ID_ROOM: u32 = ID_TEXT + LINE_ROOM;
+export const ID_ROOM: u32 = ID_TEXT + MAX_LINE_BYTES;
 const TEXT: usize = memory.data(48);
 
 /** The current stream, set by the `open…` functions. 0 if the key does not exist. */
@@ -66,7 +66,7 @@ function replyElement(at: usize): void {
  * allowance per element for RESP framing and for integers written as text.
  */
 export function entryRoom(): u64 {
-  return <u64>Listpack.bytes(Found.lp) + <u64>(Found.fields * 2 + 4) * LINE_ROOM + ID_ROOM;
+  return <u64>Listpack.bytes(Found.lp) + <u64>(Found.fields * 2 + 4) * MAX_LINE_BYTES + ID_ROOM;
 }
 
 /**
@@ -75,8 +75,8 @@ export function entryRoom(): u64 {
  */
 export function replyEntry(): bool {
   const fields = Found.fields;
-  const room = entryRoom();
-  if (room > 0xf0000000 || !Reply.reserve(<u32>room)) return false;
+  const maxBytes = entryRoom();
+  if (maxBytes > 0xf0000000 || !Reply.reserve(<u32>maxBytes)) return false;
   replyArray(2);
   replyId(Found.ms, Found.seq);
   replyArray(fields * 2);

@@ -35,7 +35,7 @@ import { find, removeFound } from "../keyspace/slottable";
 import { createValue } from "../keyspace/value";
 import { Entry } from "../table/entry";
 import { Args, isWord } from "../wire/args";
-import { LINE_ROOM, Reply, replyBulk, replyInteger, replyNull, replyOk } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger, replyNull, replyOk } from "../wire/reply";
 import { ID_ROOM, openToWrite, renderId, stream } from "./access";
 import { idMs, idSeq, readId } from "./id";
 import { Trimming, readTrimming, reserveTrimmed, propagateResolved, trim } from "./trimming";
@@ -135,7 +135,7 @@ export function xtrim(): i32 {
   if (refusedOptions < 0) return refusedOptions;
   const refused = openToWrite();
   if (refused < 0) return refused;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const isRewritten = Trimming.isAbout;
   if (isRewritten && !reserveTrimmed()) return REFUSED_OUT_OF_MEMORY;
   const gone = stream == 0 ? 0 : trim(stream);
@@ -152,7 +152,7 @@ export function xtrim(): i32 {
 export function xdel(): i32 {
   const refused = openToWrite();
   if (refused < 0) return refused;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (stream == 0) {
     replyInteger(0);
     return 0;
@@ -201,7 +201,7 @@ export function xsetid(): i32 {
   const refused = openToWrite();
   if (refused < 0) return refused;
   if (stream == 0) return REFUSED_NO_SUCH_KEY;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (Stream.length(stream) != 0) {
     beginEntries(stream, 0, 0, u64.MAX_VALUE, u64.MAX_VALUE, true);
     if (nextEntry() && isIdBefore(ms, seq, Found.ms, Found.seq)) return REFUSED_SETID_TOP;

@@ -4,7 +4,7 @@ import {
   RECORDED,
   REFUSED_AUTOCLAIM_COUNT,
   REFUSED_AUTOCLAIM_IDLE,
-  REFUSED_AUTOCLAIM_ROOM,
+  REFUSED_AUTOCLAIM_MEMORY,
   REFUSED_CLAIM_IDLE,
   REFUSED_CLAIM_IDLE_OPTION,
   REFUSED_CLAIM_OPTION,
@@ -23,7 +23,7 @@ import { Group, Pending } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeReply, closeWithArray, openReply } from "../wire/deferred";
 import { Record } from "../wire/record";
-import { LINE_ROOM, Reply, replyArray } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray } from "../wire/reply";
 import { ID_ROOM, entryRoom, openToRead, replyEntry, replyId, stream } from "./access";
 import { beginConsumers, consumerFor, consumersMade, nowMs, refuseNaming } from "./groups";
 import { idMs, idSeq, readId, readStart } from "./id";
@@ -55,12 +55,12 @@ function isThere(ms: u64, seq: u64): bool {
 }
 
 /** Upper bounds for the request: reply bytes, number of IDs, and the length of the longest consumer name. */
-let replyRoom: u64 = 0;
+let replyBytes: u64 = 0;
 let claims: u32 = 0;
 let longestName: u32 = 0;
 
 function beginClaims(): void {
-  replyRoom = 2 * LINE_ROOM;
+  replyBytes = 2 * MAX_LINE_BYTES;
   claims = 1;
   longestName = Args.length(CONSUMER);
   beginConsumers();
@@ -73,7 +73,7 @@ function beginClaims(): void {
  */
 function expectClaim(cell: usize, hasEntry: bool): void {
   if (cell != 0) longestName = max(longestName, Name.length(Pending.consumer(cell)));
-  replyRoom += isIdOnly || !hasEntry ? ID_ROOM : entryRoom();
+  replyBytes += isIdOnly || !hasEntry ? ID_ROOM : entryRoom();
   claims++;
 }
 
@@ -81,8 +81,8 @@ function expectClaim(cell: usize, hasEntry: bool): void {
 function hasRoomToClaim(): bool {
   Record.begin();
   return (
-    replyRoom <= 0xf0000000 &&
-    Reply.reserve(<u32>replyRoom) &&
+    replyBytes <= 0xf0000000 &&
+    Reply.reserve(<u32>replyBytes) &&
     reservePropagation(Args.length(KEY), Args.length(GROUP), longestName, claims) &&
     hasRoomForIds(claims, claims, Args.length(CONSUMER))
   );
@@ -247,7 +247,7 @@ export function xautoclaim(): i32 {
   if (wrongType < 0) return wrongType;
   const group = requestedGroup();
   if (group == 0) return refused;
-  if (count > MAX_ALLOCATABLE_COUNT) return REFUSED_AUTOCLAIM_ROOM;
+  if (count > MAX_ALLOCATABLE_COUNT) return REFUSED_AUTOCLAIM_MEMORY;
   deliveredAt = nowMs();
   deliveries = -1;
   return claimFrom(group, idMs, idSeq, leastIdle, count);

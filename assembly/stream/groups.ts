@@ -36,7 +36,7 @@ import { Consumer, Group, Stream } from "../entrylog/stream";
 import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
 import { Args, isWord } from "../wire/args";
-import { LINE_ROOM, Reply, replyInteger, replyOk } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
 import { open, openToRead, stream } from "./access";
 import { createStream, removeStream } from "./change";
 import { idMs, idSeq, readAnyId, readId } from "./id";
@@ -107,7 +107,7 @@ function openGroups(mayMiss: bool): i32 {
   const refused = open(lookupWrite(Args.slot(), Args.ptr(2), Args.length(2)));
   if (refused < 0) return refused;
   if (stream == 0 && !mayMiss) return REFUSED_GROUP_NEEDS_KEY;
-  return Reply.reserve(LINE_ROOM) ? 0 : REFUSED_OUT_OF_MEMORY;
+  return Reply.reserve(MAX_LINE_BYTES) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
 /** Returns the group named by argument 3, or 0 if it does not exist. */
@@ -224,7 +224,7 @@ export function xgroupdelconsumer(): i32 {
 export function xack(): i32 {
   const refused = openToRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (refused < 0) return refused;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const group: usize = stream == 0 ? 0 : findGroup(stream, Args.ptr(2), Args.length(2));
   if (group == 0) {
     replyInteger(0);

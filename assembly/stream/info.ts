@@ -15,12 +15,20 @@ import { Name, Names } from "../entrylog/names";
 import { Consumer, Group, Pending, Stream } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
-import { LINE_ROOM, Reply, replyArray, replyBulk, replyInteger, replyMap, replyNull } from "../wire/reply";
+import {
+  MAX_LINE_BYTES,
+  Reply,
+  replyArray,
+  replyBulk,
+  replyInteger,
+  replyMap,
+  replyNull,
+} from "../wire/reply";
 import { ID_ROOM, openToRead, replyEntries, replyEntry, replyId, stream } from "./access";
 import { nowMs, refuseNaming } from "./groups";
 
 /** Reply bytes to reserve for one field name. The names are literals of at most 32 characters. */
-const NAME_ROOM: u32 = LINE_ROOM + 32;
+const NAME_ROOM: u32 = MAX_LINE_BYTES + 32;
 const NAME: usize = memory.data(32);
 /** Reply bytes to reserve for all fixed-size fields of XINFO STREAM. */
 const FIXED_ROOM: u32 = 12 * NAME_ROOM + 8 * ID_ROOM;
@@ -92,7 +100,7 @@ function replyFirst(most: u64): bool {
 
 function replyAllGroups(most: u64): bool {
   const groups = Stream.groups(stream);
-  if (!Reply.reserve(NAME_ROOM + LINE_ROOM)) return false;
+  if (!Reply.reserve(NAME_ROOM + MAX_LINE_BYTES)) return false;
   replyName("groups");
   replyArray(Names.count(groups));
   for (let i: u32 = 0; i < Names.count(groups); i++)
@@ -111,7 +119,7 @@ function replyWholeGroup(group: usize, most: u64): bool {
   replyName("pel-count");
   replyInteger(IdTree.count(pending));
   replyName("pending");
-  if (!replyPending(pending, 0, most) || !Reply.reserve(NAME_ROOM + LINE_ROOM)) return false;
+  if (!replyPending(pending, 0, most) || !Reply.reserve(NAME_ROOM + MAX_LINE_BYTES)) return false;
   replyName("consumers");
   replyArray(Names.count(consumers));
   for (let i: u32 = 0; i < Names.count(consumers); i++) {
@@ -145,7 +153,7 @@ function replyPending(pending: usize, own: usize, most: u64): bool {
     const seq = IdCell.seq(cell);
     const shown = own == 0 ? cell : findId(pending, ms, seq);
     const consumer = Pending.consumer(shown);
-    if (!Reply.reserve(4 * LINE_ROOM + ID_ROOM + Name.length(consumer))) return false;
+    if (!Reply.reserve(4 * MAX_LINE_BYTES + ID_ROOM + Name.length(consumer))) return false;
     replyArray(own == 0 ? 4 : 3);
     replyId(ms, seq);
     if (own == 0) replyBulk(Name.ptr(consumer), Name.length(consumer));
@@ -180,7 +188,7 @@ export function xinfogroups(): i32 {
   if (stream == 0) return REFUSED_NO_SUCH_KEY;
   const groups = Stream.groups(stream);
   const written = Reply.written();
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyArray(Names.count(groups));
   for (let i: u32 = 0; i < Names.count(groups); i++) {
     const group = Names.at(groups, i);
@@ -209,7 +217,7 @@ export function xinfoconsumers(): i32 {
   if (group == 0) return refuseNaming(REFUSED_NO_GROUP_OF_KEY, 3, 2);
   const consumers = Group.consumers(group);
   const written = Reply.written();
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyArray(Names.count(consumers));
   for (let i: u32 = 0; i < Names.count(consumers); i++) {
     const consumer = Names.at(consumers, i);
@@ -255,8 +263,8 @@ function replyFacts(): void {
  */
 function replyEnd(isLast: bool): bool {
   beginEntries(stream, 0, 0, u64.MAX_VALUE, u64.MAX_VALUE, isLast);
-  if (nextEntry()) return replyEntry() && Reply.reserve(NAME_ROOM + LINE_ROOM);
-  if (!Reply.reserve(NAME_ROOM + LINE_ROOM)) return false;
+  if (nextEntry()) return replyEntry() && Reply.reserve(NAME_ROOM + MAX_LINE_BYTES);
+  if (!Reply.reserve(NAME_ROOM + MAX_LINE_BYTES)) return false;
   replyNull();
   return true;
 }

@@ -8,7 +8,7 @@ const FEW: u32 = 64;
 const FEW_PAIRS: usize = memory.data(1024, 8);
 
 let row: usize = FEW_PAIRS;
-let room: u32 = FEW;
+let capacity: u32 = FEW;
 
 export abstract class Noted {
   static count: u32 = 0;
@@ -19,7 +19,7 @@ export abstract class Noted {
 
   /** Appends an ID. Returns false if out of memory. */
   static add(ms: u64, seq: u64): bool {
-    if (Noted.count == room && !grow()) return false;
+    if (Noted.count == capacity && !grow()) return false;
     Noted.set(Noted.count++, ms, seq);
     return true;
   }
@@ -41,7 +41,7 @@ export abstract class Noted {
   static end(): void {
     if (row != FEW_PAIRS) free(row);
     row = FEW_PAIRS;
-    room = FEW;
+    capacity = FEW;
   }
 }
 
@@ -52,6 +52,6 @@ function grow(): bool {
   if (moved == 0) return false;
   if (isFirst) memory.copy(moved, FEW_PAIRS, bytes);
   row = moved;
-  room = sizeOf(moved) / PAIR;
+  capacity = sizeOf(moved) / PAIR;
   return true;
 }

@@ -8,7 +8,7 @@ import { Consumer, Group, Pending } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import {
-  LINE_ROOM,
+  MAX_LINE_BYTES,
   Reply,
   replyArray,
   replyBulk,
@@ -72,7 +72,7 @@ export function xpending(): i32 {
   if (at + 3 < count) {
     const consumer = findConsumer(group, Args.ptr(at + 3), Args.length(at + 3));
     if (consumer == 0) {
-      if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+      if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
       replyArray(0);
       return 0;
     }
@@ -100,7 +100,7 @@ function replySummary(group: usize): i32 {
   const pending = Group.pending(group);
   const count = IdTree.count(pending);
   const written = Reply.written();
-  if (!Reply.reserve(4 * LINE_ROOM + 2 * ID_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(4 * MAX_LINE_BYTES + 2 * ID_ROOM)) return REFUSED_OUT_OF_MEMORY;
   replyArray(4);
   replyInteger(count);
   if (count == 0) {
@@ -136,7 +136,7 @@ function replyConsumers(consumers: usize): u32 {
     const consumer = Names.at(consumers, i);
     const count = IdTree.count(Consumer.pending(consumer));
     if (count == 0) continue;
-    if (!Reply.reserve(4 * LINE_ROOM + Name.length(consumer))) return u32.MAX_VALUE;
+    if (!Reply.reserve(4 * MAX_LINE_BYTES + Name.length(consumer))) return u32.MAX_VALUE;
     replyArray(2);
     replyBulk(Name.ptr(consumer), Name.length(consumer));
     replyBulkInteger(count);
@@ -163,7 +163,7 @@ function replyRange(group: usize, own: usize, most: u64, leastIdle: i64): i32 {
     const idle = nowMs() - Pending.deliveredAt(shown);
     if (leastIdle == 0 || idle >= leastIdle) {
       const consumer = Pending.consumer(shown);
-      if (!Reply.reserve(4 * LINE_ROOM + ID_ROOM + Name.length(consumer))) {
+      if (!Reply.reserve(4 * MAX_LINE_BYTES + ID_ROOM + Name.length(consumer))) {
         Reply.truncate(start);
         return REFUSED_OUT_OF_MEMORY;
       }

@@ -5,7 +5,7 @@ import { beginEntries } from "../entrylog/cursor";
 import { Stream } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
-import { LINE_ROOM, Reply, replyArray, replyInteger, replyNullArray } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNullArray } from "../wire/reply";
 import { openToRead, replyEntries, stream } from "./access";
 import { idMs, idSeq, readEnd, readStart } from "./id";
 
@@ -13,7 +13,7 @@ import { idMs, idSeq, readEnd, readStart } from "./id";
 export function xlen(): i32 {
   const refused = openToRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (refused < 0) return refused;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyInteger(stream == 0 ? 0 : Stream.length(stream));
   return 0;
 }
@@ -46,7 +46,7 @@ function range(startAt: u32, endAt: u32, isBackward: bool): i32 {
   }
   refused = openToRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (refused < 0) return refused;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (stream == 0) replyArray(0);
   else if (count == 0) replyNullArray();
   else return replyRange(startMs, startSeq, endMs, endSeq, isBackward, <u64>max(count, 0));

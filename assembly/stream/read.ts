@@ -24,7 +24,7 @@ import { Stream } from "../entrylog/stream";
 import { lookup } from "../keyspace/expiry";
 import { Args, isWord } from "../wire/args";
 import { NOT_OPEN, closeWithArray, closeWithMap, openReply } from "../wire/deferred";
-import { LINE_ROOM, Reply, replyArray, replyBulk, replyNullArray } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNullArray } from "../wire/reply";
 import { open, openToRead, renderId, replyEntries, stream } from "./access";
 import { idMs, idSeq, readId, readIdText, toNextId } from "./id";
 
@@ -178,7 +178,7 @@ function replyStream(keyAt: u32, most: u64): bool {
 
 /** Starts a stream's part of the reply by writing its key. Returns false if out of memory. */
 export function replyKey(keyAt: u32): bool {
-  if (!Reply.reserve(2 * LINE_ROOM + Args.length(keyAt))) return false;
+  if (!Reply.reserve(2 * MAX_LINE_BYTES + Args.length(keyAt))) return false;
   if (load<u32>(STATE_PROTOCOL) != 3) replyArray(2);
   replyBulk(Args.ptr(keyAt), Args.length(keyAt));
   return true;

@@ -25,7 +25,7 @@ import { lookup } from "../keyspace/expiry";
 import { Args } from "../wire/args";
 import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import { Record } from "../wire/record";
-import { LINE_ROOM, Reply, replyArray, replyNullArray } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyNullArray } from "../wire/reply";
 import { ID_ROOM, open, replyEntry, replyId, stream } from "./access";
 import { beginConsumers, consumerFor, consumersMade, nowMs, refuseNaming } from "./groups";
 import { idMs, idSeq, readId, toNextId } from "./id";
@@ -188,7 +188,7 @@ function replyPending(group: usize): bool {
     if (nextEntry()) {
       if (!replyEntry()) return false;
     } else {
-      if (!Reply.reserve(ID_ROOM + 2 * LINE_ROOM)) return false;
+      if (!Reply.reserve(ID_ROOM + 2 * MAX_LINE_BYTES)) return false;
       replyArray(2);
       replyId(ms, seq);
       replyNullArray();

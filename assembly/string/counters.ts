@@ -13,7 +13,7 @@ import { Entry, isString } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
-import { LINE_ROOM, Reply, replyInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 import { KEEP_EXPIRY, storeInteger } from "../keyspace/stringvalue";
 
 /** INCR key */
@@ -39,7 +39,7 @@ export function decrby(): i32 {
 }
 
 function add(by: i64): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const slot = Args.slot();
   const entry = lookupWrite(slot, Args.ptr(1), Args.length(1));
   let value: i64 = 0;

@@ -7,8 +7,8 @@ import { Database, slotForInsert } from "../keyspace/database";
 import { Entry, entrySize, isString, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupCounted, lookupDoomed, lookupRead, lookupWrite } from "../keyspace/expiry";
-import { hasRoom, roundUp } from "../heap/heap";
-import { LINE_ROOM, Reply, replyArray, replyInteger, replyNull, replyOk } from "../wire/reply";
+import { canAllocate, roundUp } from "../heap/heap";
+import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNull, replyOk } from "../wire/reply";
 import { replyString, storeArg } from "./strings";
 import { removeFound } from "../keyspace/slottable";
 
@@ -19,12 +19,12 @@ const LARGE: u32 = 32768;
 /** MGET key … */
 export function mget(): i32 {
   const start = Reply.written();
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyArray(Args.count() - 1);
   for (let i: u32 = 1; i < Args.count(); i++) {
     const entry = lookupRead(slotOf(Args.ptr(i), Args.length(i)), Args.ptr(i), Args.length(i));
     const isShown = entry != 0 && isString(entry);
-    if (!Reply.reserve((isShown ? stringLength(entry) : 0) + LINE_ROOM)) {
+    if (!Reply.reserve((isShown ? stringLength(entry) : 0) + MAX_LINE_BYTES)) {
       Reply.truncate(start);
       return REFUSED_OUT_OF_MEMORY;
     }
@@ -59,7 +59,7 @@ export function msetnx(): i32 {
 
 /** DEL key …, and UNLINK */
 export function del(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   let deleted: i32 = 0;
   for (let i: u32 = 1; i < Args.count(); i++) {
     const slot = i == 1 ? Args.slot() : slotOf(Args.ptr(i), Args.length(i));
@@ -74,7 +74,7 @@ export function del(): i32 {
 
 /** EXISTS key … */
 export function exists(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   let found: i64 = 0;
   for (let i: u32 = 1; i < Args.count(); i++) {
     const slot = i == 1 ? Args.slot() : slotOf(Args.ptr(i), Args.length(i));
@@ -86,7 +86,7 @@ export function exists(): i32 {
 
 /** TOUCH key …: updates the access clock even if the client has enabled CLIENT NO-TOUCH. */
 export function touch(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   let found: i64 = 0;
   for (let i: u32 = 1; i < Args.count(); i++) {
     const slot = i == 1 ? Args.slot() : slotOf(Args.ptr(i), Args.length(i));
@@ -105,7 +105,7 @@ export function touch(): i32 {
  */
 function checkPairs(): i32 {
   if ((Args.count() & 1) == 0) return REFUSED_ARITY;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   let small: f64 = 0;
   let large: f64 = 0;
   for (let i: u32 = 1; i < Args.count(); i += 2) {
@@ -116,7 +116,7 @@ function checkPairs(): i32 {
   }
   // Allocate the database's slot directory now if it has none, because the directory needs contiguous pages.
   if (slotForInsert(Database.selected(), Args.slot()) == 0) return REFUSED_OUT_OF_MEMORY;
-  return hasRoom(small, large) ? 0 : REFUSED_OUT_OF_MEMORY;
+  return canAllocate(small, large) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
 function storePairs(): void {

@@ -14,13 +14,13 @@ import { Entry, isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
-import { LINE_ROOM, Reply, replyBulk, replyInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger } from "../wire/reply";
 import { storeArg } from "./strings";
 import { DIGITS, createZeros, extendString } from "../keyspace/stringvalue";
 
 /** APPEND key value */
 export function append(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const slot = Args.slot();
   const length = Args.length(2);
   const entry = lookupWrite(slot, Args.ptr(1), Args.length(1));
@@ -46,7 +46,7 @@ export function setrange(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
   const offset = parsed;
   if (offset < 0) return REFUSED_OFFSET;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const slot = Args.slot();
   const length = Args.length(3);
   let entry = lookupWrite(slot, Args.ptr(1), Args.length(1));
@@ -82,7 +82,7 @@ export function getrange(): i32 {
   end = min(end, length - 1);
   if (isEmpty || start > end) start = end + 1;
   const count = <u32>(end + 1 - start);
-  if (!Reply.reserve(count + LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(count + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (count == 0) replyBulk(0, 0);
   else replyBulk(stringBytes(entry, DIGITS) + <usize>start, count);
   return 0;

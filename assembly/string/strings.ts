@@ -8,7 +8,7 @@ import { Args } from "../wire/args";
 import { isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
-import { LINE_ROOM, Reply, replyBulk, replyInteger, replyNull, replyOk } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger, replyNull, replyOk } from "../wire/reply";
 import { DIGITS, storeString } from "../keyspace/stringvalue";
 
 /** GET key */
@@ -19,7 +19,7 @@ export function get(): i32 {
 
 /** SET key value, without options. */
 export function set(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (!storeArg(Args.slot(), 1, entry)) return REFUSED_OUT_OF_MEMORY;
   Events.changed(EVENT_SET, Args.ptr(1), Args.length(1));
@@ -29,7 +29,7 @@ export function set(): i32 {
 
 /** SETNX key value */
 export function setnx(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   if (lookupWrite(Args.slot(), Args.ptr(1), Args.length(1)) != 0) {
     replyInteger(0);
     return 0;
@@ -42,7 +42,7 @@ export function setnx(): i32 {
 
 /** STRLEN key */
 export function strlen(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isString(entry)) return REFUSED_WRONG_TYPE;
   replyInteger(entry == 0 ? 0 : stringLength(entry));
@@ -68,13 +68,13 @@ export function storeArg(slot: u32, key: u32, entry: usize): bool {
 /** Replies with a string value, or with null if `entry` is 0. Returns 0 or a REFUSED_ code. */
 export function replyString(entry: usize): i32 {
   if (entry == 0) {
-    if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+    if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
     replyNull();
     return 0;
   }
   if (!isString(entry)) return REFUSED_WRONG_TYPE;
   const length = stringLength(entry);
-  if (!Reply.reserve(length + LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(length + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyBulk(stringBytes(entry, DIGITS), length);
   return 0;
 }

@@ -19,7 +19,7 @@ export function firstBucket(record: usize): bool {
 }
 
 /** Ensures that there is storage for a new last bucket at `index`. Returns false if out of memory. */
-export function makeRoom(record: usize, index: u32): bool {
+export function reserveBucket(record: usize, index: u32): bool {
   const root = TableRecord.root(record);
   if ((root & SEGMENTED) != 0) {
     if ((index & (SEGMENT - 1)) != 0) return true;
@@ -61,9 +61,9 @@ function addSegment(record: usize, directory: usize, index: u32): bool {
   const segment = alloc(SEGMENT << 6);
   if (segment == 0) return false;
   let place = directory;
-  const room = sizeOf(directory);
-  if (room < (index + 1) << 2) {
-    place = resize(directory, index << 2, room << 1);
+  const capacity = sizeOf(directory);
+  if (capacity < (index + 1) << 2) {
+    place = resize(directory, index << 2, capacity << 1);
     if (place == 0) {
       free(segment);
       return false;
@@ -75,7 +75,7 @@ function addSegment(record: usize, directory: usize, index: u32): bool {
 }
 
 /** Frees the storage beyond the first `buckets` buckets, if enough is unused to justify the copy. */
-export function releaseRoom(record: usize, buckets: u32): void {
+export function trimBuckets(record: usize, buckets: u32): void {
   const root = TableRecord.root(record);
   if ((root & SEGMENTED) == 0) {
     const size = buckets << 6;

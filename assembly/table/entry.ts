@@ -52,7 +52,7 @@ export abstract class Entry {
   }
   /** Sets the value's length, which must fit the entry (see `canHoldValue`). */
   @inline static setValueLength(entry: usize, length: u32): void {
-    assert(hasRoomFor(entry, length), "the new value length does not fit the entry");
+    assert(canHoldValue(entry, length), "the new value length does not fit the entry");
     if (Entry.isWide(entry)) store<u32>(entry, length, 8);
     else store<u16>(entry, <u16>length, 6);
   }
@@ -119,14 +119,14 @@ export function createEntry(
   type: u32,
   encoding: u32,
   valueLength: u32,
-  room: u32,
+  capacity: u32,
   expireAtMs: f64,
 ): usize {
   const expires = expireAtMs != 0;
-  const entry = alloc(entrySize(keyLength, room, expires));
+  const entry = alloc(entrySize(keyLength, capacity, expires));
   if (entry == 0) return 0;
   // Choose the header format by capacity, so that the length field is wide enough when the value grows.
-  const wide = keyLength > NARROW_KEY || room > NARROW_VALUE;
+  const wide = keyLength > NARROW_KEY || capacity > NARROW_VALUE;
   const form = type | (encoding << 3) | (expires ? EXPIRES : 0) | (wide ? WIDE : 0);
   store<u32>(entry, form | (load<u32>(STATE_ACCESS_CLOCK) << 8));
   if (wide) {
@@ -141,7 +141,7 @@ export function createEntry(
 }
 
 /** Returns true if a value of `length` bytes fits in the entry without reallocation. */
-export function hasRoomFor(entry: usize, length: u32): bool {
+export function canHoldValue(entry: usize, length: u32): bool {
   if (length > NARROW_VALUE && !Entry.isWide(entry)) return false;
   return Entry.headLength(entry) + Entry.keyLength(entry) + length <= sizeOf(entry);
 }

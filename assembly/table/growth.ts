@@ -5,7 +5,7 @@
 // has the bit of value p set move to the new bucket. Shrinking reverses this. Every resize step is small, so
 // there is never a pause for a full rehash.
 import { BUCKET_ENTRIES, Bucket, LINE, NEXT, TAGS, bucketAt } from "./bucket";
-import { makeRoom, releaseBuckets, releaseRoom } from "./bucketroom";
+import { reserveBucket, releaseBuckets, trimBuckets } from "./bucketroom";
 import { appendToChain } from "./chain";
 import { Element } from "./element";
 import { alloc, free } from "../heap/heap";
@@ -32,7 +32,7 @@ export function shrink(record: usize): void {
 function grow(record: usize, isItem: bool): void {
   const buckets = TableRecord.buckets(record);
   const half: u32 = 0x80000000 >> clz(buckets);
-  if (!makeRoom(record, buckets)) return;
+  if (!reserveBucket(record, buckets)) return;
   const source = bucketAt(record, buckets - half);
   const target = bucketAt(record, buckets);
   touchElements(source);
@@ -129,7 +129,7 @@ function merge(record: usize): void {
   freeLines(spare);
   Bucket.clear(source);
   TableRecord.setBuckets(record, last);
-  releaseRoom(record, last);
+  trimBuckets(record, last);
 }
 
 function freeLines(first: usize): void {

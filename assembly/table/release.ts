@@ -2,7 +2,7 @@
 // count is decremented, so no other state is needed between steps. The table must not be used for lookups
 // once this has started.
 import { Bucket, SEGMENTED, bucketAt } from "./bucket";
-import { releaseBuckets, releaseRoom } from "./bucketroom";
+import { releaseBuckets, trimBuckets } from "./bucketroom";
 import { free } from "../heap/heap";
 import { TableRecord } from "./record";
 
@@ -24,7 +24,7 @@ export function releaseElements(record: usize, budget: u32, give: Give): u32 {
       break;
     }
     TableRecord.setBuckets(record, last);
-    if ((TableRecord.root(record) & SEGMENTED) != 0) releaseRoom(record, last);
+    if ((TableRecord.root(record) & SEGMENTED) != 0) trimBuckets(record, last);
   }
   return freed;
 }

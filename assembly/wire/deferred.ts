@@ -8,15 +8,15 @@
 import { Reply, replyArray, replyMap, replySet } from "./reply";
 
 /** Space reserved for the header. */
-const HEAD_ROOM: u32 = 64;
+const MAX_HEADER_BYTES: u32 = 64;
 /** Result of `openReply` when out of memory. */
 export const NOT_OPEN: u32 = u32.MAX_VALUE;
 
 /** Reserves space for a header and returns its offset in the reply buffer. */
 export function openReply(): u32 {
-  if (!Reply.reserve(HEAD_ROOM)) return NOT_OPEN;
+  if (!Reply.reserve(MAX_HEADER_BYTES)) return NOT_OPEN;
   const start = Reply.written();
-  Reply.setEnd(Reply.end() + HEAD_ROOM);
+  Reply.setEnd(Reply.end() + MAX_HEADER_BYTES);
   return start;
 }
 
@@ -51,7 +51,7 @@ export function closeWithMap(start: u32, pairs: u32): void {
  */
 export function closeReply(start: u32, end: u32): void {
   const head = Reply.written();
-  const from = start + HEAD_ROOM;
+  const from = start + MAX_HEADER_BYTES;
   memory.copy(Reply.end(), Reply.end() - head + from, end - from);
   Reply.truncate(head + end - from);
 }

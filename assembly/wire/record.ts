@@ -9,8 +9,8 @@ import { alloc, free, resize, sizeOf } from "../heap/heap";
 import { render, width } from "../base/integers";
 import { writeHead } from "./head";
 
-const FIRST_ROOM: u32 = 1024;
-const KEPT_ROOM: u32 = 65536;
+const INITIAL_CAPACITY: u32 = 1024;
+const MAX_RETAINED_CAPACITY: u32 = 65536;
 /** Maximum RESP framing overhead in bytes of one command or one argument. */
 export const RECORD_HEAD: u32 = 24;
 
@@ -29,7 +29,7 @@ export abstract class Record {
   /** Empties the buffer, and frees it if it has grown large. */
   static begin(): void {
     store<u32>(STATE_RECORD_LENGTH, 0);
-    if (block == 0 || sizeOf(block) <= KEPT_ROOM) return;
+    if (block == 0 || sizeOf(block) <= MAX_RETAINED_CAPACITY) return;
     free(block);
     block = 0;
   }
@@ -39,7 +39,7 @@ export abstract class Record {
    */
   static reserve(length: u32): bool {
     const written = load<u32>(STATE_RECORD_LENGTH);
-    const need = max(written + length, FIRST_ROOM);
+    const need = max(written + length, INITIAL_CAPACITY);
     if (block != 0 && need <= sizeOf(block)) return true;
     const moved = block == 0 ? alloc(need) : resize(block, written, max(need, sizeOf(block) * 2));
     if (moved == 0) return false;

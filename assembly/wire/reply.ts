@@ -9,10 +9,10 @@ import { alloc, free, resize, roundUp } from "../heap/heap";
 import { render, width } from "../base/integers";
 import { writeHead } from "./head";
 
-const FIRST_ROOM: u32 = 65536;
+const INITIAL_CAPACITY: u32 = 65536;
 const DOUBLE: usize = memory.data(24);
 /** Bytes to reserve for a one-line reply, or for the header and the CRLFs of a bulk string. */
-export const LINE_ROOM: u32 = 32;
+export const MAX_LINE_BYTES: u32 = 32;
 
 export abstract class Reply {
   /** Ensures capacity for `length` more bytes. Returns false if out of memory. */
@@ -39,11 +39,11 @@ export abstract class Reply {
 export function reserveReply(length: u32): bool {
   const start = load<u32>(STATE_REPLY);
   const written = load<u32>(STATE_REPLY_END) - start;
-  const room = load<u32>(STATE_REPLY_LIMIT) - start;
-  if (length <= room - written) return true;
+  const capacity = load<u32>(STATE_REPLY_LIMIT) - start;
+  if (length <= capacity - written) return true;
   const need = <u64>written + <u64>length;
   if (need > 0xf0000000) return false;
-  const ahead = <u32>max(max(need, min(<u64>room * 2, <u64>room + 16777216)), <u64>FIRST_ROOM);
+  const ahead = <u32>max(max(need, min(<u64>capacity * 2, <u64>capacity + 16777216)), <u64>INITIAL_CAPACITY);
   return moveArena(written, ahead) || moveArena(written, <u32>need);
 }
 
@@ -66,12 +66,12 @@ export function resetReply(): void {
   const start = load<u32>(STATE_REPLY);
   store<u32>(STATE_REPLY_END, start);
   if (load<u32>(STATE_REPLY_LIMIT) - start <= 1048576) return;
-  const fresh = alloc(FIRST_ROOM);
+  const fresh = alloc(INITIAL_CAPACITY);
   if (fresh == 0) return;
   free(start);
   store<u32>(STATE_REPLY, <u32>fresh);
   store<u32>(STATE_REPLY_END, <u32>fresh);
-  store<u32>(STATE_REPLY_LIMIT, <u32>fresh + FIRST_ROOM);
+  store<u32>(STATE_REPLY_LIMIT, <u32>fresh + INITIAL_CAPACITY);
 }
 
 /** Writes a bulk string. Reserve `length` + MAX_LINE_BYTES first. */

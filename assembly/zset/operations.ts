@@ -13,7 +13,7 @@ import {
 import { Args, isWord } from "../wire/args";
 import { parseDouble, parsedDouble } from "../base/double";
 import { parse, parsed } from "../base/integers";
-import { LINE_ROOM, Reply, replyInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 import { Zset } from "./zset";
 import {
   AGGREGATE_MAX,
@@ -72,7 +72,7 @@ export function zdiffstore(): i32 {
 
 /** ZINTERCARD numkeys key … [LIMIT limit] */
 export function zintercard(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const refused = begin(INTERSECTION, 1, false, true);
   if (refused < 0) return refused;
   const size = intersectionSize(limit);

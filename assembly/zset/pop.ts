@@ -18,7 +18,7 @@ import { slotOf } from "../base/crc16";
 import { lookupWrite } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
 import { RECORD_HEAD, Record } from "../wire/record";
-import { LINE_ROOM, Reply, replyArray, replyBulk, replyNullArray } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNullArray } from "../wire/reply";
 import { Zset } from "./zset";
 import { removeRanks } from "./change";
 import { pairsAreNested, replyElements } from "./reply";
@@ -47,7 +47,7 @@ function pop(isMax: bool): i32 {
     count = parsed;
   }
   const start = Reply.written();
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const zset = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (zset != 0 && !Zset.is(zset)) return REFUSED_WRONG_TYPE;
   if (zset == 0 || count == 0) {
@@ -86,7 +86,7 @@ export function zmpop(): i32 {
     const done = popNested(i, count, isMax);
     if (done != 0) return done;
   }
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyNullArray();
   return 0;
 }
@@ -103,7 +103,7 @@ function popNested(i: u32, count: i64, isMax: bool): i32 {
   if (zset == 0) return 0;
   if (!Zset.is(zset)) return REFUSED_WRONG_TYPE;
   const start = Reply.written();
-  if (!Reply.reserve(length + 3 * LINE_ROOM) || !Record.reserve(length + 4 * RECORD_HEAD))
+  if (!Reply.reserve(length + 3 * MAX_LINE_BYTES) || !Record.reserve(length + 4 * RECORD_HEAD))
     return REFUSED_OUT_OF_MEMORY;
   Zset.open(zset);
   const size = <u32>min(count, <i64>Zset.count());

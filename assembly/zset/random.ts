@@ -12,7 +12,7 @@ import { Args, isWord } from "../wire/args";
 import { below } from "../base/random";
 import { lookupRead } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
-import { LINE_ROOM, Reply, replyArray, replyNull } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyNull } from "../wire/reply";
 import { Sample } from "../heap/sample";
 import { Zset, nextCell, seekCell } from "./zset";
 import { pairsAreNested, replyCell, replyCells } from "./reply";
@@ -33,7 +33,7 @@ export function zrandmember(): i32 {
 }
 
 function replyOne(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const zset = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (zset == 0) {
     replyNull();
@@ -53,7 +53,7 @@ function replySeveral(): i32 {
   if (Args.count() > 4 || (withScores && !isWord(3, "WITHSCORES"))) return REFUSED_SYNTAX;
   if (withScores && (count > i64.MAX_VALUE / 2 || count < -(i64.MAX_VALUE / 2)))
     return REFUSED_PAIR_COUNT_RANGE;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const zset = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (zset != 0 && !Zset.is(zset)) return REFUSED_WRONG_TYPE;
   if (zset == 0 || count == 0) {

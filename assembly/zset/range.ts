@@ -19,7 +19,7 @@ import { Args, isWord } from "../wire/args";
 import { slotOf } from "../base/crc16";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
-import { LINE_ROOM, Reply, replyArray, replyInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyInteger } from "../wire/reply";
 import { Zset, cellLength, cellMember, cellScore, nextCell, previousCell, readCell, seekCell } from "./zset";
 import { endRank, firstRank, readScoreBounds, scoreRanks } from "./bounds";
 import { removeRanks } from "./change";
@@ -123,7 +123,7 @@ function removeRange(by: u32, event: u32): i32 {
   begin(by, false);
   const refused = readRange(2);
   if (refused < 0) return refused;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const zset = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   count = 0;
   if (zset != 0) {
@@ -204,7 +204,7 @@ function replyRange(refusedOptions: i32): i32 {
   if (refused < 0) return refused;
   const zset = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (zset == 0) {
-    if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+    if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
     replyArray(0);
     return 0;
   }

@@ -2,7 +2,7 @@
 import { REFUSED_LEX_RANGE, REFUSED_OUT_OF_MEMORY, REFUSED_SCORE_RANGE, REFUSED_WRONG_TYPE } from "../abi";
 import { Args } from "../wire/args";
 import { lookupRead } from "../keyspace/expiry";
-import { LINE_ROOM, Reply, replyArray, replyDouble, replyInteger, replyNull } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyDouble, replyInteger, replyNull } from "../wire/reply";
 import { Zset, findScore, foundScore, rankOfFound } from "./zset";
 import { endRank, firstRank, readScoreBounds, scoreRanks } from "./bounds";
 import { lexRanks, readLexBounds } from "./lex";
@@ -12,7 +12,7 @@ import { lexRanks, readLexBounds } from "./lex";
  * key does not exist, or a REFUSED_ code.
  */
 function openRead(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry == 0) return 0;
   if (!Zset.is(entry)) return REFUSED_WRONG_TYPE;
@@ -41,7 +41,7 @@ export function zscore(): i32 {
 export function zmscore(): i32 {
   const opened = openRead();
   if (opened < 0) return opened;
-  if (!Reply.reserve(LINE_ROOM * Args.count())) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES * Args.count())) return REFUSED_OUT_OF_MEMORY;
   replyArray(Args.count() - 2);
   for (let i: u32 = 2; i < Args.count(); i++) {
     if (opened != 0 && findScore(Args.ptr(i), Args.length(i))) replyDouble(foundScore);

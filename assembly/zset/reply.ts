@@ -1,7 +1,7 @@
 // Writes members of the open sorted set (`Zset.open`) to the reply. With scores, RESP2 uses a flat array of
 // alternating members and scores, and RESP3 uses an array of [member, score] pairs.
 import { REFUSED_OUT_OF_MEMORY, STATE_PROTOCOL } from "../abi";
-import { LINE_ROOM, Reply, replyArray, replyBulk, replyDouble } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyDouble } from "../wire/reply";
 import { cellLength, cellMember, cellScore, nextCell, previousCell, readCell, seekCell } from "./zset";
 
 /** Returns true if each member-score pair is an array of its own (RESP3). */
@@ -12,7 +12,7 @@ export function pairsAreNested(): bool {
 /** Replies with an array of `count` members, starting at rank `from`. Returns 0 or a REFUSED_ code. */
 export function replyCells(from: u32, count: u32, isReverse: bool, withScores: bool): i32 {
   const start = Reply.written();
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const isNested = withScores && pairsAreNested();
   replyArray(withScores && !isNested ? count << 1 : count);
   if (replyElements(from, count, isReverse, withScores, isNested)) return 0;
@@ -41,7 +41,7 @@ export function replyElements(
 /** Replies with the member at the cursor. Returns false if out of memory. */
 export function replyCell(withScores: bool, isNested: bool): bool {
   readCell();
-  if (!Reply.reserve(cellLength + 3 * LINE_ROOM)) return false;
+  if (!Reply.reserve(cellLength + 3 * MAX_LINE_BYTES)) return false;
   if (isNested) replyArray(2);
   replyBulk(cellMember, cellLength);
   if (withScores) replyDouble(cellScore);

@@ -15,7 +15,7 @@ import { Walk } from "../table/memberwalk";
 import { Leaf } from "../tree/node";
 import { foundLeaf, seekRank } from "../tree/search";
 import { insertCell } from "../tree/tree";
-import { LINE_ROOM, Reply, replyInteger } from "../wire/reply";
+import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 import { find, foundHash, insert, removeFound, replaceFound } from "../keyspace/slottable";
 import { ZSET_RECORD, Zset } from "./zset";
 import { SCORE_BYTES, addToRecord, fitsPack, initRecord, releaseRecord } from "./change";
@@ -106,7 +106,7 @@ export function storeResult(event: u32, index: u32): i32 {
   const length = Args.length(index);
   const slot = index == 1 ? Args.slot() : slotOf(key, length);
   const count = Result.count();
-  if (!Reply.reserve(LINE_ROOM)) return refuse();
+  if (!Reply.reserve(MAX_LINE_BYTES)) return refuse();
   if (count == 0) {
     replyInteger(0);
     // An empty result deletes the destination. The `del` event fires even if that key has already expired.

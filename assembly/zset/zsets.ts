@@ -17,8 +17,8 @@ import { Args, isWord } from "../wire/args";
 import { parseDouble, parsedDouble } from "../base/double";
 import { Events } from "../keyspace/events";
 import { lookupWrite } from "../keyspace/expiry";
-import { hasRoom } from "../heap/heap";
-import { LINE_ROOM, Reply, replyDouble, replyInteger, replyNull } from "../wire/reply";
+import { canAllocate } from "../heap/heap";
+import { MAX_LINE_BYTES, Reply, replyDouble, replyInteger, replyNull } from "../wire/reply";
 import { find, removeFound } from "../keyspace/slottable";
 import { Members } from "../prefetch/members";
 import { Zset, findScore, foundScore } from "./zset";
@@ -68,7 +68,7 @@ function add(given: u32): i32 {
   for (let option = optionAt(first); option != 0; option = optionAt(++first)) options |= option;
   const refused = checkPairs(options, first);
   if (refused < 0) return refused;
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   zset = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (zset != 0 && !Zset.is(zset)) return REFUSED_WRONG_TYPE;
   // Adding one pair is atomic. For several, check memory up front so that the command cannot fail halfway.
@@ -124,10 +124,10 @@ function hasRoomForPairs(first: u32): bool {
   let bytes: f64 = 0;
   for (let i = first + 1; i < Args.count(); i += 2) {
     cost += memberCost(Args.length(i));
-    bytes += Args.length(i) + LINE_ROOM;
+    bytes += Args.length(i) + MAX_LINE_BYTES;
   }
   // A growing listpack may be reallocated several times.
-  return hasRoom(cost, changeCost(zset) + bytes * 4);
+  return canAllocate(cost, changeCost(zset) + bytes * 4);
 }
 
 /**
@@ -177,7 +177,7 @@ function changePair(options: u32, member: usize, length: u32, given: f64): i32 {
 
 /** ZREM key member … */
 export function zrem(): i32 {
-  if (!Reply.reserve(LINE_ROOM)) return REFUSED_OUT_OF_MEMORY;
+  if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   zset = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (zset != 0 && !Zset.is(zset)) return REFUSED_WRONG_TYPE;
   let removed: i32 = 0;

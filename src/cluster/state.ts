@@ -456,7 +456,7 @@ export class ClusterState {
   }
 
   /** True if the limit on known nodes has not been reached. */
-  get hasRoom(): boolean {
+  get canAddNode(): boolean {
     return this.nodes.size < MOST_NODES;
   }
 

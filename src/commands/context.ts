@@ -83,7 +83,7 @@ export interface ClientBuffers {
    */
   readonly argumentBytes: number;
   /** Capacity of the reply buffer, which all clients share (`rbs`). */
-  readonly replyRoomBytes: number;
+  readonly replyCapacityBytes: number;
   /** This client's recent peak usage of the reply buffer (`rbp`), and its current usage (`obl`). */
   readonly replyPeakBytes: number;
   readonly replyBytes: number;

@@ -6,7 +6,7 @@ import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
 
 /** Returns the number of bytes that an element occupies in the block. */
-export function elementRoom(length: number): number {
+export function elementSize(length: number): number {
   return (4 + length + 3) & ~3;
 }
 
@@ -23,7 +23,7 @@ export class Elements {
     this.#places = new Uint32Array(count);
     for (let i = 0, at = ptr; i < count; i++) {
       this.#places[i] = at;
-      at += elementRoom(memory.getU32(at));
+      at += elementSize(memory.getU32(at));
     }
   }
 

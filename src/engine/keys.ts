@@ -7,7 +7,7 @@
 import * as abi from "../../assembly/abi.ts";
 import { EXPIRED_ALIVE, HOW_PEEK, HOW_COUNTED, HOW_READ, HOW_TRACELESS } from "../../assembly/abi.ts";
 import type { Slice } from "../resp/reply.ts";
-import { Elements, elementRoom } from "./elements.ts";
+import { Elements, elementSize } from "./elements.ts";
 import type { Memory } from "./memory.ts";
 import { MovingKeys } from "./moving-keys.ts";
 import { orThrow } from "./refused.ts";
@@ -208,14 +208,14 @@ export class Keys {
 
   /** Sets a key to a list, replacing any existing value. Throws OUT_OF_MEMORY before making any change. */
   setList(key: Slice, elements: readonly Uint8Array[]): void {
-    const size = elements.reduce((sum, { length }) => sum + elementRoom(length), 0);
+    const size = elements.reduce((sum, { length }) => sum + elementSize(length), 0);
     const block = this.memory.alloc(size);
     try {
       let at = block;
       for (const element of elements) {
         this.memory.setU32(at, element.length);
         this.memory.bytes.set(element, at + 4);
-        at += elementRoom(element.length);
+        at += elementSize(element.length);
       }
       orThrow(this.memory.wasm.setList(key.ptr, key.length, block, size));
     } finally {
@@ -300,9 +300,9 @@ export class Keys {
    * Returns how many bytes a string can grow in place, or undefined if the value is not a string or is
    * integer-encoded.
    */
-  stringRoom(key: Bytes): number | undefined {
+  stringSpareBytes(key: Bytes): number | undefined {
     const { ptr, length } = this.#keys.bring(key);
-    const room = this.memory.wasm.stringRoom(ptr, length);
+    const room = this.memory.wasm.stringSpareBytes(ptr, length);
     return room < 0 ? undefined : room;
   }
 

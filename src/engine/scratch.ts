@@ -11,7 +11,7 @@ const SCRATCH_KEPT = 65536;
 
 export class Scratch {
   #ptr: number;
-  #room = SCRATCH_FIRST;
+  #capacity = SCRATCH_FIRST;
 
   constructor(private readonly memory: Memory) {
     this.#ptr = memory.alloc(SCRATCH_FIRST);
@@ -19,8 +19,8 @@ export class Scratch {
 
   bring(value: Bytes): Slice {
     if (!(value instanceof Uint8Array)) return value;
-    if (value.length > this.#room) this.#replace(this.memory.alloc(value.length), value.length);
-    else if (this.#room > SCRATCH_KEPT && value.length <= SCRATCH_FIRST) {
+    if (value.length > this.#capacity) this.#replace(this.memory.alloc(value.length), value.length);
+    else if (this.#capacity > SCRATCH_KEPT && value.length <= SCRATCH_FIRST) {
       const fresh = this.memory.wasm.alloc(SCRATCH_FIRST) >>> 0;
       if (fresh !== 0) this.#replace(fresh, SCRATCH_FIRST);
     }
@@ -28,9 +28,9 @@ export class Scratch {
     return { ptr: this.#ptr, length: value.length };
   }
 
-  #replace(ptr: number, room: number): void {
+  #replace(ptr: number, capacity: number): void {
     this.memory.free(this.#ptr);
     this.#ptr = ptr;
-    this.#room = room;
+    this.#capacity = capacity;
   }
 }

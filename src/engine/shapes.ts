@@ -9,7 +9,7 @@ export interface SizeClass {
   readonly pages: number;
   readonly blocks: number;
   /** Number of blocks that fit in the pages of this class. */
-  readonly room: number;
+  readonly capacity: number;
 }
 
 export interface HeapShape {
@@ -51,8 +51,8 @@ export function heapShape(memory: Memory): HeapShape {
   memory.wasm.heapShape();
   const [largePages = 0, large = 0, freePages = 0, runs = 0, ...rest] = words(memory);
   const classes = Array.from({ length: rest.length / 4 }, (_, i) => {
-    const [bytes = 0, pages = 0, blocks = 0, room = 0] = rest.slice(i * 4, i * 4 + 4);
-    return { bytes, pages, blocks, room };
+    const [bytes = 0, pages = 0, blocks = 0, capacity = 0] = rest.slice(i * 4, i * 4 + 4);
+    return { bytes, pages, blocks, capacity };
   });
   return {
     large: { blocks: large, pages: largePages },

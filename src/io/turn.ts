@@ -25,7 +25,7 @@ export interface OutputBuffer {
   afterAll(then: () => void): void;
 }
 
-const ROOM_BYTES = 262_144;
+const CAPACITY_BYTES = 262_144;
 /** Larger writes bypass the batch, because copying them costs more than batching saves. */
 const LONG_BYTES = 16_384;
 /** With a single active connection, an iteration is batched again after this many direct writes. */
@@ -39,8 +39,8 @@ export class GatheredOutput {
   readonly #ends: number[] = [];
   #length = 0;
 
-  constructor(private readonly roomBytes = ROOM_BYTES) {
-    this.#bytes = new Uint8Array(roomBytes);
+  constructor(private readonly capacityBytes = CAPACITY_BYTES) {
+    this.#bytes = new Uint8Array(capacityBytes);
   }
 
   get length(): number {
@@ -52,13 +52,13 @@ export class GatheredOutput {
   }
 
   /** True if the buffer has the default capacity, so it is worth keeping for reuse. */
-  get hasUsualRoom(): boolean {
-    return this.roomBytes === ROOM_BYTES;
+  get hasDefaultCapacity(): boolean {
+    return this.capacityBytes === CAPACITY_BYTES;
   }
 
   /** Appends bytes for a destination. Returns false if they do not fit. */
   add(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
-    if (this.#length + to - from > this.roomBytes) return false;
+    if (this.#length + to - from > this.capacityBytes) return false;
     this.#length = copyBytes(bytes, from, to, this.#bytes, this.#length);
     const last = this.#outlets.length - 1;
     if (last >= 0 && this.#outlets[last] === outlet) {

@@ -39,7 +39,7 @@ export class SharedBytes {
   #blocks: Block[] = [];
   /** Total size of all blocks, and the unused bytes in the last block. */
   #blockBytes = 0;
-  #room = 0;
+  #freeBytes = 0;
   #spare: Uint8Array[] = [];
   #start: number;
   #end: number;
@@ -90,7 +90,7 @@ export class SharedBytes {
     for (const bytes of blocks) {
       this.#push(bytes, false);
       this.#end += bytes.length;
-      this.#room = 0;
+      this.#freeBytes = 0;
     }
     this.#trim();
   }
@@ -140,7 +140,7 @@ export class SharedBytes {
   restart(offset: number): void {
     this.#readers.clear();
     this.#recycle(this.#blocks.length);
-    this.#room = 0;
+    this.#freeBytes = 0;
     this.#start = this.#end = offset;
   }
 
@@ -168,7 +168,7 @@ export class SharedBytes {
   #endOf(index: number): number {
     const next = this.#blocks[index + 1];
     if (next !== undefined) return next.start;
-    return this.#room === 0 ? this.#end : Infinity;
+    return this.#freeBytes === 0 ? this.#end : Infinity;
   }
 
   #push(bytes: Uint8Array, isOwn: boolean): void {
@@ -179,16 +179,16 @@ export class SharedBytes {
   #copy(bytes: Uint8Array): void {
     let taken = 0;
     while (taken < bytes.length) {
-      if (this.#room === 0) {
+      if (this.#freeBytes === 0) {
         this.#push(this.#spare.pop() ?? new Uint8Array(BLOCK_SIZE), true);
-        this.#room = BLOCK_SIZE;
+        this.#freeBytes = BLOCK_SIZE;
       }
       // Most writes fit in the current block. Skip `subarray` then: creating the view costs as much as the
       // copy.
-      const isWhole = taken === 0 && bytes.length <= this.#room;
-      const part = isWhole ? bytes : bytes.subarray(taken, taken + this.#room);
-      (this.#blocks.at(-1) as Block).bytes.set(part, BLOCK_SIZE - this.#room);
-      this.#room -= part.length;
+      const isWhole = taken === 0 && bytes.length <= this.#freeBytes;
+      const part = isWhole ? bytes : bytes.subarray(taken, taken + this.#freeBytes);
+      (this.#blocks.at(-1) as Block).bytes.set(part, BLOCK_SIZE - this.#freeBytes);
+      this.#freeBytes -= part.length;
       taken += part.length;
       this.#end += part.length;
     }

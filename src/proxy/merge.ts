@@ -3,7 +3,7 @@
 import { ReplyScanner } from "../resp/reply-scanner.ts";
 import { readReply } from "../resp/reply-reader.ts";
 import { copyBytes } from "../resp/copies.ts";
-import { returnRoom, takeRoom } from "./rooms.ts";
+import { releaseBuffer, acquireBuffer } from "./rooms.ts";
 import type { Parts } from "./split.ts";
 
 export type Merge =
@@ -37,13 +37,13 @@ const scanner = new ReplyScanner();
 
 export class Merger {
   /** Contains the shards' replies in order of arrival, followed by the merged reply. */
-  readonly #room = takeRoom();
+  readonly #buffer = acquireBuffer();
   readonly #parts: Part[] = [];
   /** Number of replies received so far. */
   count = 0;
 
   get bytes(): Uint8Array {
-    return this.#room.bytes;
+    return this.#buffer.bytes;
   }
 
   /**
@@ -51,11 +51,11 @@ export class Merger {
    * @param part the index of the sub-request that it answers
    */
   add(reply: Uint8Array, from: number, to: number, part: number): void {
-    const room = this.#room;
-    room.reserve(to - from);
-    const start = room.end;
-    room.end = copyBytes(reply, from, to, room.bytes, start);
-    this.#parts[part] = { from: start, to: room.end };
+    const buffer = this.#buffer;
+    buffer.reserve(to - from);
+    const start = buffer.end;
+    buffer.end = copyBytes(reply, from, to, buffer.bytes, start);
+    this.#parts[part] = { from: start, to: buffer.end };
     this.count++;
   }
 
@@ -85,7 +85,7 @@ export class Merger {
 
   /** Returns the buffer to the pool. The merger must not be used afterwards. */
   release(): void {
-    returnRoom(this.#room);
+    releaseBuffer(this.#buffer);
   }
 
   #number({ from, to }: Part): number {
@@ -107,43 +107,43 @@ export class Merger {
     const count = this.#parts.reduce((sum, { from }) => sum + countAt(this.bytes, from), 0);
     const [start] = this.#append(`*${count}\r\n`);
     for (const { from, to } of this.#parts) this.#copy(this.bytes.indexOf(LF, from) + 1, to);
-    return [start, this.#room.end];
+    return [start, this.#buffer.end];
   }
 
   #order({ ofKey, keyCounts }: Parts): readonly [from: number, to: number] {
-    const room = this.#room;
+    const buffer = this.#buffer;
     // The offset of the next unread element in each part.
     const next = this.#parts.map(({ from }, part) => {
-      if (room.bytes[from] !== ARRAY || countAt(room.bytes, from) !== keyCounts[part])
+      if (buffer.bytes[from] !== ARRAY || countAt(buffer.bytes, from) !== keyCounts[part])
         throw new Error("a shard's reply does not have exactly one element per key");
-      return room.bytes.indexOf(LF, from) + 1;
+      return buffer.bytes.indexOf(LF, from) + 1;
     });
     const [start] = this.#append(`*${ofKey.length}\r\n`);
     for (let key = 0; key < ofKey.length;) {
       const part = ofKey[key]!;
       const from = next[part]!;
       let to = from;
-      do to = scanner.next(room.bytes, to);
+      do to = scanner.next(buffer.bytes, to);
       while (ofKey[++key] === part); // copy consecutive elements of the same part at once
       next[part] = to;
       this.#copy(from, to);
     }
-    return [start, room.end];
+    return [start, buffer.end];
   }
 
   #append(text: string): readonly [from: number, to: number] {
-    const room = this.#room;
-    room.reserve(text.length);
-    const start = room.end;
-    room.end += encoder.encodeInto(text, room.bytes.subarray(start)).written;
-    return [start, room.end];
+    const buffer = this.#buffer;
+    buffer.reserve(text.length);
+    const start = buffer.end;
+    buffer.end += encoder.encodeInto(text, buffer.bytes.subarray(start)).written;
+    return [start, buffer.end];
   }
 
   #copy(from: number, to: number): void {
-    const room = this.#room;
-    room.reserve(to - from);
-    room.bytes.copyWithin(room.end, from, to);
-    room.end += to - from;
+    const buffer = this.#buffer;
+    buffer.reserve(to - from);
+    buffer.bytes.copyWithin(buffer.end, from, to);
+    buffer.end += to - from;
   }
 }
 

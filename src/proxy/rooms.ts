@@ -2,19 +2,19 @@
 // more than filling it.
 import { GrowingBytes } from "../resp/growing-bytes.ts";
 
-const rooms: GrowingBytes[] = [];
-const ROOM_BYTES = 32_768;
-const MOST_ROOMS = 256;
+const pool: GrowingBytes[] = [];
+const BUFFER_BYTES = 32_768;
+const MAX_POOLED_BUFFERS = 256;
 
-export function takeRoom(): GrowingBytes {
-  return rooms.pop() ?? new GrowingBytes(ROOM_BYTES);
+export function acquireBuffer(): GrowingBytes {
+  return pool.pop() ?? new GrowingBytes(BUFFER_BYTES);
 }
 
 /**
  * Returns a buffer to the pool. A buffer that has grown is discarded, because large buffers are rarely
  * needed.
  */
-export function returnRoom(room: GrowingBytes): void {
-  room.end = 0;
-  if (room.bytes.length === ROOM_BYTES && rooms.length < MOST_ROOMS) rooms.push(room);
+export function releaseBuffer(buffer: GrowingBytes): void {
+  buffer.end = 0;
+  if (buffer.bytes.length === BUFFER_BYTES && pool.length < MAX_POOLED_BUFFERS) pool.push(buffer);
 }

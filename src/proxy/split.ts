@@ -3,7 +3,7 @@
 import { copyBytes } from "../resp/copies.ts";
 import { head, headLength } from "../resp/encode.ts";
 import type { GrowingBytes } from "../resp/growing-bytes.ts";
-import { takeRoom } from "./rooms.ts";
+import { acquireBuffer } from "./rooms.ts";
 
 const CR = 13;
 const LF = 10;
@@ -42,30 +42,30 @@ export function writeParts(
   { first, step }: KeyRun,
   { ofKey, keyCounts }: Parts,
 ): readonly GrowingBytes[] {
-  const rooms = keyCounts.map((count) => {
-    const room = takeRoom();
-    putHead(room, ARRAY, 1 + count * step);
-    putWord(room, words, 0);
-    return room;
+  const buffers = keyCounts.map((count) => {
+    const buffer = acquireBuffer();
+    putHead(buffer, ARRAY, 1 + count * step);
+    putWord(buffer, words, 0);
+    return buffer;
   });
   for (let n = 0, at = first; n < ofKey.length; n++) {
-    const room = rooms[ofKey[n]!]!;
-    for (const end = at + step; at < end; at++) putWord(room, words, at);
+    const buffer = buffers[ofKey[n]!]!;
+    for (const end = at + step; at < end; at++) putWord(buffer, words, at);
   }
-  return rooms;
+  return buffers;
 }
 
-function putWord(room: GrowingBytes, { bytes, u32, argv }: Words, index: number): void {
+function putWord(buffer: GrowingBytes, { bytes, u32, argv }: Words, index: number): void {
   const from = u32[argv + index * 2]!;
   const length = u32[argv + index * 2 + 1]!;
-  putHead(room, BULK, length);
-  room.reserve(length + 2);
-  room.end = copyBytes(bytes, from, from + length, room.bytes, room.end);
-  room.bytes[room.end++] = CR;
-  room.bytes[room.end++] = LF;
+  putHead(buffer, BULK, length);
+  buffer.reserve(length + 2);
+  buffer.end = copyBytes(bytes, from, from + length, buffer.bytes, buffer.end);
+  buffer.bytes[buffer.end++] = CR;
+  buffer.bytes[buffer.end++] = LF;
 }
 
-function putHead(room: GrowingBytes, type: number, value: number): void {
-  room.reserve(headLength(value));
-  room.end = head(room.bytes, room.end, type, value);
+function putHead(buffer: GrowingBytes, type: number, value: number): void {
+  buffer.reserve(headLength(value));
+  buffer.end = head(buffer.bytes, buffer.end, type, value);
 }

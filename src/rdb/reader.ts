@@ -269,8 +269,8 @@ export class RdbReader {
     if (length > this.#kept.length) {
       // Grow towards the declared size only in proportion to the bytes received, so that a false length
       // cannot force a large allocation.
-      const room = length < LAST_PIECE ? length * 2 : Math.min(this.#needed + LAST_PIECE, length * AHEAD);
-      const larger = new Uint8Array(Math.max(length, room));
+      const capacity = length < LAST_PIECE ? length * 2 : Math.min(this.#needed + LAST_PIECE, length * AHEAD);
+      const larger = new Uint8Array(Math.max(length, capacity));
       larger.set(this.#kept.subarray(0, this.#keptLength));
       this.#kept = larger;
     }

@@ -107,7 +107,7 @@ export const MASTER_DOWN_FOR_SCRIPT = fixed(
 );
 export const READ_ONLY_FOR_SCRIPT = fixed("READONLY Can not run script with write flag on readonly replica");
 export const SCRIPT_WRITES = fixed("ERR Can not execute a script with write flag using *_ro command.");
-export const NO_ROOM_FOR_SCRIPT = fixed(
+export const OOM_FOR_SCRIPT = fixed(
   "OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'",
 );
 const NO_WRITING_SCRIPTS = "Writable scripts are blocked. Use 'no-writes' flag for read only scripts.";
@@ -201,7 +201,7 @@ export const CLAIM_IDLE_OPTION = fixed("ERR Invalid IDLE option argument for XCL
 export const CLAIM_TIME = fixed("ERR Invalid TIME option argument for XCLAIM");
 export const CLAIM_RETRIES = fixed("ERR Invalid RETRYCOUNT option argument for XCLAIM");
 export const AUTOCLAIM_COUNT = fixed("ERR COUNT must be > 0");
-export const AUTOCLAIM_ROOM = fixed(
+export const AUTOCLAIM_COUNT_TOO_HIGH = fixed(
   "ERR Insufficient memory, failed allocating transient memory, COUNT too high.",
 );
 

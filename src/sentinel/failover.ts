@@ -186,12 +186,12 @@ function reconfigure(
     step.emitInstanceEvent("notice", "-slave-reconf-sent-timeout", replica);
     replica.reconfiguration = "done";
   }
-  let room = master.settings.parallelSyncs - others.filter(isUnderWay).length;
+  let freeSlots = master.settings.parallelSyncs - others.filter(isUnderWay).length;
   for (const replica of others) {
-    if (room <= 0) break;
+    if (freeSlots <= 0) break;
     if (replica.reconfiguration !== "not asked" || !isConnected(replica)) continue;
     reconfigureReplica(step, replica, promoted, "+slave-reconf-sent");
-    room--;
+    freeSlots--;
   }
   const isLate = nowMs - sinceMs > master.settings.failoverTimeoutMs;
   const isLeft = others.some((replica) => replica.reconfiguration !== "done" && !replica.isDown);

@@ -42,8 +42,10 @@ export class ScriptQueue {
 
   /** Returns the jobs to start now and marks them as running. */
   begin(nowMs: number): readonly ScriptJob[] {
-    const room = MOST_RUNNING - this.runningCount;
-    const due = this.jobs.filter((job) => job.running === undefined && job.dueAtMs <= nowMs).slice(0, room);
+    const freeSlots = MOST_RUNNING - this.runningCount;
+    const due = this.jobs
+      .filter((job) => job.running === undefined && job.dueAtMs <= nowMs)
+      .slice(0, freeSlots);
     for (const job of due) {
       job.running = { sinceMs: nowMs, pid: 0, isKilled: false };
       job.tries++;

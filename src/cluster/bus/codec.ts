@@ -211,8 +211,8 @@ function writeCount(view: DataView, at: number, count: number): void {
 }
 
 /** Writes at most `maxLength` ASCII characters. The rest of the field stays zero. */
-function writeText(bytes: Uint8Array, at: number, text: string, room: number): void {
-  const length = Math.min(text.length, room);
+function writeText(bytes: Uint8Array, at: number, text: string, maxLength: number): void {
+  const length = Math.min(text.length, maxLength);
   for (let i = 0; i < length; i++) bytes[at + i] = text.charCodeAt(i);
 }
 
@@ -420,8 +420,8 @@ function readId(frame: Uint8Array, at: number): NodeId | null {
  * Reads one character per byte, up to the first NUL. The text is validated later (see
  * ../packet-validation.ts).
  */
-function readText(frame: Uint8Array, at: number, room: number): string {
+function readText(frame: Uint8Array, at: number, maxLength: number): string {
   let length = 0;
-  while (length < room && (frame[at + length] ?? 0) !== 0) length++;
+  while (length < maxLength && (frame[at + length] ?? 0) !== 0) length++;
   return length === 0 ? "" : byteText(frame, at, at + length);
 }

@@ -28,7 +28,7 @@ export class PendingBytes {
       this.end = chunk.length;
       return;
     }
-    if (!this.#isOwn || this.end + chunk.length > this.bytes.length) this.#makeRoom(chunk.length);
+    if (!this.#isOwn || this.end + chunk.length > this.bytes.length) this.#reserve(chunk.length);
     this.bytes.set(chunk, this.end);
     this.end += chunk.length;
   }
@@ -38,7 +38,7 @@ export class PendingBytes {
    * before waiting for more data.
    */
   keep(): void {
-    if (!this.#isOwn && this.length > 0) this.#makeRoom(0);
+    if (!this.#isOwn && this.length > 0) this.#reserve(0);
   }
 
   /**
@@ -67,7 +67,7 @@ export class PendingBytes {
     this.#isOwn = false;
   }
 
-  #makeRoom(count: number): void {
+  #reserve(count: number): void {
     const needed = this.length + count;
     const whole = this.bytes.subarray(this.start, this.end);
     if (!this.#isOwn || needed > this.bytes.length)

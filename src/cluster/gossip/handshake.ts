@@ -65,7 +65,7 @@ function remember({ state: { expectedPeers } }: StepContext, idOrAddress: string
 function startHandshake(step: StepContext, address: NodeAddress, flags: number): boolean {
   const { state } = step;
   if (state.handshakeInProgress(address.ip, address.busPort)) return true;
-  if (!state.hasRoom) return false;
+  if (!state.canAddNode) return false;
   const node = state.addNode(state.randomId(), FLAG_HANDSHAKE | flags, step.nowMs);
   setAddress(node, address);
   step.openLink(node);

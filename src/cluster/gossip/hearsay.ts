@@ -103,7 +103,7 @@ function isReachable({ ip, port, busPort }: GossipEntry): boolean {
 /** Adds an unknown node from a gossip entry. No handshake is needed, because the sender is trusted. */
 function learnOf(step: StepContext, sender: ClusterNode, entry: GossipEntry): void {
   const { state, nowMs } = step;
-  if ((entry.flags & FLAG_NOADDR) !== 0 || !isReachable(entry) || !state.hasRoom) return;
+  if ((entry.flags & FLAG_NOADDR) !== 0 || !isReachable(entry) || !state.canAddNode) return;
   if (state.isBlacklisted(entry.id, nowMs)) {
     sender.isToForget = true;
     return;

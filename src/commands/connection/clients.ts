@@ -102,7 +102,7 @@ function describe(ctx: Context, client: Client): string {
     ["qbuf-free", buffers.inputFreeBytes],
     ["argv-mem", buffers.argumentBytes],
     ["multi-mem", client.queuedBytes],
-    ["rbs", buffers.replyRoomBytes],
+    ["rbs", buffers.replyCapacityBytes],
     ["rbp", buffers.replyPeakBytes],
     ["obl", buffers.replyBytes],
     ["oll", buffers.queuedBlocks],

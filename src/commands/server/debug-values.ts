@@ -42,11 +42,11 @@ export function sdslen(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
   const total = ctx.keys.memoryUsage(key, 0);
   if (total === undefined) throw NO_SUCH_KEY;
-  const room = ctx.keys.stringRoom(key);
-  if (room === undefined) throw NO_BYTES;
+  const spareBytes = ctx.keys.stringSpareBytes(key);
+  if (spareBytes === undefined) throw NO_BYTES;
   reply.simple(
     `key_sds_len:${key.length}, key_sds_avail:0, key_zmalloc: ${key.length}, ` +
-      `val_sds_len:${ctx.keys.string(key, HOW_TRACELESS)!.length}, val_sds_avail:${room}, val_zmalloc: ${total - key.length}`,
+      `val_sds_len:${ctx.keys.string(key, HOW_TRACELESS)!.length}, val_sds_avail:${spareBytes}, val_zmalloc: ${total - key.length}`,
   );
 }
 

@@ -154,8 +154,8 @@ export function mallocStats(ctx: Context, _args: Args, reply: Reply): void {
     `free pages: ${free.pages} in ${free.runs} runs`,
     "",
     "block size     pages      blocks  in use",
-    ...classes.map(({ bytes, pages, blocks, room }) => {
-      const share = `${Math.round((blocks / room) * 100)} %`;
+    ...classes.map(({ bytes, pages, blocks, capacity }) => {
+      const share = `${Math.round((blocks / capacity) * 100)} %`;
       return `${column(bytes, 10)}${column(pages, 10)}${column(blocks, 12)}${column(share, 8)}`;
     }),
   ];

@@ -101,14 +101,14 @@ export const sumOf = (slots: readonly number[], values: Float64Array): number =>
 /** Splits a move into batches of at most `maxKeys` keys. A slot with more keys forms a batch of its own. */
 export function cut({ source, target, slots }: SlotMove, keys: Float64Array, mostKeys: number): SlotMove[] {
   const pieces: number[][] = [];
-  let room = 0;
+  let capacity = 0;
   for (const slot of slots) {
-    if (pieces.length === 0 || keys[slot]! > room) {
+    if (pieces.length === 0 || keys[slot]! > capacity) {
       pieces.push([]);
-      room = mostKeys;
+      capacity = mostKeys;
     }
     pieces.at(-1)!.push(slot);
-    room -= keys[slot]!;
+    capacity -= keys[slot]!;
   }
   return pieces.map((piece) => ({ source, target, slots: piece }));
 }
@@ -192,15 +192,15 @@ class Planner {
       const giver = greatest(givers, ({ excess }) => excess);
       const taker = this.#neediest;
       if (giver === undefined || giver.excess <= 0 || taker.excess >= 0) return;
-      const room = giver.excess - taker.excess;
-      if (room <= this.#average) return;
+      const gap = giver.excess - taker.excess;
+      if (gap <= this.#average) return;
       // Pick the slot that best halves the gap. On a tie, take the last one, which may be adjacent to slots
       // that have already moved.
       const slot = greatest(
         this.#slotsOf(giver)
-          .filter((each) => this.loads[each]! < room)
+          .filter((each) => this.loads[each]! < gap)
           .toReversed(),
-        (each) => -Math.floor(Math.abs(this.loads[each]! - room / 2) / this.#average),
+        (each) => -Math.floor(Math.abs(this.loads[each]! - gap / 2) / this.#average),
       );
       if (slot === undefined) givers.delete(giver);
       else this.#move(slot, giver, taker);

@@ -48,36 +48,36 @@ export class Output {
   }
 
   byte(byte: number): void {
-    const at = this.#room(1);
+    const at = this.#reserve(1);
     this.lua.bytes[at] = byte;
   }
 
   /** Appends Latin-1 text, one byte per character. */
   text(text: string): void {
-    const at = this.#room(text.length);
+    const at = this.#reserve(text.length);
     const { bytes } = this.lua;
     for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
   }
 
   /** Appends bytes from Lua's memory. */
   copy(start: Pointer, length: number): void {
-    const at = this.#room(length);
+    const at = this.#reserve(length);
     this.lua.bytes.copyWithin(at, start, start + length);
   }
 
   fill(byte: number, length: number): void {
-    const at = this.#room(length);
+    const at = this.#reserve(length);
     this.lua.bytes.fill(byte, at, at + length);
   }
 
   /** Appends the low `size` bytes (at most 4) of an integer in big-endian order. */
   bigEndian(value: number, size: number): void {
-    const at = this.#room(size);
+    const at = this.#reserve(size);
     for (let i = size - 1, rest = value; i >= 0; i--, rest >>>= 8) this.lua.bytes[at + i] = rest;
   }
 
   /** Extends the output by `length` bytes and returns their address. */
-  #room(length: number): Pointer {
+  #reserve(length: number): Pointer {
     if (this.#length + length > this.#size) this.#grow(this.#length + length);
     const at = this.#start + this.#length;
     this.#length += length;

@@ -8,11 +8,11 @@ import { LUA_TNUMBER, LUA_TSTRING, type Pointer } from "../lua/c-api.ts";
 import { numberText } from "./number-text.ts";
 
 const ARGC = STATE_ARGC >> 2;
-const FIRST_ROOM = 4096;
+const INITIAL_CAPACITY = 4096;
 /** A block larger than this is freed at the start of the next call. */
-const KEPT_ROOM = 1_048_576;
+const MAX_RETAINED_CAPACITY = 1_048_576;
 /** Blocks stop doubling here, well before their size overflows 32 bits. */
-const MAX_SPARE_ROOM = 1 << 28;
+const MAX_DOUBLING_CAPACITY = 1 << 28;
 
 /**
  * Layout of Lua's structs: the offsets of `top` and `base` in `lua_State`, the size of a TValue, and the
@@ -30,7 +30,7 @@ export type BadArguments = "none" | "type" | "memory";
 
 export class CallArguments {
   #block = 0;
-  #room = 0;
+  #capacity = 0;
   #at = 0;
   /**
    * Blocks that became too small during a call. They still contain its earlier arguments, and are freed at
@@ -83,21 +83,25 @@ export class CallArguments {
       for (const block of this.#outgrown) memory.free(block);
       this.#outgrown.length = 0;
     }
-    if (this.#room > KEPT_ROOM) {
+    if (this.#capacity > MAX_RETAINED_CAPACITY) {
       memory.free(this.#block);
-      this.#block = this.#room = 0;
+      this.#block = this.#capacity = 0;
     }
     this.#at = this.#block;
   }
 
   #reserve(length: number): boolean {
-    if (this.#at + length + 3 <= this.#block + this.#room && this.#block !== 0) return true;
-    const room = Math.max(FIRST_ROOM, length + 3, Math.min(this.#room * 2, MAX_SPARE_ROOM));
-    const block = this.requests.memory.wasm.alloc(room) >>> 0;
+    if (this.#at + length + 3 <= this.#block + this.#capacity && this.#block !== 0) return true;
+    const capacity = Math.max(
+      INITIAL_CAPACITY,
+      length + 3,
+      Math.min(this.#capacity * 2, MAX_DOUBLING_CAPACITY),
+    );
+    const block = this.requests.memory.wasm.alloc(capacity) >>> 0;
     if (block === 0) return false;
     if (this.#block !== 0) this.#outgrown.push(this.#block);
     this.#block = this.#at = block;
-    this.#room = room;
+    this.#capacity = capacity;
     return true;
   }
 }

@@ -15,7 +15,7 @@ import { numberText } from "./number-text.ts";
  * Lua stack slots needed to convert one value, plus one that Redis uses for something else. This gives the
  * same nesting limit.
  */
-const ROOM = 5;
+const SLOTS_PER_VALUE = 5;
 /** With fewer values than this on the Lua stack, the stack limit cannot be reached and needs no check. */
 const FEW = 4000;
 /** Minimum memory used by one element of a Lua table. */
@@ -111,7 +111,7 @@ export class Results {
    */
   #write(L: Pointer): void {
     const { api } = this.lua;
-    if (this.#open.length > 0 && api.lua_checkstack(L, ROOM) === 0)
+    if (this.#open.length > 0 && api.lua_checkstack(L, SLOTS_PER_VALUE) === 0)
       this.lua.inServer(L, () => this.fail("ERR reached lua stack limit", false, false));
     else if (api.lua_type(L, -1) !== LUA_TTABLE) this.#writePlain(L, this.#values.top(L));
     else if (this.#writeTable(L)) return;

@@ -11,7 +11,7 @@ import type { ClientConnection } from "./client.ts";
 const FLUSH_BYTES = 262_144;
 
 /** Room the arena has for each request's reply, so that memory never runs out for an error or a short one. */
-const REPLY_ROOM = 4096;
+const REPLY_RESERVE_BYTES = 4096;
 
 const REPLY = STATE_REPLY >> 2;
 const REPLY_END = STATE_REPLY_END >> 2;
@@ -35,10 +35,13 @@ export class ReplyOutput {
   }
 
   /** Room in the arena for another reply: it grows, or what it holds goes out. */
-  keepRoom(client: ClientConnection): void {
+  ensureCapacity(client: ClientConnection): void {
     const { u32, wasm } = this.memory;
     if (u32[REPLY_END]! - u32[REPLY]! > FLUSH_BYTES) client.sendReplies(this.replies);
-    else if (u32[REPLY_LIMIT]! - u32[REPLY_END]! < REPLY_ROOM && wasm.reserveReply(REPLY_ROOM) === 0)
+    else if (
+      u32[REPLY_LIMIT]! - u32[REPLY_END]! < REPLY_RESERVE_BYTES &&
+      wasm.reserveReply(REPLY_RESERVE_BYTES) === 0
+    )
       client.sendReplies(this.replies);
   }
 

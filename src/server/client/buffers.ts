@@ -13,7 +13,7 @@ export function buffersOf(client: ClientConnection, { memory }: RequestArena): C
     inputBytes: client.inputBytes,
     inputFreeBytes: Math.max(0, input.capacityBytes - input.keptBytes),
     argumentBytes: client.argumentBytes,
-    replyRoomBytes: limit! - from!,
+    replyCapacityBytes: limit! - from!,
     replyPeakBytes: client.replyPeakBytes,
     replyBytes: client.isRunning ? end! - from! : 0,
     queuedBlocks: connection.queuedBlocks,

@@ -178,8 +178,8 @@ export class Clients {
 
   #refusal(connection: Connection): string | undefined {
     const { config, cluster } = this.host;
-    const room = config.number("maxclients") - (cluster?.bus.connectionCount ?? 0);
-    if (this.#all.size >= room || openSockets.areAllTaken)
+    const maxClients = config.number("maxclients") - (cluster?.bus.connectionCount ?? 0);
+    if (this.#all.size >= maxClients || openSockets.areAllTaken)
       return config.flag("cluster-enabled") ? TOO_MANY_WITH_LINKS : TOO_MANY;
     const isProtected = config.flag("protected-mode") && config.text("requirepass") === "";
     return isProtected && !isLocal(connection) ? PROTECTED : undefined;

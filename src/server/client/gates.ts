@@ -49,7 +49,7 @@ export const NEEDS_NOTICE = NEEDS_SNAPSHOT | NEEDS_TRACKING | NEEDS_ACKS;
 export const NEEDS_UNSUBSCRIBED = 2048;
 
 /** Closed as NEEDS_MEMORY is: whatever runs, room is made before it, as far as that can be. */
-const NEEDS_ROOM = 4096;
+const NEEDS_EVICTION = 4096;
 
 /** What a master's stream may hold: changes, and what else reaches replicas. */
 const REPLICATES = flagBit.write | flagBit.may_replicate;
@@ -89,7 +89,7 @@ export interface GateFacts {
   /** maxmemory in bytes; 0 = none. */
   readonly memoryCeiling: number;
   /** Makes room below that for a client's request, as far as the policy allows; false = there is none. */
-  makeRoom(client: ClientConnection): boolean;
+  freeMemory(client: ClientConnection): boolean;
   readonly isReadOnlyReplica: boolean;
   readonly hasTooFewReplicas: boolean;
   readonly isStale: boolean;
@@ -155,7 +155,7 @@ export class Gates {
   refresh(): void {
     const { facts } = this;
     this.set(NEEDS_ASSENT, facts.debugAllowed !== "yes");
-    this.set(NEEDS_MEMORY | NEEDS_ROOM, facts.memoryCeiling > 0);
+    this.set(NEEDS_MEMORY | NEEDS_EVICTION, facts.memoryCeiling > 0);
     this.set(NEEDS_WRITABLE, facts.isReadOnlyReplica || facts.hasTooFewReplicas);
     this.set(NEEDS_FRESH, facts.isStale);
     this.set(NEEDS_ACKS, facts.hidesKeys);
@@ -191,9 +191,9 @@ export class Gates {
     const { busy } = facts;
     if (busy !== undefined) return (this.table.flags[id]! & flagBit.allow_busy) === 0 ? busy : undefined;
     if (
-      (shut & NEEDS_ROOM) !== 0 &&
+      (shut & NEEDS_EVICTION) !== 0 &&
       facts.memoryCeiling > 0 &&
-      !facts.makeRoom(client) &&
+      !facts.freeMemory(client) &&
       (shut & NEEDS_MEMORY) !== 0
     )
       return OUT_OF_MEMORY;
@@ -222,7 +222,7 @@ export class Gates {
   /** Whether there is no room below maxmemory. */
   lacksMemory(client: ClientConnection): boolean {
     const { facts } = this;
-    return (this.closed & NEEDS_MEMORY) !== 0 && facts.memoryCeiling > 0 && !facts.makeRoom(client);
+    return (this.closed & NEEDS_MEMORY) !== 0 && facts.memoryCeiling > 0 && !facts.freeMemory(client);
   }
 
   /** As `pass`, for a command of a script that has not written yet. The command cannot wait. */
@@ -265,7 +265,7 @@ function needsOf(flags: number): number {
     ((flags & flagBit.no_auth) === 0 ? NEEDS_AUTH : 0) |
     ((flags & flagBit.protected) !== 0 ? NEEDS_ASSENT : 0) |
     ((flags & flagBit.denyoom) !== 0 ? NEEDS_MEMORY : 0) |
-    NEEDS_ROOM |
+    NEEDS_EVICTION |
     (writes ? NEEDS_WRITABLE | NEEDS_SNAPSHOT | NEEDS_DISK | NEEDS_KEYS_NOT_IN_FLIGHT : 0) |
     (writes || (flags & flagBit.readonly) !== 0 ? NEEDS_ACKS : 0) |
     ((flags & flagBit.stale) === 0 ? NEEDS_FRESH : 0) |

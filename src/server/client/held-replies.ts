@@ -94,7 +94,7 @@ export class BufferedReplies implements OutputBuffer {
       }
       this.byteCount -= part.length;
       part.write(next);
-      if (part.hasUsualRoom && this.#spare.length < SPARE) this.#spare.push(part);
+      if (part.hasDefaultCapacity && this.#spare.length < SPARE) this.#spare.push(part);
     }
   }
 }

@@ -58,7 +58,7 @@ export class Input {
       decoder.resume(arena.ptr);
       return true;
     }
-    if (!this.#makeRoom(chunk.length)) return false;
+    if (!this.#ensureCapacity(chunk.length)) return false;
     memory.bytes.set(chunk, this.end);
     this.end += chunk.length;
     decoder.resume(this.#from);
@@ -143,7 +143,7 @@ export class Input {
   }
 
   /** Room for `length` more bytes after `end`: kept bytes move to the block's start, or to a bigger block. */
-  #makeRoom(length: number): boolean {
+  #ensureCapacity(length: number): boolean {
     const { arena, decoder } = this;
     const { memory } = arena;
     const kept = this.#block === 0 ? 0 : this.end - this.#from;

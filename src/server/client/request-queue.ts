@@ -11,7 +11,7 @@ const BLOCK_BYTES = 65_536;
 
 interface Block {
   readonly ptr: number;
-  readonly room: number;
+  readonly capacity: number;
   /** Bytes of it in use. */
   length: number;
 }
@@ -73,14 +73,14 @@ export class RequestQueue {
   /** Where the next `length` bytes go; 0 = nowhere. */
   #place(length: number): number {
     let block = this.#blocks.at(-1);
-    if (block === undefined || block.length + length > block.room) {
-      const usual = block === undefined ? FIRST_BYTES : Math.min(block.room * 2, BLOCK_BYTES);
-      const room = Math.max(usual, length);
-      const ptr = this.arena.memory.wasm.alloc(room) >>> 0;
+    if (block === undefined || block.length + length > block.capacity) {
+      const usual = block === undefined ? FIRST_BYTES : Math.min(block.capacity * 2, BLOCK_BYTES);
+      const capacity = Math.max(usual, length);
+      const ptr = this.arena.memory.wasm.alloc(capacity) >>> 0;
       if (ptr === 0) return 0;
-      block = { ptr, room, length: 0 };
+      block = { ptr, capacity, length: 0 };
       this.#blocks.push(block);
-      this.#capacity += room;
+      this.#capacity += capacity;
     }
     const at = block.ptr + block.length;
     block.length += length;

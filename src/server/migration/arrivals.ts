@@ -249,7 +249,7 @@ class SnapshotLoader implements ImportSnapshotLoader {
       try {
         // What arrives cannot be evicted: a move that does not fit would have this node's own keys evicted to the last.
         const isMost = keys.size(IMPORTING_DATABASE) > keys.size(0);
-        if ((isMost && eviction.isOver) || !eviction.makeRoom()) throw OUT_OF_MEMORY;
+        if ((isMost && eviction.isOver) || !eviction.freeMemory()) throw OUT_OF_MEMORY;
         this.#reader.feed(bytes);
       } catch (error) {
         if (!isRefusal(error)) throw error;

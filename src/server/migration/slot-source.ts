@@ -294,11 +294,11 @@ export class SlotSource {
     const snapshot = this.#snapshot;
     if (snapshot === undefined) return;
     const endUs = monotonicUs() + BUDGET_US;
-    const hasRoom = (): boolean =>
+    const hasCapacity = (): boolean =>
       snapshot.isWaitedFor || this.#rdb.end - this.#rdbReader.position < AHEAD_BYTES;
-    if (!hasRoom()) return; // it goes on when the socket has taken some
+    if (!hasCapacity()) return; // it goes on when the socket has taken some
     try {
-      snapshot.step(() => monotonicUs() < endUs && hasRoom());
+      snapshot.step(() => monotonicUs() < endUs && hasCapacity());
     } catch (error) {
       return this.stop("failed", refusalText(error));
     }

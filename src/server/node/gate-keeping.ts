@@ -23,9 +23,9 @@ export class GateKeeping implements GateFacts {
     return this.node.config.number("maxmemory");
   }
 
-  makeRoom(client: ClientConnection): boolean {
+  freeMemory(client: ClientConnection): boolean {
     const { eviction, tracking } = this.node;
-    const hasRoom = eviction.makeRoom();
+    const hasRoom = eviction.freeMemory();
     tracking.evicted(client);
     return hasRoom;
   }

@@ -2,7 +2,7 @@
 import { wrongArity } from "../../commands/refusal.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import { type Merge, Merger } from "../../proxy/merge.ts";
-import { returnRoom } from "../../proxy/rooms.ts";
+import { releaseBuffer } from "../../proxy/rooms.ts";
 import { type Parts, writeParts } from "../../proxy/split.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import { type PendingReply } from "./answer.ts";
@@ -42,9 +42,9 @@ export function split(client: ProxyClient, id: number, merge: Merge): void {
   const parts = { ofKey, keyCounts };
   const gathering = new Gathering(client.expect(), merge, places.length, parts);
   const links = client.linksFor(flags);
-  for (const [part, room] of writeParts(requests, run, parts).entries()) {
-    client.sendOn(links, places[part]!, gathering.part(part), room.bytes, 0, room.end);
-    returnRoom(room);
+  for (const [part, buffer] of writeParts(requests, run, parts).entries()) {
+    client.sendOn(links, places[part]!, gathering.part(part), buffer.bytes, 0, buffer.end);
+    releaseBuffer(buffer);
   }
 }
 

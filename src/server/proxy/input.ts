@@ -30,7 +30,7 @@ export class ProxyInput {
       this.#bytes = chunk;
       this.end = chunk.length;
     } else {
-      if (this.end + chunk.length > this.#bytes.length) this.#makeRoom(kept, chunk.length);
+      if (this.end + chunk.length > this.#bytes.length) this.#grow(kept, chunk.length);
       this.#bytes.set(chunk, this.end);
       this.end += chunk.length;
     }
@@ -62,7 +62,7 @@ export class ProxyInput {
     decoder.at = 0;
   }
 
-  #makeRoom(kept: number, length: number): void {
+  #grow(kept: number, length: number): void {
     const needed = kept + length;
     const { wanted } = this.decoder;
     // Twice what has come, but no more than the awaited bulk needs: a length that was only claimed costs nothing.

@@ -107,7 +107,7 @@ export class Dispatcher {
       }
       this.#request(client);
       if (this.parts.blocking.hasReady) this.#serve(client);
-      this.#replyOutput.keepRoom(client);
+      this.#replyOutput.ensureCapacity(client);
     }
     this.timer.stop(client);
     frame.flushLog();

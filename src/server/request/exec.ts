@@ -88,6 +88,6 @@ export class Exec {
     this.runner.run(client, id, decoder);
     // CLIENT REPLY OFF among them silences what follows, itself included.
     if (isMute || client.replyMode === "off") replies.truncate(Math.min(replyAt, replies.length));
-    if (!client.isFinishing) this.replyOutput.keepRoom(client);
+    if (!client.isFinishing) this.replyOutput.ensureCapacity(client);
   }
 }

@@ -6,7 +6,7 @@ import {
   MASTER_DOWN_FOR_SCRIPT,
   MISCONF_FOR_SCRIPT,
   NO_REPLICAS,
-  NO_ROOM_FOR_SCRIPT,
+  OOM_FOR_SCRIPT,
   NOT_IN_CLUSTER,
   READ_ONLY_FOR_SCRIPT,
   SCRIPT_WRITES,
@@ -40,7 +40,7 @@ export function rightsOf(
   if (isStale && !flags.has("allow-stale")) throw MASTER_DOWN_FOR_SCRIPT;
   if (writes) checkWriting(node, client, isReadOnly);
   const ignoresMemory = flags.has("allow-oom");
-  if (writes && !ignoresMemory && node.gates.lacksMemory(client)) throw NO_ROOM_FOR_SCRIPT;
+  if (writes && !ignoresMemory && node.gates.lacksMemory(client)) throw OOM_FOR_SCRIPT;
   return {
     isReadOnly: isReadOnly || !writes,
     ignoresMemory,

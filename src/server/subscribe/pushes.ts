@@ -20,14 +20,14 @@ export type Place = "before" | "here" | "after";
 export type Runs = number[];
 
 const NO_BYTES = new Uint8Array(0);
-const FIRST_ROOM = 16_384;
+const INITIAL_BLOCK_BYTES = 16_384;
 /** A block that has grown beyond this is given back once it is empty. */
-const KEPT_ROOM = 1_048_576;
+const MAX_RETAINED_BYTES = 1_048_576;
 /** With more than this in the block, its pushes do not wait for the end of the batch. */
 const FLUSH_BYTES = 1_048_576;
 
 export class Pushes {
-  #block = Buffer.alloc(FIRST_ROOM);
+  #block = Buffer.alloc(INITIAL_BLOCK_BYTES);
   #length = 0;
   /** Requests are being run. */
   #isGathering = false;
@@ -152,8 +152,8 @@ export class Pushes {
     }
     this.#waiting.length = 0;
     this.#length = 0;
-    if (this.#block.length <= KEPT_ROOM) return;
-    this.#block = Buffer.alloc(FIRST_ROOM);
+    if (this.#block.length <= MAX_RETAINED_BYTES) return;
+    this.#block = Buffer.alloc(INITIAL_BLOCK_BYTES);
     this.#view = NO_BYTES;
   }
 

@@ -89,12 +89,12 @@ export class Eviction {
   }
 
   /** Evicts what a command that takes memory must wait for; false = there is no room, and none can be made. */
-  makeRoom(): boolean {
+  freeMemory(): boolean {
     if (!this.isOver || !this.#isAllowed) return true;
     const beganUs = monotonicUs();
-    const hasRoom = this.#evictUntil(beganUs + this.#patienceUs);
+    const isWithinLimit = this.#evictUntil(beganUs + this.#patienceUs);
     this.parts.latencyMonitor.note("eviction-cycle", (monotonicUs() - beganUs) / 1000);
-    if (hasRoom !== undefined) return hasRoom;
+    if (isWithinLimit !== undefined) return isWithinLimit;
     this.#overSinceUs ??= monotonicUs();
     this.parts.cron.wake();
     // The request runs before there is room, provided that there can ever be room.

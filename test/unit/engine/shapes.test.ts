@@ -42,9 +42,9 @@ test("the heap: blocks by size, large ones, free pages", () => {
   const blocks = (shape: typeof after): number => shape.classes.reduce((sum, each) => sum + each.blocks, 0);
   expect(blocks(after) - blocks(before)).toBeGreaterThanOrEqual(10_000);
   expect(after.large.pages - before.large.pages).toBeGreaterThanOrEqual(16);
-  for (const { bytes, pages, blocks: used, room } of after.classes) {
-    expect(used).toBeLessThanOrEqual(room);
-    expect(bytes * room).toBeLessThanOrEqual(pages * 65_536);
+  for (const { bytes, pages, blocks: used, capacity } of after.classes) {
+    expect(used).toBeLessThanOrEqual(capacity);
+    expect(bytes * capacity).toBeLessThanOrEqual(pages * 65_536);
   }
 });
 

@@ -9,7 +9,7 @@ import { STACK_SLOTS, type Values } from "../values.ts";
 
 const HIGH = 2 ** 32;
 /** Number of Lua stack slots to reserve at a time. */
-const ROOM = 64;
+const RESERVE_SLOTS = 64;
 
 export class MsgpackDecoder {
   #L = 0;
@@ -18,7 +18,7 @@ export class MsgpackDecoder {
   /** Number of Lua stack slots that lua-cmsgpack would be using at this point. */
   #slots = 0;
   /** Number of Lua stack slots reserved so far. */
-  #room = 0;
+  #reservedSlots = 0;
   #depth = 0;
   /** For each open table, the number of values still to decode. A map counts both keys and values. */
   #wanted: number[] = [];
@@ -35,7 +35,7 @@ export class MsgpackDecoder {
     this.#L = L;
     this.#at = start;
     this.#end = start + length;
-    this.#slots = this.#room = this.lua.api.lua_gettop(L);
+    this.#slots = this.#reservedSlots = this.lua.api.lua_gettop(L);
   }
 
   /** Number of unread bytes. */
@@ -45,10 +45,10 @@ export class MsgpackDecoder {
 
   /** Ensures that the Lua stack has space for one more value. Otherwise raises "stack overflow (text)". */
   reserve(text: string): void {
-    if (this.#slots < this.#room) return;
-    const more = Math.min(ROOM, STACK_SLOTS - this.#slots);
+    if (this.#slots < this.#reservedSlots) return;
+    const more = Math.min(RESERVE_SLOTS, STACK_SLOTS - this.#slots);
     this.lua.api.luaL_checkstack(this.#L, more > 0 ? more : STACK_SLOTS + 1, this.lua.name(text));
-    this.#room = this.#slots + more;
+    this.#reservedSlots = this.#slots + more;
   }
 
   /** Decodes the next value and pushes it. */

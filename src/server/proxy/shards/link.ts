@@ -11,7 +11,7 @@ import { ReplyScanner } from "../../../resp/reply-scanner.ts";
 import type { Address } from "../../config/proxy-settings.ts";
 import { addressText, connectTo } from "./address.ts";
 import { Fifo } from "./fifo.ts";
-import { Outbox, SHARD_ROOM } from "./outbox.ts";
+import { Outbox, SHARD_BUFFER_BYTES } from "./outbox.ts";
 import { errorText, wantsNoPassword, WholeReply } from "./whole-reply.ts";
 
 /** Who waits for a reply. */
@@ -245,7 +245,7 @@ export class Link {
         this.close("the connection was lost; the command may have been executed");
       },
     };
-    this.#greet(new Outbox(connection, () => false, SHARD_ROOM), this.#greetings());
+    this.#greet(new Outbox(connection, () => false, SHARD_BUFFER_BYTES), this.#greetings());
   }
 
   #greetings(): readonly (readonly Part[])[] {

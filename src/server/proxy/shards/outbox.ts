@@ -11,7 +11,7 @@ const ALONE_BYTES = 2048;
 /** Longer runs are written by themselves. */
 const LONG_BYTES = 16_384;
 /** What goes to a shard in a turn, from all clients, should fit. */
-export const SHARD_ROOM = 65_536;
+export const SHARD_BUFFER_BYTES = 65_536;
 
 /** So many turns what goes out may wait for more that is on its way: a pipeline is answered by several shards. */
 const MAX_DELAY_ITERATIONS = 4;
@@ -47,7 +47,7 @@ export class Outbox {
       this.flush();
       return this.connection.write(bytes, from, to);
     }
-    if (this.#end + length > this.#bytes.length) this.#makeRoom(length);
+    if (this.#end + length > this.#bytes.length) this.#ensureCapacity(length);
     this.#end = copyBytes(bytes, from, to, this.#bytes, this.#end);
     if (!this.#isWaiting) this.#wait();
   }
@@ -70,7 +70,7 @@ export class Outbox {
     if (end > 0) this.connection.write(this.#bytes, 0, end);
   }
 
-  #makeRoom(length: number): void {
+  #ensureCapacity(length: number): void {
     if (this.#end + length > this.mostBytes) this.flush();
     const needed = this.#end + length;
     if (needed <= this.#bytes.length) return;
