@@ -177,7 +177,7 @@ export const REFUSED_GEO_SHAPE = -113;
 /**
  * Longitude or latitude out of range. The code returned is this value minus the longitude's argument index.
  */
-export const REFUSED_GEO_PLACE_AT = -1000;
+export const REFUSED_GEO_COORDINATES_AT = -1000;
 // Streams: IDs and trimming.
 export const REFUSED_STREAM_ID = -130;
 export const REFUSED_START_ID = -131;

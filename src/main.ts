@@ -4,7 +4,7 @@
 // daemon loads little code.
 import { EngineMissing } from "./engine/binary.ts";
 import { reportStart, takeDaemonConfig } from "./io/children.ts";
-import { DiskError, placeAndReasonOf, readStandardInput } from "./io/disk.ts";
+import { DiskError, pathAndReasonOf, readStandardInput } from "./io/disk.ts";
 import { commandLine, exit, ignoreSignals, print, printError } from "./io/process.ts";
 import { runtime } from "./io/runtime.ts";
 import { serviceManager } from "./io/service-manager.ts";
@@ -81,7 +81,7 @@ async function start(
 function refusalOf(error: unknown): string {
   if (error instanceof FatalConfigError) return describeFatal(error, VERSION);
   if (error instanceof DiskError || error instanceof StartError || error instanceof EngineMissing)
-    return `slotmesh: ${placeAndReasonOf(error)}`;
+    return `slotmesh: ${pathAndReasonOf(error)}`;
   throw error;
 }
 

@@ -14,54 +14,56 @@ import { Entry, isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
-import { Place } from "../heap/heap";
+import { NewAddress } from "../heap/heap";
 import { MAX_LINE_BYTES, Reply, replyInteger } from "../wire/reply";
 
 /** Returned by `parseBitOffset` if the argument is not a valid bit offset. */
-export const NO_PLACE: i64 = -1;
+export const INVALID_OFFSET: i64 = -1;
 
 /**
  * Parses argument `index` as a bit offset. Returns INVALID_OFFSET if it is malformed, negative or beyond the
  * maximum string size.
  * @param unit the multiplier for offsets of the form `#n` (the BITFIELD field width); 0 disallows that form
  */
-export function placeAt(index: u32, unit: u32): i64 {
+export function parseBitOffset(index: u32, unit: u32): i64 {
   const ptr = Args.ptr(index);
   const length = Args.length(index);
   const isCounted = unit != 0 && length != 0 && load<u8>(ptr) == 0x23;
-  if (!parse(ptr + usize(isCounted), length - u32(isCounted))) return NO_PLACE;
-  const place = isCounted ? parsed * <i64>unit : parsed;
-  return <u64>place < (<u64>load<u32>(STATE_STRING_MAX)) << 3 ? place : NO_PLACE;
+  if (!parse(ptr + usize(isCounted), length - u32(isCounted))) return INVALID_OFFSET;
+  const bitOffset = isCounted ? parsed * <i64>unit : parsed;
+  return <u64>bitOffset < (<u64>load<u32>(STATE_STRING_MAX)) << 3 ? bitOffset : INVALID_OFFSET;
 }
 
 /** GETBIT key offset */
 export function getbit(): i32 {
-  const place = placeAt(2, 0);
-  if (place == NO_PLACE) return REFUSED_BIT_OFFSET;
+  const bitOffset = parseBitOffset(2, 0);
+  if (bitOffset == INVALID_OFFSET) return REFUSED_BIT_OFFSET;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isString(entry)) return REFUSED_WRONG_TYPE;
-  const byte = <u32>(place >> 3);
+  const byte = <u32>(bitOffset >> 3);
   const isThere = entry != 0 && byte < stringLength(entry);
-  replyInteger(isThere ? (load<u8>(stringBytes(entry, DIGITS) + byte) >> (7 - ((<u32>place) & 7))) & 1 : 0);
+  replyInteger(
+    isThere ? (load<u8>(stringBytes(entry, DIGITS) + byte) >> (7 - ((<u32>bitOffset) & 7))) & 1 : 0,
+  );
   return 0;
 }
 
 /** SETBIT key offset value */
 export function setbit(): i32 {
-  const place = placeAt(2, 0);
-  if (place == NO_PLACE) return REFUSED_BIT_OFFSET;
+  const bitOffset = parseBitOffset(2, 0);
+  if (bitOffset == INVALID_OFFSET) return REFUSED_BIT_OFFSET;
   if (!parse(Args.ptr(3), Args.length(3)) || <u64>parsed > 1) return REFUSED_BIT_VALUE;
   const bit = <u32>parsed;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (found != 0 && !isString(found)) return REFUSED_WRONG_TYPE;
-  const byte = <u32>(place >> 3);
+  const byte = <u32>(bitOffset >> 3);
   const hasGrown = found == 0 || byte >= stringLength(found);
   const entry = reachByte(found, byte);
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
   const at = Entry.value(entry) + byte;
-  const shift = 7 - ((<u32>place) & 7);
+  const shift = 7 - ((<u32>bitOffset) & 7);
   const currentByte = <u32>load<u8>(at);
   const old = (currentByte >> shift) & 1;
   replyInteger(old);
@@ -77,7 +79,7 @@ export function setbit(): i32 {
  * @param entry the existing entry, or 0 if the key does not exist
  * @returns the entry, which may have moved, or 0 if out of memory
  */
-export function reachByte(entry: usize, byte: u32): Place {
+export function reachByte(entry: usize, byte: u32): NewAddress {
   const slot = Args.slot();
   if (entry != 0) return extendString(slot, entry, byte + 1);
   return createZeros(slot, Args.ptr(1), Args.length(1), byte + 1);

@@ -19,7 +19,7 @@ import { DIGITS } from "../keyspace/stringvalue";
 import { Entry, isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
-import { NO_PLACE, placeAt, reachByte } from "./bits";
+import { INVALID_OFFSET, parseBitOffset, reachByte } from "./bits";
 import { parse, parsed } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNull } from "../wire/reply";
 
@@ -38,7 +38,7 @@ let operation: u32 = 0;
 let overflow: u32 = WRAP;
 let isSigned: bool = false;
 let width: u32 = 0;
-let place: u64 = 0;
+let bitOffset: u64 = 0;
 let amount: i64 = 0;
 
 /** BITFIELD key [GET type offset | [OVERFLOW how] SET type offset value | [OVERFLOW how] INCRBY type offset increment] … */
@@ -63,7 +63,7 @@ function runFields(mayWrite: bool): i32 {
     replies++;
     if (operation == GET) continue;
     isWriting = true;
-    reach = max(reach, place + width - 1);
+    reach = max(reach, bitOffset + width - 1);
   }
   if (isWriting && !mayWrite) return REFUSED_FIELD_WRITE;
   if (!Reply.reserve((replies + 1) * MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
@@ -90,9 +90,9 @@ function readOperation(at: u32): i32 {
     return 0;
   }
   if (!readType(at + 1)) return REFUSED_FIELD_TYPE;
-  const found = placeAt(at + 2, width);
-  if (found == NO_PLACE) return REFUSED_BIT_OFFSET;
-  place = found;
+  const found = parseBitOffset(at + 2, width);
+  if (found == INVALID_OFFSET) return REFUSED_BIT_OFFSET;
+  bitOffset = found;
   if (operation == GET) return 0;
   if (!parse(Args.ptr(at + 3), Args.length(at + 3))) return REFUSED_NOT_INTEGER;
   amount = parsed;
@@ -197,7 +197,7 @@ function extend(bits: u64): i64 {
 /** Reads the current field. Bits past the end of the string read as 0. */
 function fieldOf(bytes: usize, length: u32): i64 {
   let value: u64 = 0;
-  let at = place;
+  let at = bitOffset;
   for (let left = width; left > 0;) {
     const byte = <u32>(at >> 3);
     const bitsInByte = 8 - ((<u32>at) & 7);
@@ -211,7 +211,7 @@ function fieldOf(bytes: usize, length: u32): i64 {
 }
 
 function writeField(bytes: usize, value: u64): void {
-  let at = place;
+  let at = bitOffset;
   for (let left = width; left > 0;) {
     const to = bytes + <usize>(at >> 3);
     const bitsInByte = 8 - ((<u32>at) & 7);

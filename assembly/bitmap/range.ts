@@ -75,14 +75,14 @@ export function bitpos(): i32 {
     if (count > 4 && !parse(Args.ptr(4), Args.length(4))) return REFUSED_NOT_INTEGER;
     select(start, count > 4 ? parsed : -1, length, unit);
   }
-  let place: i64 = -1;
+  let bitOffset: i64 = -1;
   if (first <= last) {
-    place = findSelected(stringBytes(entry, DIGITS), bit);
+    bitOffset = findSelected(stringBytes(entry, DIGITS), bit);
     // Without an explicit end, the string counts as padded with zeros, so the first 0 bit is just past its
     // end.
-    if (place < 0 && bit == 0 && count < 5) place = (<i64>length) << 3;
+    if (bitOffset < 0 && bit == 0 && count < 5) bitOffset = (<i64>length) << 3;
   }
-  replyInteger(place);
+  replyInteger(bitOffset);
   return 0;
 }
 

@@ -82,13 +82,13 @@ function checkNamed(key: usize, length: u32): void {
     for (let matches = Bucket.matches(line, tag); matches != 0; matches &= matches - 1) {
       const index = <u32>ctz(matches);
       const entry = Cell.element(Cell.of(line, index));
-      if (Entry.hasKey(entry, key, length)) checkPlace(entry, slot, hash, Bucket.tag(line, index));
+      if (Entry.hasKey(entry, key, length)) checkLocation(entry, slot, hash, Bucket.tag(line, index));
     }
   }
 }
 
 /** Checks an entry, its slot and its bucket tag. */
-function checkPlace(entry: usize, slot: u32, hash: u64, tag: u8): void {
+function checkLocation(entry: usize, slot: u32, hash: u64, tag: u8): void {
   assert(slotOf(Entry.key(entry), Entry.keyLength(entry)) == slot, "a key is stored in the wrong slot");
   assert((tag & 0x7f) == Bucket.tagOf(hash), "a key's tag does not match its hash");
   assert(
@@ -147,7 +147,7 @@ function checkSlot(db: usize, slot: u32, limit: u32): u32 {
         const entry = Bucket.entry(line, index);
         const hash = hashOf(Entry.key(entry), Entry.keyLength(entry));
         assert(bucketOf(record, hash) == first, "a key is stored in the wrong bucket");
-        checkPlace(entry, slot, hash, Bucket.tag(line, index));
+        checkLocation(entry, slot, hash, Bucket.tag(line, index));
         expiring += u32(Entry.expires(entry));
         seen++;
       }

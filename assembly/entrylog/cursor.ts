@@ -42,7 +42,7 @@ let end: usize = 0;
  * Forwards: the address of the next entry. Backwards: the address of the entry read last, or the end of the
  * listpack.
  */
-let place: usize = 0;
+let position: usize = 0;
 /** True if `position` has not yet been advanced past the current entry (forwards only). */
 let isInside: bool = false;
 
@@ -92,8 +92,8 @@ function enter(cell: usize): void {
   masterFields = <u32>integerOf(fieldsAt);
   Found.namesAt = Listpack.next(fieldsAt);
   end = Listpack.end(lp);
-  if (isBackward) place = end;
-  else place = Listpack.next(skipElements(Found.namesAt, masterFields));
+  if (isBackward) position = end;
+  else position = Listpack.next(skipElements(Found.namesAt, masterFields));
 }
 
 /** Advances to the next entry. Returns false at the end of the range. */
@@ -101,7 +101,7 @@ export function nextEntry(): bool {
   if (isInside) passEntry(skipElements(Found.at, Found.hasOwnFields ? Found.fields * 2 : Found.fields));
   while (Found.lp != 0) {
     if (isBackward) {
-      const countAt = Listpack.previous(place);
+      const countAt = Listpack.previous(position);
       const elements = <u32>integerOf(countAt);
       if (elements == 0) {
         enterNext();
@@ -109,17 +109,17 @@ export function nextEntry(): bool {
       }
       let at = countAt;
       for (let left = elements; left > 0; left--) at = Listpack.previous(at);
-      place = at;
+      position = at;
       readHead(at);
       if (isHidden() || isBehind()) continue;
       if (isBefore()) return finish();
       return true;
     }
-    if (place == end) {
+    if (position == end) {
       enterNext();
       continue;
     }
-    readHead(place);
+    readHead(position);
     if (!isHidden() && !isBefore()) {
       if (isBehind()) return finish();
       isInside = true;
@@ -135,7 +135,7 @@ export function nextEntry(): bool {
  * all fields uses this so that they are not skipped a second time.
  */
 export function passEntry(countAt: usize): void {
-  place = Listpack.next(countAt);
+  position = Listpack.next(countAt);
   isInside = false;
 }
 

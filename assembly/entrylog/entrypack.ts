@@ -12,7 +12,7 @@
 import { isIdBefore } from "./idtree";
 import { elementInteger, integerSize, readElement, writeInteger } from "../formats/listpackelement";
 import { Listpack, replaceBytes } from "../formats/listpack";
-import { Place, alloc, free, roundUp, sizeOf } from "../heap/heap";
+import { NewAddress, alloc, free, roundUp, sizeOf } from "../heap/heap";
 
 /** Entry flags. */
 export const DELETED: u32 = 1;
@@ -81,7 +81,7 @@ export function copyPack(lp: usize, capacity: u32): usize {
  * Releases the unused capacity of a listpack that will not grow any more. Returns its address, which may have
  * changed.
  */
-export function fitPack(lp: usize): Place {
+export function fitPack(lp: usize): NewAddress {
   if (roundUp(Listpack.bytes(lp) + SPARE) >= sizeOf(lp)) return lp;
   const fitting = copyPack(lp, 0);
   if (fitting == 0) return lp;

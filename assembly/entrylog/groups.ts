@@ -91,22 +91,22 @@ function forget(tree: usize, ms: u64, seq: u64): void {
 /** Deletes the group that `findGroup` has just found, including its consumers and PEL. */
 export function dropGroup(stream: usize): void {
   const groups = Stream.groups(stream);
-  const place = nameIndex;
-  const group = Names.at(groups, place);
+  const index = nameIndex;
+  const group = Names.at(groups, index);
   dropAll(Group.pending(group));
   const consumers = Group.consumers(group);
   while (Names.count(consumers) != 0) {
     dropAll(Consumer.pending(Names.at(consumers, Names.count(consumers) - 1)));
     removeLastName(consumers);
   }
-  removeNameAt(groups, place);
+  removeNameAt(groups, index);
 }
 
 /** Deletes the consumer that `findConsumer` has just found, and removes its IDs from the group's PEL. */
 export function dropConsumer(group: usize): void {
   const consumers = Group.consumers(group);
-  const place = nameIndex;
-  const own = Consumer.pending(Names.at(consumers, place));
+  const index = nameIndex;
+  const own = Consumer.pending(Names.at(consumers, index));
   const pending = Group.pending(group);
   // `removeId` overwrites the shared search path, so find each next ID with a new search.
   for (let cell = endCell(own, true); cell != 0; cell = seekBehind(own, lastMs, lastSeq)) {
@@ -115,7 +115,7 @@ export function dropConsumer(group: usize): void {
     forget(pending, lastMs, lastSeq);
   }
   dropAll(own);
-  removeNameAt(consumers, place);
+  removeNameAt(consumers, index);
 }
 
 /** The iteration position of `dropConsumer`. */

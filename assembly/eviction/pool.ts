@@ -29,18 +29,18 @@ export abstract class Candidate {
 
 /** Adds a candidate if the pool has space or the candidate is better than the pool's worst. */
 export function offerCandidate(score: f64, hash: u64, slot: u32, database: u32): void {
-  let place = count;
-  while (place > 0 && Candidate.score(POOL + (place - 1) * SIZE) >= score) place--;
+  let index = count;
+  while (index > 0 && Candidate.score(POOL + (index - 1) * SIZE) >= score) index--;
   if (count == POOL_SIZE) {
-    if (place == 0) return;
+    if (index == 0) return;
     // Drop the worst candidate.
-    place--;
-    memory.copy(POOL, POOL + SIZE, place * SIZE);
+    index--;
+    memory.copy(POOL, POOL + SIZE, index * SIZE);
   } else {
-    memory.copy(POOL + (place + 1) * SIZE, POOL + place * SIZE, (count - place) * SIZE);
+    memory.copy(POOL + (index + 1) * SIZE, POOL + index * SIZE, (count - index) * SIZE);
     count++;
   }
-  const at = POOL + place * SIZE;
+  const at = POOL + index * SIZE;
   store<f64>(at, score);
   store<u64>(at, hash, 8);
   store<u32>(at, slot, 16);

@@ -19,7 +19,7 @@ import { zadd } from "../zset/zsets";
 import { FINEST, MOST_LATITUDE, cellOf, decodeScore, latitude, longitude } from "./cells";
 import { distance } from "./distance";
 import { GEO_ROOM, replyCoordinate, replyDistance } from "./reply";
-import { placeLatitude, placeLongitude, readPlace, readUnit, unit } from "./request";
+import { parsedLatitude, parsedLongitude, readCoordinates, readUnit, unit } from "./request";
 
 const SCORE_ROOM: u32 = 20;
 
@@ -57,10 +57,10 @@ function writePairs(argv: usize, first: u32, text: usize): i32 {
   let to = argv + first * 8;
   let score = text;
   for (let i = first; i < Args.count(); i += 3, to += 16, score += SCORE_ROOM) {
-    const refused = readPlace(i);
+    const refused = readCoordinates(i);
     if (refused < 0) return refused;
     store<u32>(to, <u32>score);
-    store<u32>(to, render(cellOf(placeLongitude, placeLatitude, FINEST, MOST_LATITUDE), score), 4);
+    store<u32>(to, render(cellOf(parsedLongitude, parsedLatitude, FINEST, MOST_LATITUDE), score), 4);
     store<u32>(to, <u32>Args.ptr(i + 2), 8);
     store<u32>(to, Args.length(i + 2), 12);
   }
@@ -95,13 +95,14 @@ export function geodist(): i32 {
   if (!Reply.reserve(GEO_ROOM)) return REFUSED_OUT_OF_MEMORY;
   const zset = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (zset != 0 && !Zset.is(zset)) return REFUSED_WRONG_TYPE;
-  if (zset == 0 || !findPlace(zset, 2)) {
+  if (zset == 0 || !findPosition(zset, 2)) {
     replyNull();
     return 0;
   }
   const fromLongitude = longitude;
   const fromLatitude = latitude;
-  if (findPlace(zset, 3)) replyDistance(distance(fromLongitude, fromLatitude, longitude, latitude) / metres);
+  if (findPosition(zset, 3))
+    replyDistance(distance(fromLongitude, fromLatitude, longitude, latitude) / metres);
   else replyNull();
   return 0;
 }
@@ -114,7 +115,7 @@ export function geopos(): i32 {
   if (!Reply.reserve(count * GEO_ROOM * 2 + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyArray(count);
   for (let i: u32 = 2; i < Args.count(); i++) {
-    if (zset == 0 || !findPlace(zset, i)) {
+    if (zset == 0 || !findPosition(zset, i)) {
       replyNullArray();
       continue;
     }
@@ -138,7 +139,7 @@ export function geohash(): i32 {
   if (!Reply.reserve(count * MAX_LINE_BYTES + MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyArray(count);
   for (let i: u32 = 2; i < Args.count(); i++) {
-    if (zset == 0 || !findPlace(zset, i)) {
+    if (zset == 0 || !findPosition(zset, i)) {
       replyNull();
       continue;
     }
@@ -158,7 +159,7 @@ export function geohash(): i32 {
  * Sets `longitude` and `latitude` to the position of the member named by argument `index`. Returns false if
  * the member does not exist.
  */
-function findPlace(zset: usize, index: u32): bool {
+function findPosition(zset: usize, index: u32): bool {
   Zset.open(zset);
   if (!findScore(Args.ptr(index), Args.length(index))) return false;
   decodeScore(foundScore);

@@ -7,7 +7,7 @@ import { Reply, replyBulk } from "../wire/reply";
 
 export const GEO_ROOM: u32 = 64;
 const TEXT: usize = memory.data(32);
-const PLACES: u32 = 17;
+const DECIMALS: u32 = 17;
 const POWER: u64 = 100000000000000000;
 
 /** Replies with a distance as a bulk string with four decimals. */
@@ -17,15 +17,15 @@ export function replyDistance(value: f64): void {
 }
 
 /** Writes `value / scale` to TEXT with `decimals` digits after the point. Returns the length. */
-function writeFixed(value: u64, parts: u64, places: u32): u32 {
+function writeFixed(value: u64, parts: u64, decimals: u32): u32 {
   let at = TEXT + render(value / parts, TEXT);
   store<u8>(at++, 0x2e);
   let rest = value % parts;
-  for (let i = places; i > 0; i--) {
+  for (let i = decimals; i > 0; i--) {
     store<u8>(at + i - 1, <u8>(48 + (rest % 10)));
     rest /= 10;
   }
-  return <u32>(at + places - TEXT);
+  return <u32>(at + decimals - TEXT);
 }
 
 /**
@@ -40,7 +40,7 @@ export function replyCoordinate(value: f64): void {
   const low = multiply((bits & 0xfffffffffffff) | 0x10000000000000, POWER);
   const digits = roundShifted(productHigh, low, 1075 - exponent);
   const sign = u32(value < 0 && digits != 0);
-  let length = writeFixed(digits, POWER, PLACES);
+  let length = writeFixed(digits, POWER, DECIMALS);
   while (load<u8>(TEXT + length - 1) == 0x30) length--;
   if (load<u8>(TEXT + length - 1) == 0x2e) length--;
   const isDouble = load<u32>(STATE_PROTOCOL) == 3;

@@ -4,7 +4,7 @@ import {
   REFUSED_GEO_BOX_NEGATIVE,
   REFUSED_GEO_HEIGHT,
   REFUSED_GEO_MEMBER,
-  REFUSED_GEO_PLACE_AT,
+  REFUSED_GEO_COORDINATES_AT,
   REFUSED_GEO_RADIUS,
   REFUSED_GEO_RADIUS_NEGATIVE,
   REFUSED_GEO_UNIT,
@@ -20,20 +20,20 @@ import { Shape } from "./shape";
 /** The unit that `readUnit` parsed last, in metres. */
 export let unit: f64 = 1;
 /** The coordinates that `readCoordinates` parsed last. */
-export let placeLongitude: f64 = 0;
-export let placeLatitude: f64 = 0;
+export let parsedLongitude: f64 = 0;
+export let parsedLatitude: f64 = 0;
 
 function isNumber(index: u32): bool {
   return parseDouble(Args.ptr(index), Args.length(index));
 }
 
 /** Parses a longitude followed by a latitude. */
-export function readPlace(index: u32): i32 {
+export function readCoordinates(index: u32): i32 {
   if (!isNumber(index)) return REFUSED_NOT_FLOAT;
-  placeLongitude = parsedDouble;
+  parsedLongitude = parsedDouble;
   if (!isNumber(index + 1)) return REFUSED_NOT_FLOAT;
-  placeLatitude = parsedDouble;
-  return isOnMap(placeLongitude, placeLatitude) ? 0 : REFUSED_GEO_PLACE_AT - <i32>index;
+  parsedLatitude = parsedDouble;
+  return isOnMap(parsedLongitude, parsedLatitude) ? 0 : REFUSED_GEO_COORDINATES_AT - <i32>index;
 }
 
 export function readUnit(index: u32): i32 {
@@ -47,9 +47,9 @@ export function readUnit(index: u32): i32 {
 
 /** Parses a longitude and a latitude, and makes them the centre of the search. */
 export function readCentre(index: u32): i32 {
-  const refused = readPlace(index);
-  Shape.longitude = placeLongitude;
-  Shape.latitude = placeLatitude;
+  const refused = readCoordinates(index);
+  Shape.longitude = parsedLongitude;
+  Shape.latitude = parsedLatitude;
   return refused;
 }
 

@@ -50,7 +50,7 @@ const DESCENDING: u32 = 2;
 // Options of the current request.
 let withDistance: bool = false;
 let withHash: bool = false;
-let withPlace: bool = false;
+let withCoordinates: bool = false;
 let hasCentre: bool = false;
 let hasShape: bool = false;
 let isAny: bool = false;
@@ -130,7 +130,7 @@ function readOldForm(zset: usize, radius: u32): i32 {
 function readOptions(zset: usize, from: u32, takes: u32): i32 {
   const isSearch = (takes & IS_SEARCH) != 0;
   const isStore = (takes & STORES) != 0;
-  withDistance = withHash = withPlace = isAny = isDistanceStored = false;
+  withDistance = withHash = withCoordinates = isAny = isDistanceStored = false;
   hasCentre = hasShape = !isSearch;
   order = UNSORTED;
   limit = 0;
@@ -141,7 +141,7 @@ function readOptions(zset: usize, from: u32, takes: u32): i32 {
     let refused = 0;
     if (isWord(i, "WITHDIST")) withDistance = true;
     else if (isWord(i, "WITHHASH")) withHash = true;
-    else if (isWord(i, "WITHCOORD")) withPlace = true;
+    else if (isWord(i, "WITHCOORD")) withCoordinates = true;
     else if (isWord(i, "ANY")) isAny = true;
     else if (isWord(i, "ASC")) order = ASCENDING;
     else if (isWord(i, "DESC")) order = DESCENDING;
@@ -181,7 +181,7 @@ function readOptions(zset: usize, from: u32, takes: u32): i32 {
 }
 
 function checkOptions(takes: u32): i32 {
-  if (target != 0 && (withDistance || withHash || withPlace))
+  if (target != 0 && (withDistance || withHash || withCoordinates))
     return (takes & IS_SEARCH) != 0 ? REFUSED_GEO_SEARCH_STORE : REFUSED_GEO_RADIUS_STORE;
   if (!hasCentre) return REFUSED_GEO_CENTRE;
   if (!hasShape) return REFUSED_GEO_SHAPE;
@@ -255,7 +255,7 @@ function finish(count: u32, takes: u32): i32 {
 
 function replyPoints(count: u32): i32 {
   const start = Reply.written();
-  const parts = u32(withDistance) + u32(withHash) + u32(withPlace);
+  const parts = u32(withDistance) + u32(withHash) + u32(withCoordinates);
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   replyArray(count);
   for (let i: u32 = 0; i < count; i++) {
@@ -269,7 +269,7 @@ function replyPoints(count: u32): i32 {
     replyBulk(cellMember, cellLength);
     if (withDistance) replyDistance(Points.distance(i) / Shape.unit);
     if (withHash) replyInteger(cellOfScore(Points.score(i)));
-    if (!withPlace) continue;
+    if (!withCoordinates) continue;
     decodeScore(Points.score(i));
     replyArray(2);
     replyCoordinate(longitude);

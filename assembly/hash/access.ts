@@ -14,9 +14,9 @@ export function fieldOf(key: usize, length: u32, field: usize, fieldLength: u32)
   const entry = lookup(slotOf(key, length), key, length);
   if (entry == 0) return 0;
   if (!isHash(entry)) return REFUSED_WRONG_TYPE;
-  const place = findField(entry, field, fieldLength);
-  if (place == 0) return 0;
-  readValue(entry, place);
+  const position = findField(entry, field, fieldLength);
+  if (position == 0) return 0;
+  readValue(entry, position);
   store<u32>(STATE_RESULT_PTR, <u32>textPtr);
   store<u32>(STATE_RESULT_LENGTH, textLength);
   return 1;

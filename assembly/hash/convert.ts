@@ -2,7 +2,7 @@
 import { ENCODING_RECORD } from "../abi";
 import { Entry } from "../table/entry";
 import { payloadSize, writePayload } from "./item";
-import { Place, free } from "../heap/heap";
+import { NewAddress, free } from "../heap/heap";
 import { Item, createItem } from "../table/item";
 import { Listpack } from "../formats/listpack";
 import { elementLength, elementPtr, readText, textLength } from "../formats/listpackelement";
@@ -17,7 +17,7 @@ const BUILT: usize = memory.data(16);
  * Converts a hash to a hashtable. `entry` must be the result of the most recent key lookup.
  * @returns the entry's new address, or 0 if out of memory (the hash is then unchanged)
  */
-export function toHashtable(entry: usize): Place {
+export function toHashtable(entry: usize): NewAddress {
   if (tableFrom(Entry.value(entry)) == 0) return 0;
   const hash = replaceValue(entry, ENCODING_RECORD, TABLE_RECORD);
   if (hash == 0) assert(releaseMembers(BUILT, u32.MAX_VALUE));

@@ -26,9 +26,9 @@ export function hincrby(): i32 {
   let value: i64 = 0;
   if (entry != 0) {
     if (!isHash(entry)) return REFUSED_WRONG_TYPE;
-    const place = findField(entry, Args.ptr(2), Args.length(2));
-    if (place != 0) {
-      readValue(entry, place);
+    const position = findField(entry, Args.ptr(2), Args.length(2));
+    if (position != 0) {
+      readValue(entry, position);
       if (!parse(textPtr, textLength)) return REFUSED_FIELD_NOT_INTEGER;
       value = parsed;
     }

@@ -86,9 +86,9 @@ export function hdel(): i32 {
   let left: u32 = entry == 0 ? 0 : countFields(entry);
   for (let i: u32 = 2; i < Args.count() && left > 0; i++) {
     Members.prefetch(entry, 2, i, 1);
-    const place = findField(entry, Args.ptr(i), Args.length(i));
-    if (place == 0) continue;
-    removeField(entry, place);
+    const position = findField(entry, Args.ptr(i), Args.length(i));
+    if (position == 0) continue;
+    removeField(entry, position);
     removed++;
     left--;
   }

@@ -45,7 +45,7 @@ function replyOne(): i32 {
     return 0;
   }
   withValues = false;
-  return replyPlace(entry, drawPlace(entry)) ? 0 : REFUSED_OUT_OF_MEMORY;
+  return replyField(entry, randomPosition(entry)) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
 function replySeveral(): i32 {
@@ -73,19 +73,19 @@ function replyHead(count: u32): bool {
   return true;
 }
 
-function replyPlace(entry: usize, place: usize): bool {
-  readField(entry, place);
+function replyField(entry: usize, position: usize): bool {
+  readField(entry, position);
   if (!Reply.reserve(textLength + 2 * MAX_LINE_BYTES)) return false;
   if (withValues && load<u32>(STATE_PROTOCOL) == 3) replyArray(2);
   replyBulk(textPtr, textLength);
   if (!withValues) return true;
-  readValue(entry, place);
+  readValue(entry, position);
   if (!Reply.reserve(textLength + MAX_LINE_BYTES)) return false;
   replyBulk(textPtr, textLength);
   return true;
 }
 
-function drawPlace(entry: usize): usize {
+function randomPosition(entry: usize): usize {
   const value = Entry.value(entry);
   if (!isListpack(entry)) return drawMember(value);
   const count = countFields(entry);
@@ -95,7 +95,7 @@ function drawPlace(entry: usize): usize {
 function replyRepeated(entry: usize, count: i64): bool {
   if (count > REPLY_LIMIT / LEAST_REPLY || !replyHead(<u32>count)) return false;
   for (let left = count; left > 0; left--) {
-    if (!replyPlace(entry, drawPlace(entry))) return false;
+    if (!replyField(entry, randomPosition(entry))) return false;
   }
   return true;
 }
@@ -119,7 +119,7 @@ function replyChosen(entry: usize, all: u32, size: u32): bool {
   for (let left = all, need = size; need > 0; left--) {
     if (below(left) < need) {
       need--;
-      if (!replyPlace(entry, at)) return false;
+      if (!replyField(entry, at)) return false;
     }
     at = skipElements(at, 2);
   }
@@ -129,13 +129,13 @@ function replyChosen(entry: usize, all: u32, size: u32): bool {
 /** Like `sampleListpack`, for a hashtable. */
 function replyWalked(entry: usize, all: u32, size: u32): bool {
   const record = Entry.value(entry);
-  let place = Walk.first(record);
+  let position = Walk.first(record);
   for (let left = all, need = size; need > 0; left--) {
     if (below(left) < need) {
       need--;
-      if (!replyPlace(entry, Walk.item(place))) return false;
+      if (!replyField(entry, Walk.item(position))) return false;
     }
-    place = Walk.next(record, place);
+    position = Walk.next(record, position);
   }
   return true;
 }
@@ -150,7 +150,7 @@ function replyDrawn(entry: usize, size: u32): bool {
     const item = drawMember(Entry.value(entry));
     if (!Sample.add(item)) continue;
     need--;
-    if (!replyPlace(entry, item)) {
+    if (!replyField(entry, item)) {
       Sample.end();
       return false;
     }

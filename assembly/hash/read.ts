@@ -43,9 +43,9 @@ export function hstrlen(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isHash(entry)) return REFUSED_WRONG_TYPE;
-  const place: usize = entry == 0 ? 0 : findField(entry, Args.ptr(2), Args.length(2));
-  if (place != 0) readValue(entry, place);
-  replyInteger(place == 0 ? 0 : textLength);
+  const position: usize = entry == 0 ? 0 : findField(entry, Args.ptr(2), Args.length(2));
+  if (position != 0) readValue(entry, position);
+  replyInteger(position == 0 ? 0 : textLength);
   return 0;
 }
 
@@ -63,13 +63,13 @@ export function hlen(): i32 {
  * false if out of memory.
  */
 function replyFieldOf(entry: usize, index: u32): bool {
-  const place: usize = entry == 0 ? 0 : findField(entry, Args.ptr(index), Args.length(index));
-  if (place == 0) {
+  const position: usize = entry == 0 ? 0 : findField(entry, Args.ptr(index), Args.length(index));
+  if (position == 0) {
     if (!Reply.reserve(MAX_LINE_BYTES)) return false;
     replyNull();
     return true;
   }
-  readValue(entry, place);
+  readValue(entry, position);
   if (!Reply.reserve(textLength + MAX_LINE_BYTES)) return false;
   replyBulk(textPtr, textLength);
   return true;

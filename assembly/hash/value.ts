@@ -10,7 +10,7 @@ import { ENCODING_LISTPACK, STATE_HASH_MAX_ENTRIES, STATE_HASH_MAX_VALUE, TYPE_H
 import { Entry } from "../table/entry";
 import { toHashtable } from "./convert";
 import { itemIsNew, setItem } from "./item";
-import { Place, free } from "../heap/heap";
+import { NewAddress, free } from "../heap/heap";
 import { Item } from "../table/item";
 import { Listpack, findElement, listpackCount, replaceBytes } from "../formats/listpack";
 import {
@@ -63,16 +63,16 @@ export function findField(entry: usize, field: usize, length: u32): usize {
     : findMember(value, field, length);
 }
 
-export function readField(entry: usize, place: usize): void {
-  if (isListpack(entry)) return readElementText(place);
-  textPtr = Item.key(place);
-  textLength = Item.keyLength(place);
+export function readField(entry: usize, position: usize): void {
+  if (isListpack(entry)) return readElementText(position);
+  textPtr = Item.key(position);
+  textLength = Item.keyLength(position);
 }
 
-export function readValue(entry: usize, place: usize): void {
-  if (isListpack(entry)) return readElementText(Listpack.next(place));
-  textPtr = Item.value(place);
-  textLength = Item.valueLength(place);
+export function readValue(entry: usize, position: usize): void {
+  if (isListpack(entry)) return readElementText(Listpack.next(position));
+  textPtr = Item.value(position);
+  textLength = Item.valueLength(position);
 }
 
 function readElementText(at: usize): void {
@@ -85,15 +85,21 @@ function readElementText(at: usize): void {
  * Sets a field. `entry` must be the result of the most recent key lookup.
  * @returns the entry, which may have moved, or 0 if out of memory (no field is changed then)
  */
-export function setField(entry: usize, field: usize, fieldLength: u32, value: usize, length: u32): Place {
+export function setField(
+  entry: usize,
+  field: usize,
+  fieldLength: u32,
+  value: usize,
+  length: u32,
+): NewAddress {
   let hash = entry;
   if (isListpack(hash)) {
-    const place = findField(hash, field, fieldLength);
-    fieldIsNew = place == 0;
+    const position = findField(hash, field, fieldLength);
+    fieldIsNew = position == 0;
     if (staysSmall(hash, fieldLength, length)) {
       return fieldIsNew
         ? appendPair(hash, field, fieldLength, value, length)
-        : overwriteValue(hash, Listpack.next(place), value, length);
+        : overwriteValue(hash, Listpack.next(position), value, length);
     }
     hash = toHashtable(hash);
     if (hash == 0) return 0;
@@ -108,7 +114,7 @@ function staysSmall(entry: usize, fieldLength: u32, length: u32): bool {
   return <u64>Entry.valueLength(entry) + fieldLength + length <= <u64>LISTPACK_LIMIT;
 }
 
-function appendPair(entry: usize, field: usize, fieldLength: u32, value: usize, length: u32): Place {
+function appendPair(entry: usize, field: usize, fieldLength: u32, value: usize, length: u32): NewAddress {
   const size = elementSize(field, fieldLength) + elementSize(value, length);
   const hash = resizeValue(entry, Entry.valueLength(entry) + size);
   if (hash == 0) return 0;
@@ -119,7 +125,7 @@ function appendPair(entry: usize, field: usize, fieldLength: u32, value: usize, 
 }
 
 /** Replaces the listpack element at `at` with `value`. */
-function overwriteValue(entry: usize, at: usize, value: usize, length: u32): Place {
+function overwriteValue(entry: usize, at: usize, value: usize, length: u32): NewAddress {
   const had = elementBytes(at);
   const size = elementSize(value, length);
   if (size == had) {
@@ -139,10 +145,10 @@ function overwriteValue(entry: usize, at: usize, value: usize, length: u32): Pla
  * Removes the field that `findField` has just found. Afterwards the caller must call `shrinkHash` or delete
  * the key.
  */
-export function removeField(entry: usize, place: usize): void {
+export function removeField(entry: usize, position: usize): void {
   const value = Entry.value(entry);
   if (!isListpack(entry)) return free(removeMember(value));
-  replaceBytes(value, place, elementBytes(place) + elementBytes(Listpack.next(place)), 0, -2);
+  replaceBytes(value, position, elementBytes(position) + elementBytes(Listpack.next(position)), 0, -2);
 }
 
 /** Releases the space left by removed fields. The entry may move. */

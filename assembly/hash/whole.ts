@@ -68,8 +68,8 @@ function replyElement(at: usize): void {
 }
 
 function replyTable(record: usize, parts: u32): bool {
-  for (let place = Walk.first(record); place != 0; place = Walk.next(record, place)) {
-    const item = Walk.item(place);
+  for (let position = Walk.first(record); position != 0; position = Walk.next(record, position)) {
+    const item = Walk.item(position);
     if ((parts & FIELDS) != 0) {
       const length = Item.keyLength(item);
       if (!Reply.reserve(length + MAX_LINE_BYTES)) return false;

@@ -129,7 +129,7 @@ abstract class Class {
  * (unless the function documents otherwise). The caller must use this address from then on. A test scans the
  * sources for ignored results of this type and for uses of the old address.
  */
-export type Place = usize;
+export type NewAddress = usize;
 
 /** Returns the actual size of a block allocated for `size` bytes. */
 export function roundUp(size: u32): u32 {
@@ -234,7 +234,7 @@ export function sizeOf(ptr: usize): u32 {
  * Resizes a block to at least `size` bytes, preserving its first `keep` bytes. Returns the new address, or 0
  * if out of memory, in which case `ptr` stays valid.
  */
-export function resize(ptr: usize, keep: u32, size: u32): Place {
+export function resize(ptr: usize, keep: u32, size: u32): NewAddress {
   if (roundUp(size) == sizeOf(ptr)) return ptr;
   if (size > SMALL_LIMIT && sizeOf(ptr) > SMALL_LIMIT && resizeLarge(ptr, size)) return ptr;
   const moved = alloc(size);

@@ -10,7 +10,7 @@ import { alloc, free } from "./heap";
 const MOST: u32 = 1 << 27;
 
 let block: usize = 0;
-let places: usize = 0;
+let table: usize = 0;
 let mask: u32 = 0;
 let count: u32 = 0;
 
@@ -24,8 +24,8 @@ export abstract class Sample {
     const capacity: u32 = 0x80000000 >> (clz(size | 1) - 2);
     block = alloc((size + capacity) << 2);
     if (block == 0) return false;
-    places = block + (size << 2);
-    memory.fill(places, 0, capacity << 2);
+    table = block + (size << 2);
+    memory.fill(table, 0, capacity << 2);
     mask = capacity - 1;
     count = 0;
     return true;
@@ -36,15 +36,15 @@ export abstract class Sample {
   /** Adds a pick. Returns false if it is already in the sample. */
   static add(token: usize): bool {
     const number = <u32>token;
-    const place = placeOf(number);
-    if (load<u32>(place) != 0) return false;
-    store<u32>(place, number);
+    const position = findPosition(number);
+    if (load<u32>(position) != 0) return false;
+    store<u32>(position, number);
     store<u32>(block + (count << 2), number);
     count++;
     return true;
   }
   @inline static has(number: u32): bool {
-    return load<u32>(placeOf(number)) != 0;
+    return load<u32>(findPosition(number)) != 0;
   }
   @inline static count(): u32 {
     return count;
@@ -58,10 +58,10 @@ export abstract class Sample {
 /**
  * Returns the address of the table element that contains `number`, or of the empty element where it belongs.
  */
-function placeOf(number: u32): usize {
+function findPosition(number: u32): usize {
   // Addresses are multiples of four, so discard the lowest bits of the product.
   let i = (number * 0x9e3779b1) >> 4;
-  let place = places + ((i & mask) << 2);
-  while (load<u32>(place) != 0 && load<u32>(place) != number) place = places + ((++i & mask) << 2);
-  return place;
+  let position = table + ((i & mask) << 2);
+  while (load<u32>(position) != 0 && load<u32>(position) != number) position = table + ((++i & mask) << 2);
+  return position;
 }

@@ -8,7 +8,7 @@ import {
   CLASS_CAPACITY,
   CLASS_SIZE,
   CLASS_SLAB,
-  Place,
+  NewAddress,
   USED,
   alloc,
   classes,
@@ -25,7 +25,7 @@ let movedCount: u32 = 0;
  * Moves a block if it is in a quarantined slab. The caller must update all pointers to the block.
  * @returns the block's address, unchanged if the block was not moved
  */
-export function relocate(block: usize): Place {
+export function relocate(block: usize): NewAddress {
   const fresh = copyAway(block);
   if (fresh == 0) return block;
   free(block);

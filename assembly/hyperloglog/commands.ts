@@ -75,18 +75,18 @@ function raiseDraft(): i32 {
  */
 export function storeDraft(slot: u32, key: u32, entry: usize): bool {
   const length = Draft.length();
-  let place: usize = 0;
+  let stored: usize = 0;
   if (entry == 0) {
-    place = createValue(slot, Args.ptr(key), Args.length(key), TYPE_STRING, ENCODING_RAW, length, length);
+    stored = createValue(slot, Args.ptr(key), Args.length(key), TYPE_STRING, ENCODING_RAW, length, length);
   } else if (Hll.isSparse(DRAFT)) {
-    place = extendString(slot, entry, length);
-    if (place != 0) Entry.setValueLength(place, length);
+    stored = extendString(slot, entry, length);
+    if (stored != 0) Entry.setValueLength(stored, length);
   } else {
     // A dense HyperLogLog has a fixed size, so allocate no spare capacity.
-    place = Entry.valueLength(entry) == length ? entry : replaceValue(entry, ENCODING_RAW, length);
+    stored = Entry.valueLength(entry) == length ? entry : replaceValue(entry, ENCODING_RAW, length);
   }
-  if (place == 0) return false;
-  memory.copy(Entry.value(place), DRAFT, length);
+  if (stored == 0) return false;
+  memory.copy(Entry.value(stored), DRAFT, length);
   return true;
 }
 

@@ -35,14 +35,14 @@ let listsExpired: bool = false;
  * @param withExpired true to also list expired keys, with type TYPE_NONE
  * @returns the number of keys listed, or a REFUSED_ code
  */
-export function scan(slot: u32, place: u32, budget: u32, withExpired: bool): i32 {
+export function scan(slot: u32, group: u32, budget: u32, withExpired: bool): i32 {
   beginList();
   listsExpired = withExpired;
   visited = 0;
   const db = Database.selected();
   const patience = <u64>budget * PATIENCE;
   let at = slot & (SLOT_COUNT - 1);
-  let from = place;
+  let from = group;
   while (at < <u32>SLOT_COUNT && Database.directory(db) != 0) {
     if (from == 0 && (at & 127) == 0 && Database.blockKeys(db, at >> 7) == 0) {
       at += 128;

@@ -2,7 +2,7 @@
 import { EMBSTR_LIMIT, ENCODING_EMBSTR, ENCODING_INT, ENCODING_RAW, STATE_LFU, TYPE_STRING } from "../abi";
 import { Bytes } from "../base/bytes";
 import { Entry, createEntry, entrySize, canHoldValue, stringBytes, stringLength } from "../table/entry";
-import { Place, resize, roundUp, sizeOf } from "../heap/heap";
+import { NewAddress, resize, roundUp, sizeOf } from "../heap/heap";
 import { parse, parsed } from "../base/integers";
 import { dispose } from "./lazyfree";
 import { foundHash, insert, isFound, movedFound, replaceFound } from "./slottable";
@@ -124,7 +124,7 @@ export function createZeros(slot: u32, key: usize, keyLength: u32, length: u32):
  * bytes. If it must be reallocated, it gets spare capacity for further growth.
  * @returns the entry, which may have moved, or 0 if out of memory (nothing is changed)
  */
-export function extendString(slot: u32, entry: usize, length: u32): Place {
+export function extendString(slot: u32, entry: usize, length: u32): NewAddress {
   const had = stringLength(entry);
   if (Entry.encoding(entry) != ENCODING_INT && canHoldValue(entry, length)) {
     if (length > had) {
@@ -140,7 +140,7 @@ export function extendString(slot: u32, entry: usize, length: u32): Place {
 }
 
 /** Reallocates a string with `capacity` bytes and zero-pads it from `oldLength` to `total` bytes. */
-function moveString(slot: u32, entry: usize, had: u32, total: u32, capacity: u32): Place {
+function moveString(slot: u32, entry: usize, had: u32, total: u32, capacity: u32): NewAddress {
   const keyLength = Entry.keyLength(entry);
   const expires = Entry.expires(entry);
   if (Entry.encoding(entry) != ENCODING_INT && Entry.isWide(entry)) {

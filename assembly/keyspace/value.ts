@@ -3,7 +3,7 @@
 // These functions use the table position saved by the most recent lookup (`find` or `lookup…`), which must
 // have been for the same key. After looking up or inserting another key, the caller must repeat the lookup.
 import { Entry, createEntry, entrySize, canHoldValue } from "../table/entry";
-import { Place, free, roundUp, sizeOf } from "../heap/heap";
+import { NewAddress, free, roundUp, sizeOf } from "../heap/heap";
 import { foundHash, insert, isFound, movedFound } from "./slottable";
 
 /**
@@ -33,7 +33,7 @@ export function createValue(
  * @returns the entry, which may have moved, or 0 if out of memory (nothing is changed). Shrinking never
  * fails.
  */
-export function resizeValue(entry: usize, length: u32): Place {
+export function resizeValue(entry: usize, length: u32): NewAddress {
   const had = Entry.valueLength(entry);
   if (canHoldValue(entry, length) && (length > had || !isWasteful(entry, length))) {
     Entry.setValueLength(entry, length);
@@ -54,7 +54,7 @@ export function resizeValue(entry: usize, length: u32): Place {
  * bytes are freed; the caller remains responsible for any data that they pointed to.
  * @returns the new entry, or 0 if out of memory (nothing is changed)
  */
-export function replaceValue(entry: usize, encoding: u32, length: u32): Place {
+export function replaceValue(entry: usize, encoding: u32, length: u32): NewAddress {
   const fresh = cloneHead(entry, encoding, length);
   return fresh == 0 ? 0 : moveTo(entry, fresh);
 }
@@ -74,7 +74,7 @@ function cloneHead(entry: usize, encoding: u32, length: u32): usize {
   return fresh;
 }
 
-function moveTo(entry: usize, fresh: usize): Place {
+function moveTo(entry: usize, fresh: usize): NewAddress {
   assert(isFound(entry), "the entry is not the result of the most recent lookup");
   movedFound(fresh);
   free(entry);

@@ -14,18 +14,18 @@ import { Effort, RELOCATED, relocateBuckets, relocatedLine } from "./relocation"
 
 /** The table being iterated, and the position of its next item (0 at the end). */
 let walked: usize = 0;
-let place: u64 = 0;
+let position: u64 = 0;
 
 export abstract class Members {
   static begin(record: usize): void {
     walked = record;
-    place = Walk.first(record);
+    position = Walk.first(record);
   }
 
   static next(type: u32): bool {
-    if (place == 0) return false;
-    const item = Walk.item(place);
-    place = Walk.next(walked, place);
+    if (position == 0) return false;
+    const item = Walk.item(position);
+    position = Walk.next(walked, position);
     Element.text = Item.key(item);
     Element.textLength = Item.keyLength(item);
     if (type != TYPE_HASH) return true;

@@ -34,7 +34,7 @@ export function lpos(): i32 {
     else replyArray(0);
     return 0;
   }
-  return matchCount < 0 ? replyPlace() : replyPlaces();
+  return matchCount < 0 ? replyIndex() : replyIndexes();
 }
 
 function readOptions(): i32 {
@@ -67,7 +67,7 @@ abstract class Search {
     // The minimum i64 cannot be negated. For that rank, Redis skips no matches.
     toSkip = isForward ? rank - 1 : rank == i64.MIN_VALUE ? 0 : -rank - 1;
     toCompare = mostCompared == 0 ? List.count() : <u32>min(mostCompared, <i64>List.count());
-    place = isForward ? 0 : List.count();
+    position = isForward ? 0 : List.count();
     chunk = 0;
     left = 0;
     seekText(Args.ptr(2), Args.length(2));
@@ -86,7 +86,7 @@ abstract class Search {
       if (isForward) at = Listpack.next(at);
       left--;
       toCompare--;
-      const index = isForward ? place++ : --place;
+      const index = isForward ? position++ : --position;
       if (!isMatch) continue;
       if (toSkip == 0) return index;
       toSkip--;
@@ -106,12 +106,12 @@ abstract class Search {
 let isForward: bool = true;
 let toSkip: i64 = 0;
 let toCompare: u32 = 0;
-let place: u32 = 0;
+let position: u32 = 0;
 let chunk: usize = 0;
 let at: usize = 0;
 let left: u32 = 0;
 
-function replyPlace(): i32 {
+function replyIndex(): i32 {
   Search.begin();
   const index = Search.next();
   if (index == REFUSED_OUT_OF_MEMORY) return REFUSED_OUT_OF_MEMORY;
@@ -120,7 +120,7 @@ function replyPlace(): i32 {
   return 0;
 }
 
-function replyPlaces(): i32 {
+function replyIndexes(): i32 {
   // For a rank equal to the minimum i64, Redis ignores COUNT and returns all matches.
   const most = matchCount == 0 || rank == i64.MIN_VALUE ? <i64>u32.MAX_VALUE : matchCount;
   const start = openReply();

@@ -7,7 +7,7 @@
 // Commands see both encodings as a sequence of chunks: either the quicklist's nodes, or the single chunk
 // INLINE. All functions operate on the current list, which `openList` sets. Its entry must be the result of
 // the most recent key lookup whenever an operation can resize it.
-import { Place } from "../heap/heap";
+import { NewAddress } from "../heap/heap";
 import { ENCODING_LISTPACK, ENCODING_RECORD, TYPE_LIST } from "../abi";
 import { Entry } from "../table/entry";
 import { takesOne } from "../quicklist/limit";
@@ -235,7 +235,7 @@ export function unpackChunk(chunk: usize): bool {
  * would become too long to a quicklist.
  * @returns the chunk to use from now on, or 0 if out of memory (nothing is changed then)
  */
-export function writableChunk(chunk: usize, growth: u32): Place {
+export function writableChunk(chunk: usize, growth: u32): NewAddress {
   if (chunk != INLINE) return unpackNode(chunk) ? chunk : 0;
   if (Listpack.bytes(List.value()) + growth <= INLINE_MOST) return chunk;
   return becomeQuicklist() ? Quicklist.head(List.value()) : 0;

@@ -90,9 +90,9 @@ export function linsert(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = openToWrite();
   if (found < 0) return found;
-  const place = found == 0 ? 0 : findPivot(Args.ptr(3), Args.length(3));
-  if (place < 0) return place;
-  if (place == 0) {
+  const pivotResult = found == 0 ? 0 : findPivot(Args.ptr(3), Args.length(3));
+  if (pivotResult < 0) return pivotResult;
+  if (pivotResult == 0) {
     replyInteger(found == 0 ? 0 : -1);
     return 0;
   }

@@ -29,11 +29,11 @@ export function reallocate(_: usize, block: usize, size: usize, wanted: usize): 
   }
   if (block == 0) return take(wanted);
   if (size > SMALL && wanted > SMALL) return realloc(block, wanted);
-  const place = take(wanted);
-  if (place == 0) return wanted <= size ? block : 0; // Lua assumes that shrinking never fails
-  memory.copy(place, block, min(size, wanted));
+  const fresh = take(wanted);
+  if (fresh == 0) return wanted <= size ? block : 0; // Lua assumes that shrinking never fails
+  memory.copy(fresh, block, min(size, wanted));
   give(block, size);
-  return place;
+  return fresh;
 }
 
 function listOf(size: usize): usize {

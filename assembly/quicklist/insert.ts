@@ -1,6 +1,6 @@
 // Inserts an element in the middle of a quicklist. As in Redis, the element goes into the target node if it
 // fits; otherwise into an adjacent node, a new node, or one half of the split target node.
-import { Place } from "../heap/heap";
+import { NewAddress } from "../heap/heap";
 import { mayMerge, takesOne } from "./limit";
 import { Node, appendToNode, createNode, prependToNode, spliceNode } from "./node";
 import { readNode, unpackNode } from "./packing";
@@ -102,7 +102,7 @@ function mergeAround(list: usize, node: usize): void {
  * Merges two adjacent nodes if the size limit and available memory allow it. Returns the node that now
  * contains the elements of `right`.
  */
-function merge(list: usize, left: usize, right: usize): Place {
+function merge(list: usize, left: usize, right: usize): NewAddress {
   if (left == 0 || right == 0) return right;
   const count = Node.count(left) + Node.count(right);
   if (!mayMerge(Node.bytes(left), Node.bytes(right), count)) return right;

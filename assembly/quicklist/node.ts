@@ -9,7 +9,7 @@
 // ends of a list are compressed to save memory. A compressed node is read through a small cache
 // (decompressioncache.ts) and is decompressed permanently when it is modified.
 import { relocate } from "../heap/sparse";
-import { Place, alloc, free, roundUp, sizeOf } from "../heap/heap";
+import { NewAddress, alloc, free, roundUp, sizeOf } from "../heap/heap";
 import { Quarantine } from "../heap/quarantine";
 import { forgetExpansion } from "./expansion";
 import { LISTPACK_EMPTY, LISTPACK_HEAD, Listpack, emptyListpack } from "../formats/listpack";
@@ -137,7 +137,7 @@ export function freeNode(node: usize): void {
 }
 
 /** Moves a node and its block out of slabs that defragmentation is emptying. Returns the node's address. */
-export function relocateNode(node: usize): Place {
+export function relocateNode(node: usize): NewAddress {
   const isPacked = Node.isPacked(node);
   const gap = isPacked ? 0 : Node.gapBefore(node);
   const block = relocate(Node.block(node));

@@ -69,11 +69,11 @@ import {
 import { STREAM_BYTES, Stream } from "../entrylog/stream";
 import { ZSET_RECORD } from "../zset/zset";
 import { Input, lengthRead, rawPacked, rawPtr, rawSize, readLength, readRaw } from "./read";
-import { STREAM_PLACE, isStreamWhole, readStreamPart } from "./stream/builder";
+import { STREAM_STATE_BYTES, isStreamWhole, readStreamPart } from "./stream/builder";
 import { WHOLE_TEXT } from "./text";
 
-const PLACE: u32 = 24;
-const VALUE_BYTES: u32 = PLACE + STREAM_PLACE;
+const STREAM_STATE: u32 = 24;
+const VALUE_BYTES: u32 = STREAM_STATE + STREAM_STATE_BYTES;
 
 /** Accessors for the load state. */
 export abstract class Value {
@@ -165,7 +165,7 @@ export function rdbOpen(type: u32, key: usize, keyLength: u32, expireAtMs: f64, 
   Value.setBuilt(value, entry);
   store<u32>(value, type, 4);
   store<u8>(value, <u8>isKept, 5);
-  memory.fill(value + PLACE, 0, STREAM_PLACE);
+  memory.fill(value + STREAM_STATE, 0, STREAM_STATE_BYTES);
   if (isBlob(type)) Value.setLeft(value, 1);
   store<u32>(STATE_RESULT_PTR, <u32>value);
   return 0;
@@ -241,8 +241,8 @@ function readOn(value: usize): bool {
 
 function readStreamOn(value: usize): bool {
   takeUp(Value.built(value));
-  if (!readStreamPart(value + PLACE, Value.type(value), Value.isKept(value))) return false;
-  if (isStreamWhole(value + PLACE)) Value.setLeft(value, 0);
+  if (!readStreamPart(value + STREAM_STATE, Value.type(value), Value.isKept(value))) return false;
+  if (isStreamWhole(value + STREAM_STATE)) Value.setLeft(value, 0);
   return true;
 }
 

@@ -9,7 +9,7 @@ import { Out } from "./write";
 
 /** The hashtable, and the iterator position of the next item to write (0 when done). */
 let record: usize = 0;
-let place: u64 = 0;
+let position: u64 = 0;
 let hasValues: bool = false;
 /** True if the current item's field has been written and its value is not finished. */
 let isInside: bool = false;
@@ -18,18 +18,18 @@ export abstract class MembersOut {
   static begin(table: usize, isHash: bool): void {
     record = table;
     hasValues = isHash;
-    place = Walk.first(table);
+    position = Walk.first(table);
     isInside = false;
   }
 
   @inline static isOpen(): bool {
-    return place != 0;
+    return position != 0;
   }
 
   /** Continues writing. See `writeMore` in value.ts. */
   static more(enough: u32): bool {
-    while (place != 0 && Out.length() < enough) {
-      const item = Walk.item(place);
+    while (position != 0 && Out.length() < enough) {
+      const item = Walk.item(position);
       if (!isInside) {
         if (!writeText(Item.key(item), Item.keyLength(item), enough)) return false;
         if (LongText.isOpen()) return true;
@@ -40,7 +40,7 @@ export abstract class MembersOut {
         if (LongText.isOpen()) return true;
       }
       isInside = false;
-      place = Walk.next(record, place);
+      position = Walk.next(record, position);
     }
     return true;
   }
@@ -50,17 +50,17 @@ export abstract class MembersOut {
    * |
    */
   static suspend(to: usize): void {
-    const bucket = <u32>(place >> 32);
+    const bucket = <u32>(position >> 32);
     store<u32>(to, <u32>isInside);
     store<u32>(to, bucket, 4);
-    store<u32>(to, indexInChain(bucketAt(record, bucket), <usize>(<u32>place)), 8);
+    store<u32>(to, indexInChain(bucketAt(record, bucket), <usize>(<u32>position)), 8);
   }
 
   static resume(from: usize, table: usize, isHash: bool): void {
     record = table;
     hasValues = isHash;
     isInside = load<u32>(from) != 0;
-    place = placeInChain(load<u32>(from, 4), load<u32>(from, 8));
+    position = positionInChain(load<u32>(from, 4), load<u32>(from, 8));
   }
 }
 
@@ -71,7 +71,7 @@ function indexInChain(first: usize, at: usize): u32 {
   return before + Cell.index(at);
 }
 
-function placeInChain(bucket: u32, index: u32): u64 {
+function positionInChain(bucket: u32, index: u32): u64 {
   let line = bucketAt(record, bucket);
   let rest = index;
   for (; rest >= BUCKET_ENTRIES; rest -= BUCKET_ENTRIES) line = Bucket.next(line);

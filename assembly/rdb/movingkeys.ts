@@ -34,7 +34,7 @@ import { hashOf } from "../base/siphash";
 import { Entry } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookup, lookupRead } from "../keyspace/expiry";
-import { placesFor } from "../heap/distinct";
+import { tableCapacityFor } from "../heap/distinct";
 import { alloc, free } from "../heap/heap";
 import { RDB_DUMP_OPEN } from "./format";
 import { writeSmall } from "./dump";
@@ -112,8 +112,8 @@ abstract class Key {
  * @returns the number of keys (if 0, no list is created), or REFUSED_OUT_OF_MEMORY
  */
 export function noteMoving(from: u32, to: u32): i32 {
-  const places = to - from > FEW ? placesFor(to - from) : 0;
-  let totalBytes: u64 = KEYS_HEAD + 4 * <u64>places;
+  const cellCount = to - from > FEW ? tableCapacityFor(to - from) : 0;
+  let totalBytes: u64 = KEYS_HEAD + 4 * <u64>cellCount;
   for (let i = from; i < to; i++) totalBytes += Key.size(Args.length(i));
   const keys: usize = totalBytes > <u64>i32.MAX_VALUE ? 0 : alloc(<u32>totalBytes);
   if (keys == 0) return REFUSED_OUT_OF_MEMORY;
@@ -134,35 +134,35 @@ export function noteMoving(from: u32, to: u32): i32 {
   }
   store<u32>(keys, <u32>key);
   rewindMoving(keys);
-  fillIndex(keys, key, places);
+  fillIndex(keys, key, cellCount);
   store<u32>(STATE_RESULT_PTR, <u32>keys);
   return count;
 }
 
-function fillIndex(keys: usize, index: usize, places: u32): void {
-  if (places == 0) return Moving.setIndex(keys, 0, 0);
-  memory.fill(index, 0, (<usize>places) << 2);
-  Moving.setIndex(keys, index, places - 1);
+function fillIndex(keys: usize, index: usize, cellCount: u32): void {
+  if (cellCount == 0) return Moving.setIndex(keys, 0, 0);
+  memory.fill(index, 0, (<usize>cellCount) << 2);
+  Moving.setIndex(keys, index, cellCount - 1);
   const end = Moving.end(keys);
   for (let key = Moving.first(keys); key < end; key = Key.after(key)) {
-    const place = placeOf(keys, Key.bytes(key), Key.length(key));
-    if (load<u32>(place) == 0) store<u32>(place, <u32>key);
+    const cell = indexCellOf(keys, Key.bytes(key), Key.length(key));
+    if (load<u32>(cell) == 0) store<u32>(cell, <u32>key);
   }
 }
 
 /**
  * Returns the index cell that points to the key with this name, or the free cell where it would be inserted.
  */
-function placeOf(keys: usize, ptr: usize, length: u32): usize {
+function indexCellOf(keys: usize, ptr: usize, length: u32): usize {
   const index = Moving.index(keys);
   const mask = Moving.mask(keys);
   let at = (<u32>hashOf(ptr, length)) & mask;
-  let place = index + ((<usize>at) << 2);
-  while (load<u32>(place) != 0 && !isNamed(load<u32>(place), ptr, length)) {
+  let cell = index + ((<usize>at) << 2);
+  while (load<u32>(cell) != 0 && !isNamed(load<u32>(cell), ptr, length)) {
     at = (at + 1) & mask;
-    place = index + ((<usize>at) << 2);
+    cell = index + ((<usize>at) << 2);
   }
-  return place;
+  return cell;
 }
 
 function isNamed(key: usize, ptr: usize, length: u32): bool {
@@ -171,7 +171,7 @@ function isNamed(key: usize, ptr: usize, length: u32): bool {
 
 /** Returns the first key in the list with this name, or 0 if there is none. */
 function findMoving(keys: usize, ptr: usize, length: u32): usize {
-  if (Moving.index(keys) != 0) return load<u32>(placeOf(keys, ptr, length));
+  if (Moving.index(keys) != 0) return load<u32>(indexCellOf(keys, ptr, length));
   const end = Moving.end(keys);
   for (let key = Moving.first(keys); key < end; key = Key.after(key))
     if (isNamed(key, ptr, length)) return key;

@@ -229,12 +229,12 @@ function expand(ptr: usize, packed: u32, size: u32, which: u32): bool {
 }
 
 function blockFor(which: u32, size: u32): usize {
-  const place = BLOCKS + (which << 2);
-  const had = <usize>load<u32>(place);
+  const blockAt = BLOCKS + (which << 2);
+  const had = <usize>load<u32>(blockAt);
   if (had != 0 && size <= sizeOf(had) && (size > KEPT_ROOM || sizeOf(had) <= KEPT_ROOM)) return had;
   if (had != 0) free(had);
   const fresh = alloc(max(size, 64));
-  store<u32>(place, <u32>fresh);
+  store<u32>(blockAt, <u32>fresh);
   return fresh;
 }
 

@@ -146,7 +146,7 @@ export function endWriting(): void {
 
 /** Size of a saved `WriteCursor` in bytes. */
 export const CURSOR_BYTES: u32 = 40;
-const PLACE: usize = 12;
+const POSITION: usize = 12;
 
 /**
  * The saved position in a partially written value. It stays valid if the value or its blocks are moved, but
@@ -160,10 +160,10 @@ export abstract class WriteCursor {
     store<u32>(to, <u32>LongText.job(), 4);
     store<u32>(to, LongText.copied(), 8);
     if (isWriting() && writing != TEXT) {
-      if (writing == TYPE_LIST) NodesOut.suspend(to + PLACE);
-      else if (writing == TYPE_ZSET) ScoredOut.suspend(to + PLACE);
-      else if (writing == TYPE_STREAM) StreamOut.suspend(to + PLACE);
-      else MembersOut.suspend(to + PLACE);
+      if (writing == TYPE_LIST) NodesOut.suspend(to + POSITION);
+      else if (writing == TYPE_ZSET) ScoredOut.suspend(to + POSITION);
+      else if (writing == TYPE_STREAM) StreamOut.suspend(to + POSITION);
+      else MembersOut.suspend(to + POSITION);
     }
     LongText.suspend();
     endWriting();
@@ -182,9 +182,9 @@ export abstract class WriteCursor {
     text = value;
     textLength = Entry.valueLength(entry);
     if (writing == TEXT) return;
-    if (writing == TYPE_LIST) NodesOut.resume(from + PLACE, value);
-    else if (writing == TYPE_ZSET) ScoredOut.resume(from + PLACE, value);
-    else if (writing == TYPE_STREAM) StreamOut.resume(from + PLACE, value);
-    else MembersOut.resume(from + PLACE, value, writing == TYPE_HASH);
+    if (writing == TYPE_LIST) NodesOut.resume(from + POSITION, value);
+    else if (writing == TYPE_ZSET) ScoredOut.resume(from + POSITION, value);
+    else if (writing == TYPE_STREAM) StreamOut.resume(from + POSITION, value);
+    else MembersOut.resume(from + POSITION, value, writing == TYPE_HASH);
   }
 }

@@ -32,7 +32,7 @@ export function intersect(to: u32, limit: u32): bool {
   foundMembers = 0;
   const least = Sets.smallest();
   if (least == 0) return true;
-  for (let place = SetWalk.first(least); place != 0; place = SetWalk.next(least, place)) {
+  for (let position = SetWalk.first(least); position != 0; position = SetWalk.next(least, position)) {
     if (!isInAll(least)) continue;
     if (!pass(to)) return false;
     if (foundMembers == limit) break;
@@ -58,7 +58,7 @@ export function unite(): bool {
 
 function addAll(set: usize): bool {
   if (set == 0) return true;
-  for (let place = SetWalk.first(set); place != 0; place = SetWalk.next(set, place)) {
+  for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position)) {
     if (!SetBuild.add()) return false;
   }
   return true;
@@ -74,7 +74,7 @@ export function subtractEach(to: u32): bool {
   foundMembers = 0;
   const first = Sets.at(0);
   if (first == 0) return true;
-  for (let place = SetWalk.first(first); place != 0; place = SetWalk.next(first, place)) {
+  for (let position = SetWalk.first(first); position != 0; position = SetWalk.next(first, position)) {
     if (!isInOthers() && !pass(to)) return false;
   }
   return true;
@@ -98,7 +98,8 @@ export function subtractAll(): bool {
   for (let i: u32 = 1; i < Sets.count() && SetBuild.count() != 0; i++) {
     const set = Sets.at(i);
     if (set == 0) continue;
-    for (let place = SetWalk.first(set); place != 0; place = SetWalk.next(set, place)) SetBuild.remove();
+    for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position))
+      SetBuild.remove();
   }
   return true;
 }

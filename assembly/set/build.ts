@@ -51,8 +51,8 @@ export abstract class SetBuild {
   }
   /** Writes all members to the reply. Returns false if out of memory. */
   static reply(): bool {
-    for (let place = Walk.first(RECORD); place != 0; place = Walk.next(RECORD, place)) {
-      Member.fromItem(Walk.item(place));
+    for (let position = Walk.first(RECORD); position != 0; position = Walk.next(RECORD, position)) {
+      Member.fromItem(Walk.item(position));
       if (!replyMember()) return false;
     }
     return true;
@@ -113,8 +113,8 @@ function finishIntset(key: usize, keyLength: u32, expireAtMs: f64): usize {
   if (entry != 0) {
     const set = Entry.value(entry);
     Intset.init(set);
-    for (let place = Walk.first(RECORD); place != 0; place = Walk.next(RECORD, place)) {
-      assert(parse(Item.key(Walk.item(place)), Item.keyLength(Walk.item(place))));
+    for (let position = Walk.first(RECORD); position != 0; position = Walk.next(RECORD, position)) {
+      assert(parse(Item.key(Walk.item(position)), Item.keyLength(Walk.item(position))));
       assert(!findInteger(set, parsed));
       insertInteger(set, integerIndex, parsed);
     }

@@ -24,8 +24,8 @@ export function memberOfToken(set: usize, token: u32): void {
 }
 
 /** Returns the token of the member at a `SetWalk` position. */
-export function tokenAt(set: usize, place: u64): u32 {
-  return SetValue.isTable(set) ? load<u32>(<u32>place) : <u32>place;
+export function tokenAt(set: usize, position: u64): u32 {
+  return SetValue.isTable(set) ? load<u32>(<u32>position) : <u32>position;
 }
 
 /**

@@ -175,8 +175,8 @@ function copySample(set: usize): usize {
 function emitUnsampled(set: usize, size: u32): bool {
   replySet(size);
   if (!beginRecord(size)) return false;
-  for (let place = SetWalk.first(set); place != 0; place = SetWalk.next(set, place)) {
-    if (!Sample.has(tokenAt(set, place)) && !emitPopped()) return false;
+  for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position)) {
+    if (!Sample.has(tokenAt(set, position)) && !emitPopped()) return false;
   }
   return true;
 }

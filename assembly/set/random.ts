@@ -84,8 +84,8 @@ function replySample(set: usize): bool {
 }
 
 function replyOthers(set: usize): bool {
-  for (let place = SetWalk.first(set); place != 0; place = SetWalk.next(set, place)) {
-    if (!Sample.has(tokenAt(set, place)) && !replyMember()) return false;
+  for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position)) {
+    if (!Sample.has(tokenAt(set, position)) && !replyMember()) return false;
   }
   return true;
 }

@@ -12,7 +12,7 @@ export function sscan(): i32 {
   const set = Scan.entry();
   if (refused < 0 || set == 0) return refused;
   if (SetValue.isTable(set)) return scanTable(Entry.value(set));
-  for (let place = SetWalk.first(set); place != 0; place = SetWalk.next(set, place)) {
+  for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position)) {
     if (!Scan.fits(Member.ptr(), Member.length())) continue;
     if (!Scan.show(Member.ptr(), Member.length())) return Scan.fail();
   }

@@ -5,7 +5,7 @@
 // address.
 import { ENCODING_RECORD, ENCODING_INTSET, TYPE_SET } from "../abi";
 import { Entry } from "../table/entry";
-import { Place, free } from "../heap/heap";
+import { NewAddress, free } from "../heap/heap";
 import {
   INTSET_HEAD,
   Intset,
@@ -94,7 +94,7 @@ export function addMember(entry: usize): i32 {
  * Converts an intset to a hashtable, preserving the current member. Returns the entry's new address, or 0 if
  * out of memory.
  */
-function toTable(entry: usize): Place {
+function toTable(entry: usize): NewAddress {
   const isInteger = Member.isInteger();
   const integer = Member.integer();
   const text: usize = isInteger ? 0 : Member.ptr();
@@ -132,7 +132,7 @@ export function takeMember(entry: usize): bool {
 }
 
 /** Removes the integer at `index` from an intset. Returns the entry, which may have moved. */
-export function removeIntegerAt(entry: usize, index: u32): Place {
+export function removeIntegerAt(entry: usize, index: u32): NewAddress {
   const set = Entry.value(entry);
   removeInteger(set, index);
   return resizeValue(entry, Intset.bytes(Intset.count(set), Intset.width(set)));

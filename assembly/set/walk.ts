@@ -14,18 +14,18 @@ import { SetValue } from "./value";
 export abstract class SetWalk {
   /** Moves to the first member. Returns its position, or 0 if the set is empty. */
   @inline static first(entry: usize): u64 {
-    return SetValue.isTable(entry) ? atPlace(Walk.first(Entry.value(entry))) : atIndex(entry, 0);
+    return SetValue.isTable(entry) ? atPosition(Walk.first(Entry.value(entry))) : atIndex(entry, 0);
   }
   /** Moves to the next member. Returns its position, or 0 at the end. */
-  @inline static next(entry: usize, place: u64): u64 {
-    if (SetValue.isTable(entry)) return atPlace(Walk.next(Entry.value(entry), place));
-    return atIndex(entry, <u32>place);
+  @inline static next(entry: usize, position: u64): u64 {
+    if (SetValue.isTable(entry)) return atPosition(Walk.next(Entry.value(entry), position));
+    return atIndex(entry, <u32>position);
   }
 }
 
-function atPlace(place: u64): u64 {
-  if (place != 0) Member.fromItem(Walk.item(place));
-  return place;
+function atPosition(position: u64): u64 {
+  if (position != 0) Member.fromItem(Walk.item(position));
+  return position;
 }
 
 function atIndex(entry: usize, index: u32): u64 {
@@ -37,7 +37,7 @@ function atIndex(entry: usize, index: u32): u64 {
 
 /** Writes all members of a set to the reply. Returns false if out of memory. */
 export function replyMembers(set: usize): bool {
-  for (let place = SetWalk.first(set); place != 0; place = SetWalk.next(set, place)) {
+  for (let position = SetWalk.first(set); position != 0; position = SetWalk.next(set, position)) {
     if (!replyMember()) return false;
   }
   return true;

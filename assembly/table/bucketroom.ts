@@ -60,17 +60,17 @@ function makeSegments(record: usize, root: usize): bool {
 function addSegment(record: usize, directory: usize, index: u32): bool {
   const segment = alloc(SEGMENT << 6);
   if (segment == 0) return false;
-  let place = directory;
+  let newDirectory = directory;
   const capacity = sizeOf(directory);
   if (capacity < (index + 1) << 2) {
-    place = resize(directory, index << 2, capacity << 1);
-    if (place == 0) {
+    newDirectory = resize(directory, index << 2, capacity << 1);
+    if (newDirectory == 0) {
       free(segment);
       return false;
     }
-    TableRecord.setRoot(record, place | SEGMENTED);
+    TableRecord.setRoot(record, newDirectory | SEGMENTED);
   }
-  store<u32>(place + (index << 2), <u32>segment);
+  store<u32>(newDirectory + (index << 2), <u32>segment);
   return true;
 }
 

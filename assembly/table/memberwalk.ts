@@ -11,28 +11,28 @@ import { sizeOf } from "../heap/heap";
 import { TableRecord } from "./record";
 
 export abstract class Walk {
-  @inline static item(place: u64): usize {
-    return Cell.element(<u32>place);
+  @inline static item(position: u64): usize {
+    return Cell.element(<u32>position);
   }
   /** Returns the first position, or 0 if the table is empty. */
   @inline static first(record: usize): u64 {
     return bucketFrom(record, 0);
   }
   /** Returns the next position, or 0 after the last item. */
-  @inline static next(record: usize, place: u64): u64 {
-    const cell = <usize>(<u32>place) + 4;
+  @inline static next(record: usize, position: u64): u64 {
+    const cell = <usize>(<u32>position) + 4;
     const index = Cell.index(cell);
     // A bucket line has no gaps, so the first empty tag marks its end.
-    if (index < BUCKET_ENTRIES && load<u8>(Cell.line(cell) + index, TAGS) != 0) return place + 4;
-    return nextLine(record, place);
+    if (index < BUCKET_ENTRIES && load<u8>(Cell.line(cell) + index, TAGS) != 0) return position + 4;
+    return nextLine(record, position);
   }
 }
 
-function nextLine(record: usize, place: u64): u64 {
-  const line = Bucket.next(Cell.line(<u32>place));
-  if (line == 0) return bucketFrom(record, <u32>(place >> 32) + 1);
+function nextLine(record: usize, position: u64): u64 {
+  const line = Bucket.next(Cell.line(<u32>position));
+  if (line == 0) return bucketFrom(record, <u32>(position >> 32) + 1);
   touch(line);
-  return (place & 0xffffffff00000000) | line;
+  return (position & 0xffffffff00000000) | line;
 }
 
 /** Returns the first position in bucket `index` or a later bucket, or 0 if there is none. */

@@ -12,14 +12,14 @@ import {
   TYPE_ZSET,
 } from "../abi";
 import { Entry } from "../table/entry";
-import { Place, free, roundUp } from "../heap/heap";
+import { NewAddress, free, roundUp } from "../heap/heap";
 import { Item, createItem, itemSize } from "../table/item";
 import { LISTPACK_EMPTY, Listpack, emptyListpack, seekElement } from "../formats/listpack";
 import { elementLength, elementPtr, readText } from "../formats/listpackelement";
 import { findMember, initMembers, insertMember, releaseMembers, removeMember } from "../table/members";
 import { initTree, insertCell, moveCell, releaseTree, removeCell, removeRank } from "../tree/tree";
 import { createValue, replaceValue, resizeValue } from "../keyspace/value";
-import { ZSET_RECORD, Zset, foundPlace, foundScore } from "./zset";
+import { ZSET_RECORD, Zset, foundPosition, foundScore } from "./zset";
 import { Pack, insertPair, packedScore, pairBytes, pairSize, removePairs } from "./pack";
 
 /** Size of a score, which is the payload of a hashtable item. */
@@ -90,7 +90,7 @@ export function createZset(
  * Adds a member. Must directly follow a failed `findScore` for it. Returns 0 if out of memory; the existing
  * members are then intact.
  */
-export function addMember(entry: usize, member: usize, length: u32, score: f64): Place {
+export function addMember(entry: usize, member: usize, length: u32, score: f64): NewAddress {
   if (Entry.encoding(entry) != ENCODING_LISTPACK) {
     return addToRecord(Entry.value(entry), member, length, score) ? entry : 0;
   }
@@ -111,14 +111,15 @@ export function addMember(entry: usize, member: usize, length: u32, score: f64):
  * Changes the score of the member that `findScore` has just found. Returns 0 if out of memory; nothing is
  * changed then.
  */
-export function changeScore(entry: usize, member: usize, length: u32, score: f64): Place {
+export function changeScore(entry: usize, member: usize, length: u32, score: f64): NewAddress {
   if (Entry.encoding(entry) != ENCODING_LISTPACK) {
-    if (!moveCell(Zset.tree(Entry.value(entry)), foundScore, score, foundPlace)) return 0;
-    Item.setScore(foundPlace, score);
+    if (!moveCell(Zset.tree(Entry.value(entry)), foundScore, score, foundPosition)) return 0;
+    Item.setScore(foundPosition, score);
     return entry;
   }
-  const offset = foundPlace - Entry.value(entry);
-  const bytes = Listpack.bytes(Entry.value(entry)) - pairBytes(foundPlace) + pairSize(member, length, score);
+  const offset = foundPosition - Entry.value(entry);
+  const bytes =
+    Listpack.bytes(Entry.value(entry)) - pairBytes(foundPosition) + pairSize(member, length, score);
   const had = Entry.valueLength(entry);
   const roomy = bytes > had ? resizeValue(entry, bytes) : entry;
   if (roomy == 0) return 0;
@@ -129,10 +130,10 @@ export function changeScore(entry: usize, member: usize, length: u32, score: f64
 }
 
 /** Removes the member that `findScore` has just found. */
-export function removeFoundMember(entry: usize): Place {
+export function removeFoundMember(entry: usize): NewAddress {
   const value = Entry.value(entry);
   if (Entry.encoding(entry) == ENCODING_LISTPACK) {
-    removePairs(value, foundPlace, 1);
+    removePairs(value, foundPosition, 1);
     return resizeValue(entry, Listpack.bytes(value));
   }
   const item = removeMember(value);
@@ -142,7 +143,7 @@ export function removeFoundMember(entry: usize): Place {
 }
 
 /** Removes `count` members, starting at `rank`. */
-export function removeRanks(entry: usize, rank: u32, count: u32): Place {
+export function removeRanks(entry: usize, rank: u32, count: u32): NewAddress {
   const value = Entry.value(entry);
   if (Entry.encoding(entry) == ENCODING_LISTPACK) {
     removePairs(value, seekElement(value, rank << 1, Pack.count(value) << 1), count);
@@ -186,7 +187,7 @@ export function releaseRecord(record: usize): void {
 }
 
 /** Converts a listpack to a hashtable plus a tree. Returns 0 if out of memory; nothing is changed then. */
-export function unpack(entry: usize): Place {
+export function unpack(entry: usize): NewAddress {
   if (recordFrom(Entry.value(entry)) == 0) return 0;
   const unpacked = replaceValue(entry, ENCODING_RECORD, ZSET_RECORD);
   if (unpacked == 0) releaseRecord(FRESH);

@@ -80,7 +80,7 @@ function isInteger(score: f64): bool {
 
 /** Inserts a pair in sort order. The block must have enough space, and the member must not be present. */
 export function insertPair(lp: usize, member: usize, length: u32, score: f64): void {
-  const at = placeFor(lp, member, length, score);
+  const at = insertionPoint(lp, member, length, score);
   replaceBytes(lp, at, 0, pairSize(member, length, score), 2);
   writePair(at, member, length, score);
 }
@@ -103,7 +103,7 @@ export function removePairs(lp: usize, at: usize, count: u32): void {
  * Returns the address of the first pair that sorts after the given member and score, or the end of the
  * listpack.
  */
-function placeFor(lp: usize, member: usize, length: u32, score: f64): usize {
+function insertionPoint(lp: usize, member: usize, length: u32, score: f64): usize {
   const end = Listpack.end(lp);
   let at = Listpack.first(lp);
   for (; at < end; at = Pack.next(at)) {

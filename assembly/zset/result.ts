@@ -87,8 +87,8 @@ export function dropSought(): void {
 
 /** Inserts all members into the tree, which sorts them. Returns false if out of memory. */
 export function sortResult(): bool {
-  for (let place = Walk.first(RECORD); place != 0; place = Walk.next(RECORD, place)) {
-    const item = Walk.item(place);
+  for (let position = Walk.first(RECORD); position != 0; position = Walk.next(RECORD, position)) {
+    const item = Walk.item(position);
     longest = max(longest, Item.keyLength(item));
     if (!insertCell(Zset.tree(RECORD), Item.score(item), item)) return false;
   }

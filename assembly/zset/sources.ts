@@ -27,7 +27,7 @@ let count: u32 = 0;
  * sorted set.
  */
 let walked: usize = 0;
-let setPlace: u64 = 0;
+let setPosition: u64 = 0;
 let cellsLeft: u32 = 0;
 
 /** The score of the current member in the input being iterated. */
@@ -132,8 +132,8 @@ export function walkSource(index: u32): bool {
   if (walked == 0) return false;
   walkedScore = 1;
   if (Entry.type(walked) == TYPE_SET) {
-    setPlace = SetWalk.first(walked);
-    return setPlace != 0;
+    setPosition = SetWalk.first(walked);
+    return setPosition != 0;
   }
   Zset.open(walked);
   cellsLeft = Zset.count();
@@ -145,8 +145,8 @@ export function walkSource(index: u32): bool {
 /** Advances to the next member. Returns false at the end. */
 export function walkOn(): bool {
   if (Entry.type(walked) == TYPE_SET) {
-    setPlace = SetWalk.next(walked, setPlace);
-    return setPlace != 0;
+    setPosition = SetWalk.next(walked, setPosition);
+    return setPosition != 0;
   }
   if (--cellsLeft == 0) return false;
   nextCell();

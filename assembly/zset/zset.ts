@@ -33,10 +33,10 @@ export let cellScore: f64 = 0;
 /** The score that `findScore` found last. */
 export let foundScore: f64 = 0;
 /** The position that `findScore` found last: the address of the listpack element or of the hashtable item. */
-export let foundPlace: usize = 0;
+export let foundPosition: usize = 0;
 
 /** The cursor: an address in the listpack, or a tree leaf and an index in it. */
-let place: usize = 0;
+let position: usize = 0;
 let index: u32 = 0;
 
 export abstract class Zset {
@@ -66,20 +66,20 @@ export abstract class Zset {
 /** Looks up a member. If it exists, sets `foundScore` and `foundPosition` and returns true. */
 export function findScore(member: usize, length: u32): bool {
   if (isPacked) {
-    foundPlace = findPacked(value, member, length);
-    if (foundPlace != 0) foundScore = packedScore(foundPlace);
+    foundPosition = findPacked(value, member, length);
+    if (foundPosition != 0) foundScore = packedScore(foundPosition);
   } else {
-    foundPlace = findMember(value, member, length);
-    if (foundPlace != 0) foundScore = Item.score(foundPlace);
+    foundPosition = findMember(value, member, length);
+    if (foundPosition != 0) foundScore = Item.score(foundPosition);
   }
-  return foundPlace != 0;
+  return foundPosition != 0;
 }
 
 /** Returns the rank of the member that `findScore` has just found. */
 export function rankOfFound(member: usize, length: u32): u32 {
   if (!isPacked) return searchMember(Zset.tree(value), foundScore, member, length, false);
   let rank: u32 = 0;
-  for (let at = Listpack.first(value); at != foundPlace; at = Pack.next(at)) rank++;
+  for (let at = Listpack.first(value); at != foundPosition; at = Pack.next(at)) rank++;
   return rank;
 }
 
@@ -113,10 +113,10 @@ export function rankOfLex(member: usize, length: u32, isPast: bool): u32 {
 /** Moves the cursor to `rank`, which must be less than the number of members. */
 export function seekCell(rank: u32): void {
   if (isPacked) {
-    place = seekElement(value, rank << 1, Pack.count(value) << 1);
+    position = seekElement(value, rank << 1, Pack.count(value) << 1);
   } else {
     seekRank(Zset.tree(value), rank);
-    place = foundLeaf;
+    position = foundLeaf;
     index = foundCell;
   }
 }
@@ -127,13 +127,13 @@ export function seekCell(rank: u32): void {
  */
 export function readCell(): void {
   if (isPacked) {
-    cellScore = packedScore(place);
-    readText(place);
+    cellScore = packedScore(position);
+    readText(position);
     cellMember = elementPtr;
     cellLength = elementLength;
   } else {
-    const item = Leaf.item(place, index);
-    cellScore = Leaf.score(place, index);
+    const item = Leaf.item(position, index);
+    cellScore = Leaf.score(position, index);
     cellMember = Item.key(item);
     cellLength = Item.keyLength(item);
   }
@@ -142,9 +142,9 @@ export function readCell(): void {
 /** Moves the cursor to the next member, which must exist. */
 export function nextCell(): void {
   if (isPacked) {
-    place = Pack.next(place);
-  } else if (++index == Leaf.count(place)) {
-    place = Leaf.next(place);
+    position = Pack.next(position);
+  } else if (++index == Leaf.count(position)) {
+    position = Leaf.next(position);
     index = 0;
   }
 }
@@ -152,11 +152,11 @@ export function nextCell(): void {
 /** Moves the cursor to the previous member, which must exist. */
 export function previousCell(): void {
   if (isPacked) {
-    place = Pack.previous(place);
+    position = Pack.previous(position);
   } else if (index != 0) {
     index--;
   } else {
-    place = Leaf.previous(place);
-    index = Leaf.count(place) - 1;
+    position = Leaf.previous(position);
+    index = Leaf.count(position) - 1;
   }
 }

@@ -59,14 +59,14 @@ const SUCCESSOR = "successor-";
 export function describeNode(state: ClusterState, node: ClusterNode): string {
   const isMyself = node === state.myself;
   const hostname = isMyself ? state.options.hostname : node.hostname;
-  const place = `${node.ip}:${node.port}@${node.busPort}${hostname === "" ? "" : `,${hostname}`}`;
+  const address = `${node.ip}:${node.port}@${node.busPort}${hostname === "" ? "" : `,${hostname}`}`;
   const flags = flagsText(node.flags);
   const master = isReplica(node) ? state.masterOf(node) : undefined;
   const masterId = (isReplica(node) ? node.masterId : null) ?? "-";
   const pingSentAtMs = isMyself ? 0 : node.pingSentAtMs;
   const { configEpoch } = master ?? node;
   const link = isMyself || node.linkUp ? "connected" : "disconnected";
-  const about = `${node.id} ${place} ${flags} ${masterId} ${pingSentAtMs} ${node.pongReceivedAtMs} ${configEpoch} ${link}`;
+  const about = `${node.id} ${address} ${flags} ${masterId} ${pingSentAtMs} ${node.pongReceivedAtMs} ${configEpoch} ${link}`;
   return about + slotsText(node) + (isMyself ? openSlots(state) : "");
 }
 
@@ -289,7 +289,7 @@ function checkWhole(nodes: readonly SavedNode[], text: string): void {
 }
 
 function parseNode(line: number, fields: readonly string[]): SavedNode {
-  const [id, place, flags, master, pingSent, pongReceived, epoch] = fields;
+  const [id, address, flags, master, pingSent, pongReceived, epoch] = fields;
   if (fields.length < 8) throw new NodesConfError(line, `${fields.length} fields, at least 8 expected`);
   const migrating = new Map<number, NodeId>();
   const importing = new Map<number, NodeId>();
@@ -305,7 +305,7 @@ function parseNode(line: number, fields: readonly string[]): SavedNode {
   }
   return {
     id: readId(line, id),
-    ...readPlace(line, place),
+    ...readAddress(line, address),
     flags: readFlags(line, flags),
     masterId: master === "-" ? null : readId(line, master),
     pingSentAtMs: readNumber(line, pingSent, "ping time"),
@@ -330,7 +330,7 @@ function readNumber(line: number, text: string | undefined, what: string): numbe
 }
 
 /** Parses `ip:port[@busPort][,hostname[,name=value …]]`. The ip may be empty or contain colons. */
-function readPlace(
+function readAddress(
   line: number,
   text: string | undefined,
 ): Pick<SavedNode, "ip" | "port" | "busPort" | "hostname"> {

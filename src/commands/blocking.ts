@@ -116,10 +116,10 @@ export interface Pop {
 export function manyPopper(
   type: TypeCode,
   [name, command]: readonly [name: string, command: EngineCommand],
-  places: readonly string[],
+  directions: readonly string[],
 ): Handler {
   return (ctx, args, reply) => {
-    const whereAt = placeAt(args, places);
+    const whereAt = findWhereArgument(args, directions);
     const timeoutMs = secondsAt(args, 1);
     const keys = wordsOf(args, 3, whereAt);
     const how = wordsOf(args, whereAt, args.count);
@@ -132,11 +132,11 @@ export function manyPopper(
  * Validates the arguments after the timeout. Returns the index of the `where` argument (LEFT, RIGHT, MIN or
  * MAX).
  */
-function placeAt(args: Args, places: readonly string[]): number {
+function findWhereArgument(args: Args, directions: readonly string[]): number {
   const keyCount = args.integer(2);
   if (keyCount === undefined || keyCount < 1n) throw NUMKEYS_NOT_POSITIVE;
   const at = 3 + Number(keyCount);
-  if (at >= args.count || !places.some((place) => args.is(at, place))) throw SYNTAX;
+  if (at >= args.count || !directions.some((place) => args.is(at, place))) throw SYNTAX;
   if (at + 1 === args.count) return at;
   if (!args.is(at + 1, "COUNT") || at + 2 >= args.count) throw SYNTAX;
   const count = args.integer(at + 2);

@@ -6,7 +6,7 @@ import { commandFamily } from "./command/rows.ts";
 import { connectionFamily } from "./connection/rows.ts";
 import type { Family } from "./family.ts";
 import { databases, dumpFamily, generic, migrateFamily, migrationFamily } from "./generic/rows.ts";
-import { places } from "./geo/rows.ts";
+import { geospatial } from "./geo/rows.ts";
 import { hashes } from "./hash/rows.ts";
 import { hyperLogLogs } from "./hyperloglog/rows.ts";
 import { blockingLists, lists } from "./list/rows.ts";
@@ -30,7 +30,7 @@ export const families: readonly Family[] = [
   hashes,
   lists,
   sortedSets,
-  places,
+  geospatial,
   sets,
   streams,
   generic,

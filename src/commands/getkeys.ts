@@ -46,12 +46,12 @@ export class WordsFrom implements Words {
 }
 
 /** Adds the keys of a request to `found`. Returns false if the request is malformed. */
-export type KeyFinder = (words: Words, found: KeyPlaces) => boolean;
+export type KeyFinder = (words: Words, found: KeyPositions) => boolean;
 
 /** The argument indexes and flags of a request's keys. An instance is reused across requests. */
-export class KeyPlaces {
+export class KeyPositions {
   count = 0;
-  #places = new Uint32Array(64);
+  #positions = new Uint32Array(64);
   readonly #flags: (readonly KeyFlag[])[] = [];
 
   clear(): void {
@@ -59,13 +59,13 @@ export class KeyPlaces {
   }
 
   /** Returns the argument index of the nth key. */
-  place(n: number): number {
-    return this.#places[n]!;
+  position(n: number): number {
+    return this.#positions[n]!;
   }
 
   /** The lowest argument index of any key. A finder may add that key last. */
   get earliest(): number {
-    return Math.min(this.#places[0]!, this.#places[this.count - 1]!);
+    return Math.min(this.#positions[0]!, this.#positions[this.count - 1]!);
   }
 
   /** Returns the access flags of the nth key. */
@@ -73,14 +73,14 @@ export class KeyPlaces {
     return this.#flags[n] ?? [];
   }
 
-  add(place: number, flags: readonly KeyFlag[]): void {
-    if (this.count === this.#places.length) {
+  add(position: number, flags: readonly KeyFlag[]): void {
+    if (this.count === this.#positions.length) {
       const larger = new Uint32Array(this.count * 2);
-      larger.set(this.#places);
-      this.#places = larger;
+      larger.set(this.#positions);
+      this.#positions = larger;
     }
     this.#flags[this.count] = flags;
-    this.#places[this.count++] = place;
+    this.#positions[this.count++] = position;
   }
 }
 
@@ -94,7 +94,7 @@ export class KeyPlaces {
  * request.
  * @returns false if the request is malformed, in which case `found` is empty
  */
-export function findKeys(table: CommandTable, id: number, words: Words, found: KeyPlaces): boolean {
+export function findKeys(table: CommandTable, id: number, words: Words, found: KeyPositions): boolean {
   found.clear();
   const { keys = [] } = table.rows[id]!.command;
   const finder = table.finders[id];
@@ -106,7 +106,7 @@ export function findKeys(table: CommandTable, id: number, words: Words, found: K
 }
 
 /** Like `findKeys`, but tries the key specs first, as COMMAND GETKEYS does. */
-export function findKeysBySpecs(table: CommandTable, id: number, words: Words, found: KeyPlaces): boolean {
+export function findKeysBySpecs(table: CommandTable, id: number, words: Words, found: KeyPositions): boolean {
   found.clear();
   const { keys = [] } = table.rows[id]!.command;
   const isComplete = !keys.some(({ flags }) => flags.includes("variable_flags"));
@@ -123,7 +123,7 @@ function addPlain(
   id: number,
   keys: readonly KeySpec[],
   count: number,
-  found: KeyPlaces,
+  found: KeyPositions,
 ): boolean {
   if (keys.length === 0) return true;
   const first = table.firstKey[id]!;
@@ -137,7 +137,7 @@ function addPlain(
   return true;
 }
 
-function followSpecs(specs: readonly KeySpec[], words: Words, found: KeyPlaces): boolean {
+function followSpecs(specs: readonly KeySpec[], words: Words, found: KeyPositions): boolean {
   for (const spec of specs) {
     const first = beginOf(spec, words);
     if (first === undefined) return false;
@@ -162,7 +162,7 @@ function beginOf({ begin }: KeySpec, words: Words): number | undefined {
   return 0;
 }
 
-function addFound({ find, flags }: KeySpec, begin: number, words: Words, found: KeyPlaces): boolean {
+function addFound({ find, flags }: KeySpec, begin: number, words: Words, found: KeyPositions): boolean {
   if (find === "unknown") return false;
   let first = begin;
   let last: number;

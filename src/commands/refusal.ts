@@ -5,7 +5,7 @@ import {
   REFUSED_ARITY,
   REFUSED_FORM,
   REFUSED_GEO_CENTRE,
-  REFUSED_GEO_PLACE_AT,
+  REFUSED_GEO_COORDINATES_AT,
   REFUSED_GEO_SHAPE,
   REFUSED_NO_INPUT_KEYS,
 } from "../../assembly/abi.ts";
@@ -69,8 +69,8 @@ export function engineRefusal(
   if (code === REFUSED_NO_INPUT_KEYS) return noInputKeys(table.rows[id]!.fullName);
   if (code === REFUSED_GEO_CENTRE) return noCentre(quoted(args.bytes(0), QUOTED_LIMIT));
   if (code === REFUSED_GEO_SHAPE) return noShape(quoted(args.bytes(0), QUOTED_LIMIT));
-  if (code > REFUSED_GEO_PLACE_AT) return refusalNaming(code, memory, args) ?? refusal(code);
-  const at = REFUSED_GEO_PLACE_AT - code;
+  if (code > REFUSED_GEO_COORDINATES_AT) return refusalNaming(code, memory, args) ?? refusal(code);
+  const at = REFUSED_GEO_COORDINATES_AT - code;
   return beyondMap(sixDecimals(args.bytes(at)), sixDecimals(args.bytes(at + 1)));
 }
 

@@ -1,7 +1,7 @@
 // Creates handles, the objects that the library returns. A handle is a plain object whose methods are
 // closures, so a method can be detached (`afterAll(cluster.stop)`). Spreading, serializing or printing a
 // handle shows its public state and no internals.
-import { DiskError, placeAndReasonOf } from "../io/disk.ts";
+import { DiskError, pathAndReasonOf } from "../io/disk.ts";
 import { fromUnicode } from "../resp/byte-text.ts";
 import { ReplyError } from "../resp/errors.ts";
 import type { RequestFault } from "../server/client/faults.ts";
@@ -86,7 +86,7 @@ export function nodeMethods(node: EmbeddedNode): Omit<BreakableNode, keyof Addre
  * operations that start nodes.
  */
 export function rethrowWithPath(error: unknown): never {
-  throw error instanceof DiskError ? new StartError(`cannot use ${placeAndReasonOf(error)}`) : error;
+  throw error instanceof DiskError ? new StartError(`cannot use ${pathAndReasonOf(error)}`) : error;
 }
 
 function readKeepData(value: unknown): boolean {

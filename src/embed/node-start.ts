@@ -3,7 +3,7 @@ import {
   absolute,
   makeDirectory,
   makeTemporaryDirectory,
-  placeAndReasonOf,
+  pathAndReasonOf,
   readByteText,
   removeDirectory,
 } from "../io/disk.ts";
@@ -145,7 +145,7 @@ export function makeWorkDirectory(): string {
     return absolute(makeTemporaryDirectory("slotmesh-"));
   } catch (error) {
     throw new StartError(
-      `cannot create a temporary directory in ${placeAndReasonOf(error)} (check TMPDIR, or TEMP on Windows)`,
+      `cannot create a temporary directory in ${pathAndReasonOf(error)} (check TMPDIR, or TEMP on Windows)`,
     );
   }
 }

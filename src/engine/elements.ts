@@ -12,7 +12,7 @@ export function elementSize(length: number): number {
 
 export class Elements {
   /** Address of each element's length field. */
-  readonly #places: Uint32Array;
+  readonly #addresses: Uint32Array;
 
   /** @param ptr address of the block */
   constructor(
@@ -20,21 +20,21 @@ export class Elements {
     ptr: number,
     readonly count: number,
   ) {
-    this.#places = new Uint32Array(count);
+    this.#addresses = new Uint32Array(count);
     for (let i = 0, at = ptr; i < count; i++) {
-      this.#places[i] = at;
+      this.#addresses[i] = at;
       at += elementSize(memory.getU32(at));
     }
   }
 
   at(index: number): Slice {
-    const place = this.#places[index]!;
-    return { ptr: place + 4, length: this.memory.getU32(place) };
+    const address = this.#addresses[index]!;
+    return { ptr: address + 4, length: this.memory.getU32(address) };
   }
 
   /** Returns an element as a view that is valid until the next engine call. */
   view(index: number): Uint8Array {
-    const place = this.#places[index]!;
-    return this.memory.bytes.subarray(place + 4, place + 4 + this.memory.getU32(place));
+    const address = this.#addresses[index]!;
+    return this.memory.bytes.subarray(address + 4, address + 4 + this.memory.getU32(address));
   }
 }

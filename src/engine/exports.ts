@@ -58,7 +58,7 @@ export function bindCommand(wasm: Exports, command: EngineCommand): EngineRun {
  * Stores the commands at consecutive indexes of the instance's function table.
  * @returns the first index, for `wasm.runCommand(first + index)`
  */
-export function placeCommands(wasm: Exports, commands: readonly (EngineCommand | undefined)[]): number {
+export function registerCommands(wasm: Exports, commands: readonly (EngineCommand | undefined)[]): number {
   const first = wasm.table.grow(commands.length);
   for (const [i, command] of commands.entries())
     if (command !== undefined) wasm.table.set(first + i, bindCommand(wasm, command));

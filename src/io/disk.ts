@@ -56,7 +56,7 @@ export class DiskError extends Error {
  * Formats an error, prefixed with the path if it is a DiskError. For messages that do not mention the path
  * otherwise.
  */
-export const placeAndReasonOf = (error: unknown): string =>
+export const pathAndReasonOf = (error: unknown): string =>
   error instanceof DiskError ? `${error.path}: ${error.reason}` : reasonOf(error);
 
 /** Runs a file system operation and converts any exception to a DiskError. */

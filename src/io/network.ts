@@ -20,13 +20,13 @@ export interface NetworkNode {
 }
 
 /** A member of a partition group. `clients` stands for every peer that is not a node of this network. */
-export type Place = NetworkNode | "clients";
+export type Endpoint = NetworkNode | "clients";
 
 /** Simulated TCP retransmission timeout. It doubles with each consecutive loss. */
 const RETRY_MS = 200;
 
 export class Network {
-  #groups: ReadonlyMap<Place, number> = new Map<Place, number>();
+  #groups: ReadonlyMap<Endpoint, number> = new Map<Endpoint, number>();
   /** Delays in milliseconds, by sender and then by receiver. */
   readonly #delays = new Map<NetworkNode, Map<NetworkNode, number>>();
   #lossRate = 0;
@@ -42,7 +42,7 @@ export class Network {
   }
 
   /** Splits the network into groups, replacing any previous partition. */
-  partition(groups: readonly (readonly Place[])[]): void {
+  partition(groups: readonly (readonly Endpoint[])[]): void {
     this.#groups = new Map(groups.flatMap((group, i) => group.map((place) => [place, i] as const)));
     this.#apply();
   }
@@ -152,7 +152,7 @@ export class Network {
    * Returns true if a partition separates the two. Nodes that are in no group form one implicit group.
    * Clients that are in no group can reach every node.
    */
-  isCut(from: Place, to: NetworkNode): boolean {
+  isCut(from: Endpoint, to: NetworkNode): boolean {
     const groups = this.#groups;
     return (from !== "clients" || groups.has(from)) && groups.get(from) !== groups.get(to);
   }

@@ -12,7 +12,7 @@ import {
   directoryOf,
   DiskError,
   makeTemporaryDirectory,
-  placeAndReasonOf,
+  pathAndReasonOf,
   readText,
   removeDirectory,
 } from "../io/disk.ts";
@@ -75,7 +75,7 @@ export async function runCluster(args: readonly string[]): Promise<never> {
     await new Supervisor(plan).run();
   } catch (error) {
     if (!(error instanceof StartError || error instanceof DiskError)) throw error;
-    printError(`slotmesh cluster: ${placeAndReasonOf(error)}\n`);
+    printError(`slotmesh cluster: ${pathAndReasonOf(error)}\n`);
     exit(1);
   }
   return exit(0);
@@ -136,7 +136,7 @@ class Supervisor implements Supervised {
     try {
       return await listenForControl(this.plan.ports[0]!, (words) => this.#faults.carryOut(words));
     } catch (error) {
-      printError(`slotmesh chaos is unavailable for this cluster: ${placeAndReasonOf(error)}\n`);
+      printError(`slotmesh chaos is unavailable for this cluster: ${pathAndReasonOf(error)}\n`);
       return undefined;
     }
   }

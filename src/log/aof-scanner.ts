@@ -25,13 +25,13 @@ const LINE_LIMIT = 1024;
 const LONGEST = 2 ** 32;
 
 /** What the scanner expects next. `end` is the CRLF after an argument. */
-type Place = "request" | "annotation" | "count" | "length" | "argument" | "end";
+type ScanState = "request" | "annotation" | "count" | "length" | "argument" | "end";
 
 export class AofScanner {
   /** Offset of the end of the last complete command or transaction. */
   wholeTo: number;
   #at: number;
-  #place: Place = "request";
+  #state: ScanState = "request";
   /** Bytes read of the current line. */
   #lineLength = 0;
   /** The number parsed so far from the current line; -1 before the first digit. */
@@ -65,16 +65,16 @@ export class AofScanner {
       if (to > taken) this.take(bytes.subarray(taken, to), start + to);
     };
     for (let i = 0; i < bytes.length; i = this.#at - start) {
-      if (this.#place === "argument") {
+      if (this.#state === "argument") {
         this.#argument(bytes, i);
         continue;
       }
       const byte = bytes[i]!;
-      if (this.#place === "request" && byte === HASH) {
+      if (this.#state === "request" && byte === HASH) {
         emit(i);
         taken = i + 1;
         this.#enter("annotation");
-      } else if (this.#place === "annotation") {
+      } else if (this.#state === "annotation") {
         taken = i + 1;
         if (byte === LF) this.#endRequest();
         else if (++this.#lineLength > LINE_LIMIT) throw this.#error("annotation line is too long");
@@ -96,7 +96,7 @@ export class AofScanner {
   }
 
   #structure(byte: number): void {
-    switch (this.#place) {
+    switch (this.#state) {
       case "request":
         if (byte !== ARRAY) throw this.#error("expected '*' at the start of a command");
         return this.#enter("count");
@@ -152,15 +152,15 @@ export class AofScanner {
     return false;
   }
 
-  #enter(place: Place): void {
-    this.#place = place;
+  #enter(state: ScanState): void {
+    this.#state = state;
     this.#lineLength = 0;
     this.#number = -1;
   }
 
   /** Finishes the command or annotation that ends with the current byte. */
   #endRequest(): void {
-    const word = this.#place === "annotation" ? undefined : this.#word?.toUpperCase();
+    const word = this.#state === "annotation" ? undefined : this.#word?.toUpperCase();
     if (word === "MULTI") this.#isInTransaction = true;
     if (word === "EXEC") this.#isInTransaction = false;
     if (!this.#isInTransaction) this.wholeTo = this.#at + 1;

@@ -93,7 +93,9 @@ export class Distribution {
     indexes.sort((a, b) => compareNames(names[a]!, names[b]!));
     if (this.#isRandom) this.#owners = Uint32Array.from(indexes);
     else
-      this.#place(this.spread.distribution === "ketama" ? this.#manyPoints(indexes) : this.#shares(indexes));
+      this.#setPoints(
+        this.spread.distribution === "ketama" ? this.#manyPoints(indexes) : this.#shares(indexes),
+      );
   }
 
   /** Returns the index of the shard for the key in `bytes[from, to)`. */
@@ -152,7 +154,7 @@ export class Distribution {
    * Stores the points and builds the bucket index.
    * @param found the points, sorted by position
    */
-  #place(found: readonly Point[]): void {
+  #setPoints(found: readonly Point[]): void {
     this.#points = Uint32Array.from(found, ({ at }) => at);
     this.#owners = Uint32Array.from(found, ({ owner }) => owner);
     for (let part = 0, next = 0; part < CIRCLE_PARTS; part++) {

@@ -35,7 +35,7 @@ export interface Walked {
   readonly address: string;
 }
 
-interface Place {
+interface OrderedShard {
   readonly index: number;
   readonly name: string;
   readonly nameHash: number;
@@ -43,11 +43,11 @@ interface Place {
 }
 
 export class ShardOrder {
-  readonly #places: readonly Place[];
+  readonly #shards: readonly OrderedShard[];
 
   constructor(shards: readonly Walked[]) {
     const taken = new Set([0]); // cursor 0 would end the iteration
-    this.#places = shards
+    this.#shards = shards
       .map(({ name, address }, index) => {
         const nameHash = hashOf(name, NAME_BITS);
         let mark = (nameHash << ADDRESS_BITS) | hashOf(address, ADDRESS_BITS);
@@ -61,11 +61,11 @@ export class ShardOrder {
   /** Decodes a client's cursor. Returns undefined if all shards have been scanned. */
   stopAt(cursor: bigint): Stop | undefined {
     const mark = Number(BigInt.asUintN(Number(MARK_BITS), cursor));
-    const exact = this.#places.find((place) => place.mark === mark);
+    const exact = this.#shards.find((shard) => shard.mark === mark);
     if (exact !== undefined) return { index: exact.index, own: cursor >> MARK_BITS };
     // The shard was replaced or removed. Rescan all shards with the same name hash, because the cursor could
     // refer to any of them.
-    const next = this.#places.find(({ nameHash }) => nameHash >= mark >>> ADDRESS_BITS);
+    const next = this.#shards.find(({ nameHash }) => nameHash >= mark >>> ADDRESS_BITS);
     return next === undefined ? undefined : { index: next.index, own: 0n };
   }
 
@@ -74,8 +74,8 @@ export class ShardOrder {
    * @param shardCursor the cursor that the shard returned
    */
   cursorAfter({ index }: Stop, own: bigint): bigint {
-    const at = this.#places.findIndex((place) => place.index === index);
-    if (own !== 0n) return (own << MARK_BITS) | BigInt(this.#places[at]!.mark);
-    return BigInt(this.#places[at + 1]?.mark ?? 0);
+    const at = this.#shards.findIndex((shard) => shard.index === index);
+    if (own !== 0n) return (own << MARK_BITS) | BigInt(this.#shards[at]!.mark);
+    return BigInt(this.#shards[at + 1]?.mark ?? 0);
   }
 }

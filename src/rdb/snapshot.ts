@@ -71,7 +71,7 @@ interface Remaining {
   /** Per slot: 1 if writing has started. A started slot is complete unless it is in `open`. */
   readonly begun: Uint8Array;
   /** Per slot: the database that currently contains its keys. */
-  readonly places: Uint8Array;
+  readonly currentDatabases: Uint8Array;
   readonly open: Map<number, SlotSource>;
   /**
    * Buffered entries of keys that were written early. One shared buffer avoids an allocation for each of
@@ -113,7 +113,7 @@ export class Snapshot {
       current: database,
       sizes: source.sizes(database),
       begun: new Uint8Array(SLOT_COUNT),
-      places: new Uint8Array(SLOT_COUNT).fill(database),
+      currentDatabases: new Uint8Array(SLOT_COUNT).fill(database),
       open: new Map(),
       early: new GrowingBytes(),
       next: 0,
@@ -164,21 +164,21 @@ export class Snapshot {
   swapped(a: number, b: number): void {
     const placeOf = (database: number): number => (database === a ? b : database === b ? a : database);
     for (const remaining of this.#remaining) {
-      const { places, open } = remaining;
+      const { currentDatabases, open } = remaining;
       remaining.current = placeOf(remaining.current);
-      for (let slot = 0; slot < SLOT_COUNT; slot++) places[slot] = placeOf(places[slot]!);
-      for (const [slot, source] of open) source.setDatabase(places[slot]!);
+      for (let slot = 0; slot < SLOT_COUNT; slot++) currentDatabases[slot] = placeOf(currentDatabases[slot]!);
+      for (const [slot, source] of open) source.setDatabase(currentDatabases[slot]!);
     }
   }
 
   /** Called before the keys of a slot move to another database, which has no keys in that slot. */
   moving(slot: number, from: number, to: number): void {
     for (const remaining of this.#remaining) {
-      const { places, open } = remaining;
-      if (places[slot] === from) {
-        places[slot] = to;
+      const { currentDatabases, open } = remaining;
+      if (currentDatabases[slot] === from) {
+        currentDatabases[slot] = to;
         open.get(slot)?.setDatabase(to);
-      } else if (places[slot] === to) this.#end(remaining, slot); // the incoming keys are written under their original database, or not at all
+      } else if (currentDatabases[slot] === to) this.#end(remaining, slot); // the incoming keys are written under their original database, or not at all
     }
   }
 
@@ -281,7 +281,7 @@ export class Snapshot {
   /** Starts writing a slot. Returns undefined if the slot is empty. */
   #begin(remaining: Remaining, slot: number): SlotSource | undefined {
     remaining.begun[slot] = 1;
-    const source = this.source.begin(remaining.places[slot]!, slot);
+    const source = this.source.begin(remaining.currentDatabases[slot]!, slot);
     if (source !== undefined) remaining.open.set(slot, source);
     return source;
   }

@@ -178,7 +178,7 @@ export function writeLines(state: SentinelState): readonly SentinelLine[] {
 
 function masterLines(state: SentinelState, master: Master): SentinelLine[] {
   const { name, settings, configEpoch, voteEpoch, replicas, sentinels } = master;
-  const place = ({ host, port }: Address): [string, string] => [host, String(port)];
+  const hostAndPort = ({ host, port }: Address): [string, string] => [host, String(port)];
   const current = currentAddress(master);
   const defaults = defaultSettings(state, settings.quorum);
   const options = MASTER_OPTIONS.flatMap((option): SentinelLine[] => {
@@ -188,7 +188,7 @@ function masterLines(state: SentinelState, master: Master): SentinelLine[] {
       : [[option.name, name, String(settings[option.field])]];
   });
   return [
-    ["monitor", name, ...place(current), String(settings.quorum)],
+    ["monitor", name, ...hostAndPort(current), String(settings.quorum)],
     ...options,
     ["config-epoch", name, String(configEpoch)],
     ["leader-epoch", name, String(voteEpoch)],
@@ -197,9 +197,14 @@ function masterLines(state: SentinelState, master: Master): SentinelLine[] {
     ...Array.from(replicas.values(), ({ address }) => [
       "known-replica",
       name,
-      ...place(state.isSame(address, current) ? master.address : address),
+      ...hostAndPort(state.isSame(address, current) ? master.address : address),
     ]),
-    ...Array.from(sentinels.values(), (peer) => ["known-sentinel", name, ...place(peer.address), peer.name]),
+    ...Array.from(sentinels.values(), (peer) => [
+      "known-sentinel",
+      name,
+      ...hostAndPort(peer.address),
+      peer.name,
+    ]),
     ...Array.from(settings.renamed, ([from, to]) => ["rename-command", name, from, to]),
   ];
 }

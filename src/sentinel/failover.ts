@@ -163,8 +163,15 @@ export function queueReconfigScript(
   const { reconfigScript } = master.settings;
   if (reconfigScript === "") return;
   const { state } = step;
-  const place = (address: Address): string[] => [state.announced(address), String(address.port)];
-  state.scripts.add([reconfigScript, master.name, role, "start", ...place(from), ...place(to)]);
+  const formatAddress = (address: Address): string[] => [state.announced(address), String(address.port)];
+  state.scripts.add([
+    reconfigScript,
+    master.name,
+    role,
+    "start",
+    ...formatAddress(from),
+    ...formatAddress(to),
+  ]);
 }
 
 function reconfigure(
@@ -221,8 +228,8 @@ function reconfigureReplica(step: StepContext, replica: Replica, promoted: Repli
  */
 export function switchMaster(step: StepContext, master: Master, from: Address, to: Address): void {
   const { state } = step;
-  const place = (address: Address): string => `${state.announced(address)} ${address.port}`;
-  const text = `${master.name} ${place(from)} ${place(to)}`;
+  const formatAddress = (address: Address): string => `${state.announced(address)} ${address.port}`;
+  const text = `${master.name} ${formatAddress(from)} ${formatAddress(to)}`;
   step.announce("warning", "+switch-master", text, master);
   changeAddress(step, master, to);
 }

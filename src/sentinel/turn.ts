@@ -61,10 +61,10 @@ export class StepContext {
 
   #identity(instance: Instance): string {
     const { state } = this;
-    const place = ({ name, address }: Instance): string =>
+    const describe = ({ name, address }: Instance): string =>
       `${name} ${state.announced(address)} ${address.port}`;
-    if (instance.kind === "master") return `master ${place(instance)}`;
+    if (instance.kind === "master") return `master ${describe(instance)}`;
     const kind = instance.kind === "replica" ? "slave" : "sentinel";
-    return `${kind} ${place(instance)} @ ${place(instance.master)}`;
+    return `${kind} ${describe(instance)} @ ${describe(instance.master)}`;
   }
 }

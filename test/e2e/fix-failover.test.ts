@@ -126,7 +126,7 @@ async function endOf(
   const options = former.isRunning ? [] : [UNREACHABLE];
   const { outcome: mended, wasOvertaken } = await mend(scene, ENTRY, { options, outcome: "mended" });
   await comeBack(stage, former);
-  const [slotAfter, keys] = [await slotViewsOf(scene), await scene.places()];
+  const [slotAfter, keys] = [await slotViewsOf(scene), await scene.locateKeys()];
   await clear(scene, (await pairOf(stage, "A")).master.name);
   return { end: { refused, mended, keys, slot: slotAfter }, wasOvertaken };
 }

@@ -2,7 +2,7 @@
 //
 //   bun hanging-worker.ts DEPLOYMENT_JSON QUEUE
 import { Scope } from "./cleanup.ts";
-import type { Place } from "./library-places.ts";
+import type { Deployment } from "./library-places.ts";
 import { Queues } from "./queues.ts";
 
 const [place, name] = process.argv.slice(2);
@@ -12,7 +12,7 @@ const take = ({ name: job }: { name: string }): Promise<void> => {
   return never;
 };
 // BullMQ checks for expired locks every `stalledInterval`. The first worker's value applies to all workers.
-new Queues(new Scope(), JSON.parse(place!) as Place).work(name!, take, {
+new Queues(new Scope(), JSON.parse(place!) as Deployment).work(name!, take, {
   lockDuration: 1000,
   stalledInterval: 200,
 });

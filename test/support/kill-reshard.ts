@@ -138,14 +138,14 @@ export class Reshards {
     await untilOk(living);
     const forgone = await load.settle(snapshots);
     cluster.expectClean();
-    const places = await cluster.places([candidate.port, ...others]);
+    const places = await cluster.locateKeys([candidate.port, ...others]);
 
     await cluster.bringBack(dying.port);
     // If the restarted node is still a master, it must not have stale copies of keys that other masters now
     // serve.
     const masterPorts = (await cluster.untilWhole()).filter(isMaster).map(({ port }) => port);
     const isAsBefore = async (): Promise<boolean> =>
-      Bun.deepEquals(await cluster.places(masterPorts), places);
+      Bun.deepEquals(await cluster.locateKeys(masterPorts), places);
     await eventually(isAsBefore, AGREE_MS, "every key is still on the same master after the restart");
     await load.settle();
     cluster.expectClean();

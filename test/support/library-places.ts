@@ -9,30 +9,30 @@ import { info } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { startSubject } from "./servers.ts";
 
-export interface Place {
+export interface Deployment {
   readonly ports: readonly number[];
   readonly isCluster: boolean;
 }
 
-export const PLACES = [
+export const DEPLOYMENTS = [
   ["a node", startAlone],
   ["a cluster", startThreeMasters],
 ] as const;
 
 /** Starts a standalone node in its own process. With SLOTMESH_SUBJECT=redis, the node is a redis-server. */
-async function startAlone(scope: Scope): Promise<Place> {
+async function startAlone(scope: Scope): Promise<Deployment> {
   const { port } = await startSubject(scope);
   return { ports: [port], isCluster: false };
 }
 
-export async function startThreeMasters(scope: Scope): Promise<Place> {
+export async function startThreeMasters(scope: Scope): Promise<Deployment> {
   const cluster = await startCluster({ masters: 3, replicas: 1 });
   scope.defer(() => cluster.stop());
   return { ports: cluster.ports, isCluster: true };
 }
 
 /** Promotes every replica of a cluster with CLUSTER FAILOVER. */
-export async function replicasTakeOver({ ports }: Place): Promise<void> {
+export async function replicasTakeOver({ ports }: Deployment): Promise<void> {
   const isMaster = async (port: number): Promise<boolean> =>
     (await info(port, "replication"))["role"] === "master";
   const masters = await Promise.all(ports.map(isMaster));
@@ -45,7 +45,7 @@ export async function replicasTakeOver({ ports }: Place): Promise<void> {
 }
 
 /** Returns an ioredis client that retries without limit and disconnects when the scope closes. */
-export function ioredis(scope: Scope, { ports, isCluster }: Place): Redis | Cluster {
+export function ioredis(scope: Scope, { ports, isCluster }: Deployment): Redis | Cluster {
   const options = { maxRetriesPerRequest: null };
   const client = isCluster
     ? new Cluster(
@@ -59,7 +59,7 @@ export function ioredis(scope: Scope, { ports, isCluster }: Place): Redis | Clus
 }
 
 /** Returns a connected node-redis client that is closed when the scope closes. */
-export async function nodeRedis(scope: Scope, { ports, isCluster }: Place) {
+export async function nodeRedis(scope: Scope, { ports, isCluster }: Deployment) {
   const nodes = ports.map((port) => ({ url: `redis://127.0.0.1:${port}` }));
   const client = isCluster ? createCluster({ rootNodes: nodes }) : createClient(nodes[0]);
   client.on("error", () => {});

@@ -197,23 +197,23 @@ export class LoadedCluster {
   }
 
   /** Maps each key to the port of the master that has it. Fails if a key is on more than one master. */
-  async places(ports: readonly number[]): Promise<ReadonlyMap<string, number>> {
-    const places = new Map<string, number>();
+  async locateKeys(ports: readonly number[]): Promise<ReadonlyMap<string, number>> {
+    const locateKeys = new Map<string, number>();
     const twice: string[] = [];
     for (const port of ports) {
       const client = await Client.open(port);
       for (let cursor = "0", isFirst = true; isFirst || cursor !== "0"; isFirst = false) {
         const [next, names] = (await client.ask("SCAN", cursor, "COUNT", 1000)) as [string, string[]];
         for (const name of names) {
-          if (places.has(name) && places.get(name) !== port) twice.push(name);
-          places.set(name, port);
+          if (locateKeys.has(name) && locateKeys.get(name) !== port) twice.push(name);
+          locateKeys.set(name, port);
         }
         cursor = next;
       }
       client.close();
     }
     expect(twice).toEqual([]);
-    return places;
+    return locateKeys;
   }
 
   /**

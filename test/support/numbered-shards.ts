@@ -11,7 +11,11 @@ const BATCH = 100;
  * Starts a shard on a loopback port or a Unix socket path. Returns a function that stops it and closes its
  * connections.
  */
-export async function startShard(scope: Scope, place: number | string, number: number): Promise<() => void> {
+export async function startShard(
+  scope: Scope,
+  address: number | string,
+  number: number,
+): Promise<() => void> {
   const reply = `$1\r\n${number}\r\n`;
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
@@ -27,8 +31,8 @@ export async function startShard(scope: Scope, place: number | string, number: n
     });
   });
   await new Promise<void>((resolve) => {
-    if (typeof place === "string") server.listen(place, resolve);
-    else server.listen(place, "127.0.0.1", resolve);
+    if (typeof address === "string") server.listen(address, resolve);
+    else server.listen(address, "127.0.0.1", resolve);
   });
   const stop = (): void => {
     server.close();
@@ -42,8 +46,8 @@ export async function startShard(scope: Scope, place: number | string, number: n
  * Sends GET for each key through a proxy. Returns the number of the shard that replied to each, or NaN for an
  * error.
  */
-export async function placesOf(port: number, keys: readonly Uint8Array[]): Promise<number[]> {
-  const places: number[] = [];
+export async function shardsOf(port: number, keys: readonly Uint8Array[]): Promise<number[]> {
+  const shards: number[] = [];
   const reader = new ReplyReader();
   let answered = (): void => {};
   const socket = await Bun.connect({
@@ -53,7 +57,7 @@ export async function placesOf(port: number, keys: readonly Uint8Array[]): Promi
       data(_, chunk) {
         reader.feed(chunk);
         for (let reply = reader.next(); reply !== undefined; reply = reader.next())
-          places.push(Number(reply));
+          shards.push(Number(reply));
         answered();
       },
     },
@@ -61,11 +65,11 @@ export async function placesOf(port: number, keys: readonly Uint8Array[]): Promi
   for (let from = 0; from < keys.length; from += BATCH) {
     const batch = keys.slice(from, from + BATCH);
     const all = new Promise<void>((resolve) => {
-      answered = () => void (places.length === from + batch.length && resolve());
+      answered = () => void (shards.length === from + batch.length && resolve());
     });
     socket.write(Buffer.concat(batch.map((key) => encodeRequest(["GET", key]))));
     await all;
   }
   socket.end();
-  return places;
+  return shards;
 }

@@ -10,16 +10,16 @@ import {
   type WorkerOptions,
 } from "bullmq";
 import type { Scope } from "./cleanup.ts";
-import { ioredis, type Place } from "./library-places.ts";
+import { ioredis, type Deployment } from "./library-places.ts";
 
 export class Queues {
   readonly #options: QueueOptions;
   #opened: { close(): Promise<void> }[] = [];
 
   /** In a cluster, the key prefix is a hash tag, because all keys of a queue must be in one slot. */
-  constructor(scope: Scope, place: Place) {
-    const connection = ioredis(scope, place);
-    this.#options = { connection, ...(place.isCluster ? { prefix: "{bull}" } : {}) };
+  constructor(scope: Scope, deployment: Deployment) {
+    const connection = ioredis(scope, deployment);
+    this.#options = { connection, ...(deployment.isCluster ? { prefix: "{bull}" } : {}) };
   }
 
   open(name: string): Queue {

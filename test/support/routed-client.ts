@@ -8,14 +8,14 @@ const MOST_HOPS = 16;
 export class RoutedClient {
   readonly #connections = new Map<number, Promise<Client>>();
   /** The port from each key's most recent MOVED redirection. */
-  readonly #places = new Map<string, number>();
+  readonly #portByKey = new Map<string, number>();
 
   /** @param port the node to try first for a key whose location is unknown */
   constructor(private readonly port: number) {}
 
   /** Sends a request to the node that serves `key`. By default, the key is the request's first argument. */
   async reply(args: readonly Argument[], key = String(args[1])): Promise<Reply> {
-    let port = this.#places.get(key) ?? this.port;
+    let port = this.#portByKey.get(key) ?? this.port;
     let isAsked = false;
     for (let hop = 0; hop < MOST_HOPS; hop++) {
       const client = await this.#at(port);
@@ -25,7 +25,7 @@ export class RoutedClient {
       if (sent === null) return reply;
       port = Number(sent[2]);
       isAsked = sent[1] === "ASK";
-      if (!isAsked) this.#places.set(key, port);
+      if (!isAsked) this.#portByKey.set(key, port);
     }
     throw new Error(`${String(args[0])} ${key} was redirected ${MOST_HOPS} times`);
   }

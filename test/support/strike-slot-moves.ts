@@ -219,7 +219,7 @@ export class StruckMoves {
 
   /** Throws unless every key is on the owner of its slot and all replicas match their masters. */
   async #expectInPlace(masters: readonly NodeLine[]): Promise<true> {
-    const places = await this.cluster.places(masters.map(({ port }) => port));
+    const places = await this.cluster.locateKeys(masters.map(({ port }) => port));
     const strays = [...places].filter(
       ([name, port]) =>
         !ownsSlot(

@@ -44,56 +44,56 @@ const DONE: u32 = 8;
  *   | next part u32 | groups left u32 | listpacks or IDs left u64 | consumers left u32 |
  *   | group u32 | consumer u32 | pending IDs without a consumer so far u32 | unused u64 |
  */
-export const STREAM_PLACE: u32 = 40;
+export const STREAM_STATE_BYTES: u32 = 40;
 
-abstract class Place {
-  @inline static part(place: usize): u32 {
-    return load<u32>(place);
+abstract class LoadState {
+  @inline static part(state: usize): u32 {
+    return load<u32>(state);
   }
-  @inline static setPart(place: usize, part: u32): void {
-    store<u32>(place, part);
+  @inline static setPart(state: usize, part: u32): void {
+    store<u32>(state, part);
   }
-  @inline static groups(place: usize): u32 {
-    return load<u32>(place, 4);
+  @inline static groups(state: usize): u32 {
+    return load<u32>(state, 4);
   }
-  @inline static setGroups(place: usize, count: u32): void {
-    store<u32>(place, count, 4);
+  @inline static setGroups(state: usize, count: u32): void {
+    store<u32>(state, count, 4);
   }
-  @inline static left(place: usize): u64 {
-    return load<u64>(place, 8);
+  @inline static left(state: usize): u64 {
+    return load<u64>(state, 8);
   }
-  @inline static setLeft(place: usize, count: u64): void {
-    store<u64>(place, count, 8);
+  @inline static setLeft(state: usize, count: u64): void {
+    store<u64>(state, count, 8);
   }
-  @inline static consumers(place: usize): u32 {
-    return load<u32>(place, 16);
+  @inline static consumers(state: usize): u32 {
+    return load<u32>(state, 16);
   }
-  @inline static setConsumers(place: usize, count: u32): void {
-    store<u32>(place, count, 16);
+  @inline static setConsumers(state: usize, count: u32): void {
+    store<u32>(state, count, 16);
   }
-  @inline static group(place: usize): usize {
-    return load<u32>(place, 20);
+  @inline static group(state: usize): usize {
+    return load<u32>(state, 20);
   }
-  @inline static setGroup(place: usize, group: usize): void {
-    store<u32>(place, <u32>group, 20);
+  @inline static setGroup(state: usize, group: usize): void {
+    store<u32>(state, <u32>group, 20);
   }
-  @inline static consumer(place: usize): usize {
-    return load<u32>(place, 24);
+  @inline static consumer(state: usize): usize {
+    return load<u32>(state, 24);
   }
-  @inline static setConsumer(place: usize, consumer: usize): void {
-    store<u32>(place, <u32>consumer, 24);
+  @inline static setConsumer(state: usize, consumer: usize): void {
+    store<u32>(state, <u32>consumer, 24);
   }
-  @inline static unowned(place: usize): u32 {
-    return load<u32>(place, 28);
+  @inline static unowned(state: usize): u32 {
+    return load<u32>(state, 28);
   }
-  @inline static setUnowned(place: usize, count: u32): void {
-    store<u32>(place, count, 28);
+  @inline static setUnowned(state: usize, count: u32): void {
+    store<u32>(state, count, 28);
   }
 }
 
 /** Returns true if the stream has been read completely. */
-export function isStreamWhole(place: usize): bool {
-  return Place.part(place) == DONE;
+export function isStreamWhole(state: usize): bool {
+  return LoadState.part(state) == DONE;
 }
 
 function damaged(): bool {
@@ -136,42 +136,42 @@ function readLongId(): bool {
  * memory.
  * @param isKept false to only validate the part
  */
-export function readStreamPart(place: usize, type: u32, isKept: bool): bool {
+export function readStreamPart(state: usize, type: u32, isKept: bool): bool {
   const stream = Entry.value(built);
-  switch (Place.part(place)) {
+  switch (LoadState.part(state)) {
     case PACKS:
       if (!readCount()) return false;
-      Place.setLeft(place, lengthRead);
-      Place.setPart(place, lengthRead == 0 ? HEAD : PACK);
+      LoadState.setLeft(state, lengthRead);
+      LoadState.setPart(state, lengthRead == 0 ? HEAD : PACK);
       return true;
     case PACK:
-      return readPack(stream, isKept) && passOne(place, HEAD);
+      return readPack(stream, isKept) && passOne(state, HEAD);
     case HEAD:
-      return readHead(place, stream, type, isKept);
+      return readHead(state, stream, type, isKept);
     case GROUP:
-      return readGroup(place, stream, type, isKept);
+      return readGroup(state, stream, type, isKept);
     case PENDING:
-      return readPending(place, isKept) && passOne(place, CONSUMERS);
+      return readPending(state, isKept) && passOne(state, CONSUMERS);
     case CONSUMERS:
       if (!readCount()) return false;
-      Place.setConsumers(place, <u32>lengthRead);
-      if (lengthRead == 0) return endGroup(place);
-      Place.setPart(place, CONSUMER);
+      LoadState.setConsumers(state, <u32>lengthRead);
+      if (lengthRead == 0) return endGroup(state);
+      LoadState.setPart(state, CONSUMER);
       return true;
     case CONSUMER:
-      return readConsumer(place, type, isKept);
+      return readConsumer(state, type, isKept);
     default:
-      if (!readOwn(place, isKept)) return false;
-      Place.setLeft(place, Place.left(place) - 1);
-      return Place.left(place) != 0 || endConsumer(place);
+      if (!readOwn(state, isKept)) return false;
+      LoadState.setLeft(state, LoadState.left(state) - 1);
+      return LoadState.left(state) != 0 || endConsumer(state);
   }
 }
 
 /** Counts one repeated part as read. After the last one, continues with the part `next`. */
-function passOne(place: usize, next: u32): bool {
-  const left = Place.left(place) - 1;
-  Place.setLeft(place, left);
-  if (left == 0) Place.setPart(place, next);
+function passOne(state: usize, next: u32): bool {
+  const left = LoadState.left(state) - 1;
+  LoadState.setLeft(state, left);
+  if (left == 0) LoadState.setPart(state, next);
   return true;
 }
 
@@ -206,7 +206,7 @@ function readPack(stream: usize, isKept: bool): bool {
 
 const FACTS: usize = memory.data(64);
 
-function readHead(place: usize, stream: usize, type: u32, isKept: bool): bool {
+function readHead(state: usize, stream: usize, type: u32, isKept: bool): bool {
   // The fields are the length and last ID, followed in newer formats by the first ID, the greatest deleted ID
   // and entries added. An ID is two fields.
   const facts = type == RDB_TYPE_STREAM ? 3 : 8;
@@ -217,8 +217,8 @@ function readHead(place: usize, stream: usize, type: u32, isKept: bool): bool {
   if (!readCount()) return false;
   const length = load<u64>(FACTS);
   if (length != Stream.length(stream)) return damaged();
-  Place.setGroups(place, <u32>lengthRead);
-  Place.setPart(place, lengthRead == 0 ? DONE : GROUP);
+  LoadState.setGroups(state, <u32>lengthRead);
+  LoadState.setPart(state, lengthRead == 0 ? DONE : GROUP);
   if (!isKept) return true;
   const lastMs = load<u64>(FACTS, 8);
   const lastSeq = load<u64>(FACTS, 16);
@@ -235,7 +235,7 @@ function readHead(place: usize, stream: usize, type: u32, isKept: bool): bool {
   return true;
 }
 
-function readGroup(place: usize, stream: usize, type: u32, isKept: bool): bool {
+function readGroup(state: usize, stream: usize, type: u32, isKept: bool): bool {
   if (!readString(0) || !readLongId()) return false;
   let read: i64 = 0;
   if (type != RDB_TYPE_STREAM) {
@@ -249,20 +249,20 @@ function readGroup(place: usize, stream: usize, type: u32, isKept: bool): bool {
     if (findGroup(stream, textPtr, textLength) != 0) return damaged();
     const group = addGroup(stream, textPtr, textLength, ms, seq, read);
     if (group == 0) return noMemory();
-    Place.setGroup(place, group);
+    LoadState.setGroup(state, group);
   }
-  Place.setLeft(place, lengthRead);
-  Place.setUnowned(place, <u32>lengthRead);
-  Place.setPart(place, lengthRead == 0 ? CONSUMERS : PENDING);
+  LoadState.setLeft(state, lengthRead);
+  LoadState.setUnowned(state, <u32>lengthRead);
+  LoadState.setPart(state, lengthRead == 0 ? CONSUMERS : PENDING);
   return true;
 }
 
-function readPending(place: usize, isKept: bool): bool {
+function readPending(state: usize, isKept: bool): bool {
   if (!readRawId()) return false;
   const moment = Input.take(8);
   if (moment == 0 || !readLength()) return false;
   if (!isKept) return true;
-  const pending = Group.pending(Place.group(place));
+  const pending = Group.pending(LoadState.group(state));
   if (findId(pending, ms, seq) != 0) return damaged();
   const cell = insertId(pending, ms, seq);
   if (cell == 0) return noMemory();
@@ -271,51 +271,51 @@ function readPending(place: usize, isKept: bool): bool {
   return true;
 }
 
-function readConsumer(place: usize, type: u32, isKept: bool): bool {
+function readConsumer(state: usize, type: u32, isKept: bool): bool {
   if (!readString(0)) return false;
   const moment = Input.take(type == RDB_TYPE_STREAM_3 ? 16 : 8);
   if (moment == 0 || !readCount()) return false;
   if (isKept) {
-    const group = Place.group(place);
+    const group = LoadState.group(state);
     if (findConsumer(group, textPtr, textLength) != 0) return damaged();
     const consumer = addConsumer(group, textPtr, textLength, load<i64>(moment));
     if (consumer == 0) return noMemory();
-    Place.setConsumer(place, consumer);
+    LoadState.setConsumer(state, consumer);
   }
-  Place.setLeft(place, lengthRead);
-  if (lengthRead == 0) return endConsumer(place);
-  Place.setPart(place, OWN);
+  LoadState.setLeft(state, lengthRead);
+  if (lengthRead == 0) return endConsumer(state);
+  LoadState.setPart(state, OWN);
   return true;
 }
 
-function readOwn(place: usize, isKept: bool): bool {
+function readOwn(state: usize, isKept: bool): bool {
   if (!readRawId()) return false;
-  const unowned = Place.unowned(place);
+  const unowned = LoadState.unowned(state);
   if (unowned == 0) return damaged();
   if (isKept) {
-    const cell = findId(Group.pending(Place.group(place)), ms, seq);
+    const cell = findId(Group.pending(LoadState.group(state)), ms, seq);
     if (cell == 0 || Pending.consumer(cell) != 0) return damaged();
-    const consumer = Place.consumer(place);
+    const consumer = LoadState.consumer(state);
     Pending.setConsumer(cell, consumer);
     if (insertId(Consumer.pending(consumer), ms, seq) == 0) return noMemory();
   }
-  Place.setUnowned(place, unowned - 1);
+  LoadState.setUnowned(state, unowned - 1);
   return true;
 }
 
-function endConsumer(place: usize): bool {
-  const left = Place.consumers(place) - 1;
-  Place.setConsumers(place, left);
-  if (left == 0) return endGroup(place);
-  Place.setPart(place, CONSUMER);
+function endConsumer(state: usize): bool {
+  const left = LoadState.consumers(state) - 1;
+  LoadState.setConsumers(state, left);
+  if (left == 0) return endGroup(state);
+  LoadState.setPart(state, CONSUMER);
   return true;
 }
 
-function endGroup(place: usize): bool {
+function endGroup(state: usize): bool {
   // Every pending ID of the group must belong to a consumer.
-  if (Place.unowned(place) != 0) return damaged();
-  const left = Place.groups(place) - 1;
-  Place.setGroups(place, left);
-  Place.setPart(place, left == 0 ? DONE : GROUP);
+  if (LoadState.unowned(state) != 0) return damaged();
+  const left = LoadState.groups(state) - 1;
+  LoadState.setGroups(state, left);
+  LoadState.setPart(state, left == 0 ? DONE : GROUP);
   return true;
 }

@@ -12,7 +12,7 @@ import { categoriesOf } from "../categories.ts";
 import type { Context } from "../context.ts";
 import { writeDocsByName, writeInfo, writeKeyFlags } from "./docs.ts";
 import { flagBit } from "../flags.ts";
-import { findKeysBySpecs, KeyPlaces, WordsFrom, type Words } from "../getkeys.ts";
+import { findKeysBySpecs, KeyPositions, WordsFrom, type Words } from "../getkeys.ts";
 import { Glob } from "../glob.ts";
 import { writeHelp } from "../help.ts";
 import { aclCategories } from "../row.ts";
@@ -84,7 +84,7 @@ function filterOf(args: Arguments): (row: Row) => boolean {
 export function getKeys(ctx: Context, args: Arguments, reply: Reply): void {
   const found = keysOf(ctx.server.table, args);
   reply.array(found.count);
-  for (let n = 0; n < found.count; n++) reply.bulk(args.bytes(2 + found.place(n)));
+  for (let n = 0; n < found.count; n++) reply.bulk(args.bytes(2 + found.position(n)));
 }
 
 export function getKeysAndFlags(ctx: Context, args: Arguments, reply: Reply): void {
@@ -92,7 +92,7 @@ export function getKeysAndFlags(ctx: Context, args: Arguments, reply: Reply): vo
   reply.array(found.count);
   for (let n = 0; n < found.count; n++) {
     reply.array(2);
-    reply.bulk(args.bytes(2 + found.place(n)));
+    reply.bulk(args.bytes(2 + found.position(n)));
     writeKeyFlags(found.flags(n), reply);
   }
 }
@@ -101,7 +101,7 @@ export function getKeysAndFlags(ctx: Context, args: Arguments, reply: Reply): vo
  * Finds the keys of the command that starts at argument 2. Throws the error reply of COMMAND GETKEYS if that
  * is not possible.
  */
-function keysOf(table: CommandTable, args: Arguments): KeyPlaces {
+function keysOf(table: CommandTable, args: Arguments): KeyPositions {
   const inner = new WordsFrom(args, 2);
   const id = rowOf(table, args);
   if (id === UNKNOWN) throw INVALID_COMMAND;
@@ -112,7 +112,7 @@ function keysOf(table: CommandTable, args: Arguments): KeyPlaces {
   if (!table.acceptsCount(id, inner.count)) {
     throw INVALID_ARGUMENT_COUNT;
   }
-  const found = new KeyPlaces();
+  const found = new KeyPositions();
   findKeysBySpecs(table, id, inner, found);
   if (found.count === 0 && (table.flags[id]! & flagBit.no_mandatory_keys) === 0) {
     throw INVALID_ARGUMENTS;

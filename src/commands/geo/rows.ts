@@ -10,7 +10,7 @@ const SHOWN = "[WITHCOORD] [WITHDIST] [WITHHASH]";
 const ORDER = "[order(ASC | DESC)]";
 const SHAPE = `from(FROMMEMBER member | FROMLONLAT longitude_latitude(longitude:double latitude:double)) by(circle(BYRADIUS radius:double ${UNIT}) | box(BYBOX width:double height:double ${UNIT})) ${ORDER} [count(COUNT count [ANY])]`;
 const STORED = "[STORE key] [STOREDIST key]";
-const AROUND_PLACE = `key longitude:double latitude:double radius:double ${UNIT} ${SHOWN} [count(COUNT count [ANY ^6.2.0])] ${ORDER}`;
+const AROUND_POINT = `key longitude:double latitude:double radius:double ${UNIT} ${SHOWN} [count(COUNT count [ANY ^6.2.0])] ${ORDER}`;
 const AROUND_MEMBER = `key member radius:double ${UNIT} ${SHOWN} [count(COUNT count [ANY])] ${ORDER}`;
 
 const UPPER_UNITS = ["7.0.0", "Added support for uppercase unit names."] as const;
@@ -44,7 +44,7 @@ const keyAndStored: KeyFinder = (words, found) => {
   return true;
 };
 
-export const places = family("geo", [
+export const geospatial = family("geo", [
   {
     name: "geoadd",
     arity: -5,
@@ -101,7 +101,7 @@ export const places = family("geo", [
     since: "3.2.0",
     complexity: RADIUS_COMPLEXITY,
     summary: "Returns or stores the members within a radius of a point.",
-    syntax: `${AROUND_PLACE} ${STORED}`,
+    syntax: `${AROUND_POINT} ${STORED}`,
     history: [ANY_OPTION, UPPER_UNITS],
     deprecated: {
       since: "6.2.0",
@@ -117,7 +117,7 @@ export const places = family("geo", [
     since: "3.2.10",
     complexity: RADIUS_COMPLEXITY,
     summary: "Returns the members within a radius of a point.",
-    syntax: AROUND_PLACE,
+    syntax: AROUND_POINT,
     history: [ANY_OPTION],
     deprecated: { since: "6.2.0", replacedBy: "`GEOSEARCH` with the `BYRADIUS` argument" },
     run: engine.georadiusRo,

@@ -8,7 +8,7 @@ import type { Args } from "../../engine/args.ts";
 import { SORT_BY_IN_CLUSTER, SORT_GET_IN_CLUSTER, SYNTAX } from "../../resp/errors.ts";
 import type { Slice } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
-import type { KeyFinder, KeyPlaces, Words } from "../getkeys.ts";
+import type { KeyFinder, KeyPositions, Words } from "../getkeys.ts";
 import { readPattern, type SortPattern } from "./pattern.ts";
 
 /** The options that determine the sort order. */
@@ -91,7 +91,7 @@ export const sortedKeyAndStore: KeyFinder = (words, found) => {
  * Adds the key of the last STORE option. The values of LIMIT, GET and BY are skipped, but STORE's value may
  * itself be read as an option.
  */
-function addStore(words: Words, found: KeyPlaces): void {
+function addStore(words: Words, found: KeyPositions): void {
   let store = 0;
   for (let i = 2; i < words.count; i++) {
     if (words.is(i, "LIMIT")) i += 2;

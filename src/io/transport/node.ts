@@ -107,11 +107,11 @@ function opened<T>(socket: Socket, data: T, events: SocketEvents<T>): void {
   events.open(raw);
 }
 
-function listenOn<T>(place: ListenOptions, data: T, events: SocketEvents<T>): Promise<RawListener> {
+function listenOn<T>(endpoint: ListenOptions, data: T, events: SocketEvents<T>): Promise<RawListener> {
   return new Promise((resolve, reject) => {
     const server = builtin("node:net").createServer(SETTINGS, (socket) => opened(socket, data, events));
     server.once("error", reject);
-    server.listen(place, () => {
+    server.listen(endpoint, () => {
       server.off("error", reject);
       server.on("error", () => {}); // ignore a failure to accept one connection
       const address = server.address();
@@ -133,10 +133,10 @@ function refuseLong(path: string): void {
     throw Object.assign(new Error("the Unix socket path is too long"), { code: "EINVAL" });
 }
 
-type Place = { readonly host: string; readonly port: number } | { readonly path: string };
+type Endpoint = { readonly host: string; readonly port: number } | { readonly path: string };
 
-function connectTo<T>(place: Place, data: T, events: SocketEvents<T>): Attempt {
-  const socket = builtin("node:net").connect({ ...SETTINGS, ...place });
+function connectTo<T>(endpoint: Endpoint, data: T, events: SocketEvents<T>): Attempt {
+  const socket = builtin("node:net").connect({ ...SETTINGS, ...endpoint });
   const ended = new Promise<void>((resolve, reject) => {
     socket.once("error", reject);
     socket.once("close", () => reject(new Error("the connection attempt was aborted")));

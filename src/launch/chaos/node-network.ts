@@ -23,8 +23,8 @@ export interface NetworkNews {
   readonly fault: NetworkFault;
 }
 
-const places = new Map<number, NetworkNode>();
-const network = new Network(() => [...places.values()]);
+const nodesByPort = new Map<number, NetworkNode>();
+const network = new Network(() => [...nodesByPort.values()]);
 
 /**
  * Applies a network fault in this process.
@@ -32,18 +32,18 @@ const network = new Network(() => [...places.values()]);
  */
 export function breakNetwork(node: Node, { ports, fault }: NetworkNews): void {
   for (const port of ports)
-    if (!places.has(port))
-      places.set(port, {
+    if (!nodesByPort.has(port))
+      nodesByPort.set(port, {
         domain: port === node.port ? node.domain : undefined,
         ports: [port, port + BUS_OFFSET],
       });
-  const placesOf = (named: readonly number[]): readonly NetworkNode[] =>
-    named.map((port) => places.get(port)!);
+  const nodesAt = (named: readonly number[]): readonly NetworkNode[] =>
+    named.map((port) => nodesByPort.get(port)!);
   switch (fault.type) {
     case "partition":
-      return network.partition(fault.groups.map(placesOf));
+      return network.partition(fault.groups.map(nodesAt));
     case "delay":
-      return network.delay(placesOf(fault.from), placesOf(fault.to), fault.ms);
+      return network.delay(nodesAt(fault.from), nodesAt(fault.to), fault.ms);
     case "drop":
       return network.lose(fault.rate);
     case "heal":

@@ -1,7 +1,7 @@
 // Implements `slotmesh chaos`: asks the supervisor of a running `slotmesh cluster` to inject one fault, or
 // random faults for a given time.
 import { nowMs, pause } from "../../io/clock.ts";
-import { placeAndReasonOf } from "../../io/disk.ts";
+import { pathAndReasonOf } from "../../io/disk.ts";
 import { exit, onSignal, print, printError } from "../../io/process.ts";
 import { randomFraction, seededFractions } from "../../io/random.ts";
 import { onReaderGone } from "../../io/terminal.ts";
@@ -33,7 +33,7 @@ export async function runChaos(args: readonly string[]): Promise<void> {
     else await breakAtRandom(ask, seconds * 1000, seed);
     exit(0);
   } catch (error) {
-    printError(`slotmesh chaos: ${placeAndReasonOf(error)}\n`);
+    printError(`slotmesh chaos: ${pathAndReasonOf(error)}\n`);
     exit(1);
   }
 }

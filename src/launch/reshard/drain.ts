@@ -28,10 +28,13 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   const moves = new SlotMoves(cluster, survey, masters, dialogue);
   await moves.check((commands) => [...commands, `del-node ${cluster.entry.address} ${line.id}`]);
   const replicas = others.filter((each) => each.masterId === line.id && isAlive(each));
-  const places = placeReplicas(others, replicas);
+  const newMasters = placeReplicas(others, replicas);
   const plan = [
     moves.areNone ? "" : moves.text,
-    ...Array.from(places, ([replica, master]) => `${nameOf(replica)} becomes a replica of ${nameOf(master)}`),
+    ...Array.from(
+      newMasters,
+      ([replica, master]) => `${nameOf(replica)} becomes a replica of ${nameOf(master)}`,
+    ),
     `${name} is removed from the cluster`,
   ];
   const question = moves.areNone ? `Remove ${name}?` : `Move ${moves.size} and remove ${name}?`;
@@ -43,7 +46,7 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   try {
     await moves.run();
     dialogue.whenInterrupted = undefined; // after a partial FORGET, gossip would soon add the node back
-    await takeOut(cluster, line.id, others, places);
+    await takeOut(cluster, line.id, others, newMasters);
   } finally {
     await release();
   }
@@ -77,7 +80,7 @@ async function takeOut(
   cluster: LiveCluster,
   id: string,
   others: readonly NodeLine[],
-  places: ReadonlyMap<string, string>,
+  newMasters: ReadonlyMap<string, string>,
 ): Promise<void> {
   const isEmptied = (view: NodeView): boolean =>
     view.nodes.every((each) => each.id !== id || each.slots.length === 0);
@@ -85,7 +88,7 @@ async function takeOut(
   await Promise.all(
     others.filter(isAlive).map(async (other) => {
       const node = cluster.node(other.id);
-      const master = places.get(other.id);
+      const master = newMasters.get(other.id);
       // Pipeline both commands: a replica that is loading its new master's data would reject FORGET.
       await Promise.all([master && node.ask("CLUSTER", "REPLICATE", master), forget(node, id)]);
     }),

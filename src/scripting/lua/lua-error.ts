@@ -9,7 +9,7 @@ export class LuaError extends Error {
    */
   constructor(
     message: string,
-    readonly hasPlace = true,
+    readonly hasLocation = true,
   ) {
     super(message);
   }

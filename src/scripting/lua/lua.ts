@@ -131,7 +131,7 @@ export class Lua {
     this.lengthAt = api.malloc(8);
     this.#scratch = api.malloc(SCRATCH_BYTES);
     const memory = new WebAssembly.Instance(allocator, { env: { memory: api.memory }, interpreter: exports });
-    this.state = api.lua_newstate(this.#placeFunction(memory.exports["reallocate"]), 0);
+    this.state = api.lua_newstate(this.#addToTable(memory.exports["reallocate"]), 0);
     this.pushFunction(this.state, (L) => this.#attempted(L, this));
     this.#attempt = api.luaL_ref(this.state, LUA_REGISTRYINDEX);
   }
@@ -296,7 +296,7 @@ export class Lua {
         throw error;
       }
     };
-    return this.#place(this.#hostFunction, call);
+    return this.#addHostFunction(this.#hostFunction, call);
   }
 
   /**
@@ -333,15 +333,15 @@ export class Lua {
 
   /** Creates a hook function for lua_sethook and returns its function table index. */
   hook(run: (L: Pointer) => void): number {
-    return this.#place(wrapper(2, 0), run);
+    return this.#addHostFunction(wrapper(2, 0), run);
   }
 
-  #place(module: WebAssembly.Module, run: (L: Pointer) => unknown): number {
-    return this.#placeFunction(new WebAssembly.Instance(module, { e: { f: run } }).exports["f"]);
+  #addHostFunction(module: WebAssembly.Module, run: (L: Pointer) => unknown): number {
+    return this.#addToTable(new WebAssembly.Instance(module, { e: { f: run } }).exports["f"]);
   }
 
   /** Appends a WebAssembly function to the function table and returns its index. */
-  #placeFunction(run: unknown): number {
+  #addToTable(run: unknown): number {
     const at = this.functions.grow(1);
     this.functions.set(at, run);
     return at;
@@ -349,9 +349,9 @@ export class Lua {
 
   #raise(L: Pointer, error: LuaError): never {
     const { api } = this;
-    if (error.hasPlace) api.luaL_where(L, 1);
+    if (error.hasLocation) api.luaL_where(L, 1);
     this.pushText(L, error.message);
-    if (error.hasPlace) api.lua_concat(L, 2);
+    if (error.hasLocation) api.lua_concat(L, 2);
     return api.lua_error(L);
   }
 }

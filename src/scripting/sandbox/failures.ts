@@ -5,13 +5,13 @@ export interface ScriptFailure {
   /** The error message, starting with the error code. One character per byte. */
   readonly text: string;
   /** Source location of the error, such as `@user_script:1`. */
-  readonly place: string | undefined;
+  readonly location: string | undefined;
   /** True if the error statistics already include this error, because a command replied with it. */
   readonly isCounted: boolean;
 }
 
 /** Creates a failure without a source location. */
-export const failureOf = (text: string): ScriptFailure => ({ text, place: undefined, isCounted: false });
+export const failureOf = (text: string): ScriptFailure => ({ text, location: undefined, isCounted: false });
 
 export const OUT_OF_SCRIPT_MEMORY = "ERR not enough memory for the script";
 

@@ -318,7 +318,7 @@ export class Sandbox {
     // Replace the interpreter: its memory never shrinks, and it may be full of a function library's live
     // state.
     if (status === LUA_ERRMEM) throw new LuaOutOfMemory();
-    const failure = { ...this.#error(L), place: this.#place(L) };
+    const failure = { ...this.#error(L), location: this.#errorLocation(L) };
     this.#tables.restore(this.lua.state);
     this.#renewThread();
     this.#retireIfFull();
@@ -372,7 +372,7 @@ export class Sandbox {
    * Returns the source location of an error: the function that raised it, or its caller if that function is a
    * C or host function.
    */
-  #place(L: Pointer): string | undefined {
+  #errorLocation(L: Pointer): string | undefined {
     const { lua } = this;
     const { api } = lua;
     const record = this.#debugRecord;

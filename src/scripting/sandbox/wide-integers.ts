@@ -43,14 +43,14 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
 
   api.lua_getfield(L, globals, lua.name("string"));
   const strings = api.lua_gettop(L);
-  for (const [name, places] of [
+  for (const [name, positions] of [
     ["sub", [2, 3]],
     ["byte", [2, 3]],
     ["find", [3]],
     ["match", [3]],
   ] as const)
     before(strings, name, (at, own) => {
-      for (const index of places) limit(at, index);
+      for (const index of positions) limit(at, index);
       return own(at, lua);
     });
   before(strings, "format", (at, own) => {

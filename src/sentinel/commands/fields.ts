@@ -116,9 +116,9 @@ export function sentinelFields(state: SentinelState, nowMs: number): readonly Fi
     ],
     ...Array.from(masters.values(), (master, i) => {
       const { name, address, replicas, sentinels } = master;
-      const place = joined(state.announced(address), address.port);
+      const hostPort = joined(state.announced(address), address.port);
       const counts = { slaves: replicas.size, sentinels: sentinels.size + 1 };
-      return [`master${i}`, { name, status: statusOf(master), address: place, ...counts }] as const;
+      return [`master${i}`, { name, status: statusOf(master), address: hostPort, ...counts }] as const;
     }),
   ];
 }

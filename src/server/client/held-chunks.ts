@@ -11,7 +11,7 @@ export class BufferedChunks {
   byteCount = 0;
 
   /** Places of chunks, those of some that were taken included. */
-  get placeCount(): number {
+  get arrayLength(): number {
     return this.#chunks.length;
   }
 

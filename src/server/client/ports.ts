@@ -16,7 +16,7 @@ export interface PortsParts {
   readonly domain: FaultDomain;
 }
 
-interface Place {
+interface BindSettings {
   readonly hosts: readonly string[];
   /** 0 = none. */
   readonly port: number;
@@ -24,7 +24,7 @@ interface Place {
 
 export class Ports {
   #listeners: readonly Listener[] = [];
-  #place: Place = { hosts: [], port: 0 };
+  #bound: BindSettings = { hosts: [], port: 0 };
   #socket: Listener | undefined;
   #accept: Accept | undefined;
   #isStopped = false;
@@ -63,8 +63,8 @@ export class Ports {
     this.#socket = undefined;
   }
 
-  async #move(next: Place): Promise<void> {
-    const before = this.#place;
+  async #move(next: BindSettings): Promise<void> {
+    const before = this.#bound;
     const old = this.#listeners;
     // `*` cannot be had beside an address of the same port.
     const isInTheWay = next.port === before.port;
@@ -78,15 +78,15 @@ export class Ports {
     if (!isInTheWay) this.#close(old);
   }
 
-  async #listen(place: Place): Promise<void> {
-    const { hosts, port } = place;
+  async #listen(settings: BindSettings): Promise<void> {
+    const { hosts, port } = settings;
     const opening = this.parts.domain.within(() =>
       port === 0 || hosts.length === 0 ? [] : listenOnAll(hosts, port, this.#options),
     );
     const listeners = await opening;
     if (this.#isStopped) return this.#close(listeners);
     this.#listeners = listeners;
-    this.#place = place;
+    this.#bound = settings;
     if (this.#accept !== undefined) for (const listener of listeners) listener.serve(this.#accept);
   }
 

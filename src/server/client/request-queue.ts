@@ -57,21 +57,21 @@ export class RequestQueue {
   }
 
   #copy(from: number, length: number): boolean {
-    const at = this.#place(length);
+    const at = this.#allocate(length);
     if (at === 0) return false;
     this.arena.memory.bytes.copyWithin(at, from, from + length);
     return true;
   }
 
   #append(bytes: Uint8Array): boolean {
-    const at = this.#place(bytes.length);
+    const at = this.#allocate(bytes.length);
     if (at === 0) return false;
     this.arena.memory.bytes.set(bytes, at);
     return true;
   }
 
   /** Where the next `length` bytes go; 0 = nowhere. */
-  #place(length: number): number {
+  #allocate(length: number): number {
     let block = this.#blocks.at(-1);
     if (block === undefined || block.length + length > block.capacity) {
       const usual = block === undefined ? FIRST_BYTES : Math.min(block.capacity * 2, BLOCK_BYTES);

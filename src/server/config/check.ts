@@ -7,7 +7,7 @@ import {
   directoryOf,
   DiskError,
   exists,
-  placeAndReasonOf,
+  pathAndReasonOf,
 } from "../../io/disk.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import type { Config } from "./config.ts";
@@ -64,7 +64,7 @@ async function checkProxy([name = "", ...rest]: readonly string[]): Promise<Verd
   } catch (error) {
     if (!(error instanceof DiskError || error instanceof StartError)) throw error;
     return {
-      report: `Errors:\n  ${placeAndReasonOf(error)}\n\nThe proxy configuration is invalid.\n`,
+      report: `Errors:\n  ${pathAndReasonOf(error)}\n\nThe proxy configuration is invalid.\n`,
       isFit: false,
     };
   }

@@ -140,14 +140,14 @@ export function readSettings(text: string, file: string): readonly PoolSettings[
     return fail(document.contents, "the file defines no pool");
   const pools = document.contents.items.map((pair) => new PoolReader(pair, fail).read());
   for (const [i, { listen, name }] of pools.entries()) {
-    const other = pools.slice(0, i).find((pool) => isSamePlace(pool.listen, listen));
+    const other = pools.slice(0, i).find((pool) => isSameAddress(pool.listen, listen));
     if (other !== undefined)
       fail(undefined, `the pools ${other.name} and ${name} have the same 'listen' address`);
   }
   return pools;
 }
 
-export const isSamePlace = (a: Address | undefined, b: Address): boolean =>
+export const isSameAddress = (a: Address | undefined, b: Address): boolean =>
   a?.host === b.host && a.port === b.port && a.path === b.path;
 
 type Fail = (node: unknown, reason: string) => never;
@@ -354,10 +354,10 @@ class PoolReader {
   /** `host:port:weight name` or `/path:weight name`, the name may be missing. */
   #shard(text: string, node: unknown): ShardSettings {
     if (text.startsWith("/")) return this.#local(text, node);
-    const [, place = "", weight = "", name] = /^(\S+:\d+):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
-    if (place === "") this.fail(node, `'${text}' must be 'host:port:weight name' (the name is optional)`);
-    const address = this.#address(place, node);
-    const usual = address.port === NAMELESS_PORT ? place.replace(/:\d+$/, "") : place;
+    const [, hostPort = "", weight = "", name] = /^(\S+:\d+):(\d+)(?: ([^ ]*))?$/.exec(text) ?? [];
+    if (hostPort === "") this.fail(node, `'${text}' must be 'host:port:weight name' (the name is optional)`);
+    const address = this.#address(hostPort, node);
+    const usual = address.port === NAMELESS_PORT ? hostPort.replace(/:\d+$/, "") : hostPort;
     return { name: name ?? usual, weight: this.#weight(weight, node), address };
   }
 

@@ -18,7 +18,7 @@ const UNREACHABLE: Readonly<Record<string, string>> = {
 };
 
 /** Where a node listens. */
-interface Places {
+interface ListenAddresses {
   readonly hosts: readonly string[];
   readonly port: number;
   readonly metricsPort: number;
@@ -27,13 +27,13 @@ interface Places {
 /** Sets all pairs or none, and has `answer` write the reply, now or later. */
 export function configure(node: Node, client: Client, pairs: Pairs, answer: Answer): void {
   const { config, log, waiting } = node;
-  const before: Places = {
+  const before: ListenAddresses = {
     hosts: config.value("bind"),
     port: config.number("port"),
     metricsPort: config.number("metrics-port"),
   };
   const isFromHere = isLocal(connectionOf(client).connection);
-  const next: Places = {
+  const next: ListenAddresses = {
     hosts: config.valueAfter("bind", pairs, isFromHere),
     port: config.valueAfter("port", pairs, isFromHere),
     metricsPort: config.valueAfter("metrics-port", pairs, isFromHere),
@@ -68,9 +68,9 @@ export function configure(node: Node, client: Client, pairs: Pairs, answer: Answ
 }
 
 /** Listens in other places, or goes on where it did and rejects. */
-async function move({ metrics, ports }: Node, from: Places, to: Places): Promise<void> {
+async function move({ metrics, ports }: Node, from: ListenAddresses, to: ListenAddresses): Promise<void> {
   const isElsewhere = from.hosts.join(" ") !== to.hosts.join(" ");
-  const moveMetrics = async ({ hosts, metricsPort }: Places): Promise<void> => {
+  const moveMetrics = async ({ hosts, metricsPort }: ListenAddresses): Promise<void> => {
     if (isElsewhere || from.metricsPort !== to.metricsPort) await metrics.move(hosts, metricsPort);
   };
   await moveMetrics(to);

@@ -1,7 +1,7 @@
 // Writes startup errors to `logfile`. The caller also reports them, on standard error or as a rejected promise, but an
 // operator of a daemon or a service often sees only the log.
 import { nowMs } from "../../io/clock.ts";
-import { absolute, append, exists, isFile, placeAndReasonOf, problemOf } from "../../io/disk.ts";
+import { absolute, append, exists, isFile, pathAndReasonOf, problemOf } from "../../io/disk.ts";
 import type { Config } from "../config/config.ts";
 import { FatalConfigError } from "../config/lines.ts";
 import { configure, type Mode, type Sources } from "../config/start.ts";
@@ -62,6 +62,6 @@ export function configureOrLogError(
 
 /** Omits the text of a rejected configuration line, which may contain a password. */
 function describe(error: Error): string {
-  if (!(error instanceof FatalConfigError)) return placeAndReasonOf(error);
+  if (!(error instanceof FatalConfigError)) return pathAndReasonOf(error);
   return `FATAL CONFIG FILE ERROR${error.line === undefined ? "" : ` in ${error.line.where}`}: ${error.reason}`;
 }

@@ -219,7 +219,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
       if (own !== undefined) return own(this, args);
       if (this.transaction.isOpen) return this.transaction.add(id);
       const only = routes.onlyKey[id]!;
-      if (only > 0 && !isWaiting) return this.forward(this.placeOfWord(only), this.expect(), flags);
+      if (only > 0 && !isWaiting) return this.forward(this.partitionOfArg(only), this.expect(), flags);
       this.#route(id, isWaiting);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
@@ -237,9 +237,9 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
     const route = this.pool.commands.routes.of[id]!;
     switch (route.type) {
       case "whole": {
-        const place = this.placeOfAll(id);
-        if (isWaiting) return this.forwardAlone(place, true);
-        return this.forward(place, this.expect(), this.pool.commands.table.flags[id]!);
+        const partition = this.partitionOfKeys(id);
+        if (isWaiting) return this.forwardAlone(partition, true);
+        return this.forward(partition, this.expect(), this.pool.commands.table.flags[id]!);
       }
       case "split":
         return split(this, id, route.merge);
@@ -255,26 +255,26 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   }
 
   /** Where a word of the request at hand belongs, as a key. */
-  placeOfWord(index: number): number {
+  partitionOfArg(index: number): number {
     const { bytes, u32, argv } = this.pool.requests;
     const at = u32[argv + index * 2]!;
-    return this.#set.placeOf(bytes, at, at + u32[argv + index * 2 + 1]!);
+    return this.#set.partitionOf(bytes, at, at + u32[argv + index * 2 + 1]!);
   }
 
   /** Where all keys of the request at hand belong; the first place when it has none. Throws a ReplyError. */
-  placeOfAll(id: number): number {
+  partitionOfKeys(id: number): number {
     const { args, commands, places } = this.pool;
     // Of what cannot be read as it should be, a shard says what is wrong.
     if (!findKeys(commands.table, id, args, places) || places.count === 0) return 0;
-    const place = this.placeOfWord(places.place(0));
+    const partition = this.partitionOfArg(places.position(0));
     for (let n = 1; n < places.count; n++) {
-      if (this.placeOfWord(places.place(n)) === place) continue;
-      const [first, other] = [places.place(0), places.place(n)].map((index) =>
+      if (this.partitionOfArg(places.position(n)) === partition) continue;
+      const [first, other] = [places.position(0), places.position(n)].map((index) =>
         args.latin1(index).slice(0, 128),
       );
       throw new ReplyError(`CROSSSLOT the keys '${first}' and '${other}' belong to different shards`);
     }
-    return place;
+    return partition;
   }
 
   get kind(): ClientKind {
@@ -315,12 +315,12 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   }
 
   /** Sends the request at hand to a shard, on a connection that others use too. */
-  forward(place: number, receiver: ReplyReceiver, flags = 0): void {
+  forward(partition: number, receiver: ReplyReceiver, flags = 0): void {
     const { decoder } = this;
     const links = this.linksFor(flags);
     if (decoder.multibulk)
-      return this.sendOn(links, place, receiver, this.pool.requests.bytes, decoder.start, decoder.at);
-    this.sendOn(links, place, receiver, this.request());
+      return this.sendOn(links, partition, receiver, this.pool.requests.bytes, decoder.start, decoder.at);
+    this.sendOn(links, partition, receiver, this.request());
   }
 
   /** @param flags of the command's row */
@@ -368,11 +368,11 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
    * and those behind it wait for its own.
    * @param isWaiting it may take as long as it likes
    */
-  forwardAlone(place: number, isWaiting: boolean): void {
+  forwardAlone(partition: number, isWaiting: boolean): void {
     if (isWaiting && this.#hasAllCome) return this.finish();
     const bytes = this.request();
     const { redirects } = this.#set;
-    const link = this.ownLink(place);
+    const link = this.ownLink(partition);
     link.isPatient = isWaiting;
     if (isWaiting) this.connection.letGo();
     const pendingReply = this.expectAlone(isWaiting);
@@ -390,8 +390,8 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   }
 
   /** Throws a ReplyError when there are no more connections to be had. */
-  ownLink(place: number): Link {
-    const shard = this.#set.shardAt(place);
+  ownLink(partition: number): Link {
+    const shard = this.#set.shardAt(partition);
     if (openSockets.areAllTaken && !this.#ownLinks.has(shard)) throw TOO_MANY_CLIENTS;
     return this.#ownLinkTo(shard);
   }

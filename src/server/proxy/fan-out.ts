@@ -24,26 +24,26 @@ export function split(client: ProxyClient, id: number, merge: Merge): void {
   if (!Number.isInteger(count)) throw wrongArity(table, id);
   /** The part of each place, and the place of each part. */
   const partAt: (number | undefined)[] = [];
-  const places: number[] = [];
+  const partitions: number[] = [];
   const ofKey: number[] = [];
   const keyCounts: number[] = [];
   for (let n = 0; n < count; n++) {
-    const place = client.placeOfWord(run.first + n * run.step);
-    let part = partAt[place];
+    const partition = client.partitionOfArg(run.first + n * run.step);
+    let part = partAt[partition];
     if (part === undefined) {
-      part = partAt[place] = places.push(place) - 1;
+      part = partAt[partition] = partitions.push(partition) - 1;
       keyCounts.push(0);
     }
     ofKey.push(part);
     keyCounts[part]!++;
   }
-  if (places.length === 1) return client.forward(places[0]!, client.expect(), flags);
-  client.pool.fragmentCount += places.length;
+  if (partitions.length === 1) return client.forward(partitions[0]!, client.expect(), flags);
+  client.pool.fragmentCount += partitions.length;
   const parts = { ofKey, keyCounts };
-  const gathering = new Gathering(client.expect(), merge, places.length, parts);
+  const gathering = new Gathering(client.expect(), merge, partitions.length, parts);
   const links = client.linksFor(flags);
   for (const [part, buffer] of writeParts(requests, run, parts).entries()) {
-    client.sendOn(links, places[part]!, gathering.part(part), buffer.bytes, 0, buffer.end);
+    client.sendOn(links, partitions[part]!, gathering.part(part), buffer.bytes, 0, buffer.end);
     releaseBuffer(buffer);
   }
 }

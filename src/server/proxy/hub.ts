@@ -126,7 +126,7 @@ export class Hub {
     if (set.sharesMessages && kind !== "shard") return [this.#feedOf(known ?? set.shards[0]!)];
     if (kind === "pattern") return set.shards.map((shard) => this.#feedOf(shard));
     const bytes = bytesOf(name);
-    return [this.#feedOf(set.shardAt(set.placeOf(bytes, 0, bytes.length)))];
+    return [this.#feedOf(set.shardAt(set.partitionOf(bytes, 0, bytes.length)))];
   }
 
   #want(topic: Topic): void {

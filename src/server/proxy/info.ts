@@ -32,8 +32,8 @@ const sectionsOf = (pool: Pool): readonly Section[] => [
   [
     "Shards",
     pool.set.shards.map(({ name, address }, i) => {
-      const place = address === undefined ? "?" : addressText(address);
-      return [`shard${i}`, { name: fromUnicode(name), addr: fromUnicode(place) }];
+      const addressLabel = address === undefined ? "?" : addressText(address);
+      return [`shard${i}`, { name: fromUnicode(name), addr: fromUnicode(addressLabel) }];
     }),
   ],
 ];

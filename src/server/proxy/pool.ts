@@ -1,5 +1,5 @@
 // A pool: one port for clients, and the shards behind it.
-import { KeyPlaces } from "../../commands/getkeys.ts";
+import { KeyPositions } from "../../commands/getkeys.ts";
 import { Args } from "../../engine/args.ts";
 import { wasStartedByUs } from "../../io/children.ts";
 import { after, monotonicMs, nowMs, pause } from "../../io/clock.ts";
@@ -42,7 +42,7 @@ export class Pool {
   readonly hub: Hub;
   readonly requests = new RequestTable();
   readonly args = new Args(this.requests);
-  readonly places = new KeyPlaces();
+  readonly places = new KeyPositions();
   /** Those that the shards were found to have. */
   readonly databases = new Set<number>();
   readonly clients = new Set<ProxyClient>();
@@ -130,9 +130,9 @@ export class Pool {
   /** @param unread bytes it was sent and has not read */
   sendAway({ id, connection }: ProxyClient, unread: number): void {
     if (connection.isClosed) return;
-    const place = formatAddress(connection.remoteAddress, connection.remotePort);
+    const address = formatAddress(connection.remoteAddress, connection.remotePort);
     this.log.warn(
-      `Closing client ${id} at ${place}: output buffer limit exceeded with ${unread} unread bytes`,
+      `Closing client ${id} at ${address}: output buffer limit exceeded with ${unread} unread bytes`,
     );
     connection.close();
   }

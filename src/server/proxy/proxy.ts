@@ -2,7 +2,7 @@
 import { Sequence } from "../../io/clock.ts";
 import type { Listener } from "../../io/sockets.ts";
 import type { Numbers } from "../../proxy/numbers.ts";
-import { isSamePlace, type PoolSettings } from "../config/proxy-settings.ts";
+import { isSameAddress, type PoolSettings } from "../config/proxy-settings.ts";
 import type { Log } from "../node/log.ts";
 import { listenTo, Pool } from "./pool.ts";
 
@@ -31,7 +31,8 @@ export class Proxy {
     const added: Pool[] = [];
     const moved = new Map<Pool, readonly Listener[]>();
     const pools: Pool[] = [];
-    const isAt = (pool: Pool, { listen }: PoolSettings): boolean => isSamePlace(pool.settings.listen, listen);
+    const isAt = (pool: Pool, { listen }: PoolSettings): boolean =>
+      isSameAddress(pool.settings.listen, listen);
     try {
       for (const settings of all) {
         const here = before.find((pool) => isAt(pool, settings));

@@ -89,9 +89,9 @@ function logPools(proxy: Proxy, log: Log): void {
     const { path } = settings.listen;
     const names = settings.shards.map(({ name }) => name);
     const shards = names.length === 0 ? "a cluster" : names.join(", ");
-    const [place, flag] = path === undefined ? [`port ${port}`, `-p ${port}`] : [path, `-s ${path}`];
+    const [endpoint, flag] = path === undefined ? [`port ${port}`, `-p ${port}`] : [path, `-s ${path}`];
     log.notice(
-      `Pool ${settings.name}: listening on ${place}, proxying to ${shards}. Try: redis-cli ${flag} set key value`,
+      `Pool ${settings.name}: listening on ${endpoint}, proxying to ${shards}. Try: redis-cli ${flag} set key value`,
     );
   }
 }

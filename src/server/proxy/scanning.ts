@@ -195,7 +195,7 @@ async function ofType(
           const bytes = bytesOf(key);
           client.sendOn(
             client.links.writes,
-            client.shardSet.placeOf(bytes, 0, bytes.length),
+            client.shardSet.partitionOf(bytes, 0, bytes.length),
             new WholeReply((reply) => resolve(errorText(reply))),
             encodeRequest(["TYPE", bytes]),
           );

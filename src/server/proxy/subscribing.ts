@@ -96,7 +96,7 @@ export function leaveAll(client: ProxyClient): void {
 /** To the shard the channel belongs to: whoever is subscribed behind the proxy is so there. */
 function publish(client: ProxyClient): void {
   if (client.transaction.isOpen) return client.transaction.spoil(NOT_IN_TRANSACTION);
-  client.forward(client.placeOfWord(1), client.expect());
+  client.forward(client.partitionOfArg(1), client.expect());
 }
 
 export const subscribing = [

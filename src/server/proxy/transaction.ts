@@ -24,7 +24,7 @@ const EXEC = encodeRequest(["EXEC"]);
 const UNWATCH = encodeRequest(["UNWATCH"]);
 
 interface Watch {
-  readonly place: number;
+  readonly partition: number;
   readonly link: Link;
   /** Which of the link's connections has watched: with it the watch is gone. */
   readonly connection: number;
@@ -36,7 +36,7 @@ export class Transaction {
   /** A request was refused: nothing of it happens. */
   #isSpoilt = false;
   /** Undefined = no key has told yet. */
-  #place: number | undefined;
+  #partition: number | undefined;
   #watch: Watch | undefined;
 
   constructor(private readonly client: ProxyClient) {}
@@ -96,16 +96,16 @@ export class Transaction {
       throw new ReplyError(
         "ERR the proxy does not support this command inside a transaction: it cannot be routed to a single shard",
       );
-    const place = this.client.placeOfAll(id);
-    if (place !== (this.#place ?? place))
+    const partition = this.client.partitionOfKeys(id);
+    if (partition !== (this.#partition ?? partition))
       throw new ReplyError("CROSSSLOT the keys of a transaction belong to different shards");
-    this.#place = place;
+    this.#partition = partition;
   }
 
   execute(): void {
     if (!this.isOpen) throw EXEC_ALONE;
     const requests = this.#requests;
-    const place = this.#place ?? this.#watch?.place ?? 0;
+    const partition = this.#partition ?? this.#watch?.partition ?? 0;
     const watch = this.#watch;
     const isSpoilt = this.#isSpoilt;
     this.#close();
@@ -117,9 +117,9 @@ export class Transaction {
     this.#watch = undefined;
     if (watch === undefined) {
       const receiver = client.expect();
-      return new Attempt(client, requests, receiver, client.repeater()).send(client.links.writes[place]!);
+      return new Attempt(client, requests, receiver, client.repeater()).send(client.links.writes[partition]!);
     }
-    if (watch.place !== place) {
+    if (watch.partition !== partition) {
       watch.link.send(ignoreReply, UNWATCH);
       throw new ReplyError(
         "CROSSSLOT the keys of the transaction and the watched keys belong to different shards",
@@ -140,13 +140,13 @@ export class Transaction {
   watch(id: number): void {
     if (this.isOpen) throw WATCH_INSIDE;
     const { client } = this;
-    const place = client.placeOfAll(id);
-    if (place !== (this.#watch?.place ?? place))
+    const partition = client.partitionOfKeys(id);
+    if (partition !== (this.#watch?.partition ?? partition))
       throw new ReplyError("CROSSSLOT the watched keys belong to different shards");
-    const link = client.ownLink(place);
+    const link = client.ownLink(partition);
     const connection = link.nextConnection;
-    client.forwardAlone(place, false);
-    this.#watch ??= { place, link, connection };
+    client.forwardAlone(partition, false);
+    this.#watch ??= { partition, link, connection };
   }
 
   unwatch(): void {
@@ -164,7 +164,7 @@ export class Transaction {
     this.isOpen = false;
     this.#requests = [];
     this.#isSpoilt = false;
-    this.#place = undefined;
+    this.#partition = undefined;
   }
 }
 

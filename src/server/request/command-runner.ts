@@ -23,7 +23,7 @@ import type { Handler } from "../../commands/row.ts";
 import { type CommandTable, UNKNOWN } from "../../commands/table.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
 import type { Args } from "../../engine/args.ts";
-import { placeCommands } from "../../engine/exports.ts";
+import { registerCommands } from "../../engine/exports.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
 import type { Decoder } from "../../resp/decoder.ts";
 import { ReplyError } from "../../resp/errors.ts";
@@ -82,7 +82,7 @@ export class CommandRunner {
     const commands = table.rows.map(({ command: { run, shortcut } }) =>
       run !== undefined && "export" in run ? run : shortcut?.run,
     );
-    this.#firstCommand = placeCommands(requests.memory.wasm, commands);
+    this.#firstCommand = registerCommands(requests.memory.wasm, commands);
     this.#engineArgc = Int32Array.from(table.rows, ({ id, command }) =>
       commands[id] === undefined ? -1 : (command.shortcut?.count ?? 0),
     );
@@ -95,7 +95,7 @@ export class CommandRunner {
    * Readies the state block for the request in the argv table, and finds its row. Our master may call a command by its own
    * name.
    */
-  place(client: ClientConnection, argc: number): number {
+  prepareRequest(client: ClientConnection, argc: number): number {
     const { requests, table } = this.parts;
     const { bytes, u32 } = requests.memory;
     u32[ARGC] = argc;
@@ -189,9 +189,9 @@ export class CommandRunner {
     const { table, changes, notifications } = this.parts;
     const { repliesFirst, shortcut } = table.rows[id]!.command;
     // A shortcut serves the plain form of a command, which reads nothing.
-    notifications.place = repliesFirst === true && shortcut === undefined ? "after" : "before";
+    notifications.position = repliesFirst === true && shortcut === undefined ? "after" : "before";
     changes.handleEvents();
-    notifications.place = "here";
+    notifications.position = "here";
   }
 
   /** A command that TypeScript runs. */

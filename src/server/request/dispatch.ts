@@ -134,7 +134,7 @@ export class Dispatcher {
   #request(client: ClientConnection): void {
     const { table, gates, router, transactions } = this.parts;
     const { decoder, transaction } = client;
-    const id = this.#runner.place(client, decoder.argc);
+    const id = this.#runner.prepareRequest(client, decoder.argc);
     client.lastCommand = id; // though it may be refused or have to wait
     if (id === UNKNOWN) return this.#refusals.unknown(client);
     if (!table.acceptsCount(id, decoder.argc))
@@ -155,7 +155,7 @@ export class Dispatcher {
       if (refusal !== undefined) return this.#refusals.refuse(client, id, refusal);
     }
     if (router.hasKeys[id] === 1) {
-      const refusal = router.place(id, decoder.argc, client);
+      const refusal = router.route(id, decoder.argc, client);
       if (refusal === POSTPONE) return client.postpone(this.parts.args);
       if (refusal !== undefined) return this.#refusals.reject(client, id, refusal);
     }

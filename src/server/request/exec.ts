@@ -80,7 +80,7 @@ export class Exec {
   /** One request of a transaction that EXEC runs. */
   #runQueued(client: ClientConnection, decoder: Decoder, isMute: boolean): void {
     const { gates, replies, router } = this.parts;
-    const id = this.runner.place(client, decoder.argc);
+    const id = this.runner.prepareRequest(client, decoder.argc);
     if (router.hasKeys[id] === 1) router.locate(id);
     const shut = gates.needs[id]! & gates.closed;
     if ((shut & NEEDS_NOTICE) !== 0) gates.notice(shut, id, client);

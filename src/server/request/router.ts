@@ -3,7 +3,7 @@
 // everything else is the machine's `route` to decide.
 import { STATE_ARGC, STATE_SLOT } from "../../../assembly/abi.ts";
 import { flagBit } from "../../commands/flags.ts";
-import { findKeys, KeyPlaces } from "../../commands/getkeys.ts";
+import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Args } from "../../engine/args.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
@@ -50,7 +50,7 @@ export class Router {
   /** See CommandTable. */
   readonly hasKeys: Uint8Array;
   readonly #onlyKey: Uint8Array;
-  readonly #places = new KeyPlaces();
+  readonly #keyPositions = new KeyPositions();
 
   constructor(
     private readonly table: CommandTable,
@@ -69,10 +69,10 @@ export class Router {
   }
 
   /** Finds the slot of the request in the argv table. @returns why it is not served here now, if it is not */
-  place(id: number, argc: number, client: ClientConnection): Detour | undefined {
+  route(id: number, argc: number, client: ClientConnection): Detour | undefined {
     const { memory } = this.requests;
     const only = this.#onlyKey[id]!;
-    if (only === 0) return this.#placeAll(id, client);
+    if (only === 0) return this.#routeMultiKey(id, client);
     if (only >= argc) return undefined;
     const pair = this.requests.argv + only * 2;
     const slot = memory.wasm.slotOf(memory.u32[pair]!, memory.u32[pair + 1]!);
@@ -95,23 +95,24 @@ export class Router {
     const { table, args } = this;
     const only = this.#onlyKey[id]!;
     let first = only;
-    if (only === 0 && findKeys(table, id, args, this.#places) && this.#places.count > 0)
-      first = this.#places.earliest;
+    if (only === 0 && findKeys(table, id, args, this.#keyPositions) && this.#keyPositions.count > 0)
+      first = this.#keyPositions.earliest;
     if (first > 0 && first < args.count) memory.u32[SLOT] = this.#slotAt(first);
   }
 
   /** The request just placed is queued: its slots are the transaction's. */
   noteSlots(id: number, transaction: Transaction): void {
-    const places = this.#places;
-    if (this.hasKeys[id] === 0 || !findKeys(this.table, id, this.args, places) || places.count === 0) return;
+    const positions = this.#keyPositions;
+    if (this.hasKeys[id] === 0 || !findKeys(this.table, id, this.args, positions) || positions.count === 0)
+      return;
     transaction.noteSlot(this.requests.memory.u32[SLOT]!);
     // It may name keys of several if the node is alone, which it may not be any more when EXEC comes.
-    if (places.count === 1 || this.authority?.isAlone !== true) return;
-    for (let n = 0; n < places.count; n++) transaction.noteSlot(this.#slotAt(places.place(n)));
+    if (positions.count === 1 || this.authority?.isAlone !== true) return;
+    for (let n = 0; n < positions.count; n++) transaction.noteSlot(this.#slotAt(positions.position(n)));
   }
 
   /** As `place` for all requests of a transaction. */
-  placeAllOf(transaction: Transaction, id: number, client: ClientConnection): Detour | undefined {
+  routeTransaction(transaction: Transaction, id: number, client: ClientConnection): Detour | undefined {
     const { authority } = this;
     const { slot, isCrossSlot } = transaction;
     if (authority === undefined || authority.isAlone || client.isMaster) return undefined;
@@ -159,25 +160,25 @@ export class Router {
   /** Visits each key of the request at hand. @returns whether it names any */
   eachKey(id: number, visit: (key: Slice) => void): boolean {
     const { args, table } = this;
-    if (this.hasKeys[id] === 0 || !findKeys(table, id, args, this.#places)) return false;
-    for (let n = 0; n < this.#places.count; n++) visit(args.at(this.#places.place(n)));
-    return this.#places.count > 0;
+    if (this.hasKeys[id] === 0 || !findKeys(table, id, args, this.#keyPositions)) return false;
+    for (let n = 0; n < this.#keyPositions.count; n++) visit(args.at(this.#keyPositions.position(n)));
+    return this.#keyPositions.count > 0;
   }
 
-  #placeAll(id: number, client: ClientConnection): Detour | undefined {
+  #routeMultiKey(id: number, client: ClientConnection): Detour | undefined {
     const { args, authority } = this;
     const { memory } = this.requests;
-    const places = this.#places;
-    if (!findKeys(this.table, id, args, places) || places.count === 0) return undefined;
-    const { earliest } = places;
-    const first = places.place(0);
+    const positions = this.#keyPositions;
+    if (!findKeys(this.table, id, args, positions) || positions.count === 0) return undefined;
+    const { earliest } = positions;
+    const first = positions.position(0);
     const slot = this.#slotAt(first);
     // What is served here may still have keys of several slots, outside of a cluster.
     memory.u32[SLOT] = earliest === first ? slot : this.#slotAt(earliest);
     if (authority === undefined || authority.isAlone || client.isMaster) return undefined;
     let isCrossSlot = false;
-    for (let n = 1; n < places.count && !isCrossSlot; n++)
-      isCrossSlot = this.#slotAt(places.place(n)) !== slot;
+    for (let n = 1; n < positions.count && !isCrossSlot; n++)
+      isCrossSlot = this.#slotAt(positions.position(n)) !== slot;
     if (authority.serveHere[slot] === 1 && !isCrossSlot) return undefined;
     return authority.refusal(this.#request(slot, isCrossSlot, id), client);
   }

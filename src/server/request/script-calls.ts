@@ -186,7 +186,7 @@ export class ScriptCalls {
     const { gates, replies, requests, router, stats } = this.parts;
     const client = this.#client!;
     const argc = requests.memory.u32[ARGC]!;
-    const id = this.runner.place(client, argc);
+    const id = this.runner.prepareRequest(client, argc);
     if (id === UNKNOWN) {
       stats.errorReply(UNKNOWN_COMMAND);
       return UNKNOWN_COMMAND;
@@ -244,7 +244,7 @@ export class ScriptCalls {
   #detour(client: ClientConnection, id: number, argc: number): string | undefined {
     const { requests } = this.parts;
     const router = this.#pinnedRouter ?? this.parts.router;
-    const detour = router.place(id, argc, client);
+    const detour = router.route(id, argc, client);
     if (detour !== undefined) return detourText(detour);
     if (!router.bindsKeys) return undefined;
     const slot = requests.memory.u32[SLOT]!;

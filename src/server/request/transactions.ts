@@ -113,7 +113,7 @@ export class NodeTransactions implements Transactions {
       return this.rejected(client, id, NOT_IN_TRANSACTION);
     const { transaction } = client;
     if (this.#part[id] !== EXECUTES || transaction === undefined || transaction.slot < 0) return undefined;
-    const refusal = this.parts.router.placeAllOf(transaction, id, client);
+    const refusal = this.parts.router.routeTransaction(transaction, id, client);
     if (refusal !== undefined && refusal !== POSTPONE) this.discard(client);
     return refusal;
   }

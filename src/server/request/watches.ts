@@ -11,14 +11,14 @@ interface Watch {
   readonly client: ClientConnection;
   readonly database: number;
   readonly key: Uint8Array;
-  readonly place: string;
+  readonly qualifiedKey: string;
   /** The key was there when it was watched. */
   readonly existed: boolean;
   /** It was stored then, but its time had come: its deletion is no change. */
   readonly hadExpired: boolean;
 }
 
-const placeOf = (database: number, key: string): string => `${database} ${key}`;
+const qualifyKey = (database: number, key: string): string => `${database} ${key}`;
 
 export class Watches implements KeyListener {
   /** By database and key. */
@@ -45,16 +45,16 @@ export class Watches implements KeyListener {
     if (client.isDirty) return; // its EXEC fails whatever happens
     const bytes = this.memory.copy(key);
     const { database } = client;
-    const place = placeOf(database, byteText(bytes));
+    const qualifiedKey = qualifyKey(database, byteText(bytes));
     const mine = this.#byClient.get(client.id) ?? [];
-    const others = this.#byKey.get(place) ?? [];
+    const others = this.#byKey.get(qualifiedKey) ?? [];
     if (others.some((watch) => watch.client === client)) return;
     const existed = this.keys.hasIn(database, bytes, HOW_PEEK);
     const hadExpired = !existed && this.keys.isStored(database, bytes);
-    const watch = { client, database, key: bytes, place, existed, hadExpired };
+    const watch = { client, database, key: bytes, qualifiedKey, existed, hadExpired };
     others.push(watch);
     client.watchedCount = mine.push(watch);
-    this.#byKey.set(place, others);
+    this.#byKey.set(qualifiedKey, others);
     this.#byClient.set(client.id, mine);
     if (this.#byClient.size === 1 && mine.length === 1) this.switched();
   }
@@ -65,16 +65,16 @@ export class Watches implements KeyListener {
     if (mine === undefined) return;
     this.#byClient.delete(client.id);
     client.watchedCount = 0;
-    for (const { place } of mine) {
-      const left = (this.#byKey.get(place) ?? []).filter((watch) => watch.client !== client);
-      if (left.length > 0) this.#byKey.set(place, left);
-      else this.#byKey.delete(place);
+    for (const { qualifiedKey } of mine) {
+      const left = (this.#byKey.get(qualifiedKey) ?? []).filter((watch) => watch.client !== client);
+      if (left.length > 0) this.#byKey.set(qualifiedKey, left);
+      else this.#byKey.delete(qualifiedKey);
     }
     if (!this.isOn) this.switched();
   }
 
   changed(database: number, key: string): void {
-    const watches = this.#byKey.get(placeOf(database, key));
+    const watches = this.#byKey.get(qualifyKey(database, key));
     if (watches !== undefined) this.#spoil(watches, (watch) => !watch.hadExpired || this.#exists(watch));
   }
 

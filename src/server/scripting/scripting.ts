@@ -281,6 +281,6 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 }
 
-function textOf(name: string, { text, place }: ScriptFailure): string {
-  return place === undefined ? text : `${text} script: ${name}, on ${place}.`;
+function textOf(name: string, { text, location }: ScriptFailure): string {
+  return location === undefined ? text : `${text} script: ${name}, on ${location}.`;
 }

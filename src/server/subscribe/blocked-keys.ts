@@ -54,7 +54,7 @@ export interface BlockedKeysParts extends Logs {
   readonly observer: Observer;
 }
 
-const placeOf = (database: number, key: Uint8Array): string => `${database} ${byteText(key)}`;
+const qualifyKey = (database: number, key: Uint8Array): string => `${database} ${byteText(key)}`;
 
 export class BlockedKeys implements Blocking {
   /** A key has come to be that somebody waits for. */
@@ -92,7 +92,7 @@ export class BlockedKeys implements Blocking {
    */
   signal({ kind, database, key }: Pick<EngineEvent, "kind" | "database" | "key">): void {
     if (this.#count[kind - EVENT_READY] === 0) return;
-    const awaited = this.#awaited.get(placeOf(database, key));
+    const awaited = this.#awaited.get(qualifyKey(database, key));
     if (awaited !== undefined) this.#note(awaited);
   }
 
@@ -149,17 +149,17 @@ export class BlockedKeys implements Blocking {
 
   #await(blocked: Blocked, key: Uint8Array): void {
     const { database } = blocked;
-    const place = placeOf(database, key);
-    const awaited = this.#awaited.get(place) ?? { database, key, by: new Set() };
+    const qualifiedKey = qualifyKey(database, key);
+    const awaited = this.#awaited.get(qualifiedKey) ?? { database, key, by: new Set() };
     awaited.by.add(blocked);
-    this.#awaited.set(place, awaited);
+    this.#awaited.set(qualifiedKey, awaited);
   }
 
   #forget(blocked: Blocked): void {
     for (const key of blocked.keys) {
-      const place = placeOf(blocked.database, key);
-      const awaited = this.#awaited.get(place);
-      if (awaited?.by.delete(blocked) === true && awaited.by.size === 0) this.#awaited.delete(place);
+      const qualifiedKey = qualifyKey(blocked.database, key);
+      const awaited = this.#awaited.get(qualifiedKey);
+      if (awaited?.by.delete(blocked) === true && awaited.by.size === 0) this.#awaited.delete(qualifiedKey);
     }
     if (this.#awaited.size === 0) this.parts.memory.want(CLASS_READY, false);
     this.#count[blocked.want.type]!--;

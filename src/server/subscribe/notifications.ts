@@ -7,7 +7,7 @@ import { bytesOf } from "../../resp/byte-text.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import type { Config } from "../config/config.ts";
 import type { NodePubSub } from "./pubsub.ts";
-import type { Place, Pushes } from "./pushes.ts";
+import type { PushPosition, Pushes } from "./pushes.ts";
 
 /** The bits of an event that are its class. */
 const CLASS = 0xff00;
@@ -21,7 +21,7 @@ export class Notifications {
   /** The same as CLASS_ constants. */
   readonly #wanted = new Set<number>();
   /** Where notifications stand for the client whose request runs: where its command made the change. */
-  place: Place = "here";
+  position: PushPosition = "here";
   /** A transaction runs: its own client is told in the order of its changes, behind the replies to all of it. */
   isTogether = false;
   /** A script runs: its own client is told before its reply. */
@@ -39,23 +39,23 @@ export class Notifications {
   notify({ kind, database, key, replyOffset }: EngineEvent): void {
     const event = EVENT_NAMES.get(kind);
     if (event === undefined || !this.#wanted.has(kind & CLASS)) return;
-    const place = this.#placeOf(kind, replyOffset);
+    const position = this.#positionOf(kind, replyOffset);
     const name = bytesOf(event);
     if (this.#classes.includes("K")) {
       const head = bytesOf(`__keyspace@${database}__:`);
-      this.pubsub.publish("channel", joinBytes([head, key]), name, place);
+      this.pubsub.publish("channel", joinBytes([head, key]), name, position);
     }
     if (this.#classes.includes("E")) {
       const channel = bytesOf(`__keyevent@${database}__:${event}`);
-      this.pubsub.publish("channel", channel, key, place);
+      this.pubsub.publish("channel", channel, key, position);
     }
   }
 
-  #placeOf(kind: number, answeredBytes: number | undefined): Place {
+  #positionOf(kind: number, answeredBytes: number | undefined): PushPosition {
     if (this.isTogether) return "after";
     if (this.isBeforeReply) return "before";
-    if (answeredBytes === undefined || !LOOKUP_EVENTS.has(kind)) return this.place;
-    return this.pushes.placeAt(answeredBytes);
+    if (answeredBytes === undefined || !LOOKUP_EVENTS.has(kind)) return this.position;
+    return this.pushes.positionAt(answeredBytes);
   }
 
   #choose(classes: string): void {

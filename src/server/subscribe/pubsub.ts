@@ -19,7 +19,7 @@ import type { Cluster } from "../cluster/cluster.ts";
 import type { NodeSlotStats } from "../cluster/slot-stats.ts";
 import { connectionOf, type ClientConnection } from "../client/client.ts";
 import { Confirmations } from "./confirmations.ts";
-import type { Place, Pushes } from "./pushes.ts";
+import type { PushPosition, Pushes } from "./pushes.ts";
 
 export type OwnSubscriptions = Readonly<Record<SubscriptionKind, Set<string>>>;
 
@@ -148,7 +148,7 @@ export class NodePubSub implements PubSub {
     kind: "channel" | "shard",
     channel: Uint8Array,
     payload: Uint8Array,
-    place: Place = "here",
+    position: PushPosition = "here",
   ): number {
     const named = this.#subscribers[kind];
     if (named.size === 0 && this.#patterns.size === 0) return 0;
@@ -160,10 +160,10 @@ export class NodePubSub implements PubSub {
     this.parts.pushes.relieve();
     this.#bodyFrom = -1;
     let count = 0;
-    if (subscribers !== undefined) count = this.#deliver(subscribers, HEADS[kind], name, payload, place);
+    if (subscribers !== undefined) count = this.#deliver(subscribers, HEADS[kind], name, payload, position);
     if (kind === "shard") this.#countForSlot(name, count);
     for (const pattern of patterns)
-      count += this.#deliver(pattern.subscribers, pattern.head, name, payload, place);
+      count += this.#deliver(pattern.subscribers, pattern.head, name, payload, position);
     return count;
   }
 
@@ -250,7 +250,13 @@ export class NodePubSub implements PubSub {
   }
 
   /** Hands a message to all of them, in the form of the protocol each speaks. */
-  #deliver(subscribers: Subscribers, head: string, name: string, payload: Uint8Array, place: Place): number {
+  #deliver(
+    subscribers: Subscribers,
+    head: string,
+    name: string,
+    payload: Uint8Array,
+    position: PushPosition,
+  ): number {
     const { pushes } = this.parts;
     let protocol: 2 | 3 | undefined;
     let from = 0;
@@ -265,7 +271,7 @@ export class NodePubSub implements PubSub {
         to = pushes.length;
       }
       if (client.protocol === protocol) {
-        pushes.enqueue(client, place, from, to);
+        pushes.enqueue(client, position, from, to);
         continue;
       }
       if (otherFrom < 0) {
@@ -273,7 +279,7 @@ export class NodePubSub implements PubSub {
         pushes.repeat(from + 1, to);
         otherTo = pushes.length;
       }
-      pushes.enqueue(client, place, otherFrom, otherTo);
+      pushes.enqueue(client, position, otherFrom, otherTo);
     }
     return subscribers.size;
   }

@@ -14,7 +14,7 @@ import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import type { ClientConnection } from "../client/client.ts";
 
 /** Where a push stands for the client whose request runs; `here` = behind its reply if any of that is written. */
-export type Place = "before" | "here" | "after";
+export type PushPosition = "before" | "here" | "after";
 
 /** Runs of bytes of the block: where each begins and where it ends. */
 export type Runs = number[];
@@ -63,7 +63,7 @@ export class Pushes {
   }
 
   /** Where a push stands that arose when the arena reached so far, in bytes from its start. */
-  placeAt(replyBytes: number): Place {
+  positionAt(replyBytes: number): PushPosition {
     return replyBytes > this.#replyAt ? "after" : "before";
   }
 
@@ -89,10 +89,10 @@ export class Pushes {
   }
 
   /** Sends a push to one client. */
-  send(target: ClientConnection, bytes: Uint8Array, place: Place = "here"): void {
+  send(target: ClientConnection, bytes: Uint8Array, position: PushPosition = "here"): void {
     this.relieve();
     const from = this.write(bytes);
-    this.enqueue(target, place, from, this.#length);
+    this.enqueue(target, position, from, this.#length);
   }
 
   /** Where what is written next will stand. */
@@ -128,9 +128,9 @@ export class Pushes {
   }
 
   /** A client is to have what stands between two places of the block. */
-  enqueue(target: ClientConnection, place: Place, from: number, to: number): void {
+  enqueue(target: ClientConnection, position: PushPosition, from: number, to: number): void {
     if (target === this.#running) {
-      const isBefore = place === "before" || (place === "here" && this.replies.length <= this.#replyAt);
+      const isBefore = position === "before" || (position === "here" && this.replies.length <= this.#replyAt);
       addRun(isBefore ? this.#before : this.#after, from, to);
     } else if (target.isRunning) {
       this.#append(target, [from, to]);

@@ -6,7 +6,7 @@
 import type { Client } from "../../commands/context.ts";
 import { clientRow } from "../../commands/connection/rows.ts";
 import { flagBit } from "../../commands/flags.ts";
-import { findKeys, KeyPlaces } from "../../commands/getkeys.ts";
+import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
 import type { CommandTable } from "../../commands/table.ts";
 import type { Tracked, Tracking, TrackingRequest } from "../../commands/tracking.ts";
 import type { Args } from "../../engine/args.ts";
@@ -17,7 +17,7 @@ import type { Clients } from "../client/clients.ts";
 import { NEEDS_TRACKING, type Gates } from "../client/gates.ts";
 import type { Config } from "../config/config.ts";
 import type { KeyFeed, KeyListener } from "../request/key-feed.ts";
-import type { Place, Pushes } from "./pushes.ts";
+import type { PushPosition, Pushes } from "./pushes.ts";
 import { TrackingTable } from "./tracking-table.ts";
 
 /** Keys forgotten at one request while the table is too large; each further request in a row does that much more. */
@@ -61,7 +61,7 @@ export class KeyTracking implements Tracking, KeyListener {
   readonly #members = new Set<number>();
   readonly #table = new TrackingTable();
   readonly #broadcasts = new Broadcasts();
-  readonly #places = new KeyPlaces();
+  readonly #keyPositions = new KeyPositions();
   /** By row id: 1 = CLIENT CACHING outlives it. */
   readonly #keepsCaching: Uint8Array;
   #changes: Change[] = [];
@@ -70,7 +70,7 @@ export class KeyTracking implements Tracking, KeyListener {
   /** While changes are told: whose they are, what it is told itself, and where it is told what others are to know. */
   #current: ClientConnection | undefined;
   #own: string[] = [];
-  #place: Place = "here";
+  #position: PushPosition = "here";
 
   constructor(private readonly parts: TrackingParts) {
     this.#keepsCaching = Uint8Array.from(parts.table.rows, ({ container }) =>
@@ -191,30 +191,30 @@ export class KeyTracking implements Tracking, KeyListener {
       for (const key of scriptKeys) this.#table.remember(key, client);
       return;
     }
-    if ((table.flags[row]! & flagBit.pubsub) !== 0 || !findKeys(table, row, args, this.#places)) return;
-    for (let n = 0; n < this.#places.count; n++)
-      this.#table.remember(args.latin1(this.#places.place(n)), client);
+    if ((table.flags[row]! & flagBit.pubsub) !== 0 || !findKeys(table, row, args, this.#keyPositions)) return;
+    for (let n = 0; n < this.#keyPositions.count; n++)
+      this.#table.remember(args.latin1(this.#keyPositions.position(n)), client);
   }
 
   /** @param others where the client is told what it is to hear on behalf of others, `own` where its own */
-  #invalidateForCaller(client: ClientConnection, others: Place, own: Place): void {
+  #invalidateForCaller(client: ClientConnection, others: PushPosition, own: PushPosition): void {
     this.#current = client;
-    this.#place = others;
+    this.#position = others;
     this.#invalidateChanged();
     this.#current = undefined;
-    this.#place = own;
+    this.#position = own;
     const bodies = this.#own;
     this.#own = [];
     for (const body of bodies)
       if (client.tracking !== undefined) this.#sendInvalidation(client, client.tracking, body);
-    this.#place = "here";
+    this.#position = "here";
   }
 
   /** Whether the request at hand answers before it changes what it reads; SET reads only for its GET. */
   #repliesBeforeWrite(id: number): boolean {
     const { table, args } = this.parts;
     if (table.rows[id]!.command.repliesFirst !== true) return false;
-    return findKeys(table, id, args, this.#places) && !this.#places.flags(0).includes("OW");
+    return findKeys(table, id, args, this.#keyPositions) && !this.#keyPositions.flags(0).includes("OW");
   }
 
   #invalidateChanged(): void {
@@ -278,6 +278,6 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   #push(target: ClientConnection, text: string): void {
-    this.parts.pushes.send(target, bytesOf(text), this.#place);
+    this.parts.pushes.send(target, bytesOf(text), this.#position);
   }
 }

@@ -3,7 +3,7 @@ import * as abi from "../../../assembly/abi.ts";
 import type { Memory } from "../../engine/memory.ts";
 import type { Config } from "../config/config.ts";
 
-const PLACES = [
+const STATE_OFFSETS = [
   ["list-max-listpack-size", abi.STATE_LIST_MAX_LISTPACK_SIZE],
   ["list-compress-depth", abi.STATE_LIST_COMPRESS_DEPTH],
   ["hash-max-listpack-entries", abi.STATE_HASH_MAX_ENTRIES],
@@ -19,6 +19,6 @@ const PLACES = [
 const INT_MAX = 0x7fffffff;
 
 export function watchEncodingLimits(config: Config, memory: Memory): void {
-  for (const [name, place] of PLACES)
-    config.watch(name, (limit) => memory.setU32(place, Math.min(limit, INT_MAX)));
+  for (const [name, offset] of STATE_OFFSETS)
+    config.watch(name, (limit) => memory.setU32(offset, Math.min(limit, INT_MAX)));
 }

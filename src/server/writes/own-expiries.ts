@@ -55,15 +55,15 @@ export class OwnExpiries implements KeyListener {
     const { keys, memory } = this.parts;
     // One that lives on goes behind the others: each is looked at once a round at most.
     let left = Math.min(KEYS_PER_CYCLE, this.#changed.size);
-    for (const [place, [database, name]] of this.#changed) {
+    for (const [qualifiedKey, [database, name]] of this.#changed) {
       if (left-- === 0) return;
-      this.#changed.delete(place);
+      this.#changed.delete(qualifiedKey);
       memory.database = database;
       const key = bytesOf(name);
       const atMs = memory.withExpired(EXPIRED_ALIVE, () => keys.expireAtMs(key));
       if (atMs === undefined || atMs === 0) continue;
       if (atMs >= memory.nowMs) {
-        this.#changed.set(place, [database, name]);
+        this.#changed.set(qualifiedKey, [database, name]);
         continue;
       }
       memory.withExpired(EXPIRED_DELETED, () => keys.has(key));

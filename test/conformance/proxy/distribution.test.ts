@@ -7,7 +7,7 @@ import { HASH_NAMES } from "../../../src/proxy/hashes.ts";
 import { readSettings } from "../../../src/server/config/proxy-settings.ts";
 import { fileScope } from "../../support/cleanup.ts";
 import { hasNutcracker, poolText, startNutcracker } from "../../support/nutcracker.ts";
-import { placesOf, startShard } from "../../support/numbered-shards.ts";
+import { shardsOf, startShard } from "../../support/numbered-shards.ts";
 import { freePorts } from "../../support/ports.ts";
 import { seeded } from "../../support/random.ts";
 import { tempDir } from "../../support/temp.ts";
@@ -50,7 +50,7 @@ test.skipIf(!hasNutcracker).each(HASH_NAMES)(
       for (const [i, pool] of settings.entries()) {
         const [read] = readSettings(poolText("pool", { listen: "127.0.0.1:1", ...pool }), "proxy.yml");
         const ours = new Distribution(read!.shards, read!.spread, md5, Math.random);
-        const theirs = await placesOf(proxies[i]!, keys);
+        const theirs = await shardsOf(proxies[i]!, keys);
         expect(
           keys.map((key) => ours.shardOf(key, 0, key.length)),
           JSON.stringify(pool),

@@ -7,7 +7,7 @@ import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import { eventually } from "../../support/eventually.ts";
 import { hasNutcracker, type PoolSettings, startNutcracker } from "../../support/nutcracker.ts";
-import { placesOf, startShard } from "../../support/numbered-shards.ts";
+import { shardsOf, startShard } from "../../support/numbered-shards.ts";
 import { freePorts } from "../../support/ports.ts";
 import { run } from "../../support/process.ts";
 import { serverLines, startProxy } from "../../support/proxy.ts";
@@ -79,7 +79,7 @@ test.each(["ketama", "modula"])(
     const { port: patient } = await startProxy(scope, { ...settings, server_retry_timeout: 3_600_000 });
     const keys = KEYS.map((key) => Buffer.from(key));
     const places = (): Promise<number[][]> =>
-      Promise.all([patient, ...proxies].map((port) => placesOf(port, keys)));
+      Promise.all([patient, ...proxies].map((port) => shardsOf(port, keys)));
     const [before = [], ...others] = await places();
     expect(new Set(before)).toEqual(new Set([0, 1, 2]));
     for (const other of others) expect(other).toEqual(before);
@@ -97,7 +97,7 @@ test.each(["ketama", "modula"])(
     const areBack = async (): Promise<boolean> =>
       (await places()).slice(1).every((other) => Bun.deepEquals(other, before));
     await eventually(areBack, 10_000, "it has its keys again");
-    expect(await placesOf(patient, keys)).toEqual(without);
+    expect(await shardsOf(patient, keys)).toEqual(without);
   },
 );
 

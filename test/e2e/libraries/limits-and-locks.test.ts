@@ -4,11 +4,11 @@ import type { Cluster, Redis } from "ioredis";
 import { BurstyRateLimiter, RateLimiterRedis, type RateLimiterRes } from "rate-limiter-flexible";
 import Redlock from "redlock";
 import { fileScope } from "../../support/cleanup.ts";
-import { ioredis, nodeRedis, PLACES, type Place } from "../../support/library-places.ts";
+import { ioredis, nodeRedis, DEPLOYMENTS, type Deployment } from "../../support/library-places.ts";
 
-describe.each(PLACES)("on %s", (_place, start) => {
+describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
   const scope = fileScope();
-  let place: Place;
+  let place: Deployment;
   let client: Redis | Cluster;
 
   beforeAll(async () => {

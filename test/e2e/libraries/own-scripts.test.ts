@@ -7,8 +7,8 @@ import { fileScope } from "../../support/cleanup.ts";
 import { Client } from "../../support/client.ts";
 import {
   ioredis,
-  PLACES,
-  type Place,
+  DEPLOYMENTS,
+  type Deployment,
   replicasTakeOver,
   startThreeMasters,
 } from "../../support/library-places.ts";
@@ -39,9 +39,9 @@ const withNumbers = {
 };
 const SCRIPT = defineScript({ ...withNumbers, SCRIPT: ADD_UP_TO });
 
-describe.each(PLACES)("on %s", (_place, start) => {
+describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
   const scope = fileScope();
-  let place: Place;
+  let place: Deployment;
   let client: WithScript;
 
   beforeAll(async () => {

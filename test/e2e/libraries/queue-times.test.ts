@@ -3,15 +3,20 @@ import { afterEach, beforeAll, describe, expect, test } from "bun:test";
 import { fileURLToPath } from "node:url";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { PLACES, type Place, replicasTakeOver, startThreeMasters } from "../../support/library-places.ts";
+import {
+  DEPLOYMENTS,
+  type Deployment,
+  replicasTakeOver,
+  startThreeMasters,
+} from "../../support/library-places.ts";
 import { spawn } from "../../support/process.ts";
 import { Queues, results } from "../../support/queues.ts";
 
 const HANGING = fileURLToPath(new URL("../../support/hanging-worker.ts", import.meta.url));
 
-describe.each(PLACES)("BullMQ on %s", (_place, start) => {
+describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
   const scope = fileScope();
-  let place: Place;
+  let place: Deployment;
   let queues: Queues;
 
   beforeAll(async () => {

@@ -3,10 +3,10 @@ import { afterEach, beforeAll, describe, expect, test } from "bun:test";
 import type { Job } from "bullmq";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { PLACES } from "../../support/library-places.ts";
+import { DEPLOYMENTS } from "../../support/library-places.ts";
 import { Queues, results } from "../../support/queues.ts";
 
-describe.each(PLACES)("BullMQ on %s", (_place, start) => {
+describe.each(DEPLOYMENTS)("BullMQ on %s", (_place, start) => {
   const scope = fileScope();
   let queues: Queues;
 

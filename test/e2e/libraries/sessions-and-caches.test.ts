@@ -8,9 +8,9 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { nodeRedis, PLACES } from "../../support/library-places.ts";
+import { nodeRedis, DEPLOYMENTS } from "../../support/library-places.ts";
 
-describe.each(PLACES)("on %s", (_place, start) => {
+describe.each(DEPLOYMENTS)("on %s", (_place, start) => {
   const scope = fileScope();
   let client: Awaited<ReturnType<typeof nodeRedis>>;
 

@@ -6,11 +6,11 @@ import { Server } from "socket.io";
 import { io, type Socket } from "socket.io-client";
 import { fileScope, Scope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
-import { ioredis, nodeRedis, PLACES, type Place } from "../../support/library-places.ts";
+import { ioredis, nodeRedis, DEPLOYMENTS, type Deployment } from "../../support/library-places.ts";
 
 type Adapter = NonNullable<NonNullable<ConstructorParameters<typeof Server>[1]>["adapter"]>;
 
-const ADAPTERS: Readonly<Record<string, (scope: Scope, place: Place) => Promise<Adapter>>> = {
+const ADAPTERS: Readonly<Record<string, (scope: Scope, place: Deployment) => Promise<Adapter>>> = {
   "publish and subscribe": async (scope, place) =>
     createAdapter(ioredis(scope, place), ioredis(scope, place)),
   "sharded publish and subscribe": async (scope, place) =>
@@ -18,9 +18,9 @@ const ADAPTERS: Readonly<Record<string, (scope: Scope, place: Place) => Promise<
   streams: async (scope, place) => createStreams(await nodeRedis(scope, place)),
 };
 
-describe.each(PLACES)("Socket.IO on %s", (_place, start) => {
+describe.each(DEPLOYMENTS)("Socket.IO on %s", (_place, start) => {
   const scope = fileScope();
-  let place: Place;
+  let place: Deployment;
 
   beforeAll(async () => {
     place = await start(scope);

@@ -77,7 +77,7 @@ export async function endOfDeadNode(stage: Stage): Promise<DeadEnd> {
 }
 
 async function snapshotOf(scene: Scene): Promise<SlotSnapshot> {
-  return { slot: await slotViewsOf(scene), keys: await scene.places() };
+  return { slot: await slotViewsOf(scene), keys: await scene.locateKeys() };
 }
 
 async function areSettled(scenes: readonly Scene[]): Promise<boolean> {

@@ -4,7 +4,7 @@ import { nodesOf } from "../cluster.ts";
 import { eventually, within } from "../eventually.ts";
 import { subjectIsRedis } from "../servers.ts";
 import type { HalfDone } from "./kinds.ts";
-import { deletersOf, gaveUp, type Places } from "./overtaken.ts";
+import { deletersOf, gaveUp, type KeyLocations } from "./overtaken.ts";
 import { ownerIn, type Scene } from "./scene.ts";
 import type { Ran, Stage, StageNode } from "./stage.ts";
 
@@ -18,7 +18,7 @@ export interface Outcome {
   readonly after: CliSummary;
   /** For each node, the slot's owner in that node's view, and any importing or migrating state. */
   readonly slot: SlotViews;
-  readonly keys: Places;
+  readonly keys: KeyLocations;
 }
 
 export type SlotViews = Readonly<Record<string, string>>;
@@ -84,13 +84,13 @@ export async function mend(
 ): Promise<Mending> {
   const { stage } = scene;
   const before = summarize(await stage.cli("check", at));
-  const keysBefore = await scene.places();
+  const keysBefore = await scene.locateKeys();
   const ran = await stage.cli("fix", at, ...(options ?? []));
   const fix = summarize(ran);
   await undo?.(scene);
   if (outcome !== "mended" || !(await settles(scene))) await stage.untilHeartbeats();
   const after = summarize(await stage.cli("check", at));
-  const keys = await scene.places();
+  const keys = await scene.locateKeys();
   const deleters = ran.code === 0 ? deletersOf(keysBefore, keys, ran.output) : [];
   return {
     outcome: { before, fix, after, slot: await slotViewsOf(scene), keys },

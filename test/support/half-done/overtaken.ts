@@ -11,7 +11,7 @@ import type { Tag } from "./tags.ts";
  * Maps a key's suffix to a space-separated list of `name:digest`, with one entry for each master that has the
  * key.
  */
-export type Places = Readonly<Record<string, string>>;
+export type KeyLocations = Readonly<Record<string, string>>;
 
 /**
  * Returns the nodes that deleted keys on their own during a fix. A node qualifies if keys that only it had
@@ -19,7 +19,7 @@ export type Places = Readonly<Record<string, string>>;
  * lost later does not count.
  * @param output the output of `fix`, which has one dot for each moved key
  */
-export function deletersOf(before: Places, after: Places, output: string): string[] {
+export function deletersOf(before: KeyLocations, after: KeyLocations, output: string): string[] {
   const keys = Object.entries(before).map(([suffix, places]) => ({ suffix, names: namesIn(places) }));
   const nodeNames = new Set(keys.flatMap(({ names }) => names));
   return [...nodeNames].filter((name) => {

@@ -160,7 +160,7 @@ export class Scene {
    * Maps the suffix of each key in the slot to `name:digest …`, with one entry for each master that has the
    * key.
    */
-  async places(): Promise<Record<string, string>> {
+  async locateKeys(): Promise<Record<string, string>> {
     const found: Record<string, string[]> = {};
     for (const node of this.stage.running) {
       if (await isReplica(node)) continue;
@@ -170,7 +170,10 @@ export class Scene {
       for (const [i, key] of keys.entries()) (found[key] ??= []).push(`${node.name}:${digests[i]}`);
     }
     return Object.fromEntries(
-      Object.entries(found).map(([key, places]) => [key.slice(this.tag.length + 3), places.join(" ")]),
+      Object.entries(found).map(([key, locateKeys]) => [
+        key.slice(this.tag.length + 3),
+        locateKeys.join(" "),
+      ]),
     );
   }
 }

@@ -9,7 +9,7 @@ import {
   functionsOf,
   originOf,
   parseSources,
-  placeOf,
+  locationOf,
   textOf,
   visit,
 } from "../../support/assembly-sources.ts";
@@ -77,7 +77,7 @@ test("no result of a function of the engine is dropped", () => {
         if (node.kind !== KIND["Expression"] || !isCall(node["expression"])) return;
         const called = calledBy(node["expression"]);
         if (called === undefined || called.returns === "void" || INFORMATION.has(called.name)) return;
-        dropped.push(`${placeOf(node)} ${textOf(node)} returns ${called.returns}`);
+        dropped.push(`${locationOf(node)} ${textOf(node)} returns ${called.returns}`);
       });
   expect(dropped).toEqual([]);
 });
@@ -89,7 +89,8 @@ test("a function that hands on a place says that it returns one", () => {
       if (node.kind !== KIND["Return"] || returns !== "usize") return;
       visit(node, (inner, parent) => {
         if (parent?.kind === KIND["Call"] || !isCall(inner)) return;
-        if (calledBy(inner)?.returns === "Place") unsaid.push(`${placeOf(node)} ${name}: ${textOf(node)}`);
+        if (calledBy(inner)?.returns === "NewAddress")
+          unsaid.push(`${locationOf(node)} ${name}: ${textOf(node)}`);
       });
     });
   expect(unsaid).toEqual([]);
@@ -108,7 +109,7 @@ function staleUses(body: SyntaxNode): string[] {
   const moved = new Map<string, SyntaxNode>();
   visit(body, (node, parent) => {
     if (parent !== undefined) parents.set(node, parent);
-    if (isCall(node) && calledBy(node)?.returns === "Place") {
+    if (isCall(node) && calledBy(node)?.returns === "NewAddress") {
       const index = calledBy(node)!.takes.indexOf("usize");
       const name = textOf((node["args"] as readonly SyntaxNode[])[index]!);
       if (!(isAssignment(parent) && textOf(parent["left"] as SyntaxNode) === name)) moved.set(name, node);
@@ -117,7 +118,7 @@ function staleUses(body: SyntaxNode): string[] {
     const call = moved.get(textOf(node));
     if (call === undefined || node.range.start < call.range.end || isApart(call, node, parents)) return;
     if (isAssignment(parent) && parent["left"] === node) moved.delete(textOf(node));
-    else uses.push(`${placeOf(node)} ${textOf(node)} after ${textOf(call)}`);
+    else uses.push(`${locationOf(node)} ${textOf(node)} after ${textOf(call)}`);
   });
   return uses;
 }

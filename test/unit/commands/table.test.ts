@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { family, keyAt, keysAfter, keysCounted, keysFrom } from "../../../src/commands/family.ts";
 import { flagBit } from "../../../src/commands/flags.ts";
-import { findKeys, KeyPlaces, readWhen } from "../../../src/commands/getkeys.ts";
+import { findKeys, KeyPositions, readWhen } from "../../../src/commands/getkeys.ts";
 import { notFound, wrongArity } from "../../../src/commands/refusal.ts";
 import type { Command } from "../../../src/commands/row.ts";
 import { CommandTable, UNKNOWN } from "../../../src/commands/table.ts";
@@ -142,19 +142,19 @@ const requests: readonly (readonly [request: string, places: readonly number[] |
 
 test.each(requests)("keys of: %s", (request, places) => {
   const words = new TextArgs(request.split(" "));
-  const found = new KeyPlaces();
+  const found = new KeyPositions();
   found.add(9, ["RO"]);
   const isWellFormed = findKeys(table, id(words.text(0)), words, found);
   expect(isWellFormed).toBe(places !== undefined);
-  expect(Array.from({ length: found.count }, (_, n) => found.place(n))).toEqual([...(places ?? [])]);
+  expect(Array.from({ length: found.count }, (_, n) => found.position(n))).toEqual([...(places ?? [])]);
 });
 
 test("many keys", () => {
   const words = new TextArgs(["mset", ...Array.from({ length: 2000 }, (_, i) => `k${i}`)]);
-  const found = new KeyPlaces();
+  const found = new KeyPositions();
   expect(findKeys(table, id("mset"), words, found)).toBe(true);
   expect(found.count).toBe(1000);
-  expect(found.place(999)).toBe(1999);
+  expect(found.position(999)).toBe(1999);
   expect(found.flags(999)).toEqual(["OW", "update"]);
 });
 

@@ -4,12 +4,12 @@ import {
   ATTEMPTS,
   deletersOf,
   gaveUp,
-  type Places,
+  type KeyLocations,
   unlessOvertaken,
 } from "../../support/half-done/overtaken.ts";
 import type { Tag } from "../../support/half-done/tags.ts";
 
-const before: Places = { a: "A:1", b: "A:2", c: "B:3" };
+const before: KeyLocations = { a: "A:1", b: "A:2", c: "B:3" };
 const said = (dots: string): string => `>>> Fixing open slot 7\nMoving slot 7 from A to B: ${dots}\n`;
 
 describe("who deleted keys before a fix came for them", () => {

@@ -231,9 +231,9 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   }
 
   #signPiece(direction: Direction, piece: Uint8Array): Uint8Array {
-    const place = new DataView(new ArrayBuffer(8));
-    place.setBigUint64(0, BigInt(direction.count++));
-    const signature = this.signer.sign(direction.key, new Uint8Array(place.buffer), piece);
+    const sequence = new DataView(new ArrayBuffer(8));
+    sequence.setBigUint64(0, BigInt(direction.count++));
+    const signature = this.signer.sign(direction.key, new Uint8Array(sequence.buffer), piece);
     return signature.subarray(0, SIGNATURE_BYTES);
   }
 

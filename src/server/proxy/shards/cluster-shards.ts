@@ -76,12 +76,12 @@ export class ClusterShards implements ShardSet, Redirects {
     return this.revision > 0;
   }
 
-  placeOf(bytes: Uint8Array, from: number, to: number): number {
+  partitionOf(bytes: Uint8Array, from: number, to: number): number {
     return slotOf(bytes, from, to);
   }
 
-  shardAt(place: number): Shard {
-    return this.#owners[place]![0]!;
+  shardAt(partition: number): Shard {
+    return this.#owners[partition]![0]!;
   }
 
   linksOf(lane: Lane, n: number): Links {

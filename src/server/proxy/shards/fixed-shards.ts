@@ -57,12 +57,12 @@ export class FixedShards implements ShardSet {
     return this.shards.every(({ address }) => address !== undefined);
   }
 
-  placeOf(bytes: Uint8Array, from: number, to: number): number {
+  partitionOf(bytes: Uint8Array, from: number, to: number): number {
     return this.#distribution.shardOf(bytes, from, to);
   }
 
-  shardAt(place: number): Shard {
-    return this.shards[place]!;
+  shardAt(partition: number): Shard {
+    return this.shards[partition]!;
   }
 
   linksOf(lane: Lane, n: number): Links {

@@ -326,7 +326,7 @@ export class Link {
   #error(reason: string): ReplyError {
     const { name, address } = this.destination;
     const at = address === undefined ? name : addressText(address);
-    const place = name.startsWith(at) ? "" : ` at ${at}`;
-    return new ReplyError(`ERR shard ${fromUnicode(name + place)}: ${reason}`);
+    const location = name.startsWith(at) ? "" : ` at ${at}`;
+    return new ReplyError(`ERR shard ${fromUnicode(name + location)}: ${reason}`);
   }
 }

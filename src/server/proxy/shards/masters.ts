@@ -6,7 +6,7 @@ import { connect, type Connection } from "../../../io/sockets.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import { ReplyReader, type ReplyValue } from "../../../resp/reply-reader.ts";
 import { formatAddress } from "../../client/addresses.ts";
-import { type Address, isSamePlace, type PoolSettings } from "../../config/proxy-settings.ts";
+import { type Address, isSameAddress, type PoolSettings } from "../../config/proxy-settings.ts";
 import type { Log } from "../../node/log.ts";
 import type { Shard } from "./shard.ts";
 import { wantsNoPassword } from "./whole-reply.ts";
@@ -31,8 +31,9 @@ export class Masters {
     const names = shards.map(({ name }) => name);
     const login = ["AUTH", ...(sentinelUser === "" ? [] : [sentinelUser]), sentinelPassword];
     this.#watchers = sentinels.map((sentinel) => {
-      const place = formatAddress(sentinel.host, sentinel.port);
-      const complain = (why: string): void => log.write("warning", `Cannot use sentinel ${place}: ${why}`);
+      const sentinelAddress = formatAddress(sentinel.host, sentinel.port);
+      const complain = (why: string): void =>
+        log.write("warning", `Cannot use sentinel ${sentinelAddress}: ${why}`);
       return new Watcher(
         sentinel,
         sentinelPassword === "" ? undefined : login,
@@ -62,12 +63,12 @@ export class Masters {
     const address = to ?? this.#majority(name);
     if (shard === undefined || address === undefined) return;
     const before = shard.address;
-    if (isSamePlace(before, address)) return;
+    if (isSameAddress(before, address)) return;
     if (to !== undefined && before !== undefined)
       this.#former.set(name, { address: before, atMs: monotonicMs() });
     const former = this.#former.get(name);
     // Sentinels hear of a failover one after the other: most of them may still name the old master.
-    if (to === undefined && isSamePlace(former?.address, address) && monotonicMs() - former!.atMs < LATE_MS)
+    if (to === undefined && isSameAddress(former?.address, address) && monotonicMs() - former!.atMs < LATE_MS)
       return;
     this.log.write(
       before === undefined ? "notice" : "warning",
@@ -80,7 +81,7 @@ export class Masters {
   #majority(name: string): Address | undefined {
     const addresses = this.#watchers.flatMap((watcher) => watcher.known.get(name) ?? []);
     return addresses.find(
-      (reported) => addresses.filter((other) => isSamePlace(other, reported)).length * 2 > addresses.length,
+      (reported) => addresses.filter((other) => isSameAddress(other, reported)).length * 2 > addresses.length,
     );
   }
 }

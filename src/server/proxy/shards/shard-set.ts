@@ -29,8 +29,8 @@ export interface ShardSet {
   /** What one shard publishes is heard from all of them. */
   readonly sharesMessages: boolean;
   /** Where a key belongs: keys of one place are always together. Of a cluster it is the slot, otherwise the shard. */
-  placeOf(bytes: Uint8Array, from: number, to: number): number;
-  shardAt(place: number): Shard;
+  partitionOf(bytes: Uint8Array, from: number, to: number): number;
+  shardAt(partition: number): Shard;
   /** @param n which of the connections that clients of the lane share; any number will do */
   linksOf(lane: Lane, n: number): Links;
   /** Follows a shard's word that a key is elsewhere; undefined = shards say no such thing. */

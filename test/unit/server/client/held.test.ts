@@ -158,6 +158,6 @@ test("chunks that are held and taken by turns keep no place", () => {
     chunks.add(chunk);
     chunks.take();
   }
-  expect(chunks.placeCount).toBeLessThan(200);
+  expect(chunks.arrayLength).toBeLessThan(200);
   expect(chunks.byteCount).toBe(1);
 });

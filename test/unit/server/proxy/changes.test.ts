@@ -97,7 +97,7 @@ test("an ejected shard has its keys again as soon as sentinels have replaced its
   const shards = new FixedShards(settings!, log(), () => {});
   scope.defer(() => shards.stop());
   const keys = Array.from({ length: 100 }, (_, i) => new TextEncoder().encode(`key${i}`));
-  const places = (): number[] => keys.map((key) => shards.placeOf(key, 0, key.length));
+  const places = (): number[] => keys.map((key) => shards.partitionOf(key, 0, key.length));
   const before = places();
   expect(new Set(before)).toEqual(new Set([0, 1]));
   for (let i = 0; i < settings!.failureLimit; i++) shards.shards[0]!.missed();
