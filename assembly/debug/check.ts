@@ -30,18 +30,18 @@ const KEYS: u32 = 64;
 let checks: u32 = 0;
 let cursor: u32 = 0;
 /** Checksum of the current request or input buffer before the engine read it. */
-let given: u64 = 0;
+let inputChecksum: u64 = 0;
 
 /** Saves the checksum of the current request. Called before the command runs. */
 export function noteRequest(): void {
-  given = sumOfRequest();
+  inputChecksum = sumOfRequest();
 }
 
 /**
  * Asserts that the request is unmodified, and checks each argument that names a key in the selected database.
  */
 export function checkRequest(): void {
-  assert(sumOfRequest() == given, "a command has written into its request");
+  assert(sumOfRequest() == inputChecksum, "a command has written into its request");
   noteLimits();
   const count = min(Args.count(), ARGUMENTS);
   for (let i: u32 = 1; i < count; i++) checkNamed(Args.ptr(i), Args.length(i));
@@ -59,11 +59,11 @@ function sumOfRequest(): u64 {
  * Saves the checksum of an input buffer, so that `checkBytes` can assert that the buffer was not modified.
  */
 export function noteBytes(ptr: usize, length: u32): void {
-  given = crc64(0, ptr, length);
+  inputChecksum = crc64(0, ptr, length);
 }
 
 export function checkBytes(ptr: usize, length: u32): void {
-  assert(crc64(0, ptr, length) == given, "the engine modified a read-only input buffer");
+  assert(crc64(0, ptr, length) == inputChecksum, "the engine modified a read-only input buffer");
 }
 
 /** Checks one key in the selected database, if it exists. */

@@ -28,7 +28,7 @@ import {
   Page,
   SLAB,
   freePageCount,
-  giveRun,
+  freeRun,
   growablePages,
   hasRun,
   initPages,
@@ -174,7 +174,7 @@ export function free(ptr: usize): void {
     assert(ptr == Page.start(page), "free: the address is inside a large block");
     const length = load<u32>(record, FIRST);
     used -= (<u64>length) << PAGE_SHIFT;
-    return giveRun(page, length);
+    return freeRun(page, length);
   }
   if (!ASC_NO_ASSERT) markFreed(ptr, record);
   const index = <u32>load<u8>(record, CLASS);
@@ -192,7 +192,7 @@ export function free(ptr: usize): void {
     // time.
     if (load<u32>(record, PREV) == QUARANTINED) unmarkQuarantined(page);
     else unlink(head, record);
-    giveRun(page, 1);
+    freeRun(page, 1);
   }
 }
 

@@ -150,7 +150,7 @@ export function resizeRun(page: u32, length: u32): bool {
   const record = Page.record(page);
   const had = load<u32>(record, FIRST);
   if (length < had) {
-    giveRun(page + length, had - length);
+    freeRun(page + length, had - length);
   } else {
     const after = page + had;
     const more = length - had;
@@ -188,7 +188,7 @@ export function takePages(length: u32): u32 {
 }
 
 /** Frees a run of allocated pages. */
-export function giveRun(page: u32, length: u32): void {
+export function freeRun(page: u32, length: u32): void {
   idlePages += length;
   addRun(page, length);
 }

@@ -24,7 +24,7 @@ let restEnd: usize = 0;
  */
 export function reallocate(_: usize, block: usize, size: usize, wanted: usize): usize {
   if (wanted == 0) {
-    give(block, size);
+    release(block, size);
     return 0;
   }
   if (block == 0) return take(wanted);
@@ -32,7 +32,7 @@ export function reallocate(_: usize, block: usize, size: usize, wanted: usize): 
   const fresh = take(wanted);
   if (fresh == 0) return wanted <= size ? block : 0; // Lua assumes that shrinking never fails
   memory.copy(fresh, block, min(size, wanted));
-  give(block, size);
+  release(block, size);
   return fresh;
 }
 
@@ -60,7 +60,7 @@ function takeNew(size: usize): usize {
   return rest - size;
 }
 
-function give(block: usize, size: usize): void {
+function release(block: usize, size: usize): void {
   if (block == 0) return;
   if (size > SMALL) return free(block);
   const list = listOf(size);

@@ -7,18 +7,18 @@ import { free } from "../heap/heap";
 import { TableRecord } from "./record";
 
 /** Frees an element and everything it owns. */
-type Give = (element: usize) => void;
+type FreeElement = (element: usize) => void;
 
 /**
  * Frees about `budget` elements. The table is fully freed when its bucket count reaches 0.
  * @param freeElement frees one element
  * @returns the number of elements freed
  */
-export function releaseElements(record: usize, budget: u32, give: Give): u32 {
+export function releaseElements(record: usize, budget: u32, freeElement: FreeElement): u32 {
   let freed: u32 = 0;
   while (freed < budget && TableRecord.buckets(record) != 0) {
     const last = TableRecord.buckets(record) - 1;
-    freed += releaseChain(bucketAt(record, last), give);
+    freed += releaseChain(bucketAt(record, last), freeElement);
     if (last == 0) {
       releaseBuckets(record);
       break;
@@ -30,11 +30,11 @@ export function releaseElements(record: usize, budget: u32, give: Give): u32 {
 }
 
 /** Frees the elements and overflow lines of one bucket. Returns the number of elements freed. */
-export function releaseChain(first: usize, give: Give): u32 {
+export function releaseChain(first: usize, freeElement: FreeElement): u32 {
   let freed: u32 = 0;
   for (let line = first; line != 0;) {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
-      give(Bucket.entry(line, ctz(taken)));
+      freeElement(Bucket.entry(line, ctz(taken)));
       freed++;
     }
     const next = Bucket.next(line);

@@ -136,7 +136,7 @@ export function takeClaim(
     else if (owner === myself && keyspace.countKeysInSlot(slot) > 0) withKeys.push(slot);
     if (owner !== undefined && owner === mySeat) lost.push(slot);
     slots.assign(slot, claimant);
-    if (claimant === mySeat) slots.unmarkGiven(slot);
+    if (claimant === mySeat) slots.unmarkDeparted(slot);
     if (isImported || hasUnownedKeys(step, slot, owner)) openImport(step, slot, claimant.id);
     changed = true;
   });

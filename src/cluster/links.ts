@@ -10,7 +10,7 @@ import type { Link } from "./state.ts";
 import type { StepContext } from "./turn.ts";
 
 /** How long a node waits for a new peer to connect before it connects itself. */
-const GIVE_WAY_MS = 200;
+const CONNECT_DELAY_MS = 200;
 
 /**
  * Connects to a node, or waits for that node to connect. If the node has just become known or both nodes are
@@ -22,7 +22,7 @@ export function connectOrWait(step: StepContext, node: ClusterNode): void {
   for (const link of step.state.links.values())
     if (link.unknownSenderId === node.id && link.node === undefined)
       return claimInbound(step, link, node, "ping");
-  const isNew = step.isStarting || step.nowMs - node.createdAtMs < GIVE_WAY_MS;
+  const isNew = step.isStarting || step.nowMs - node.createdAtMs < CONNECT_DELAY_MS;
   if (!isNew || node.id > step.state.myself.id) step.openLink(node);
 }
 

@@ -50,7 +50,7 @@ export function deleteLostKeys(step: StepContext): void {
     const owner = slots.owner(slot);
     const stays = !isMaster(myself) || owner === undefined || owner === myself || slots.importing.has(slot);
     if (!stays) due.push(slot);
-    else if (slots.unmarkGiven(slot)) step.saveSoon();
+    else if (slots.unmarkDeparted(slot)) step.saveSoon();
   }
   if (due.length > 0) step.do({ type: "deleteSlotKeys", slots: due });
 }

@@ -456,7 +456,7 @@ function recall(
   }
   for (const { start, end } of saved.disowned ?? [])
     for (let slot = start; slot <= end; slot++) state.slots.disown(slot);
-  for (const slot of slotsIn(saved.given ?? [])) state.slots.given.add(slot);
+  for (const slot of slotsIn(saved.departed ?? [])) state.slots.departed.add(slot);
   if (saved.successor !== undefined) state.shardChange = recallSuccessor(saved.successor, nowMs);
   state.lastVoteEpoch = saved.lastVoteEpoch;
   state.currentEpoch = saved.currentEpoch;

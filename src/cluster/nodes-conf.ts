@@ -124,7 +124,7 @@ export function formatNodesConf(state: ClusterState): string {
   let text = "";
   for (const node of state.nodes.values()) if (!isInHandshake(node)) text += `${describeNode(state, node)}\n`;
   const { currentEpoch, lastVoteEpoch } = state;
-  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${givenText(state)}${candidatesText(state)}${successorText(state)}\n`;
+  return `${text}vars currentEpoch ${currentEpoch} lastVoteEpoch ${lastVoteEpoch}${leavingText(state)}${disownedText(state)}${departedText(state)}${candidatesText(state)}${successorText(state)}\n`;
 }
 
 function successorText(state: ClusterState): string {
@@ -137,8 +137,8 @@ function disownedText({ slots: { disowned } }: ClusterState): string {
   return ranges === "" ? "" : ` disowned ${ranges}`;
 }
 
-function givenText({ slots: { given } }: ClusterState): string {
-  return given.size === 0 ? "" : ` given ${rangesText(given.bits)}`;
+function departedText({ slots: { departed } }: ClusterState): string {
+  return departed.size === 0 ? "" : ` given ${rangesText(departed.bits)}`;
 }
 
 function leavingText({ slots: { leaving } }: ClusterState): string {
@@ -177,7 +177,7 @@ export interface NodesConf {
   /** This node's slots that may be in an ownership transfer, each with its target. */
   readonly leaving: ReadonlyMap<number, NodeId>;
   readonly disowned?: readonly SlotRange[];
-  readonly given?: readonly SlotRange[];
+  readonly departed?: readonly SlotRange[];
   /** The candidates for which this replica was fenced (see failover/write-acks/fencing.ts). */
   readonly competingCandidates?: readonly NodeId[];
   readonly successor?: NodeId;
@@ -204,7 +204,7 @@ export function parseNodesConf(text: string): NodesConf {
   let lastVoteEpoch: number | undefined;
   let leaving: ReadonlyMap<number, NodeId> = new Map();
   let disowned: readonly SlotRange[] = [];
-  let given: readonly SlotRange[] = [];
+  let departed: readonly SlotRange[] = [];
   let competingCandidates: readonly NodeId[] = [];
   let successor: NodeId | undefined;
   for (const [index, raw] of text.split("\n").entries()) {
@@ -222,7 +222,7 @@ export function parseNodesConf(text: string): NodesConf {
           continue;
         }
         if (fields[i] === "given") {
-          given = fields[i + 1]!.split(",").map((range) => readRange(index + 1, range));
+          departed = fields[i + 1]!.split(",").map((range) => readRange(index + 1, range));
           continue;
         }
         if (fields[i] === "rivals") {
@@ -249,7 +249,7 @@ export function parseNodesConf(text: string): NodesConf {
     lastVoteEpoch,
     leaving,
     ...(disowned.length > 0 ? { disowned } : {}),
-    ...(given.length > 0 ? { given } : {}),
+    ...(departed.length > 0 ? { departed } : {}),
     ...(competingCandidates.length > 0 ? { competingCandidates } : {}),
     ...(successor === undefined ? {} : { successor }),
   };

@@ -64,7 +64,7 @@ export function takeSlotCheckpoint(state: ClusterState, slot: number): () => voi
   const isDisowned = slots.isDisowned(slot);
   const target = slots.migrating.get(slot);
   const source = slots.importing.get(slot);
-  const isGiven = slots.given.has(slot);
+  const isDeparted = slots.departed.has(slot);
   const unverified = slots.unverified.get(slot);
   const restoreSent = rememberMap(state.sent);
   return () => {
@@ -74,8 +74,8 @@ export function takeSlotCheckpoint(state: ClusterState, slot: number): () => voi
     if (isDisowned) slots.disown(slot);
     putBack(slots.migrating, slot, target);
     putBack(slots.importing, slot, source);
-    if (isGiven) slots.given.add(slot);
-    else slots.given.delete(slot);
+    if (isDeparted) slots.departed.add(slot);
+    else slots.departed.delete(slot);
     putBack(slots.unverified, slot, unverified);
     restoreSent();
   };

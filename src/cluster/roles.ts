@@ -35,7 +35,7 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   state.lostSlots.clear();
   state.replacedTicks = 0;
   state.shardChange = undefined;
-  forEachSlot(master.slots, (slot) => void state.slots.unmarkGiven(slot));
+  forEachSlot(master.slots, (slot) => void state.slots.unmarkDeparted(slot));
   suspectDepartedKeys(step);
   markDeparted(step, formerSlots);
   // Data from another master must not qualify this replica for a failover before its first sync. The same

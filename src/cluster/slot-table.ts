@@ -60,7 +60,7 @@ export class SlotTable {
    * Slots that have left this node's shard, with no key imported since. Their keys in an older file are stale
    * (see stale-keys.ts).
    */
-  readonly given = new SlotSet();
+  readonly departed = new SlotSet();
   /**
    * Departed slots that may have stale keys in memory. On a replica, the value is an offset at which the
    * master had already lost the slot.
@@ -102,7 +102,7 @@ export class SlotTable {
     if (this.#owners[slot] === node.ordinal) return;
     this.unassign(slot);
     this.#owners[slot] = node.ordinal;
-    if ((node.flags & FLAG_MYSELF) !== 0) this.unmarkGiven(slot);
+    if ((node.flags & FLAG_MYSELF) !== 0) this.unmarkDeparted(slot);
     addSlot(ownSlots(node), slot);
     node.slotCount++;
     node.slotsVersion = ++this.#version;
@@ -178,15 +178,15 @@ export class SlotTable {
    * Stops treating the slot's keys as stale.
    * @returns true if the slot was marked as departed
    */
-  unmarkGiven(slot: number): boolean {
-    if (!this.given.delete(slot)) return false;
+  unmarkDeparted(slot: number): boolean {
+    if (!this.departed.delete(slot)) return false;
     this.unverified.delete(slot);
     return true;
   }
 
   /** Clears the records of departed slots and replicated imports. */
   clearHistory(): void {
-    this.given.clear();
+    this.departed.clear();
     this.unverified.clear();
     this.replicatedImports.clear();
   }
@@ -217,7 +217,7 @@ export class SlotTable {
     const free = [...this.#free];
     const assigned = this.#assigned;
     const disowned = this.#disowned.slice();
-    const given = [...this.given];
+    const departed = [...this.departed];
     const unverified = [...this.unverified];
     const replicatedImports = [...this.replicatedImports];
     const open = [this.migrating, this.importing, this.leaving].map((slots) => ({
@@ -231,7 +231,7 @@ export class SlotTable {
       this.#assigned = assigned;
       this.#disowned.set(disowned);
       this.clearHistory();
-      for (const slot of given) this.given.add(slot);
+      for (const slot of departed) this.departed.add(slot);
       for (const [slot, offset] of unverified) this.unverified.set(slot, offset);
       for (const slot of replicatedImports) this.replicatedImports.add(slot);
       for (const { slots, entries } of open) {

@@ -30,7 +30,7 @@ export function markDeparted({ state }: StepContext, departed: Iterable<number>)
   for (const slot of departed) {
     if (seat !== undefined && slots.owner(slot) === seat) continue;
     if (slots.importing.has(slot) || slots.replicatedImports.has(slot)) continue;
-    slots.given.add(slot);
+    slots.departed.add(slot);
     if (isReplica(myself)) slots.unverified.set(slot, UNKNOWN_OFFSET);
   }
 }
@@ -40,7 +40,7 @@ export function markDeparted({ state }: StepContext, departed: Iterable<number>)
  * another master's stream.
  */
 export function suspectDepartedKeys({ state: { slots }, keyspace }: StepContext): void {
-  for (const slot of slots.given)
+  for (const slot of slots.departed)
     if (!slots.importing.has(slot) && keyspace.countKeysInSlot(slot) > 0)
       slots.unverified.set(slot, UNKNOWN_OFFSET);
 }
@@ -49,7 +49,7 @@ export function suspectDepartedKeys({ state: { slots }, keyspace }: StepContext)
 export function openImport(step: StepContext, slot: number, source: NodeId): void {
   const { slots } = step.state;
   slots.importing.set(slot, source);
-  if (!slots.unmarkGiven(slot)) return;
+  if (!slots.unmarkDeparted(slot)) return;
   // With the AOF enabled, fsync first: if the departed mark survived a power failure, newly imported keys
   // would be deleted as stale.
   if (step.keyspace.isDurable?.() === true) step.saveNow();
@@ -60,7 +60,7 @@ export function openImport(step: StepContext, slot: number, source: NodeId): voi
 export function noteReplicatedImports(step: StepContext, imported: readonly number[]): void {
   const { myself, replication, slots } = step.state;
   for (const slot of imported) {
-    if (slots.unmarkGiven(slot)) step.saveBriefly();
+    if (slots.unmarkDeparted(slot)) step.saveBriefly();
     if (isReplica(myself)) slots.replicatedImports.add(slot);
   }
   slots.lastImportOffset = replication.offset;
@@ -70,8 +70,8 @@ export function noteReplicatedImports(step: StepContext, imported: readonly numb
  * Replica: called when the link to the master comes up. A full sync may have included the keys of an import.
  */
 export function noteResync(step: StepContext): void {
-  const { given, unverified } = step.state.slots;
-  for (const slot of given) if (!unverified.has(slot)) watchRemainingKeys(step, slot);
+  const { departed, unverified } = step.state.slots;
+  for (const slot of departed) if (!unverified.has(slot)) watchRemainingKeys(step, slot);
 }
 
 /**
@@ -137,8 +137,8 @@ export function settleAfterPromotion(step: StepContext): void {
   if (!hasNeverSynced(state)) verifyCaughtUp(step);
   state.lostSlots.clear();
   slots.replicatedImports.clear();
-  for (const slot of slots.given)
-    if (!slots.unverified.has(slot) && keyspace.countKeysInSlot(slot) > 0) slots.unmarkGiven(slot);
+  for (const slot of slots.departed)
+    if (!slots.unverified.has(slot) && keyspace.countKeysInSlot(slot) > 0) slots.unmarkDeparted(slot);
   deleteStaleKeys(
     step,
     [...slots.unverified.keys()].filter((slot) => slots.owner(slot) !== undefined),

@@ -13,7 +13,7 @@ let isPossible = libc !== undefined;
  * Releases the physical memory of a range of `bytes`. The content of the range is undefined afterwards.
  * @returns false if this is unsupported, in which case later calls fail too
  */
-export function givePages(bytes: Uint8Array, from: number, length: number): boolean {
+export function releasePages(bytes: Uint8Array, from: number, length: number): boolean {
   if (libc === undefined || !isPossible) return false;
   const base = addressOf(bytes);
   const start = Math.ceil((base + from) / SYSTEM_PAGE) * SYSTEM_PAGE;

@@ -76,17 +76,17 @@ export class Peer {
 
   /** Delivers bytes to the node as one chunk. Returns and clears the node's output, decoded as Latin-1. */
   chunk(bytes: Uint8Array | string): string {
-    this.#give(typeof bytes === "string" ? Buffer.from(bytes, "latin1") : bytes);
+    this.#deliver(typeof bytes === "string" ? Buffer.from(bytes, "latin1") : bytes);
     return this.taken();
   }
 
-  #give(bytes: Uint8Array): void {
+  #deliver(bytes: Uint8Array): void {
     if (!this.isClosed) this.#user.received(bytes);
   }
 
   /** Sends a request like `ask`, but leaves the reply for `takeOutput`. */
   submit(...args: readonly Argument[]): void {
-    this.#give(encodeRequest(args));
+    this.#deliver(encodeRequest(args));
   }
 
   ask(...args: readonly Argument[]): string {

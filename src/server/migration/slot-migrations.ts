@@ -269,7 +269,10 @@ export class NodeSlotMigrations implements SlotMigrations {
       const refusal = refusalToTake(this.#cluster.state, slots, source);
       if (refusal !== undefined) return this.parts.waiting.refuse(client, new ReplyError(refusal.error));
       // They are its source's, which would not begin anew if it had not given up what it began before.
-      this.#giveUp(slots, { type: "closed", reason: "the source started a new migration of these slots" });
+      this.#abortImports(slots, {
+        type: "closed",
+        reason: "the source started a new migration of these slots",
+      });
       if (!this.parts.importStaging.clear(slots)) {
         connection.send(STILL_CLEARING);
         return void after(CLEARING_REST_MS, begin);
@@ -290,14 +293,14 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   /** The source does not know whether we have taken them; if not, we never will. Throws where nobody can say. */
   #outcome(source: string, slots: readonly number[]): string {
-    this.#giveUp(slots, { type: "outcomeRequested" });
+    this.#abortImports(slots, { type: "outcomeRequested" });
     const outcome = outcomeOf(this.#cluster.state, slots, source);
     if (outcome === undefined) throw new ReplyError("ERR the slots are a third node's");
     return outcome;
   }
 
   /** Ends whatever brings any of these slots here. */
-  #giveUp(slots: readonly number[], event: ImportEvent): void {
+  #abortImports(slots: readonly number[], event: ImportEvent): void {
     const concerned = new Set(slots);
     for (const target of this.#targets)
       if (target.move.slots.some((slot) => concerned.has(slot))) target.handleEvent(event);

@@ -88,7 +88,7 @@ export class NodeDebugging implements Debugging {
         node.aof.reload();
       } catch (error) {
         if (!(error instanceof StartError)) throw error;
-        return node.giveUp(error.message);
+        return node.exitOnDiskError(error.message);
       }
       node.log.warn("Append Only File loaded by DEBUG LOADAOF");
       node.waiting.unblockWithReply(connection, (reply) => reply.ok());

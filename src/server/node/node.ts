@@ -436,7 +436,7 @@ export class Node implements ClientHost, Server {
     this.crashed(new SimulatedFailure("simulated failure"));
   }
 
-  giveUp(reason: string): void {
+  exitOnDiskError(reason: string): void {
     this.log.warn(`${reason}. Exiting...`);
     this.domain.abort();
     this.crashed(new DiskFailure(reason));

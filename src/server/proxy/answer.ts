@@ -1,7 +1,7 @@
 // What one request of a client gets. Answers go out in the order of the requests, whichever shard is quicker: one whose turn
 // has come passes bytes on as they arrive, others keep them.
 import type { ReplyError } from "../../resp/errors.ts";
-import { type ReplyReceiver, giveWhole } from "./shards/link.ts";
+import { type ReplyReceiver, deliverReply } from "./shards/link.ts";
 import { errorBytes } from "./shards/whole-reply.ts";
 
 /** Whose answers they are. */
@@ -51,7 +51,7 @@ export class PendingReply implements ReplyReceiver {
     if (this.#hasBegun && this.client.isNext(this)) return this.client.breakOff();
     this.#forget(); // nothing of it has gone out
     const bytes = errorBytes(error);
-    giveWhole(this, bytes);
+    deliverReply(this, bytes);
   }
 
   /** Its turn has come: what was kept goes out. */

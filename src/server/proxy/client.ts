@@ -17,7 +17,7 @@ import { sendIfAllowed, split } from "./fan-out.ts";
 import { ProxyInput } from "./input.ts";
 import type { Pool } from "./pool.ts";
 import { Fifo } from "./shards/fifo.ts";
-import { type ReplyReceiver, type Lane, type Link, giveWhole } from "./shards/link.ts";
+import { type ReplyReceiver, type Lane, type Link, deliverReply } from "./shards/link.ts";
 import { Outbox } from "./shards/outbox.ts";
 import { Redirected } from "./shards/redirected.ts";
 import type { Links, Redirects, ShardSet } from "./shards/shard-set.ts";
@@ -437,12 +437,12 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   /** Answers the request at hand here. */
   reply(write: (reply: Reply) => void): void {
     const bytes = this.pool.written(this.lane.protocol, write);
-    giveWhole(this.expect(), bytes);
+    deliverReply(this.expect(), bytes);
   }
 
   refuse(error: ReplyError): void {
     const bytes = errorBytes(error);
-    giveWhole(this.expect(), bytes);
+    deliverReply(this.expect(), bytes);
   }
 
   /**

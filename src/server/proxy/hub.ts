@@ -92,7 +92,7 @@ export class Hub {
   }
 
   #checkWait({ waiting, unconfirmed }: Topic, done: Topic["waiting"][number], limitMs: number): void {
-    if (waiting.includes(done)) for (const feed of unconfirmed) feed.giveUp(`no reply within ${limitMs} ms`);
+    if (waiting.includes(done)) for (const feed of unconfirmed) feed.abort(`no reply within ${limitMs} ms`);
   }
 
   unsubscribe(client: ProxyClient, kind: Kind, name: string): void {

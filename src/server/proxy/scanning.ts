@@ -22,7 +22,7 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { readReply } from "../../resp/reply-reader.ts";
 import type { ProxyClient } from "./client.ts";
-import { giveWhole, type Lane, type Link } from "./shards/link.ts";
+import { deliverReply, type Lane, type Link } from "./shards/link.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 import type { Shard } from "./shards/shard.ts";
 import { bulksOf, errorText, isError, replyOf, WholeReply } from "./shards/whole-reply.ts";
@@ -76,7 +76,7 @@ function step(
   const receiver = new WholeReply((reply) => {
     // `*2`, the cursor as a bulk, and the keys.
     const head = /^\*2\r\n\$\d+\r\n(\d+)\r\n/.exec(byteText(reply, 0, Math.min(reply.length, 64)));
-    if (head === null) return giveWhole(pendingReply, reply);
+    if (head === null) return deliverReply(pendingReply, reply);
     const cursor = after(BigInt(head[1]!));
     if (cursor >= CURSORS)
       return pendingReply.fail(
@@ -84,7 +84,7 @@ function step(
       );
     const text = String(cursor);
     const cursorBytes = bytesOf(`*2\r\n$${text.length}\r\n${text}\r\n`);
-    giveWhole(pendingReply, joinBytes([cursorBytes, reply.subarray(head[0].length)]));
+    deliverReply(pendingReply, joinBytes([cursorBytes, reply.subarray(head[0].length)]));
   });
   link.send(receiver, encodeRequest(words));
 }
@@ -100,7 +100,7 @@ function writeKeys(reply: Reply, cursor: bigint, keys: readonly string[]): void 
 function listMoved(client: ProxyClient, args: Args, slots: SlotHistory<Shard>, stop: SlotStop): void {
   const { glob, type, count } = readOptions(args);
   const pendingReply = client.expect();
-  const sendReply = (reply: Uint8Array): void => giveWhole(pendingReply, reply);
+  const sendReply = (reply: Uint8Array): void => deliverReply(pendingReply, reply);
   void movedKeys(client, slots, stop, count)
     .then(async ({ keys, next }) => {
       const fitting = keys.filter((key) => glob === undefined || glob.matches(bytesOf(key)));

@@ -12,7 +12,7 @@ import {
 } from "../../resp/errors.ts";
 import type { PendingReply } from "./answer.ts";
 import type { ProxyClient } from "./client.ts";
-import { giveWhole } from "./shards/link.ts";
+import { deliverReply } from "./shards/link.ts";
 import type { Shard } from "./shards/shard.ts";
 import { errorText, isError, replyOf } from "./shards/whole-reply.ts";
 
@@ -53,5 +53,5 @@ async function objectionOf(shard: Shard, database: number): Promise<string | und
 
 function choose(client: ProxyClient, database: number, pendingReply: PendingReply): void {
   if (client.lane.database !== database) client.changeLane({ ...client.lane, database });
-  giveWhole(pendingReply, OK);
+  deliverReply(pendingReply, OK);
 }

@@ -14,7 +14,7 @@ import {
   WATCH_INSIDE,
 } from "../../resp/errors.ts";
 import type { ProxyClient } from "./client.ts";
-import { type ReplyReceiver, type Link, giveWhole } from "./shards/link.ts";
+import { type ReplyReceiver, type Link, deliverReply } from "./shards/link.ts";
 import { ASKING, MOST_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirected.ts";
 import type { Redirects } from "./shards/shard-set.ts";
 import { errorText, ignoreReply, WholeReply } from "./shards/whole-reply.ts";
@@ -211,17 +211,17 @@ class Attempt {
   #executed(reply: Uint8Array, link: Link, redirects: Redirects): void {
     this.#checkRedirect(reply);
     const redirect = this.#redirect;
-    if (redirect === undefined || ++this.#tries > MOST_REDIRECTS) return giveWhole(this.receiver, reply);
+    if (redirect === undefined || ++this.#tries > MOST_REDIRECTS) return deliverReply(this.receiver, reply);
     if (redirect.startsWith("TRYAGAIN ")) {
-      if (!this.mayRepeat()) return giveWhole(this.receiver, reply);
+      if (!this.mayRepeat()) return deliverReply(this.receiver, reply);
       return void after(TRY_AGAIN_MS, () => this.send(link));
     }
     const found = redirects.follow(redirect);
-    if (found === undefined) return giveWhole(this.receiver, reply);
+    if (found === undefined) return deliverReply(this.receiver, reply);
     // The keys were watched where they are no more: as good as a change.
     if (this.isWatching) {
       const none = this.client.pool.written(this.client.lane.protocol, (to) => to.nullArray());
-      return giveWhole(this.receiver, none);
+      return deliverReply(this.receiver, none);
     }
     const next = found.shard.link(this.client.lane, this.client.id);
     if (found.isAsking) next.send(ignoreReply, ASKING);

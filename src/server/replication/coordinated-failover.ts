@@ -79,7 +79,7 @@ export class CoordinatedFailover {
   /** FAILOVER ABORT. Throws a ReplyError when none runs. */
   abort(): void {
     if (!this.isRunning) throw NO_FAILOVER;
-    this.#giveUp("Failover manually aborted");
+    this.#abortWith("Failover manually aborted");
   }
 
   /** The replica has answered: it is our master now, or does not want to be. */
@@ -87,7 +87,7 @@ export class CoordinatedFailover {
     if (refusal === undefined) return this.#end();
     // Not amid what the link does with the answer.
     soon(() => {
-      if (this.isOffered) this.#giveUp(`Failover target rejected psync request: ${refusal}`);
+      if (this.isOffered) this.#abortWith(`Failover target rejected psync request: ${refusal}`);
     });
   }
 
@@ -108,7 +108,7 @@ export class CoordinatedFailover {
 
   #timedOut(isForced: boolean): void {
     if (this.state !== "waiting-for-sync") return;
-    if (!isForced) return this.#giveUp("Replica never caught up before timeout");
+    if (!isForced) return this.#abortWith("Replica never caught up before timeout");
     this.host.log.warn(`FAILOVER to ${this.#name} time out exceeded, failing over.`);
     this.#switchRoles();
   }
@@ -119,7 +119,7 @@ export class CoordinatedFailover {
     this.node.replicateFrom(this.#target!.host, this.#target!.port);
   }
 
-  #giveUp(reason: string): void {
+  #abortWith(reason: string): void {
     this.host.log.warn(`FAILOVER to ${this.#name} aborted: ${reason}`);
     if (this.isOffered) this.node.promote();
     this.#end();

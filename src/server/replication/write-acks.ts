@@ -44,7 +44,7 @@ export class WriteAcks implements OutputBuffer {
   /** Where the log ended when it was first seen with so many writes. */
   #lastWrite = { count: 0, logEnd: 0 };
   /** There have been for so long that nobody waits for them any more. */
-  #isGivenUp = false;
+  #hasTimedOut = false;
 
   constructor(
     private readonly host: WriteAcksHost,
@@ -84,7 +84,7 @@ export class WriteAcks implements OutputBuffer {
 
   /** What is here may be lost, and nobody can tell when that ends: nothing of it is shown. */
   get hidesKeys(): boolean {
-    return this.#isGivenUp;
+    return this.#hasTimedOut;
   }
 
   /** Whether replicas have the stream up to there, as many as must. */
@@ -99,7 +99,7 @@ export class WriteAcks implements OutputBuffer {
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
     const { changes, clients } = this.host;
     const isSafe = !changes.isAmidUnit && this.#bufferedReplies.isEmpty && this.#isAllAcknowledged();
-    if (isSafe || this.#isGivenUp || !this.master.isMaster)
+    if (isSafe || this.#hasTimedOut || !this.master.isMaster)
       return clients.output.take(outlet, bytes, from, to);
     return this.#bufferedReplies.take(outlet, bytes, from, to);
   }
@@ -163,7 +163,7 @@ export class WriteAcks implements OutputBuffer {
   #count(): void {
     if (!this.#writes.count(this.master.eligibleReplicas)) return;
     this.#release(this.#writes.committedOffset);
-    if (this.#isGivenUp) this.#notice();
+    if (this.#hasTimedOut) this.#notice();
   }
 
   /** Replicas may have come or gone. To be called now and then too. */
@@ -194,13 +194,13 @@ export class WriteAcks implements OutputBuffer {
       this.#shortSinceMs = undefined;
     else this.#shortSinceMs ??= nowMs();
     const isLong = nowMs() - (this.#shortSinceMs ?? Infinity) > timeoutMs;
-    const wasGivenUp = this.#isGivenUp;
-    this.#isGivenUp = this.#requiredAcks > 0 && !this.#isAllAcknowledged() && (wasGivenUp || isLong);
-    if (this.#isGivenUp && !wasGivenUp)
+    const hadTimedOut = this.#hasTimedOut;
+    this.#hasTimedOut = this.#requiredAcks > 0 && !this.#isAllAcknowledged() && (hadTimedOut || isLong);
+    if (this.#hasTimedOut && !hadTimedOut)
       this.#abandon(
         "too few replicas acknowledged the data that this client wrote or read (cluster-write-acks)",
       );
-    if (wasShort !== this.hasTooFewReplicas || wasGivenUp !== this.#isGivenUp) gates.refresh();
+    if (wasShort !== this.hasTooFewReplicas || hadTimedOut !== this.#hasTimedOut) gates.refresh();
   }
 
   /** Whoever waits is not answered, nor a request that has yet to end, as a long script: nobody knows what becomes of it. */
@@ -218,7 +218,7 @@ export class WriteAcks implements OutputBuffer {
   /** This node follows another from here on, which may lack what clients wait for. */
   retire(): void {
     this.#shortSinceMs = undefined;
-    this.#isGivenUp = false;
+    this.#hasTimedOut = false;
     this.#abandon("this node now replicates a master that may lack the data that this client wrote or read");
   }
 

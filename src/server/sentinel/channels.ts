@@ -67,10 +67,10 @@ export class Channels {
 
   #received(id: ChannelId, reader: ReplyReader, chunk: Uint8Array): void {
     const wrong = reader.read(chunk, (value) => this.emit({ type: "replied", channel: id, value }));
-    if (wrong !== undefined) this.#giveUp(id); // the connection is as good as none
+    if (wrong !== undefined) this.#closeAndReport(id); // the connection is as good as none
   }
 
-  #giveUp(id: ChannelId): void {
+  #closeAndReport(id: ChannelId): void {
     if (!this.#channels.has(id)) return;
     this.close(id);
     this.emit({ type: "closed", channel: id });

@@ -186,7 +186,7 @@ export class BlockedKeys implements Blocking {
       if (type !== blocked.want.type) {
         if (lost !== undefined) this.parts.waiting.refuse(blocked.client, lost);
       } else if (has?.(this.parts.context, key) ?? true) {
-        this.#give(blocked, key);
+        this.#serveClient(blocked, key);
       }
     }
   }
@@ -197,7 +197,7 @@ export class BlockedKeys implements Blocking {
     return !migration.inFlight.has(key) && snapshots.prepare(key);
   }
 
-  #give({ client, want }: Blocked, key: Uint8Array): void {
+  #serveClient({ client, want }: Blocked, key: Uint8Array): void {
     const { context, memory, waiting } = this.parts;
     memory.setU32(STATE_DB, client.database);
     memory.setU32(STATE_PROTOCOL, client.protocol);

@@ -2,7 +2,7 @@
 // again would return and request the same pages over and over. Each cron round returns a part of the idle pages, so half
 // of them are gone after some seconds.
 import type { Memory } from "../../engine/memory.ts";
-import { givePages } from "../../io/pages.ts";
+import { releasePages } from "../../io/pages.ts";
 
 /** The part given back each second. */
 const SHARE = 0.2;
@@ -35,23 +35,24 @@ export class IdleMemory {
   /** Gives back a little of what is due; whether more is. */
   step(): boolean {
     if (this.#dueBytes <= 0) return false;
-    const given = this.#give(Math.min(STEP_BYTES, Math.max(this.#dueBytes, 65536)));
-    this.#dueBytes = given === 0 ? 0 : this.#dueBytes - given;
+    const released = this.#release(Math.min(STEP_BYTES, Math.max(this.#dueBytes, 65536)));
+    this.#dueBytes = released === 0 ? 0 : this.#dueBytes - released;
     return this.#dueBytes > 0;
   }
 
   /** Gives back all that lies idle; returns how many bytes that were. */
   purge(): number {
     let all = 0;
-    for (let given = this.#give(2 ** 30); given > 0; given = this.#give(2 ** 30)) all += given;
+    for (let released = this.#release(2 ** 30); released > 0; released = this.#release(2 ** 30))
+      all += released;
     return all;
   }
 
-  #give(limit: number): number {
+  #release(limit: number): number {
     if (!this.isPossible) return 0;
     const run = this.memory.takeIdle(limit);
     if (run === undefined) return 0;
-    this.isPossible = givePages(this.memory.bytes, run.ptr, run.length);
+    this.isPossible = releasePages(this.memory.bytes, run.ptr, run.length);
     return this.isPossible ? run.length : 0;
   }
 }

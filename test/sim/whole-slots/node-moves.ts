@@ -129,18 +129,18 @@ export class NodeMoves {
   #startImport(end: StreamEnd<Sent>, id: string, source: string, slots: readonly number[]): void {
     const refusal = refusalToTake(this.node.machine.state, slots, source);
     if (refusal !== undefined) return end.send({ type: "line", line: `-${refusal.error}` });
-    this.#giveUp(slots, { type: "closed", reason: "the source started a new migration" });
+    this.#abortImports(slots, { type: "closed", reason: "the source started a new migration" });
     this.targets.add(new MoveTarget(this.world, this.node, id, source, slots, end));
   }
 
   /** Handles an OUTCOME request. Aborts any import of the slots first, so that the reply is final. */
   #outcome(source: string, slots: readonly number[]): string {
-    this.#giveUp(slots, { type: "outcomeRequested" });
+    this.#abortImports(slots, { type: "outcomeRequested" });
     const outcome = outcomeOf(this.node.machine.state, slots, source);
     return outcome === undefined ? "-ERR a third node owns the slots" : `+${outcome}`;
   }
 
-  #giveUp(slots: readonly number[], event: ImportEvent): void {
+  #abortImports(slots: readonly number[], event: ImportEvent): void {
     for (const target of this.targets)
       if (target.slots.some((slot) => slots.includes(slot))) target.feed(event);
   }

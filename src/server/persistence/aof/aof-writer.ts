@@ -51,7 +51,7 @@ export interface AofWriterHost {
   /** Whether writing works, has changed. */
   onErrorChanged(): void;
   /** Nothing can be promised any more: the node ends. */
-  giveUp(reason: string): void;
+  exitOnDiskError(reason: string): void;
   notice(text: string): void;
   warn(text: string): void;
 }
@@ -384,7 +384,7 @@ export class AofWriter {
     if (this.#policy === "always") {
       // Replies that tell of it are made already, and what was done cannot be undone.
       this.#bufferedReplies.drop();
-      return host.giveUp(
+      return host.exitOnDiskError(
         `Can't recover from AOF write error when the AOF fsync policy is 'always': ${error.reason}`,
       );
     }

@@ -54,7 +54,7 @@ export interface AofHost extends SnapshotFileHost, AofFilesHost, AofReplayHost, 
   /** The data are on their way into memory. */
   readonly isLoading: boolean;
   /** Nothing can be promised any more: the node ends at once. */
-  giveUp(reason: string): void;
+  exitOnDiskError(reason: string): void;
 }
 
 type AofState = "off" | "waiting" | "on";
@@ -117,7 +117,7 @@ export class NodeAof implements AppendOnly {
       waited: (event, ms) => host.latencyMonitor.note(event, ms),
       needsBase: () => (this.isScheduled = true),
       onErrorChanged: () => host.gates.refresh(),
-      giveUp: (reason) => host.giveUp(reason),
+      exitOnDiskError: (reason) => host.exitOnDiskError(reason),
       notice: (text) => log.notice(text),
       warn: (text) => log.warn(text),
     });
@@ -382,7 +382,7 @@ export class NodeAof implements AppendOnly {
       this.#writeFirstBase();
       return true;
     } catch (error) {
-      host.giveUp(
+      host.exitOnDiskError(
         `Error writing initial AOF base file when the AOF fsync policy is 'always': ${refusalText(error)}`,
       );
       return false;

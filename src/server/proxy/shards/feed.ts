@@ -58,7 +58,7 @@ export class Feed {
   }
 
   /** The shard does not answer: whoever waits is told why, and the connection is made anew. */
-  giveUp(reason: string): void {
+  abort(reason: string): void {
     const connection = this.#connection;
     this.#connection = undefined;
     connection?.close();

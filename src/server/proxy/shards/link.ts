@@ -22,7 +22,7 @@ export interface ReplyReceiver {
   fail(error: ReplyError): void;
 }
 
-export function giveWhole(receiver: ReplyReceiver, reply: Uint8Array): void {
+export function deliverReply(receiver: ReplyReceiver, reply: Uint8Array): void {
   receiver.take(reply, 0, reply.length, true);
 }
 
@@ -168,7 +168,7 @@ export class Link {
   }
 
   /** Gives up what was asked by then, unless a reply has come since. */
-  giveUp(sinceMs: number, reason: string): void {
+  closeIfStalled(sinceMs: number, reason: string): void {
     if (this.#inFlight.count > 0 && this.#movedAtMs <= sinceMs) this.close(reason);
   }
 

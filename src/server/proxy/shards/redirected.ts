@@ -3,7 +3,7 @@ import { after } from "../../../io/clock.ts";
 import { joinBytes } from "../../../resp/copies.ts";
 import { encodeRequest } from "../../../resp/encode.ts";
 import type { ReplyError } from "../../../resp/errors.ts";
-import { type ReplyReceiver, type Link, giveWhole } from "./link.ts";
+import { type ReplyReceiver, type Link, deliverReply } from "./link.ts";
 import type { Redirects } from "./shard-set.ts";
 import type { Shard } from "./shard.ts";
 import { errorText, ignoreReply } from "./whole-reply.ts";
@@ -47,7 +47,7 @@ export class Redirected implements ReplyReceiver {
     this.#error.push(bytes.slice(from, to));
     if (!isLast) return;
     const error = joinBytes(this.#error.splice(0));
-    if (!this.#follow(errorText(error))) giveWhole(this.receiver, error);
+    if (!this.#follow(errorText(error))) deliverReply(this.receiver, error);
   }
 
   fail(error: ReplyError): void {

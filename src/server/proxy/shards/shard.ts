@@ -95,7 +95,7 @@ export class Shard implements Destination {
   wasReplaced(): void {
     const atMs = this.nowMs();
     after(REPLACED_MS, () => {
-      for (const link of this.#all()) link.giveUp(atMs, REPLACED);
+      for (const link of this.#all()) link.closeIfStalled(atMs, REPLACED);
     });
   }
 

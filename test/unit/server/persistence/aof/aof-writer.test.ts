@@ -129,7 +129,7 @@ class World implements AofWriterHost {
   synced(): void {
     this.syncedTo.push(this.writer.syncedTo);
   }
-  giveUp(reason: string): void {
+  exitOnDiskError(reason: string): void {
     this.lastWords ??= reason;
   }
   notice(text: string): void {
