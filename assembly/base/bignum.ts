@@ -95,7 +95,7 @@ export function divideBig(): u64 {
   store<u32>(at + (dividendLength << 2), 0);
   let quotient: u64 = 0;
   for (let i = <i32>(dividendLength - divisorLength); i >= 0; i--) {
-    quotient = (quotient << 32) | takeDigit(at + ((<u32>i) << 2));
+    quotient = (quotient << 32) | divideStep(at + ((<u32>i) << 2));
   }
   let length = divisorLength;
   while (length > 0 && load<u32>(at + ((length - 1) << 2)) == 0) length--;
@@ -107,7 +107,7 @@ export function divideBig(): u64 {
  * Returns one 32-bit digit of the quotient: divides the words starting at `at` by the divisor and leaves the
  * remainder in those words.
  */
-function takeDigit(at: usize): u64 {
+function divideStep(at: usize): u64 {
   const divisor = Big.at(DIVISOR);
   const last = (divisorLength - 1) << 2;
   const top = <u64>load<u32>(divisor + last);

@@ -90,7 +90,7 @@ function storeCombined(operation: u32, sources: usize, count: u32, length: u32):
     return 1;
   }
   const old = lookupWrite(slot, key, keyLength);
-  if (old != 0 && canTake(old, length, sources, count)) {
+  if (old != 0 && canOverwriteInPlace(old, length, sources, count)) {
     Entry.setEncoding(old, ENCODING_RAW);
     combine(operation, Entry.value(old), length, sources, count);
     Events.changed(EVENT_SET, key, keyLength);
@@ -118,7 +118,7 @@ function storeCombined(operation: u32, sources: usize, count: u32, length: u32):
  * same length without a TTL. It may also be the first or second source, because those are read before each
  * byte is written. It must not be a later source.
  */
-function canTake(old: usize, length: u32, sources: usize, count: u32): bool {
+function canOverwriteInPlace(old: usize, length: u32, sources: usize, count: u32): bool {
   if (!isString(old) || Entry.encoding(old) == ENCODING_INT) return false;
   if (Entry.expires(old) || Entry.valueLength(old) != length) return false;
   for (let i: u32 = 2; i < count; i++)

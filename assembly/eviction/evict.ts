@@ -53,7 +53,7 @@ function evictAny(): bool {
     if (candidatesIn(db) == 0) continue;
     forgetCandidates();
     sampleKeys(lastDatabase, 1);
-    if (evictTaken()) return true;
+    if (evictFromPool()) return true;
   }
   return false;
 }
@@ -65,11 +65,11 @@ function evictBest(): bool {
     some = true;
     sampleKeys(index, samples);
   }
-  return some && evictTaken();
+  return some && evictFromPool();
 }
 
 /** Evicts the best candidate in the pool that is still eligible. */
-function evictTaken(): bool {
+function evictFromPool(): bool {
   for (let candidate = takeCandidate(); candidate != 0; candidate = takeCandidate()) {
     if (evictCandidate(candidate)) return true;
   }

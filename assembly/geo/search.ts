@@ -96,7 +96,7 @@ export function georadiusbymemberRo(): i32 {
  * (GEOSEARCH)
  * @param options argument index of the first option
  */
-function search(source: u32, radius: u32, options: u32, takes: u32): i32 {
+function search(source: u32, radius: u32, options: u32, flags: u32): i32 {
   const zset = lookupRead(
     slotOf(Args.ptr(source), Args.length(source)),
     Args.ptr(source),
@@ -107,14 +107,14 @@ function search(source: u32, radius: u32, options: u32, takes: u32): i32 {
   Shape.reset();
   let refused = radius == 0 ? 0 : readOldForm(zset, radius);
   if (refused < 0) return refused;
-  refused = readOptions(zset, options, takes);
+  refused = readOptions(zset, options, flags);
   if (refused < 0) return refused;
-  refused = checkOptions(takes);
+  refused = checkOptions(flags);
   if (refused < 0) return refused;
-  if (zset == 0) return finish(0, takes);
+  if (zset == 0) return finish(0, flags);
   if (!Points.begin()) return REFUSED_OUT_OF_MEMORY;
   const count = findPoints();
-  const done = count < 0 ? REFUSED_OUT_OF_MEMORY : finish(<u32>count, takes);
+  const done = count < 0 ? REFUSED_OUT_OF_MEMORY : finish(<u32>count, flags);
   Points.end();
   return done;
 }
@@ -127,9 +127,9 @@ function readOldForm(zset: usize, radius: u32): i32 {
   return refused < 0 ? refused : readCircle(radius);
 }
 
-function readOptions(zset: usize, from: u32, takes: u32): i32 {
-  const isSearch = (takes & IS_SEARCH) != 0;
-  const isStore = (takes & STORES) != 0;
+function readOptions(zset: usize, from: u32, flags: u32): i32 {
+  const isSearch = (flags & IS_SEARCH) != 0;
+  const isStore = (flags & STORES) != 0;
   withDistance = withHash = withCoordinates = isAny = isDistanceStored = false;
   hasCentre = hasShape = !isSearch;
   order = UNSORTED;
@@ -180,9 +180,9 @@ function readOptions(zset: usize, from: u32, takes: u32): i32 {
   return 0;
 }
 
-function checkOptions(takes: u32): i32 {
+function checkOptions(flags: u32): i32 {
   if (target != 0 && (withDistance || withHash || withCoordinates))
-    return (takes & IS_SEARCH) != 0 ? REFUSED_GEO_SEARCH_STORE : REFUSED_GEO_RADIUS_STORE;
+    return (flags & IS_SEARCH) != 0 ? REFUSED_GEO_SEARCH_STORE : REFUSED_GEO_RADIUS_STORE;
   if (!hasCentre) return REFUSED_GEO_CENTRE;
   if (!hasShape) return REFUSED_GEO_SHAPE;
   if (isAny && limit == 0) return REFUSED_GEO_ANY;
@@ -237,7 +237,7 @@ function searchCell(cell: u64): bool {
 }
 
 /** Replies with the first `count` points, or stores them in the destination key. */
-function finish(count: u32, takes: u32): i32 {
+function finish(count: u32, flags: u32): i32 {
   if (target == 0) return replyPoints(count);
   Result.begin();
   for (let i: u32 = 0; i < count; i++) {
@@ -248,7 +248,7 @@ function finish(count: u32, takes: u32): i32 {
     Result.drop();
     return REFUSED_OUT_OF_MEMORY;
   }
-  const event = (takes & IS_SEARCH) != 0 ? EVENT_GEOSEARCHSTORE : EVENT_GEORADIUSSTORE;
+  const event = (flags & IS_SEARCH) != 0 ? EVENT_GEOSEARCHSTORE : EVENT_GEORADIUSSTORE;
   const changes = storeResult(event, target);
   return changes > 0 ? max(changes, <i32>count) : changes; // unlike other stores, counts one change per member
 }

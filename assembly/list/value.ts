@@ -10,7 +10,7 @@
 import { NewAddress } from "../heap/heap";
 import { ENCODING_LISTPACK, ENCODING_RECORD, TYPE_LIST } from "../abi";
 import { Entry } from "../table/entry";
-import { takesOne } from "../quicklist/limit";
+import { canAddElement } from "../quicklist/limit";
 import { Node, copyNode, freeNode, spliceNode } from "../quicklist/node";
 import { readNode, unpackNode } from "../quicklist/packing";
 import {
@@ -74,9 +74,9 @@ export abstract class List {
  * Returns true if an inline listpack can take one more element of `length` bytes, whose encoded size is
  * `size`.
  */
-export function takesInline(lp: usize, size: u32, length: u32): bool {
+export function fitsInline(lp: usize, size: u32, length: u32): bool {
   const bytes = Listpack.bytes(lp);
-  return <u64>bytes + size <= INLINE_MOST && takesOne(bytes, listpackCount(lp), length);
+  return <u64>bytes + size <= INLINE_MOST && canAddElement(bytes, listpackCount(lp), length);
 }
 
 /** Makes the list in the given entry the current list. */
@@ -131,7 +131,7 @@ export function pushElement(ptr: usize, length: u32, atFront: bool): bool {
   if (List.isInline()) {
     const lp = List.value();
     const size = elementSize(ptr, length);
-    if (takesInline(lp, size, length)) {
+    if (fitsInline(lp, size, length)) {
       const at = spliceInline(atFront ? LISTPACK_HEAD : Listpack.bytes(lp) - 1, 0, size, 1);
       if (at != 0) writeElement(at, ptr, length);
       return at != 0;

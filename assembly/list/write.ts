@@ -20,7 +20,7 @@ import { Node } from "../quicklist/node";
 import { packNode } from "../quicklist/packing";
 import { Listpack, seekElement } from "../formats/listpack";
 import { elementBytes, elementIs, elementSize, seekText, writeElement } from "../formats/listpackelement";
-import { takesOne } from "../quicklist/limit";
+import { canAddElement } from "../quicklist/limit";
 import { Range, rangeStart } from "./read";
 import {
   Chunk,
@@ -124,7 +124,7 @@ function findPivot(ptr: usize, length: u32): i32 {
 
 function insertAtPivot(ptr: usize, length: u32, after: bool): bool {
   const size = elementSize(ptr, length);
-  const isFull = isInline(pivotChunk) && !takesOne(Listpack.bytes(List.value()), List.count(), length);
+  const isFull = isInline(pivotChunk) && !canAddElement(Listpack.bytes(List.value()), List.count(), length);
   const chunk = writableChunk(pivotChunk, isFull ? u32.MAX_VALUE >> 1 : size);
   if (chunk == 0) return false;
   if (!isInline(chunk)) return insertBeside(List.value(), chunk, pivotOffset, pivotIndex, ptr, length, after);

@@ -27,9 +27,9 @@ export function reallocate(_: usize, block: usize, size: usize, wanted: usize): 
     release(block, size);
     return 0;
   }
-  if (block == 0) return take(wanted);
+  if (block == 0) return allocate(wanted);
   if (size > SMALL && wanted > SMALL) return realloc(block, wanted);
-  const fresh = take(wanted);
+  const fresh = allocate(wanted);
   if (fresh == 0) return wanted <= size ? block : 0; // Lua assumes that shrinking never fails
   memory.copy(fresh, block, min(size, wanted));
   release(block, size);
@@ -40,16 +40,16 @@ function listOf(size: usize): usize {
   return lists + (((size + 15) >> 4) << 2);
 }
 
-function take(size: usize): usize {
+function allocate(size: usize): usize {
   if (size > SMALL) return malloc(size);
   const list = listOf(size);
   const block = load<u32>(list);
-  if (block == 0) return takeNew((size + 15) & ~15);
+  if (block == 0) return allocateFromChunk((size + 15) & ~15);
   store<u32>(list, load<u32>(block));
   return block;
 }
 
-function takeNew(size: usize): usize {
+function allocateFromChunk(size: usize): usize {
   if (restEnd - rest < size) {
     const chunk = malloc(CHUNK);
     if (chunk == 0) return 0;

@@ -1,7 +1,7 @@
 // Inserts an element in the middle of a quicklist. As in Redis, the element goes into the target node if it
 // fits; otherwise into an adjacent node, a new node, or one half of the split target node.
 import { NewAddress } from "../heap/heap";
-import { mayMerge, takesOne } from "./limit";
+import { mayMerge, canAddElement } from "./limit";
 import { Node, appendToNode, createNode, prependToNode, spliceNode } from "./node";
 import { readNode, unpackNode } from "./packing";
 import { LISTPACK_EMPTY, Listpack } from "../formats/listpack";
@@ -23,7 +23,7 @@ export function insertBeside(
   after: bool,
 ): bool {
   if (!unpackNode(node)) return false;
-  if (takesOne(Node.bytes(node), Node.count(node), length)) {
+  if (canAddElement(Node.bytes(node), Node.count(node), length)) {
     const lp = Node.listpack(node);
     const at = after ? offset + <u32>(Listpack.next(lp + offset) - (lp + offset)) : offset;
     return put(list, node, at, ptr, length);
@@ -31,7 +31,7 @@ export function insertBeside(
   const isAtEnd = after ? index == Node.count(node) - 1 : index == 0;
   if (!isAtEnd) return split(list, node, offset, index, ptr, length, after);
   const neighbour = after ? Node.next(node) : Node.prev(node);
-  if (neighbour != 0 && takesOne(Node.bytes(neighbour), Node.count(neighbour), length)) {
+  if (neighbour != 0 && canAddElement(Node.bytes(neighbour), Node.count(neighbour), length)) {
     if (!unpackNode(neighbour)) return false;
     return added(list, after ? prependToNode(neighbour, ptr, length) : appendToNode(neighbour, ptr, length));
   }

@@ -27,7 +27,7 @@ export function initialCapacity(bytes: u32): u32 {
 /**
  * Returns true if an element of `length` bytes may be added to a node with the given size and element count.
  */
-export function takesOne(bytes: u32, count: u32, length: u32): bool {
+export function canAddElement(bytes: u32, count: u32, length: u32): bool {
   const large = load<u32>(STATE_LIST_LARGE);
   if (large != 0 && (length >= large || (count == 1 && isLarge(bytes, large)))) return false;
   return fits(<u64>bytes + length + OVERHEAD, count + 1);

@@ -7,7 +7,7 @@
 // nodes at each end stay uncompressed, so that queue operations need no compression. A node is compressed
 // when new nodes push it further inwards.
 import { STATE_LIST_COMPRESS_DEPTH } from "../abi";
-import { initialCapacity, takesOne } from "./limit";
+import { initialCapacity, canAddElement } from "./limit";
 import { Node, appendToNode, createNode, freeNode, prependToNode, relocateNode, spliceNode } from "./node";
 import { packNode, unpackNode } from "./packing";
 import { LISTPACK_EMPTY, LISTPACK_HEAD, Listpack, seekElement, skipElements } from "../formats/listpack";
@@ -118,7 +118,7 @@ export function appendNode(list: usize, node: usize): void {
 /** Pushes an element at the head or the tail. Returns false and changes nothing if out of memory. */
 export function pushQuicklist(list: usize, ptr: usize, length: u32, atFront: bool): bool {
   let node = atFront ? Quicklist.head(list) : Quicklist.tail(list);
-  if (node == 0 || !takesOne(Node.bytes(node), Node.count(node), length)) {
+  if (node == 0 || !canAddElement(Node.bytes(node), Node.count(node), length)) {
     node = createNode(initialCapacity(LISTPACK_EMPTY + length + ELEMENT_OVERHEAD), atFront);
     if (node == 0) return false;
     linkNode(list, node, atFront ? Quicklist.head(list) : 0);

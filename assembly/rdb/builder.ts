@@ -16,7 +16,7 @@ export let built: usize = 0;
 /** The reason for the last failure: REFUSED_OUT_OF_MEMORY or RDB_PAYLOAD_DAMAGED. */
 export let buildProblem: i32 = 0;
 
-export function takeUp(entry: usize): void {
+export function resumeBuild(entry: usize): void {
   built = entry;
 }
 

@@ -10,7 +10,7 @@ import { copyNode, freeNode } from "../quicklist/node";
 import { Listpack, countElements } from "../formats/listpack";
 import { isListpack } from "../formats/listpackcheck";
 import { elementSize } from "../formats/listpackelement";
-import { INLINE_MOST, takesInline } from "../list/value";
+import { INLINE_MOST, fitsInline } from "../list/value";
 import { QUICKLIST_BYTES, appendNode, emptyQuicklist, pushQuicklist } from "../quicklist/quicklist";
 
 /** Scratch space for the quicklist header while a listpack is being converted. */
@@ -19,7 +19,7 @@ const RECORD: usize = memory.data(16);
 /** Appends an element. */
 export function addToList(ptr: usize, length: u32): bool {
   if (Entry.encoding(built) == ENCODING_LISTPACK) {
-    if (takesInline(Entry.value(built), elementSize(ptr, length), length)) return appendText(ptr, length);
+    if (fitsInline(Entry.value(built), elementSize(ptr, length), length)) return appendText(ptr, length);
     if (!spreadList()) return false;
   }
   return pushQuicklist(Entry.value(built), ptr, length, false) || noMemory();

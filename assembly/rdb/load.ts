@@ -30,7 +30,7 @@ import {
   TYPE_ZSET,
 } from "../abi";
 import { placeAnew } from "../keyspace/access";
-import { built, buildProblem, replaceBuilt, siblingOf, takeUp, trimBuilt } from "./builder";
+import { built, buildProblem, replaceBuilt, siblingOf, resumeBuild, trimBuilt } from "./builder";
 import { Entry, createEntry } from "../table/entry";
 import { alloc, free } from "../heap/heap";
 import { dispose } from "../keyspace/lazyfree";
@@ -232,7 +232,7 @@ function readOn(value: usize): bool {
     return true;
   }
   const type = Value.type(value);
-  takeUp(Value.built(value));
+  resumeBuild(Value.built(value));
   const isRead = isBlob(type) ? takeBlob(type) : addElement(type, Value.isKept(value));
   Value.setBuilt(value, built);
   if (isRead) Value.setLeft(value, Value.left(value) - 1);
@@ -240,7 +240,7 @@ function readOn(value: usize): bool {
 }
 
 function readStreamOn(value: usize): bool {
-  takeUp(Value.built(value));
+  resumeBuild(Value.built(value));
   if (!readStreamPart(value + STREAM_STATE, Value.type(value), Value.isKept(value))) return false;
   if (isStreamWhole(value + STREAM_STATE)) Value.setLeft(value, 0);
   return true;
@@ -251,7 +251,7 @@ function readStreamOn(value: usize): bool {
  */
 function endOf(value: usize): i32 {
   if (!Value.isKept(value)) return RDB_VALUE_WHOLE;
-  takeUp(Value.built(value));
+  resumeBuild(Value.built(value));
   if (isBuiltEmpty()) return RDB_VALUE_EMPTY;
   const isSettled = convertBuilt();
   if (isSettled) trimBuilt();
@@ -263,8 +263,8 @@ function endOf(value: usize): i32 {
  * Resumes building a long string of `size` bytes, and allocates it on the first call. Returns false if out of
  * memory.
  */
-function takeUpText(value: usize, size: u32): bool {
-  takeUp(Value.built(value));
+function resumeLongString(value: usize, size: u32): bool {
+  resumeBuild(Value.built(value));
   if (Entry.valueLength(built) == size) return true;
   const fresh = siblingOf(built, ENCODING_RAW, size, size);
   if (fresh == 0) return false;
@@ -281,7 +281,7 @@ function takeUpText(value: usize, size: u32): bool {
  * @returns RDB_VALUE_OPEN, RDB_VALUE_WHOLE or REFUSED_OUT_OF_MEMORY
  */
 export function rdbFeedBytes(value: usize, ptr: usize, length: u32, size: u32): i32 {
-  if (!takeUpText(value, size)) return REFUSED_OUT_OF_MEMORY;
+  if (!resumeLongString(value, size)) return REFUSED_OUT_OF_MEMORY;
   const written = Value.written(value);
   memory.copy(Entry.value(built) + written, ptr, length);
   Value.setReached(value, 0, written + length);
@@ -298,7 +298,7 @@ export function rdbFeedText(value: usize, ptr: usize, length: u32, budget: u32):
   Input.begin(ptr, length);
   if (!readRaw()) return RDB_PAYLOAD_DAMAGED;
   if (rawSize <= WHOLE_TEXT) return RDB_VALUE_SHORT;
-  if (!takeUpText(value, rawSize)) return REFUSED_OUT_OF_MEMORY;
+  if (!resumeLongString(value, rawSize)) return REFUSED_OUT_OF_MEMORY;
   const text = Entry.value(built);
   const done = Value.written(value);
   if (rawPacked == 0) {

@@ -123,13 +123,13 @@ let groupSeq: u64 = 0;
  * Parses argument 4 into `groupMs` and `groupSeq`. `$` means the stream's last ID. Returns 0 or a REFUSED_
  * code.
  */
-function readPosition(takesEnds: bool): i32 {
+function readPosition(allowsMinMax: bool): i32 {
   if (Args.length(4) == 1 && load<u8>(Args.ptr(4)) == DOLLAR) {
     groupMs = stream == 0 ? 0 : Stream.lastMs(stream);
     groupSeq = stream == 0 ? 0 : Stream.lastSeq(stream);
     return 0;
   }
-  if (!(takesEnds ? readAnyId(4) : readId(4))) return REFUSED_STREAM_ID;
+  if (!(allowsMinMax ? readAnyId(4) : readId(4))) return REFUSED_STREAM_ID;
   groupMs = idMs;
   groupSeq = idSeq;
   return 0;

@@ -49,14 +49,14 @@ function textEnd(ptr: usize, length: u32): u32 {
   return end;
 }
 
-function read(ptr: usize, all: u32, missing: u64, takesEnds: bool, takesStar: bool): bool {
+function read(ptr: usize, all: u32, missing: u64, allowsMinMax: bool, allowsStar: bool): bool {
   if (all > LONGEST) return false;
   const length = textEnd(ptr, all);
   hasSequence = true;
   if (length == 1 && (load<u8>(ptr) == MINUS || load<u8>(ptr) == PLUS)) {
     idMs = load<u8>(ptr) == PLUS ? u64.MAX_VALUE : 0;
     idSeq = idMs;
-    return takesEnds;
+    return allowsMinMax;
   }
   let middle: u32 = 0;
   while (middle < length && load<u8>(ptr + middle) != MINUS) middle++;
@@ -66,7 +66,7 @@ function read(ptr: usize, all: u32, missing: u64, takesEnds: bool, takesStar: bo
   if (middle == length) return true;
   const rest = ptr + middle + 1;
   const restLength = length - middle - 1;
-  if (takesStar && restLength == 1 && load<u8>(rest) == STAR) {
+  if (allowsStar && restLength == 1 && load<u8>(rest) == STAR) {
     hasSequence = false;
     idSeq = 0;
     return true;

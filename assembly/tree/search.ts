@@ -28,7 +28,7 @@ let boundScore: f64 = 0;
 let boundPtr: usize = 0;
 let boundLength: u32 = 0;
 /** True if cells equal to the bound count as being before it. */
-let takesEqual: bool = false;
+let isEqualBefore: bool = false;
 
 export abstract class Path {
   @inline static node(level: u32): usize {
@@ -45,9 +45,9 @@ export abstract class Path {
 
 function isBefore(score: f64, item: usize): bool {
   if (kind != BY_MEMBER && score != boundScore) return score < boundScore;
-  if (kind == BY_SCORE) return takesEqual;
+  if (kind == BY_SCORE) return isEqualBefore;
   const order = compare(Item.key(item), Item.keyLength(item), boundPtr, boundLength);
-  return order < 0 || (order == 0 && takesEqual);
+  return order < 0 || (order == 0 && isEqualBefore);
 }
 
 /**
@@ -57,7 +57,7 @@ function isBefore(score: f64, item: usize): bool {
 export function searchScore(tree: usize, score: f64, isPast: bool): u32 {
   kind = BY_SCORE;
   boundScore = score;
-  takesEqual = isPast;
+  isEqualBefore = isPast;
   return search(tree);
 }
 
@@ -70,7 +70,7 @@ export function searchMember(tree: usize, score: f64, ptr: usize, length: u32, i
   boundScore = score;
   boundPtr = ptr;
   boundLength = length;
-  takesEqual = isPast;
+  isEqualBefore = isPast;
   return search(tree);
 }
 
@@ -79,7 +79,7 @@ export function searchLex(tree: usize, ptr: usize, length: u32, isPast: bool): u
   kind = BY_MEMBER;
   boundPtr = ptr;
   boundLength = length;
-  takesEqual = isPast;
+  isEqualBefore = isPast;
   return search(tree);
 }
 

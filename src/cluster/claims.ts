@@ -65,7 +65,7 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   replicateFromGrandmaster(step, isPromotedReplica);
   const seat = state.mastersSeat(sender);
   if (seat !== undefined && !hasSlots(seat, header.slots)) {
-    if (isMaster(sender)) takeClaim(step, sender, header.configEpoch, header.slots, isPromotedReplica);
+    if (isMaster(sender)) applyClaim(step, sender, header.configEpoch, header.slots, isPromotedReplica);
     correct(step, sender, header);
   }
   followSuccessor(step);
@@ -106,7 +106,7 @@ function applyRole(step: StepContext, sender: ClusterNode, header: Header): void
  * @param claimed all slots that the claimant reports as its own
  * @param isPromotedReplica true if the claimant was a replica in this node's shard until now
  */
-export function takeClaim(
+export function applyClaim(
   step: StepContext,
   claimant: ClusterNode,
   configEpoch: number,
@@ -306,7 +306,7 @@ export function handleUpdate(step: StepContext, body: Extract<BusMessage["body"]
   if (isPromotedReplica) noteMemberRole(step, node);
   node.configEpoch = body.configEpoch;
   step.saveSoon();
-  takeClaim(step, node, body.configEpoch, body.slots, isPromotedReplica);
+  applyClaim(step, node, body.configEpoch, body.slots, isPromotedReplica);
   followSuccessor(step);
 }
 

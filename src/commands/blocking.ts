@@ -61,7 +61,7 @@ export function secondsAt(args: Args, index: number): number {
 }
 
 /** Serves the client from the first key that exists, or blocks the client if none does. */
-export function takeOrWait(
+export function serveOrBlock(
   ctx: Context,
   keys: readonly Uint8Array[],
   want: Want,
@@ -94,7 +94,7 @@ export function popper(type: TypeCode, name: string, { command, parts, head }: P
   return (ctx, args, reply) => {
     const last = args.count - 1;
     const timeoutMs = secondsAt(args, last);
-    takeOrWait(ctx, wordsOf(args, 1, last), want, timeoutMs, reply);
+    serveOrBlock(ctx, wordsOf(args, 1, last), want, timeoutMs, reply);
   };
 }
 
@@ -124,7 +124,7 @@ export function manyPopper(
     const keys = wordsOf(args, 3, whereAt);
     const how = wordsOf(args, whereAt, args.count);
     const take: Want["take"] = (context, key) => void context.run(command, [name, "1", key, ...how], 2);
-    takeOrWait(ctx, keys, { type, take }, timeoutMs, reply);
+    serveOrBlock(ctx, keys, { type, take }, timeoutMs, reply);
   };
 }
 

@@ -9,7 +9,7 @@ import { reachableHost } from "../launch/cluster-plan.ts";
 import { newNodesConfs } from "../launch/new-cluster.ts";
 import { listenOnAll } from "../server/client/listen.ts";
 import type { Config } from "../server/config/config.ts";
-import { PortTaken } from "../server/config/start-error.ts";
+import { PortInUseError } from "../server/config/start-error.ts";
 import type { Node } from "../server/node/node.ts";
 import type { ClusterOptions, Directives } from "./api.ts";
 import { ATTEMPTS, configOf, forReplication, makeNode, randomPort, startNode } from "./node-start.ts";
@@ -70,7 +70,7 @@ export async function startMembers(
       if (areNew) for (const file of files) remove(file);
       // Another process may have taken a randomly chosen port, so retry with new ports. A retry cannot help
       // if the port was set in the options or the configuration.
-      const isDrawn = error instanceof PortTaken && ports.flatMap(portsOf).includes(error.port);
+      const isDrawn = error instanceof PortInUseError && ports.flatMap(portsOf).includes(error.port);
       if (!isDrawn || port !== undefined || attempt === ATTEMPTS) throw error;
     }
   }
@@ -117,7 +117,7 @@ async function isFree(bind: readonly string[], port: number): Promise<boolean> {
     for (const listener of await listenOnAll(bind, port)) listener.stop();
     return true;
   } catch (error) {
-    if (error instanceof PortTaken) return false;
+    if (error instanceof PortInUseError) return false;
     throw error;
   }
 }

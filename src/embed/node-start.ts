@@ -13,7 +13,7 @@ import { fromUnicode } from "../resp/byte-text.ts";
 import { Config } from "../server/config/config.ts";
 import { FatalConfigError, type Line } from "../server/config/lines.ts";
 import { applyLines } from "../server/config/parse.ts";
-import { PortTaken, StartError } from "../server/config/start-error.ts";
+import { PortInUseError, StartError } from "../server/config/start-error.ts";
 import { configure } from "../server/config/start.ts";
 import { Node } from "../server/node/node.ts";
 import type { Directives, DirectiveValue, OnCrash, ServerOptions } from "./api.ts";
@@ -81,7 +81,7 @@ async function startOnFreePort(
       return node;
     } catch (error) {
       // The port or its bus port is in use. Try another one, unless the caller chose the port.
-      if (!(error instanceof PortTaken) || port !== undefined || attempt === ATTEMPTS) throw error;
+      if (!(error instanceof PortInUseError) || port !== undefined || attempt === ATTEMPTS) throw error;
     }
   }
 }

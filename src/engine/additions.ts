@@ -25,7 +25,7 @@ export class Additions {
     private readonly memory: Memory,
     private readonly key: Uint8Array,
     private readonly type: number,
-    private readonly take: (request: Uint8Array) => void,
+    private readonly onRequest: (request: Uint8Array) => void,
     private readonly refuse: () => never,
   ) {}
 
@@ -74,7 +74,7 @@ export class Additions {
       memory.free(ptr);
     }
     if (this.#left === 0) this.needed = 0;
-    if (request !== undefined) this.take(request);
+    if (request !== undefined) this.onRequest(request);
     return taken;
   }
 }

@@ -41,11 +41,11 @@ export class Rdb {
   }
 
   /** True if the checksums of DUMP payloads and RDB files are not verified. */
-  get takesAnyChecksum(): boolean {
+  get skipsChecksums(): boolean {
     return this.memory.getU32(STATE_ANY_CHECKSUM) !== 0;
   }
 
-  set takesAnyChecksum(isSo: boolean) {
+  set skipsChecksums(isSo: boolean) {
     this.memory.setU32(STATE_ANY_CHECKSUM, isSo ? 1 : 0);
   }
 

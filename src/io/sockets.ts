@@ -52,7 +52,7 @@ export const openSockets = {
   count: 0,
   /** New connections are rejected once this many sockets are open. See server/client/limit.ts. */
   limit: Infinity,
-  get areAllTaken(): boolean {
+  get isAtLimit(): boolean {
     return this.count >= this.limit;
   },
 };
@@ -572,7 +572,7 @@ async function connectBy(
   timeoutMs: number,
   path?: string,
 ): Promise<Connection> {
-  if (openSockets.areAllTaken && attempts.has(target))
+  if (openSockets.isAtLimit && attempts.has(target))
     throw new Error(`too many open sockets, and an earlier connection attempt to ${target} is still pending`);
   const domain = FaultDomain.current;
   let opened: Connection | undefined;

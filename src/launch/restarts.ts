@@ -9,7 +9,7 @@ export class Restarts {
   ) {}
 
   /** Records a restart and returns true, or returns false if the limit has been reached. */
-  take(nowMs: number): boolean {
+  tryRestart(nowMs: number): boolean {
     this.#startedAtMs = this.#startedAtMs.filter((atMs) => nowMs - atMs < this.withinMs);
     if (this.#startedAtMs.length >= this.most) return false;
     this.#startedAtMs.push(nowMs);

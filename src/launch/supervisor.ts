@@ -201,7 +201,7 @@ class Supervisor implements Supervised {
     node.state = "ended";
     if (this.#isStopping || !this.#isReady) return;
     const isCrash = "code" in ending && ending.code === CRASH_EXIT_CODE;
-    if (isCrash && node.restarts.take(nowMs())) return void this.#startAgain(node);
+    if (isCrash && node.restarts.tryRestart(nowMs())) return void this.#startAgain(node);
     if (!isCrash && wasStarting && nowMs() < node.retryUntilMs) {
       node.state = "crashed";
       after(RETRY_EVERY_MS, () => void this.start(node));

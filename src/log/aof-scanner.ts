@@ -49,7 +49,7 @@ export class AofScanner {
    * @param from file offset of the first byte
    */
   constructor(
-    private readonly take: (bytes: Uint8Array, endsAt: number) => void,
+    private readonly onCommandBytes: (bytes: Uint8Array, endsAt: number) => void,
     from = 0,
   ) {
     this.#at = this.wholeTo = from;
@@ -62,7 +62,7 @@ export class AofScanner {
     const start = this.#at;
     let taken = 0;
     const emit = (to: number): void => {
-      if (to > taken) this.take(bytes.subarray(taken, to), start + to);
+      if (to > taken) this.onCommandBytes(bytes.subarray(taken, to), start + to);
     };
     for (let i = 0; i < bytes.length; i = this.#at - start) {
       if (this.#state === "argument") {

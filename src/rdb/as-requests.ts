@@ -55,8 +55,8 @@ export class RequestSink implements RdbSink {
   constructor(
     private readonly keyspace: KeyspaceSink,
     private readonly rdb: Rdb,
-    private readonly take: RequestTaker,
-    private readonly add: (about: RdbKey, request: Uint8Array) => void = take,
+    private readonly onRequest: RequestTaker,
+    private readonly add: (about: RdbKey, request: Uint8Array) => void = onRequest,
     private readonly isWanted = (): boolean => true,
   ) {}
 
@@ -65,12 +65,12 @@ export class RequestSink implements RdbSink {
   }
 
   library(code: Uint8Array): void {
-    this.take(OF_NO_KEY, encodeRequest(["FUNCTION", "LOAD", code]));
+    this.onRequest(OF_NO_KEY, encodeRequest(["FUNCTION", "LOAD", code]));
   }
 
   string(about: RdbKey, value: Uint8Array): void {
     this.keyspace.string(about, value);
-    this.take(about, encodeRequest(["SET", about.key, value, ...expiryOf(about)]));
+    this.onRequest(about, encodeRequest(["SET", about.key, value, ...expiryOf(about)]));
   }
 
   text(about: RdbKey, length: number): RdbValue {
@@ -78,7 +78,7 @@ export class RequestSink implements RdbSink {
     const around = encodeAround(["SET", owned.key], length, expiryOf(owned));
     return new Gathered(
       this.keyspace.text(owned, length),
-      (blocks) => this.take(owned, { ...around, blocks }),
+      (blocks) => this.onRequest(owned, { ...around, blocks }),
       this.isWanted,
     );
   }
@@ -127,7 +127,7 @@ export class RequestSink implements RdbSink {
     const length = value.reduce((sum, bytes) => sum + bytes.length, footer.length);
     const around = encodeAround(["RESTORE", key, expireAtMs], length, ["ABSTTL", "REPLACE"]);
     const blocks = [...value, footer];
-    this.take(
+    this.onRequest(
       about,
       length > SHORT ? { ...around, blocks } : joinBytes([around.head, ...blocks, around.tail]),
     );

@@ -36,11 +36,11 @@ export class PayloadReader {
   }
 
   take(bytes: Uint8Array): PayloadPart {
-    if (this.#form === undefined) return this.#takeHead(bytes);
+    if (this.#form === undefined) return this.#readHeader(bytes);
     return "mark" in this.#form ? this.#untilMark(this.#form, bytes) : this.#counted(this.#form, bytes);
   }
 
-  #takeHead(bytes: Uint8Array): PayloadPart {
+  #readHeader(bytes: Uint8Array): PayloadPart {
     for (let i = 0; i < bytes.length; i++) {
       const byte = bytes[i] as number;
       if (byte !== LF) {

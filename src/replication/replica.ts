@@ -289,9 +289,10 @@ export class ReplicaMachine {
   #onPsyncReply(line: string): void {
     const answer = parsePsyncReply(line, this.around.replId !== undefined);
     if (this.around.isFailingOver) {
-      const isTaken = answer.type === "full" || answer.type === "partial";
-      this.#effects.push({ type: "failoverResult", refusal: isTaken ? undefined : line });
-      if (!isTaken) return this.#fail(`the FAILOVER target rejected the PSYNC request: ${line}`, "warning");
+      const isAccepted = answer.type === "full" || answer.type === "partial";
+      this.#effects.push({ type: "failoverResult", refusal: isAccepted ? undefined : line });
+      if (!isAccepted)
+        return this.#fail(`the FAILOVER target rejected the PSYNC request: ${line}`, "warning");
     }
     switch (answer.type) {
       case "full":

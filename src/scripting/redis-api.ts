@@ -65,7 +65,7 @@ export function pushRedisApi(
     (at) => {
       running(at, "redis.call/pcall");
       lua.enterServer(at);
-      const problem = words.take(at, lua);
+      const problem = words.copyFromStack(at, lua);
       const isLong = requests.memory.u32[ARGC]! > FEW_WORDS;
       const refusal = problem === undefined ? host.call() : BAD_ARGUMENTS[problem];
       lua.leaveServer();
@@ -145,7 +145,7 @@ export function pushRedisApi(
     },
     acl_check_cmd: (at) => {
       running(at, "redis.acl_check_cmd");
-      const problem = lua.inServer(at, () => words.take(at, lua));
+      const problem = lua.inServer(at, () => words.copyFromStack(at, lua));
       if (problem !== undefined) refuse(at, BAD_ARGUMENTS[problem]);
       if (!lua.inServer(at, () => host.knowsCommand()))
         refuse(at, "ERR Invalid command passed to redis.acl_check_cmd()");

@@ -91,11 +91,11 @@ export class World {
   /** Writes the function's return value as the reply. */
   reply(): ScriptFailure | undefined {
     this.#results.protocol = this.parts.host.protocol;
-    return this.sandbox.finish(this.#takeResult);
+    return this.sandbox.finish(this.#writeResult);
   }
 
-  readonly #takeResult: HostFunction = (L) => {
-    this.#results.take(L);
+  readonly #writeResult: HostFunction = (L) => {
+    this.#results.writeReply(L);
     return 0;
   };
 

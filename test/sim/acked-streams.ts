@@ -132,11 +132,11 @@ export class AckedStreams extends Replication {
       const replica = link.replica;
       if (!link.isOpen || replica.incarnation !== incarnation) return;
       if (!this.net.reaches(node, replica)) return this.#close(node, link);
-      this.sim.dispatch(replica, () => this.#take(replica, node, link, stream, length));
+      this.sim.dispatch(replica, () => this.#receive(replica, node, link, stream, length));
     });
   }
 
-  #take(replica: SimNode, master: SimNode, link: Link, stream: readonly Entry[], length: number): void {
+  #receive(replica: SimNode, master: SimNode, link: Link, stream: readonly Entry[], length: number): void {
     const data = this.#of(replica);
     if (data.source?.link !== link) return;
     while (data.stream.length < length) {
@@ -390,7 +390,7 @@ export class AckedStreams extends Replication {
         } else if (newId !== data.history.replId) data.history.shift(newId, data.stream.length);
         node.fullSync = "complete";
         node.origin = origin;
-        this.#take(node, master, link, stream, length);
+        this.#receive(node, master, link, stream, length);
       });
     });
   }

@@ -33,7 +33,7 @@ const isOkEverywhere = (world: World): boolean =>
  * Gives m0 keys in the slot, then forces m1 to own the slot, like the first step of `redis-cli --cluster
  * fix`.
  */
-function takeAway(world: World): void {
+function forceClaim(world: World): void {
   world.node("m0").keys.set(SLOT, 3);
   runCluster(world, "m1", `delslots ${SLOT}`);
   runCluster(world, "m1", `addslots ${SLOT}`);
@@ -44,7 +44,7 @@ describe("a node that loses a slot in which it has keys", () => {
   test("is not notified immediately by the new owner", () => {
     const world = new World({ seed: 1, masters: 3, nodeTimeoutMs: 15_000 });
     const before = world.sentMessages;
-    takeAway(world);
+    forceClaim(world);
     expect(world.sentMessages).toBe(before);
     expect(world.node("m0").machine.state.slots.owner(SLOT)?.id).toBe(world.node("m0").id);
     world.runUntil("agreed", 10_000);
@@ -54,7 +54,7 @@ describe("a node that loses a slot in which it has keys", () => {
   test("keeps the keys and marks the slot as importing, because they may be the only copy", () => {
     for (let seed = 1; seed <= 10; seed++) {
       const world = new World({ seed, masters: 3 });
-      takeAway(world);
+      forceClaim(world);
       world.runUntil("agreed", PROPAGATION_MS);
       world.run(5000);
       expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
@@ -74,7 +74,7 @@ describe("a node that loses a slot in which it has keys", () => {
 
   test("keeps the keys if an operator sets the slot to importing", () => {
     const world = new World({ seed: 1, masters: 3 });
-    takeAway(world);
+    forceClaim(world);
     world.runUntil("agreed", PROPAGATION_MS);
     runCluster(world, "m0", `setslot ${SLOT} node $m1`);
     runCluster(world, "m0", `setslot ${SLOT} importing $m1`);
@@ -90,7 +90,7 @@ describe("a node that loses a slot in which it has keys", () => {
   function comeBackWithout(seed: number): World {
     const world = new World({ seed, masters: 3 });
     world.crash("m0");
-    takeAway(world);
+    forceClaim(world);
     world.run(1000);
     world.restart("m0");
     world.runUntil("agreed", PROPAGATION_MS);
@@ -129,7 +129,7 @@ describe("a node that loses a slot in which it has keys", () => {
 
   test("keeps the keys if it gets the slot back", () => {
     const world = new World({ seed: 1, masters: 3 });
-    takeAway(world);
+    forceClaim(world);
     world.runUntil("agreed", PROPAGATION_MS);
     runCluster(world, "m0", `delslots ${SLOT}`);
     runCluster(world, "m0", `addslots ${SLOT}`);
@@ -142,7 +142,7 @@ describe("a node that loses a slot in which it has keys", () => {
   test("does not delete the keys itself after it becomes a replica", () => {
     const world = new World({ seed: 1, masters: 3, replicas: 3 });
     world.node("r0").keys.set(SLOT, 3);
-    takeAway(world);
+    forceClaim(world);
     world.runUntil("agreed", PROPAGATION_MS);
     world.runUntil(() => world.node("r0").machine.state.slots.unverified.size === 0, PROPAGATION_MS);
     runCluster(world, "r0", "failover takeover");

@@ -77,7 +77,7 @@ export class Invariants {
   }
 
   /** Records that a node took or reclaimed slots in an atomic migration, with a reserved epoch. */
-  took(node: SimNode): void {
+  onSlotsTaken(node: SimNode): void {
     if (!this.allowsTwins) this.won(node);
   }
 
@@ -91,7 +91,7 @@ export class Invariants {
   }
 
   /** Checks that a promoted replica has its master's data, unless an operator forced the failover. */
-  tookOver(promoted: SimNode, master: NodeId | undefined): void {
+  onPromoted(promoted: SimNode, master: NodeId | undefined): void {
     const old = this.world.nodes.find((node) => node.id === master);
     if (old === undefined || promoted.machine.state.myself.slotCount === 0) return;
     if (promoted.origin !== old.origin && this.world.nowMs > promoted.forcedUntilMs)

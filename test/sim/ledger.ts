@@ -147,7 +147,7 @@ export class Ledger {
   }
 
   /** Records a promotion. The promoted replica's dataset becomes the reference for its slots. */
-  tookOver(promoted: SimNode, master: NodeId | undefined): void {
+  onPromoted(promoted: SimNode, master: NodeId | undefined): void {
     const old = this.world.nodes.find((node) => node.id === master);
     if (old === undefined) return;
     const { myself, slots: table } = promoted.machine.state;

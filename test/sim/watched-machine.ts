@@ -29,10 +29,10 @@ export class WatchedMachine implements ClusterMachine {
   }
 
   step(event: ClusterEvent, nowMs: number): readonly ClusterEffect[] {
-    const isTakenIn = event.type === "received" && !this.#endsRedundantHandshake(event.link, event.message);
-    const deferredCollisions = isTakenIn && mayBeReplaced(this.state); // read before the step, which may change it
+    const isProcessed = event.type === "received" && !this.#endsRedundantHandshake(event.link, event.message);
+    const deferredCollisions = isProcessed && mayBeReplaced(this.state); // read before the step, which may change it
     const effects = this.#watch(this.machine.step(event, nowMs));
-    if (isTakenIn) this.onMessage(event.message, deferredCollisions);
+    if (isProcessed) this.onMessage(event.message, deferredCollisions);
     return effects;
   }
 

@@ -518,8 +518,8 @@ export class World implements Surroundings {
         const { following } = node;
         this.replication.promote(node);
         node.moves.settle();
-        this.invariants.tookOver(node, following);
-        return this.ledger.tookOver(node, following);
+        this.invariants.onPromoted(node, following);
+        return this.ledger.onPromoted(node, following);
       }
       case "emptyKeyspace":
         return this.replication.empty(node);

@@ -18,13 +18,13 @@ function tableFor(name: string, ports: readonly number[]): string {
 }
 
 /** Checks that the kernel accepts the table. In a container, even root usually cannot filter packets. */
-function wouldTakeTable(): boolean {
+function canCreateTable(): boolean {
   const stdin = Buffer.from(tableFor("slotmesh-test", [1]));
   return Bun.spawnSync(["nft", "--check", "-f", "-"], { stdin }).success;
 }
 
 export const canBreakNetwork =
-  process.getuid?.() === 0 && Bun.which("nft") !== null && Bun.which("setpriv") !== null && wouldTakeTable();
+  process.getuid?.() === 0 && Bun.which("nft") !== null && Bun.which("setpriv") !== null && canCreateTable();
 
 async function nft(script: string): Promise<void> {
   const { code, output } = await run(["nft", "-f", "-"], { stdin: script });

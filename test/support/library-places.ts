@@ -32,7 +32,7 @@ export async function startThreeMasters(scope: Scope): Promise<Deployment> {
 }
 
 /** Promotes every replica of a cluster with CLUSTER FAILOVER. */
-export async function replicasTakeOver({ ports }: Deployment): Promise<void> {
+export async function failOverAll({ ports }: Deployment): Promise<void> {
   const isMaster = async (port: number): Promise<boolean> =>
     (await info(port, "replication"))["role"] === "master";
   const masters = await Promise.all(ports.map(isMaster));

@@ -77,7 +77,7 @@ export class Peer {
   /** Delivers bytes to the node as one chunk. Returns and clears the node's output, decoded as Latin-1. */
   chunk(bytes: Uint8Array | string): string {
     this.#deliver(typeof bytes === "string" ? Buffer.from(bytes, "latin1") : bytes);
-    return this.taken();
+    return this.takeOutput();
   }
 
   #deliver(bytes: Uint8Array): void {
@@ -94,7 +94,7 @@ export class Peer {
   }
 
   /** Returns and clears the output received so far. */
-  taken(): string {
+  takeOutput(): string {
     const text = this.peek();
     this.#sent = [];
     return text;

@@ -422,7 +422,7 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
   if (state.options.writeAcks > 0 && sender.vouchedEpoch !== header.currentEpoch)
     return "it has not confirmed that it has every acknowledged write (cluster-write-acks)";
   // 8. No other node may be taking slots from the master in an atomic migration.
-  if (master.takers.some((taker) => mayTake(step, taker)))
+  if (master.takers.some((taker) => isTransferPending(step, taker)))
     return "slots of its master are being transferred to another node";
   // 9. A winner needs time to announce itself before a sibling gets a vote for the same slots.
   const chosen = favourite(step, master);
@@ -493,7 +493,7 @@ const goesBefore = (one: ClusterNode, other: ClusterNode): boolean =>
 
 /** Records this node's vote for node `id` to take slots from `sourceNode`. */
 export function noteTaker(step: StepContext, giver: ClusterNode, id: NodeId, epoch: number): void {
-  const others = giver.takers.filter((taker) => mayTake(step, taker));
+  const others = giver.takers.filter((taker) => isTransferPending(step, taker));
   giver.takers = [...others, { id, epoch, votedAtMs: step.nowMs }];
 }
 
@@ -502,7 +502,7 @@ export function noteTaker(step: StepContext, giver: ClusterNode, id: NodeId, epo
  * this node knowing. A promoted replica of the source would claim the same slots. Once the target's
  * configEpoch reaches the reserved epoch, its slots are known.
  */
-function mayTake({ state, nowMs }: StepContext, { id, epoch, votedAtMs }: Taker): boolean {
+function isTransferPending({ state, nowMs }: StepContext, { id, epoch, votedAtMs }: Taker): boolean {
   const configEpoch = state.nodes.get(id)?.configEpoch ?? 0;
   return configEpoch < epoch && nowMs - votedAtMs < transferWindowMs(state);
 }

@@ -17,7 +17,7 @@
 // replica has the slots, the source does not override it.
 import type { NodeId } from "../bus/message.ts";
 import { addSlot } from "../bus/slot-bitmap.ts";
-import { takeClaim } from "../claims.ts";
+import { applyClaim } from "../claims.ts";
 import { highestBelieved } from "../door.ts";
 import { hasFailed, isMaster, isReplica } from "../node.ts";
 import { OK, refuse, shown, type Answer, type ClusterRequest, type Refusal } from "./request.ts";
@@ -109,7 +109,7 @@ export function releaseSlots(step: StepContext, { slots, isDoubtful }: Request<"
 }
 
 /** Returns the error that prevents importing these slots from `source`, or undefined if there is none. */
-export function refusalToTake(
+export function checkCanImport(
   { nodes, slots, myself, manual, isLoading, current }: Readonly<ClusterState>,
   moved: readonly number[],
   source: NodeId,
@@ -131,7 +131,7 @@ export function refusalToTake(
 /** Target: takes ownership of the slots, if the source still owns them. */
 export function takeSlots(step: StepContext, { slots, source, epoch }: Request<"takeSlots">): Answer {
   const { state } = step;
-  const refusal = refusalToTake(state, slots, source);
+  const refusal = checkCanImport(state, slots, source);
   if (refusal !== undefined) return refusal;
   // The reservation has expired, or this node has taken a later epoch for other slots.
   if (!isReserved(step, epoch)) return SPENT;
@@ -157,7 +157,7 @@ export function giveSlots(step: StepContext, { slots, node: id, epoch }: Request
   // be exporting right now.
   const claimed = state.slots.claimedBy(node);
   for (const slot of given) addSlot(claimed, slot);
-  takeClaim(step, node, epoch, claimed, false);
+  applyClaim(step, node, epoch, claimed, false);
   return OK;
 }
 

@@ -6,7 +6,7 @@ import { engine } from "../../engine/exports.ts";
 import type { Word } from "../../engine/inner.ts";
 import { SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { secondsAt, takeOrWait, type Want, wordsOf } from "../blocking.ts";
+import { secondsAt, serveOrBlock, type Want, wordsOf } from "../blocking.ts";
 import type { Context } from "../context.ts";
 
 /** BLMOVE source destination LEFT|RIGHT LEFT|RIGHT timeout */
@@ -38,5 +38,5 @@ function move(
   const command = words.length === 3 ? engine.rpoplpush : engine.lmove;
   const want: Want = { type: TYPE_LIST, take: (context) => void context.run(command, words), target };
   if (ctx.keys.type(source) === TYPE_NONE && ctx.client.cannotWait) return reply.null();
-  takeOrWait(ctx, [source], want, timeoutMs, reply);
+  serveOrBlock(ctx, [source], want, timeoutMs, reply);
 }

@@ -41,7 +41,7 @@ export function* readLibraries(rdb: Rdb, payload: Uint8Array): Iterable<Uint8Arr
   const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
   if (length < 0 || view.getUint16(length, true) > RDB_VERSION) throw PAYLOAD_REJECTED;
   const isWhole = view.getBigUint64(checksumAt, true) === rdb.crc64(0n, payload.subarray(0, checksumAt));
-  if (!isWhole && !rdb.takesAnyChecksum) throw PAYLOAD_REJECTED;
+  if (!isWhole && !rdb.skipsChecksums) throw PAYLOAD_REJECTED;
   if (length === 0) return;
   if (payload[0] === RDB_FUNCTION_PRE_GA) throw FUNCTION_PRE_GA;
   if (payload[0] !== RDB_FUNCTION2) throw NOT_A_FUNCTION;

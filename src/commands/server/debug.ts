@@ -234,7 +234,7 @@ function setActiveExpire(ctx: Context, args: Args, reply: Reply): void {
 }
 
 function skipChecksums(ctx: Context, args: Args, reply: Reply): void {
-  ctx.rdb.takesAnyChecksum = (args.number(2) ?? 0) !== 0;
+  ctx.rdb.skipsChecksums = (args.number(2) ?? 0) !== 0;
   reply.ok();
 }
 

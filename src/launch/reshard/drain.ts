@@ -46,7 +46,7 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   try {
     await moves.run();
     dialogue.whenInterrupted = undefined; // after a partial FORGET, gossip would soon add the node back
-    await takeOut(cluster, line.id, others, newMasters);
+    await removeNode(cluster, line.id, others, newMasters);
   } finally {
     await release();
   }
@@ -76,7 +76,7 @@ async function keepRoles(nodes: readonly LiveNode[]): Promise<() => Promise<void
 }
 
 /** Assigns the node's replicas to other masters, and makes all other nodes forget it. */
-async function takeOut(
+async function removeNode(
   cluster: LiveCluster,
   id: string,
   others: readonly NodeLine[],

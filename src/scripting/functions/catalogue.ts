@@ -49,12 +49,12 @@ export class Catalogue {
       replaced.push(old);
     }
     for (const library of replaced) this.remove(library);
-    const taken = added
+    const duplicate = added
       .flatMap(({ functions }) => [...functions.keys()])
       .find((name) => this.find(name) !== undefined);
-    if (taken !== undefined) {
+    if (duplicate !== undefined) {
       for (const library of replaced) this.#link(library);
-      throw new ReplyError(`ERR Function ${taken} already exists`);
+      throw new ReplyError(`ERR Function ${duplicate} already exists`);
     }
     for (const library of added) this.#link(library);
     return replaced;

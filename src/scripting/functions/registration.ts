@@ -66,7 +66,7 @@ class NamedArguments {
         "calling redis.register_function with a single argument is only applicable to Lua table (representing named arguments).",
       );
     try {
-      for (api.lua_pushnil(L); api.lua_next(L, 1) !== 0; api.lua_settop(L, 2)) this.#take();
+      for (api.lua_pushnil(L); api.lua_next(L, 1) !== 0; api.lua_settop(L, 2)) this.#readArgument();
       if (this.#name === undefined)
         throw new RegistrationError("redis.register_function must get a function name argument");
       if (this.#reference === undefined)
@@ -84,7 +84,7 @@ class NamedArguments {
   }
 
   /** Reads one named argument. Its key is at stack index 2 and its value at index 3. */
-  #take(): void {
+  #readArgument(): void {
     const { L, lua } = this;
     const { api } = lua;
     const type = api.lua_type(L, 2);

@@ -44,7 +44,7 @@ export class CallArguments {
    * Copies all values on the stack of `L` into the argv table. Returns the reason for a failure, or undefined
    * on success.
    */
-  take(L: Pointer, lua: Lua): BadArguments | undefined {
+  copyFromStack(L: Pointer, lua: Lua): BadArguments | undefined {
     // Read directly from Lua's memory: a C API call per argument would cost as much as a short command.
     const { f64, u32 } = lua;
     const base = u32[(L + STACK_BASE) >>> 2]!;

@@ -65,7 +65,7 @@ export class Results {
   }
 
   /** Pops the value on top of the stack and writes it as the reply. */
-  take(L: Pointer): void {
+  writeReply(L: Pointer): void {
     const { api } = this.lua;
     const open = this.#open;
     open.length = this.#elements = 0;
@@ -153,20 +153,20 @@ export class Results {
       return true;
     }
     if (this.#has(L, "err", LUA_TSTRING)) {
-      const text = lineText(withoutTrailingBreaks(beforeNul(this.#takeBytes(L))));
+      const text = lineText(withoutTrailingBreaks(beforeNul(this.#popBytes(L))));
       const isCounted =
         this.#has(L, "ignore_error_stats_update", LUA_TBOOLEAN) && api.lua_toboolean(L, -1) !== 0;
       if (isCounted) api.lua_settop(L, -2);
       lua.inServer(L, () => this.fail(text, isCounted, this.#open.length === 0));
     } else if (this.#has(L, "ok", LUA_TSTRING)) {
-      const text = lineText(beforeNul(this.#takeBytes(L)));
+      const text = lineText(beforeNul(this.#popBytes(L)));
       lua.inServer(L, () => reply.simple(text));
     } else if (this.#has(L, "double", LUA_TNUMBER)) {
       const text = numberText(api.lua_tonumber(L, -1));
       api.lua_settop(L, -2);
       lua.inServer(L, () => reply.double(text));
     } else if (this.#has(L, "big_number", LUA_TSTRING)) {
-      const text = lineText(this.#takeBytes(L));
+      const text = lineText(this.#popBytes(L));
       lua.inServer(L, () => reply.bigNumber(text));
     } else if (!this.#writeVerbatim(L)) {
       this.#openTable(L);
@@ -191,7 +191,7 @@ export class Results {
    * Pops the string on top of the stack and returns its bytes. Its table keeps it alive; the view is valid
    * until Lua allocates.
    */
-  #takeBytes(L: Pointer): Uint8Array {
+  #popBytes(L: Pointer): Uint8Array {
     const bytes = this.lua.readBytes(L, -1)!;
     this.lua.api.lua_settop(L, -2);
     this.lua.spend(bytes.length);
@@ -246,7 +246,7 @@ export class Results {
       api.lua_settop(L, -2);
       isWritten = this.#has(L, "string", LUA_TSTRING);
       if (isWritten) {
-        const text = this.#takeBytes(L);
+        const text = this.#popBytes(L);
         this.lua.inServer(L, () => this.reply.verbatim(format, text));
       }
     }

@@ -30,16 +30,16 @@ export class ClientEviction {
   evictIfNeeded(clients: Iterable<ClientConnection>): void {
     if (this.#limitBytes === Infinity) return;
     const counted = [...clients].filter(({ isCounted }) => isCounted);
-    const takes = new Map(counted.map((client) => [client, client.memoryBytes]));
-    let total = counted.reduce((sum, client) => sum + takes.get(client)!, 0);
+    const bytesByClient = new Map(counted.map((client) => [client, client.memoryBytes]));
+    let total = counted.reduce((sum, client) => sum + bytesByClient.get(client)!, 0);
     if (total <= this.#limitBytes) return;
     const candidates = counted.filter(({ isEvictable }) => isEvictable);
-    for (const client of candidates.toSorted((a, b) => takes.get(b)! - takes.get(a)!)) {
+    for (const client of candidates.toSorted((a, b) => bytesByClient.get(b)! - bytesByClient.get(a)!)) {
       client.close(
         `Evicting client with the highest memory use: all clients use ${total} bytes, above maxmemory-clients`,
       );
       this.parts.stats.totals.evictedClients++;
-      total -= takes.get(client)!;
+      total -= bytesByClient.get(client)!;
       if (total <= this.#limitBytes) return;
     }
   }

@@ -179,7 +179,7 @@ export class Clients {
   #refusal(connection: Connection): string | undefined {
     const { config, cluster } = this.host;
     const maxClients = config.number("maxclients") - (cluster?.bus.connectionCount ?? 0);
-    if (this.#all.size >= maxClients || openSockets.areAllTaken)
+    if (this.#all.size >= maxClients || openSockets.isAtLimit)
       return config.flag("cluster-enabled") ? TOO_MANY_WITH_LINKS : TOO_MANY;
     const isProtected = config.flag("protected-mode") && config.text("requirepass") === "";
     return isProtected && !isLocal(connection) ? PROTECTED : undefined;

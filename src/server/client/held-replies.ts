@@ -27,8 +27,8 @@ export class BufferedReplies implements OutputBuffer {
   byteCount = 0;
   /** Replies that wait; what a client gets of one turn may count as one. */
   count = 0;
-  #taken: BufferedPart[] = [];
-  #takenCount = 0;
+  #unsealed: BufferedPart[] = [];
+  #unsealedCount = 0;
   readonly #covers: Cover[] = [];
   readonly #spare: GatheredOutput[] = [];
 
@@ -36,35 +36,35 @@ export class BufferedReplies implements OutputBuffer {
   constructor(private readonly woken: () => void) {}
 
   get isEmpty(): boolean {
-    return this.#taken.length + this.#covers.length === 0;
+    return this.#unsealed.length + this.#covers.length === 0;
   }
 
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
-    const last = this.#taken.at(-1);
+    const last = this.#unsealed.at(-1);
     this.byteCount += to - from;
     this.count++;
-    this.#takenCount++;
+    this.#unsealedCount++;
     this.woken();
     if (last instanceof GatheredOutput && last.add(outlet, bytes, from, to)) return true;
     const length = to - from;
     const next =
       length > LONG_BYTES ? new GatheredOutput(length) : (this.#spare.pop() ?? new GatheredOutput());
     next.add(outlet, bytes, from, to);
-    this.#taken.push(next);
+    this.#unsealed.push(next);
     return true;
   }
 
   afterAll(then: () => void): void {
-    this.#taken.push(then);
+    this.#unsealed.push(then);
     this.woken();
   }
 
   /** All that was taken so far may go out once the log is safe up to there. */
   cover(upTo = 0): void {
-    if (this.#taken.length === 0) return;
-    this.#covers.push({ upTo, parts: this.#taken, count: this.#takenCount });
-    this.#taken = [];
-    this.#takenCount = 0;
+    if (this.#unsealed.length === 0) return;
+    this.#covers.push({ upTo, parts: this.#unsealed, count: this.#unsealedCount });
+    this.#unsealed = [];
+    this.#unsealedCount = 0;
   }
 
   /** The log is safe up to there: what is covered by that is to be written, before anything that is taken later. */

@@ -7,7 +7,7 @@ import { codeOf, reasonOf } from "../../io/reason.ts";
 import { runtimeName } from "../../io/runtime.ts";
 import { isServed, listen, listenAt, type Listener } from "../../io/sockets.ts";
 import type { ListenOptions } from "../../io/transport/transport.ts";
-import { PortTaken, StartError } from "../config/start-error.ts";
+import { PortInUseError, StartError } from "../config/start-error.ts";
 
 /**
  * Opens a port on all addresses; whoever connects waits until they are served. Rejects with a StartError.
@@ -85,7 +85,7 @@ async function listenOn(word: string, port: number, options: ListenOptions): Pro
     const code = codeOf(error);
     if (isOptional && code !== "EADDRINUSE") return undefined;
     const text = `Failed listening on port ${port} (${host}): ${reasonOf(error)}`;
-    throw code === "EADDRINUSE" ? new PortTaken(text, port) : new StartError(text);
+    throw code === "EADDRINUSE" ? new PortInUseError(text, port) : new StartError(text);
   }
 }
 

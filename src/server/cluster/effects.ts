@@ -27,7 +27,7 @@ export interface EffectParts {
   readonly cluster: Cluster | undefined;
   readonly cron: Cron;
   readonly exportTracker: ExportTracker;
-  readonly takenKeys: SlotKeys;
+  readonly disownedKeys: SlotKeys;
   readonly databases: NodeDatabases;
   readonly frame: ExecutionFrame;
   readonly log: Log;
@@ -49,7 +49,7 @@ export class ClusterEffects {
 
   carryOut(effect: NodeEffect): void {
     const { blocking, cluster, cron, databases, frame, log, pauses, pubsub } = this.parts;
-    const { exportTracker, takenKeys, replication, slotDeletions, slotMigrations, slotStats } = this.parts;
+    const { exportTracker, disownedKeys, replication, slotDeletions, slotMigrations, slotStats } = this.parts;
     switch (effect.type) {
       case "log":
         return log.write(effect.level, effect.text);
@@ -60,7 +60,7 @@ export class ClusterEffects {
       case "deleteSlotKeys":
         return this.#leave(effect.slots);
       case "disownSlotKeys":
-        takenKeys.add(effect.slots);
+        disownedKeys.add(effect.slots);
         return this.#wakeLater();
       case "replicateFrom":
         slotDeletions.forget();

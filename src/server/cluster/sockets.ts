@@ -26,10 +26,10 @@ export const sockets: Transport = {
     connect(ip, port, CONNECT_TIMEOUT_MS).then(opened, refused);
   },
   get isFull() {
-    return openSockets.areAllTaken;
+    return openSockets.isAtLimit;
   },
   get maxUnknownPeers() {
-    if (openSockets.areAllTaken) return MIN_UNKNOWN_PEERS;
+    if (openSockets.isAtLimit) return MIN_UNKNOWN_PEERS;
     return Math.max(
       MIN_UNKNOWN_PEERS,
       Math.min(MAX_UNKNOWN_PEERS, Math.floor(openSockets.limit / SOCKETS_PER_UNKNOWN_PEER)),

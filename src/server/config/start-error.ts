@@ -4,7 +4,7 @@ export class StartError extends Error {
 }
 
 /** A port is somebody else's: another one may do. */
-export class PortTaken extends StartError {
+export class PortInUseError extends StartError {
   constructor(
     message: string,
     readonly port: number,

@@ -108,12 +108,12 @@ export class ImportStaging {
    * @param stream runs requests in ARRIVING_DATABASE
    * @param takeRest gets what follows the copy, whose memory may be used again; without it nothing may
    */
-  open(stream: ClientConnection, takeRest?: (bytes: Uint8Array) => void): ImportSnapshotLoader {
+  open(stream: ClientConnection, onRest?: (bytes: Uint8Array) => void): ImportSnapshotLoader {
     const run = (request: Uint8Array): void => {
       this.run(() => this.parts.dispatcher.receive(stream, request));
       if (stream.isFinishing) throw OUT_OF_MEMORY;
     };
-    return new SnapshotLoader(this.parts, run, takeRest);
+    return new SnapshotLoader(this.parts, run, onRest);
   }
 
   /** Runs requests of the source's stream, in ARRIVING_DATABASE: what has expired there is deleted when the source says so. */
@@ -213,7 +213,7 @@ class SnapshotLoader implements ImportSnapshotLoader {
   constructor(
     private readonly parts: ImportStagingParts,
     run: (request: Uint8Array) => void,
-    private readonly takeRest: ((bytes: Uint8Array) => void) | undefined,
+    private readonly onRest: ((bytes: Uint8Array) => void) | undefined,
   ) {
     const codec = codecOf(parts.rdb);
     this.#keyspace = new KeyspaceSink(parts, { aux: () => {}, database: IMPORTING_DATABASE });
@@ -228,7 +228,7 @@ class SnapshotLoader implements ImportSnapshotLoader {
       else keys.stamped(clock, () => run(request));
     };
     const requests = new RequestSink(this.#keyspace, parts.rdb, propagate, add, () => changes.isLogged);
-    const noteRest = takeRest && ((bytes: Uint8Array) => void (this.#rest = bytes));
+    const noteRest = onRest && ((bytes: Uint8Array) => void (this.#rest = bytes));
     this.#reader = new RdbReader(this.#sink(requests), codec, true, noteRest);
   }
 
@@ -260,7 +260,7 @@ class SnapshotLoader implements ImportSnapshotLoader {
     if (refusal !== undefined) throw refusal;
     const rest = this.#rest;
     this.#rest = undefined;
-    if (rest !== undefined) this.takeRest?.(rest);
+    if (rest !== undefined) this.onRest?.(rest);
   }
 
   abandon(): void {

@@ -20,7 +20,7 @@ import {
   type SlotRange,
   slotsIn,
 } from "../../cluster/bus/slot-bitmap.ts";
-import { outcomeOf, checkCanExport, refusalToTake } from "../../cluster/requests/handover.ts";
+import { outcomeOf, checkCanExport, checkCanImport } from "../../cluster/requests/handover.ts";
 import { parseInteger, parseSlot } from "../../cluster/requests/request.ts";
 import type { SlotMove } from "../../cluster/requests/whole-slots.ts";
 import type {
@@ -266,7 +266,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     const begin = (): void => {
       if (connection.isClosed) return;
       if (this.#flushes > flushes) return this.parts.waiting.refuse(client, new ReplyError(FLUSHED));
-      const refusal = refusalToTake(this.#cluster.state, slots, source);
+      const refusal = checkCanImport(this.#cluster.state, slots, source);
       if (refusal !== undefined) return this.parts.waiting.refuse(client, new ReplyError(refusal.error));
       // They are its source's, which would not begin anew if it had not given up what it began before.
       this.#abortImports(slots, {

@@ -2,7 +2,7 @@
 // source sends over its connection is, first, an RDB of the slots, and then requests, which run where no client sees them.
 import { IMPORTING_DATABASE } from "../../../assembly/abi.ts";
 import type { SlotRange } from "../../cluster/bus/slot-bitmap.ts";
-import { refusalToTake } from "../../cluster/requests/handover.ts";
+import { checkCanImport } from "../../cluster/requests/handover.ts";
 import { monotonicMs, nowMs, soon } from "../../io/clock.ts";
 import type { Connection } from "../../io/sockets.ts";
 import { SlotImport, type ImportEffect, type ImportEvent } from "../../migration/slot-import.ts";
@@ -77,7 +77,7 @@ export class SlotTarget {
 
   tick(): void {
     const { source, slots } = this.move;
-    const refusal = refusalToTake(this.cluster.state, slots, source);
+    const refusal = checkCanImport(this.cluster.state, slots, source);
     this.#feed(refusal === undefined ? { type: "tick" } : { type: "closed", reason: refusal.error });
   }
 

@@ -24,7 +24,7 @@ export class NodeDebugging implements Debugging {
     this.delayAppends(0);
     this.measureReplies();
     memory.setU32(STATE_LIST_LARGE, 0);
-    rdb.takesAnyChecksum = false;
+    rdb.skipsChecksums = false;
     scripting.allowsAll = false;
     cluster?.dropMessages(-1);
   }

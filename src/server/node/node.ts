@@ -142,7 +142,7 @@ export class Node implements ClientHost, Server {
   readonly databases: NodeDatabases;
   readonly slotDeletions: SlotDeletions;
   /** Of slots that another node serves from now on. */
-  readonly takenKeys: SlotKeys;
+  readonly disownedKeys: SlotKeys;
   readonly importInvalidations: ImportInvalidations;
   readonly slotStats: NodeSlotStats;
   readonly tracking: KeyTracking;
@@ -227,7 +227,7 @@ export class Node implements ClientHost, Server {
     this.slotDeletions = new SlotDeletions(this, EXPORTED_DATABASE, (slots) =>
       this.exportTracker.propagateLeft(slots),
     );
-    this.takenKeys = new SlotKeys(this, this.feed);
+    this.disownedKeys = new SlotKeys(this, this.feed);
     this.slotStats = new NodeSlotStats(this);
     this.cron = new Cron(this);
     this.gates = new Gates(this.table, new GateKeeping(this));

@@ -38,7 +38,7 @@ export interface LoadOptions {
 
 /** `rdbchecksum`, unless DEBUG has checksums skipped. */
 export const verifiesRdb = (config: Config, rdb: Rdb): boolean =>
-  config.flag("rdbchecksum") && !rdb.takesAnyChecksum;
+  config.flag("rdbchecksum") && !rdb.skipsChecksums;
 
 /** The load of one file. */
 export class DumpLoad implements DataLoad {

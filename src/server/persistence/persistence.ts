@@ -333,7 +333,7 @@ export class NodePersistence implements Persistence {
       return false;
     }
     if (empties) host.databases.discard(true);
-    const library = (code: Uint8Array): void => host.functions.take(code, merges);
+    const library = (code: Uint8Array): void => host.functions.loadFromRdb(code, merges);
     this.#loaded = this.#loadAtOnce({ library }) ?? this.#loaded;
     if (empties) host.databases.settled();
     host.log.warn("DB reloaded by DEBUG RELOAD");
@@ -355,7 +355,7 @@ export class NodePersistence implements Persistence {
       isMaster,
       verifies: verifiesRdb(config, rdb),
       expired: (database, key) => changes.propagate(database, ["DEL", key]),
-      library: (code) => functions.take(code),
+      library: (code) => functions.loadFromRdb(code),
       notice: (text) => log.notice(text),
     };
   }

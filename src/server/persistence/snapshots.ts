@@ -44,7 +44,7 @@ export class Snapshots {
   patienceUs = PATIENCE_US;
   /** The keyspace, as snapshots read it. */
   readonly source: SnapshotSource;
-  readonly #taken = new Map<Snapshot, SnapshotOwner>();
+  readonly #active = new Map<Snapshot, SnapshotOwner>();
   readonly #postponed = new PostponedClients();
 
   constructor(private readonly parts: SnapshotsParts) {
@@ -60,11 +60,11 @@ export class Snapshots {
 
   /** None is being taken. */
   get isEmpty(): boolean {
-    return this.#taken.size === 0;
+    return this.#active.size === 0;
   }
 
   add(snapshot: Snapshot, owner: SnapshotOwner): void {
-    this.#taken.set(snapshot, owner);
+    this.#active.set(snapshot, owner);
     snapshot.written = () => this.#release();
     this.#updateGate();
   }
@@ -73,7 +73,7 @@ export class Snapshots {
   remove(snapshot: Snapshot): void {
     const { isDone } = snapshot;
     snapshot.close();
-    if (!this.#taken.delete(snapshot)) return;
+    if (!this.#active.delete(snapshot)) return;
     if (isDone) this.patienceUs = PATIENCE_US;
     this.#updateGate();
     this.#release();
@@ -116,12 +116,12 @@ export class Snapshots {
 
   /** Nothing is left of slots that are to be filled anew: see Snapshot. */
   emptied(slots: readonly number[]): void {
-    for (const snapshot of this.#taken.keys()) for (const slot of slots) snapshot.emptied(slot);
+    for (const snapshot of this.#active.keys()) for (const slot of slots) snapshot.emptied(slot);
   }
 
   /** The keys of slots are about to pass from one database into another, which has none of them. */
   moving(slots: readonly number[], from: number, to: number): void {
-    for (const snapshot of this.#taken.keys()) for (const slot of slots) snapshot.moving(slot, from, to);
+    for (const snapshot of this.#active.keys()) for (const slot of slots) snapshot.moving(slot, from, to);
   }
 
   /** What they have yet to write is worth nothing any more. */
@@ -137,7 +137,7 @@ export class Snapshots {
     const slot = this.parts.keys.slotOf(key);
     let mayChange = true;
     // Each write passes here: it makes nothing that is garbage afterwards.
-    for (const [snapshot, owner] of this.#taken) {
+    for (const [snapshot, owner] of this.#active) {
       if (snapshot.isWhole(slot)) continue;
       try {
         if (atOnce) snapshot.prepareAtOnce(slot, key);
@@ -153,7 +153,7 @@ export class Snapshots {
   }
 
   #each(visit: (snapshot: Snapshot) => void): void {
-    for (const [snapshot, owner] of this.#taken) {
+    for (const [snapshot, owner] of this.#active) {
       try {
         visit(snapshot);
       } catch (error) {

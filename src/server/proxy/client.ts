@@ -392,7 +392,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   /** Throws a ReplyError when there are no more connections to be had. */
   ownLink(partition: number): Link {
     const shard = this.#set.shardAt(partition);
-    if (openSockets.areAllTaken && !this.#ownLinks.has(shard)) throw TOO_MANY_CLIENTS;
+    if (openSockets.isAtLimit && !this.#ownLinks.has(shard)) throw TOO_MANY_CLIENTS;
     return this.#ownLinkTo(shard);
   }
 

@@ -196,7 +196,7 @@ export class Pool {
 
   #accept(connection: Connection): ProxyClient | undefined {
     const { mostClients, keepsAlive } = this.settings;
-    if (openSockets.areAllTaken || (mostClients > 0 && this.clients.size >= mostClients)) {
+    if (openSockets.isAtLimit || (mostClients > 0 && this.clients.size >= mostClients)) {
       connection.send(errorBytes(TOO_MANY_CLIENTS));
       return undefined;
     }

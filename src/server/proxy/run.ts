@@ -44,7 +44,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
     }
     const reload = (): void => {
       seen = versionOf(file);
-      void takeUp(proxy, log, () => {
+      void reloadConfig(proxy, log, () => {
         refuseSpecialFile(file); // reading a pipe would wait for somebody to write into it
         return poolsOf(file, port);
       });
@@ -74,7 +74,7 @@ function limitClients(): void {
 }
 
 /** A file that cannot be read or is wrong changes nothing. */
-async function takeUp(proxy: Proxy, log: Log, read: () => readonly PoolSettings[]): Promise<void> {
+async function reloadConfig(proxy: Proxy, log: Log, read: () => readonly PoolSettings[]): Promise<void> {
   try {
     await proxy.apply(read());
     log.notice("Configuration reloaded");

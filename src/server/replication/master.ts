@@ -129,7 +129,7 @@ export class ReplicationMaster {
         break;
       case "capability":
         if (fact.name === "eof") link.endsByMark = true;
-        if (fact.name === "psync2") link.takesNewIds = true;
+        if (fact.name === "psync2") link.supportsPsync2 = true;
         if (fact.name.startsWith(MEMBER_CAPABILITY))
           link.member = parseMember(fact.name.slice(MEMBER_CAPABILITY.length));
         if (fact.name.startsWith(MASTER_CAPABILITY))
@@ -157,7 +157,7 @@ export class ReplicationMaster {
       const answer = answerPsync(request, history, kept);
       if (answer.type === "partial") {
         stats.totals.partialSyncs++;
-        reply.simple(link.takesNewIds ? `CONTINUE ${history.replId}` : "CONTINUE");
+        reply.simple(link.supportsPsync2 ? `CONTINUE ${history.replId}` : "CONTINUE");
         link.reader = backlog.open("replica", answer.position);
         link.phase = "online";
         host.log.notice(
@@ -483,8 +483,8 @@ export class ReplicationMaster {
         "Disconnecting timedout replica (streaming sync): nothing received within repl-timeout",
       );
     }
-    const tookAtMs = link.checkProgress(now);
-    if (link.phase === "copying" && now - tookAtMs > config.number("repl-timeout") * 1000) {
+    const progressAtMs = link.checkProgress(now);
+    if (link.phase === "copying" && now - progressAtMs > config.number("repl-timeout") * 1000) {
       return link.client.close(
         "Disconnecting timedout replica (full sync): the RDB transfer made no progress within repl-timeout",
       );

@@ -227,7 +227,7 @@ class MarkedReader implements FullSyncReader {
 class CountedReader implements FullSyncReader {
   readonly lagBytes = 0;
   #head: Uint8Array | undefined;
-  #taken = 0;
+  #readBytes = 0;
 
   constructor(
     private readonly fullSync: FullSync,
@@ -239,7 +239,7 @@ class CountedReader implements FullSyncReader {
   }
 
   get isOver(): boolean {
-    return this.#head?.length === 0 && this.#taken === this.fullSync.bytes.end;
+    return this.#head?.length === 0 && this.#readBytes === this.fullSync.bytes.end;
   }
 
   peek(): Uint8Array {
@@ -248,12 +248,12 @@ class CountedReader implements FullSyncReader {
       this.fullSync.spoolProduced(); // FLUSHALL may have had the snapshot completed outside of `produce`
       this.#head = encoder.encode(`$${this.fullSync.bytes.end}\r\n`);
     }
-    return this.#head.length > 0 ? this.#head : this.spool.readAt(this.#taken, PIECE);
+    return this.#head.length > 0 ? this.#head : this.spool.readAt(this.#readBytes, PIECE);
   }
 
   advance(length: number): void {
     if (this.#head !== undefined && this.#head.length > 0) this.#head = this.#head.subarray(length);
-    else this.#taken += length;
+    else this.#readBytes += length;
   }
 
   close(): void {}

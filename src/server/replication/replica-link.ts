@@ -26,7 +26,7 @@ export class ReplicaLink implements ConnectedReplica {
   address = "";
   /** Capabilities it named. */
   endsByMark = false;
-  takesNewIds = false;
+  supportsPsync2 = false;
   /** Who it is, where it is a node of ours. */
   member: Member | undefined;
   /** Whom it takes us for, where it says so. */
@@ -51,7 +51,7 @@ export class ReplicaLink implements ConnectedReplica {
   #buffered: Uint8Array[] | undefined;
   #isClosed = false;
   /** When its socket took something last, as far as looked at, and how much had been sent then. */
-  #tookAtMs = 0;
+  #progressAtMs = 0;
   #sentBytes = 0;
   #seenBytes = 0;
   #signAtMs = 0;
@@ -140,16 +140,17 @@ export class ReplicaLink implements ConnectedReplica {
    */
   checkProgress(nowMs: number): number {
     const isOwed = this.client.connection.queuedBytes > 0;
-    if (!isOwed || this.#sentBytes !== this.#seenBytes || this.#tookAtMs === 0) this.#tookAtMs = nowMs;
+    if (!isOwed || this.#sentBytes !== this.#seenBytes || this.#progressAtMs === 0)
+      this.#progressAtMs = nowMs;
     this.#seenBytes = this.#sentBytes;
-    this.isStuck = nowMs - this.#tookAtMs > STUCK_MS;
+    this.isStuck = nowMs - this.#progressAtMs > STUCK_MS;
     this.#rate(nowMs, isOwed);
     const waits = this.phase === "waiting" || this.#fullSync?.isWaiting === true;
     if (waits && !isOwed && this.#buffered === undefined && nowMs - this.#signAtMs >= SIGN_EVERY_MS) {
       this.#signAtMs = nowMs;
       this.send(LINE_BREAK);
     }
-    return this.#tookAtMs;
+    return this.#progressAtMs;
   }
 
   #rate(nowMs: number, isOwed: boolean): void {

@@ -64,7 +64,7 @@ export class ReplicaLoader {
     const codec = codecOf(host.rdb);
     this.#sink = new KeyspaceSink(host, {
       aux: (name, value) => this.#noteFact(name, value),
-      library: (code) => host.functions.take(code),
+      library: (code) => host.functions.loadFromRdb(code),
     });
     this.#reader = new RdbReader(this.#sink, codec);
     const check = {
@@ -87,7 +87,7 @@ export class ReplicaLoader {
     };
   }
 
-  take(bytes: Uint8Array): void {
+  feed(bytes: Uint8Array): void {
     if (this.#isOver) return;
     const spool = this.#spool;
     this.#aofBase?.write(bytes);

@@ -262,7 +262,7 @@ export class ReplicationReplica {
       case "rdbStart":
         return this.#beginFullSync(effect.replId, effect.offset, effect.size);
       case "rdbData":
-        return this.#loader?.take(effect.bytes);
+        return this.#loader?.feed(effect.bytes);
       case "rdbEnd":
         return this.#loader?.end();
       case "continues":

@@ -227,8 +227,8 @@ export class ScriptCalls {
       if (refusal !== undefined) return refusal.message;
     }
     if ((flags & flagBit.write) === 0) return undefined;
-    const takesMemory = (flags & flagBit.denyoom) !== 0 && !this.#rights.ignoresMemory;
-    if (this.#lacksMemory && takesMemory && !this.hasWritten) return OUT_OF_MEMORY;
+    const isDenyOom = (flags & flagBit.denyoom) !== 0 && !this.#rights.ignoresMemory;
+    if (this.#lacksMemory && isDenyOom && !this.hasWritten) return OUT_OF_MEMORY;
     this.hasWritten = true;
     return undefined;
   }

@@ -43,7 +43,7 @@ export class NodeFunctions implements Functions {
   }
 
   /** Takes a library out of a file or a copy. Throws an RdbError. */
-  take(code: Uint8Array, replaces = false): void {
+  loadFromRdb(code: Uint8Array, replaces = false): void {
     asRdb(() => this.#engine.load(code, replaces));
   }
 

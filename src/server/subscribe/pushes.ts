@@ -102,25 +102,25 @@ export class Pushes {
 
   /** Writes a push for many, or a part of one, for `hand`. @returns where it begins */
   write(bytes: Uint8Array): number {
-    const from = this.#take(bytes.length);
+    const from = this.#allocate(bytes.length);
     this.#block.set(bytes, from);
     return from;
   }
 
   /** As `write`; one byte per character. */
   writeText(text: string): number {
-    const from = this.#take(text.length);
+    const from = this.#allocate(text.length);
     this.#block.write(text, from, "latin1");
     return from;
   }
 
   /** Writes what stands between two places of the block once more. */
   repeat(from: number, to: number): void {
-    const at = this.#take(to - from);
+    const at = this.#allocate(to - from);
     this.#block.copyWithin(at, from, to);
   }
 
-  #take(length: number): number {
+  #allocate(length: number): number {
     const from = this.#length;
     this.#length += length;
     if (this.#length > this.#block.length) this.#grow();

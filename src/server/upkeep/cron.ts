@@ -60,7 +60,7 @@ export interface CronParts {
   readonly eviction: Eviction;
   readonly ownExpiries: OwnExpiries;
   readonly slotDeletions: SlotDeletions;
-  readonly takenKeys: SlotKeys;
+  readonly disownedKeys: SlotKeys;
   readonly importInvalidations: ImportInvalidations;
   readonly importStaging: ImportStaging;
   readonly slotStats: NodeSlotStats;
@@ -97,7 +97,7 @@ export class Cron {
         () => this.#sweep(),
         () => parts.eviction.step(),
         () => parts.slotDeletions.step(),
-        () => parts.takenKeys.step(),
+        () => parts.disownedKeys.step(),
         () => parts.importInvalidations.step(),
         () => parts.importStaging.step(),
         () => parts.slotStats.step(),

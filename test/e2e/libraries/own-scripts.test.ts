@@ -9,7 +9,7 @@ import {
   ioredis,
   DEPLOYMENTS,
   type Deployment,
-  replicasTakeOver,
+  failOverAll,
   startThreeMasters,
 } from "../../support/library-places.ts";
 
@@ -102,7 +102,7 @@ describe("on a cluster", () => {
     const client = withAddUpTo(ioredis(scope, place));
     const keys = Array.from({ length: 20 }, (_, n) => `key:${n}`);
     expect(await Promise.all(keys.map((key) => client.addUpTo(key, 1, 5)))).toEqual(keys.map(() => 1));
-    await replicasTakeOver(place);
+    await failOverAll(place);
     expect(await Promise.all(keys.map((key) => client.addUpTo(key, 1, 5)))).toEqual(keys.map(() => 2));
   });
 });

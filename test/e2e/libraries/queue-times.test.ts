@@ -6,7 +6,7 @@ import { eventually } from "../../support/eventually.ts";
 import {
   DEPLOYMENTS,
   type Deployment,
-  replicasTakeOver,
+  failOverAll,
   startThreeMasters,
 } from "../../support/library-places.ts";
 import { spawn } from "../../support/process.ts";
@@ -121,7 +121,7 @@ describe("BullMQ on a cluster whose replicas take over", () => {
     const add = (from: number) =>
       queue.addBulk(Array.from({ length: 50 }, (_, n) => ({ name: "job", data: { n: from + n } })));
     await add(0);
-    await replicasTakeOver(place);
+    await failOverAll(place);
     await add(50);
     await eventually(async () => (await queue.getCompletedCount()) === 100, 20_000, "all are done");
     const done = await queue.getCompleted(0, -1);

@@ -1,6 +1,6 @@
 // Manages the atomic slot migrations of one simulated node, as source and as target. This is the simulator's
 // counterpart of src/server/migration/slot-migrations.ts.
-import { outcomeOf, checkCanExport, refusalToTake } from "../../../src/cluster/requests/handover.ts";
+import { outcomeOf, checkCanExport, checkCanImport } from "../../../src/cluster/requests/handover.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
 import type { ImportEvent } from "../../../src/migration/slot-import.ts";
 import type { Change } from "../replication.ts";
@@ -127,7 +127,7 @@ export class NodeMoves {
   }
 
   #startImport(end: StreamEnd<Sent>, id: string, source: string, slots: readonly number[]): void {
-    const refusal = refusalToTake(this.node.machine.state, slots, source);
+    const refusal = checkCanImport(this.node.machine.state, slots, source);
     if (refusal !== undefined) return end.send({ type: "line", line: `-${refusal.error}` });
     this.#abortImports(slots, { type: "closed", reason: "the source started a new migration" });
     this.targets.add(new MoveTarget(this.world, this.node, id, source, slots, end));

@@ -124,7 +124,7 @@ export class MoveSource {
           const { isDoubtful } = effect;
           const answer = world.ask(node.name, { type: "releaseSlots", slots, isDoubtful });
           if (!isDoubtful || "error" in answer) break;
-          world.invariants.took(node);
+          world.invariants.onSlotsTaken(node);
           this.#feed({ type: "released" });
           break;
         }

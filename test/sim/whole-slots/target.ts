@@ -1,6 +1,6 @@
 // Drives the production import state machine (`SlotImport`) on the simulated target of an atomic slot
 // migration. This is the simulator's counterpart of src/server/migration/slot-target.ts.
-import { refusalToTake } from "../../../src/cluster/requests/handover.ts";
+import { checkCanImport } from "../../../src/cluster/requests/handover.ts";
 import { SlotImport, type ImportEffect, type ImportEvent } from "../../../src/migration/slot-import.ts";
 import type { SimNode } from "../sim-node.ts";
 import type { World } from "../world.ts";
@@ -35,7 +35,7 @@ export class MoveTarget {
   tick(): void {
     const { phase } = this.machine;
     const refusal =
-      phase === "taken" ? undefined : refusalToTake(this.node.machine.state, this.slots, this.source);
+      phase === "taken" ? undefined : checkCanImport(this.node.machine.state, this.slots, this.source);
     if (refusal !== undefined) this.feed({ type: "closed", reason: refusal.error });
     this.feed({ type: "tick" });
   }
@@ -80,7 +80,7 @@ export class MoveTarget {
         }
         case "take": {
           const answer = world.ask(node.name, { type: "takeSlots", slots, source, epoch: effect.epoch });
-          if (!("error" in answer)) world.invariants.took(node);
+          if (!("error" in answer)) world.invariants.onSlotsTaken(node);
           this.feed({ type: "answered", refusal: "error" in answer ? answer.error : undefined });
           break;
         }

@@ -6,8 +6,8 @@ import { awaitsTakeover } from "../../../src/launch/takeover.ts";
 
 test("so many times within so long, counted anew as time goes on", () => {
   const restarts = new Restarts(3, 10_000);
-  expect([0, 1, 9999, 9999].map((atMs) => restarts.take(atMs))).toEqual([true, true, true, false]);
-  expect([10_000, 10_000, 10_001, 10_002].map((atMs) => restarts.take(atMs))).toEqual([
+  expect([0, 1, 9999, 9999].map((atMs) => restarts.tryRestart(atMs))).toEqual([true, true, true, false]);
+  expect([10_000, 10_000, 10_001, 10_002].map((atMs) => restarts.tryRestart(atMs))).toEqual([
     true,
     false,
     true,

@@ -19,7 +19,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
   /** Returns the address of the options block of the `cjson` table that the running function belongs to. */
   const optionsOf = (L: Pointer): Pointer => api.lua_touserdata(L, upvalueIndex(1));
 
-  const takeUpTo = (L: Pointer, count: number): void => {
+  const checkMaxArguments = (L: Pointer, count: number): void => {
     if (api.lua_gettop(L) > count) refuseArgument(lua, L, count + 1, "found too many arguments");
     api.lua_settop(L, count);
   };
@@ -27,7 +27,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
   const one =
     (set: (L: Pointer) => number): HostFunction =>
     (L) => {
-      takeUpTo(L, 1);
+      checkMaxArguments(L, 1);
       return set(L);
     };
 
@@ -50,7 +50,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
       return 1;
     },
     encode_sparse_array(L) {
-      takeUpTo(L, 3);
+      checkMaxArguments(L, 3);
       word(L, 1, "sparseConvert");
       integer(L, 2, "sparseRatio", 0, MAX_INT);
       integer(L, 3, "sparseSafe", 0, MAX_INT);

@@ -106,7 +106,7 @@ export class AofReplay implements DataReader {
     this.#head = new Uint8Array(0);
     if (all.length === 0 || FIRST_BYTES.includes(String.fromCharCode(all[0]!))) return this.#scan(all);
     if (!hasRdbSignature(all)) throw new AofError("unknown file format, neither an RDB nor RESP commands", 0);
-    const library = (code: Uint8Array): void => this.host.functions.take(code);
+    const library = (code: Uint8Array): void => this.host.functions.loadFromRdb(code);
     this.#sink = new KeyspaceSink(this.host, { aux: () => {}, library });
     const codec = codecOf(this.host.rdb);
     this.#rdb = new RdbReader(this.#sink, codec, this.options.verifiesRdb, (rest) => this.#scan(rest));

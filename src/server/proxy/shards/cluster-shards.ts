@@ -194,7 +194,7 @@ export class ClusterShards implements ShardSet, Redirects {
     this.#isolatedReplyCount = isDoubtful ? this.#isolatedReplyCount + 1 : 0;
     if (this.#isolatedReplyCount > this.#nodes.size) this.#isolatedReplyCount = 0;
     if (this.#isolatedReplyCount > 0) return this.#refresh();
-    this.#take(ranges);
+    this.#applySlots(ranges);
     this.#forgetOthers();
   }
 
@@ -210,7 +210,7 @@ export class ClusterShards implements ShardSet, Redirects {
     }
   }
 
-  #take(ranges: readonly SlotOwners[]): void {
+  #applySlots(ranges: readonly SlotOwners[]): void {
     const owners: (readonly Shard[])[] = Array.from({ length: SLOT_COUNT }, () => [this.#nobody]);
     const masters = new Set<Shard>();
     for (const { first, last, nodes } of ranges) {

@@ -55,7 +55,7 @@ async function runNode(): Promise<void> {
     await eventually(() => !node.aof.isRewriting && !node.persistence.isSaving, 5000);
     expect([node.aof.lastSucceeded, node.persistence.lastSucceeded]).toEqual([true, true]);
     await eventually(() => peer.peek().includes("rewriting started"), 5000);
-    expect(peer.taken()).toStartWith(`:${count}\r\n+OK\r\n`);
+    expect(peer.takeOutput()).toStartWith(`:${count}\r\n+OK\r\n`);
     node.stop();
   }
 }

@@ -25,7 +25,7 @@ test("requests in pieces, inline ones among them, wait for the end of a pause", 
   expect(operator.chunk("CLIENT UNPAUSE\r\n")).toBe(""); // it waits itself: only the time ends a pause of all
   node.pauses.end("operator");
   await released();
-  expect(peer.taken()).toBe("+OK\r\n+OK\r\n:9\r\n$9\r\none\r\ntwo!\r\n$4\r\nxA\\y\r\n:1\r\n");
+  expect(peer.takeOutput()).toBe("+OK\r\n+OK\r\n:9\r\n$9\r\none\r\ntwo!\r\n$4\r\nxA\\y\r\n:1\r\n");
 });
 
 test("a pause of writes holds them and what follows, and no longer than others' reads", async () => {
@@ -42,7 +42,7 @@ test("a pause of writes holds them and what follows, and no longer than others' 
   expect(reader.ask("GET", "n")).toBe("$1\r\n1\r\n");
   expect(operator.ask("CLIENT", "UNPAUSE")).toBe("+OK\r\n");
   await released();
-  expect(writer.taken()).toBe(":2\r\n$1\r\n2\r\n");
+  expect(writer.takeOutput()).toBe(":2\r\n$1\r\n2\r\n");
 });
 
 test("a pause of years holds", async () => {
@@ -53,7 +53,7 @@ test("a pause of years holds", async () => {
   expect(writer.ask("SET", "a", "b")).toBe("");
   operator.ask("CLIENT", "UNPAUSE");
   await released();
-  expect(writer.taken()).toBe("+OK\r\n");
+  expect(writer.takeOutput()).toBe("+OK\r\n");
 });
 
 test("a held client may leave, or be killed, and its requests with it", async () => {
@@ -102,7 +102,7 @@ test("WAIT outlasts the end of a pause, and counts from when it was said", async
   if (client === undefined) throw new Error("the waiter is gone");
   expect(node.waiting.unblock(client, "timeout")).toBe(true);
   await released();
-  expect(waiter.taken()).toBe(":0\r\n+PONG\r\n");
+  expect(waiter.takeOutput()).toBe(":0\r\n+PONG\r\n");
 });
 
 test("requests that wait count against client-query-buffer-limit", () => {
@@ -140,7 +140,7 @@ test("many requests that wait one after the other do not have what is behind the
   for (let i = 0; i < count; i++) {
     giver.ask("RPUSH", "k", i);
     await released();
-    heard += taker.taken();
+    heard += taker.takeOutput();
   }
   const expected = Array.from({ length: count }, (_, i) => {
     const bulk = `$${String(i).length}\r\n${i}\r\n`;

@@ -20,7 +20,7 @@ test("a client that takes its reply slowly is not idle, nor is one that is told 
   for (const client of node.clients.all()) client.lastActiveAtMs -= LONG_MS;
   slow.queuedBytes -= 100;
   speaker.ask("SET", "k", "v");
-  expect(told.taken()).toContain("invalidate");
+  expect(told.takeOutput()).toContain("invalidate");
   node.cron.run();
   expect([speaker, slow, told].map(({ isClosed }) => isClosed)).toEqual([false, false, false]);
   expect([stuck, silent].map(({ isClosed }) => isClosed)).toEqual([true, true]);

@@ -48,7 +48,7 @@ test("what a client has waited for counts by its own word, not by the writer's",
     reader.ask("CLIENT", "NO-TOUCH", mode);
     reader.ask("XREAD", "BLOCK", "0", "STREAMS", "s", "$");
     quiet.ask("XADD", "s", "*", "f", "v");
-    expect(reader.taken()).toContain("v");
+    expect(reader.takeOutput()).toContain("v");
     expect(idleOf("s")).toBe(idle);
   }
 });

@@ -74,7 +74,12 @@ test("who began to wait for keys of several slots is told when the node joins a 
   });
   const other = new Peer(node);
   other.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
-  expect(waits.map((peer) => peer.taken())).toEqual([CROSSSLOT, CROSSSLOT, "", ""]);
+  expect(waits.map((peer) => peer.takeOutput())).toEqual([CROSSSLOT, CROSSSLOT, "", ""]);
   other.ask("RPUSH", "a", "1", "2");
-  expect(waits.map((peer) => peer.taken())).toEqual(["", "", "*2\r\n$1\r\na\r\n$1\r\n1\r\n", "$1\r\n2\r\n"]);
+  expect(waits.map((peer) => peer.takeOutput())).toEqual([
+    "",
+    "",
+    "*2\r\n$1\r\na\r\n$1\r\n1\r\n",
+    "$1\r\n2\r\n",
+  ]);
 });

@@ -22,12 +22,12 @@ test("a client that caches all keys is told of each of the slot's, in steps, and
   const caching = new Peer(node);
   caching.ask("HELLO", "3");
   expect(caching.ask("CLIENT", "TRACKING", "ON", "BCAST")).toBe("+OK\r\n");
-  node.takenKeys.add([slot]);
+  node.disownedKeys.add([slot]);
   let told = "";
   let steps = 0;
   for (let hasMore = true; hasMore; steps++) {
-    hasMore = node.frame.run(() => node.takenKeys.step());
-    told += caching.taken();
+    hasMore = node.frame.run(() => node.disownedKeys.step());
+    told += caching.takeOutput();
   }
   expect(steps).toBeGreaterThan(10);
   const names = new Set(told.match(/\{gone\}\d+|stays/g));
@@ -40,8 +40,8 @@ test("a transaction that watches one of its keys fails; one that watches another
   const [here, gone] = [new Peer(node), new Peer(node)];
   here.ask("WATCH", "stays");
   gone.ask("WATCH", "{gone}42");
-  node.takenKeys.add([slot]);
-  while (node.frame.run(() => node.takenKeys.step()));
+  node.disownedKeys.add([slot]);
+  while (node.frame.run(() => node.disownedKeys.step()));
   for (const peer of [here, gone]) peer.ask("MULTI");
   expect(here.ask("EXEC")).toBe("*0\r\n");
   expect(gone.ask("EXEC")).toBe("*-1\r\n");
@@ -49,6 +49,6 @@ test("a transaction that watches one of its keys fails; one that watches another
 
 test("without anybody who listens nothing is walked", () => {
   const { node, slot } = filled();
-  node.takenKeys.add([slot]);
-  expect(node.takenKeys.step()).toBe(false);
+  node.disownedKeys.add([slot]);
+  expect(node.disownedKeys.step()).toBe(false);
 });

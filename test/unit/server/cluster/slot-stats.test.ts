@@ -126,7 +126,7 @@ describe("requests and replies", () => {
     waiting.ask("BLPOP", "key", 0);
     expect(figures(node, ["cpu-usec", ...NET])).toEqual({});
     pushing.ask("LPUSH", "key", "value");
-    expect(waiting.taken()).toBe("*2\r\n$3\r\nkey\r\n$5\r\nvalue\r\n");
+    expect(waiting.takeOutput()).toBe("*2\r\n$3\r\nkey\r\n$5\r\nvalue\r\n");
     expect(figures(node)).toEqual({ [KEY_SLOT]: [0, 31 + 35, 4 + 24] });
   });
 
@@ -145,7 +145,7 @@ describe("requests and replies", () => {
     const held = new Peer(node);
     held.ask("SET", "key", "value");
     peer.ask("CLIENT", "UNPAUSE");
-    await eventually(() => held.taken() === "+OK\r\n", 10_000, "the reply");
+    await eventually(() => held.takeOutput() === "+OK\r\n", 10_000, "the reply");
     expect(figures(node)).toEqual({ [KEY_SLOT]: [1, 33, 5] });
   });
 });
@@ -272,13 +272,13 @@ describe("memory", () => {
     const request = ["CLUSTER", "SLOT-STATS", "ORDERBY", "memory-bytes", "LIMIT", "3"] as const;
     peer.submit(...request);
     peer.submit("PING");
-    expect(peer.taken()).toBe("");
+    expect(peer.takeOutput()).toBe("");
     expect(new Peer(node).ask("PING")).toBe("+PONG\r\n");
     const gone = new Peer(node);
     gone.submit(...request);
     gone.close();
     await eventually(() => peer.peek().endsWith("+PONG\r\n"), 10_000, "the reply");
-    const later = parse(peer.taken().replace(/\+PONG\r\n$/, "")) as unknown as Row[];
+    const later = parse(peer.takeOutput().replace(/\+PONG\r\n$/, "")) as unknown as Row[];
     expect(later.map(([slot]) => slot).toSorted()).toEqual(
       ["0", "1", "2"].map((tag) => slotOf(node, tag)).toSorted(),
     );

@@ -156,8 +156,8 @@ test("nobody is told of what arrives", () => {
   node.importStaging.discard(ALL);
   while (node.frame.run(() => node.importStaging.step()));
   expect(node.keys.size(IMPORTING_DATABASE)).toBe(0);
-  expect(monitor.taken()).toBe("");
-  expect(listener.taken() + waiting.taken()).toBe("");
+  expect(monitor.takeOutput()).toBe("");
+  expect(listener.takeOutput() + waiting.takeOutput()).toBe("");
   watching.ask("MULTI");
   watching.ask("PING");
   expect(watching.ask("EXEC")).toBe("*1\r\n+PONG\r\n");
@@ -187,14 +187,14 @@ test.each(["its own", "its master's"])(
     stream.onControlRecord = (text) => node.importStaging.onControlRecord(stream, text);
     if (whose === "its own") node.importStaging.adopt(ALL);
     else node.dispatcher.receive(stream, encodeRequest(["ECHO", "slotmesh:arrived 0-16383"]));
-    expect(waiter!.taken()).toContain("1-1");
+    expect(waiter!.takeOutput()).toContain("1-1");
     for (const watcher of watchers) watcher.ask("MULTI");
     expect(watchers.map((watcher) => watcher.ask("EXEC"))).toEqual(
       ["*-1", "*-1", "*-1", "*0"].map((reply) => `${reply}\r\n`),
     );
     while (node.frame.run(() => node.importInvalidations.step()));
     const invalid = ">2\r\n$10\r\ninvalidate\r\n*1\r\n$4\r\nread\r\n";
-    expect([reader!.taken(), listener!.taken()]).toEqual([invalid, invalid]);
+    expect([reader!.takeOutput(), listener!.takeOutput()]).toEqual([invalid, invalid]);
   },
 );
 
@@ -214,7 +214,7 @@ test("what clients cache is gone through, and not all that has arrived", () => {
   node.importStaging.open(streamTo(node)).feed(rdbOf(source));
   node.importStaging.adopt(ALL.filter((slot) => slot !== node.keys.slotOf(Buffer.from("own"))));
   expect(node.frame.run(() => node.importInvalidations.step())).toBe(false);
-  expect(caching.taken().match(/key:\d+|absent|own/g)).toEqual(["key:7", "key:42"]);
+  expect(caching.takeOutput().match(/key:\d+|absent|own/g)).toEqual(["key:7", "key:42"]);
 });
 
 test.each<readonly [type: string, element: (i: number) => Words]>([

@@ -71,7 +71,7 @@ test("a replica that gets a copy knows which slots are leaving, and forgets what
     false,
     undefined,
   );
-  for (const bytes of copy.bytes.peekAll(reader)) loader.take(bytes.slice());
+  for (const bytes of copy.bytes.peekAll(reader)) loader.feed(bytes.slice());
   loader.end();
   expect(replica.exportTracker.controlRecords).toEqual([`slotmesh:leaving ${TARGET} 1-2 9`]);
 });

@@ -40,7 +40,7 @@ async function inFlight(keys: readonly string[], timeoutMs = LONG_MS): Promise<S
 
 async function told(peer: Peer): Promise<string> {
   await eventually(() => peer.peek() !== "", WAIT_MS, "an answer");
-  return peer.taken();
+  return peer.takeOutput();
 }
 
 test("reads of a key in flight are served, and so are writes of others", async () => {
@@ -136,7 +136,7 @@ test("a client that waits for a list, to move it to a key in flight, waits for b
   const blocked = new Peer(node);
   expect(blocked.ask("BLMOVE", "source", "k", "LEFT", "LEFT", 0)).toBe("");
   expect(other.ask("RPUSH", "source", "new")).toBe(":1\r\n");
-  expect(blocked.taken()).toBe("");
+  expect(blocked.takeOutput()).toBe("");
   target.write("+OK\r\n+OK\r\n");
   expect(await told(blocked)).toBe("$3\r\nnew\r\n");
   expect(other.ask("LRANGE", "k", 0, -1)).toBe("*1\r\n$3\r\nnew\r\n");
@@ -156,7 +156,7 @@ test("a client that waited before the key it feeds set out is served when both k
   target.sockets[0]!.write("+OK\r\n+OK\r\n");
   expect(await told(mover)).toBe(OK);
   // Both elements are on their way: nobody is given one.
-  expect([feeder.taken(), popper.taken()]).toEqual(["", ""]);
+  expect([feeder.takeOutput(), popper.takeOutput()]).toEqual(["", ""]);
   expect(other.ask("LLEN", "source")).toBe(":2\r\n");
   target.write("+OK\r\n-BUSYKEY Target key name already exists.\r\n");
   await told(second);

@@ -210,7 +210,7 @@ test("none of them is told as expired: that is its new owner's affair", () => {
   node.changes.handleEvents();
   expect(leftOf(node)).toBe(0);
   expect(node.changes.expiredKeys).toBe(0);
-  expect(listener.taken()).toBe("");
+  expect(listener.takeOutput()).toBe("");
 });
 
 test("clients that cache or WATCH one of them hear that it is gone", () => {
@@ -222,7 +222,7 @@ test("clients that cache or WATCH one of them hear that it is gone", () => {
   watching.ask("WATCH", "{gone}8");
   node.exportTracker.left([slot]);
   node.frame.run(() => node.slotDeletions.finish());
-  expect(caching.taken()).toContain("{gone}7");
+  expect(caching.takeOutput()).toContain("{gone}7");
   watching.ask("MULTI");
   expect(watching.ask("EXEC")).toBe("*-1\r\n");
 });
@@ -238,7 +238,7 @@ test("where there is no room to set them aside they are deleted at once", () => 
     throw OUT_OF_MEMORY;
   };
   node.exportTracker.left([slot]);
-  expect(caching.taken()).toContain("{gone}7");
+  expect(caching.takeOutput()).toContain("{gone}7");
   expect(node.keys.total()).toBe(1);
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
   const { peer: other } = filled();

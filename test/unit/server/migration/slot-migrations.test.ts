@@ -64,7 +64,7 @@ test("slots that are imported key by key do not arrive whole as well", async () 
   const [from, peer] = [new Peer(node), new Peer(node)];
   from.submit("CLUSTER", "SYNCSLOTS", "BEGIN", ID, TARGET, 0, 0);
   await eventually(() => from.peek() !== "", WAIT_MS, "the node answers");
-  expect(from.taken()).toBe("+OK\r\n");
+  expect(from.takeOutput()).toBe("+OK\r\n");
   const source = bareNode(scope);
   const [tag = ""] = tagsFor([0]);
   new Peer(source).ask("SET", tag, "old");
@@ -114,7 +114,7 @@ test("a target that is too slow for what is written ends the move, and costs no 
   const peer = new Peer(node);
   peer.submit("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", TARGET);
   await eventually(() => peer.peek() !== "", WAIT_MS, "the target has agreed");
-  expect(peer.taken()).toBe("+OK\r\n");
+  expect(peer.takeOutput()).toBe("+OK\r\n");
   node.changes.log.append(0, 0, new Uint8Array(32 << 20)); // more than sockets hold
   const told = (): string => peer.ask("CLUSTER", "GETSLOTMIGRATIONS");
   await eventually(() => told().includes("failed"), WAIT_MS, "the move has failed");

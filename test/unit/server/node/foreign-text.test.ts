@@ -130,6 +130,6 @@ test("a replica has acknowledged what there is, whatever it says", () => {
     expect(replica.ask("REPLCONF", "ACK", offset)).not.toContain("-ERR");
   peer.ask("SET", "a", "b");
   peer.ask("WAIT", 1, 0);
-  expect(peer.taken()).toBe("");
+  expect(peer.takeOutput()).toBe("");
   expect(node.replication.master.replicas[0]?.ackOffset).toBe(0);
 });

@@ -43,13 +43,13 @@ test("bytes for replicas: their copy and every change after it", async () => {
   const sent = (): number => counters(peer, "total_net_repl_output_bytes")[0] ?? 0;
   expect(sent()).toBe(0);
   let copy = replica.ask("PSYNC", "?", -1);
-  await eventually(() => (copy += replica.taken()).includes("REDIS0010"), 5000, "the copy is sent");
+  await eventually(() => (copy += replica.takeOutput()).includes("REDIS0010"), 5000, "the copy is sent");
   await eventually(() => node.replication.master.replicas[0]?.phase === "online", 5000, "the copy is whole");
   const before = sent();
   expect(before).toBeGreaterThan(100);
   peer.ask("SET", "a", "1");
   const change = "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n";
-  expect(replica.taken()).toEndWith(change);
+  expect(replica.takeOutput()).toEndWith(change);
   expect(sent()).toBe(before + change.length);
 });
 

@@ -39,7 +39,7 @@ test("all is in the file, and nobody is served meanwhile", async () => {
   expect(peer.ask("SET", "late", "x")).toBe("");
   await eventually(() => hasEnded, 10_000, "the end");
   expect(answers).toEqual([undefined]);
-  expect(peer.taken()).toBe("");
+  expect(peer.takeOutput()).toBe("");
   expect(savedKeys(node)).toBe(KEYS);
 });
 
@@ -62,7 +62,7 @@ test("SHUTDOWN ABORT during the save lets the node go on", async () => {
   expect(peer.ask("SET", "late", "x")).toBe("");
   expect(node.shutdown.abort()).toBe(true);
   await eventually(() => peer.peek() !== "", 5000, "the write that was held");
-  expect(peer.taken()).toBe("+OK\r\n");
+  expect(peer.takeOutput()).toBe("+OK\r\n");
   expect(answers).toEqual([expect.any(String)]);
   await eventually(() => !node.persistence.isSaving, 10_000, "the save is over");
   expect(existsSync(node.persistence.path)).toBe(true);

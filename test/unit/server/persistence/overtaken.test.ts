@@ -61,7 +61,7 @@ test("a replica that must be told the size of its copy gets all of it, though FL
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");
   let text = "";
   await eventually(() => {
-    text += replica.taken();
+    text += replica.takeOutput();
     const [, size] = /^\n*\$(\d+)\r\n/.exec(text) ?? [];
     return size !== undefined && text.trimStart().length >= size.length + 3 + Number(size);
   }, 10_000);

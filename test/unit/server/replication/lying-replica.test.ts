@@ -111,7 +111,7 @@ async function follow(node: Node): Promise<void> {
   // Turns, not time: as many as the whole of it may take.
   for (let i = 0; i < 5000 && (mark === undefined || !sent.endsWith(mark)); i++) {
     await turn();
-    sent += replica.taken();
+    sent += replica.takeOutput();
     mark ??= /\$EOF:(.{40})\r\n/.exec(sent)?.[1];
   }
   const offset = /^\+FULLRESYNC [0-9a-f]{40} (\d+)\r\n\$/.exec(sent)?.[1];
@@ -127,7 +127,7 @@ async function follow(node: Node): Promise<void> {
   const writer = new Peer(node);
   writer.ask("SET", "last", "word");
   await turn();
-  expect(replica.taken()).toEndWith("$3\r\nSET\r\n$4\r\nlast\r\n$4\r\nword\r\n");
+  expect(replica.takeOutput()).toEndWith("$3\r\nSET\r\n$4\r\nlast\r\n$4\r\nword\r\n");
   replica.close();
   writer.close();
 }

@@ -134,7 +134,7 @@ test("who reads is not held up by those who do not, and all read the same", asyn
   const most = await quiet(node, readers);
   expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 65536);
   expect(piecesOf(node)).toBe(240);
-  const sent = readers.map((reader) => reader.taken());
+  const sent = readers.map((reader) => reader.takeOutput());
   expect(read(node, sent[0] as string).keys).toBe(240);
   expect(read(node, sent[0] as string).line).toMatch(/^\+FULLRESYNC [0-9a-f]{40} \d+$/);
   expect(new Set(sent).size).toBe(1);
@@ -149,7 +149,7 @@ test("one that lags beyond the limit of replicas is closed, and the memory given
   later(node, 0);
   later(node, 2000);
   await quiet(node, [stuck, reader]);
-  expect(read(node, reader.taken()).keys).toBe(240);
+  expect(read(node, reader.takeOutput()).keys).toBe(240);
   later(node, 100);
   expect([stuck.isClosed, reader.isClosed]).toEqual([true, false]);
   expect(node.replication.master.fullSyncBytes).toBe(0);
@@ -167,8 +167,8 @@ test("who comes when the beginning is gone has the next copy, with what was writ
   expect(piecesOf(node)).toBeLessThan(240);
   for (let i = 0; i < 100; i++) first.drain();
   await quiet(node, [first, late]);
-  expect(read(node, first.taken()).keys).toBe(240);
-  expect(read(node, late.taken()).keys).toBe(241);
+  expect(read(node, first.takeOutput()).keys).toBe(240);
+  expect(read(node, late.takeOutput()).keys).toBe(241);
   expect(piecesOf(node)).toBe(480); // and one that is small
 }, 60_000);
 
@@ -184,7 +184,7 @@ test("who takes a copy steadily is not pushed beyond its limit for those who wai
   }
   await quiet(node, [late]);
   expect(steady.isClosed).toBe(false);
-  expect(read(node, late.taken()).keys).toBe(400);
+  expect(read(node, late.takeOutput()).keys).toBe(400);
 }, 60_000);
 
 test("a copy does not begin within a transaction, which has changed what it has not logged", async () => {
@@ -202,7 +202,7 @@ test("a copy does not begin within a transaction, which has changed what it has 
   writer.ask("EXEC");
   const { end } = node.backlog;
   await quiet(node, [late]);
-  const { line, keys } = read(node, late.taken());
+  const { line, keys } = read(node, late.takeOutput());
   expect(Number(line.split(" ")[2])).toBe(end);
   expect(keys).toBe(242);
 }, 60_000);
@@ -219,12 +219,12 @@ test("replicas of small data share a copy as long as anybody has not taken it", 
   const late = replica(node);
   await quiet(node, [late]);
   expect(piecesOf(node)).toBe(20);
-  const { keys, line } = read(node, late.taken());
+  const { keys, line } = read(node, late.takeOutput());
   expect(keys).toBe(20);
   late.submit("REPLCONF", "ACK", Number(line.split(" ")[2]));
   await turn();
   expect(node.replication.master.replicas.at(-1)?.phase).toBe("online");
-  expect(late.taken()).toEndWith("$9\r\nmeanwhile\r\n$1\r\n1\r\n");
+  expect(late.takeOutput()).toEndWith("$9\r\nmeanwhile\r\n$1\r\n1\r\n");
   expect(node.replication.master.fullSyncBytes).toBeLessThan(4 << 20);
 });
 
@@ -238,7 +238,7 @@ test("those that must know the size share a file", async () => {
   expect(piecesOf(node)).toBe(200);
   expect(node.replication.master.fullSyncBytes).toBeLessThan(3 << 20);
   for (const [i, peer] of all.entries()) {
-    if (i % 2 === 0) expect(read(node, peer.taken()).keys).toBe(200);
+    if (i % 2 === 0) expect(read(node, peer.takeOutput()).keys).toBe(200);
     else expect(peer.queuedBytes).toBeLessThanOrEqual(2 * 65536);
   }
   expect(node.replication.master.replicas.filter(({ phase }) => phase === "online").length).toBe(6);
@@ -256,7 +256,7 @@ test("a copy whose file the disk refuses to one replica is not kept for it", asy
   }
   await quiet(node, [reader]);
   expect(refused.isClosed).toBe(true);
-  expect(read(node, reader.taken()).keys).toBe(400);
+  expect(read(node, reader.takeOutput()).keys).toBe(400);
   expect(most).toBeLessThan(FULL_SYNC_WINDOW_BYTES + (1 << 20));
 }, 60_000);
 
@@ -271,11 +271,11 @@ test("a write meanwhile leaves the copy as of its cut, and follows it", async ()
   one.reads = true;
   for (let i = 0; i < 2000; i++) one.drain();
   await quiet(node, [one, fast]);
-  const { keys, line } = read(node, one.taken());
+  const { keys, line } = read(node, one.takeOutput());
   expect(keys).toBe(300);
   one.submit("REPLCONF", "ACK", Number(line.split(" ")[2]));
   await turn();
-  expect(one.taken().match(/\$3\r\nSET\r\n/g)?.length).toBe(301);
+  expect(one.takeOutput().match(/\$3\r\nSET\r\n/g)?.length).toBe(301);
 }, 60_000);
 
 test("a copy waits for more replicas as long as it is told to", async () => {
@@ -285,16 +285,16 @@ test("a copy waits for more replicas as long as it is told to", async () => {
   later(node, 3000);
   await turn();
   // Signs of life, and nothing else.
-  expect([first.taken(), second.taken()]).toEqual(["\n", "\n"]);
+  expect([first.takeOutput(), second.takeOutput()]).toEqual(["\n", "\n"]);
   expect(new Peer(node).ask("INFO", "replication")).toContain("state=wait_bgsave");
   later(node, 2500);
   await quiet(node, [first, second]);
-  for (const peer of [first, second]) expect(read(node, peer.taken()).line).toStartWith("+FULLRESYNC");
+  for (const peer of [first, second]) expect(read(node, peer.takeOutput()).line).toStartWith("+FULLRESYNC");
   expect(piecesOf(node)).toBe(10);
   // So many that it need not wait.
   const three = Array.from({ length: 3 }, () => replica(node));
   await quiet(node, three);
-  for (const peer of three) expect(read(node, peer.taken()).keys).toBe(10);
+  for (const peer of three) expect(read(node, peer.takeOutput()).keys).toBe(10);
   expect(piecesOf(node)).toBe(20);
 });
 
@@ -302,7 +302,7 @@ test("many that come back to an old offset share the backlog", async () => {
   const node = counting({ "repl-backlog-size": "64mb" });
   const first = replica(node);
   await quiet(node, [first]);
-  const { line } = read(node, first.taken());
+  const { line } = read(node, first.takeOutput());
   const [, id, offset] = line.split(" ") as [string, string, string];
   const writer = new Peer(node);
   for (let i = 0; i < 200; i++) writer.ask("SET", "key", value);
@@ -314,7 +314,7 @@ test("many that come back to an old offset share the backlog", async () => {
   expect(most).toBeLessThanOrEqual(BYTES_PER_ITERATION + 65536);
   for (const { queuedBytes } of stuck) expect(queuedBytes).toBeLessThanOrEqual(2 * 65536);
   const sets = readers.map(
-    (peer) => peer.taken().split(encodeRequest(["SET"]).toString().slice(4)).length - 1,
+    (peer) => peer.takeOutput().split(encodeRequest(["SET"]).toString().slice(4)).length - 1,
   );
   expect(sets).toEqual([200, 200]);
 }, 60_000);
@@ -328,7 +328,7 @@ test("a copy nobody wants any more ends, and so does a wait for one", async () =
   taking.close();
   waiting.close();
   await quiet(node, [late]);
-  expect(read(node, late.taken()).keys).toBe(240);
+  expect(read(node, late.takeOutput()).keys).toBe(240);
   late.close();
   expect(node.replication.master.fullSyncBytes).toBe(0);
   expect(node.gates.closed & 256).toBe(0); // writes pass no snapshot

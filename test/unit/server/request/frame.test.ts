@@ -34,9 +34,9 @@ test("a frame within another is told of when the outermost ends", () => {
     node.frame.begin();
     deleteKey(node);
     node.frame.end();
-    expect(caching.taken()).toBe("");
+    expect(caching.takeOutput()).toBe("");
   });
-  expect(caching.taken()).toContain("invalidate");
+  expect(caching.takeOutput()).toContain("invalidate");
   expect(logged()).toContain("DEL");
 });
 
@@ -48,7 +48,7 @@ test("what was done before a refusal is told", () => {
       throw new ReplyError("ERR no");
     });
   expect(refused).toThrow("ERR no");
-  expect(caching.taken()).toContain("invalidate");
+  expect(caching.takeOutput()).toContain("invalidate");
   expect(logged()).toContain("DEL");
 });
 
@@ -60,7 +60,7 @@ test("what was done before a fault of the node's own is told nobody", () => {
       throw new Error("a fault");
     });
   expect(faulty).toThrow("a fault");
-  expect(caching.taken()).toBe("");
+  expect(caching.takeOutput()).toBe("");
 });
 
 test("after a standstill the cluster looks at the clock before anybody is served", () => {

@@ -69,7 +69,7 @@ test("one who waits is served behind the transaction that served them", () => {
   const [waiter, peer] = [new Peer(node), new Peer(node)];
   expect(waiter.ask("BLPOP", "l", "0")).toBe("");
   peer.chunk(all(["MULTI"], ["RPUSH", "l", "1", "2"], ["SET", "a", "1"], ["EXEC"]));
-  expect(waiter.taken()).toBe("*2\r\n$1\r\nl\r\n$1\r\n1\r\n");
+  expect(waiter.takeOutput()).toBe("*2\r\n$1\r\nl\r\n$1\r\n1\r\n");
   expect(Buffer.from(node.backlog.peek(reader)).toString()).toBe(
     all(
       ["SELECT", "0"],

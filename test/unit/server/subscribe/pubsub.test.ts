@@ -24,7 +24,7 @@ test("ten thousand subscribers get a batch of messages in one write each", () =>
   const text = Array.from({ length: 20 }, (_, n) => message("news", `message ${n}`)).join("");
   for (const [i, peer] of subscribers.entries()) {
     expect(peer.sendCount).toBe(i % 2 === 1 ? 3 : 2); // HELLO, the confirmation, and all of the messages
-    expect(peer.taken()).toBe(i % 2 === 1 ? text.replaceAll("*3", ">3") : text);
+    expect(peer.takeOutput()).toBe(i % 2 === 1 ? text.replaceAll("*3", ">3") : text);
   }
 });
 
@@ -40,7 +40,7 @@ test("keys that die in one slice of the sweep are told in one write", async () =
     return node.keys.size(0) === 0;
   };
   await eventually(sweep, 5000, "all are gone");
-  expect(listener.taken().match(/\r\nk\d+\r\n/g)?.length).toBe(100);
+  expect(listener.takeOutput().match(/\r\nk\d+\r\n/g)?.length).toBe(100);
   expect(listener.sendCount - before).toBeLessThan(20);
 });
 
@@ -68,7 +68,7 @@ describe("a subscriber that does not read", () => {
     for (let n = 0; n < 200; n++) replies += publisher.ask("PUBLISH", "news", text);
     expect(slow.isClosed).toBe(true);
     expect(slow.queuedBytes).toBeWithin(100 * 1024, 103 * 1024);
-    expect(quick.taken()).toBe(message("news", text).repeat(200));
+    expect(quick.takeOutput()).toBe(message("news", text).repeat(200));
     expect(replies).toMatch(/^(:2\r\n){99,}(:1\r\n){90,}$/);
   });
 
@@ -81,7 +81,7 @@ describe("a subscriber that does not read", () => {
     const batch = Array.from({ length: 300 }, () => encodeRequest(["PUBLISH", "news", "x".repeat(10_000)]));
     expect(publisher.chunk(Buffer.concat(batch))).toMatch(/^(:2\r\n)+(:1\r\n)+$/);
     expect(slow.isClosed).toBe(true);
-    expect(quick.taken()).toBe(message("news", "x".repeat(10_000)).repeat(300));
+    expect(quick.takeOutput()).toBe(message("news", "x".repeat(10_000)).repeat(300));
   });
 });
 
@@ -94,9 +94,9 @@ describe("slots that change hands", () => {
     peer.ask("SUBSCRIBE", "{a}1");
     const slot = (key: string): string => /\d+/.exec(admin.ask("CLUSTER", "KEYSLOT", key))![0];
     for (const key of ["a", "b"]) expect(admin.ask("CLUSTER", "ADDSLOTS", slot(key))).toBe("+OK\r\n");
-    expect(peer.taken()).toBe("");
+    expect(peer.takeOutput()).toBe("");
     expect(admin.ask("CLUSTER", "DELSLOTS", slot("a"))).toBe("+OK\r\n");
-    expect(peer.taken()).toBe(
+    expect(peer.takeOutput()).toBe(
       [2, 1].map((left, i) => `*3\r\n$12\r\nsunsubscribe\r\n$4\r\n{a}${i + 1}\r\n:${left}\r\n`).join(""),
     );
     expect(peer.ask("SUNSUBSCRIBE")).toBe("*3\r\n$12\r\nsunsubscribe\r\n$4\r\n{b}1\r\n:0\r\n");

@@ -55,7 +55,7 @@ test("who waits for a list gets of the one that is restored", () => {
   expect(waiting.ask("BLPOP", "l", "0")).toBe("");
   const list = payload(listForms(["a", "b"])[0]!);
   expect(other.ask("RESTORE", "l", "0", list)).toBe("+OK\r\n");
-  expect(waiting.taken()).toBe("*2\r\n$1\r\nl\r\n$1\r\na\r\n");
+  expect(waiting.takeOutput()).toBe("*2\r\n$1\r\nl\r\n$1\r\na\r\n");
   expect(other.ask("LRANGE", "l", "0", "-1")).toBe("*1\r\n$1\r\nb\r\n");
 });
 

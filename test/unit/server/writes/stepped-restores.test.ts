@@ -53,7 +53,7 @@ async function answered({ sender, other }: Bench, replies: string): Promise<[str
     if (answers !== "") return [answers, turns];
     expect(other.ask("PING")).toBe("+PONG\r\n");
     await turn();
-    answers += sender.taken();
+    answers += sender.takeOutput();
   }
   throw new Error("it is not answered");
 }
@@ -168,9 +168,9 @@ describe("a RESTORE of a big value", () => {
     listener.ask("SUBSCRIBE", "__keyspace@0__:big");
     watcher.ask("WATCH", "big");
     send(sender, encodeRequest(["RESTORE", "big", 0, payload]));
-    expect(listener.taken()).toBe("");
+    expect(listener.takeOutput()).toBe("");
     expect((await answered(all, ""))[0]).toBe(OUT);
-    expect(listener.taken()).toContain("restore");
+    expect(listener.takeOutput()).toContain("restore");
     watcher.ask("MULTI");
     watcher.ask("PING");
     expect(watcher.ask("EXEC")).toBe("*-1\r\n");
@@ -184,7 +184,7 @@ describe("a RESTORE of a big value", () => {
     await turn();
     other.ask("CLIENT", "PAUSE", 100_000, "WRITE");
     for (let i = 0; i < 400; i++) await turn();
-    expect(sender.taken()).toBe("");
+    expect(sender.takeOutput()).toBe("");
     expect(other.ask("EXISTS", "big")).toBe(":0\r\n");
     node.pauses.end("operator");
     expect((await answered(all, ""))[0]).toBe(OUT);
@@ -272,7 +272,7 @@ describe("a RESTORE of a big value", () => {
     const done = new Set<Peer>();
     for (let turns = 0; done.size < peers.length; turns++) {
       await turn();
-      for (const peer of peers) if (peer.taken() === OUT) done.add(peer);
+      for (const peer of peers) if (peer.takeOutput() === OUT) done.add(peer);
       expect(turns).toBeLessThan(5000);
     }
     const digests = peers.map((_, i) => all.other.ask("DEBUG", "DIGEST-VALUE", `big${i}`));

@@ -40,12 +40,12 @@ test("a write is waited for until a sync comes by itself; others' writes are not
   const [writer, idle] = [new Peer(node), new Peer(node)];
   expect(idle.ask("WAITAOF", 1, 0, 0)).toBe(found(1, 0));
   writer.submit("SET", "a", "1");
-  expect(writer.taken()).toBe("+OK\r\n");
+  expect(writer.takeOutput()).toBe("+OK\r\n");
   expect(writer.ask("WAITAOF", 1, 0, 0)).toBe("");
   expect(idle.ask("WAITAOF", 1, 0, 0)).toBe(found(1, 0));
   expect(idle.ask("BGREWRITEAOF")).toStartWith("+");
   await eventually(() => writer.peek() !== "", 5000, "the rewrite syncs the file");
-  expect(writer.taken()).toBe(found(1, 0));
+  expect(writer.takeOutput()).toBe(found(1, 0));
 });
 
 test("the time's end and a transaction tell what there is", async () => {
@@ -54,7 +54,7 @@ test("the time's end and a transaction tell what there is", async () => {
   expect(peer.ask("SET", "a", "1")).toBe("+OK\r\n");
   peer.submit("WAITAOF", 1, 0, 1);
   await eventually(() => peer.peek() !== "", 5000, "the time is over");
-  expect(peer.taken()).toBe(found(0, 0));
+  expect(peer.takeOutput()).toBe(found(0, 0));
   other.chunk("SET b 1\r\nMULTI\r\nWAITAOF 1 3 0\r\n");
   expect(other.ask("EXEC")).toBe(`*1\r\n${found(0, 0)}`);
 });
@@ -66,7 +66,7 @@ test("who waits for a file that is turned off is told", () => {
   expect(waiting.ask("WAITAOF", 1, 0, 0)).toBe("");
   other.ask("CONFIG", "SET", "appendonly", "no");
   node.replication.master.tick(true);
-  expect(waiting.taken()).toBe(WITHOUT_FILE);
+  expect(waiting.takeOutput()).toBe(WITHOUT_FILE);
 });
 
 test("replicas count by what they have on disk, and none by more than there is", async () => {
@@ -81,7 +81,7 @@ test("replicas count by what they have on disk, and none by more than there is",
   replica.submit("REPLCONF", "ACK", end);
   replica.submit("REPLCONF", "ACK", end, "FACK", end - 1);
   replica.submit("REPLCONF", "ACK", end, "FACK", end + 1_000_000);
-  expect(peer.taken()).toBe("");
+  expect(peer.takeOutput()).toBe("");
   replica.submit("REPLCONF", "ACK", end, "FACK", end);
-  expect(peer.taken()).toBe(found(0, 1));
+  expect(peer.takeOutput()).toBe(found(0, 1));
 });
