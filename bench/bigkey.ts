@@ -69,7 +69,7 @@ class Prober {
   }
 }
 
-interface End {
+interface NodeResult {
   readonly idle: Waits;
   readonly moving: Waits;
   /** CPU usage during the migration, as a fraction of one core. */
@@ -78,7 +78,7 @@ interface End {
 
 interface Move {
   readonly seconds: number;
-  readonly ends: readonly [source: End, target: End];
+  readonly ends: readonly [source: NodeResult, target: NodeResult];
 }
 
 async function moves(fieldBytes: number, bytes: number, rounds: number): Promise<Move[]> {
@@ -151,7 +151,7 @@ async function measure(fieldBytes: number, { isQuick, rounds }: Options): Promis
   const figures: Record<string, number> = {};
   const rows = ["source", "target"].map((end, i) => {
     const all = found.map(({ ends }) => ends[i]!);
-    const of = (read: (one: End) => number): number => median(all.map(read));
+    const of = (read: (one: NodeResult) => number): number => median(all.map(read));
     const ratio = of(({ idle, moving }) => moving.p999Ms / idle.p999Ms);
     const longest = Math.max(...all.map(({ moving }) => moving.worstMs));
     figures[`${end}: p99.9 while it moves over idle`] = ratio;

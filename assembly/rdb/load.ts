@@ -211,7 +211,7 @@ export function rdbFeed(value: usize, ptr: usize, length: u32): i32 {
   let outcome: i32 = RDB_VALUE_OPEN;
   while (outcome == RDB_VALUE_OPEN && readOn(value)) {
     taken = Input.at();
-    if (Value.isCounted(value) && Value.left(value) == 0) outcome = endOf(value);
+    if (Value.isCounted(value) && Value.left(value) == 0) outcome = finishValue(value);
   }
   if (Input.isOutOfMemory()) return REFUSED_OUT_OF_MEMORY;
   if (Input.isDamaged()) return RDB_PAYLOAD_DAMAGED;
@@ -249,7 +249,7 @@ function readStreamOn(value: usize): bool {
 /**
  * Finishes a fully read value: converts it to the encoding that suits its size and releases spare capacity.
  */
-function endOf(value: usize): i32 {
+function finishValue(value: usize): i32 {
   if (!Value.isKept(value)) return RDB_VALUE_WHOLE;
   resumeBuild(Value.built(value));
   if (isBuiltEmpty()) return RDB_VALUE_EMPTY;

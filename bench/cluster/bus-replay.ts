@@ -37,7 +37,7 @@ export interface Order {
 /** The cost of each phase in each format. */
 export type Costs = readonly [redis: readonly Cost[], compact: readonly Cost[]];
 
-interface Ends {
+interface LinkCodec {
   readonly writer: CompactWriter;
   readonly reader: FrameDecoder;
 }
@@ -54,7 +54,7 @@ function processorUs(): number {
 class Carrier {
   readonly #sentProfiles = new Profiles();
   readonly #receivedProfiles = new Profiles();
-  readonly #links = new Map<number, Ends>();
+  readonly #links = new Map<number, LinkCodec>();
   #last: { readonly message: BusMessage; readonly frame: Uint8Array } | undefined;
 
   constructor(private readonly isCompact: boolean) {}
@@ -63,7 +63,7 @@ class Carrier {
     let bytes = 0;
     const startUs = processorUs();
     for (const one of messages) {
-      const { writer, reader } = this.#ends(one.link);
+      const { writer, reader } = this.#codecFor(one.link);
       const frame = this.#write(one, writer);
       bytes += frame.length;
       reader.add(frame);
@@ -84,14 +84,14 @@ class Carrier {
     return this.#last.frame;
   }
 
-  #ends(link: number): Ends {
+  #codecFor(link: number): LinkCodec {
     const known = this.#links.get(link);
     if (known !== undefined) return known;
     const reader = new FrameDecoder();
     reader.compact = new CompactReader(this.#receivedProfiles);
-    const ends = { writer: new CompactWriter(this.#sentProfiles), reader };
-    this.#links.set(link, ends);
-    return ends;
+    const codec = { writer: new CompactWriter(this.#sentProfiles), reader };
+    this.#links.set(link, codec);
+    return codec;
   }
 }
 

@@ -97,8 +97,8 @@ export class Conditions {
   #disagreement(): Lack {
     const running = this.#running;
     if (running.length === 0) return "no node is running";
-    const ended = this.nodes().filter((node) => !running.includes(node));
-    const ids = new Set(ended.map(({ cluster }) => cluster.id));
+    const stopped = this.nodes().filter((node) => !running.includes(node));
+    const ids = new Set(stopped.map(({ cluster }) => cluster.id));
     for (const node of running) {
       const lack = lackOf(node, ids);
       if (lack !== undefined) return lack;

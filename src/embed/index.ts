@@ -24,7 +24,7 @@ import { createClusterHandle, createMember, type Member } from "./cluster-handle
 import { Cluster } from "./cluster.ts";
 import { addressOf, createRootHandle, nodeMethods, rethrowWithPath } from "./handle.ts";
 import { makeWorkDirectory, startNode } from "./node-start.ts";
-import { ended, type EmbeddedNode } from "./node.ts";
+import { untilStopped, type EmbeddedNode } from "./node.ts";
 import { type Members, startMembers, startUnjoinedNode } from "./members.ts";
 import { READY_TIMEOUT_MS, untilWhole } from "./readiness.ts";
 import { startWatched } from "./sentinels.ts";
@@ -124,7 +124,7 @@ async function launchSentinels(options: SentinelsOptions): Promise<EmbeddedSenti
 async function closeAll(nodes: readonly EmbeddedNode[], dir: string | undefined): Promise<void> {
   const problems = await Promise.all(nodes.map((node) => node.close()));
   if (dir !== undefined) removeDirectory(dir);
-  await ended(problems);
+  await untilStopped(problems);
 }
 
 async function untilJoined(

@@ -118,7 +118,7 @@ export class EmbeddedNode {
     return this.#change(async () => {
       const problem = await this.#shutDown();
       this.#removeDir();
-      await ended([problem]);
+      await untilStopped([problem]);
     });
   }
 
@@ -149,7 +149,7 @@ export class EmbeddedNode {
   restartAfter(prepare: () => void): Promise<void> {
     return this.#change(async () => {
       this.#requireOpen();
-      await ended([await this.#shutDown()]);
+      await untilStopped([await this.#shutDown()]);
       await this.#startAgain(prepare);
     });
   }
@@ -168,7 +168,7 @@ export class EmbeddedNode {
         throw new Error(`cannot keep the data: CONFIG SET has changed dir or dbfilename on port ${port}`);
       // Without persistence, nothing updates the snapshot, so a later restart would load stale keys from it.
       const isSnapshotTransient = !files.hasPersistence && !files.hasSnapshot;
-      await ended([await this.#shutDown(true)]);
+      await untilStopped([await this.#shutDown(true)]);
       await this.#startAgain();
       if (isSnapshotTransient) files.removeSnapshot();
     });
@@ -250,7 +250,7 @@ export class EmbeddedNode {
  * Waits until the sockets of stopped nodes are released. Rejects if any node could not save its data.
  * @param problems each node's error message, or undefined
  */
-export async function ended(problems: readonly (string | undefined)[]): Promise<void> {
+export async function untilStopped(problems: readonly (string | undefined)[]): Promise<void> {
   await socketsReleased();
   const messages = problems.filter((problem) => problem !== undefined);
   if (messages.length > 0) throw new Error(messages.join("; "));

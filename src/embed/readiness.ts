@@ -64,13 +64,13 @@ const NOBODY: ReadonlySet<NodeId> = new Set();
  * Returns the first unmet condition. Throws an Error if the node is not running.
  * @param stopped IDs of stopped nodes; they need not be reachable, but must not own slots
  */
-export function lackOf({ running, port }: EmbeddedNode, ended = NOBODY): Lack {
+export function lackOf({ running, port }: EmbeddedNode, stopped = NOBODY): Lack {
   const { state } = running.cluster!;
   const { myself, replication } = state;
   if (!state.ok) return `port ${port} reports cluster_state:fail`;
-  const flawed = state.peers().find((node) => (ended.has(node.id) ? node.slotCount > 0 : !isWell(node)));
+  const flawed = state.peers().find((node) => (stopped.has(node.id) ? node.slotCount > 0 : !isWell(node)));
   if (flawed !== undefined) {
-    const problem = ended.has(flawed.id)
+    const problem = stopped.has(flawed.id)
       ? "still assigns slots to the stopped node on"
       : "has not yet seen a healthy node on";
     return `port ${port} ${problem} port ${flawed.port}`;
@@ -80,7 +80,7 @@ export function lackOf({ running, port }: EmbeddedNode, ended = NOBODY): Lack {
     return isInStep ? undefined : `port ${port} is not in sync with its master`;
   }
   const online = running.replication.master.replicas.filter(({ phase }) => phase === "online").length;
-  const wanted = state.replicasOf(myself).filter(({ id }) => !ended.has(id)).length;
+  const wanted = state.replicasOf(myself).filter(({ id }) => !stopped.has(id)).length;
   return online < wanted ? `port ${port} has ${online} of ${wanted} replicas online` : undefined;
 }
 

@@ -21,7 +21,7 @@ const HEAD = 1;
  */
 const TEXT_PIECES = 4;
 /** A budget larger than any string. */
-const WITHOUT_END = 0xffffffff;
+const UNLIMITED = 0xffffffff;
 
 export class SteppedRestore {
   /** True once the payload has been decoded or rejected. Call `take` next. */
@@ -106,7 +106,7 @@ export class SteppedRestore {
     const rest = { ptr: payload.ptr + this.#at, length: left };
     // A string can be decoded only from its complete encoding, so pass the whole rest and limit the work with
     // the budget.
-    if (this.#isText && incoming.readLong(rest, Math.min(budgetBytes * TEXT_PIECES, WITHOUT_END))) {
+    if (this.#isText && incoming.readLong(rest, Math.min(budgetBytes * TEXT_PIECES, UNLIMITED))) {
       this.isDone = incoming.needed === 0;
       return;
     }

@@ -8,7 +8,8 @@ import { soon } from "./clock.ts";
 import { runtimeName } from "./runtime.ts";
 
 /** How a process ended: with an exit code, by a signal, or with a spawn error (`reason`). */
-export type Ending = { readonly code: number } | { readonly signal: string } | { readonly reason: string };
+export type ExitStatus =
+  { readonly code: number } | { readonly signal: string } | { readonly reason: string };
 
 /**
  * Environment variable that marks a tethered child. Its value is a JSON array of the initial messages. The
@@ -29,7 +30,7 @@ export interface Child {
   /** Undefined if the process could not be started. */
   readonly pid: number | undefined;
   /** Resolves when the process ends. Never rejects. */
-  readonly ended: Promise<Ending>;
+  readonly ended: Promise<ExitStatus>;
   /** Sends a signal. Does nothing if the process has exited. */
   signal(name: RelayedSignal | "SIGKILL"): void;
   /** Sends a JSON-serializable message. Does nothing if the process has exited. */
@@ -55,7 +56,7 @@ function untethered(): NodeJS.ProcessEnv {
   return environment;
 }
 
-function endingOf(child: ChildProcess): Promise<Ending> {
+function exitStatusOf(child: ChildProcess): Promise<ExitStatus> {
   return new Promise((resolve) => {
     child.once("error", (error) => resolve({ reason: error.message }));
     child.once("exit", (code, signal) => resolve(signal === null ? { code: code ?? 0 } : { signal }));
@@ -130,7 +131,7 @@ export function startChild(
     child.once("exit", isAwake); // the PID may be reused soon
     return {
       pid: child.pid,
-      ended: endingOf(child),
+      ended: exitStatusOf(child),
       signal(name) {
         if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
         if (process.platform === "win32" && isRelayed(name)) return writeLine(name);
@@ -220,7 +221,7 @@ export async function startDaemon(
   [program = "", ...args]: readonly string[],
   configuration: string,
   logPath: string | undefined,
-): Promise<string | Ending> {
+): Promise<string | ExitStatus> {
   const log = logPath === undefined ? "ignore" : openLog(logPath);
   const child = begin(program, args, {
     stdio: ["ignore", log, log, "pipe"],
@@ -230,7 +231,7 @@ export async function startDaemon(
   });
   if (child instanceof Error) return { reason: child.message };
   for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => child.kill(signal));
-  const ended = endingOf(child);
+  const ended = exitStatusOf(child);
   let report = "";
   for await (const piece of (child.stdio[REPORT_FILE] as Readable).setEncoding("utf8")) {
     report += String(piece);
@@ -290,9 +291,9 @@ export async function runInForeground([program = "", ...args]: readonly string[]
   else
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
       process.on(signal, () => sendSignal(child, signal));
-  const ending = await endingOf(child);
-  if ("signal" in ending) return 128 + constants.signals[ending.signal as NodeJS.Signals];
-  return "code" in ending ? ending.code : 127;
+  const status = await exitStatusOf(child);
+  if ("signal" in status) return 128 + constants.signals[status.signal as NodeJS.Signals];
+  return "code" in status ? status.code : 127;
 }
 
 export interface Script {
@@ -310,7 +311,7 @@ export interface Script {
  */
 export function startScript(
   [program = "", ...args]: readonly string[],
-  ended: (ending: { readonly code: number; readonly signal: number }) => void,
+  onExit: (status: { readonly code: number; readonly signal: number }) => void,
   directory?: string,
 ): Script {
   const child = begin(program, args, {
@@ -318,7 +319,7 @@ export function startScript(
     env: untethered(),
     cwd: directory,
   });
-  const unstarted = (): void => ended({ code: 2, signal: 0 });
+  const unstarted = (): void => onExit({ code: 2, signal: 0 });
   if (child instanceof Error) {
     soon(unstarted);
     return { pid: 0, kill: () => {} };
@@ -328,7 +329,7 @@ export function startScript(
     if (child.pid === undefined) unstarted();
   });
   child.once("exit", (code, signal) =>
-    ended({ code: code ?? 0, signal: signal === null ? 0 : constants.signals[signal] }),
+    onExit({ code: code ?? 0, signal: signal === null ? 0 : constants.signals[signal] }),
   );
   return { pid: child.pid ?? 0, kill: () => void child.kill("SIGKILL") };
 }

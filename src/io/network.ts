@@ -199,8 +199,8 @@ class Way implements SocketUser, OutputBuffer {
     this.#runInDomain(() => this.connection.wasDrained());
   }
 
-  wasEnded(): void {
-    this.#later(() => this.connection.wasEnded());
+  onEnd(): void {
+    this.#later(() => this.connection.onEnd());
   }
 
   wasClosed(): void {

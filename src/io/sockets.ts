@@ -75,7 +75,7 @@ export interface SocketUser {
   readonly domain: FaultDomain | undefined;
   wasReceived(chunk: Uint8Array): void;
   wasDrained(): void;
-  wasEnded(): void;
+  onEnd(): void;
   wasClosed(): void;
   /** Called on a socket error. */
   close(): void;
@@ -308,7 +308,7 @@ export class Connection implements Outlet, Resource, SocketUser {
       this.#user?.received(chunk.subarray(0, PIECE_BYTES));
     }
     if (!this.#finishing && !this.#isInputPaused) this.#resume();
-    if (this.#peerEnded) this.wasEnded();
+    if (this.#peerEnded) this.onEnd();
   };
 
   #deliverLater(): void {
@@ -373,7 +373,7 @@ export class Connection implements Outlet, Resource, SocketUser {
   /**
    * Handles EOF from the peer. The peer may still be reading, so queued output is written before the close.
    */
-  wasEnded(): void {
+  onEnd(): void {
     this.#peerEnded = true;
     if (this.#unread.length > 0 || this.#closed) return; // called again once the input has been delivered
     if (!this.#finishing) return this.#user?.ended === undefined ? this.finish() : this.#user.ended();
@@ -639,7 +639,7 @@ function handle<U extends SocketUser, T>(
 
 const received = (user: SocketUser, chunk: Uint8Array): void => user.wasReceived(chunk);
 const drained = (user: SocketUser): void => user.wasDrained();
-const ended = (user: SocketUser): void => user.wasEnded();
+const ended = (user: SocketUser): void => user.onEnd();
 const closed = (user: SocketUser): void => user.wasClosed();
 const closing = (user: SocketUser): void => user.close();
 

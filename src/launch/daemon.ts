@@ -10,7 +10,7 @@ import type { Config } from "../server/config/config.ts";
 import { readFileLines } from "../server/config/lines.ts";
 import { StartError } from "../server/config/start-error.ts";
 import { quoteIfNeeded } from "../resp/words.ts";
-import { describeEnding } from "./endings.ts";
+import { describeExit } from "./endings.ts";
 
 /**
  * Starts the daemon. Resolves with undefined when it is serving, or with an error message. Throws a
@@ -39,5 +39,5 @@ export async function runDaemon(
   const outcome = await startDaemon([...ownCommand(), ...words.map(toUnicode)], configuration, logPath);
   if (typeof outcome === "string") return outcome === "" ? undefined : outcome;
   const where = logPath === undefined ? "" : `; its log: ${logPath}`;
-  return `slotmesh: the daemon ${describeEnding(outcome)}${where}`;
+  return `slotmesh: the daemon ${describeExit(outcome)}${where}`;
 }

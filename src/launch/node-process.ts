@@ -64,14 +64,14 @@ export async function runNode(
     removePidFile();
     exit(exitCodeAfter(cause));
   };
-  node.ended = () => {
+  node.onShutdown = () => {
     // Notify only after the data is saved: systemd kills a service that takes too long after STOPPING=1.
     if (manager === "systemd") notifySystemd("STOPPING=1");
     node.stop();
     removePidFile();
     exit(0);
   };
-  endWithSignals(node, () => removePidFile());
+  installSignalHandlers(node, () => removePidFile());
   onParentMessage((news) => void onNetworkFault(node, news as NetworkNews));
   for (const news of initialMessages()) await onNetworkFault(node, news as NetworkNews);
   try {
@@ -114,7 +114,7 @@ function exitCodeAfter(cause: unknown): number {
  * Installs the signal handlers and the handlers for the `slotmesh cluster` supervisor. They also work while
  * the node loads its data.
  */
-function endWithSignals(node: Node, removePidFile: () => void): void {
+function installSignalHandlers(node: Node, removePidFile: () => void): void {
   let signalledAtMs = 0;
   const onShutdownSignal = (signal: "SIGTERM" | "SIGINT"): void => {
     const { isUnderWay } = node.shutdown;
@@ -142,7 +142,7 @@ function endWithSignals(node: Node, removePidFile: () => void): void {
     node.domain.resume();
     node.log.write("warning", "The cluster's supervisor process has exited, shutting down.");
     node.shutdown.prepare({ save: undefined, now: true, force: true });
-    node.ended();
+    node.onShutdown();
   });
 }
 

@@ -4,7 +4,7 @@
 // A node that exits or is killed is reported but not restarted, so that the user can watch the cluster handle
 // the failure. Only a node that crashes because of an internal error is restarted, a limited number of times.
 // `slotmesh chaos` injects faults through the control socket.
-import { startChild, type Ending } from "../io/children.ts";
+import { startChild, type ExitStatus } from "../io/children.ts";
 import { after, nowMs, pause } from "../io/clock.ts";
 import {
   absolute,
@@ -34,7 +34,7 @@ import { planCluster, type ClusterPlan } from "./cluster-plan.ts";
 import { CommandLink, onceLoaded, type LinkTarget } from "./command-link.ts";
 import { listenForControl } from "./chaos/control-socket.ts";
 import { CRASH_EXIT_CODE } from "../server/node/crash-report.ts";
-import { describeEnding } from "./endings.ts";
+import { describeExit } from "./endings.ts";
 import { provideEngine } from "./engine-build.ts";
 import { Faults, type Supervised } from "./chaos/faults.ts";
 import type { Formation, Ready } from "./formation.ts";
@@ -192,10 +192,10 @@ class Supervisor implements Supervised {
   }
 
   #watch(node: RunningNode): void {
-    void node.child.ended.then((ending) => this.#nodeEnded(node, ending));
+    void node.child.ended.then((ending) => this.#onNodeExit(node, ending));
   }
 
-  #nodeEnded(node: RunningNode, ending: Ending): void {
+  #onNodeExit(node: RunningNode, ending: ExitStatus): void {
     if (node.state === "down") return;
     const wasStarting = node.state === "starting";
     node.state = "ended";
@@ -373,14 +373,14 @@ class Supervisor implements Supervised {
   }
 }
 
-function describe(ending: Ending): string {
+function describe(ending: ExitStatus): string {
   const isCrash = "code" in ending && ending.code === CRASH_EXIT_CODE;
   return isCrash
     ? `crashed because of an internal error (exit code ${CRASH_EXIT_CODE})`
-    : describeEnding(ending);
+    : describeExit(ending);
 }
 
-function describeFailure(node: RunningNode, ending: Ending): string {
+function describeFailure(node: RunningNode, ending: ExitStatus): string {
   const tail = readText(node.logPath).trimEnd().split("\n").slice(-SHOWN_LINES);
   return [`node ${node.port} ${describe(ending)} before it was ready; the end of its log:`, ...tail].join(
     "\n  ",

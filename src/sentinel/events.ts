@@ -2,7 +2,7 @@
 import type { ReplyValue } from "../resp/reply-reader.ts";
 import type { LogLevel } from "../cluster/events.ts";
 import type { ChannelId } from "./link.ts";
-import type { ScriptEnding } from "./scripts.ts";
+import type { ScriptExit } from "./scripts.ts";
 
 export type SentinelEvent =
   /** Timer event, about every 50 ms. */
@@ -19,7 +19,7 @@ export type SentinelEvent =
   | { readonly type: "saved" }
   | { readonly type: "saveFailed"; readonly reason: string }
   | { readonly type: "scriptStarted"; readonly job: number; readonly pid: number }
-  | { readonly type: "scriptEnded"; readonly job: number; readonly ending: ScriptEnding };
+  | { readonly type: "scriptEnded"; readonly job: number; readonly ending: ScriptExit };
 
 export type SentinelEffect =
   /**

@@ -17,7 +17,7 @@ export interface ScriptJob {
 }
 
 /** Exit status of a script's process. A script that could not be started is reported with code 2. */
-export interface ScriptEnding {
+export interface ScriptExit {
   readonly code: number;
   /** Number of the signal that killed the process, or 0 if none did. */
   readonly signal: number;
@@ -75,7 +75,7 @@ export class ScriptQueue {
    */
   ended(
     id: number,
-    { code, signal }: ScriptEnding,
+    { code, signal }: ScriptExit,
     nowMs: number,
     retryDelayMs: number,
   ): ScriptJob | undefined {

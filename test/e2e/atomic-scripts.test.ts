@@ -11,7 +11,7 @@ import { attachReplica, replicationInfo, untilCaughtUp, untilLinked } from "../s
 import { encodeRequest } from "../support/resp.ts";
 import { type Flags, type Server, startOurs } from "../support/servers.ts";
 import { listenToStream } from "../support/stream-listener.ts";
-import { untilEnded } from "../support/whole-slots.ts";
+import { untilMigrationEnds } from "../support/whole-slots.ts";
 
 fileScope();
 let scope = new Scope();
@@ -282,9 +282,9 @@ describe("in a cluster", () => {
     const increments = `redis.call('incr', '{b}n') ${spin(400)} ${GATE} return redis.call('incr', '{b}n')`;
     const script = await startLongScript(server!, increments, { keys: KEYS, before: [migrate] });
     expect(await script.finish()).toBe(":2");
-    if ((await untilEnded(client))["state"] !== "success") {
+    if ((await untilMigrationEnds(client))["state"] !== "success") {
       await client.ok(...migrate);
-      expect((await untilEnded(client))["state"]).toBe("success");
+      expect((await untilMigrationEnds(client))["state"]).toBe("success");
     }
     expect(await target.ask("GET", "{b}n")).toBe("2");
   });

@@ -6,7 +6,7 @@ import { Client } from "../support/client.ts";
 import { clusterInfo, info, nodesOf, untilAgreed } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePortRun } from "../support/ports.ts";
-import { type Child, type Ended, run, spawn } from "../support/process.ts";
+import { type Child, type ExitResult, run, spawn } from "../support/process.ts";
 import { slotmesh, TESTED_RUNTIME } from "../support/runtimes.ts";
 import { redisCli } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -22,7 +22,7 @@ async function startCluster(...flags: readonly (string | number)[]): Promise<Chi
   return child;
 }
 
-const attempt = (...words: readonly (string | number)[]): Promise<Ended> =>
+const attempt = (...words: readonly (string | number)[]): Promise<ExitResult> =>
   run([...slotmesh(TESTED_RUNTIME), "chaos", ...words.map(String)], { env });
 
 let ports: readonly number[] = [];
@@ -81,7 +81,7 @@ test("a node that was stopped has ended, and one that is restarted is the same n
 test("restart reports that a master has lost its keys, and keeps them with --keep-data", async () => {
   const port = await freePortRun(2);
   const cluster = await startCluster("--port", port, "--masters", 1);
-  const restart = (...flags: readonly string[]): Promise<Ended> =>
+  const restart = (...flags: readonly string[]): Promise<ExitResult> =>
     attempt("--port", port, "restart", ...flags, port);
   await redisCli(["-p", port, "set", "key", "value"]);
   const kept = await restart("--keep-data");

@@ -7,12 +7,12 @@ import { helpOf, overview } from "../../src/launch/command-line/help.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { info } from "../support/cluster.ts";
 import { freePortRun } from "../support/ports.ts";
-import { type Ended, run, spawn } from "../support/process.ts";
+import { type ExitResult, run, spawn } from "../support/process.ts";
 import { MAIN, ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
-const slotmesh = (...words: string[]): Promise<Ended & { stdout: string }> =>
+const slotmesh = (...words: string[]): Promise<ExitResult & { stdout: string }> =>
   run([process.execPath, MAIN, ...words]);
 
 test("--help names every command, and that of each tells its own options", async () => {

@@ -19,7 +19,7 @@ import { daemonEnvironment } from "../support/daemons.ts";
 import { eventually } from "../support/eventually.ts";
 import { NotifySocket } from "../support/notify-socket.ts";
 import { freePort, freePortRun } from "../support/ports.ts";
-import { type Child, type Ended, run, spawn } from "../support/process.ts";
+import { type Child, type ExitResult, run, spawn } from "../support/process.ts";
 import { type Runtime, RUNTIMES, slotmesh } from "../support/runtimes.ts";
 import { redisCli, ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -46,7 +46,7 @@ async function place(...lines: readonly string[]): Promise<Place> {
   return { dir, port };
 }
 
-const start = ({ dir }: Place, ...args: readonly string[]): Promise<Ended> =>
+const start = ({ dir }: Place, ...args: readonly string[]): Promise<ExitResult> =>
   run([program, "server", "redis.conf", ...args], { cwd: dir, env });
 
 /** Parent and title of a process. */

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { FakeCluster } from "../support/fake-cluster.ts";
-import { type Child, type Ended, spawn } from "../support/process.ts";
+import { type Child, type ExitResult, spawn } from "../support/process.ts";
 import { MAIN, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -12,7 +12,7 @@ const begin = (cluster: FakeCluster, ...words: (string | number)[]): Child => {
   const command = [process.execPath, MAIN, ...words.map(String), "--port", String(cluster.ports[0])];
   return spawn(scope, command, { stdin: "open" });
 };
-const run = (cluster: FakeCluster, ...words: (string | number)[]): Promise<Ended> =>
+const run = (cluster: FakeCluster, ...words: (string | number)[]): Promise<ExitResult> =>
   begin(cluster, ...words).exited;
 
 test("a plan that cannot be confirmed exits with 1 and names --yes", async () => {

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";
-import { type Ended, run } from "../support/process.ts";
+import { type ExitResult, run } from "../support/process.ts";
 import { INJECTED_FAILURE, recipeFor, recipesOf, withFailure } from "../support/recipes.ts";
 import { ROOT } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
@@ -15,7 +15,7 @@ function runRecipes(
   command: readonly string[],
   recipes: readonly string[],
   extension: string,
-): Promise<Ended> {
+): Promise<ExitResult> {
   const cwd = tempDir(scope);
   const library = `${cwd}/node_modules/slotmesh`;
   mkdirSync(library, { recursive: true });

@@ -12,7 +12,7 @@ import {
   untilReplicating,
 } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
-import { type Child, type Ended, spawn } from "../support/process.ts";
+import { type Child, type ExitResult, spawn } from "../support/process.ts";
 import { MAIN, type Server, startOurs } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -24,7 +24,7 @@ function begin(entry: Server, ...words: (string | number)[]): Child {
 }
 
 async function run(entry: Server, ...words: (string | number)[]): Promise<string> {
-  const { code, output }: Ended = await begin(entry, ...words, "--yes").exited;
+  const { code, output }: ExitResult = await begin(entry, ...words, "--yes").exited;
   expect(code, output).toBe(0);
   return output;
 }

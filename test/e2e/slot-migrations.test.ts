@@ -18,7 +18,7 @@ import { eventually } from "../support/eventually.ts";
 import { slotOf, tagsFor } from "../support/load/slots.ts";
 import { freePorts } from "../support/ports.ts";
 import { redisCli, type Server, startOurs, startRedis } from "../support/servers.ts";
-import { isGoing, moveWhole, ownsSlot, slotMigrations, untilEnded } from "../support/whole-slots.ts";
+import { isGoing, moveWhole, ownsSlot, slotMigrations, untilMigrationEnds } from "../support/whole-slots.ts";
 
 const scope = fileScope();
 const FLAGS = {
@@ -103,7 +103,7 @@ async function halfWay({ source, target, atSource }: Ends, work: () => Promise<v
     if ((await slotMigrations(atSource))[0]!["state"] === "snapshotting") return true;
     // A busy machine had it sleep too soon or too late: the slot goes back, and moves once more.
     child.kill("SIGCONT");
-    const { state } = await untilEnded(atSource);
+    const { state } = await untilMigrationEnds(atSource);
     if (state === "success") await moveWhole({ port: target.port, slots: ["0"] }, [0], source.id);
     return false;
   };
@@ -208,7 +208,7 @@ test("the source serves its clients until the target has the keys, and sends on 
     expect(await reader.ask("GET", key("old"))).toBe("2");
     expect(await popped).toEqual([key("jobs"), "a"]);
   });
-  expect(await untilEnded(atSource)).toMatchObject({ state: "success" });
+  expect(await untilMigrationEnds(atSource)).toMatchObject({ state: "success" });
   expect(await waited).toBe(moved);
   expect(await watcher.ask("EXEC")).toBe(moved);
   expect(await changer.ask("EXEC")).toBe(moved);
@@ -305,8 +305,8 @@ test("FLUSHALL in the middle of a move empties the source, and no key comes back
   const { atSource, atTarget } = both;
   const before = await atTarget.ask("DBSIZE");
   await halfWay(both, () => atSource.ok("FLUSHALL"));
-  expect(await untilEnded(atSource)).toMatchObject({ state: "failed" });
-  expect(await untilEnded(atTarget)).toMatchObject({ state: "failed" });
+  expect(await untilMigrationEnds(atSource)).toMatchObject({ state: "failed" });
+  expect(await untilMigrationEnds(atTarget)).toMatchObject({ state: "failed" });
   expect([await atSource.ask("DBSIZE"), await atTarget.ask("DBSIZE")]).toEqual([0, before]);
   await untilReplicasHoldTheSame();
 });
@@ -319,7 +319,7 @@ test("FLUSHALL at one end of a move and then at the other leaves nothing", async
     flushed = atTarget.ok("FLUSHALL"); // which sleeps
   });
   await flushed;
-  expect(await untilEnded(atSource)).toMatchObject({
+  expect(await untilMigrationEnds(atSource)).toMatchObject({
     state: "failed",
     message: expect.stringContaining("all keys of the target were deleted"),
   });
@@ -345,7 +345,11 @@ test("a target fetches slots by itself, and both ends come back from their files
   await atSource.ok("SET", `{${TAG}}:fetched`, 1);
   const before = await heldByMasters();
   const id = await atTarget.text("CLUSTER", "MIGRATION", "IMPORT", 0, 59);
-  expect(await untilEnded(atTarget)).toMatchObject({ name: id, state: "success", operation: "IMPORT" });
+  expect(await untilMigrationEnds(atTarget)).toMatchObject({
+    name: id,
+    state: "success",
+    operation: "IMPORT",
+  });
   expect(await atTarget.ask("GET", `{${TAG}}:fetched`)).toBe("1");
   for (const { port } of [source, target]) {
     const { dir } = servers.get(port)!;

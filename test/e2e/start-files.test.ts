@@ -16,7 +16,7 @@ import { startServer } from "../../src/embed/index.ts";
 import { Scope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
 import { freePort } from "../support/ports.ts";
-import { type Ended, run, spawn } from "../support/process.ts";
+import { type ExitResult, run, spawn } from "../support/process.ts";
 import { MAIN, type Server, startOurs, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -31,7 +31,7 @@ afterEach(() => scope.close());
 /** A server that is expected to end by itself; its last word. */
 async function refused(dir: string, ...args: readonly string[]): Promise<string> {
   const flags = ["--port", String(await freePort()), "--dir", dir, ...args];
-  const ended: Ended = await run([process.execPath, MAIN, "server", ...flags], { cwd: dir });
+  const ended: ExitResult = await run([process.execPath, MAIN, "server", ...flags], { cwd: dir });
   expect(ended.code).toBe(1);
   expect(ended.output).not.toMatch(/\bat .*\.ts:\d+/);
   return ended.output.trimEnd().split("\n").at(-1) ?? "";

@@ -8,7 +8,7 @@ import { Scope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/ports.ts";
-import { type Ended, run, spawn } from "../support/process.ts";
+import { type ExitResult, run, spawn } from "../support/process.ts";
 import { MAIN, redisCli, ROOT, startOurs } from "../support/servers.ts";
 import { RELEASES, stockConfiguration } from "../support/stock-configurations.ts";
 import { tempDir } from "../support/temp.ts";
@@ -22,12 +22,12 @@ beforeEach(() => {
 afterEach(() => scope.close());
 
 /** Starts a server that is expected to end by itself. */
-function attempt(...args: readonly (string | number)[]): Promise<Ended> {
+function attempt(...args: readonly (string | number)[]): Promise<ExitResult> {
   return run([process.execPath, MAIN, "server", ...args.map(String)], { cwd: tempDir(scope) });
 }
 
 /** Lines of the output that say something was wrong; a stack trace would be many. */
-function complaints(ended: Ended): string[] {
+function complaints(ended: ExitResult): string[] {
   return ended.output.split("\n").filter((line) => line.trim() !== "");
 }
 

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
-import { type Child, type Ended, run, spawn } from "../support/process.ts";
+import { type Child, type ExitResult, run, spawn } from "../support/process.ts";
 import { MAIN, startOurs, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
@@ -11,7 +11,7 @@ const env = { REDISCLI_AUTH: password };
 
 const command = (...words: (string | number)[]): string[] =>
   [process.execPath, MAIN, "status", ...words].map(String);
-const status = (...words: (string | number)[]): Promise<Ended & { stdout: string }> =>
+const status = (...words: (string | number)[]): Promise<ExitResult & { stdout: string }> =>
   run(command(...words), { env });
 
 test.each([

@@ -6,7 +6,7 @@ import { createWithCli, untilOk } from "../support/cluster.ts";
 import { tagsFor } from "../support/load/slots.ts";
 import { freePorts } from "../support/ports.ts";
 import { startOurs } from "../support/servers.ts";
-import { untilEnded } from "../support/whole-slots.ts";
+import { untilMigrationEnds } from "../support/whole-slots.ts";
 
 const scope = fileScope();
 const nodes: { readonly client: Client; readonly id: string; readonly port: number }[] = [];
@@ -45,6 +45,6 @@ test("--cluster-use-atomic-slot-migration: SLOTSRANGE may end in NUL, and the jo
   const key = `{${tagsFor([6])[0]}}`;
   await source.client.ok("SET", key, "v");
   await source.client.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE\0", 1, 1, 5, 9, "NODE", target.id);
-  expect(await untilEnded(source.client)).toMatchObject({ slot_ranges: "1-1 5-9", state: "success" });
+  expect(await untilMigrationEnds(source.client)).toMatchObject({ slot_ranges: "1-1 5-9", state: "success" });
   expect(await target.client.ask("GET", key)).toBe("v");
 });

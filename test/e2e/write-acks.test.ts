@@ -6,7 +6,7 @@ import { info, untilAgreed, untilOk, untilReplicating } from "../support/cluster
 import { eventually } from "../support/eventually.ts";
 import { tagsFor } from "../support/load/slots.ts";
 import { type Server, startOurs, startRedis } from "../support/servers.ts";
-import { isGoing, slotMigrations, untilEnded } from "../support/whole-slots.ts";
+import { isGoing, slotMigrations, untilMigrationEnds } from "../support/whole-slots.ts";
 
 const LIMIT_MS = 20_000;
 const NO_REPLICAS = "-NOREPLICAS Not enough good replicas to write.";
@@ -185,7 +185,7 @@ test("slots pass to a master whole once its replica has their keys", async () =>
       await eventually(hasWaited, LIMIT_MS, "the target has said for some seconds that it is not ready");
       expect(await atSource.ask("GET", key)).toBe("1");
     });
-    expect(await untilEnded(atSource)).toMatchObject({ state: "success" });
+    expect(await untilMigrationEnds(atSource)).toMatchObject({ state: "success" });
     expect(await atMaster.ask("GET", key)).toBe("1");
   } finally {
     await scope.close();

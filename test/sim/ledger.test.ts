@@ -28,7 +28,7 @@ function forceClaim(world: World, name: string): void {
   world.ask(name, { type: "bumpEpoch" });
 }
 
-const allowed = (world: World): (number | undefined)[] => [...world.ledger.endings(SLOT, KEY)];
+const allowed = (world: World): (number | undefined)[] => [...world.ledger.allowedVersions(SLOT, KEY)];
 
 test("a master that was down during a forced claim may lose its keys", () => {
   const world = withKey();

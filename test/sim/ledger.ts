@@ -12,10 +12,10 @@ import type { SimNode } from "./sim-node.ts";
 import type { Surroundings } from "./surroundings.ts";
 
 /** A key's version at the end of a run. Undefined means that the key is absent. */
-type Ending = Version | undefined;
+type FinalVersion = Version | undefined;
 
 export class Ledger {
-  readonly #endings = new Map<number, Map<string, Set<Ending>>>();
+  readonly #allowedVersions = new Map<number, Map<string, Set<FinalVersion>>>();
   /** Masters that were replaced and have not learned of the failover yet. */
   readonly #deposed = new Set<SimNode>();
   /**
@@ -38,19 +38,19 @@ export class Ledger {
   }
 
   /** Returns the mutable set of versions that a key may have at the end of the run. */
-  endings(slot: number, key: string): Set<Ending> {
-    let keys = this.#endings.get(slot);
-    if (keys === undefined) this.#endings.set(slot, (keys = new Map()));
-    let endings = keys.get(key);
-    if (endings === undefined) keys.set(key, (endings = new Set([undefined])));
-    return endings;
+  allowedVersions(slot: number, key: string): Set<FinalVersion> {
+    let keys = this.#allowedVersions.get(slot);
+    if (keys === undefined) this.#allowedVersions.set(slot, (keys = new Map()));
+    let allowedVersions = keys.get(key);
+    if (allowedVersions === undefined) keys.set(key, (allowedVersions = new Set([undefined])));
+    return allowedVersions;
   }
 
   /** Records a client write. If two nodes accept writes to the same key, either version may survive. */
-  wrote(node: SimNode, slot: number, key: string, version: Ending, asking: boolean): void {
+  wrote(node: SimNode, slot: number, key: string, version: FinalVersion, asking: boolean): void {
     this.forcedClaims.closeIfDecided(slot);
     this.#inheritedImports.get(node)?.delete(slot);
-    const endings = this.endings(slot, key);
+    const allowedVersions = this.allowedVersions(slot, key);
     const owner = this.ownerOf(slot);
     const { migrating } = owner?.machine.state.slots ?? {};
     const isHis = asking
@@ -58,14 +58,15 @@ export class Ledger {
       : owner === node;
     // A replaced master may still accept writes, which are lost when it learns of the failover.
     const isReplaced = asking ? this.#deposed.has(node) : this.#isReplacedOwner(node, slot);
-    if (isHis && !isReplaced) endings.clear();
-    endings.add(version);
+    if (isHis && !isReplaced) allowedVersions.clear();
+    allowedVersions.add(version);
     // The rest applies to deletions. A promoted replica of a migration's source does not know of the
     // migration. A key that is deleted on that replica may therefore still exist on the target, and may
     // reappear.
     if (version !== undefined) return;
     for (const master of this.mastersWithKey(slot, key))
-      if (master !== node && !this.#isReplacedOwner(master, slot)) endings.add(master.keys.get(slot, key));
+      if (master !== node && !this.#isReplacedOwner(master, slot))
+        allowedVersions.add(master.keys.get(slot, key));
   }
 
   /**
@@ -73,12 +74,13 @@ export class Ledger {
    * like any other write.
    */
   onKeyMigrated(target: SimNode, slot: number, key: string): void {
-    if (this.#deposed.has(target)) this.endings(slot, key).add(undefined);
+    if (this.#deposed.has(target)) this.allowedVersions(slot, key).add(undefined);
   }
 
   /** Records that a node starts to replicate from a master, which replaces its dataset. */
   onReplicate(node: SimNode): void {
-    if (this.forcedClaims.leave(node)) for (const slot of this.#endings.keys()) this.#discard(node, slot);
+    if (this.forcedClaims.leave(node))
+      for (const slot of this.#allowedVersions.keys()) this.#discard(node, slot);
     for (const slot of this.#inheritedImports.get(node) ?? []) this.clearsForImport(node, slot);
     this.#inheritedImports.delete(node);
     this.#deposed.delete(node);
@@ -89,10 +91,10 @@ export class Ledger {
   watchRequest<T>(node: SimNode, { type }: ClusterRequest, run: () => T): T {
     if (type !== "addSlots" && type !== "setSlot" && type !== "bumpEpoch") return run();
     const { configEpoch } = node.machine.state.myself;
-    const owned = new Set([...this.#endings.keys()].filter((slot) => claims(node, slot)));
+    const owned = new Set([...this.#allowedVersions.keys()].filter((slot) => claims(node, slot)));
     const result = run();
     const hasNewEpoch = node.machine.state.myself.configEpoch > configEpoch;
-    for (const slot of this.#endings.keys()) {
+    for (const slot of this.#allowedVersions.keys()) {
       if (!claims(node, slot) || (owned.has(slot) && !hasNewEpoch)) continue;
       if (this.forcedClaims.noteCommand(node, slot, !owned.has(slot))) this.#reviveDeleted(slot);
     }
@@ -101,11 +103,11 @@ export class Ledger {
 
   /** After a forced claim, `fix` merges the keys of all parties, including keys that a client has deleted at another party. */
   #reviveDeleted(slot: number): void {
-    for (const [key, endings] of this.#endings.get(slot) ?? []) {
-      if (!endings.has(undefined)) continue;
+    for (const [key, allowedVersions] of this.#allowedVersions.get(slot) ?? []) {
+      if (!allowedVersions.has(undefined)) continue;
       for (const node of this.mastersWithKey(slot, key))
         if (this.#deposed.has(node) && this.forcedClaims.isParty(node, slot))
-          endings.add(node.keys.get(slot, key));
+          allowedVersions.add(node.keys.get(slot, key));
     }
   }
 
@@ -125,12 +127,12 @@ export class Ledger {
    * version was allowed, the other masters' versions (or the key's absence) become allowed too.
    */
   #discard(loser: SimNode, slot: number): void {
-    for (const [key, endings] of this.#endings.get(slot) ?? []) {
+    for (const [key, allowedVersions] of this.#allowedVersions.get(slot) ?? []) {
       const own = loser.keys.get(slot, key);
-      if (!endings.has(own)) continue;
+      if (!allowedVersions.has(own)) continue;
       const others = this.mastersWithKey(slot, key).filter((node) => node !== loser);
-      for (const node of others) endings.add(node.keys.get(slot, key));
-      if (others.length === 0) endings.add(undefined);
+      for (const node of others) allowedVersions.add(node.keys.get(slot, key));
+      if (others.length === 0) allowedVersions.add(undefined);
     }
   }
 
@@ -154,11 +156,11 @@ export class Ledger {
     const hasLost = promoted.keys.slots.some((slot) => old.taken.has(slot) && table.owner(slot) !== myself);
     if (hasLost || this.uninformed.has(old)) this.uninformed.add(promoted);
     if (isMaster(old.machine.state.myself)) this.#deposed.add(old);
-    this.forcedClaims.notePromotion(promoted, old, this.#endings.keys());
+    this.forcedClaims.notePromotion(promoted, old, this.#allowedVersions.keys());
     const inherited = new Set<number>();
     this.#inheritedImports.set(promoted, inherited);
     const { slots } = promoted.machine.state;
-    for (const [slot, keys] of this.#endings) {
+    for (const [slot, keys] of this.#allowedVersions) {
       const isOwner = slots.owner(slot) === promoted.machine.state.myself;
       // The old master may have completed the import without announcing it.
       const wasTarget =
@@ -166,7 +168,7 @@ export class Ledger {
         this.#inheritedImports.get(old)?.has(slot) === true ||
         (claims(old, slot) && !old.machine.state.slots.leaving.has(slot));
       if (wasTarget && !isOwner) inherited.add(slot);
-      for (const [key, endings] of keys) {
+      for (const [key, allowedVersions] of keys) {
         const theirs = old.keys.get(slot, key);
         if (!isOwner && !wasTarget && theirs === undefined) continue;
         const own = promoted.keys.get(slot, key);
@@ -176,16 +178,17 @@ export class Ledger {
             node !== promoted &&
             node !== old &&
             !this.#isReplacedOwner(node, slot) &&
-            (node.machine.state.slots.importing.has(slot) || endings.has(node.keys.get(slot, key))),
+            (node.machine.state.slots.importing.has(slot) || allowedVersions.has(node.keys.get(slot, key))),
         );
         const versions = others.map((node) => node.keys.get(slot, key));
-        const mayBeAbsent = endings.has(undefined);
-        if (isOwner) endings.clear();
-        for (const version of [own, theirs, ...versions]) if (version !== undefined) endings.add(version);
+        const mayBeAbsent = allowedVersions.has(undefined);
+        if (isOwner) allowedVersions.clear();
+        for (const version of [own, theirs, ...versions])
+          if (version !== undefined) allowedVersions.add(version);
         // The key may end up absent if its only other copies are on masters that are allowed to delete them.
         if (own !== undefined || (!isOwner && theirs === undefined)) continue;
         if (mayBeAbsent || others.every((node) => this.uninformed.has(node) || this.#deposed.has(node)))
-          endings.add(undefined);
+          allowedVersions.add(undefined);
       }
     }
   }
@@ -205,17 +208,17 @@ export class Ledger {
    * slot's owner or has a disallowed version.
    */
   findViolation(): string | undefined {
-    for (const [slot, keys] of this.#endings) {
+    for (const [slot, keys] of this.#allowedVersions) {
       const owner = this.ownerOf(slot);
-      for (const [key, endings] of keys) {
+      for (const [key, allowedVersions] of keys) {
         const mastersWithKey = this.mastersWithKey(slot, key);
         const at = mastersWithKey.map(({ name }) => name).join(" and ");
         if (mastersWithKey.length > 1) return `${key} of slot ${slot} is duplicated on ${at}`;
         if (mastersWithKey.length === 1 && mastersWithKey[0] !== owner)
           return `${key} of slot ${slot} is on ${at}, but the slot's owner is ${owner?.name}`;
         const version = owner?.keys.get(slot, key);
-        if (!endings.has(version))
-          return `${key} of slot ${slot} is ${version ?? "absent"}, expected ${[...endings].join(" or ")}`;
+        if (!allowedVersions.has(version))
+          return `${key} of slot ${slot} is ${version ?? "absent"}, expected ${[...allowedVersions].join(" or ")}`;
       }
     }
     return undefined;

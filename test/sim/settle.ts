@@ -65,9 +65,9 @@ export function openSlots(world: World): string[] {
 function decideConflicts(world: World): void {
   for (const { slot, keys, nodes } of world.conflicts.splice(0)) {
     for (const key of keys) {
-      const endings = world.ledger.endings(slot, key);
+      const allowedVersions = world.ledger.allowedVersions(slot, key);
       const versions = nodes.map((node) => node.keys.get(slot, key)).filter((one) => one !== undefined);
-      const right = Math.max(...versions.filter((one) => endings.has(one)));
+      const right = Math.max(...versions.filter((one) => allowedVersions.has(one)));
       for (const node of nodes) {
         const version = node.keys.get(slot, key);
         if (!isMaster(node.machine.state.myself) || version === undefined || version === right) continue;

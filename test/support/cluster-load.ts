@@ -72,7 +72,7 @@ export class ClusterLoad {
 
   /** Writes every key once, then starts the clients. */
   async start(): Promise<void> {
-    this.#watch = setInterval(() => this.#endLate(REPLY_LIMIT_MS), WATCH_MS);
+    this.#watch = setInterval(() => this.#abortOverdue(REPLY_LIMIT_MS), WATCH_MS);
     await Promise.all(this.#clients.map((client) => client.writeAll()));
     this.#tally.beginAnew();
     this.resume();
@@ -109,13 +109,13 @@ export class ClusterLoad {
    */
   async pause(limitMs = REPLY_LIMIT_MS): Promise<void> {
     for (const client of this.#clients) client.pause();
-    const watch = setInterval(() => this.#endLate(limitMs), limitMs / 10);
+    const watch = setInterval(() => this.#abortOverdue(limitMs), limitMs / 10);
     await this.#running;
     clearInterval(watch);
   }
 
-  #endLate(limitMs: number): void {
-    for (const { router } of this.#clients) router.endLate(limitMs);
+  #abortOverdue(limitMs: number): void {
+    for (const { router } of this.#clients) router.abortOverdue(limitMs);
   }
 
   resume(): void {

@@ -22,7 +22,7 @@ import {
   isMaster,
   LIMIT_MS,
   LoadedCluster,
-  pickEnds,
+  pickSourceAndTarget,
 } from "./loaded-cluster.ts";
 import { type Child, run, spawn } from "./process.ts";
 import { type Random } from "./random.ts";
@@ -94,7 +94,7 @@ export class Reshards {
     const nodes = await cluster.spreadReplicas();
     await this.#checkAgreed(nodes.find(isMaster)!.port); // redis-cli refuses to reshard while the nodes disagree
     const masters = nodes.filter(isMaster);
-    const { source, target } = pickEnds(nodes, this.random); // redis-cli first moves the lowest slots, which hold most keys
+    const { source, target } = pickSourceAndTarget(nodes, this.random); // redis-cli first moves the lowest slots, which hold most keys
     const dying = victim === "source" ? source : target;
     const candidate = nodes.find((node) => node.master === dying.id)!;
 

@@ -247,7 +247,10 @@ export function fullSlots({ slots }: NodeLine): number {
 }
 
 /** Picks the master with the most hot slots as the source, and a random other master as the target. */
-export function pickEnds(nodes: readonly NodeLine[], random: Random): { source: NodeLine; target: NodeLine } {
+export function pickSourceAndTarget(
+  nodes: readonly NodeLine[],
+  random: Random,
+): { source: NodeLine; target: NodeLine } {
   const masters = nodes.filter(isMaster);
   const source = masters.toSorted((a, b) => fullSlots(b) - fullSlots(a))[0]!;
   return { source, target: random.pick(masters.filter((node) => node !== source)) };

@@ -3,7 +3,7 @@
 import { atExit, type Scope } from "./cleanup.ts";
 import { eventually } from "./eventually.ts";
 
-export interface Ended {
+export interface ExitResult {
   /** Exit code, or 128 + n if signal n terminated the process, as in a shell. */
   readonly code: number;
   readonly output: string;
@@ -36,7 +36,7 @@ export class Child {
   /** Standard output and standard error, interleaved in arrival order. */
   output = "";
   readonly stdout: Promise<string>;
-  readonly exited: Promise<Ended>;
+  readonly exited: Promise<ExitResult>;
   readonly #stderr: Promise<string>;
   readonly #child: Bun.Subprocess<"ignore" | "pipe" | Uint8Array, "pipe", "pipe">;
   readonly #forget: () => void;
@@ -98,7 +98,7 @@ export class Child {
   }
 
   /** Sends `signal` and waits for the process to exit. Sends SIGKILL after `GRACE_MS`. */
-  async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<Ended> {
+  async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<ExitResult> {
     this.kill(signal);
     this.kill("SIGCONT"); // a suspended process would not handle the signal
     const insist = setTimeout(() => this.kill("SIGKILL"), GRACE_MS);
@@ -118,7 +118,7 @@ export class Child {
     return all;
   }
 
-  async #end(): Promise<Ended> {
+  async #end(): Promise<ExitResult> {
     await this.#child.exited;
     this.#forget();
     await Promise.race([Promise.all([this.stdout, this.#stderr]), Bun.sleep(LAST_OUTPUT_MS)]);
@@ -162,7 +162,7 @@ export async function run(
   command: readonly string[],
   options: SpawnOptions = {},
   timeoutMs = 50_000,
-): Promise<Ended & { stdout: string }> {
+): Promise<ExitResult & { stdout: string }> {
   const child = new Child(command, options);
   const limit = setTimeout(() => child.kill("SIGKILL"), timeoutMs);
   const ended = await child.exited;

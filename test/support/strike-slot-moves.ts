@@ -13,7 +13,14 @@ import { Client } from "./client.ts";
 import type { KeyVersions } from "./cluster-load.ts";
 import { type NodeLine, nodesOf } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
-import { AGREE_MS, FULL_SLOTS, isMaster, LIMIT_MS, LoadedCluster, pickEnds } from "./loaded-cluster.ts";
+import {
+  AGREE_MS,
+  FULL_SLOTS,
+  isMaster,
+  LIMIT_MS,
+  LoadedCluster,
+  pickSourceAndTarget,
+} from "./loaded-cluster.ts";
 import { slotOf, tagsFor } from "./load/slots.ts";
 import { run } from "./process.ts";
 import type { Random } from "./random.ts";
@@ -73,7 +80,7 @@ export class StruckMoves {
   /** Starts six nodes and the workload. */
   static async begin(scope: Scope, random: Random): Promise<StruckMoves> {
     const cluster = await LoadedCluster.begin(scope, startOurs, random, FLAGS);
-    const { source } = pickEnds(await cluster.untilWhole(), random);
+    const { source } = pickSourceAndTarget(await cluster.untilWhole(), random);
     const client = await Client.open(source.port);
     const [tag] = tagsFor([0]);
     for (let i = 0; i < BALLAST.keys; i++)
@@ -116,7 +123,7 @@ export class StruckMoves {
     const { cluster } = this;
     const { load } = cluster;
     const nodes = await cluster.spreadReplicas();
-    const { source, target } = pickEnds(nodes, random);
+    const { source, target } = pickSourceAndTarget(nodes, random);
     const struck = {
       source,
       target,

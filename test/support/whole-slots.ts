@@ -36,7 +36,7 @@ export function rangesOf(slots: readonly number[]): number[] {
 }
 
 /** Waits until the node's newest migration job has ended, and returns the job. */
-export function untilEnded(client: Client): Promise<Job> {
+export function untilMigrationEnds(client: Client): Promise<Job> {
   return eventually(
     async () => {
       const [job] = await slotMigrations(client);
@@ -60,7 +60,7 @@ export async function moveWhole(
   const client = await Client.open(source.port);
   try {
     await client.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...rangesOf(moving), "NODE", target);
-    const job = await untilEnded(client);
+    const job = await untilMigrationEnds(client);
     if (job["state"] !== "success") throw new Error(`the slot migration failed: ${job["message"]}`);
     const [status] = (await client.ask("CLUSTER", "MIGRATION", "STATUS", "ID", String(job["name"]))) as (
       string | number

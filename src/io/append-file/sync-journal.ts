@@ -188,7 +188,7 @@ function checksumOfRuntime(): Checksum {
  * Restores the data that a file lost in a machine crash, syncs the file and removes its journal. Throws
  * DiskError.
  */
-export function restoreEnd(path: string): void {
+export function recoverFromJournal(path: string): void {
   const journal = journalOf(path);
   // Sync anyway: a killed process may have left data only in the page cache. If the file cannot be opened,
   // loading it reports why.

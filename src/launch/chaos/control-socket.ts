@@ -14,12 +14,12 @@ import { ReplyReader, type ReplyValue } from "../../resp/reply-reader.ts";
 import { listenOnPath } from "../../server/client/listen.ts";
 
 const CONNECT_TIMEOUT_MS = 2000;
-const ENDING = ".sock";
+const SOCKET_SUFFIX = ".sock";
 const ONLY_USER = 0o600;
 
 const encoder = new TextEncoder();
 
-const pathOf = (port: number): string => absolute(`${port}${ENDING}`, userDirectory());
+const pathOf = (port: number): string => absolute(`${port}${SOCKET_SUFFIX}`, userDirectory());
 
 const IS_WINDOWS = process.platform === "win32";
 
@@ -77,8 +77,8 @@ export async function listenForControl(
 
 /** Returns the first port of each cluster that the current user is running on this machine. */
 export async function controlledPorts(): Promise<readonly number[]> {
-  const names = listDirectory(userDirectory()).filter((name) => name.endsWith(ENDING));
-  const ports = names.map((name) => Number(name.slice(0, -ENDING.length)));
+  const names = listDirectory(userDirectory()).filter((name) => name.endsWith(SOCKET_SUFFIX));
+  const ports = names.map((name) => Number(name.slice(0, -SOCKET_SUFFIX.length)));
   const areServed = await Promise.all(ports.map((port) => isServed(addressOf(port))));
   return ports.filter((_, i) => areServed[i]);
 }

@@ -40,7 +40,7 @@ export interface Supervised {
 const FAILOVER_MS = 6000;
 const POLL_INTERVAL_MS = 10;
 /** Maximum time to wait for a node's process to exit. */
-const END_MS = 60_000;
+const EXIT_TIMEOUT_MS = 60_000;
 
 /** The request that `restart --keep-data` sends. */
 export const RESTART_WITH_DATA = "restart-with-data";
@@ -146,7 +146,7 @@ export class Faults {
   }
 
   async #untilEnded(node: RunningNode): Promise<void> {
-    if ((await Promise.race([node.child.ended, pause(END_MS)])) === undefined) {
+    if ((await Promise.race([node.child.ended, pause(EXIT_TIMEOUT_MS)])) === undefined) {
       node.state = "running";
       throw new Error(
         `node ${node.port} has not exited: it is still saving its data, or cannot save it. Its log: ${node.logPath}`,

@@ -16,7 +16,7 @@ export interface Job {
 }
 
 /** The terminal states. Any other state counts as `active`. */
-const ENDS = ["success", "failed", "cancelled"] as const;
+const TERMINAL_STATES = ["success", "failed", "cancelled"] as const;
 
 /** Returns the export jobs in a reply: the migrations in which the queried node is the source. */
 export function exportsIn(reply: ReplyValue): Job[] {
@@ -29,7 +29,7 @@ export function exportsIn(reply: ReplyValue): Job[] {
       name: text("name"),
       target: text("target_node"),
       slots: text("slot_ranges"),
-      state: ENDS.find((end) => end === text("state")) ?? "active",
+      state: TERMINAL_STATES.find((end) => end === text("state")) ?? "active",
       message: printableLine(text("message")),
       keysSent: typeof sent === "number" ? sent : undefined,
     };

@@ -36,7 +36,7 @@ const ONLY_EVAL = ["breakpoint", "debug", "replicate_commands"];
 /** `clear` discards an interpreter whose memory is larger than this. */
 const KEPT_BYTES = 32 << 20;
 
-const TIMEOUT: Verdict = { ends: "ERR FUNCTION LOAD timeout" };
+const TIMEOUT: Verdict = { error: "ERR FUNCTION LOAD timeout" };
 
 interface FunctionWorld {
   readonly world: World;

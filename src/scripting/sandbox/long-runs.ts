@@ -41,7 +41,7 @@ const ALLOWS_HOOK = 57;
 const HOOK_COUNT = 64;
 
 /** The server's decision about a running script. `{ error }` aborts the script with that message. */
-export type Verdict = "goes on" | "suspended" | { readonly ends: string };
+export type Verdict = "goes on" | "suspended" | { readonly error: string };
 
 /**
  * Lua source of `pcall`. In place of pcall's results, `start` and `resume` return nil if the thread was
@@ -96,7 +96,7 @@ export class LongRuns {
     for (const thread of [this.script(), ...this.#protected]) u32[(thread + HOOK_COUNT) >>> 2] = 1;
     if (++this.#polls < STUCK_POLLS) return;
     const verdict = this.lua.inServer(undefined, () => this.checkProgress(false));
-    if (typeof verdict === "object") throw new ReplyError(verdict.ends);
+    if (typeof verdict === "object") throw new ReplyError(verdict.error);
   }
 
   /** Installs the instruction count hook on a thread. Threads that it creates inherit the hook. */
@@ -132,7 +132,7 @@ export class LongRuns {
     for (const thread of [L, this.script(), ...this.#protected])
       api.lua_sethook(thread, this.#hook, LUA_MASKLINE, 0);
     if (this.#isWithinCall(L)) return;
-    pushError(L, this.lua, verdict.ends, false);
+    pushError(L, this.lua, verdict.error, false);
     this.lua.bytes[L + ALLOWS_HOOK] = 1; // otherwise an xpcall error handler could loop forever
     api.lua_error(L);
   }

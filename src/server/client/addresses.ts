@@ -12,11 +12,11 @@ function isLoopback(ip: string): boolean {
 }
 
 /** Where a client is, as CLIENT LIST shows it. */
-export const clientEnd = ({ path, remoteAddress, remotePort }: Connection): string =>
+export const formatClientAddress = ({ path, remoteAddress, remotePort }: Connection): string =>
   path === undefined ? formatAddress(remoteAddress, remotePort) : `${path}:0`;
 
 /** Where it has connected to. */
-export const serverEnd = ({ path, localAddress, localPort }: Connection): string =>
+export const formatServerAddress = ({ path, localAddress, localPort }: Connection): string =>
   path === undefined ? formatAddress(localAddress, localPort) : `${path}:0`;
 
 /** `ip:port`, an IPv6 address in brackets. */

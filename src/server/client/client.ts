@@ -8,7 +8,7 @@ import type { Connection, ConnectionUser } from "../../io/sockets.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import { Decoder } from "../../resp/decoder.ts";
 import { encodeRequest } from "../../resp/encode.ts";
-import { clientEnd, serverEnd } from "./addresses.ts";
+import { formatClientAddress, formatServerAddress } from "./addresses.ts";
 import { argumentBytesAt, buffersOf } from "./buffers.ts";
 import { NEEDS_AUTH, NEEDS_UNSUBSCRIBED } from "./gates.ts";
 import type { Log } from "../node/log.ts";
@@ -245,11 +245,11 @@ export class ClientConnection implements Client, ConnectionUser {
   }
 
   get address(): string {
-    return clientEnd(this.connection);
+    return formatClientAddress(this.connection);
   }
 
   get localAddress(): string {
-    return serverEnd(this.connection);
+    return formatServerAddress(this.connection);
   }
 
   /** What came and was not decoded yet; while its requests run, all of their batch. */

@@ -28,7 +28,7 @@ export function formatHttpResponse(
 }
 
 /** Sends the text, and closes once it has gone out. */
-export function endWith(connection: Connection, text: string): void {
+export function sendAndClose(connection: Connection, text: string): void {
   connection.send(new TextEncoder().encode(text));
   connection.finish();
 }

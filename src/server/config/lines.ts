@@ -48,7 +48,7 @@ export class FatalConfigError extends Error {
 /** Told of what is wrong. A start ends at the first fault; whoever looks for all of them goes on. */
 export type Refuse = (error: FatalConfigError) => void;
 
-export const endAtOnce: Refuse = (error) => {
+export const throwConfigError: Refuse = (error) => {
   throw error;
 };
 
@@ -67,7 +67,7 @@ export function shown(text: string): string {
 export function readLines(
   texts: readonly string[],
   whereIs: (line: number) => Omit<Line, "text" | "words">,
-  refuse: Refuse = endAtOnce,
+  refuse: Refuse = throwConfigError,
 ): Line[] {
   const lines: Line[] = [];
   for (const [index, raw] of texts.entries()) {

@@ -7,7 +7,7 @@ import { ConfigError } from "./kinds.ts";
 import { FOREIGN, type Name, OTHER_LINES, RETIRED, findDirective, spellings } from "./directives.ts";
 import type { Config } from "./config.ts";
 import { readDefaultUser } from "./default-user.ts";
-import { endAtOnce, FatalConfigError, type Line, readFileLines, type Refuse } from "./lines.ts";
+import { throwConfigError, FatalConfigError, type Line, readFileLines, type Refuse } from "./lines.ts";
 import { describeLookalike } from "./lookalikes.ts";
 import { nearest } from "./nearest.ts";
 
@@ -27,7 +27,7 @@ export interface Reader {
   passedOver?(line: Line, why: string): void;
 }
 
-const STARTING: Reader = { refuse: endAtOnce };
+const STARTING: Reader = { refuse: throwConfigError };
 
 export const NOT_A_SENTINEL =
   "sentinel directive while not in sentinel mode: start a sentinel with 'slotmesh sentinel <file>'";

@@ -4,7 +4,7 @@ import { expand } from "../../io/glob.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { readArguments } from "./arguments.ts";
 import { Config } from "./config.ts";
-import { endAtOnce, FatalConfigError, readFileLines } from "./lines.ts";
+import { throwConfigError, FatalConfigError, readFileLines } from "./lines.ts";
 import { applyLines, type Files, filesNamed, isPattern, type Reader, readFile } from "./parse.ts";
 
 export interface Sources extends Files {
@@ -26,7 +26,7 @@ export function configure(
   args: readonly string[],
   sources: Sources = AROUND,
   mode: Mode = "server",
-  reader: Reader = { refuse: endAtOnce },
+  reader: Reader = { refuse: throwConfigError },
   program?: string,
 ): Config {
   const { file: name, stdin, isSentinel, lines } = readArguments(args);

@@ -4,7 +4,12 @@ import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Connection, ConnectionUser } from "../../io/sockets.ts";
 import { byteText } from "../../resp/byte-text.ts";
-import { endWith, formatHttpResponse, type HttpRequest, parseRequestLine } from "../client/http-answer.ts";
+import {
+  sendAndClose,
+  formatHttpResponse,
+  type HttpRequest,
+  parseRequestLine,
+} from "../client/http-answer.ts";
 import { Ports, type PortsParts } from "../client/ports.ts";
 import { expose, type Sample } from "./exposition.ts";
 
@@ -42,7 +47,7 @@ export class MetricsPort {
       isAnswered = true;
       silence.stop();
       if (input === "") return connection.finish();
-      void this.#respond(parseRequestLine(input)).then(contained((text) => endWith(connection, text)));
+      void this.#respond(parseRequestLine(input)).then(contained((text) => sendAndClose(connection, text)));
     };
     return {
       received: (chunk) => {

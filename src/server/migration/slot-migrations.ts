@@ -91,7 +91,7 @@ interface Agreement {
 export class NodeSlotMigrations implements SlotMigrations {
   readonly #sources = new Set<SlotSource>();
   readonly #targets = new Set<SlotTarget>();
-  readonly #ended: SlotMigrationJob[] = [];
+  readonly #finishedJobs: SlotMigrationJob[] = [];
   readonly #agreements = new Set<Agreement>();
   /** Slots that others have, and of which there are still keys here. */
   readonly #emptying = new Set<readonly number[]>();
@@ -103,7 +103,7 @@ export class NodeSlotMigrations implements SlotMigrations {
 
   get jobs(): readonly SlotMigrationJob[] {
     const going = [...this.#sources, ...this.#targets].map((party) => this.#jobOf(party));
-    return [...this.#ended, ...going].toSorted((a, b) => a.createdAtMs - b.createdAtMs);
+    return [...this.#finishedJobs, ...going].toSorted((a, b) => a.createdAtMs - b.createdAtMs);
   }
 
   migrate(client: Client, moves: readonly SlotMove[]): void {
@@ -335,10 +335,10 @@ export class NodeSlotMigrations implements SlotMigrations {
     if (!isKnown) return;
     if (party instanceof SlotSource && party.machine.phase === "done") this.#emptying.add(party.move.slots);
     const job = this.#jobOf(party);
-    this.#ended.push(job);
+    this.#finishedJobs.push(job);
     this.#report(job, party.move.slots.length);
     const most = this.parts.config.number("cluster-slot-migration-log-max-len");
-    this.#ended.splice(0, Math.max(0, this.#ended.length - most));
+    this.#finishedJobs.splice(0, Math.max(0, this.#finishedJobs.length - most));
   }
 
   #report({ id, operation, source, target, phase, message }: SlotMigrationJob, slotCount: number): void {

@@ -40,7 +40,7 @@ export class NodeFacts implements InfoFacts {
       get port(): number {
         return node.port;
       },
-      get endsInMs(): number | undefined {
+      get shutdownInMs(): number | undefined {
         return node.shutdown.waitsMs;
       },
       cpuSeconds: processorSeconds,

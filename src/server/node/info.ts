@@ -74,7 +74,7 @@ export interface InfoFacts {
     readonly startedAtMs: number;
     readonly port: number;
     /** Milliseconds until a shutdown waits no longer for others; undefined = none is under way. */
-    readonly endsInMs: number | undefined;
+    readonly shutdownInMs: number | undefined;
     cpuSeconds(): { readonly user: number; readonly system: number };
     /** Of the thread that serves requests; undefined = not known. */
     threadCpuSeconds(): { readonly user: number; readonly system: number } | undefined;
@@ -231,7 +231,9 @@ function serverSection(facts: InfoFacts): readonly Field[] {
     ["executable", fromUnicode(process.executable)],
     ["config_file", fromUnicode(config.file ?? "")],
     ["io_threads_active", 0],
-    ...(process.endsInMs === undefined ? [] : [["shutdown_in_milliseconds", process.endsInMs] as const]),
+    ...(process.shutdownInMs === undefined
+      ? []
+      : [["shutdown_in_milliseconds", process.shutdownInMs] as const]),
   ];
 }
 

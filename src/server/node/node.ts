@@ -186,7 +186,7 @@ export class Node implements ClientHost, Server {
   /** A fault of our own has ended the node, which is closed: whoever runs it need not stop it. */
   crashed: (cause: unknown) => void = () => {};
   /** SHUTDOWN was said; whoever runs the node may have more to do than stopping it. */
-  ended: () => void = () => this.stop();
+  onShutdown: () => void = () => this.stop();
   /** Started, and the data of the last run is not in memory yet. */
   #isStarting = false;
   #isStopped = false;

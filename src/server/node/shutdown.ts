@@ -96,7 +96,7 @@ export class Shutdown {
     const lagging = (): number => node.replication.master.laggards((offset ??= node.replication.offset));
     const { inFlight } = node.migration;
     const isReady = (): boolean => nowMs() >= untilMs || (inFlight.isEmpty && lagging() === 0);
-    if (request.now || isReady()) return this.#saveAndEnd(request, callbacks);
+    if (request.now || isReady()) return this.#saveAndExit(request, callbacks);
     const awaited = inFlight.isEmpty ? "replicas" : "in-flight MIGRATE transfers";
     node.log.write("notice", `Waiting for ${awaited} before shutting down.`);
     node.pauses.begin("shutdown", "write", untilMs);
@@ -112,16 +112,16 @@ export class Shutdown {
           "warning",
           `Lagging replicas after shutdown-timeout: ${count}. They may miss the latest writes.`,
         );
-      this.#saveAndEnd(request, callbacks);
+      this.#saveAndExit(request, callbacks);
     });
   }
 
   /** Many keys are saved as BGSAVE does it, with everybody held: whoever insists on the end is heard meanwhile. */
-  #saveAndEnd(request: ShutdownRequest, callbacks: ShutdownCallback[]): void {
+  #saveAndExit(request: ShutdownRequest, callbacks: ShutdownCallback[]): void {
     if (this.#awaitsScript(request, callbacks)) return; // it may have started to write while replicas were awaited
     const { changes, isLoading, keys, log, pauses, persistence } = this.node;
     if (!this.#mustSave(request) || isLoading || keys.total() <= FEW_KEYS)
-      return this.#end(request, callbacks);
+      return this.#exit(request, callbacks);
     const untilMs = nowMs() + SAVE_MS;
     pauses.begin("shutdown", "all", untilMs);
     persistence.abandon();
@@ -133,7 +133,7 @@ export class Shutdown {
       () => !persistence.isSaving,
       () => {
         const isSaved = persistence.savedAtClockMs !== beforeMs && changes.sinceSave === 0;
-        this.#end(isSaved ? { ...request, save: false } : request, callbacks);
+        this.#exit(isSaved ? { ...request, save: false } : request, callbacks);
       },
     );
   }
@@ -203,12 +203,12 @@ export class Shutdown {
     this.#wait = undefined;
   }
 
-  #end(request: ShutdownRequest, callbacks: readonly ShutdownCallback[]): void {
+  #exit(request: ShutdownRequest, callbacks: readonly ShutdownCallback[]): void {
     const refusal = this.prepare(request);
     if (refusal !== undefined) return this.#goOn(refusal, callbacks);
     this.stop();
     for (const callback of callbacks) callback(undefined);
-    soon(() => this.node.ended());
+    soon(() => this.node.onShutdown());
   }
 
   #goOn(refusal: string, callbacks: readonly ShutdownCallback[]): void {

@@ -10,7 +10,7 @@ import { Decoder, MALFORMED, REQUEST } from "../../resp/decoder.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { NO_AUTH, ReplyError, TOO_MANY_CLIENTS } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { clientEnd, serverEnd } from "../client/addresses.ts";
+import { formatClientAddress, formatServerAddress } from "../client/addresses.ts";
 import { onlyWhileSubscribed } from "../client/gates.ts";
 import { PendingReply, type ReplyQueueOwner } from "./answer.ts";
 import { sendIfAllowed, split } from "./fan-out.ts";
@@ -282,11 +282,11 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   }
 
   get address(): string {
-    return clientEnd(this.connection);
+    return formatClientAddress(this.connection);
   }
 
   get localAddress(): string {
-    return serverEnd(this.connection);
+    return formatServerAddress(this.connection);
   }
 
   /** For a command that takes as long as it likes. */
@@ -398,7 +398,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
 
   #ownLinkTo(shard: Shard): Link {
     const link = this.#ownLinks.get(shard) ?? shard.ownLink(this.lane);
-    if (this.connection.isClosed) shard.endOwn(link);
+    if (this.connection.isClosed) shard.closeDedicatedLink(link);
     else this.#ownLinks.set(shard, link);
     return link;
   }
@@ -416,7 +416,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   }
 
   #closeOwn(): void {
-    for (const [shard, link] of this.#ownLinks) shard.endOwn(link);
+    for (const [shard, link] of this.#ownLinks) shard.closeDedicatedLink(link);
     this.#ownLinks.clear();
   }
 

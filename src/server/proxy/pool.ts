@@ -138,9 +138,9 @@ export class Pool {
   }
 
   /** @param hasEnded it was the client's will */
-  left(client: ProxyClient, hasEnded: boolean): void {
+  left(client: ProxyClient, isCleanClose: boolean): void {
     if (!this.clients.delete(client)) return;
-    if (hasEnded) this.#endedCount++;
+    if (isCleanClose) this.#endedCount++;
     else this.#failedCount++;
   }
 

@@ -45,7 +45,7 @@ export function select(client: ProxyClient, args: Args): void {
 async function objectionOf(shard: Shard, database: number): Promise<string | undefined> {
   const link = shard.ownLink({ protocol: 2, database });
   const reply = await Promise.race([replyOf(link, PING), pause(OBJECTION_MS)]);
-  shard.endOwn(link);
+  shard.closeDedicatedLink(link);
   if (reply === undefined) return UNREACHED;
   const text = isError(reply) ? errorText(reply) : undefined;
   return text?.startsWith("ERR shard ") === true ? UNREACHED : text;

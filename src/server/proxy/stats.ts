@@ -6,7 +6,12 @@ import type { Connection, ConnectionUser, Listener } from "../../io/sockets.ts";
 import { addedUp, type Numbers } from "../../proxy/numbers.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
-import { endWith, formatHttpResponse, type HttpRequest, parseRequestLine } from "../client/http-answer.ts";
+import {
+  sendAndClose,
+  formatHttpResponse,
+  type HttpRequest,
+  parseRequestLine,
+} from "../client/http-answer.ts";
 import { listenOnAll } from "../client/listen.ts";
 import { VERSION } from "../node/version.ts";
 import type { Pool } from "./pool.ts";
@@ -68,7 +73,7 @@ export class Stats {
       status: isWell ? "ok" : "no shard is reached",
       shards: Object.fromEntries(shards.map(({ name }, i) => [name, reached[i] === true])),
     };
-    endWith(
+    sendAndClose(
       connection,
       formatHttpResponse(request, isWell ? "200 OK" : "503 Service Unavailable", JSON.stringify(health)),
     );
@@ -93,6 +98,6 @@ export class Stats {
       ...addedUp([pool.numbers(), ...(await this.others())]),
     };
     const text = `${JSON.stringify(counters)}\n`;
-    endWith(connection, request === undefined ? text : formatHttpResponse(request, "200 OK", text));
+    sendAndClose(connection, request === undefined ? text : formatHttpResponse(request, "200 OK", text));
   }
 }

@@ -128,7 +128,7 @@ export class ReplicationMaster {
         link.address = fact.address;
         break;
       case "capability":
-        if (fact.name === "eof") link.endsByMark = true;
+        if (fact.name === "eof") link.supportsEof = true;
         if (fact.name === "psync2") link.supportsPsync2 = true;
         if (fact.name.startsWith(MEMBER_CAPABILITY))
           link.member = parseMember(fact.name.slice(MEMBER_CAPABILITY.length));

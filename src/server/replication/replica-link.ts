@@ -25,7 +25,7 @@ export class ReplicaLink implements ConnectedReplica {
   port = 0;
   address = "";
   /** Capabilities it named. */
-  endsByMark = false;
+  supportsEof = false;
   supportsPsync2 = false;
   /** Who it is, where it is a node of ours. */
   member: Member | undefined;
@@ -130,7 +130,7 @@ export class ReplicaLink implements ConnectedReplica {
     fullSync.advance(length);
     if (!fullSync.isOver) return;
     this.#fullSync = undefined;
-    this.phase = this.endsByMark || this.rdbOnly ? "awaiting" : "online";
+    this.phase = this.supportsEof || this.rdbOnly ? "awaiting" : "online";
   }
 
   /**

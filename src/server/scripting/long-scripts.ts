@@ -25,8 +25,8 @@ const SLICE_MS = 10;
 const MIN_OVERRUN_MS = 1000;
 
 /** Functions are told the same. */
-const KILLED: Verdict = { ends: "ERR Script killed by user with SCRIPT KILL..." };
-const TOO_LONG: Verdict = { ends: "ERR Script timed out at a point where it cannot be suspended" };
+const KILLED: Verdict = { error: "ERR Script killed by user with SCRIPT KILL..." };
+const TOO_LONG: Verdict = { error: "ERR Script timed out at a point where it cannot be suspended" };
 
 export type ScriptKind = "SCRIPT" | "FUNCTION";
 

@@ -13,7 +13,7 @@ const WAIT_MS = 20_000;
 const DEAD = "D";
 const MOVED = Scene.SAMPLES.slice(0, 5);
 
-export interface DeadEnd {
+export interface DeadNodeResult {
   readonly refused: CliSummary;
   readonly fix: Pick<CliSummary, "code">;
   readonly after: CliSummary;
@@ -35,7 +35,7 @@ interface SlotSnapshot {
   readonly keys: Readonly<Record<string, string>>;
 }
 
-export async function endOfDeadNode(stage: Stage): Promise<DeadEnd> {
+export async function runDeadNodeCase(stage: Stage): Promise<DeadNodeResult> {
   const tags = await slotsOfTags(stage.node("A").client, 20_000);
   const scene = (isIt: (slot: number) => boolean): Scene => {
     const { tag, slot } = tags.findLast((each) => isIt(each.slot))!;

@@ -124,7 +124,7 @@ export class Router {
   /**
    * Aborts the current round trip if it has taken longer than `limitMs`. This counts as a lost connection.
    */
-  endLate(limitMs: number): void {
+  abortOverdue(limitMs: number): void {
     if (this.#sinceMs === 0 || performance.now() - this.#sinceMs < limitMs) return;
     this.#current?.close(`no reply within ${limitMs} ms`);
   }

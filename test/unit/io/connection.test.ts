@@ -83,7 +83,7 @@ test("what takes long waits for the next turns, and so does all that comes behin
 test("the peer's end comes behind what it sent", async () => {
   const { connection, all, isClosed } = hear(2);
   connection.wasReceived(bytes);
-  connection.wasEnded();
+  connection.onEnd();
   expect(isClosed()).toBe(false);
   await eventually(isClosed, 10_000, "it is closed");
   expect(all().equals(bytes)).toBe(true);
@@ -138,7 +138,7 @@ test("while the last replies go out nothing is read", () => {
   expect(connection.queuedBytes).toBe(50_000);
   connection.wasDrained();
   expect(asked.slice(-2)).toEqual(["shutdown", "resume"]);
-  connection.wasEnded();
+  connection.onEnd();
   expect(connection.isClosed).toBe(true);
 });
 
@@ -259,7 +259,7 @@ test("who comes to use a connection late is told of what came before, and of its
   const { raw, asked } = fakeSocket();
   const connection = new Connection(raw);
   connection.wasReceived(bytes.subarray(0, 10));
-  connection.wasEnded();
+  connection.onEnd();
   expect(asked).toEqual(["pause"]);
   const heard: string[] = [];
   const user = {

@@ -33,7 +33,7 @@ import {
 import { bytesOf, toUnicode } from "../../../resp/byte-text.ts";
 import { syncDirectory } from "../../../io/files/fsync.ts";
 import { journalOf } from "../../../io/journal.ts";
-import { restoreEnd } from "../../../io/append-file/sync-journal.ts";
+import { recoverFromJournal } from "../../../io/append-file/sync-journal.ts";
 import { DataFileName, type DataFileNameHost } from "../data-file-name.ts";
 import { FileClaim } from "../file-claim.ts";
 import { cannotLoad } from "../rdb-refusal.ts";
@@ -129,7 +129,7 @@ export class AofFiles {
       this.know();
       this.#findLegacyFile();
       if (!this.#isLegacy && !exists(this.#manifestPath)) this.#refuseLeftovers();
-      for (const part of this.#manifest.increments) restoreEnd(this.pathOf(part));
+      for (const part of this.#manifest.increments) recoverFromJournal(this.pathOf(part));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       const isManifest = error.path === this.#manifestPath;

@@ -52,8 +52,8 @@ export class AofLoad implements DataLoad {
       throw refusalOfDisk(error);
     }
     const last = opened.findLastIndex(({ sizeBytes }) => sizeBytes > 0);
-    const firstToEnd = Math.min(1, parts.length - 1); // a base with increments behind it was whole
-    for (const file of this.#files.slice(Math.max(last, firstToEnd))) file.isLast = true;
+    const firstTruncatable = Math.min(1, parts.length - 1); // a base with increments behind it was whole
+    for (const file of this.#files.slice(Math.max(last, firstTruncatable))) file.isLast = true;
     this.#load = new SteppedLoad(opened.map((source, i) => ({ source, reader: this.#files[i]! })));
   }
 

@@ -81,7 +81,7 @@ export class AofWriter {
   #isSyncError = false;
   readonly #bufferedReplies = new BufferedReplies(() => this.#wake());
   /** Ends that writes are made before replies go out. */
-  #endPreparing: (() => void) | undefined;
+  #removeFlushHook: (() => void) | undefined;
 
   constructor(
     private readonly stream: AofStream,
@@ -184,7 +184,7 @@ export class AofWriter {
 
   /** Holds the caller until all that was logged is on disk, and lets replies go; none where the disk fails. */
   finish(): void {
-    this.#endGathering();
+    this.#stopBatching();
     try {
       if (this.#file !== undefined) this.#append(this.#file);
       for (const former of this.#former.keys()) if (former.isSyncing) former.syncNow();
@@ -314,7 +314,7 @@ export class AofWriter {
       return;
     }
     if (this.#isGathering(file)) return;
-    this.#endGathering();
+    this.#stopBatching();
     if (!this.#beginSync(file)) this.#release();
   }
 
@@ -330,7 +330,7 @@ export class AofWriter {
     return true;
   }
 
-  #endGathering(): void {
+  #stopBatching(): void {
     this.#gathering?.stop();
     this.#gathering = undefined;
   }
@@ -372,9 +372,9 @@ export class AofWriter {
     const buffersReplies = this.#file !== undefined && this.#policy === "always";
     this.host.setOutput(buffersReplies ? this.#bufferedReplies : undefined);
     if (!buffersReplies) this.#release();
-    this.#endPreparing?.();
+    this.#removeFlushHook?.();
     const isPreparing = this.#file !== undefined && !buffersReplies;
-    this.#endPreparing = isPreparing ? writeBatch.prepareBy(() => this.write()) : undefined;
+    this.#removeFlushHook = isPreparing ? writeBatch.prepareBy(() => this.write()) : undefined;
   }
 
   #failed(error: unknown, isSyncError = false): void {

@@ -74,7 +74,7 @@ export class Shard implements Destination {
     return link;
   }
 
-  endOwn(link: Link): void {
+  closeDedicatedLink(link: Link): void {
     this.#own.delete(link);
     link.end();
   }

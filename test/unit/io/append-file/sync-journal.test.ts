@@ -16,7 +16,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { AppendFile } from "../../../../src/io/append-file/append-file.ts";
 import { journalOf } from "../../../../src/io/journal.ts";
-import { restoreEnd } from "../../../../src/io/append-file/sync-journal.ts";
+import { recoverFromJournal } from "../../../../src/io/append-file/sync-journal.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { inNextRun, withCrashes } from "../../../support/crashes.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -68,7 +68,7 @@ test("whatever the machine's crash leaves, all that was synced is there again", 
     const judge = (left: string): void => {
       const path = join(left, "file");
       const before = readFileSync(path).length;
-      restoreEnd(path);
+      recoverFromJournal(path);
       const bytes = readFileSync(path);
       expect(bytes.equals(textOf(0, bytes.length))).toBe(true);
       expect(bytes.length).toBeGreaterThanOrEqual(file.syncedBytes);
@@ -126,7 +126,7 @@ test("a record that did not reach the disk whole does not count, nor does what l
   const journal = readFileSync(journalOf(path));
   journal[FIRST_AT + HEAD + 100 + HEAD + 50]! ^= 1;
   writeFileSync(journalOf(path), journal);
-  restoreEnd(path);
+  recoverFromJournal(path);
   expect(readFileSync(path)).toEqual(textOf(0, size + 100));
 });
 
@@ -136,7 +136,7 @@ test("bytes that were not written before the crash read as zeros, and are put ri
     path,
     Buffer.concat([textOf(0, size + 50), Buffer.alloc(120), textOf(size + 170, size + 180)]),
   );
-  restoreEnd(path);
+  recoverFromJournal(path);
   expect(readFileSync(path)).toEqual(textOf(0, size + 600));
 });
 
@@ -145,10 +145,10 @@ test("what somebody has taken out since stays out, unless the machine has crashe
   const journal = readFileSync(journalOf(path));
   const later = statSync(journalOf(path)).mtimeMs / 1000 + 0.1;
   utimesSync(path, later, later);
-  restoreEnd(path);
+  recoverFromJournal(path);
   expect(readFileSync(path)).toEqual(textOf(0, size));
   writeFileSync(journalOf(path), inNextRun(journal));
-  restoreEnd(path);
+  recoverFromJournal(path);
   expect(readFileSync(path)).toEqual(textOf(0, size + 600));
 });
 
@@ -156,7 +156,7 @@ test("what somebody else has written since the crash stays", async () => {
   const { path, size } = await crashed();
   const text = Buffer.concat([textOf(0, size + 100), Buffer.from("others")]);
   writeFileSync(path, text);
-  restoreEnd(path);
+  recoverFromJournal(path);
   expect(readFileSync(path)).toEqual(text);
   expect(existsSync(journalOf(path))).toBe(false);
 });
@@ -170,7 +170,7 @@ test("a journal that holds nothing, or is cut, changes nothing", async () => {
     readFileSync(journalOf(path)).subarray(0, 100),
   ]) {
     writeFileSync(journalOf(path), journal);
-    restoreEnd(path);
+    recoverFromJournal(path);
     expect(readFileSync(path)).toEqual(textOf(0, size));
   }
 });
@@ -182,7 +182,7 @@ test("a backup that was put in the file's place stays as it is, also with the ti
     utimesSync(path, mtimeMs / 1000, mtimeMs / 1000);
     return statSync(path).ctimeMs > mtimeMs + 50;
   }, 5000);
-  restoreEnd(path);
+  recoverFromJournal(path);
   expect(readFileSync(path)).toEqual(textOf(0, size));
 });
 
@@ -227,9 +227,9 @@ test("a runtime without a checksum of its own reads the journals of others, and 
     }
   };
   const others = await crashed();
-  await without(() => restoreEnd(others.path));
+  await without(() => recoverFromJournal(others.path));
   const own = await without(crashed);
-  restoreEnd(own.path);
+  recoverFromJournal(own.path);
   for (const { path, size } of [others, own]) expect(readFileSync(path)).toEqual(textOf(0, size + 600));
 });
 
@@ -272,7 +272,7 @@ test("a file without a journal is synced before it is loaded: a killed process m
   const synced: string[] = [];
   await withFs(
     watchingSyncs((name) => synced.push(basename(name))),
-    () => restoreEnd(path),
+    () => recoverFromJournal(path),
   );
   expect(synced).toEqual(["file"]);
 });
@@ -285,6 +285,6 @@ test.each([
   writeFileSync(journalOf(path), change(readFileSync(journalOf(path))));
   const later = statSync(journalOf(path)).mtimeMs / 1000 + 0.1;
   utimesSync(path, later, later);
-  await withFs(WITHOUT_BOOT_ID, () => restoreEnd(path));
+  await withFs(WITHOUT_BOOT_ID, () => recoverFromJournal(path));
   expect(readFileSync(path)).toEqual(textOf(0, size + 600));
 });

@@ -72,7 +72,7 @@ test("a clean stop waits for a key in flight, and the key is not here any more",
   const { node, target, mover } = await inFlight(["k"]);
   const answers: (string | undefined)[] = [];
   let hasEnded = false;
-  node.ended = () => (hasEnded = true);
+  node.onShutdown = () => (hasEnded = true);
   node.shutdown.request({ save: false, now: false, force: false }, (refusal) => answers.push(refusal));
   expect(answers).toEqual([]);
   target.write("+OK\r\n+OK\r\n");

@@ -32,7 +32,7 @@ test("all is in the file, and nobody is served meanwhile", async () => {
   const { node, peer } = withKeys();
   const answers: (string | undefined)[] = [];
   let hasEnded = false;
-  node.ended = () => (hasEnded = true);
+  node.onShutdown = () => (hasEnded = true);
   node.shutdown.request(SAVE, (refusal) => answers.push(refusal));
   expect(answers).toEqual([]);
   expect(node.shutdown.isUnderWay).toBe(true);
@@ -48,7 +48,7 @@ test("a save under way is given up for one that has all", async () => {
   expect(peer.ask("BGSAVE")).toBe("+Background saving started\r\n");
   expect(peer.ask("SET", "late", "x")).toBe("+OK\r\n");
   let hasEnded = false;
-  node.ended = () => (hasEnded = true);
+  node.onShutdown = () => (hasEnded = true);
   node.shutdown.request(SAVE, (refusal) => expect(refusal).toBeUndefined());
   await eventually(() => hasEnded, 10_000, "the end");
   expect(savedKeys(node)).toBe(KEYS + 1);
@@ -57,7 +57,7 @@ test("a save under way is given up for one that has all", async () => {
 test("SHUTDOWN ABORT during the save lets the node go on", async () => {
   const { node, peer } = withKeys();
   const answers: (string | undefined)[] = [];
-  node.ended = () => expect.unreachable();
+  node.onShutdown = () => expect.unreachable();
   node.shutdown.request(SAVE, (refusal) => answers.push(refusal));
   expect(peer.ask("SET", "late", "x")).toBe("");
   expect(node.shutdown.abort()).toBe(true);
@@ -74,7 +74,7 @@ test("a save that fails is said, unless the end is forced", async () => {
   mkdirSync(`${node.persistence.path}/in its place`, { recursive: true });
   const answers: (string | undefined)[] = [];
   let hasEnded = false;
-  node.ended = () => (hasEnded = true);
+  node.onShutdown = () => (hasEnded = true);
   node.shutdown.request(SAVE, (refusal) => answers.push(refusal));
   await eventually(() => answers.length > 0, 10_000, "the refusal");
   expect(answers).toEqual(["Errors trying to SHUTDOWN. Check logs."]);

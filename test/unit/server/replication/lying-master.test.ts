@@ -298,7 +298,7 @@ async function follow(random: Random): Promise<void> {
     },
   );
   const node = bareNode(scope);
-  node.ended = () => {
+  node.onShutdown = () => {
     throw new Error("the master ended the node");
   };
   const peer = new Peer(node);

@@ -177,7 +177,7 @@ test.each([
     } else socket.write(encodeRequest(["SET", "new", "n"]));
   });
   const node = bareNode(scope);
-  node.ended = () => {
+  node.onShutdown = () => {
     throw new Error("the master ended the node");
   };
   node.replication.replicateFrom("127.0.0.1", master.port);
