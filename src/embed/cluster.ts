@@ -56,8 +56,8 @@ export class Cluster {
     const master = this.#masterOf(slot);
     const owner = this.members.find(({ handle }) => handle.id === master?.id);
     if (owner?.node.isRunning === true) return owner;
-    const why = master === undefined ? "no node" : `port ${master.port}, which is not running,`;
-    throw new Error(`${why} serves slot ${slot}`);
+    const reason = master === undefined ? "no node" : `port ${master.port}, which is not running,`;
+    throw new Error(`${reason} serves slot ${slot}`);
   }
 
   replicaOf(key: string | Uint8Array): Member | undefined {
@@ -199,8 +199,8 @@ export class Cluster {
   async #bringFunctions(to: Member): Promise<void> {
     const from = this.members.find(({ node, handle }) => node.isRunning && handle.role === "master")!;
     const clientOf = ({ node }: Member) => ({ ask: (...request: readonly Part[]) => ask(node, ...request) });
-    await copyFunctions(clientOf(from), clientOf(to), (why) => {
-      throw new Error(why);
+    await copyFunctions(clientOf(from), clientOf(to), (reason) => {
+      throw new Error(reason);
     });
   }
 

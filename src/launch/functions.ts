@@ -28,7 +28,7 @@ async function librariesOf(node: NodeClient): Promise<readonly Library[]> {
 export async function copyFunctions(
   from: NodeClient,
   to: NodeClient,
-  leaveOut: (why: string) => void,
+  leaveOut: (message: string) => void,
   existing: "replace" | "keep" = "replace",
 ): Promise<void> {
   const kept = new Set(existing === "keep" ? (await librariesOf(to)).map(({ name }) => name) : []);

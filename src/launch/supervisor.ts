@@ -228,10 +228,10 @@ class Supervisor implements Supervised {
     const { port, child, logPath } = node;
     const ending = describe({ code: CRASH_EXIT_CODE });
     printError(`node ${port} (process ${child.pid}) ${ending}; see ${logPath}\n`);
-    const why = await this.untilReplaced(port);
-    if (why !== undefined && !this.#isStopping) {
+    const reason = await this.untilReplaced(port);
+    if (reason !== undefined && !this.#isStopping) {
       node.state = "ended";
-      return printError(`node ${port} is not restarted, because ${why}. ${this.#whatIsLeft()}\n`);
+      return printError(`node ${port} is not restarted, because ${reason}. ${this.#whatIsLeft()}\n`);
     }
     node.retryUntilMs = nowMs() + RETRY_MS;
     await this.start(node);

@@ -30,9 +30,9 @@ export function failure(run: () => unknown): string {
 }
 
 export function refused(config: Config, ...pairs: [string, string][]): [string, string | undefined] {
-  const why = config.set(pairs);
-  if (why === undefined) throw new Error("expected the values to be rejected, but they were accepted");
-  return [why.argument, why.reason];
+  const rejection = config.set(pairs);
+  if (rejection === undefined) throw new Error("expected the values to be rejected, but they were accepted");
+  return [rejection.argument, rejection.reason];
 }
 
 export function accept(config: Config, pairs: [string, string][]): void {

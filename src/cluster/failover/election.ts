@@ -12,7 +12,7 @@ import { broadcastPong } from "../gossip/heartbeats.ts";
 import { endManual, hasNeverSynced, MANUAL_LIMIT_MS, mayElectManually } from "./manual-failover.ts";
 import type { Header, NodeId } from "../bus/message.ts";
 import { ASK_EVERY_MS, sendToPeer } from "./heirs/messages.ts";
-import { hasEveryWrite, whyItMayLackWrites, withdraw } from "./heirs/standing.ts";
+import { hasEveryWrite, missingWritesReason, withdraw } from "./heirs/standing.ts";
 import {
   hasFailed,
   isBarredFromFailover,
@@ -146,7 +146,7 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
  */
 function reasonToStay(step: StepContext, manual: boolean): string | undefined {
   const { options, replication, saveError } = step.state;
-  const lack = hasAll(step) ? undefined : whyItMayLackWrites(step);
+  const lack = hasAll(step) ? undefined : missingWritesReason(step);
   if (saveError !== undefined || !hasNextEpoch(step.state.currentEpoch))
     return "a new epoch cannot be saved to the cluster configuration file";
   if (lack !== undefined) return lack;

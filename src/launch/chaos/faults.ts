@@ -248,8 +248,8 @@ export class Faults {
     const ended = nodes.filter(({ state }) => state === "down" || state === "ended");
     await Promise.all(
       ended.map(async (node) => {
-        const why = await this.cluster.untilReplaced(node.port);
-        if (why !== undefined) throw new Error(`node ${node.port} is not restarted, because ${why}`);
+        const reason = await this.cluster.untilReplaced(node.port);
+        if (reason !== undefined) throw new Error(`node ${node.port} is not restarted, because ${reason}`);
         await this.cluster.start(node);
         this.#require(node, "running");
       }),

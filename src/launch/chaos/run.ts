@@ -55,9 +55,9 @@ async function clusterFrom(wanted: number | undefined): Promise<number> {
   if (first === undefined) throw new Error("no `slotmesh cluster` is running for this user on this machine");
   if (wanted === undefined && running.length === 1) return first;
   if (wanted !== undefined && running.includes(wanted)) return wanted;
-  const why =
+  const reason =
     wanted === undefined ? "several clusters are running" : `no cluster has ${wanted} as its first port`;
-  throw new Error(`${why}; choose one with --port ${running.join(" or --port ")}`);
+  throw new Error(`${reason}; choose one with --port ${running.join(" or --port ")}`);
 }
 
 type Ask = (...request: readonly string[]) => Promise<string>;

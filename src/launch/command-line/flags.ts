@@ -6,8 +6,8 @@ import { suggestion } from "../../server/config/nearest.ts";
 import { OperatorError } from "./operator-error.ts";
 import { type Command, type CommandName, commandEntries, COMMANDS } from "./commands.ts";
 
-export const misused = (command: CommandName, why: string): OperatorError =>
-  new OperatorError(`${why}: see slotmesh ${command} --help`);
+export const misused = (command: CommandName, reason: string): OperatorError =>
+  new OperatorError(`${reason}: see slotmesh ${command} --help`);
 
 /** Returns a hint for an unknown flag: the subcommands that accept it, or else a flag with a similar name. */
 function hintAt(flag: string, own: readonly string[]): string {

@@ -112,7 +112,12 @@ export class SlotMoves {
       const source = this.#moves.find(({ target }) => target === id)?.source;
       if (slots.length > 0 || source === undefined) continue;
       try {
-        await copyFunctions(cluster.node(source), cluster.node(id), (why) => dialogue.printLine(why), "keep");
+        await copyFunctions(
+          cluster.node(source),
+          cluster.node(id),
+          (reason) => dialogue.printLine(reason),
+          "keep",
+        );
       } catch (error) {
         // FUNCTION may be renamed or forbidden. Slots can move without it.
         if (!(error instanceof Refusal)) throw error;
@@ -141,10 +146,10 @@ export class SlotMoves {
 
   #failed(piece: SlotMove, job: Job | undefined): OperatorError {
     const { nameOf } = this.survey;
-    const why =
+    const reason =
       job === undefined ? "the source no longer lists the migration" : `${job.state}: ${job.message}`;
     return new OperatorError(
-      `the migration of slots ${rangesText(rangesOf(piece.slots))} from ${nameOf(piece.source)} to ${nameOf(piece.target)} did not complete: ${why}`,
+      `the migration of slots ${rangesText(rangesOf(piece.slots))} from ${nameOf(piece.source)} to ${nameOf(piece.target)} did not complete: ${reason}`,
     );
   }
 

@@ -223,11 +223,11 @@ export class Config implements Configuration {
     }
     if (this.number("cluster-write-acks") > 0 && !this.flag("cluster-enabled")) return ACKS_WITHOUT_CLUSTER;
     const port = this.number("port");
-    const why = port === 0 ? "port 0" : this.value("bind").length === 0 ? "an empty bind" : undefined;
-    if (why !== undefined && this.flag("cluster-enabled"))
-      return `${why}: cluster mode requires a TCP port and a bind address`;
-    if (why !== undefined && this.text("unixsocket") === "")
-      return `${why}: Configured to not listen anywhere; set port and bind, or unixsocket`;
+    const cause = port === 0 ? "port 0" : this.value("bind").length === 0 ? "an empty bind" : undefined;
+    if (cause !== undefined && this.flag("cluster-enabled"))
+      return `${cause}: cluster mode requires a TCP port and a bind address`;
+    if (cause !== undefined && this.text("unixsocket") === "")
+      return `${cause}: Configured to not listen anywhere; set port and bind, or unixsocket`;
     if (this.flag("cluster-enabled") && this.busPort > 65535) {
       return `port number too high: the cluster bus port (${port} + ${BUS_OFFSET}) would exceed 65535; choose a lower port or set cluster-port`;
     }

@@ -43,7 +43,8 @@ export const passwordHash = (password: string): string => digest("sha256", bytes
 
 /** Parses a `user` line. Throws FatalConfigError if it adds a user or restricts the default user. */
 export function readDefaultUser(line: Line): DefaultUser {
-  const refusal = (why: string): FatalConfigError => FatalConfigError.at(line, `${UNSUPPORTED}: ${why}`);
+  const refusal = (reason: string): FatalConfigError =>
+    FatalConfigError.at(line, `${UNSUPPORTED}: ${reason}`);
   const [, name, ...rules] = line.words;
   if (name !== "default") throw refusal("only the default user exists; set its password with requirepass");
   const granted = new Map<Permission, boolean>();

@@ -27,7 +27,7 @@ export function directiveTables(): string {
     const rows = Object.entries<Directive>(directives).map(([name, row]) => lineOf(name as Name, row));
     return `## ${title}\n\n${HEAD}${rows.join("")}\n`;
   });
-  const refused = Object.entries(FOREIGN).map(([name, why]) => `- ${code(name)}: ${why}\n`);
+  const refused = Object.entries(FOREIGN).map(([name, reason]) => `- ${code(name)}: ${reason}\n`);
   const retired = [...RETIRED].map(code).join(", ");
   return `${tables.join("")}## Rejected directives\n\n${refused.join("")}\n${retired} are obsolete and ignored, as in Redis 7.0.\n`;
 }

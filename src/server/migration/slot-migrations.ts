@@ -126,9 +126,9 @@ export class NodeSlotMigrations implements SlotMigrations {
       ended: () => link.close(),
     });
     const refuse = (reason: string): void => {
-      const why =
+      const message =
         foreignRefusal(reason, "Source") ?? `the source node did not start the migration: ${reason}`;
-      this.parts.waiting.refuse(connection, new ReplyError(`ERR ${why}`));
+      this.parts.waiting.refuse(connection, new ReplyError(`ERR ${message}`));
     };
     const words = rangeWords(ranges);
     const link = new PeerLink(this.parts.config, source, state.options.nodeTimeoutMs, {

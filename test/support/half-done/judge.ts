@@ -114,18 +114,18 @@ function expectKept(ours: Outcome, theirs: Outcome): void {
 function expectMended({ outcome, output }: Mending, { lost = [] }: HalfDone): void {
   const { before, fix, after, slot, keys } = outcome;
   const outputs = [before.lines.join("\n"), output, after.lines.join("\n"), JSON.stringify({ slot, keys })];
-  const why = outputs.join("\n--\n");
-  expect([fix.code, after.code], why).toEqual([0, 0]);
+  const details = outputs.join("\n--\n");
+  expect([fix.code, after.code], details).toEqual([0, 0]);
   expect(isSettled(slot)).toBe(true);
   const [owner] = Object.values(slot).map((stand) => stand.replace("owner ", ""));
   const places = Object.values(keys).map((place) => place.replace(/:\w{40}$/, ""));
   expect(
     places.filter((place) => place !== owner),
-    why,
+    details,
   ).toEqual([]);
   if (before.lines.some((line) => line.startsWith("[OK] 0 keys "))) return;
   expect(
     Scene.SAMPLES.filter((suffix) => !(suffix in keys)),
-    why,
+    details,
   ).toEqual([...lost]);
 }

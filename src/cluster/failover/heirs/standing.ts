@@ -41,7 +41,7 @@ import { release, competingCandidatesOf, addFence } from "./withholding.ts";
  * Returns the reason why this replica must not run regardless of its siblings' offsets, or undefined if there
  * is none.
  */
-export function whyItMayLackWrites({ state }: StepContext): string | undefined {
+export function missingWritesReason({ state }: StepContext): string | undefined {
   const { options, replication } = state;
   if (replication.acked === undefined ? options.writeAcks === 0 : replication.acked.isInSync)
     return undefined;

@@ -32,8 +32,8 @@ export class Masters {
     const login = ["AUTH", ...(sentinelUser === "" ? [] : [sentinelUser]), sentinelPassword];
     this.#watchers = sentinels.map((sentinel) => {
       const sentinelAddress = formatAddress(sentinel.host, sentinel.port);
-      const complain = (why: string): void =>
-        log.write("warning", `Cannot use sentinel ${sentinelAddress}: ${why}`);
+      const complain = (reason: string): void =>
+        log.write("warning", `Cannot use sentinel ${sentinelAddress}: ${reason}`);
       return new Watcher(
         sentinel,
         sentinelPassword === "" ? undefined : login,
@@ -104,7 +104,7 @@ class Watcher {
     private readonly login: readonly string[] | undefined,
     private readonly names: readonly string[],
     private readonly onMasterAddress: (name: string, to: Address | undefined) => void,
-    private readonly complain: (why: string) => void,
+    private readonly complain: (reason: string) => void,
   ) {}
 
   /** Subscribes if that is not so yet, and asks for all masters. */
