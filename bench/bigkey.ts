@@ -6,7 +6,7 @@ import { Client } from "../test/support/client.ts";
 import { Scope } from "../test/support/cleanup.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
 import { startOurs } from "../test/support/servers.ts";
-import { moveWhole } from "../test/support/whole-slots.ts";
+import { migrateSlots } from "../test/support/whole-slots.ts";
 import { feed } from "./feed.ts";
 import { processorMs } from "./load.ts";
 import { Masters } from "./masters.ts";
@@ -87,7 +87,7 @@ async function moves(fieldBytes: number, bytes: number, rounds: number): Promise
     const masters = await Masters.start(scope, startOurs);
     const [slot] = masters.slotsToMove(1, 1);
     // Give the target a second slot, because a master that loses its last slot becomes a replica.
-    await moveWhole(masters.nodes[0]!, [slot! + 1], masters.nodes[3]!.id);
+    await migrateSlots(masters.nodes[0]!, [slot! + 1], masters.nodes[3]!.id);
     const key = `{${tagsFor([slot!])[0]}}`;
     const count = Math.floor(bytes / fieldBytes);
     await feed(masters.source.port, fields(key, count, fieldBytes));
@@ -106,7 +106,7 @@ async function moves(fieldBytes: number, bytes: number, rounds: number): Promise
       const idle = await prober.waits();
       const used = ends.map(({ pid }) => processorMs(pid));
       const beginMs = performance.now();
-      await moveWhole({ port: from!.port, slots: [String(slot)] }, [slot!], to!.id);
+      await migrateSlots({ port: from!.port, slots: [String(slot)] }, [slot!], to!.id);
       const ms = performance.now() - beginMs;
       const shares = ends.map(({ pid }, i) => (processorMs(pid) - used[i]!) / ms);
       await Bun.sleep(DELETION_MS);

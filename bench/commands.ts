@@ -122,7 +122,7 @@ function* hyperLogLogs(): Generator<Argument[]> {
  * The request counts are high enough that JIT compilation during the first thousand requests has little
  * effect.
  */
-const WHOLE_STRINGS: readonly Case[] = [
+const BIT_CASES: readonly Case[] = [
   read("BITCOUNT of 1 MB", ["BITCOUNT", "{b}a"], 4_000, bitmaps),
   read("BITOP AND 2 x 1 MB", ["BITOP", "AND", "{b}to", "{b}a", "{b}b"], 5_000, bitmaps),
   read("BITOP XOR 2 x 1 MB", ["BITOP", "XOR", "{b}to", "{b}a", "{b}b"], 5_000, bitmaps),
@@ -144,7 +144,7 @@ export const run = (options: Options): Promise<Findings> =>
   measureCases("collection commands", CASES, options);
 
 export const runBits = (options: Options): Promise<Findings> =>
-  measureCases("bitmap and HyperLogLog commands", WHOLE_STRINGS, options);
+  measureCases("bitmap and HyperLogLog commands", BIT_CASES, options);
 
 async function measureCases(title: string, cases: readonly Case[], options: Options): Promise<Findings> {
   const { isQuick, rounds } = options;

@@ -8,7 +8,7 @@ import { KEYS_OF_PIECE } from "../src/launch/reshard/slot-moves.ts";
 import { cut } from "../src/launch/reshard/slot-plan.ts";
 import { ClusterLoad, type Report } from "../test/support/cluster-load.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
-import { moveWhole, ownsSlot } from "../test/support/whole-slots.ts";
+import { migrateSlots, ownsSlot } from "../test/support/whole-slots.ts";
 import { startOurs, startRedis } from "../test/support/servers.ts";
 import { feed } from "./feed.ts";
 import { countKeys, processorMs, steadyBytes } from "./load.ts";
@@ -26,7 +26,7 @@ const QUICK = 20;
 
 const MOVERS = [
   { name: "redis-server, redis-cli", start: startRedis, move: byKeys },
-  { name: "slotmesh, MIGRATESLOTS", start: startOurs, move: asWhole },
+  { name: "slotmesh, MIGRATESLOTS", start: startOurs, move: migrateAtomically },
 ] as const;
 type Mover = (typeof MOVERS)[number];
 
@@ -43,7 +43,7 @@ async function byKeys(masters: Masters, slots: number, sources = 3): Promise<rea
  * Migrates atomically, one source master at a time and in batches of slots, like `slotmesh rebalance`.
  * Returns each batch's pause in milliseconds.
  */
-async function asWhole(masters: Masters, slots: number, sources = 3): Promise<readonly number[]> {
+async function migrateAtomically(masters: Masters, slots: number, sources = 3): Promise<readonly number[]> {
   const moving = masters.slotsToMove(slots, sources);
   const target = masters.nodes[3]!.id;
   const pausesMs: number[] = [];
@@ -51,7 +51,7 @@ async function asWhole(masters: Masters, slots: number, sources = 3): Promise<re
   for (const node of masters.nodes.slice(0, sources)) {
     const own = { source: node.id, target, slots: moving.filter((slot) => ownsSlot(node, slot)) };
     for (const piece of cut(own, keys, KEYS_OF_PIECE))
-      pausesMs.push(await moveWhole(node, piece.slots, target));
+      pausesMs.push(await migrateSlots(node, piece.slots, target));
   }
   return pausesMs;
 }

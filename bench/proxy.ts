@@ -174,15 +174,15 @@ async function measureFailovers(count: number): Promise<{ table: Table; figures:
   const otherMs = runs.map((each) => each.otherMs);
   const directMs = runs.map((each) => each.directMs);
   const failed = runs.reduce((sum, { otherFailed }) => sum + otherFailed, 0);
-  const whole = (ms: number): string => ms.toFixed(1);
+  const formatMs = (ms: number): string => ms.toFixed(1);
   const table = {
     title: "failover of a master behind the proxy",
     note: `${count} times; sentinels with down-after-milliseconds 1000, redis-servers, one client writing to each shard every millisecond`,
     columns: ["", "median ms", "longest ms"],
     rows: [
-      ["from +switch-master to the next write", whole(median(backMs)), whole(Math.max(...backMs))],
-      ["slowest write to another shard", whole(median(otherMs)), whole(Math.max(...otherMs))],
-      ["slowest direct write to that shard", whole(median(directMs)), whole(Math.max(...directMs))],
+      ["from +switch-master to the next write", formatMs(median(backMs)), formatMs(Math.max(...backMs))],
+      ["slowest write to another shard", formatMs(median(otherMs)), formatMs(Math.max(...otherMs))],
+      ["slowest direct write to that shard", formatMs(median(directMs)), formatMs(Math.max(...directMs))],
       [`writes to another shard that failed: ${failed}`, "", ""],
     ],
   };

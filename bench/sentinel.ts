@@ -57,12 +57,12 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
   const rows = SETS.map(([name], i) => {
     const { first, last } = times[i]!;
     figures[`${name}: ms until all say so`] = median(last);
-    const whole = (ms: number): string => ms.toFixed(0);
+    const formatMs = (ms: number): string => ms.toFixed(0);
     return [
       name,
-      whole(median(first)),
-      whole(median(last)),
-      whole(Math.max(...last)),
+      formatMs(median(first)),
+      formatMs(median(last)),
+      formatMs(Math.max(...last)),
       ratio(median(last), base),
     ];
   });

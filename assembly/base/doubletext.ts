@@ -18,7 +18,7 @@ const SCRATCH: usize = memory.data(24);
  * Writes a double as text at `at` and returns the length. Needs up to 24 bytes (-1.2345678901234567e-308).
  */
 export function renderDouble(value: f64, at: usize): u32 {
-  if (abs(value) < <f64>BEYOND && trunc(value) == value) return renderWhole(value, at);
+  if (abs(value) < <f64>BEYOND && trunc(value) == value) return renderIntegral(value, at);
   if (abs(value) == Infinity) {
     const isNegative = value < 0;
     if (isNegative) store<u8>(at, 0x2d);
@@ -37,7 +37,7 @@ export function renderDouble(value: f64, at: usize): u32 {
   return 1 + renderPositive(-value, at + 1);
 }
 
-function renderWhole(value: f64, at: usize): u32 {
+function renderIntegral(value: f64, at: usize): u32 {
   if (reinterpret<u64>(value) != 0x8000000000000000) return render(<i64>value, at);
   store<u16>(at, 0x302d);
   return 2;

@@ -4,19 +4,19 @@ import { relocate } from "../heap/sparse";
 import { copyPack } from "./entrypack";
 import { INNER_CELL, IdNode, IdPath, IdTree, NODE_HEAD } from "./idtree";
 
-let isWhole: bool = false;
+let isComplete: bool = false;
 
 /**
  * Deep-copies a tree, including any listpacks that it points to. Returns false if out of memory, leaving a
  * partial copy.
  */
 export function copyIds(from: usize, to: usize): bool {
-  isWhole = true;
+  isComplete = true;
   memory.copy(to, from, 12);
   if (IdTree.root(from) == 0) return true;
   const height = IdTree.height(from);
   IdTree.setRoot(to, copyNode(IdTree.root(from), height, IdTree.cellBytes(from)), height);
-  return isWhole;
+  return isComplete;
 }
 
 /**
@@ -26,7 +26,7 @@ export function copyIds(from: usize, to: usize): bool {
 function copyNode(node: usize, height: u32, size: u32): usize {
   const copy = alloc(sizeOf(node));
   if (copy == 0) {
-    isWhole = false;
+    isComplete = false;
     return 0;
   }
   const count = IdNode.count(node);
@@ -36,9 +36,9 @@ function copyNode(node: usize, height: u32, size: u32): usize {
   for (let i: u32 = 0; i < count; i++) {
     const child = IdNode.child(node, i);
     const twin = height == 0 ? copyPack(child, 0) : copyNode(child, height - 1, size);
-    if (twin == 0) isWhole = false;
+    if (twin == 0) isComplete = false;
     else IdNode.setChild(copy, i, twin);
-    if (isWhole) continue;
+    if (isComplete) continue;
     IdNode.setCount(copy, twin == 0 ? i : i + 1);
     break;
   }

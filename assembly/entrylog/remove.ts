@@ -104,15 +104,15 @@ export function trimToId(stream: usize, ms: u64, seq: u64, wholeOnly: bool, limi
   // Drop all listpacks before the one that covers the ID. Drop that one too if its last entry is smaller than
   // the ID.
   readLastEntry(cell);
-  const isWhole = isIdBefore(Found.ms, Found.seq, ms, seq) && nextCell(index) == 0;
-  const gone = isWhole ? Stream.length(stream) : weightBeforeFound(index);
+  const dropsAll = isIdBefore(Found.ms, Found.seq, ms, seq) && nextCell(index) == 0;
+  const gone = dropsAll ? Stream.length(stream) : weightBeforeFound(index);
   if (limit != 0 && gone > limit) {
     seekWeight(index, <u32>limit + 1);
     const fewer = weightBefore;
     dropBefore(index);
     return finishTrim(stream, fewer, true);
   }
-  if (isWhole) dropAll(index);
+  if (dropsAll) dropAll(index);
   else dropBefore(index);
   return finishTrim(stream, gone, wholeOnly);
 }

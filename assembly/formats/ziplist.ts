@@ -24,11 +24,11 @@ let digitsIndex: u32 = 0;
 export let ziplistPtr: usize = 0;
 export let ziplistLength: u32 = 0;
 /** True if `nextInZiplist` reached the end without finding an invalid entry. */
-export let ziplistIsWhole: bool = false;
+export let ziplistIsValid: bool = false;
 
 /** Starts iterating a ziplist. Returns false if its size field or terminator is invalid. */
 export function beginZiplist(ptr: usize, bytes: u32): bool {
-  ziplistIsWhole = false;
+  ziplistIsValid = false;
   if (bytes <= HEAD || load<u32>(ptr) != bytes || load<u8>(ptr + bytes - 1) != END) return false;
   at = ptr + HEAD;
   end = ptr + bytes - 1;
@@ -42,7 +42,7 @@ export function beginZiplist(ptr: usize, bytes: u32): bool {
  */
 export function nextInZiplist(): bool {
   if (at == end) {
-    ziplistIsWhole = true;
+    ziplistIsValid = true;
     return false;
   }
   const left = <u32>(end - at);

@@ -14,10 +14,10 @@ export let zipmapFieldLength: u32 = 0;
 export let zipmapValue: usize = 0;
 export let zipmapValueLength: u32 = 0;
 /** True if `nextInZipmap` reached the end without finding an invalid entry. */
-export let zipmapIsWhole: bool = false;
+export let zipmapIsValid: bool = false;
 
 export function beginZipmap(ptr: usize, bytes: u32): bool {
-  zipmapIsWhole = false;
+  zipmapIsValid = false;
   if (bytes < 2 || load<u8>(ptr + bytes - 1) != END) return false;
   at = ptr + 1;
   end = ptr + bytes - 1;
@@ -30,7 +30,7 @@ export function beginZipmap(ptr: usize, bytes: u32): bool {
  */
 export function nextInZipmap(): bool {
   if (at == end) {
-    zipmapIsWhole = true;
+    zipmapIsValid = true;
     return false;
   }
   if (!readLength(0)) return false;

@@ -18,7 +18,7 @@ import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { extendString } from "../keyspace/stringvalue";
 import { createValue, replaceValue } from "../keyspace/value";
 import { MAX_LINE_BYTES, Reply, replyInteger, replyOk } from "../wire/reply";
-import { areRunsWhole, estimateRegisters, estimateSparse } from "./estimate";
+import { areRunsValid, estimateRegisters, estimateSparse } from "./estimate";
 import { Hll, REGISTER_COUNT, checkHll } from "./format";
 import { elementIndex, elementRank, hashElement } from "./hash";
 import { REGISTERS, mergeDense, raiseDense } from "./registers";
@@ -118,7 +118,7 @@ function countOne(): i32 {
   let estimate: u64 = 0;
   if (Hll.isSparse(hll)) {
     estimate = estimateSparse(hll, Entry.valueLength(entry));
-    if (!areRunsWhole) return REFUSED_HLL_DAMAGED;
+    if (!areRunsValid) return REFUSED_HLL_DAMAGED;
   } else {
     memory.fill(REGISTERS, 0, REGISTER_COUNT);
     mergeDense(hll);

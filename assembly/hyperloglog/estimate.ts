@@ -68,12 +68,12 @@ export function estimateSparse(hll: usize, bytes: u32): u64 {
     Counts.add(0, Run.rank(at), count);
     registers += count;
   }
-  areRunsWhole = registers == REGISTER_COUNT;
+  areRunsValid = registers == REGISTER_COUNT;
   return estimate();
 }
 
 /** True if the runs that `estimateSparse` read last covered exactly REGISTER_COUNT registers. */
-export let areRunsWhole: bool = true;
+export let areRunsValid: bool = true;
 
 abstract class Counts {
   @inline static of(table: u32, rank: u32): u32 {

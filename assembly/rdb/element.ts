@@ -59,13 +59,13 @@ import {
   textLength,
   textPtr,
 } from "./read";
-import { beginZiplist, nextInZiplist, ziplistIsWhole, ziplistLength, ziplistPtr } from "../formats/ziplist";
+import { beginZiplist, nextInZiplist, ziplistIsValid, ziplistLength, ziplistPtr } from "../formats/ziplist";
 import {
   beginZipmap,
   nextInZipmap,
   zipmapField,
   zipmapFieldLength,
-  zipmapIsWhole,
+  zipmapIsValid,
   zipmapValue,
   zipmapValueLength,
 } from "../formats/zipmap";
@@ -186,7 +186,7 @@ function takeZipmap(ptr: usize, bytes: u32): bool {
   while (nextInZipmap()) {
     if (!addField(zipmapField, zipmapFieldLength, zipmapValue, zipmapValueLength)) return false;
   }
-  return zipmapIsWhole || nonsense();
+  return zipmapIsValid || nonsense();
 }
 
 /** Loads a ziplist that contains list elements, or the pairs of a hash or sorted set. */
@@ -194,7 +194,7 @@ function takeZiplist(ptr: usize, bytes: u32): bool {
   if (!beginZiplist(ptr, bytes)) return nonsense();
   if (Entry.type(built) == TYPE_LIST) {
     while (nextInZiplist()) if (!addToList(ziplistPtr, ziplistLength)) return false;
-    return ziplistIsWhole || nonsense();
+    return ziplistIsValid || nonsense();
   }
   while (nextInZiplist()) {
     const first = ziplistPtr;
@@ -202,7 +202,7 @@ function takeZiplist(ptr: usize, bytes: u32): bool {
     if (!nextInZiplist()) return nonsense();
     if (!addPair(first, length, ziplistPtr, ziplistLength)) return false;
   }
-  return ziplistIsWhole || nonsense();
+  return ziplistIsValid || nonsense();
 }
 
 function addPair(first: usize, length: u32, second: usize, secondLength: u32): bool {

@@ -75,7 +75,7 @@ class Shards {
     return shards;
   }
 
-  async #untilWhole(): Promise<readonly NodeLine[]> {
+  async #untilHealthy(): Promise<readonly NodeLine[]> {
     const ports = this.#servers.map(({ port }) => port);
     await untilOk(ports);
     const nodes = await untilAgreed(ports);
@@ -88,7 +88,7 @@ class Shards {
    * @returns milliseconds from the kill to each of `STEPS` and to the first successful write
    */
   async failOver(round: number): Promise<readonly number[]> {
-    const nodes = await this.#untilWhole();
+    const nodes = await this.#untilHealthy();
     const masters = nodes.filter(isMaster);
     const master = masters[round % masters.length]!;
     const replica = nodes.find((node) => node.master === master.id)!;
@@ -125,13 +125,13 @@ export async function run({ isQuick, rounds }: Options, killsPerRound = KILLS_PE
     } finally {
       await scope.close();
     }
-    const whole = times.map((steps) => steps.at(-1)!).toSorted((a, b) => a - b);
+    const totalsMs = times.map((steps) => steps.at(-1)!).toSorted((a, b) => a - b);
     const spent = [...STEPS, "write"].map((_, i) =>
       median(times.map((steps) => steps[i]! - (i === 0 ? 0 : steps[i - 1]!))),
     );
-    const p90 = whole[Math.ceil(whole.length * 0.9) - 1]!;
-    figures[`${name}: ms until the first write`] = median(whole);
-    rows.push([name, ...[median(whole), p90, whole.at(-1)!, ...spent].map((ms) => ms.toFixed(0))]);
+    const p90 = totalsMs[Math.ceil(totalsMs.length * 0.9) - 1]!;
+    figures[`${name}: ms until the first write`] = median(totalsMs);
+    rows.push([name, ...[median(totalsMs), p90, totalsMs.at(-1)!, ...spent].map((ms) => ms.toFixed(0))]);
   }
   const steps = STEPS.map(([name]) => `to ${name}`);
   return {

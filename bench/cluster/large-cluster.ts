@@ -172,7 +172,7 @@ export class LargeCluster {
   /**
    * Returns true if every running node knows all nodes, has no pending handshake and sees all slots served.
    */
-  isWhole(): boolean {
+  isConverged(): boolean {
     const { running } = this;
     return running.every(({ machine: { state } }) => {
       if (!state.ok || state.slots.assigned < SLOT_COUNT || state.handshakeCount > 0) return false;

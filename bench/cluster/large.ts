@@ -30,7 +30,7 @@ function strike(cluster: LargeCluster, count: number): { detected: number; recov
   const isKnown = (): boolean =>
     witnesses.every(({ machine: { state } }) => ids.every((id) => hasFailed(state.nodes.get(id)!)));
   const detected = cluster.runUntil(isKnown, LONGEST_MS);
-  return { detected, recovered: detected + cluster.runUntil(() => cluster.isWhole(), LONGEST_MS) };
+  return { detected, recovered: detected + cluster.runUntil(() => cluster.isConverged(), LONGEST_MS) };
 }
 
 export async function run({ isQuick }: Options): Promise<Findings> {
@@ -39,7 +39,7 @@ export async function run({ isQuick }: Options): Promise<Findings> {
     const cluster = createUnjoined(size, NODE_TIMEOUT_MS);
     cluster.run(200);
     cluster.meet();
-    const agreed = cluster.runUntil(() => cluster.isWhole(), LONGEST_MS);
+    const agreed = cluster.runUntil(() => cluster.isConverged(), LONGEST_MS);
     const joinBytes = cluster.bytesOfOne;
     for (const [i, node] of cluster.nodes.slice(size / 2).entries())
       cluster.ask(node, { type: "replicate", node: cluster.nodes[i]!.machine.state.myself.id });

@@ -241,7 +241,7 @@ export function parseNodesConf(text: string): NodesConf {
   }
   if (nodes.length === 0)
     return { nodes, currentEpoch: currentEpoch ?? 0, lastVoteEpoch: lastVoteEpoch ?? 0, leaving };
-  checkWhole(nodes, text);
+  validateNodes(nodes, text);
   if (currentEpoch === undefined || lastVoteEpoch === undefined || !text.endsWith("\n")) throw cutOff(text);
   return {
     nodes,
@@ -279,7 +279,7 @@ function cutOff(text: string): NodesConfError {
   );
 }
 
-function checkWhole(nodes: readonly SavedNode[], text: string): void {
+function validateNodes(nodes: readonly SavedNode[], text: string): void {
   const last = text.split("\n").length;
   const selves = nodes.filter((node) => (node.flags & FLAG_MYSELF) !== 0).length;
   if (selves !== 1) throw new NodesConfError(last, `${selves} nodes are flagged myself; exactly one must be`);

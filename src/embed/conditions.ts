@@ -30,7 +30,7 @@ export class Conditions {
   createCheck(condition: ClusterCondition): () => Lack {
     switch (condition) {
       case "ok":
-        return this.#whole();
+        return this.#createOkCheck();
       case "failed over":
         return () => this.#failedOver();
       case "resharded":
@@ -42,7 +42,7 @@ export class Conditions {
    * Creates the check for "ok". First, all running nodes must be healthy and agree about the topology. Then
    * each replica must reach the replication offset that its master had at that moment.
    */
-  #whole(): () => Lack {
+  #createOkCheck(): () => Lack {
     let written: ReadonlyMap<NodeId, number> | undefined;
     return () => {
       const lack = this.#disagreement();

@@ -26,7 +26,7 @@ import { addressOf, createRootHandle, nodeMethods, rethrowWithPath } from "./han
 import { makeWorkDirectory, startNode } from "./node-start.ts";
 import { untilStopped, type EmbeddedNode } from "./node.ts";
 import { type Members, startMembers, startUnjoinedNode } from "./members.ts";
-import { READY_TIMEOUT_MS, untilWhole } from "./readiness.ts";
+import { READY_TIMEOUT_MS, untilHealthy } from "./readiness.ts";
 import { startWatched } from "./sentinels.ts";
 import { readClusterOptions, readSentinelsOptions, readServerOptions } from "./start-options.ts";
 
@@ -131,7 +131,7 @@ async function untilJoined(
   { nodes, areNew }: Members,
   shape: { masters: number; replicas: number; timeoutMs: number },
 ): Promise<void> {
-  if (areNew) return untilWhole(nodes, shape.timeoutMs);
+  if (areNew) return untilHealthy(nodes, shape.timeoutMs);
   const opened: CommandLink[] = [];
   try {
     const links = await Promise.all(

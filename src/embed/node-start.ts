@@ -107,8 +107,8 @@ const OF_PROCESS = ["daemonize", "pidfile", "supervised"] as const;
  */
 export function configOf(directives: Directives, isLasting: boolean): Config {
   const config = new Config();
-  const whole = { logfile: "node.log", ...(isLasting ? {} : { save: "" }), ...directives };
-  const lines = Object.entries<DirectiveValue>(whole).map(([name, value]): Line => {
+  const merged = { logfile: "node.log", ...(isLasting ? {} : { save: "" }), ...directives };
+  const lines = Object.entries<DirectiveValue>(merged).map(([name, value]): Line => {
     const words = [name, ...wordsOf(value)].map(fromUnicode);
     return { text: words.join(" "), words, where: "the options" };
   });

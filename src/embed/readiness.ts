@@ -51,7 +51,7 @@ export async function untilNothingLacks(
 }
 
 /** Waits until every node is healthy. */
-export async function untilWhole(nodes: readonly EmbeddedNode[], timeoutMs: number): Promise<void> {
+export async function untilHealthy(nodes: readonly EmbeddedNode[], timeoutMs: number): Promise<void> {
   const deadlineMs = processMs() + timeoutMs;
   for (const node of nodes)
     await untilNothingLacks(() => lackOf(node), deadlineMs - processMs(), "the cluster is not ready");

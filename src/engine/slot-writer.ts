@@ -12,7 +12,7 @@ const PIECE = 65536;
 
 export class SlotWriter {
   /** True once all keys have been written. */
-  isWhole = false;
+  isComplete = false;
   /**
    * True if the last step ended in the middle of a value. The rest of that value must be written before
    * anything else.
@@ -78,7 +78,7 @@ export class SlotWriter {
   /** Skips all unwritten keys. A partly written value is still completed. */
   end(): void {
     this.memory.wasm.rdbSlotEnd(this.#writer);
-    if (!this.isInside) this.isWhole = true;
+    if (!this.isInside) this.isComplete = true;
   }
 
   close(): void {
@@ -87,7 +87,7 @@ export class SlotWriter {
 
   #note(outcome: number): Uint8Array {
     if (outcome < 0) throw OUT_OF_MEMORY;
-    this.isWhole = outcome === RDB_SLOT_WHOLE;
+    this.isComplete = outcome === RDB_SLOT_WHOLE;
     this.isInside = outcome === RDB_SLOT_INSIDE;
     return this.#written();
   }

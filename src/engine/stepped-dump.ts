@@ -22,7 +22,7 @@ export class SteppedDump {
    * "open": more chunks follow. "complete": all chunks have been returned. "gone": the key was deleted, so
    * discard the chunks.
    */
-  state: "open" | "whole" | "gone" = "open";
+  state: "open" | "complete" | "gone" = "open";
   /** Total size of the chunks so far, in bytes. */
   length = 0;
   /** Address of the engine's dump state; 0 after `close`. */
@@ -50,7 +50,7 @@ export class SteppedDump {
       this.state = "gone";
       return new Uint8Array(0);
     }
-    if (outcome === RDB_DUMP_WHOLE) this.state = "whole";
+    if (outcome === RDB_DUMP_WHOLE) this.state = "complete";
     const piece = memory.copy(memory.result());
     this.length += piece.length;
     return piece;

@@ -37,7 +37,7 @@ export class Network {
   /** @param nodes returns the current nodes */
   constructor(private readonly nodes: () => readonly NetworkNode[]) {}
 
-  get isWhole(): boolean {
+  get isHealthy(): boolean {
     return this.#groups.size === 0 && this.#delays.size === 0 && this.#lossRate === 0;
   }
 
@@ -77,7 +77,7 @@ export class Network {
   }
 
   #apply(): void {
-    if (this.isWhole) {
+    if (this.isHealthy) {
       faultyNetworks.delete(this);
     } else if (!faultyNetworks.has(this)) {
       faultyNetworks.add(this);
@@ -256,12 +256,12 @@ class Way implements SocketUser, OutputBuffer {
     if (connection.isCut) return;
     for (const late of [this.#coming, this.#going]) this.#drainQueue(late);
     this.wasDrained();
-    if (network.isWhole || connection.isClosed) network.forget(this);
+    if (network.isHealthy || connection.isClosed) network.forget(this);
     else this.#wait();
   }
 
   #drainQueue(late: Late): void {
-    while (late[0] !== undefined && (this.network.isWhole || late[0].dueAtMs <= monotonicMs()))
+    while (late[0] !== undefined && (this.network.isHealthy || late[0].dueAtMs <= monotonicMs()))
       this.#runInDomain(late.shift()!.deliver);
   }
 

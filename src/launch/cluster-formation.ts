@@ -6,7 +6,7 @@ import { nowMs } from "../io/clock.ts";
 import type { ClusterPlan } from "./cluster-plan.ts";
 import type { CommandLink, LinkTarget } from "./command-link.ts";
 import type { Formation, Member, Ready, ReadyNode } from "./formation.ts";
-import { join, untilWhole } from "./join.ts";
+import { join, untilHealthy } from "./join.ts";
 import { makeNodeConfiguration, makeNodeDirectories } from "./node-directories.ts";
 import { isAway, type NodeLine, type NodeView } from "./node-view.ts";
 import { untilTakenOver } from "./takeover.ts";
@@ -56,8 +56,8 @@ export class ClusterFormation implements Formation {
     };
   }
 
-  async untilWhole(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
-    await untilWhole(links, timeoutMs + 2 * this.plan.nodeTimeoutMs); // the FAIL flag of a master that was not replaced lasts this long
+  async untilHealthy(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
+    await untilHealthy(links, timeoutMs + 2 * this.plan.nodeTimeoutMs); // the FAIL flag of a master that was not replaced lasts this long
   }
 
   async untilReplaced(port: number, others: () => readonly LinkTarget[]): Promise<string | undefined> {

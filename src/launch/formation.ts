@@ -50,7 +50,7 @@ export interface Formation {
    * Waits until the nodes are healthy again after injected faults. Takes the same arguments and rejects like
    * `untilReady`.
    */
-  untilWhole(links: readonly CommandLink[], timeoutMs: number): Promise<void>;
+  untilHealthy(links: readonly CommandLink[], timeoutMs: number): Promise<void>;
   /**
    * Waits until a member that has exited can safely be restarted.
    * @returns undefined, or the reason why it must not be restarted

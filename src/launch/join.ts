@@ -62,7 +62,7 @@ const AWAY_MS = 2000;
 export async function join(links: readonly CommandLink[], options: JoinOptions): Promise<JoinedCluster> {
   const deadlineMs = nowMs() + options.timeoutMs;
   const { views, members, joined } = await membersAmong(links, deadlineMs);
-  const created = !isWhole(members);
+  const created = !isFormed(members);
   if (created) {
     await form(links, views, options, deadlineMs);
     return { ...(await agreement(links, idsOf(views), deadlineMs)), created };
@@ -72,7 +72,7 @@ export async function join(links: readonly CommandLink[], options: JoinOptions):
 }
 
 /** Waits until the nodes of an existing cluster agree again. Rejects like `join`. */
-export async function untilWhole(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
+export async function untilHealthy(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
   const deadlineMs = nowMs() + timeoutMs;
   const { members, joined } = await membersAmong(links, deadlineMs);
   await agreement(joined, idsOf(members), deadlineMs);
@@ -106,7 +106,7 @@ function isMember({ myself, nodes }: NodeView, views: readonly NodeView[]): bool
  * Returns true if the nodes already form a cluster: they know each other and, together with nodes added
  * later, cover all slots.
  */
-function isWhole(views: readonly NodeView[]): boolean {
+function isFormed(views: readonly NodeView[]): boolean {
   const ids = idsOf(views);
   const known = views.every(({ nodes }) => nodes.filter(({ id }) => ids.has(id)).length === ids.size);
   const elsewhere = (views[0]?.nodes ?? []).filter(({ id }) => !ids.has(id));

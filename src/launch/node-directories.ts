@@ -30,7 +30,7 @@ export function makeNodeConfiguration(dir: string, shared: string | undefined): 
   const isThere = exists(path);
   const before = isThere ? readByteText(path) : "";
   const own = before.startsWith("include ") ? before.slice(before.indexOf("\n") + 1) : before;
-  const whole = shared === undefined ? own : `include ${quote(fromUnicode(shared))}\n${own}`;
-  if (whole !== before || !isThere) replaceFile(path, bytesOf(whole));
+  const updated = shared === undefined ? own : `include ${quote(fromUnicode(shared))}\n${own}`;
+  if (updated !== before || !isThere) replaceFile(path, bytesOf(updated));
   return path;
 }

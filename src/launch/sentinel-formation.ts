@@ -98,7 +98,7 @@ export class SentinelFormation implements Formation {
     };
   }
 
-  async untilWhole(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
+  async untilHealthy(links: readonly CommandLink[], timeoutMs: number): Promise<void> {
     await untilWatched(links.slice(this.plan.ports.length), this.#names, this.plan.replicas, timeoutMs);
   }
 

@@ -280,10 +280,10 @@ class Supervisor implements Supervised {
     await Promise.race([answered().catch(() => {}), child.ended]); // `#watch` handles an exit
   }
 
-  async untilWhole(): Promise<void> {
+  async untilHealthy(): Promise<void> {
     const links = await Promise.all(this.nodes.map((node) => this.connectTo(node)));
     try {
-      await this.#formation.untilWhole(links, this.#readyTimeoutMs());
+      await this.#formation.untilHealthy(links, this.#readyTimeoutMs());
     } finally {
       for (const link of links) link.close();
     }

@@ -29,7 +29,7 @@ type ScanState = "request" | "annotation" | "count" | "length" | "argument" | "e
 
 export class AofScanner {
   /** Offset of the end of the last complete command or transaction. */
-  wholeTo: number;
+  completeOffset: number;
   #at: number;
   #state: ScanState = "request";
   /** Bytes read of the current line. */
@@ -52,7 +52,7 @@ export class AofScanner {
     private readonly onCommandBytes: (bytes: Uint8Array, endsAt: number) => void,
     from = 0,
   ) {
-    this.#at = this.wholeTo = from;
+    this.#at = this.completeOffset = from;
   }
 
   /**
@@ -87,8 +87,8 @@ export class AofScanner {
   }
 
   /** True if the input so far ends with a complete command or transaction. */
-  get isWhole(): boolean {
-    return this.wholeTo === this.#at;
+  get isComplete(): boolean {
+    return this.completeOffset === this.#at;
   }
 
   get isInTransaction(): boolean {
@@ -163,7 +163,7 @@ export class AofScanner {
     const word = this.#state === "annotation" ? undefined : this.#word?.toUpperCase();
     if (word === "MULTI") this.#isInTransaction = true;
     if (word === "EXEC") this.#isInTransaction = false;
-    if (!this.#isInTransaction) this.wholeTo = this.#at + 1;
+    if (!this.#isInTransaction) this.completeOffset = this.#at + 1;
     this.#enter("request");
   }
 

@@ -30,7 +30,7 @@ export class RestoreReplies {
   #prelude: string | undefined;
 
   /** True once every request has a reply. Always false before `expect` is called. */
-  get isWhole(): boolean {
+  get isComplete(): boolean {
     return this.#preludesLeft === 0 && this.acknowledged.length === this.#restores;
   }
 
@@ -52,7 +52,7 @@ export class RestoreReplies {
    * next request's reply.
    */
   get hasSurplus(): boolean {
-    return this.isWhole && this.#rest.length > 0;
+    return this.isComplete && this.#rest.length > 0;
   }
 
   /** Parses received bytes. Returns false on a protocol error. */
@@ -61,13 +61,13 @@ export class RestoreReplies {
     const end = this.#restores === undefined ? 0 : this.#lines(bytes);
     if (end === undefined) return false;
     this.#rest = end === bytes.length ? NOTHING : bytes.slice(end);
-    return this.isWhole || this.#rest.length <= LONGEST_LINE;
+    return this.isComplete || this.#rest.length <= LONGEST_LINE;
   }
 
   /** Parses complete reply lines. Returns the offset after the last one, or undefined on a protocol error. */
   #lines(bytes: Uint8Array): number | undefined {
     let at = 0;
-    while (!this.isWhole) {
+    while (!this.isComplete) {
       if (this.#preludesLeft === 0 && this.#prelude === undefined && isOk(bytes, at)) {
         this.acknowledged.push(true);
         at += OK.length;

@@ -152,7 +152,7 @@ class Gathered implements RdbValue {
    */
   constructor(
     private value: RdbValue,
-    private readonly whole: (pieces: readonly Uint8Array[]) => void,
+    private readonly onComplete: (pieces: readonly Uint8Array[]) => void,
     private readonly isWanted: () => boolean,
     private readonly long?: () => RdbValue,
   ) {}
@@ -168,7 +168,7 @@ class Gathered implements RdbValue {
     if (this.needed === 0 && !this.isWanted()) return taken;
     if (taken > 0) this.#pieces.push(bytes.slice(0, taken));
     this.#length += taken;
-    if (this.needed === 0) this.whole(this.#pieces);
+    if (this.needed === 0) this.onComplete(this.#pieces);
     else if (this.long !== undefined && this.#length > SHORT) this.#lengthen(this.long());
     return taken;
   }

@@ -30,7 +30,7 @@ const EARLY_BYTES = 65_536;
  */
 export interface SlotSource {
   /** True once all keys have been written. */
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
   /** True if the last step ended in the middle of a value. */
   readonly isInside: boolean;
   /** Number of keys in the slot when serialization started. */
@@ -192,7 +192,7 @@ export class Snapshot {
   }
 
   /** Returns true if the slot has been written completely in every database. */
-  isWhole(slot: number): boolean {
+  isComplete(slot: number): boolean {
     for (const { begun, open } of this.#remaining) if (begun[slot] !== 1 || open.has(slot)) return false;
     return true;
   }
@@ -291,10 +291,10 @@ export class Snapshot {
     remaining.begun[slot] = 1;
     const source = remaining.open.get(slot);
     source?.end();
-    if (source?.isWhole === true) this.#whole(remaining, slot, source);
+    if (source?.isComplete === true) this.#completeSlot(remaining, slot, source);
   }
 
-  #whole(remaining: Remaining, slot: number, source: SlotSource): void {
+  #completeSlot(remaining: Remaining, slot: number, source: SlotSource): void {
     this.keysDone += source.keyCount;
     remaining.open.delete(slot);
     source.close();
@@ -326,7 +326,7 @@ export class Snapshot {
       this.#inside = [remaining, slot, source];
       return;
     }
-    if (source.isWhole) this.#whole(remaining, slot, source);
+    if (source.isComplete) this.#completeSlot(remaining, slot, source);
     if (this.#inside === undefined) return;
     this.#inside = undefined;
     this.#notifyWaiters();

@@ -23,7 +23,7 @@ export interface WorldParts extends ApiParts {
    * Called when a script returns an error.
    * @param isTopLevel true if the error is the return value itself, and false if it is nested in a table
    */
-  errorReturned(text: string, isCounted: boolean, isWhole: boolean): void;
+  errorReturned(text: string, isCounted: boolean, isTopLevel: boolean): void;
 }
 
 /** The warning level of `ScriptHost.log`. */
@@ -63,9 +63,9 @@ export class World {
       discard();
     };
     this.sandbox.longRuns.checkProgress = (canSuspend) => parts.host.checkProgress(canSuspend);
-    this.#results = new Results(this.sandbox.lua, parts.reply, limitBytes, (text, isCounted, isWhole) => {
+    this.#results = new Results(this.sandbox.lua, parts.reply, limitBytes, (text, isCounted, isTopLevel) => {
       parts.reply.error(text);
-      parts.errorReturned(text, isCounted, isWhole);
+      parts.errorReturned(text, isCounted, isTopLevel);
     });
   }
 

@@ -11,7 +11,7 @@ import { eventually } from "../support/eventually.ts";
 import { tagsFor } from "../support/load/slots.ts";
 import type { Argument } from "../support/resp.ts";
 import { tempDir } from "../support/temp.ts";
-import { moveWhole, ownsSlot } from "../support/whole-slots.ts";
+import { migrateSlots, ownsSlot } from "../support/whole-slots.ts";
 
 setDefaultTimeout(120_000);
 
@@ -75,7 +75,7 @@ async function untilKnown(nodes: readonly ClusterMember[], owner: ClusterMember,
 }
 
 async function moveAtomically(from: ClusterMember, to: ClusterMember): Promise<void> {
-  await moveWhole({ port: from.port, slots: [String(SLOT)] }, [SLOT], to.id);
+  await migrateSlots({ port: from.port, slots: [String(SLOT)] }, [SLOT], to.id);
 }
 
 async function migrateKeys(from: ClusterMember, to: ClusterMember, keys: readonly string[]): Promise<void> {

@@ -18,7 +18,13 @@ import { eventually } from "../support/eventually.ts";
 import { slotOf, tagsFor } from "../support/load/slots.ts";
 import { freePorts } from "../support/ports.ts";
 import { redisCli, type Server, startOurs, startRedis } from "../support/servers.ts";
-import { isGoing, moveWhole, ownsSlot, slotMigrations, untilMigrationEnds } from "../support/whole-slots.ts";
+import {
+  isGoing,
+  migrateSlots,
+  ownsSlot,
+  slotMigrations,
+  untilMigrationEnds,
+} from "../support/whole-slots.ts";
 
 const scope = fileScope();
 const FLAGS = {
@@ -104,7 +110,7 @@ async function halfWay({ source, target, atSource }: Ends, work: () => Promise<v
     // A busy machine had it sleep too soon or too late: the slot goes back, and moves once more.
     child.kill("SIGCONT");
     const { state } = await untilMigrationEnds(atSource);
-    if (state === "success") await moveWhole({ port: target.port, slots: ["0"] }, [0], source.id);
+    if (state === "success") await migrateSlots({ port: target.port, slots: ["0"] }, [0], source.id);
     return false;
   };
   try {
@@ -147,7 +153,7 @@ test("clients at work see one MOVED for a slot, and nothing else", async () => {
   load.beginAnew();
   for (let i = 0; i < moves; i++) {
     const { source, target } = await ends();
-    await moveWhole(source, FIRST_SLOTS, target.id);
+    await migrateSlots(source, FIRST_SLOTS, target.id);
     await untilWorked();
   }
   const report = await load.stop();
@@ -167,7 +173,7 @@ test("values of every type arrive as they were, and expire when they would have"
   const all = Array.from({ length: 16384 }, (_, slot) => slot);
   const moved = [...before.digests.keys()].filter((key) => ownsSlot(source, slotOf(key)));
   expect(moved.length).toBeGreaterThan(50);
-  await moveWhole(source, all, target.id);
+  await migrateSlots(source, all, target.id);
   const gone = async (): Promise<boolean> =>
     (await atTarget.ask("EXISTS", `{${TAG}}:brief`, `{${TAG}}:soon`)) === 0;
   await eventually(gone, LIMIT_MS, "what expires has expired");
@@ -236,9 +242,9 @@ test("whoever asked for a key that was not there hears of it when it comes back 
     return { watcher, reader };
   });
   const clients = await Promise.all(asked);
-  await moveWhole(source, [0], target.id);
+  await migrateSlots(source, [0], target.id);
   await atTarget.ok("SET", key, 1);
-  await moveWhole((await ends()).source, [0], source.id);
+  await migrateSlots((await ends()).source, [0], source.id);
   await untilReplicasHoldTheSame();
   expect(await atSource.ask("GET", key)).toBe("1");
   for (const { watcher, reader } of clients) {
@@ -263,7 +269,7 @@ test("every key is in one place from the moment a slot has moved", async () => {
   const replica = (await untilWhole()).find(({ master }) => master === source.id)!;
   const atReplica = await servers.get(replica.port)!.connect();
   expect(await atReplica.ask("KEYS", `{${TAG}}*`)).toEqual([]);
-  await moveWhole((await ends()).source, [0], source.id);
+  await migrateSlots((await ends()).source, [0], source.id);
   expect(await sizes()).toBe(before);
   await untilReplicasHoldTheSame();
 });
@@ -280,7 +286,7 @@ test("a source waits for its target without work, and keeps everything when the 
   });
   expect((await slotMigrations(atSource))[0]).toMatchObject({ state: "cancelled" });
   expect(await sizes()).toEqual(before);
-  await moveWhole(both.source, [0], both.target.id); // nothing is in its way, though the target may not know yet
+  await migrateSlots(both.source, [0], both.target.id); // nothing is in its way, though the target may not know yet
   await untilReplicasHoldTheSame();
 });
 
@@ -396,6 +402,6 @@ test("where most masters are redis-servers, which vote for replicas alone, nodes
   await untilOk(ports);
   const nodes = await nodesOf(ports[0]!);
   const [source, target] = ports.map((port) => nodes.find((node) => node.port === port)!);
-  await moveWhole(source!, [0], target!.id);
+  await migrateSlots(source!, [0], target!.id);
   for (const node of await untilAgreed(ports)) expect(ownsSlot(node, 0)).toBe(node.port === target!.port);
 });

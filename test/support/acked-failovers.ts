@@ -51,7 +51,7 @@ class AckedFailovers {
 
   async #strike(blow: Blow): Promise<void> {
     const { cluster, random } = this;
-    const nodes = await cluster.untilWhole();
+    const nodes = await cluster.untilHealthy();
     const master = random.pick(nodes.filter(isMaster));
     const candidates = nodes.filter((node) => node.master === master.id);
     cluster.notes.push(
@@ -67,7 +67,7 @@ class AckedFailovers {
     await eventually(hasTakenOver, LIMIT_MS, "a replica is promoted");
     if (blow === "killed") await cluster.bringBack(master.port);
     else await cluster.network!.mend();
-    await cluster.untilWhole();
+    await cluster.untilHealthy();
     await this.#untilWritten(50);
   }
 

@@ -143,7 +143,7 @@ export class Reshards {
     await cluster.bringBack(dying.port);
     // If the restarted node is still a master, it must not have stale copies of keys that other masters now
     // serve.
-    const masterPorts = (await cluster.untilWhole()).filter(isMaster).map(({ port }) => port);
+    const masterPorts = (await cluster.untilHealthy()).filter(isMaster).map(({ port }) => port);
     const isAsBefore = async (): Promise<boolean> =>
       Bun.deepEquals(await cluster.locateKeys(masterPorts), places);
     await eventually(isAsBefore, AGREE_MS, "every key is still on the same master after the restart");

@@ -57,7 +57,7 @@ export class LoadedCluster {
     if (canBreakNetwork) this.network = await BreakableNetwork.begin(this.scope, ports);
     this.servers.push(...(await Promise.all(ports.map((port) => this.#startNode({ port })))));
     await createWithCli(this.servers, replicas);
-    await this.untilWhole();
+    await this.untilHealthy();
     const slots = Array.from({ length: FULL_SLOTS }, (_, slot) => slot);
     const settings = { slots, keysPerClient: KEYS_PER_CLIENT, nodesMayDie: true };
     this.load = new ClusterLoad({ ports, ...settings, seed: random.below(2 ** 31) });
@@ -126,7 +126,7 @@ export class LoadedCluster {
     await eventually(() => this.load.report.requests > 200, LIMIT_MS, "the workload makes progress");
   }
 
-  async untilWhole(): Promise<readonly NodeLine[]> {
+  async untilHealthy(): Promise<readonly NodeLine[]> {
     const ports = this.servers.map(({ port }) => port);
     await untilAgreed(ports);
     await untilOk(ports);
@@ -141,7 +141,7 @@ export class LoadedCluster {
    * claiming its slots, which can be its own promoted replica or the migration target.
    */
   async spreadReplicas(): Promise<readonly NodeLine[]> {
-    const nodes = await this.untilWhole();
+    const nodes = await this.untilHealthy();
     const replicasOf = (master: NodeLine): NodeLine[] => nodes.filter((node) => node.master === master.id);
     const alone = nodes.filter((node) => isMaster(node) && replicasOf(node).length === 0);
     if (alone.length === 0) return nodes;
@@ -159,7 +159,7 @@ export class LoadedCluster {
       AGREE_MS,
       "the spare replicas have switched masters",
     );
-    return this.untilWhole();
+    return this.untilHealthy();
   }
 
   /**

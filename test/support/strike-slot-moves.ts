@@ -80,7 +80,7 @@ export class StruckMoves {
   /** Starts six nodes and the workload. */
   static async begin(scope: Scope, random: Random): Promise<StruckMoves> {
     const cluster = await LoadedCluster.begin(scope, startOurs, random, FLAGS);
-    const { source } = pickSourceAndTarget(await cluster.untilWhole(), random);
+    const { source } = pickSourceAndTarget(await cluster.untilHealthy(), random);
     const client = await Client.open(source.port);
     const [tag] = tagsFor([0]);
     for (let i = 0; i < BALLAST.keys; i++)
@@ -164,7 +164,7 @@ export class StruckMoves {
     const hasEnded = async (): Promise<boolean> => !(await this.#isUnderWay());
     await eventually(hasEnded, ENDS_WITHIN_MS, "the migration has ended and no slot is open");
     const endedAfterMs = performance.now() - backAtMs;
-    const masters = (await cluster.untilWhole()).filter(isMaster);
+    const masters = (await cluster.untilHealthy()).filter(isMaster);
     const check = await run(["redis-cli", "--cluster", "check", `127.0.0.1:${source.port}`], {}, LIMIT_MS);
     expect(check).toMatchObject({ code: 0 });
     await load.pause();

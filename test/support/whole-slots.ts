@@ -51,7 +51,7 @@ export function untilMigrationEnds(client: Client): Promise<Job> {
  * Migrates those of `slots` that `source` owns to the node with ID `target`. Throws if the migration fails.
  * @returns how long writes to the slots were paused, in milliseconds
  */
-export async function moveWhole(
+export async function migrateSlots(
   source: Pick<NodeLine, "port" | "slots">,
   slots: readonly number[],
   target: string,

@@ -33,7 +33,7 @@ export interface Supervised {
   /**
    * Waits until the cluster is healthy. On timeout, rejects with an Error that describes the unmet condition.
    */
-  untilWhole(): Promise<void>;
+  untilHealthy(): Promise<void>;
 }
 
 /** Timeout for a manual failover. The nodes themselves abort one after five seconds. */
@@ -254,7 +254,7 @@ export class Faults {
         this.#require(node, "running");
       }),
     );
-    await this.cluster.untilWhole();
+    await this.cluster.untilHealthy();
     return "the cluster is healthy";
   }
 }

@@ -59,7 +59,7 @@ export class Results {
      * Writes an error reply for an error that the script returned, either at the top level or nested in a
      * table.
      */
-    private readonly fail: (text: string, isCounted: boolean, isWhole: boolean) => void,
+    private readonly fail: (text: string, isCounted: boolean, isTopLevel: boolean) => void,
   ) {
     this.#values = new Values(lua);
   }

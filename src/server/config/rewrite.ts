@@ -12,7 +12,7 @@ export interface RewriteOptions {
   /** Words of the lines that begin with `sentinel`, that word left out. */
   readonly sentinelLines?: readonly (readonly string[])[];
   /** Directives that have their default are written too. */
-  readonly isWhole?: boolean;
+  readonly includesDefaults?: boolean;
 }
 
 /**
@@ -22,14 +22,19 @@ export interface RewriteOptions {
 export function rewriteConfiguration(
   old: string,
   config: Config,
-  { sentinelLines = [], isWhole = false }: RewriteOptions = {},
+  { sentinelLines = [], includesDefaults = false }: RewriteOptions = {},
 ): string {
   const lines = fileLines(old);
   const lineDirectives = lines.map(directiveOn);
   const lastInclude = lineDirectives.lastIndexOf("include");
   const left = new Map<string, string[]>();
   for (const name of Object.keys(DIRECTIVES) as Name[]) {
-    if (isWhole || lineDirectives.includes(name) || !config.isDefault(name) || config.included.has(name))
+    if (
+      includesDefaults ||
+      lineDirectives.includes(name) ||
+      !config.isDefault(name) ||
+      config.included.has(name)
+    )
       left.set(name, [...config.lines(name)]);
   }
   for (const [name = "", ...words] of sentinelLines) {

@@ -86,7 +86,7 @@ export class Packing {
       left -= Math.max(piece.length, STEP_BYTES >> 2); // compressing takes its time and writes nothing
     }
     if (dump.state === "open") return false;
-    if (dump.state === "whole") this.#carry(dump.length);
+    if (dump.state === "complete") this.#carry(dump.length);
     this.request.keys.pass();
     this.#pieces = [];
     this.close();

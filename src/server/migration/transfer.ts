@@ -129,7 +129,7 @@ export class Transfer implements Deadline {
     this.#watch(connection);
     if (!areRepliesValid) this.#later(connection, () => this.#broke(false));
     // Every key has expired meanwhile, or the target spoke before it was asked.
-    else if (this.#replies.isWhole) this.#later(connection, () => this.#onAllReplies());
+    else if (this.#replies.isComplete) this.#later(connection, () => this.#onAllReplies());
   }
 
   /** In the next turn, if it is still this connection that is used. */
@@ -171,7 +171,7 @@ export class Transfer implements Deadline {
   #received(chunk: Uint8Array): void {
     this.#hasProgress = true;
     if (!this.#replies.feed(chunk)) this.#broke(false);
-    else if (this.#replies.isWhole) this.#onAllReplies();
+    else if (this.#replies.isComplete) this.#onAllReplies();
   }
 
   #onAllReplies(): void {

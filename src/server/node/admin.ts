@@ -147,12 +147,12 @@ export class Admin implements Administration {
     configure(this.node, ...args);
   }
 
-  rewriteConfig(isWhole = false): string | undefined {
+  rewriteConfig(includesDefaults = false): string | undefined {
     const { file } = this.config;
     if (file === undefined) return "The server is running without a config file";
     try {
       const old = readOld(file);
-      rewriteFile(file, bytesOf(rewriteConfiguration(old, this.config, { isWhole })));
+      rewriteFile(file, bytesOf(rewriteConfiguration(old, this.config, { includesDefaults })));
       return undefined;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;

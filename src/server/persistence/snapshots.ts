@@ -138,7 +138,7 @@ export class Snapshots {
     let mayChange = true;
     // Each write passes here: it makes nothing that is garbage afterwards.
     for (const [snapshot, owner] of this.#active) {
-      if (snapshot.isWhole(slot)) continue;
+      if (snapshot.isComplete(slot)) continue;
       try {
         if (atOnce) snapshot.prepareAtOnce(slot, key);
         else if (!snapshot.prepare(slot, key)) {

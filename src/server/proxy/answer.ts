@@ -22,7 +22,7 @@ export interface ReplyQueueOwner {
 }
 
 export class PendingReply implements ReplyReceiver {
-  isWhole = false;
+  isComplete = false;
   #kept: Uint8Array[] | undefined;
   #hasBegun = false;
 
@@ -30,7 +30,7 @@ export class PendingReply implements ReplyReceiver {
 
   /** Some of it is there, and more is to come. */
   get isPartial(): boolean {
-    return this.#hasBegun && !this.isWhole;
+    return this.#hasBegun && !this.isComplete;
   }
 
   take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void {
@@ -43,7 +43,7 @@ export class PendingReply implements ReplyReceiver {
       client.keptBytes += to - from;
     }
     if (!isLast) return;
-    this.isWhole = true;
+    this.isComplete = true;
     client.onReplyComplete(this);
   }
 

@@ -422,7 +422,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
 
   /** What is to come waits until this has been answered. */
   await(pendingReply: PendingReply): void {
-    if (!pendingReply.isWhole) this.#awaited = pendingReply;
+    if (!pendingReply.isComplete) this.#awaited = pendingReply;
   }
 
   /** The place of the next answer. */
@@ -488,7 +488,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
 
   onReplyComplete(pendingReply: PendingReply): void {
     const pendingReplies = this.#pendingReplies;
-    while (pendingReplies.first?.isWhole === true) {
+    while (pendingReplies.first?.isComplete === true) {
       pendingReplies.shift();
       pendingReplies.first?.release();
     }

@@ -20,7 +20,7 @@ import { RequestTable } from "./request-table.ts";
 import { ClusterShards } from "./shards/cluster-shards.ts";
 import { FixedShards } from "./shards/fixed-shards.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
-import { errorBytes, WholeReply } from "./shards/whole-reply.ts";
+import { errorBytes, ReplyCollector } from "./shards/whole-reply.ts";
 import { Stats } from "./stats.ts";
 
 /** So long clients wait for a shard to tell which commands it knows: reading that holds up the event loop for some 50 ms. */
@@ -181,7 +181,7 @@ export class Pool {
   /** Asks shards, one after the other, which commands they know. */
   #learn(learned: () => void, index = 0): void {
     const { shards, settings } = this.set;
-    const receiver = new WholeReply((reply) => {
+    const receiver = new ReplyCollector((reply) => {
       try {
         this.commands = commandsWith(reply);
         learned();

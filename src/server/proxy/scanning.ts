@@ -25,7 +25,7 @@ import type { ProxyClient } from "./client.ts";
 import { deliverReply, type Lane, type Link } from "./shards/link.ts";
 import type { ShardSet } from "./shards/shard-set.ts";
 import type { Shard } from "./shards/shard.ts";
-import { bulksOf, errorText, isError, replyOf, WholeReply } from "./shards/whole-reply.ts";
+import { bulksOf, errorText, isError, replyOf, ReplyCollector } from "./shards/whole-reply.ts";
 import { addressText } from "./shards/address.ts";
 
 const CURSORS = 2n ** 64n;
@@ -73,7 +73,7 @@ function step(
   const words = Array.from({ length: args.count }, (_, i) => args.bytes(i));
   words[1] = bytesOf(String(own));
   const pendingReply = client.expect();
-  const receiver = new WholeReply((reply) => {
+  const receiver = new ReplyCollector((reply) => {
     // `*2`, the cursor as a bulk, and the keys.
     const head = /^\*2\r\n\$\d+\r\n(\d+)\r\n/.exec(byteText(reply, 0, Math.min(reply.length, 64)));
     if (head === null) return deliverReply(pendingReply, reply);
@@ -196,7 +196,7 @@ async function ofType(
           client.sendOn(
             client.links.writes,
             client.shardSet.partitionOf(bytes, 0, bytes.length),
-            new WholeReply((reply) => resolve(errorText(reply))),
+            new ReplyCollector((reply) => resolve(errorText(reply))),
             encodeRequest(["TYPE", bytes]),
           );
         }),

@@ -16,7 +16,7 @@ import { listenOnAll } from "../client/listen.ts";
 import { VERSION } from "../node/version.ts";
 import type { Pool } from "./pool.ts";
 import type { Shard } from "./shards/shard.ts";
-import { WholeReply } from "./shards/whole-reply.ts";
+import { ReplyCollector } from "./shards/whole-reply.ts";
 
 /** Whoever sends nothing for so long wants the numbers as they are. */
 const SILENCE_MS = 100;
@@ -82,7 +82,7 @@ export class Stats {
   #reaches(shard: Shard): Promise<boolean> {
     const { database } = this.pool.settings;
     return new Promise((resolve) => {
-      const receiver = new WholeReply((reply) => resolve(reply[0] === "+".charCodeAt(0)));
+      const receiver = new ReplyCollector((reply) => resolve(reply[0] === "+".charCodeAt(0)));
       shard.link({ protocol: 2, database }, 0).send(receiver, PING);
     });
   }

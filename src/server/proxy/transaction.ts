@@ -17,7 +17,7 @@ import type { ProxyClient } from "./client.ts";
 import { type ReplyReceiver, type Link, deliverReply } from "./shards/link.ts";
 import { ASKING, MOST_REDIRECTS, TRY_AGAIN_MS } from "./shards/redirected.ts";
 import type { Redirects } from "./shards/shard-set.ts";
-import { errorText, ignoreReply, WholeReply } from "./shards/whole-reply.ts";
+import { errorText, ignoreReply, ReplyCollector } from "./shards/whole-reply.ts";
 
 const MULTI = encodeRequest(["MULTI"]);
 const EXEC = encodeRequest(["EXEC"]);
@@ -192,13 +192,13 @@ class Attempt {
     link.send(ignoreReply, MULTI);
     for (const bytes of this.requests)
       link.send(
-        redirects === undefined ? ignoreReply : new WholeReply((reply) => this.#checkRedirect(reply)),
+        redirects === undefined ? ignoreReply : new ReplyCollector((reply) => this.#checkRedirect(reply)),
         bytes,
       );
     link.send(
       redirects === undefined
         ? this.receiver
-        : new WholeReply((reply) => this.#executed(reply, link, redirects)),
+        : new ReplyCollector((reply) => this.#executed(reply, link, redirects)),
       EXEC,
     );
   }

@@ -16,7 +16,7 @@ export interface ImportInvalidationsParts extends SlotKeysParts {
 
 export class ImportInvalidations {
   /** Gone through whole, for prefixes. */
-  readonly #whole: SlotKeys;
+  readonly #allKeys: SlotKeys;
   /** Of which cached keys are looked for. */
   readonly #slots = new SlotSet();
   #cached: Iterator<string> | undefined;
@@ -24,12 +24,12 @@ export class ImportInvalidations {
   #left = 0;
 
   constructor(private readonly parts: ImportInvalidationsParts) {
-    this.#whole = new SlotKeys(parts, parts.tracking);
+    this.#allKeys = new SlotKeys(parts, parts.tracking);
   }
 
   add(slots: readonly number[]): void {
     const { tracking } = this.parts;
-    if (tracking.prefixCount > 0) return this.#whole.add(slots);
+    if (tracking.prefixCount > 0) return this.#allKeys.add(slots);
     if (this.#cached === undefined) this.#slots.clear();
     for (const slot of slots) this.#slots.add(slot);
     this.#cached = tracking.cachedKeys();
@@ -38,7 +38,7 @@ export class ImportInvalidations {
 
   /** Tells of a few; whether there are more. */
   step(): boolean {
-    return this.#whole.step() || this.#checkCachedKeys();
+    return this.#allKeys.step() || this.#checkCachedKeys();
   }
 
   #checkCachedKeys(): boolean {

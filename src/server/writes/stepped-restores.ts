@@ -53,7 +53,7 @@ class PayloadCopy implements Copied {
     readonly length: number,
   ) {}
 
-  get isWhole(): boolean {
+  get isComplete(): boolean {
     return this.#copiedBytes === this.length;
   }
 
@@ -124,7 +124,7 @@ export class SteppedRestores implements Restores {
     const { restore, payload } = pending;
     const endUs = monotonicUs() + STEP_US;
     do {
-      if (this.parts.changes.isLogged && !payload.isWhole) payload.more();
+      if (this.parts.changes.isLogged && !payload.isComplete) payload.more();
       else restore.more(PIECE);
     } while (!restore.isDone && monotonicUs() < endUs);
     if (restore.isDone) this.#finish(pending);
@@ -136,7 +136,7 @@ export class SteppedRestores implements Restores {
     const { changes } = this.parts;
     client.runDetached(detached, () => {
       this.#running = pending;
-      changes.copied = payload.isWhole ? payload : undefined;
+      changes.copied = payload.isComplete ? payload : undefined;
       this.parts.dispatcher.run(client);
       changes.copied = undefined;
       this.#running = undefined;

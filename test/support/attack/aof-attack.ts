@@ -117,16 +117,16 @@ export class AofAttack implements Attack {
   }
 
   #checkCut(isLoaded: boolean, length: number): void {
-    const wholeCount = Array.from({ length: COUNTED }, (_, i) => encoded([counted(i)]).length).reduce(
+    const completeCount = Array.from({ length: COUNTED }, (_, i) => encoded([counted(i)]).length).reduce(
       ({ count, end }, size) =>
         end + size <= length ? { count: count + 1, end: end + size } : { count, end: Infinity },
       { count: 0, end: 0 },
     ).count;
     const names = Array.from({ length: COUNTED }, (_, i) => `counted:${i}`);
     const found = new Peer(this.#node).ask("EXISTS", ...names);
-    if (!isLoaded || found !== `:${wholeCount}\r\n`)
+    if (!isLoaded || found !== `:${completeCount}\r\n`)
       throw new Error(
-        `last file truncated to ${length} bytes: EXISTS replied ${found}, expected ${wholeCount}`,
+        `last file truncated to ${length} bytes: EXISTS replied ${found}, expected ${completeCount}`,
       );
   }
 

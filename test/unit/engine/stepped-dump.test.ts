@@ -64,7 +64,7 @@ class Bench extends BigValues {
       },
       () => {
         const writer = this.rdb.beginSlot(DATABASE, memory.slotOf(this.#key("{t}")));
-        for (let left = random.below(40); left > 0 && !writer.isWhole; left--) writer.more();
+        for (let left = random.below(40); left > 0 && !writer.isComplete; left--) writer.more();
         writer.close();
       },
       () => (this.rdb.compression = random.chance(0.5)),
@@ -128,7 +128,7 @@ describe("a payload written in steps", () => {
           expect(`${key} ${hash(payload)}`).toBe(`${key} ${expected}`);
           expect(dump.length).toBe(payload.length);
         }
-        expect(all.some(({ dump }) => dump.state === "whole")).toBe(true);
+        expect(all.some(({ dump }) => dump.state === "complete")).toBe(true);
         movedCount += bench.memory.takeMovedCount();
         bench.keys.flushAll();
         while (bench.keys.release(1000)) continue;
@@ -159,7 +159,7 @@ describe("a payload written in steps", () => {
           put();
           const dump = bench.begin("key")!;
           for (let i = 0; i < steps; i++) if (dump.state === "open") dump.more(1);
-          if (dump.state === "whole") break;
+          if (dump.state === "complete") break;
           leave();
           expect(dump.more(1)).toHaveLength(0);
           expect(dump.state).toBe("gone");
@@ -193,7 +193,7 @@ describe("a payload written in steps", () => {
     expect(bench.begin("none")).toBeUndefined();
     const dump = bench.begin("key")!;
     expect(Buffer.from(dump.more(1)).toString("latin1")).toContain("value");
-    expect(dump.state).toBe("whole");
+    expect(dump.state).toBe("complete");
     dump.close();
     expect(bench.memory.getF64(abi.STATE_HITS)).toBe(hits);
     expect(bench.keys.accessClock(bytesOf("key"))).not.toBe(77);

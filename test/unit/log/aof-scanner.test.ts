@@ -17,8 +17,8 @@ function scan(text: string, pieceLength = text.length, from = 0): Scanned {
   for (let at = 0; at < bytes.length; at += pieceLength) scanner.feed(bytes.subarray(at, at + pieceLength));
   return {
     requests: Buffer.concat(taken).toString("latin1"),
-    wholeTo: scanner.wholeTo,
-    isWhole: scanner.isWhole,
+    wholeTo: scanner.completeOffset,
+    isWhole: scanner.isComplete,
   };
 }
 

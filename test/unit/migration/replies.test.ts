@@ -58,7 +58,7 @@ for (const { about, preludes, restores, said, acknowledged, error, isWhole = tru
       for (const piece of pieces) expect(replies.feed(bytes(piece))).toBe(true);
       expect(replies.acknowledged).toEqual([...acknowledged]);
       expect(replies.error).toBe(error);
-      expect(replies.isWhole).toBe(isWhole);
+      expect(replies.isComplete).toBe(isWhole);
     });
   }
 }
@@ -66,9 +66,9 @@ for (const { about, preludes, restores, said, acknowledged, error, isWhole = tru
 test("more than was asked for is an answer, and something that is left", () => {
   const replies = asked(0, 1);
   expect(replies.feed(bytes("+OK\r\n"))).toBe(true);
-  expect([replies.isWhole, replies.hasSurplus]).toEqual([true, false]);
+  expect([replies.isComplete, replies.hasSurplus]).toEqual([true, false]);
   expect(replies.feed(bytes("+"))).toBe(true);
-  expect([replies.isWhole, replies.hasSurplus]).toEqual([true, true]);
+  expect([replies.isComplete, replies.hasSurplus]).toEqual([true, true]);
 });
 
 test("a line of nothing is no answer, one that ends in CR is", () => {
@@ -103,13 +103,13 @@ test("nothing is answered before it was asked; what came is taken for the first 
   ] as const) {
     const replies = new RestoreReplies();
     for (const byte of bytes(said)) expect(replies.feed(Uint8Array.of(byte))).toBe(true);
-    expect([replies.isWhole, replies.acknowledged]).toEqual([false, []]);
+    expect([replies.isComplete, replies.acknowledged]).toEqual([false, []]);
     expect(replies.expect(1, 2)).toBe(true);
-    expect([replies.isWhole, replies.acknowledged]).toEqual([isWhole, [...acknowledged]]);
+    expect([replies.isComplete, replies.acknowledged]).toEqual([isWhole, [...acknowledged]]);
   }
   const noKeys = new RestoreReplies();
   noKeys.expect(0, 0);
-  expect(noKeys.isWhole).toBe(true);
+  expect(noKeys.isComplete).toBe(true);
 });
 
 test("what comes before anything was asked is no answer if it is too long, or begins with an empty line", () => {

@@ -99,7 +99,7 @@ class FileReader implements DataReader {
   ) {
     this.replay = new AofReplay(host, {
       verifiesRdb: verifiesRdb(host.config, host.rdb),
-      cutShort: (wholeTo) => this.#cutShort(wholeTo),
+      cutShort: (validBytes) => this.#cutShort(validBytes),
     });
   }
 
@@ -122,9 +122,9 @@ class FileReader implements DataReader {
     this.replay.abandon();
   }
 
-  #cutShort(wholeTo: number): void {
+  #cutShort(validBytes: number): void {
     const { config, log } = this.host;
-    const location = `${this.path}, at byte ${wholeTo}`;
+    const location = `${this.path}, at byte ${validBytes}`;
     if (!this.isLast) throw cannotLoad(location, "the truncated file is not the last file", UNEXPECTED_END);
     if (!config.flag("aof-load-truncated")) {
       const reason =
@@ -132,8 +132,8 @@ class FileReader implements DataReader {
       throw cannotLoad(location, reason, UNEXPECTED_END);
     }
     log.warn(`!!! Warning: short read while loading the AOF file ${this.path}!!!`);
-    log.warn(`!!! Truncating the AOF ${this.path} at offset ${wholeTo} !!!`);
-    truncate(this.path, wholeTo);
+    log.warn(`!!! Truncating the AOF ${this.path} at offset ${validBytes} !!!`);
+    truncate(this.path, validBytes);
   }
 
   #attempt(run: () => void): void {

@@ -35,7 +35,7 @@ export interface AofReplayOptions {
    * The file ends within a request, or within a transaction.
    * @param wholeTo where it would end without that
    */
-  cutShort(wholeTo: number): void;
+  cutShort(validBytes: number): void;
 }
 
 /** A well-formed AOF that contains a command that this node cannot run. */
@@ -86,9 +86,9 @@ export class AofReplay implements DataReader {
     if (this.#rdb === undefined && this.#scanner === undefined) this.#begin(this.#head);
     this.#rdb?.finish();
     const scanner = this.#scanner;
-    if (scanner === undefined || scanner.isWhole) return;
+    if (scanner === undefined || scanner.isComplete) return;
     if (scanner.isInTransaction) this.host.log.warn("Revert incomplete MULTI/EXEC transaction in AOF file");
-    this.options.cutShort(scanner.wholeTo);
+    this.options.cutShort(scanner.completeOffset);
   }
 
   /** It is given up, or done. */

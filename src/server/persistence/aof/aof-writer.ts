@@ -294,7 +294,10 @@ export class AofWriter {
 
   /** Once all that is ready now has been dealt with, and no others are waited for. */
   #wake(): void {
-    if (this.#isWoken || (this.#gathering !== undefined && !this.#group.isWhole(this.#bufferedReplies.count)))
+    if (
+      this.#isWoken ||
+      (this.#gathering !== undefined && !this.#group.isComplete(this.#bufferedReplies.count))
+    )
       return;
     this.#isWoken = true;
     soon(() => {

@@ -45,13 +45,13 @@ export class GroupCommit {
   }
 
   /** Whether nobody else is waited for. @param replies how many wait for the next sync */
-  isWhole(replies: number): boolean {
+  isComplete(replies: number): boolean {
     return replies >= this.#expected;
   }
 
   /** For how long the next sync is to be put off; 0 = it is not. @param replies how many wait for it */
   leftMs(replies: number, nowMs: number): number {
-    if (this.isWhole(replies) || this.isQuick) return 0;
+    if (this.isComplete(replies) || this.isQuick) return 0;
     return Math.max(0, this.#syncedAtMs + this.#averageMs - nowMs);
   }
 }

@@ -13,7 +13,7 @@ import type { Lane, Link } from "./link.ts";
 import type { Links, Redirects, ShardSet } from "./shard-set.ts";
 import { ShardClock } from "./shard-clock.ts";
 import { Shard } from "./shard.ts";
-import { WholeReply } from "./whole-reply.ts";
+import { ReplyCollector } from "./whole-reply.ts";
 
 /** The slots are asked for so often, and at once when something does not fit; not more often than this, though. */
 const REFRESH_INTERVAL_MS = 5000;
@@ -169,7 +169,7 @@ export class ClusterShards implements ShardSet, Redirects {
         this.#isRefreshing = false;
         this.#refresh();
       });
-      const receiver = new WholeReply((reply) => {
+      const receiver = new ReplyCollector((reply) => {
         if (isOver) return;
         late.stop();
         this.#isRefreshing = false;

@@ -9,7 +9,7 @@ import { encodeRequest, type Part } from "../../../resp/encode.ts";
 import { ReplyScanner } from "../../../resp/reply-scanner.ts";
 import { connectTo } from "./address.ts";
 import type { Shard } from "./shard.ts";
-import { WholeReply } from "./whole-reply.ts";
+import { ReplyCollector } from "./whole-reply.ts";
 
 export const KINDS = ["channel", "pattern", "shard"] as const;
 export type Kind = (typeof KINDS)[number];
@@ -133,14 +133,14 @@ export class Feed {
 
   #reader(connection: Connection): (chunk: Uint8Array) => void {
     const scanner = new ReplyScanner();
-    let message = new WholeReply(this.onMessage);
+    let message = new ReplyCollector(this.onMessage);
     return (chunk) => {
       try {
         for (let at = 0; at < chunk.length;) {
           const end = scanner.next(chunk, at);
           if (end < 0) return message.take(chunk, at, chunk.length, false);
           const whole = message;
-          message = new WholeReply(this.onMessage);
+          message = new ReplyCollector(this.onMessage);
           whole.take(chunk, at, end, true);
           at = end;
         }

@@ -12,7 +12,7 @@ import type { Address } from "../../config/proxy-settings.ts";
 import { addressText, connectTo } from "./address.ts";
 import { Fifo } from "./fifo.ts";
 import { Outbox, SHARD_BUFFER_BYTES } from "./outbox.ts";
-import { errorText, wantsNoPassword, WholeReply } from "./whole-reply.ts";
+import { errorText, wantsNoPassword, ReplyCollector } from "./whole-reply.ts";
 
 /** Who waits for a reply. */
 export interface ReplyReceiver {
@@ -263,7 +263,7 @@ export class Link {
   #greet(outbox: Outbox, [request, ...more]: readonly (readonly Part[])[]): void {
     if (request === undefined) return this.#begin(outbox);
     const bytes = encodeRequest(request);
-    const receiver = new WholeReply((reply) => {
+    const receiver = new ReplyCollector((reply) => {
       if (this.#connection === undefined) return; // it was lost
       if (reply[0] !== MINUS) return this.#greet(outbox, more);
       const reason = errorText(reply);

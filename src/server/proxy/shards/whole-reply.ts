@@ -32,7 +32,7 @@ export const wantsNoPassword = (error: string): boolean =>
   error === NO_PASSWORD.message || error === "ERR Client sent AUTH, but no password is set";
 
 /** Waits for a whole reply, an error included. */
-export class WholeReply implements ReplyReceiver {
+export class ReplyCollector implements ReplyReceiver {
   readonly #pieces: Uint8Array[] = [];
 
   constructor(private readonly done: (reply: Uint8Array) => void) {}
@@ -49,7 +49,7 @@ export class WholeReply implements ReplyReceiver {
 
 /** Asks a server something; the reply is whole, and may be an error. */
 export const replyOf = (link: Link, request: Uint8Array): Promise<Uint8Array> =>
-  new Promise((resolve) => link.send(new WholeReply(resolve), request));
+  new Promise((resolve) => link.send(new ReplyCollector(resolve), request));
 
 /** Passes over a reply that says nothing new. */
 export const ignoreReply: ReplyReceiver = { take: () => {}, fail: () => {} };

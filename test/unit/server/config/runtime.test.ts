@@ -161,7 +161,7 @@ describe("CONFIG REWRITE", () => {
 
   test("every directive, where DEBUG asks for it, and they are what they were", () => {
     const config = fromFile("port 7\nmaxmemory 1gb\n");
-    const whole = rewriteConfiguration("", config, { isWhole: true });
+    const whole = rewriteConfiguration("", config, { includesDefaults: true });
     expect(whole).toContain("\ntimeout 0\n");
     const again = fromFile(whole);
     expect([...again.get(["*"])]).toEqual([...config.get(["*"])]);
