@@ -12,7 +12,7 @@ import { sampleKeys } from "./sample";
 import { shrink } from "../table/growth";
 import { hashOf } from "../base/siphash";
 import { usedBytes } from "../heap/heap";
-import { dispose, isWaiting, releaseWaiting } from "../keyspace/lazyfree";
+import { dispose, hasPendingFrees, releaseWaiting } from "../keyspace/lazyfree";
 import { isPinned, pinCount } from "../keyspace/pins";
 import { removeAt } from "../keyspace/slottable";
 import { TableRecord } from "../table/record";
@@ -33,7 +33,7 @@ export function evict(ceiling: f64, steps: u32): bool {
   const selected = load<u32>(STATE_DB);
   let isLeft = true;
   for (let step: u32 = 0; step < steps && isLeft && usedBytes() > ceiling; step++) {
-    if (isWaiting()) releaseWaiting(RELEASE_STEP);
+    if (hasPendingFrees()) releaseWaiting(RELEASE_STEP);
     else isLeft = evictOne();
   }
   store<u32>(STATE_DB, selected);

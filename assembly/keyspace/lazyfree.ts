@@ -105,7 +105,7 @@ export function forgetReleased(): void {
 }
 
 /** Returns true if anything is queued for freeing, including empty tables. */
-export function isWaiting(): bool {
+export function hasPendingFrees(): bool {
   return nodes != 0 || directories != 0 || hasLeftParts();
 }
 
@@ -113,12 +113,12 @@ export function isWaiting(): bool {
 export function releaseWaiting(budget: u32): bool {
   if (isReleasing) return false;
   isReleasing = true;
-  for (let left = <i32>budget; left > 0 && isWaiting();) {
+  for (let left = <i32>budget; left > 0 && hasPendingFrees();) {
     if (hasLeftParts()) left = releaseParts(left);
     else left = nodes != 0 ? releaseNode(left) : releaseSlots(left);
   }
   isReleasing = false;
-  return isWaiting();
+  return hasPendingFrees();
 }
 
 function push(node: usize, kind: u32, record: usize, length: u32): void {

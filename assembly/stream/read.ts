@@ -38,7 +38,7 @@ export abstract class Reading {
   static keysAt: u32 = 0;
   static keys: u32 = 0;
   static count: u64 = 0;
-  static waits: bool = false;
+  static isBlocking: bool = false;
   /**
    * Argument index of the group name, which is followed by the consumer name. 0 if there is no GROUP option.
    */
@@ -49,7 +49,7 @@ export abstract class Reading {
 /** Parses the options into `ReadOptions`. Returns 0 or a REFUSED_ code. */
 export function readReading(isGroup: bool): i32 {
   Reading.count = 0;
-  Reading.waits = false;
+  Reading.isBlocking = false;
   Reading.groupAt = 0;
   Reading.acknowledges = false;
   const count = Args.count();
@@ -59,7 +59,7 @@ export function readReading(isGroup: bool): i32 {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_TIMEOUT;
       if (parsed < 0) return REFUSED_NEGATIVE_TIMEOUT;
-      Reading.waits = true;
+      Reading.isBlocking = true;
     } else if (more != 0 && isWord(i, "COUNT")) {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_NOT_INTEGER;
@@ -135,7 +135,7 @@ export function xread(): i32 {
     return 0;
   }
   Reply.truncate(start);
-  if (Reading.waits) return LEFT_TO_HANDLER;
+  if (Reading.isBlocking) return LEFT_TO_HANDLER;
   replyNullArray();
   return 0;
 }
@@ -147,14 +147,14 @@ export function closeStreams(start: u32, keys: u32): void {
 }
 
 /** True while the request is being run for a client that was blocked. */
-let hasWaited: bool = false;
+let wasBlocked: bool = false;
 
 /**
  * Returns true if the stream has an entry after the given ID. For a client that was blocked, an entry that
  * has since been deleted also counts.
  */
 export function hasBehind(subject: usize, ms: u64, seq: u64): bool {
-  if (hasWaited) return isIdBefore(ms, seq, Stream.lastMs(subject), Stream.lastSeq(subject));
+  if (wasBlocked) return isIdBefore(ms, seq, Stream.lastMs(subject), Stream.lastSeq(subject));
   if (Stream.length(subject) == 0 || !isIdBefore(ms, seq, Stream.lastMs(subject), Stream.lastSeq(subject)))
     return false;
   beginEntries(subject, 0, 0, u64.MAX_VALUE, u64.MAX_VALUE, true);
@@ -213,8 +213,8 @@ export function hasNews(key: usize, length: u32, id: usize, idLength: u32): bool
  * empty list for that stream instead of blocking again.
  */
 export function xreadwaited(): i32 {
-  hasWaited = true;
+  wasBlocked = true;
   const outcome = xread();
-  hasWaited = false;
+  wasBlocked = false;
   return outcome;
 }

@@ -37,7 +37,7 @@ const DOLLAR: u8 = 0x24;
 const GREATER: u8 = 0x3e;
 
 /** True while the request is being run for a client that was blocked. */
-let hasWaited: bool = false;
+let wasBlocked: bool = false;
 
 /** XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...] */
 export function xreadgroup(): i32 {
@@ -68,7 +68,7 @@ export function xreadgroup(): i32 {
   }
   Reply.truncate(start);
   if (!isReplied) return REFUSED_OUT_OF_MEMORY;
-  if (Reading.waits) return LEFT_TO_HANDLER;
+  if (Reading.isBlocking) return LEFT_TO_HANDLER;
   replyNullArray();
   return 0;
 }
@@ -96,7 +96,7 @@ function checkKey(index: u32): i32 {
   if (refused < 0) return refused;
   const keyAt = Reading.keysAt + index;
   if (stream == 0 || requestedGroup() == 0) {
-    return hasWaited ? REFUSED_GROUP_GONE : refuseNaming(REFUSED_NO_GROUP_TO_READ, keyAt, Reading.groupAt);
+    return wasBlocked ? REFUSED_GROUP_GONE : refuseNaming(REFUSED_NO_GROUP_TO_READ, keyAt, Reading.groupAt);
   }
   const idAt = keyAt + Reading.keys;
   if (isSign(idAt, DOLLAR)) return REFUSED_GROUP_LAST;
@@ -140,7 +140,7 @@ function isLastOfAll(idAt: u32): bool {
 function hasMore(group: usize): bool {
   const ms = Group.lastMs(group);
   const seq = Group.lastSeq(group);
-  if (hasWaited) return isIdBefore(ms, seq, Stream.lastMs(stream), Stream.lastSeq(stream));
+  if (wasBlocked) return isIdBefore(ms, seq, Stream.lastMs(stream), Stream.lastSeq(stream));
   return hasBehind(stream, ms, seq);
 }
 
@@ -279,9 +279,9 @@ function moveOn(group: usize, ms: u64, seq: u64): void {
 
 /** Runs XREADGROUP for a client that was blocked. */
 export function xreadgroupwaited(): i32 {
-  hasWaited = true;
+  wasBlocked = true;
   const outcome = xreadgroup();
-  hasWaited = false;
+  wasBlocked = false;
   return outcome;
 }
 

@@ -136,7 +136,7 @@ function isReplicaOf({ myself }: RoutingState, { id }: ClusterNode): boolean {
 }
 
 /** The properties of a blocked client's request that affect routing. */
-export interface WaitingRequest {
+export interface BlockedRequest {
   readonly slot: number;
   /**
    * True if the keys are in different slots. Possible only if the client blocked while the node was in solo
@@ -151,7 +151,7 @@ export interface WaitingRequest {
  * Routes a blocked client after a topology change. The client stays blocked as long as its key can still
  * appear on this node.
  */
-export function routeWaiting(state: ClusterState, { slot, crossSlot, mayRead }: WaitingRequest): Settled {
+export function routeBlocked(state: ClusterState, { slot, crossSlot, mayRead }: BlockedRequest): Settled {
   if (state.solo) return HERE;
   if (crossSlot) return { type: "crossSlot" };
   if (!state.ok) return { type: "down" };

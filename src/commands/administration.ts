@@ -114,7 +114,7 @@ export interface MemoryFacts {
   readonly clientBuffers: number;
   readonly clusterLinks: number;
   /** The number of deleted objects waiting to be freed (lazy free), and the number freed so far. */
-  readonly waitingObjects: number;
+  readonly pendingFreeObjects: number;
   readonly releasedObjects: number;
   /** Percentage of CPU time spent on active defragmentation. 0 if it is not running. */
   readonly defragPercent: number;

@@ -74,7 +74,7 @@ export function serveOrBlock(
     if (type !== want.type) throw WRONG_TYPE;
     return want.take(ctx, key, reply);
   }
-  if (ctx.client.cannotWait) reply.nullArray();
+  if (ctx.client.cannotBlock) reply.nullArray();
   else ctx.server.blocking.wait(ctx.client, keys, want, timeoutMs);
 }
 

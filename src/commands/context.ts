@@ -141,7 +141,7 @@ export interface Client {
    * True if the current request must not block, because it is part of a transaction or of the replication
    * stream.
    */
-  readonly cannotWait: boolean;
+  readonly cannotBlock: boolean;
   /** True after CLIENT NO-EVICT ON. */
   isSpared: boolean;
   /** True if `maxmemory-clients` may evict this client. */

@@ -163,7 +163,7 @@ export interface Command {
   /**
    * Handler for requests that the engine command in `run` has validated but cannot serve without blocking.
    */
-  readonly waits?: Handler;
+  readonly blockingHandler?: Handler;
   /**
    * An engine fast path with the same effect as the handler. With `count`, it runs for requests with exactly
    * that many arguments. Without `count`, it runs for every request and may fall back to the handler, for

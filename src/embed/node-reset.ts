@@ -58,7 +58,7 @@ export async function unblockClients(node: Node): Promise<void> {
     let hasMore = false;
     inDomain(node, () => {
       for (const client of node.clients.all()) {
-        if (!node.waiting.unblock(client, "timeout") || client.inputBytes === 0) continue;
+        if (!node.blockedClients.unblock(client, "timeout") || client.inputBytes === 0) continue;
         if (round === MAX_UNBLOCK_ROUNDS) client.end();
         else hasMore = true;
       }
@@ -78,7 +78,7 @@ export async function finishRequests(node: Node): Promise<void> {
   inDomain(node, () => {
     for (const client of node.clients.all()) {
       if (client.isMaster || client.kind === "replica") continue;
-      node.waiting.refuse(client, WAS_RESET);
+      node.blockedClients.refuse(client, WAS_RESET);
       written.push(new Promise((resolve) => client.connection.output.afterAll(resolve)));
     }
   });

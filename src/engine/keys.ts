@@ -548,7 +548,7 @@ export class Keys {
   }
 
   /** Number of deleted keys and values that are waiting to be freed. */
-  get waitingObjects(): number {
+  get lazyFreePendingObjects(): number {
     return this.memory.wasm.waitingObjects() >>> 0;
   }
 

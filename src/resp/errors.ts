@@ -448,7 +448,7 @@ export const SEVERAL_FILTERS = fixed("ERR Multiple filters of the same type are 
 
 // Errors that quote part of the request.
 /** @param command the full command name in upper case, such as `CLUSTER MIGRATESLOTS` */
-export const waitsInExec = (command: string): ReplyError =>
+export const cannotBlockInExec = (command: string): ReplyError =>
   fixed(
     `ERR ${command} waits for another server, so it cannot run inside a transaction: send it outside of MULTI`,
   );

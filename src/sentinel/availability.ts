@@ -32,9 +32,9 @@ export function checkDown(step: StepContext, instance: Instance): void {
 }
 
 function seemsDown({ nowMs, state }: StepContext, instance: Instance): boolean {
-  const { waitsSinceMs } = instance.link;
+  const { pingPendingSinceMs } = instance.link;
   const { downAfterMs } = masterOf(instance).settings;
-  if (waitsSinceMs !== 0 && nowMs - waitsSinceMs > downAfterMs) return true;
+  if (pingPendingSinceMs !== 0 && nowMs - pingPendingSinceMs > downAfterMs) return true;
   if (instance.kind !== "master") return false;
   const { reportedRole, reportedRoleAtMs, rebootSinceMs, settings } = instance;
   if (rebootSinceMs !== undefined && nowMs - rebootSinceMs > settings.rebootDownAfterMs) return true;
@@ -50,7 +50,9 @@ function renewLink(step: StepContext, instance: Instance): void {
   const halfMs = masterOf(instance).settings.downAfterMs / 2;
   const isOld = (sinceMs: number): boolean => nowMs - sinceMs > minLinkReconnectPeriod;
   const isSilent =
-    link.waitsSinceMs !== 0 && nowMs - link.waitsSinceMs > halfMs && nowMs - link.lastPingReplyAtMs > halfMs;
+    link.pingPendingSinceMs !== 0 &&
+    nowMs - link.pingPendingSinceMs > halfMs &&
+    nowMs - link.lastPingReplyAtMs > halfMs;
   if (isSilent && isOld(link.commandsSinceMs)) dropCommands(step, link);
   if (isOld(link.hellosSinceMs) && nowMs - link.lastHelloAtMs > publishPeriod * HELLO_PERIODS)
     dropHellos(step, link);

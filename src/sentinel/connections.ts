@@ -151,7 +151,7 @@ function sendPing(step: StepContext, instance: Instance): void {
   const { link } = instance;
   sendCommand(step, instance, ["PING"], { type: "ping", instance });
   link.pingSentAtMs = step.nowMs;
-  if (link.waitsSinceMs === 0) link.waitsSinceMs = step.nowMs;
+  if (link.pingPendingSinceMs === 0) link.pingPendingSinceMs = step.nowMs;
 }
 
 export function requestInfo(step: StepContext, instance: Server): void {

@@ -39,7 +39,7 @@ export interface Link {
    * Time of the oldest PING without a valid reply, or 0 if there is none. Losing the connection does not
    * reset it.
    */
-  waitsSinceMs: number;
+  pingPendingSinceMs: number;
   /** Time of the last PING sent. */
   pingSentAtMs: number;
   /** Time of the last PING reply of any kind, and of the last valid one (PONG, LOADING or MASTERDOWN). */
@@ -62,7 +62,7 @@ export function createLink(nowMs: number): Link {
     localIp: "",
     awaited: [],
     triedAtMs: 0,
-    waitsSinceMs: nowMs,
+    pingPendingSinceMs: nowMs,
     pingSentAtMs: 0,
     lastPingReplyAtMs: nowMs,
     availableAtMs: nowMs,

@@ -161,7 +161,7 @@ export class SentinelMachine {
     if (link.commands !== channel) return dropHellos(step, link, true);
     dropCommands(step, link, true);
     // No PING can be sent without a connection, so treat the disconnection as an unanswered PING.
-    if (link.waitsSinceMs === 0) link.waitsSinceMs = step.nowMs;
+    if (link.pingPendingSinceMs === 0) link.pingPendingSinceMs = step.nowMs;
   }
 
   #decideAll(step: StepContext, owners: ReadonlySet<Instance>): void {

@@ -50,7 +50,7 @@ function handlePingReply(step: StepContext, instance: Instance, text: string): v
   link.lastPingReplyAtMs = step.nowMs;
   if (AVAILABLE.test(text)) {
     link.availableAtMs = step.nowMs;
-    link.waitsSinceMs = 0;
+    link.pingPendingSinceMs = 0;
     if (instance.kind === "master" && text.startsWith("PONG")) instance.rebootSinceMs = undefined;
   } else if (
     text.startsWith("BUSY") &&

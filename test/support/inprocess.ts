@@ -49,7 +49,7 @@ export class InProcess {
   readonly rdb: Rdb;
   /** Number of requests that the engine passed back to a TypeScript handler. */
   left = 0;
-  readonly client = { id: 1, name: "", database: 0, protocol: 2 as const, cannotWait: true };
+  readonly client = { id: 1, name: "", database: 0, protocol: 2 as const, cannotBlock: true };
   readonly #args: Args;
   readonly #arena: ReplyArena;
   readonly #requests: RequestArena;
@@ -132,7 +132,7 @@ export class InProcess {
     const outcome = bindCommand(memory.wasm, run)();
     if (outcome === abi.LEFT_TO_HANDLER) {
       this.left++;
-      return this.#handle(command.waits ?? (command.run as Handler));
+      return this.#handle(command.blockingHandler ?? (command.run as Handler));
     }
     if (outcome < 0) throw engineRefusal(commandTable, id, outcome, memory, this.#args);
     if (outcome < abi.RECORDED) return outcome;

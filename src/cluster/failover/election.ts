@@ -79,7 +79,7 @@ export function driveElection(step: StepContext): void {
       // A master ranked ahead has been replaced. Restart the delay, so that siblings that waited for it stay
       // staggered.
       const isNext = mastersAhead(state, master) < election.mastersAhead;
-      if (isNext) beginToWait(step, master);
+      if (isNext) startDelay(step, master);
       return requestVotesWhenDue(step, master, isNext ? step.nowMs : election.sinceMs, manual);
     }
     case "voting":
@@ -169,7 +169,7 @@ const hasAll = ({ state: { manual, replication } }: StepContext): boolean =>
 
 function scheduleElection(step: StepContext, master: ClusterNode, manual: boolean): void {
   const { state, nowMs } = step;
-  beginToWait(step, master);
+  startDelay(step, master);
   const delayMs = manual ? 0 : Math.ceil(delayOf(step, master));
   step.log("notice", `Start of election delayed for ${delayMs} milliseconds.`);
   // Send this replica's offset to its siblings, so that they can compute their rank.
@@ -177,7 +177,7 @@ function scheduleElection(step: StepContext, master: ClusterNode, manual: boolea
   requestVotesWhenDue(step, master, nowMs, manual);
 }
 
-function beginToWait({ state, nowMs }: StepContext, master: ClusterNode): void {
+function startDelay({ state, nowMs }: StepContext, master: ClusterNode): void {
   state.election = { phase: "delayed", sinceMs: nowMs, mastersAhead: mastersAhead(state, master) };
 }
 
@@ -384,7 +384,7 @@ export function handleAuthRequest(step: StepContext, sender: ClusterNode, header
   const refusal = reasonToRefuse(step, sender, header);
   if (refusal !== undefined) {
     step.log("warning", `Failover auth denied to ${sender.id} for epoch ${header.currentEpoch}: ${refusal}`);
-    noteWaiting(step, sender);
+    recordDeferredCandidate(step, sender);
     return denySpent(step, sender, header);
   }
   if (sender.link === undefined || !sender.linkUp) return; // do not spend a vote that cannot be sent
@@ -440,7 +440,7 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
 const isVoteWithOurs = ({ state, nowMs }: StepContext): boolean =>
   state.myself.votedAtMs !== 0 && nowMs - state.myself.votedAtMs < MANUAL_LIMIT_MS;
 
-function noteWaiting(step: StepContext, candidate: ClusterNode): void {
+function recordDeferredCandidate(step: StepContext, candidate: ClusterNode): void {
   const master = step.state.masterOf(candidate);
   if (master !== undefined && isVoteWithOurs(step)) master.candidateDeferredAtMs = step.nowMs;
 }

@@ -24,7 +24,7 @@ export function act(ctx: Context, args: Args, reply: Reply): void {
 export function meet(ctx: Context, args: Args, reply: Reply): void {
   const cluster = clusterOf(ctx);
   const [host = "", ...ports] = textsFrom(args, 2);
-  if (!HOST_NAME.test(host) || ctx.client.cannotWait) return act(ctx, args, reply);
+  if (!HOST_NAME.test(host) || ctx.client.cannotBlock) return act(ctx, args, reply);
   ctx.server.admin.resolveHost(ctx.client, host, (later, ip = host) =>
     carryOut(cluster, "meet", [ip, ...ports], later),
   );

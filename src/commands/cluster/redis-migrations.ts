@@ -1,7 +1,7 @@
 // Redis 8.4's commands for atomic slot migration: CLUSTER MIGRATION IMPORT, STATUS and CANCEL.
 import { parseImport } from "../../cluster/requests/whole-slots.ts";
 import type { Args } from "../../engine/args.ts";
-import { ReplyError, UNKNOWN_ARGUMENT, waitsInExec, wrongArgumentCount } from "../../resp/errors.ts";
+import { ReplyError, UNKNOWN_ARGUMENT, cannotBlockInExec, wrongArgumentCount } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { textsFrom } from "../arguments.ts";
 import type { Context } from "../context.ts";
@@ -26,7 +26,7 @@ function importSlots(ctx: Context, args: Args): void {
   const migrations = ctx.server.slotMigrations;
   const ranges = parseImport(textsFrom(args, 3), clusterOf(ctx).state, slotsMoving(migrations, "import"));
   if ("error" in ranges) throw new ReplyError(ranges.error);
-  if (ctx.client.cannotWait) throw waitsInExec("CLUSTER MIGRATION IMPORT");
+  if (ctx.client.cannotBlock) throw cannotBlockInExec("CLUSTER MIGRATION IMPORT");
   migrations.import(ctx.client, ranges);
 }
 

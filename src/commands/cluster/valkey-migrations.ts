@@ -2,7 +2,7 @@
 // CANCELSLOTMIGRATIONS.
 import { parseMigrateSlots } from "../../cluster/requests/whole-slots.ts";
 import type { Args } from "../../engine/args.ts";
-import { NO_MIGRATIONS_ONGOING, ReplyError, waitsInExec } from "../../resp/errors.ts";
+import { NO_MIGRATIONS_ONGOING, ReplyError, cannotBlockInExec } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { textsFrom } from "../arguments.ts";
 import type { Context } from "../context.ts";
@@ -20,7 +20,7 @@ export function migrateSlots(ctx: Context, args: Args): void {
   const migrations = ctx.server.slotMigrations;
   const moves = parseMigrateSlots(textsFrom(args, 2), state, slotsMoving(migrations, "export"));
   if ("error" in moves) throw new ReplyError(moves.error);
-  if (ctx.client.cannotWait) throw waitsInExec("CLUSTER MIGRATESLOTS");
+  if (ctx.client.cannotBlock) throw cannotBlockInExec("CLUSTER MIGRATESLOTS");
   migrations.migrate(ctx.client, moves);
 }
 

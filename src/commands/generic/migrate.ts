@@ -2,7 +2,7 @@
 // parses the request. The transfer is in server/migration/, and the client waits until it finishes.
 import type { Args } from "../../engine/args.ts";
 import type { MovingKeys } from "../../engine/moving-keys.ts";
-import { KEY_BESIDE_KEYS, SYNTAX, waitsInExec } from "../../resp/errors.ts";
+import { KEY_BESIDE_KEYS, SYNTAX, cannotBlockInExec } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { Client, Context } from "../context.ts";
@@ -59,9 +59,9 @@ export function migrate(ctx: Context, args: Args, reply: Reply): void {
   const database = integerAt(args, DATABASE);
   const keys = ctx.keys.moving(options.keysFrom, options.keysTo);
   if (keys === undefined) return reply.simple("NOKEY");
-  if (ctx.client.cannotWait) {
+  if (ctx.client.cannotBlock) {
     keys.close();
-    throw waitsInExec("MIGRATE");
+    throw cannotBlockInExec("MIGRATE");
   }
   ctx.server.migration.begin(ctx.client, {
     host: args.latin1(HOST),

@@ -37,6 +37,6 @@ function move(
 ): void {
   const command = words.length === 3 ? engine.rpoplpush : engine.lmove;
   const want: Want = { type: TYPE_LIST, take: (context) => void context.run(command, words), target };
-  if (ctx.keys.type(source) === TYPE_NONE && ctx.client.cannotWait) return reply.null();
+  if (ctx.keys.type(source) === TYPE_NONE && ctx.client.cannotBlock) return reply.null();
   serveOrBlock(ctx, [source], want, timeoutMs, reply);
 }

@@ -46,7 +46,7 @@ export const psubscribe = subscribeTo("pattern");
 
 /** SSUBSCRIBE. Unlike SUBSCRIBE and PSUBSCRIBE, it is not allowed in a transaction. */
 export const ssubscribe: Handler = (ctx, args, reply) => {
-  if (ctx.client.cannotWait) throw SSUBSCRIBE_IN_EXEC;
+  if (ctx.client.cannotBlock) throw SSUBSCRIBE_IN_EXEC;
   subscribeToShards(ctx, args, reply);
 };
 export const unsubscribe = unsubscribeFrom("channel");

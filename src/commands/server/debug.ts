@@ -197,7 +197,7 @@ function sleep(ctx: Context, args: Args, reply: Reply): void {
 }
 
 function loadAppendOnly(ctx: Context): void {
-  if (ctx.client.cannotWait) throw NOT_IN_TRANSACTION;
+  if (ctx.client.cannotBlock) throw NOT_IN_TRANSACTION;
   ctx.server.admin.debugging.reloadAppendOnly(ctx.client);
 }
 

@@ -5,7 +5,7 @@ import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
 
 export function monitor(ctx: Context, _args: Args, reply: Reply): void {
-  if (ctx.client.cannotWait) throw MONITOR_IN_EXEC;
+  if (ctx.client.cannotBlock) throw MONITOR_IN_EXEC;
   ctx.client.isMonitor = true;
   reply.ok();
 }

@@ -25,7 +25,7 @@ export function bgsave(ctx: Context, args: Args, reply: Reply): void {
   if (args.count > 1 && !(args.count === 2 && args.is(1, "SCHEDULE"))) throw SYNTAX;
   const { persistence } = ctx.server.admin;
   if (persistence.isSaving) throw SAVE_IN_PROGRESS;
-  if (ctx.client.cannotWait) {
+  if (ctx.client.cannotBlock) {
     persistence.scheduleSave();
     return reply.simple("Background saving scheduled");
   }
@@ -40,7 +40,7 @@ export function bgsave(ctx: Context, args: Args, reply: Reply): void {
 export function bgrewriteaof(ctx: Context, _args: Args, reply: Reply): void {
   const { appendOnly } = ctx.server.admin;
   if (appendOnly.isRewriting) throw REWRITE_IN_PROGRESS;
-  if (ctx.client.cannotWait) {
+  if (ctx.client.cannotBlock) {
     appendOnly.scheduleRewrite();
     return reply.simple("Background append only file rewriting scheduled");
   }

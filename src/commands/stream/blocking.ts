@@ -46,7 +46,7 @@ const countOf = (count: bigint): string => (count > 0n ? String(count) : MOST);
 
 /** XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...] */
 export function xread(ctx: Context, args: Args, reply: Reply): void {
-  if (ctx.client.cannotWait) return reply.nullArray();
+  if (ctx.client.cannotBlock) return reply.nullArray();
   const { timeoutMs, count, keysAt, keys } = readingOf(args);
   /**
    * Maps each key (as a latin1 string) to the ID after which to read. For a duplicate key, the first ID is
@@ -72,7 +72,7 @@ export function xread(ctx: Context, args: Args, reply: Reply): void {
 
 /** XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...] */
 export function xreadgroup(ctx: Context, args: Args, reply: Reply): void {
-  if (ctx.client.cannotWait) return reply.nullArray();
+  if (ctx.client.cannotBlock) return reply.nullArray();
   const { timeoutMs, count, keysAt, keys, groupAt, acknowledges } = readingOf(args);
   const [group, consumer] = wordsOf(args, groupAt, groupAt + 2) as [Uint8Array, Uint8Array];
   const options = acknowledges ? ["NOACK"] : [];

@@ -299,7 +299,7 @@ export const streams = family("stream", [
     summary:
       "Returns the entries after given IDs from one or more streams, optionally blocking until there are any.",
     run: engine.xread,
-    waits: xread,
+    blockingHandler: xread,
   },
   {
     name: "xreadgroup",
@@ -315,7 +315,7 @@ export const streams = family("stream", [
     summary:
       "Reads new or pending entries as a member of a consumer group, optionally blocking until there are any.",
     run: engine.xreadgroup,
-    waits: xreadgroup,
+    blockingHandler: xreadgroup,
   },
   {
     name: "xrevrange",

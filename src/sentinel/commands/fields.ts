@@ -24,7 +24,7 @@ export function fieldsOf(state: SentinelState, instance: Instance, nowMs: number
     ...(instance.kind === "master" && instance.failover.phase !== "none"
       ? [["failover-state", failoverState(instance.failover)] as const]
       : []),
-    ["last-ping-sent", sinceMs(link.waitsSinceMs)],
+    ["last-ping-sent", sinceMs(link.pingPendingSinceMs)],
     ["last-ok-ping-reply", sinceMs(link.availableAtMs)],
     ["last-ping-reply", sinceMs(link.lastPingReplyAtMs)],
     ...(isDown ? [["s-down-time", sinceMs(downSinceMs)] as const] : []),

@@ -131,7 +131,7 @@ export class ClientConnection implements Client, ConnectionUser {
   /** Bytes of that request's arguments. */
   #blockedBytes = 0;
   /** It waits for keys to come to be. */
-  waitsForKeys = false;
+  isBlockedOnKeys = false;
   /** The request it does so in, for the slow log: what is kept of its arguments, and how long it took so far. */
   keptRequest: { readonly args: readonly Uint8Array[]; readonly us: number } | undefined;
   #isUnblocked = false;
@@ -336,7 +336,7 @@ export class ClientConnection implements Client, ConnectionUser {
     return ranNothingSince ? Math.min(noted, end) : end;
   }
 
-  get cannotWait(): boolean {
+  get cannotBlock(): boolean {
     return this.isMaster || this.isExecuting;
   }
 

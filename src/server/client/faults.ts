@@ -30,7 +30,7 @@ export interface FaultParts {
 export class RequestFaults {
   #faults: { readonly ids: readonly number[]; readonly fault: RequestFault; left: number }[] = [];
   /** By client whose request waits: until when; undefined = its time has come, and it runs as soon as nothing else holds it. */
-  readonly #waiting = new Map<ClientConnection, Timer | undefined>();
+  readonly #postponed = new Map<ClientConnection, Timer | undefined>();
 
   constructor(private readonly parts: FaultParts) {}
 
@@ -47,21 +47,21 @@ export class RequestFaults {
   clear(): void {
     this.#faults = [];
     this.#setGate();
-    for (const client of this.#waiting.keys()) this.#release(client);
+    for (const client of this.#postponed.keys()) this.#release(client);
   }
 
   stop(): void {
-    for (const timer of this.#waiting.values()) timer?.stop();
+    for (const timer of this.#postponed.values()) timer?.stop();
   }
 
   #setGate(): void {
-    this.parts.gates.set(NEEDS_NO_FAULT, this.#faults.length + this.#waiting.size > 0);
+    this.parts.gates.set(NEEDS_NO_FAULT, this.#faults.length + this.#postponed.size > 0);
   }
 
   /** What becomes of the request at hand; undefined = it runs. */
   meet(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined {
-    if (this.#waiting.get(client) !== undefined) return POSTPONE; // others let go of it too early
-    if (this.#waiting.delete(client)) {
+    if (this.#postponed.get(client) !== undefined) return POSTPONE; // others let go of it too early
+    if (this.#postponed.delete(client)) {
       this.#setGate();
       return undefined;
     }
@@ -70,7 +70,7 @@ export class RequestFaults {
     if (--met.left <= 0) this.#faults = this.#faults.filter((each) => each !== met);
     const { answer } = met.fault;
     if (typeof answer === "number")
-      this.#waiting.set(
+      this.#postponed.set(
         client,
         after(answer, () => this.#release(client)),
       );
@@ -90,10 +90,10 @@ export class RequestFaults {
   }
 
   #release(client: ClientConnection): void {
-    this.#waiting.get(client)?.stop();
-    this.#waiting.set(client, undefined);
+    this.#postponed.get(client)?.stop();
+    this.#postponed.set(client, undefined);
     client.release();
-    if (!client.isPostponedOrBlocked) this.#waiting.delete(client); // it was refused, or the client has left
+    if (!client.isPostponedOrBlocked) this.#postponed.delete(client); // it was refused, or the client has left
     this.#setGate();
   }
 }

@@ -99,7 +99,7 @@ export interface GateFacts {
   /** Writes out what the request at hand is about to change. */
   prepareSnapshot(id: number): void;
   /** As `prepareSnapshot`, unless that takes long: then the request is held. */
-  waitsForSnapshot(id: number, client: ClientConnection): boolean;
+  postponeForSnapshot(id: number, client: ClientConnection): boolean;
   /** Whether the request at hand would change a key that is on its way to another server; it is held then. */
   postponeForKeysInFlight(id: number, client: ClientConnection): boolean;
   /** Whether the request at hand is prepared first; its client is blocked then. */
@@ -216,7 +216,7 @@ export class Gates {
     const fault = (shut & NEEDS_NO_FAULT) === 0 ? undefined : facts.meetFault(id, client);
     if (fault !== undefined) return fault;
     if ((shut & NEEDS_STEPS) !== 0 && facts.prepares(client)) return LATER;
-    return (shut & NEEDS_SNAPSHOT) !== 0 && facts.waitsForSnapshot(id, client) ? POSTPONE : undefined;
+    return (shut & NEEDS_SNAPSHOT) !== 0 && facts.postponeForSnapshot(id, client) ? POSTPONE : undefined;
   }
 
   /** Whether there is no room below maxmemory. */

@@ -9,7 +9,7 @@ import { formatNodesConf, NodesConfError, parseNodesConf, type NodesConf } from 
 import type { ClusterOptions, KeyspaceView } from "../../cluster/options.ts";
 import { rehearse } from "../../cluster/requests/rehearsal.ts";
 import { unsaved, type Answer, type ClusterRequest } from "../../cluster/requests/request.ts";
-import { refusalText, routeWaiting, type WaitingRequest } from "../../cluster/route.ts";
+import { refusalText, routeBlocked, type BlockedRequest } from "../../cluster/route.ts";
 import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";
 import type { ClusterFace } from "../../commands/context.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
@@ -307,8 +307,8 @@ export class Cluster implements ClusterFace {
   }
 
   /** Why a client that waits for a key waits for nothing. */
-  refusalToWait(request: WaitingRequest): ReplyError | undefined {
-    const text = refusalText(routeWaiting(this.#machine.state, request));
+  errorForBlockedClient(request: BlockedRequest): ReplyError | undefined {
+    const text = refusalText(routeBlocked(this.#machine.state, request));
     return text === undefined ? undefined : new ReplyError(text);
   }
 

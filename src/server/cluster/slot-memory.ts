@@ -4,7 +4,7 @@ import type { SlotBytes, SlotStats } from "../../commands/cluster/slot-stats.ts"
 import type { Keys } from "../../engine/keys.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { connectionOf, type ClientConnection } from "../client/client.ts";
-import type { Waiting } from "../subscribe/waiting.ts";
+import type { BlockedClients } from "../subscribe/waiting.ts";
 import type { Cron } from "../upkeep/cron.ts";
 
 /** Keys that are looked at while the request runs, about a millisecond. */
@@ -16,7 +16,7 @@ export interface SlotMemoryParts {
   readonly cron: Cron;
   readonly keys: Keys;
   readonly reply: Reply;
-  readonly waiting: Waiting;
+  readonly blockedClients: BlockedClients;
 }
 
 /** Slots whose memory is being added up. */
@@ -57,16 +57,16 @@ export class SlotMemory {
   constructor(private readonly parts: SlotMemoryParts) {}
 
   weigh(...[client, slots, answer]: Parameters<SlotStats["weigh"]>): void {
-    const { cron, keys, reply, waiting } = this.parts;
+    const { cron, keys, reply, blockedClients } = this.parts;
     const sum = new Sum(keys, slots);
     const keyCount = slots.reduce((count, slot) => count + keys.countInSlot(slot, 0), 0);
-    if (keyCount <= FEW_KEYS || client.cannotWait) {
+    if (keyCount <= FEW_KEYS || client.cannotBlock) {
       while (!sum.isDone) sum.step();
       return answer(reply, sum.bytes);
     }
     const request = { client: connectionOf(client), sum, answer };
     this.#pending.add(request);
-    waiting.begin(request.client, 0, { ended: () => void this.#pending.delete(request) });
+    blockedClients.begin(request.client, 0, { ended: () => void this.#pending.delete(request) });
     cron.wake();
   }
 
@@ -74,7 +74,7 @@ export class SlotMemory {
   step(): boolean {
     for (const { client, sum, answer } of this.#pending) {
       sum.step();
-      if (sum.isDone) this.parts.waiting.unblockWithReply(client, (reply) => answer(reply, sum.bytes));
+      if (sum.isDone) this.parts.blockedClients.unblockWithReply(client, (reply) => answer(reply, sum.bytes));
       return this.#pending.size > 0;
     }
     return false;

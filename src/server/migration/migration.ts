@@ -15,7 +15,7 @@ import type { Snapshots } from "../persistence/snapshots.ts";
 import type { BlockedKeys } from "../subscribe/blocked-keys.ts";
 import type { ExecutionFrame } from "../request/frame.ts";
 import type { KeyFeed } from "../request/key-feed.ts";
-import type { Waiting } from "../subscribe/waiting.ts";
+import type { BlockedClients } from "../subscribe/waiting.ts";
 import { Deadlines } from "../../io/deadlines.ts";
 import { KeysInFlight } from "./keys-in-flight.ts";
 import { TargetLinks } from "./target-links.ts";
@@ -30,7 +30,7 @@ export interface MigrationParts extends PackingParts, Logs {
   readonly changes: Changes;
   readonly gates: Gates;
   readonly feed: KeyFeed;
-  readonly waiting: Waiting;
+  readonly blockedClients: BlockedClients;
   readonly frame: ExecutionFrame;
   readonly blocking: BlockedKeys;
   readonly pauses: Pauses;
@@ -63,7 +63,7 @@ export class NodeMigration implements Migration {
   begin(client: Client, request: MigrateRequest): void {
     const connection = connectionOf(client);
     const { database } = client;
-    this.parts.waiting.begin(connection, 0, {});
+    this.parts.blockedClients.begin(connection, 0, {});
     this.inFlight.add(request.keys);
     const host = {
       links: this.#links,
@@ -96,7 +96,7 @@ export class NodeMigration implements Migration {
     for (const { client, transfer, keys } of moves) {
       transfer.abort();
       this.#land(keys);
-      this.parts.waiting.refuseForRole(client);
+      this.parts.blockedClients.refuseForRole(client);
     }
     if (moves.length > 0) this.#landed();
   }
@@ -116,12 +116,12 @@ export class NodeMigration implements Migration {
       if (!request.copy) this.#delete(client, database, keys, outcome.acknowledged.length);
       this.#land(keys);
       if (error === undefined)
-        parts.waiting.unblockWithReply(
+        parts.blockedClients.unblockWithReply(
           client,
           (reply) => reply.ok(),
           () => this.#goOn(client),
         );
-      else parts.waiting.refuse(client, error);
+      else parts.blockedClients.refuse(client, error);
       this.#landed();
     });
   }

@@ -39,7 +39,7 @@ import { BAD_SLOT, ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { type ClientConnection, connectionOf } from "../client/client.ts";
 import type { Cluster } from "../cluster/cluster.ts";
-import type { Waiting } from "../subscribe/waiting.ts";
+import type { BlockedClients } from "../subscribe/waiting.ts";
 import { PeerLink } from "./peer-link.ts";
 import { type ExportSpec, SlotSource, type SlotSourceParts } from "./slot-source.ts";
 import { SlotTarget, type SlotTargetParts } from "./slot-target.ts";
@@ -77,7 +77,7 @@ const IMPORT_PHASES: Readonly<Record<ImportPhase, SlotMigrationPhase>> = {
 
 export interface SlotMigrationsParts extends SlotSourceParts, SlotTargetParts {
   readonly cluster: Cluster | undefined;
-  readonly waiting: Waiting;
+  readonly blockedClients: BlockedClients;
 }
 
 /** What a client waits for: that the target of each of these moves agrees. */
@@ -119,7 +119,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     const id = randomHex(20);
     const source = state.slots.owner(ranges[0]!.start)!;
     const connection = connectionOf(client);
-    this.parts.waiting.begin(connection, AGREEMENT_MS, {
+    this.parts.blockedClients.begin(connection, AGREEMENT_MS, {
       timedOut: () => {
         throw new ReplyError("ERR timed out waiting for the source node");
       },
@@ -128,14 +128,14 @@ export class NodeSlotMigrations implements SlotMigrations {
     const refuse = (reason: string): void => {
       const message =
         foreignRefusal(reason, "Source") ?? `the source node did not start the migration: ${reason}`;
-      this.parts.waiting.refuse(connection, new ReplyError(`ERR ${message}`));
+      this.parts.blockedClients.refuse(connection, new ReplyError(`ERR ${message}`));
     };
     const words = rangeWords(ranges);
     const link = new PeerLink(this.parts.config, source, state.options.nodeTimeoutMs, {
       connected: () => link.request("CLUSTER", "SYNCSLOTS", "EXPORT", id, state.myself.id, ...words),
       onLine: (line) => {
         if (line.startsWith("-")) return refuse(line.slice(1));
-        this.parts.waiting.unblockWithReply(connection, (reply) => reply.bulk(id));
+        this.parts.blockedClients.unblockWithReply(connection, (reply) => reply.bulk(id));
       },
       closed: refuse,
     });
@@ -167,7 +167,7 @@ export class NodeSlotMigrations implements SlotMigrations {
       return target.handleEvent({ type: "marked", mark: readNumber(id) });
     if (target !== undefined && what === "TAKE")
       return target.handleEvent({ type: "takeRequested", epoch: readNumber(id) });
-    if (target !== undefined || client.cannotWait || !ID.test(id)) throw SYNTAX;
+    if (target !== undefined || client.cannotBlock || !ID.test(id)) throw SYNTAX;
     switch (what) {
       case "BEGIN":
         return this.#beginImport(connection, id, words[2] ?? "", readRanges(words.slice(3)));
@@ -250,7 +250,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     const connection = connectionOf(client);
     const agreement = { client: connection, open: new Set(sources), writeReply };
     this.#agreements.add(agreement);
-    this.parts.waiting.begin(connection, 0, {
+    this.parts.blockedClients.begin(connection, 0, {
       // Unless all have agreed by then, the client was refused or has left, and nothing is to begin.
       ended: () => void (this.#agreements.delete(agreement) && this.#cancel(sources)),
     });
@@ -260,14 +260,15 @@ export class NodeSlotMigrations implements SlotMigrations {
   /** Slots of another node are to come over this client's connection. */
   #beginImport(client: ClientConnection, id: string, source: string, ranges: readonly SlotRange[]): void {
     const slots = slotsIn(ranges);
-    this.parts.waiting.begin(client, 0, {});
+    this.parts.blockedClients.begin(client, 0, {});
     const { connection } = client;
     const flushes = this.#flushes;
     const begin = (): void => {
       if (connection.isClosed) return;
-      if (this.#flushes > flushes) return this.parts.waiting.refuse(client, new ReplyError(FLUSHED));
+      if (this.#flushes > flushes) return this.parts.blockedClients.refuse(client, new ReplyError(FLUSHED));
       const refusal = checkCanImport(this.#cluster.state, slots, source);
-      if (refusal !== undefined) return this.parts.waiting.refuse(client, new ReplyError(refusal.error));
+      if (refusal !== undefined)
+        return this.parts.blockedClients.refuse(client, new ReplyError(refusal.error));
       // They are its source's, which would not begin anew if it had not given up what it began before.
       this.#abortImports(slots, {
         type: "closed",
@@ -354,13 +355,13 @@ export class NodeSlotMigrations implements SlotMigrations {
     for (const agreement of this.#agreements) {
       if (!agreement.open.delete(source)) continue;
       if (phase === "failed" || phase === "cancelled")
-        this.parts.waiting.refuse(
+        this.parts.blockedClients.refuse(
           agreement.client,
           new ReplyError(`ERR ${message || "the slot migration was cancelled"}`),
         );
       else if (agreement.open.size === 0) {
         this.#agreements.delete(agreement);
-        this.parts.waiting.unblockWithReply(agreement.client, agreement.writeReply);
+        this.parts.blockedClients.unblockWithReply(agreement.client, agreement.writeReply);
       }
     }
   }

@@ -98,7 +98,7 @@ export class SlotTarget {
     if (this.parts.pauses.areWritesPaused)
       return this.#feed({ type: "closed", reason: "writes are paused on the target" });
     if (this.#loader.done) return this.#run(bytes);
-    if (this.#loader.mustWait) return this.#wait(bytes);
+    if (this.#loader.mustWait) return this.#retryLater(bytes);
     try {
       this.parts.importStaging.run(() => this.#loader.feed(bytes));
     } catch (error) {
@@ -108,7 +108,7 @@ export class SlotTarget {
   }
 
   /** The source goes on once a snapshot has written what it adds to. */
-  #wait(bytes: Uint8Array): void {
+  #retryLater(bytes: Uint8Array): void {
     this.connection.pauseInput();
     soon(() => {
       this.connection.letGo();

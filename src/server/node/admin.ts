@@ -111,7 +111,7 @@ export class Admin implements Administration {
       replicaBuffers,
       clientBuffers,
       clusterLinks,
-      waitingObjects: keys.waitingObjects,
+      pendingFreeObjects: keys.lazyFreePendingObjects,
       releasedObjects: keys.releasedObjects,
       defragPercent: this.node.cron.defrag.percent,
     };
@@ -171,15 +171,15 @@ export class Admin implements Administration {
 
   unblock(client: Client, how: "timeout" | "error"): boolean {
     const found = this.clients.get(client.id);
-    return found !== undefined && this.node.waiting.unblock(found, how);
+    return found !== undefined && this.node.blockedClients.unblock(found, how);
   }
 
   resolveHost(client: Client, name: string, answer: (reply: Reply, ip: string | undefined) => void): void {
-    const { waiting } = this.node;
+    const { blockedClients } = this.node;
     const connection = connectionOf(client);
-    waiting.begin(connection, 0, {});
+    blockedClients.begin(connection, 0, {});
     const found = contained((ip: string | undefined) =>
-      waiting.unblockWithReply(connection, (reply) => answer(reply, ip)),
+      blockedClients.unblockWithReply(connection, (reply) => answer(reply, ip)),
     );
     void addressBehind(name).then(found);
   }
@@ -193,9 +193,9 @@ export class Admin implements Administration {
     let refusal: string | undefined;
     node.shutdown.request(request, (answer) => {
       if (!isAnswered) return void ([isAnswered, refusal] = [true, answer]);
-      if (answer !== undefined) node.waiting.refuse(connection, new ReplyError(`ERR ${answer}`));
+      if (answer !== undefined) node.blockedClients.refuse(connection, new ReplyError(`ERR ${answer}`));
     });
-    if (!isAnswered) node.waiting.begin(connection, 0, {});
+    if (!isAnswered) node.blockedClients.begin(connection, 0, {});
     isAnswered = true;
     return refusal;
   }

@@ -26,7 +26,7 @@ interface ListenAddresses {
 
 /** Sets all pairs or none, and has `answer` write the reply, now or later. */
 export function configure(node: Node, client: Client, pairs: Pairs, answer: Answer): void {
-  const { config, log, waiting } = node;
+  const { config, log, blockedClients } = node;
   const before: ListenAddresses = {
     hosts: config.value("bind"),
     port: config.number("port"),
@@ -46,12 +46,12 @@ export function configure(node: Node, client: Client, pairs: Pairs, answer: Answ
   };
   if (JSON.stringify(next) === JSON.stringify(before)) return answer(node.reply, set());
   const argument = pairs.map(([name]) => name.toLowerCase()).find((name) => name in UNREACHABLE)!;
-  if (client.cannotWait)
+  if (client.cannotBlock)
     return answer(node.reply, { argument, reason: "this directive cannot be changed inside MULTI" });
   const connection = connectionOf(client);
-  waiting.begin(connection, 0, {});
+  blockedClients.begin(connection, 0, {});
   const respond = (refused?: SettingRefused): void =>
-    waiting.unblockWithReply(connection, (reply) => answer(reply, refused));
+    blockedClients.unblockWithReply(connection, (reply) => answer(reply, refused));
   const failed = (refused: SettingRefused): ((error: unknown) => void) =>
     contained((error: unknown) => {
       log.warn(reasonOf(error));

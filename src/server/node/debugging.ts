@@ -82,7 +82,7 @@ export class NodeDebugging implements Debugging {
   reloadAppendOnly(client: Client): void {
     const { node } = this;
     const connection = connectionOf(client);
-    node.waiting.begin(connection, 0, {});
+    node.blockedClients.begin(connection, 0, {});
     soon(() => {
       try {
         node.aof.reload();
@@ -91,7 +91,7 @@ export class NodeDebugging implements Debugging {
         return node.exitOnDiskError(error.message);
       }
       node.log.warn("Append Only File loaded by DEBUG LOADAOF");
-      node.waiting.unblockWithReply(connection, (reply) => reply.ok());
+      node.blockedClients.unblockWithReply(connection, (reply) => reply.ok());
     });
   }
 

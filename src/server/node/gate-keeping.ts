@@ -56,7 +56,7 @@ export class GateKeeping implements GateFacts {
     this.node.snapshots.beforeWrite(id);
   }
 
-  waitsForSnapshot(id: number, client: ClientConnection): boolean {
+  postponeForSnapshot(id: number, client: ClientConnection): boolean {
     const { snapshots, transactions } = this.node;
     if (client.transaction !== undefined && !transactions.executes(id)) return false;
     return snapshots.postpones(id, client);

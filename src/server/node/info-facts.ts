@@ -41,7 +41,7 @@ export class NodeFacts implements InfoFacts {
         return node.port;
       },
       get shutdownInMs(): number | undefined {
-        return node.shutdown.waitsMs;
+        return node.shutdown.remainingMs;
       },
       cpuSeconds: processorSeconds,
       threadCpuSeconds: threadSeconds,
@@ -79,7 +79,7 @@ export class NodeFacts implements InfoFacts {
     return {
       connected: this.node.clients.count - this.node.replication.master.replicas.length,
       blocked,
-      timed: this.node.waiting.timedCount,
+      timed: this.node.blockedClients.timedCount,
       tracking: this.node.tracking.clientCount,
       largestInputBytes,
       largestOutputBytes,

@@ -306,7 +306,7 @@ function memorySection({ memory: measure, config, functions }: InfoFacts): reado
     ["mem_aof_buffer", memory.aofBuffer],
     ["mem_allocator", "slotmesh-wasm"],
     ["active_defrag_running", Math.ceil(memory.defragPercent)],
-    ["lazyfree_pending_objects", memory.waitingObjects],
+    ["lazyfree_pending_objects", memory.pendingFreeObjects],
     ["lazyfreed_objects", memory.releasedObjects],
     ["js_heap_used", memory.scriptHeap.liveBytes],
     ["js_heap_total", memory.scriptHeap.totalBytes],

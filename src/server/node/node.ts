@@ -88,7 +88,7 @@ import { logStartupError } from "./startup-errors.ts";
 import { Stats } from "./stats.ts";
 import { OwnExpiries } from "../writes/own-expiries.ts";
 import { SteppedRestores } from "../writes/stepped-restores.ts";
-import { Waiting } from "../subscribe/waiting.ts";
+import { BlockedClients } from "../subscribe/waiting.ts";
 
 /** Directives that decide which gates are closed. */
 const GATE_DIRECTIVES = [
@@ -152,7 +152,7 @@ export class Node implements ClientHost, Server {
   readonly declared: DeclaredFlags;
   readonly pubsub: NodePubSub;
   readonly notifications: Notifications;
-  readonly waiting: Waiting;
+  readonly blockedClients: BlockedClients;
   readonly blocking: BlockedKeys;
   readonly snapshots: Snapshots;
   readonly persistence: NodePersistence;
@@ -240,7 +240,7 @@ export class Node implements ClientHost, Server {
     this.declared = new DeclaredFlags(this);
     this.pubsub = new NodePubSub(this);
     this.notifications = new Notifications(this.memory, this.pubsub, this.pushes, config);
-    this.waiting = new Waiting(this);
+    this.blockedClients = new BlockedClients(this);
     this.pauses = new Pauses(this);
     this.snapshots = new Snapshots(this);
     this.migration = new NodeMigration(this);
@@ -448,7 +448,7 @@ export class Node implements ClientHost, Server {
     this.tracking.left(client);
     this.transactions.left(client);
     this.pubsub.left(client);
-    this.waiting.left(client);
+    this.blockedClients.left(client);
     this.restores.left(client);
   }
 

@@ -148,7 +148,7 @@ export class Shutdown {
   }
 
   /** How long others are waited for at the most; undefined = no end is under way. */
-  get waitsMs(): number | undefined {
+  get remainingMs(): number | undefined {
     return this.#wait === undefined ? undefined : Math.max(0, this.#wait.untilMs - nowMs());
   }
 

@@ -37,7 +37,7 @@ function flagsOf(client: ProxyClient): string {
   let flags = "";
   if (client.kind === "pubsub") flags += "P";
   if (client.transaction.isOpen) flags += "x";
-  if (client.isWaiting) flags += "b";
+  if (client.isBlocking) flags += "b";
   return flags === "" ? "N" : flags;
 }
 

@@ -207,10 +207,10 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
     if (!this.isAuthenticated && (flags & flagBit.no_auth) === 0) return this.refuse(NO_AUTH);
     if (this.isOnlyListening && table.rows[id]!.command.whileSubscribed !== true)
       return this.refuse(onlyWhileSubscribed(table.rows[id]!.fullName));
-    const isWaiting = (flags & flagBit.blocking) !== 0;
+    const isBlocking = (flags & flagBit.blocking) !== 0;
     if (
       this.#pendingReplies.count > 0 &&
-      (isWaiting || pool.commands.alone[id] === 1) &&
+      (isBlocking || pool.commands.alone[id] === 1) &&
       !this.transaction.isShared
     )
       return this.#postpone();
@@ -219,8 +219,8 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
       if (own !== undefined) return own(this, args);
       if (this.transaction.isOpen) return this.transaction.add(id);
       const only = routes.onlyKey[id]!;
-      if (only > 0 && !isWaiting) return this.forward(this.partitionOfArg(only), this.expect(), flags);
-      this.#route(id, isWaiting);
+      if (only > 0 && !isBlocking) return this.forward(this.partitionOfArg(only), this.expect(), flags);
+      this.#route(id, isBlocking);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
       this.refuse(error);
@@ -233,12 +233,12 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
     this.closed();
   }
 
-  #route(id: number, isWaiting: boolean): void {
+  #route(id: number, isBlocking: boolean): void {
     const route = this.pool.commands.routes.of[id]!;
     switch (route.type) {
       case "whole": {
         const partition = this.partitionOfKeys(id);
-        if (isWaiting) return this.forwardAlone(partition, true);
+        if (isBlocking) return this.forwardAlone(partition, true);
         return this.forward(partition, this.expect(), this.pool.commands.table.flags[id]!);
       }
       case "split":
@@ -290,7 +290,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   }
 
   /** For a command that takes as long as it likes. */
-  get isWaiting(): boolean {
+  get isBlocking(): boolean {
     return this.#isAlone;
   }
 
@@ -368,24 +368,24 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
    * and those behind it wait for its own.
    * @param isWaiting it may take as long as it likes
    */
-  forwardAlone(partition: number, isWaiting: boolean): void {
-    if (isWaiting && this.#hasAllCome) return this.finish();
+  forwardAlone(partition: number, isBlocking: boolean): void {
+    if (isBlocking && this.#hasAllCome) return this.finish();
     const bytes = this.request();
     const { redirects } = this.#set;
     const link = this.ownLink(partition);
-    link.isPatient = isWaiting;
-    if (isWaiting) this.connection.letGo();
-    const pendingReply = this.expectAlone(isWaiting);
+    link.isPatient = isBlocking;
+    if (isBlocking) this.connection.letGo();
+    const pendingReply = this.expectAlone(isBlocking);
     if (redirects === undefined) return link.send(pendingReply, bytes);
     const way = { redirects, linkTo: (shard: Shard): Link => this.#ownLinkTo(shard), mayRepeat: () => true };
     new Redirected(bytes, pendingReply, way, link).send();
   }
 
   /** The place of an answer that comes on a connection of its own. */
-  expectAlone(isWaiting = false): PendingReply {
+  expectAlone(isBlocking = false): PendingReply {
     const pendingReply = this.expect();
     this.#awaited = pendingReply;
-    this.#isAlone = isWaiting;
+    this.#isAlone = isBlocking;
     return pendingReply;
   }
 

@@ -88,10 +88,10 @@ export class Hub {
     if (topic.unconfirmed.size === 0) return done(undefined);
     topic.waiting.push(done);
     const { timeoutMs } = this.set.settings;
-    if (timeoutMs > 0) after(timeoutMs, () => this.#checkWait(topic, done, timeoutMs));
+    if (timeoutMs > 0) after(timeoutMs, () => this.#checkTimeout(topic, done, timeoutMs));
   }
 
-  #checkWait({ waiting, unconfirmed }: Topic, done: Topic["waiting"][number], limitMs: number): void {
+  #checkTimeout({ waiting, unconfirmed }: Topic, done: Topic["waiting"][number], limitMs: number): void {
     if (waiting.includes(done)) for (const feed of unconfirmed) feed.abort(`no reply within ${limitMs} ms`);
   }
 

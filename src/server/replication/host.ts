@@ -21,7 +21,7 @@ import type { NodeAof } from "../persistence/aof/aof.ts";
 import type { NodePersistence } from "../persistence/persistence.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import type { Stats } from "../node/stats.ts";
-import type { Waiting } from "../subscribe/waiting.ts";
+import type { BlockedClients } from "../subscribe/waiting.ts";
 
 export interface ReplicationHost {
   readonly memory: Memory;
@@ -36,7 +36,7 @@ export interface ReplicationHost {
   readonly persistence: NodePersistence;
   readonly aof: NodeAof;
   readonly stats: Stats;
-  readonly waiting: Waiting;
+  readonly blockedClients: BlockedClients;
   /** Where clients reach this node. */
   readonly port: number;
   /** How many databases there are: one in a cluster. */

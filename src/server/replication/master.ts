@@ -239,7 +239,7 @@ export class ReplicationMaster {
   /** Replicas or our own disk have more: it may be enough for some who wait. */
   checkWaiters(): void {
     for (const [client, { hasEnough, notify }] of this.#waiters)
-      if (hasEnough()) this.host.waiting.unblockWithReply(client, notify);
+      if (hasEnough()) this.host.blockedClients.unblockWithReply(client, notify);
     for (const watcher of this.#watchers) if (watcher.isDone()) watcher.notify();
   }
 
@@ -412,9 +412,9 @@ export class ReplicationMaster {
   }
 
   #wait(client: ClientConnection, timeoutMs: number, reply: Reply, waiter: Waiter): void {
-    if (waiter.hasEnough() || client.cannotWait) return waiter.notify(reply);
+    if (waiter.hasEnough() || client.cannotBlock) return waiter.notify(reply);
     this.#waiters.set(client, waiter);
-    this.host.waiting.begin(client, timeoutMs, {
+    this.host.blockedClients.begin(client, timeoutMs, {
       timedOut: waiter.notify,
       ended: () => this.#waiters.delete(client),
     });

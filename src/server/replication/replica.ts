@@ -48,7 +48,7 @@ export class ReplicationReplica {
   #unapplied: Uint8Array[] = [];
   #unappliedBytes = 0;
   #loader: ReplicaLoader | undefined;
-  readonly #waiting: ReplicaEvent[] = [];
+  readonly #eventQueue: ReplicaEvent[] = [];
   #isFeeding = false;
   #mustAcknowledge = false;
   #isInputPaused = false;
@@ -238,11 +238,11 @@ export class ReplicationReplica {
 
   /** Gives the machine an event; one that arises while another is carried out waits for its turn. */
   feed(event: ReplicaEvent): void {
-    this.#waiting.push(event);
+    this.#eventQueue.push(event);
     if (this.#isFeeding) return;
     this.#isFeeding = true;
     try {
-      for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift()) {
+      for (let next = this.#eventQueue.shift(); next !== undefined; next = this.#eventQueue.shift()) {
         for (const effect of this.machine.step(next, nowMs())) this.#carryOut(effect);
         if (next.type !== "tick" && next.type !== "acknowledge") this.listener.changed();
       }

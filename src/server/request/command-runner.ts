@@ -86,8 +86,8 @@ export class CommandRunner {
     this.#engineArgc = Int32Array.from(table.rows, ({ id, command }) =>
       commands[id] === undefined ? -1 : (command.shortcut?.count ?? 0),
     );
-    this.#handlers = table.rows.map(({ command: { run, waits } }) =>
-      typeof run === "function" ? run : waits,
+    this.#handlers = table.rows.map(({ command: { run, blockingHandler } }) =>
+      typeof run === "function" ? run : blockingHandler,
     );
   }
 

@@ -56,7 +56,7 @@ export class Observer implements Copyable {
     const flags = table.flags[id]!;
     if (latencyMonitor.thresholdMs > 0)
       latencyMonitor.note((flags & flagBit.fast) === 0 ? "command" : "fast-command", us / 1000);
-    if (client.waitsForKeys) {
+    if (client.isBlockedOnKeys) {
       client.keptRequest = admin.slowlog.thresholdUs < 0 ? undefined : { args: abridged(this), us };
       return;
     }

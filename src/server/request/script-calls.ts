@@ -217,7 +217,7 @@ export class ScriptCalls {
     if (!table.acceptsCount(id, argc)) return WRONG_COUNT;
     const flags = table.flags[id]!;
     if ((flags & flagBit.noscript) !== 0 && !this.parts.scripting.allowsAll) return NOT_ALLOWED;
-    if ((flags & flagBit.blocking) !== 0 && this.#waits())
+    if ((flags & flagBit.blocking) !== 0 && this.#hasBlockOption())
       return `ERR ${this.parts.args.latin1(0)} command is not allowed with BLOCK option from scripts`;
     const isChecked = shut !== 0 && !client.isMaster && !this.hasWritten;
     if (isChecked && gates.seesStale(shut)) return STALE_FOR_SCRIPT.message;
@@ -234,7 +234,7 @@ export class ScriptCalls {
   }
 
   /** Whether an XREAD or XREADGROUP says BLOCK. */
-  #waits(): boolean {
+  #hasBlockOption(): boolean {
     const { args } = this.parts;
     for (let i = 1; i < args.count && !args.is(i, "STREAMS"); i++) if (args.is(i, "BLOCK")) return true;
     return false;

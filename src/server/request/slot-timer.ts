@@ -11,7 +11,7 @@ import { BYTES_IN, BYTES_OUT, CPU_US, SLOT_SHIFT, type SlotCounters } from "../c
 import type { NodeSlotStats } from "../cluster/slot-stats.ts";
 import type { Stats } from "../node/stats.ts";
 import type { NodeReplication } from "../replication/replication.ts";
-import type { Waiting } from "../subscribe/waiting.ts";
+import type { BlockedClients } from "../subscribe/waiting.ts";
 import type { Changes } from "../writes/changes.ts";
 import { CallTimer } from "./call-timer.ts";
 import type { Observer } from "./observer.ts";
@@ -39,7 +39,7 @@ export interface SlotTimerParts {
   readonly replication: NodeReplication;
   readonly slotStats: NodeSlotStats;
   readonly stats: Stats;
-  readonly waiting: Waiting;
+  readonly blockedClients: BlockedClients;
 }
 
 export class SlotTimer extends CallTimer {
@@ -127,7 +127,8 @@ export class SlotTimer extends CallTimer {
   /** The calls noted last have run. @param us what they took together */
   #complete(us: number): void {
     const [from, to] = [this.#timed, this.#count];
-    if (this.#client.isPostponedOrBlocked && this.parts.waiting.has(this.#client)) return this.#postpone(us);
+    if (this.#client.isPostponedOrBlocked && this.parts.blockedClients.has(this.#client))
+      return this.#postpone(us);
     const notes = this.#notes;
     notes[(to << NOTE_SHIFT) + REPLY] = this.#replyAt;
     const each = us / (to - from);

@@ -79,13 +79,13 @@ export class LongScripts {
    */
   suspend(running: Omit<RunningFunction, "durationMs">, goOn: () => boolean): void {
     this.#running = running;
-    const { log, pauses, replication, waiting } = this.node;
+    const { log, pauses, replication, blockedClients } = this.node;
     log.warn(
       `Slow script detected: still in execution after ${nowMs() - this.#startMs} milliseconds. ` +
         `You can try killing the script using the ${this.#kind} KILL command.`,
     );
     this.busy = busyWith(this.#kind);
-    waiting.begin(this.#client!, 0, {});
+    blockedClients.begin(this.#client!, 0, {});
     pauses.begin("script", "all", Infinity);
     replication.replica.pauseInput();
     this.#wasMaster = !replication.isReplicating;

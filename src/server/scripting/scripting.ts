@@ -209,7 +209,7 @@ export class NodeScripting implements Scripting, ScriptHost {
 
   /** A slice of a script that was suspended; the last one answers its client. */
   #goOn(client: ClientConnection, engine: Engine<never>, name: string): boolean {
-    const { changes, dispatcher, frame, waiting } = this.node;
+    const { changes, dispatcher, frame, blockedClients } = this.node;
     const calls = (this.#calls = dispatcher.scriptCalls);
     const { protocol } = this;
     calls.resume(client);
@@ -224,9 +224,9 @@ export class NodeScripting implements Scripting, ScriptHost {
     client.noteLogs(this.node);
     client.scriptKeys = undefined;
     // The full sync from the new master will discard the script's writes, so they must not be acknowledged.
-    if (this.#long.isOverruled) waiting.refuseForRole(client);
+    if (this.#long.isOverruled) blockedClients.refuseForRole(client);
     else
-      waiting.unblockWithReply(client, () => {
+      blockedClients.unblockWithReply(client, () => {
         const failure = stop ?? engine.reply();
         if (failure !== undefined) throw new ReplyError(textOf(name, failure));
       });

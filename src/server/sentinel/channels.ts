@@ -12,7 +12,7 @@ const CONNECT_TIMEOUT_MS = 5000;
 interface Channel {
   /** Undefined = still being made. */
   connection: Connection | undefined;
-  readonly waiting: Uint8Array[];
+  readonly queued: Uint8Array[];
 }
 
 const expectNothing = { received: (): void => {}, closed: (): void => {} };
@@ -23,7 +23,7 @@ export class Channels {
   constructor(private readonly emit: (event: SentinelEvent) => void) {}
 
   open(id: ChannelId, ip: string, port: number): void {
-    const channel: Channel = { connection: undefined, waiting: [] };
+    const channel: Channel = { connection: undefined, queued: [] };
     this.#channels.set(id, channel);
     const opened = contained((connection: Connection) => this.#opened(id, channel, connection));
     const refused = contained(() => this.#lost(id, channel));
@@ -34,7 +34,7 @@ export class Channels {
     const channel = this.#channels.get(id);
     if (channel === undefined) return;
     const bytes = encodeRequest(request.map(bytesOf));
-    if (channel.connection === undefined) channel.waiting.push(bytes);
+    if (channel.connection === undefined) channel.queued.push(bytes);
     else channel.connection.send(bytes);
   }
 
@@ -61,7 +61,7 @@ export class Channels {
       closed: () => this.#lost(id, channel),
     };
     channel.connection = connection;
-    for (const bytes of channel.waiting.splice(0)) connection.send(bytes);
+    for (const bytes of channel.queued.splice(0)) connection.send(bytes);
     this.emit({ type: "connected", channel: id, localIp: connection.localAddress });
   }
 

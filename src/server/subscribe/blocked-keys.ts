@@ -25,7 +25,7 @@ import type { NodeMigration } from "../migration/migration.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import type { Observer } from "../request/observer.ts";
 import type { RequestContext } from "../request/request-context.ts";
-import type { Waiting } from "./waiting.ts";
+import type { BlockedClients } from "./waiting.ts";
 
 interface Blocked {
   readonly client: ClientConnection;
@@ -46,7 +46,7 @@ export interface BlockedKeysParts extends Logs {
   readonly memory: Memory;
   readonly keys: Keys;
   readonly table: CommandTable;
-  readonly waiting: Waiting;
+  readonly blockedClients: BlockedClients;
   readonly context: RequestContext;
   readonly migration: NodeMigration;
   readonly snapshots: Snapshots;
@@ -75,11 +75,11 @@ export class BlockedKeys implements Blocking {
     for (const key of keys) this.#await(blocked, key);
     this.parts.memory.want(CLASS_READY, true);
     this.#count[want.type]!++;
-    connection.waitsForKeys = true;
-    this.parts.waiting.begin(connection, timeoutMs, {
+    connection.isBlockedOnKeys = true;
+    this.parts.blockedClients.begin(connection, timeoutMs, {
       timedOut: (reply) => reply.nullArray(),
       ended: () => {
-        connection.waitsForKeys = false;
+        connection.isBlockedOnKeys = false;
         this.#forget(blocked);
       },
     });
@@ -133,7 +133,7 @@ export class BlockedKeys implements Blocking {
 
   /** Slots may have gone to another node: whoever waits for their keys is told. */
   recheck(): void {
-    const { cluster, keys, table, waiting } = this.parts;
+    const { cluster, keys, table, blockedClients } = this.parts;
     for (const { key, by } of Array.from(this.#awaited.values())) {
       const slot = keys.slotOf(key);
       for (const { client, keys: all, want } of Array.from(by)) {
@@ -141,8 +141,8 @@ export class BlockedKeys implements Blocking {
         const mayRead = client.readsReplica && !isWrite;
         const others = want.target === undefined ? all : [...all, want.target];
         const crossSlot = others.some((other) => keys.slotOf(other) !== slot);
-        const refusal = cluster?.refusalToWait({ slot, crossSlot, mayRead });
-        if (refusal !== undefined) waiting.refuse(client, refusal);
+        const refusal = cluster?.errorForBlockedClient({ slot, crossSlot, mayRead });
+        if (refusal !== undefined) blockedClients.refuse(client, refusal);
       }
     }
   }
@@ -184,7 +184,7 @@ export class BlockedKeys implements Blocking {
       const type = keys.type(key);
       const { has, lost } = blocked.want;
       if (type !== blocked.want.type) {
-        if (lost !== undefined) this.parts.waiting.refuse(blocked.client, lost);
+        if (lost !== undefined) this.parts.blockedClients.refuse(blocked.client, lost);
       } else if (has?.(this.parts.context, key) ?? true) {
         this.#serveClient(blocked, key);
       }
@@ -198,7 +198,7 @@ export class BlockedKeys implements Blocking {
   }
 
   #serveClient({ client, want }: Blocked, key: Uint8Array): void {
-    const { context, memory, waiting } = this.parts;
+    const { context, memory, blockedClients } = this.parts;
     memory.setU32(STATE_DB, client.database);
     memory.setU32(STATE_PROTOCOL, client.protocol);
     memory.setU32(STATE_NO_TOUCH, client.isTraceless ? 1 : 0);
@@ -209,7 +209,7 @@ export class BlockedKeys implements Blocking {
       client.noteLogs(this.parts); // what it was given is a write of its own
       client.resume();
     };
-    waiting.unblockWithReply(client, (reply) => want.take(context, key, reply), goOn);
+    blockedClients.unblockWithReply(client, (reply) => want.take(context, key, reply), goOn);
     context.end(client.database, 0, 0);
     this.parts.observer.served(client, monotonicUs() - startUs);
   }

@@ -32,7 +32,7 @@ export class Pushes {
   /** Requests are being run. */
   #isGathering = false;
   /** Who has pushes waiting. */
-  readonly #waiting: ClientConnection[] = [];
+  readonly #pendingClients: ClientConnection[] = [];
   /** Whose request runs, where its reply begins in bytes from the start of the arena, and what belongs around it. */
   #running: ClientConnection | undefined;
   #replyAt = 0;
@@ -135,7 +135,7 @@ export class Pushes {
     } else if (target.isRunning) {
       this.#append(target, [from, to]);
     } else if (this.#isGathering) {
-      if (target.pushes.length === 0) this.#waiting.push(target);
+      if (target.pushes.length === 0) this.#pendingClients.push(target);
       addRun(target.pushes, from, to);
     } else {
       target.push(this.#bytes(from, to));
@@ -144,13 +144,13 @@ export class Pushes {
 
   /** Sends all that waits and empties the block. */
   #flush(): void {
-    for (const client of this.#waiting) {
+    for (const client of this.#pendingClients) {
       const runs = client.pushes;
       if (!client.isFinishing)
         client.push(runs.length === 2 ? this.#bytes(runs[0]!, runs[1]!) : this.#joined(runs));
       runs.length = 0;
     }
-    this.#waiting.length = 0;
+    this.#pendingClients.length = 0;
     this.#length = 0;
     if (this.#block.length <= MAX_RETAINED_BYTES) return;
     this.#block = Buffer.alloc(INITIAL_BLOCK_BYTES);

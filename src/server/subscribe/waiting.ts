@@ -10,21 +10,21 @@ import type { NodeSlotStats } from "../cluster/slot-stats.ts";
 import type { Pushes } from "./pushes.ts";
 import type { Stats } from "../node/stats.ts";
 
-export interface Wait {
+export interface BlockHandlers {
   /** Writes what the client is answered when its time is over; undefined = only what it waits for ends the wait. */
   readonly timedOut?: (reply: Reply) => void;
   /** The wait is over, however it ended. */
   readonly ended?: () => void;
 }
 
-interface Waiter {
-  readonly wait: Wait;
+interface BlockedEntry {
+  readonly handlers: BlockHandlers;
   /** CLIENT REPLY mutes the reply. */
   readonly isMute: boolean;
   readonly timer: Timer | undefined;
 }
 
-export interface WaitingParts {
+export interface BlockedClientsParts {
   readonly replies: ReplyArena;
   readonly reply: Reply;
   readonly pushes: Pushes;
@@ -32,30 +32,30 @@ export interface WaitingParts {
   readonly slotStats: NodeSlotStats;
 }
 
-export class Waiting {
-  readonly #waiters = new Map<ClientConnection, Waiter>();
+export class BlockedClients {
+  readonly #entries = new Map<ClientConnection, BlockedEntry>();
 
-  constructor(private readonly parts: WaitingParts) {}
+  constructor(private readonly parts: BlockedClientsParts) {}
 
   has(client: ClientConnection): boolean {
-    return this.#waiters.has(client);
+    return this.#entries.has(client);
   }
 
   /** Clients that wait no longer than they said. */
   get timedCount(): number {
     let count = 0;
-    for (const { timer } of this.#waiters.values()) if (timer !== undefined) count++;
+    for (const { timer } of this.#entries.values()) if (timer !== undefined) count++;
     return count;
   }
 
   /** The request at hand is answered later. @param timeoutMs 0 = it waits for ever */
-  begin(client: ClientConnection, timeoutMs: number, wait: Wait): void {
-    const { timedOut } = wait;
+  begin(client: ClientConnection, timeoutMs: number, handlers: BlockHandlers): void {
+    const { timedOut } = handlers;
     const timer =
       timeoutMs > 0 && timedOut !== undefined
         ? after(timeoutMs, () => this.unblockWithReply(client, timedOut))
         : undefined;
-    this.#waiters.set(client, { wait, isMute: client.replyMode !== "on", timer });
+    this.#entries.set(client, { handlers, isMute: client.replyMode !== "on", timer });
     client.block();
   }
 
@@ -69,22 +69,22 @@ export class Waiting {
     write: (reply: Reply) => void,
     goOn = () => client.resume(),
   ): void {
-    const waiter = this.#forget(client);
-    if (waiter === undefined) return;
+    const entry = this.#forget(client);
+    if (entry === undefined) return;
     const { replies, pushes, slotStats } = this.parts;
     const from = replies.length;
     this.#write(client, write, from);
     const bytes = replies.written().slice(from);
     replies.truncate(from);
-    if (!waiter.isMute) pushes.send(client, bytes);
-    slotStats.answered(client, waiter.isMute ? 0 : bytes.length);
+    if (!entry.isMute) pushes.send(client, bytes);
+    slotStats.answered(client, entry.isMute ? 0 : bytes.length);
     client.unblock();
     soon(goOn);
   }
 
   /** Ends a wait for what it cannot end by itself; false = there is none that could. */
   unblock(client: ClientConnection, how: "timeout" | "error"): boolean {
-    const timedOut = this.#waiters.get(client)?.wait.timedOut;
+    const timedOut = this.#entries.get(client)?.handlers.timedOut;
     if (timedOut === undefined) return false;
     if (how === "timeout") this.unblockWithReply(client, timedOut);
     else this.refuse(client, UNBLOCKED);
@@ -97,8 +97,8 @@ export class Waiting {
 
   /** The node has become a replica: nothing that could end their waits is to happen here any more. */
   disconnect(): void {
-    for (const [client, { wait }] of this.#waiters) {
-      if (wait.timedOut !== undefined) this.refuseForRole(client);
+    for (const [client, { handlers }] of this.#entries) {
+      if (handlers.timedOut !== undefined) this.refuseForRole(client);
     }
   }
 
@@ -112,13 +112,13 @@ export class Waiting {
     this.#forget(client);
   }
 
-  #forget(client: ClientConnection): Waiter | undefined {
-    const waiter = this.#waiters.get(client);
-    if (waiter === undefined) return undefined;
-    this.#waiters.delete(client);
-    waiter.timer?.stop();
-    waiter.wait.ended?.();
-    return waiter;
+  #forget(client: ClientConnection): BlockedEntry | undefined {
+    const entry = this.#entries.get(client);
+    if (entry === undefined) return undefined;
+    this.#entries.delete(client);
+    entry.timer?.stop();
+    entry.handlers.ended?.();
+    return entry;
   }
 
   #write(client: ClientConnection, write: (reply: Reply) => void, from: number): void {

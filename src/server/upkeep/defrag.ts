@@ -67,7 +67,7 @@ export class Defrag {
   #startIfNeeded(): void {
     const { config, memory, keys } = this.parts;
     this.#nextCheckAtMs = memory.nowMs + CHECK_INTERVAL_MS;
-    if (keys.waitingObjects > 0) return;
+    if (keys.lazyFreePendingObjects > 0) return;
     const sparse = memory.sparseBytes;
     const percent = (sparse / Math.max(memory.usedBytes, 1)) * 100;
     const lower = config.number("active-defrag-threshold-lower");

@@ -90,7 +90,7 @@ export class Router {
         // Remember the owner. Otherwise the next request would go to an arbitrary node, which may have left
         // the cluster.
         if (!asking) this.#owners[slot] = port;
-        tally.waits.add(performance.now() - beginMs);
+        tally.latencies.add(performance.now() - beginMs);
         return { type: "reply", reply };
       }
       const [code = "", , address = ""] = reply.text.split(" ");

@@ -1,6 +1,6 @@
 // Statistics of a `ClusterLoad` workload: request counts, redirections, errors, consistency violations and
 // latency.
-import { Waits } from "./waits.ts";
+import { LatencyHistogram } from "./waits.ts";
 
 export interface Report {
   readonly seconds: number;
@@ -39,7 +39,7 @@ const FINDINGS_KEPT = 20;
 const TEXTS_KEPT = 50;
 
 export class Tally {
-  readonly waits = new Waits();
+  readonly latencies = new LatencyHistogram();
   reads = 0;
   writes = 0;
   moved = 0;
@@ -67,7 +67,7 @@ export class Tally {
 
   /** Resets the request counters, latencies and start time. Keeps the errors, outages and findings. */
   beginAnew(): void {
-    this.waits.clear();
+    this.latencies.clear();
     this.reads = 0;
     this.writes = 0;
     this.moved = 0;
@@ -77,7 +77,7 @@ export class Tally {
   }
 
   report(): Report {
-    const { reads, writes, moved, asked, tryAgain, outages, lost, stale, wrong, waits } = this;
+    const { reads, writes, moved, asked, tryAgain, outages, lost, stale, wrong, latencies } = this;
     return {
       seconds: (performance.now() - this.#sinceMs) / 1000,
       requests: reads + writes,
@@ -93,10 +93,10 @@ export class Tally {
       stale,
       wrong,
       findings: [...this.#findings],
-      longestMs: waits.longestMs,
-      p50Ms: waits.percentileMs(0.5),
-      p99Ms: waits.percentileMs(0.99),
-      p999Ms: waits.percentileMs(0.999),
+      longestMs: latencies.longestMs,
+      p50Ms: latencies.percentileMs(0.5),
+      p99Ms: latencies.percentileMs(0.99),
+      p999Ms: latencies.percentileMs(0.999),
     };
   }
 }

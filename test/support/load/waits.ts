@@ -6,7 +6,7 @@ const STEPS = 1 << STEP_BITS;
 /** Covers up to 2^32 microseconds, which is more than an hour. */
 const DOUBLINGS = 32;
 
-export class Waits {
+export class LatencyHistogram {
   readonly #counts = new Uint32Array(STEPS * DOUBLINGS);
   count = 0;
   longestMs = 0;

@@ -20,7 +20,7 @@ test("a flushed database is empty at once and comes back in small steps", () => 
   expect(space.keys.flush()).toBe(20_000);
   expect(space.names()).toEqual([]);
   expect(space.memory.usedBytes).toBe(full);
-  expect(space.keys.waitingObjects).toBe(20_000);
+  expect(space.keys.lazyFreePendingObjects).toBe(20_000);
   // No step gives back much more than it was told to.
   let held = full;
   do {
@@ -29,7 +29,7 @@ test("a flushed database is empty at once and comes back in small steps", () => 
     held = now;
   } while (space.keys.release(64));
   expect(space.memory.usedBytes).toBe(before);
-  expect(space.keys.waitingObjects).toBe(0);
+  expect(space.keys.lazyFreePendingObjects).toBe(0);
   expect(space.keys.releasedObjects).toBe(20_000);
   space.keys.forgetReleased();
   expect(space.keys.releasedObjects).toBe(0);

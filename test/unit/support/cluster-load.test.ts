@@ -10,7 +10,7 @@ import { plain } from "../../support/resp.ts";
 import { Router } from "../../support/load/router.ts";
 import { slotOf, tagsFor } from "../../support/load/slots.ts";
 import { Tally } from "../../support/load/tally.ts";
-import { Waits } from "../../support/load/waits.ts";
+import { LatencyHistogram } from "../../support/load/waits.ts";
 import { ownAllSlots, redisCli, type Server, startRedis } from "../../support/servers.ts";
 
 const scope = fileScope();
@@ -39,12 +39,12 @@ test("who served a slot is asked first when it is asked again", async () => {
 });
 
 test("percentiles are right to one in sixty-four, the longest to the point", () => {
-  const waits = new Waits();
+  const waits = new LatencyHistogram();
   for (let i = 1; i <= 100_000; i++) waits.add(i / 1000);
   for (const share of [0.1, 0.5, 0.99, 0.999])
     expect(Math.abs(waits.percentileMs(share) / (100 * share) - 1)).toBeLessThan(1 / 64);
   expect(waits.longestMs).toBe(100);
-  expect(new Waits().percentileMs(0.5)).toBe(0);
+  expect(new LatencyHistogram().percentileMs(0.5)).toBe(0);
 });
 
 describe("on one node", () => {

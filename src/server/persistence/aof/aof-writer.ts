@@ -23,7 +23,7 @@ const ERROR_LOG_INTERVAL_MS = 30_000;
 /** Where others count on it the event loop waits no longer for a sync. */
 const MAX_BLOCKING_SYNC_MS = 2;
 /** With so much that waits for the disk everybody waits for it, bytes. */
-const MOST_WAITING = 67_108_864;
+const MAX_PENDING_BYTES = 67_108_864;
 
 export interface AofWriterHost {
   /** What is to be written, while there is a file. */
@@ -45,7 +45,7 @@ export interface AofWriterHost {
   /** More of the log is on disk. */
   synced(): void;
   /** Clients may have waited so long for the disk. */
-  waited(event: "aof-write" | "aof-fsync-always", ms: number): void;
+  recordLatency(event: "aof-write" | "aof-fsync-always", ms: number): void;
   /** The disk may lack some of what it was given, and will not tell again: only a new base is sure to hold it. */
   needsBase(): void;
   /** Whether writing works, has changed. */
@@ -240,7 +240,7 @@ export class AofWriter {
       file.append(stream.pieces());
     } finally {
       stream.written(file.sizeBytes - before); // a failed write that could not be taken back has left some
-      this.host.waited("aof-write", this.host.nowMs() - beganAtMs);
+      this.host.recordLatency("aof-write", this.host.nowMs() - beganAtMs);
     }
   }
 
@@ -313,7 +313,7 @@ export class AofWriter {
     const file = this.#file;
     if (file === undefined) return this.#release();
     if (this.#isCommitting) {
-      if (this.#bufferedReplies.byteCount + this.stream.length > MOST_WAITING) this.finish();
+      if (this.#bufferedReplies.byteCount + this.stream.length > MAX_PENDING_BYTES) this.finish();
       return;
     }
     if (this.#isGathering(file)) return;
@@ -360,7 +360,7 @@ export class AofWriter {
     this.#isCommitting = false;
     if (problem !== undefined) return this.#failed(problem);
     const endedAtMs = this.host.nowMs();
-    this.host.waited("aof-fsync-always", endedAtMs - beganAtMs);
+    this.host.recordLatency("aof-fsync-always", endedAtMs - beganAtMs);
     this.#group.synced(this.#bufferedReplies.count, beganAtMs, endedAtMs);
     this.#bufferedReplies.write(this.#bufferedReplies.takeCovered());
     if (this.stream.length > 0 || !this.#bufferedReplies.isEmpty) this.#wake(); // for what has come meanwhile

@@ -16,18 +16,18 @@ export const SHARD_BUFFER_BYTES = 65_536;
 /** So many turns what goes out may wait for more that is on its way: a pipeline is answered by several shards. */
 const MAX_DELAY_ITERATIONS = 4;
 
-let waiting: Outbox[] = [];
+let scheduled: Outbox[] = [];
 
 function endIteration(): void {
-  const boxes = waiting;
-  waiting = [];
+  const boxes = scheduled;
+  scheduled = [];
   for (const box of boxes) box.endIteration();
 }
 
 export class Outbox {
   #bytes = new Uint8Array(FIRST_BYTES);
   #end = 0;
-  #isWaiting = false;
+  #isScheduled = false;
   #iterations = 0;
 
   /**
@@ -49,17 +49,17 @@ export class Outbox {
     }
     if (this.#end + length > this.#bytes.length) this.#ensureCapacity(length);
     this.#end = copyBytes(bytes, from, to, this.#bytes, this.#end);
-    if (!this.#isWaiting) this.#wait();
+    if (!this.#isScheduled) this.#schedule();
   }
 
-  #wait(): void {
-    this.#isWaiting = true;
-    if (waiting.push(this) === 1) soon(endIteration);
+  #schedule(): void {
+    this.#isScheduled = true;
+    if (scheduled.push(this) === 1) soon(endIteration);
   }
 
   endIteration(): void {
-    this.#isWaiting = false;
-    if (this.#end > 0 && this.expectsMore() && ++this.#iterations < MAX_DELAY_ITERATIONS) this.#wait();
+    this.#isScheduled = false;
+    if (this.#end > 0 && this.expectsMore() && ++this.#iterations < MAX_DELAY_ITERATIONS) this.#schedule();
     else this.flush();
   }
 

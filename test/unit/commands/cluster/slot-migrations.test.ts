@@ -74,12 +74,16 @@ interface Stage {
   readonly node?: OneNode;
   readonly migrations?: SlotMigrations;
   readonly protocol?: 2 | 3;
-  readonly cannotWait?: boolean;
+  readonly cannotBlock?: boolean;
 }
 
 /** What `CLUSTER line` is answered at once, as it goes over the wire. */
 function ask(line: string, stage: Stage = {}): string {
-  const { node = new OneNode(THREE_MASTERS), migrations = new NotedMigrations(), cannotWait = false } = stage;
+  const {
+    node = new OneNode(THREE_MASTERS),
+    migrations = new NotedMigrations(),
+    cannotBlock = false,
+  } = stage;
   const args = new TextArgs(["CLUSTER", ...line.split(" ")]);
   const arena = new TextArena();
   const reply = new Reply(arena);
@@ -89,7 +93,7 @@ function ask(line: string, stage: Stage = {}): string {
   try {
     if (!commandTable.acceptsCount(row.id, args.count)) throw wrongArity(commandTable, row.id);
     const run = row.command.run as Handler;
-    run({ server, client: { cannotWait } } as Context, args as unknown as Args, reply);
+    run({ server, client: { cannotBlock } } as Context, args as unknown as Args, reply);
   } catch (error) {
     if (!(error instanceof ReplyError)) throw error;
     reply.error(error);
@@ -343,7 +347,7 @@ const MOVES = [`migrateslots slotsrange 0 0 node ${B}`, "migration import 7000 7
 
 test.each(MOVES)("inside a transaction nothing can wait: %s is refused", (line) => {
   const migrations = new NotedMigrations();
-  expect(ask(line, { migrations, cannotWait: true })).toMatch(
+  expect(ask(line, { migrations, cannotBlock: true })).toMatch(
     /^-ERR CLUSTER [A-Z ]+ waits for another server/,
   );
   expect(migrations.asked).toEqual([]);

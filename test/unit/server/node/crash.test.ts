@@ -107,7 +107,7 @@ describe("a trap in what a node does by itself ends it", () => {
 
   test("the end of a client's wait", async () => {
     const { node, client, report } = await serving();
-    node.waiting.unblockWithReply = () => trap(node);
+    node.blockedClients.unblockWithReply = () => trap(node);
     client.ask("BLPOP", "none", 0.01).catch(() => {});
     expect(await report()).toContain(BY_ITSELF);
   });

@@ -125,7 +125,7 @@ class World implements AofWriterHost {
   needsBase(): void {
     this.basesNeeded++;
   }
-  waited(): void {}
+  recordLatency(): void {}
   synced(): void {
     this.syncedTo.push(this.writer.syncedTo);
   }
