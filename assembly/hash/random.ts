@@ -17,7 +17,7 @@ import { countFields, isHash, isListpack, readField, readValue, textLength, text
 import { parse, parsed } from "../base/integers";
 import { Listpack, seekElement, skipElements } from "../formats/listpack";
 import { drawMember } from "../table/members";
-import { Walk } from "../table/memberwalk";
+import { MemberIterator } from "../table/memberwalk";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNull } from "../wire/reply";
 import { Sample } from "../heap/sample";
 
@@ -106,7 +106,7 @@ function replyDistinct(entry: usize, count: i64): bool {
   const size = <u32>min(count, <i64>all);
   if (!replyHead(size)) return false;
   if (isListpack(entry)) return replyChosen(entry, all, size);
-  if (size > all / 3) return replyWalked(entry, all, size);
+  if (size > all / 3) return sampleTable(entry, all, size);
   return replyDrawn(entry, size);
 }
 
@@ -127,15 +127,15 @@ function replyChosen(entry: usize, all: u32, size: u32): bool {
 }
 
 /** Like `sampleListpack`, for a hashtable. */
-function replyWalked(entry: usize, all: u32, size: u32): bool {
+function sampleTable(entry: usize, all: u32, size: u32): bool {
   const record = Entry.value(entry);
-  let position = Walk.first(record);
+  let position = MemberIterator.first(record);
   for (let left = all, need = size; need > 0; left--) {
     if (below(left) < need) {
       need--;
-      if (!replyField(entry, Walk.item(position))) return false;
+      if (!replyField(entry, MemberIterator.item(position))) return false;
     }
-    position = Walk.next(record, position);
+    position = MemberIterator.next(record, position);
   }
   return true;
 }

@@ -7,7 +7,7 @@ import { countFields, isHash, isListpack } from "./value";
 import { Item } from "../table/item";
 import { Listpack } from "../formats/listpack";
 import { elementInteger, elementLength, elementPtr, readElement } from "../formats/listpackelement";
-import { Walk } from "../table/memberwalk";
+import { MemberIterator } from "../table/memberwalk";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyBulkInteger, replyMap } from "../wire/reply";
 
 /** Flags that select which parts of each field-value pair go into the reply. */
@@ -68,8 +68,12 @@ function replyElement(at: usize): void {
 }
 
 function replyTable(record: usize, parts: u32): bool {
-  for (let position = Walk.first(record); position != 0; position = Walk.next(record, position)) {
-    const item = Walk.item(position);
+  for (
+    let position = MemberIterator.first(record);
+    position != 0;
+    position = MemberIterator.next(record, position)
+  ) {
+    const item = MemberIterator.item(position);
     if ((parts & FIELDS) != 0) {
       const length = Item.keyLength(item);
       if (!Reply.reserve(length + MAX_LINE_BYTES)) return false;

@@ -40,7 +40,7 @@ export function defrag(budget: u32): bool {
     const db = Database.at(database);
     while (slot < <u32>SLOT_COUNT && Database.directory(db) != 0) {
       if (Effort.left <= 0) return true;
-      walkSlot(db);
+      defragSlot(db);
     }
     slot = 0;
     bucket = 0;
@@ -48,7 +48,7 @@ export function defrag(budget: u32): bool {
   return false;
 }
 
-function walkSlot(db: usize): void {
+function defragSlot(db: usize): void {
   if ((slot & 127) == 0 && Database.blockKeys(db, slot >> 7) == 0) {
     slot += 128;
     Effort.left--;
@@ -58,7 +58,7 @@ function walkSlot(db: usize): void {
   for (; bucket < TableRecord.buckets(record); bucket++) {
     if (Effort.left <= 0) return;
     relocateBuckets(record, bucket);
-    if (!walkEntries(bucketAt(record, bucket))) return;
+    if (!defragEntries(bucketAt(record, bucket))) return;
   }
   Effort.left--;
   slot++;
@@ -66,7 +66,7 @@ function walkSlot(db: usize): void {
 }
 
 /** Defragments the entries of one bucket. Returns false if the budget ran out in the middle of a value. */
-function walkEntries(first: usize): bool {
+function defragEntries(first: usize): bool {
   // If the entry where the last step stopped is no longer in this bucket, start from the bucket's first
   // entry.
   if (inside != 0 && !isInChain(first, inside)) inside = 0;

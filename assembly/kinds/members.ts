@@ -6,26 +6,26 @@ import { Bucket, bucketAt } from "../table/bucket";
 import { Cell } from "../table/chain";
 import { Item, Length, itemSize } from "../table/item";
 import { findMember, insertMember, releaseMembers } from "../table/members";
-import { Walk, memberBytes } from "../table/memberwalk";
+import { MemberIterator, memberBytes } from "../table/memberwalk";
 import { TableRecord } from "../table/record";
 import { movedItem } from "../tree/move";
 import { Element } from "./element";
 import { Effort, RELOCATED, relocateBuckets, relocatedLine } from "./relocation";
 
 /** The table being iterated, and the position of its next item (0 at the end). */
-let walked: usize = 0;
+let iteratedTable: usize = 0;
 let position: u64 = 0;
 
 export abstract class Members {
   static begin(record: usize): void {
-    walked = record;
-    position = Walk.first(record);
+    iteratedTable = record;
+    position = MemberIterator.first(record);
   }
 
   static next(type: u32): bool {
     if (position == 0) return false;
-    const item = Walk.item(position);
-    position = Walk.next(walked, position);
+    const item = MemberIterator.item(position);
+    position = MemberIterator.next(iteratedTable, position);
     Element.text = Item.key(item);
     Element.textLength = Item.keyLength(item);
     if (type != TYPE_HASH) return true;
@@ -39,8 +39,8 @@ export abstract class Members {
   }
 
   static copy(from: usize, to: usize, type: u32): bool {
-    for (let at = Walk.first(from); at != 0; at = Walk.next(from, at)) {
-      if (copyItem(Walk.item(at), to, type) == 0) return false;
+    for (let at = MemberIterator.first(from); at != 0; at = MemberIterator.next(from, at)) {
+      if (copyItem(MemberIterator.item(at), to, type) == 0) return false;
     }
     return true;
   }

@@ -3,7 +3,7 @@
 import { BUCKET_ENTRIES, Bucket, bucketAt } from "../table/bucket";
 import { Cell } from "../table/chain";
 import { Item } from "../table/item";
-import { Walk } from "../table/memberwalk";
+import { MemberIterator } from "../table/memberwalk";
 import { LongText, writeText } from "./text";
 import { Out } from "./write";
 
@@ -18,7 +18,7 @@ export abstract class MembersOut {
   static begin(table: usize, isHash: bool): void {
     record = table;
     hasValues = isHash;
-    position = Walk.first(table);
+    position = MemberIterator.first(table);
     isInside = false;
   }
 
@@ -29,7 +29,7 @@ export abstract class MembersOut {
   /** Continues writing. See `writeMore` in value.ts. */
   static more(enough: u32): bool {
     while (position != 0 && Out.length() < enough) {
-      const item = Walk.item(position);
+      const item = MemberIterator.item(position);
       if (!isInside) {
         if (!writeText(Item.key(item), Item.keyLength(item), enough)) return false;
         if (LongText.isOpen()) return true;
@@ -40,7 +40,7 @@ export abstract class MembersOut {
         if (LongText.isOpen()) return true;
       }
       isInside = false;
-      position = Walk.next(record, position);
+      position = MemberIterator.next(record, position);
     }
     return true;
   }

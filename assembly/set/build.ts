@@ -6,7 +6,7 @@ import { Entry, createEntry } from "../table/entry";
 import { Intset, findInteger, insertInteger, integerIndex, intsetWidth } from "../formats/intset";
 import { Item, createItem } from "../table/item";
 import { findHashed, initMembers, insertMember, releaseMembers, removeMember } from "../table/members";
-import { Walk } from "../table/memberwalk";
+import { MemberIterator } from "../table/memberwalk";
 import { free } from "../heap/heap";
 import { parse, parsed } from "../base/integers";
 import { Member, replyMember } from "./member";
@@ -51,8 +51,12 @@ export abstract class SetBuild {
   }
   /** Writes all members to the reply. Returns false if out of memory. */
   static reply(): bool {
-    for (let position = Walk.first(RECORD); position != 0; position = Walk.next(RECORD, position)) {
-      Member.fromItem(Walk.item(position));
+    for (
+      let position = MemberIterator.first(RECORD);
+      position != 0;
+      position = MemberIterator.next(RECORD, position)
+    ) {
+      Member.fromItem(MemberIterator.item(position));
       if (!replyMember()) return false;
     }
     return true;
@@ -113,8 +117,12 @@ function finishIntset(key: usize, keyLength: u32, expireAtMs: f64): usize {
   if (entry != 0) {
     const set = Entry.value(entry);
     Intset.init(set);
-    for (let position = Walk.first(RECORD); position != 0; position = Walk.next(RECORD, position)) {
-      assert(parse(Item.key(Walk.item(position)), Item.keyLength(Walk.item(position))));
+    for (
+      let position = MemberIterator.first(RECORD);
+      position != 0;
+      position = MemberIterator.next(RECORD, position)
+    ) {
+      assert(parse(Item.key(MemberIterator.item(position)), Item.keyLength(MemberIterator.item(position))));
       assert(!findInteger(set, parsed));
       insertInteger(set, integerIndex, parsed);
     }

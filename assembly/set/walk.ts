@@ -7,24 +7,24 @@
 // For a hashtable, the position is that of table/memberwalk.ts. For an intset, it is the index plus 1.
 import { Entry } from "../table/entry";
 import { Intset } from "../formats/intset";
-import { Walk } from "../table/memberwalk";
+import { MemberIterator } from "../table/memberwalk";
 import { Member, replyMember } from "./member";
 import { SetValue } from "./value";
 
 export abstract class SetWalk {
   /** Moves to the first member. Returns its position, or 0 if the set is empty. */
   @inline static first(entry: usize): u64 {
-    return SetValue.isTable(entry) ? atPosition(Walk.first(Entry.value(entry))) : atIndex(entry, 0);
+    return SetValue.isTable(entry) ? atPosition(MemberIterator.first(Entry.value(entry))) : atIndex(entry, 0);
   }
   /** Moves to the next member. Returns its position, or 0 at the end. */
   @inline static next(entry: usize, position: u64): u64 {
-    if (SetValue.isTable(entry)) return atPosition(Walk.next(Entry.value(entry), position));
+    if (SetValue.isTable(entry)) return atPosition(MemberIterator.next(Entry.value(entry), position));
     return atIndex(entry, <u32>position);
   }
 }
 
 function atPosition(position: u64): u64 {
-  if (position != 0) Member.fromItem(Walk.item(position));
+  if (position != 0) Member.fromItem(MemberIterator.item(position));
   return position;
 }
 

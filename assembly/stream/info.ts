@@ -145,9 +145,9 @@ function replyWholeGroup(group: usize, most: u64): bool {
 function replyPending(pending: usize, own: usize, most: u64): bool {
   const start = openReply();
   if (start == NOT_OPEN) return false;
-  const walked = own == 0 ? pending : own;
+  const tree = own == 0 ? pending : own;
   let count: u32 = 0;
-  let cell = endCell(walked, true);
+  let cell = endCell(tree, true);
   while (cell != 0 && (most == 0 || <u64>count < most)) {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);

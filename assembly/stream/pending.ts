@@ -153,9 +153,9 @@ function replyRange(group: usize, own: usize, most: u64, leastIdle: i64): i32 {
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
   const pending = Group.pending(group);
-  const walked = own == 0 ? pending : own;
+  const tree = own == 0 ? pending : own;
   let count: u32 = 0;
-  let cell = seekId(walked, startMs, startSeq);
+  let cell = seekId(tree, startMs, startSeq);
   while (cell != 0 && <u64>count < most && IdCell.isUpTo(cell, endMs, endSeq)) {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);

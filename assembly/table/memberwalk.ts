@@ -10,7 +10,7 @@ import { Cell } from "./chain";
 import { sizeOf } from "../heap/heap";
 import { TableRecord } from "./record";
 
-export abstract class Walk {
+export abstract class MemberIterator {
   @inline static item(position: u64): usize {
     return Cell.element(<u32>position);
   }

@@ -4,7 +4,14 @@ import { Item } from "../table/item";
 import { Member } from "../set/member";
 import { addSought, dropSought, seekResult, sortResult } from "./result";
 import { Result } from "./result";
-import { Sources, findInSource, sourceScore, walkOn, walkSource, walkedScore } from "./sources";
+import {
+  Sources,
+  findInSource,
+  sourceScore,
+  nextSourceMember,
+  firstSourceMember,
+  currentScore,
+} from "./sources";
 
 /** Values of the AGGREGATE option, which combines the scores of a member that occurs in several inputs. */
 export const AGGREGATE_SUM: u32 = 0;
@@ -30,8 +37,8 @@ function seekMember(): usize {
 export function unite(aggregate: u32): bool {
   for (let i: u32 = 0; i < Sources.count(); i++) {
     const weight = Sources.weight(i);
-    for (let goesOn = walkSource(i); goesOn; goesOn = walkOn()) {
-      const score = orZero(walkedScore * weight);
+    for (let goesOn = firstSourceMember(i); goesOn; goesOn = nextSourceMember()) {
+      const score = orZero(currentScore * weight);
       const item = seekMember();
       if (item != 0) Item.setScore(item, combine(Item.score(item), score, aggregate));
       else if (!addSought(Member.ptr(), Member.length(), score)) return false;
@@ -45,8 +52,8 @@ export function unite(aggregate: u32): bool {
  * out of memory.
  */
 export function intersect(aggregate: u32): bool {
-  for (let goesOn = walkSource(0); goesOn; goesOn = walkOn()) {
-    let score = orZero(walkedScore * Sources.weight(0));
+  for (let goesOn = firstSourceMember(0); goesOn; goesOn = nextSourceMember()) {
+    let score = orZero(currentScore * Sources.weight(0));
     let i: u32 = 1;
     for (; i < Sources.count() && findInSource(i); i++) {
       score = combine(score, sourceScore * Sources.weight(i), aggregate);
@@ -61,7 +68,7 @@ export function intersect(aggregate: u32): bool {
 /** Returns the size of the intersection, counting at most to `limit`. 0 means no limit. */
 export function intersectionSize(limit: i64): u32 {
   let size: u32 = 0;
-  for (let goesOn = walkSource(0); goesOn; goesOn = walkOn()) {
+  for (let goesOn = firstSourceMember(0); goesOn; goesOn = nextSourceMember()) {
     let i: u32 = 1;
     while (i < Sources.count() && findInSource(i)) i++;
     if (i == Sources.count()) size++;
@@ -81,23 +88,23 @@ export function subtract(): bool {
 }
 
 function subtractEach(): bool {
-  for (let goesOn = walkSource(0); goesOn; goesOn = walkOn()) {
+  for (let goesOn = firstSourceMember(0); goesOn; goesOn = nextSourceMember()) {
     let i: u32 = 1;
     while (i < Sources.count() && !findInSource(i)) i++;
     if (i != Sources.count()) continue;
     assert(seekMember() == 0);
-    if (!addSought(Member.ptr(), Member.length(), walkedScore)) return false;
+    if (!addSought(Member.ptr(), Member.length(), currentScore)) return false;
   }
   return true;
 }
 
 function subtractAll(): bool {
-  for (let goesOn = walkSource(0); goesOn; goesOn = walkOn()) {
+  for (let goesOn = firstSourceMember(0); goesOn; goesOn = nextSourceMember()) {
     assert(seekMember() == 0);
-    if (!addSought(Member.ptr(), Member.length(), walkedScore)) return false;
+    if (!addSought(Member.ptr(), Member.length(), currentScore)) return false;
   }
   for (let i: u32 = 1; i < Sources.count() && Result.count() != 0; i++) {
-    for (let goesOn = walkSource(i); goesOn; goesOn = walkOn()) {
+    for (let goesOn = firstSourceMember(i); goesOn; goesOn = nextSourceMember()) {
       if (seekMember() != 0) dropSought();
     }
   }

@@ -86,14 +86,14 @@ function replyRepeated(all: u32, count: i64): bool {
 /** Replies with `size` distinct members. `size` must be less than `all`. */
 function replyDistinct(all: u32, size: u32): bool {
   replyHead(size);
-  return size > all / 3 ? replyWalked(all, size) : replyDrawn(all, size);
+  return size > all / 3 ? sampleInOrder(all, size) : replyDrawn(all, size);
 }
 
 /**
  * Picks `size` of the `all` members in one pass by selection sampling, which makes every subset equally
  * likely.
  */
-function replyWalked(all: u32, size: u32): bool {
+function sampleInOrder(all: u32, size: u32): bool {
   seekCell(0);
   for (let left = all, need = size; need > 0; left--) {
     if (below(left) < need) {

@@ -11,7 +11,7 @@ import { free } from "../heap/heap";
 import { Item, createItem } from "../table/item";
 import { LISTPACK_EMPTY, Listpack, emptyListpack } from "../formats/listpack";
 import { countMembers, findHashed, findMember, insertMember, removeMember } from "../table/members";
-import { Walk } from "../table/memberwalk";
+import { MemberIterator } from "../table/memberwalk";
 import { Leaf } from "../tree/node";
 import { foundLeaf, seekRank } from "../tree/search";
 import { insertCell } from "../tree/tree";
@@ -87,8 +87,12 @@ export function dropSought(): void {
 
 /** Inserts all members into the tree, which sorts them. Returns false if out of memory. */
 export function sortResult(): bool {
-  for (let position = Walk.first(RECORD); position != 0; position = Walk.next(RECORD, position)) {
-    const item = Walk.item(position);
+  for (
+    let position = MemberIterator.first(RECORD);
+    position != 0;
+    position = MemberIterator.next(RECORD, position)
+  ) {
+    const item = MemberIterator.item(position);
     longest = max(longest, Item.keyLength(item));
     if (!insertCell(Zset.tree(RECORD), Item.score(item), item)) return false;
   }

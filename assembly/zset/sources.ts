@@ -26,12 +26,12 @@ let count: u32 = 0;
  * Iteration state: the input's entry, the position if it is a set, and the number of members left if it is a
  * sorted set.
  */
-let walked: usize = 0;
+let currentSource: usize = 0;
 let setPosition: u64 = 0;
 let cellsLeft: u32 = 0;
 
 /** The score of the current member in the input being iterated. */
-export let walkedScore: f64 = 0;
+export let currentScore: f64 = 0;
 /** The score that `findInSource` found last. */
 export let sourceScore: f64 = 0;
 
@@ -127,15 +127,15 @@ function sizeAt(from: usize, index: u32): u32 {
  * Starts iterating over an input and makes its first member the current member. Returns false if the input is
  * empty.
  */
-export function walkSource(index: u32): bool {
-  walked = Sources.entry(index);
-  if (walked == 0) return false;
-  walkedScore = 1;
-  if (Entry.type(walked) == TYPE_SET) {
-    setPosition = SetWalk.first(walked);
+export function firstSourceMember(index: u32): bool {
+  currentSource = Sources.entry(index);
+  if (currentSource == 0) return false;
+  currentScore = 1;
+  if (Entry.type(currentSource) == TYPE_SET) {
+    setPosition = SetWalk.first(currentSource);
     return setPosition != 0;
   }
-  Zset.open(walked);
+  Zset.open(currentSource);
   cellsLeft = Zset.count();
   seekCell(0);
   takeCell();
@@ -143,9 +143,9 @@ export function walkSource(index: u32): bool {
 }
 
 /** Advances to the next member. Returns false at the end. */
-export function walkOn(): bool {
-  if (Entry.type(walked) == TYPE_SET) {
-    setPosition = SetWalk.next(walked, setPosition);
+export function nextSourceMember(): bool {
+  if (Entry.type(currentSource) == TYPE_SET) {
+    setPosition = SetWalk.next(currentSource, setPosition);
     return setPosition != 0;
   }
   if (--cellsLeft == 0) return false;
@@ -156,7 +156,7 @@ export function walkOn(): bool {
 
 function takeCell(): void {
   readCell();
-  walkedScore = cellScore;
+  currentScore = cellScore;
   Member.fromText(cellMember, cellLength);
 }
 

@@ -30,7 +30,7 @@ function hashOf(text: string, bits: number): number {
   return hash(bytes, 0, bytes.length) >>> (32 - bits);
 }
 
-export interface Walked {
+export interface ScannedShard {
   readonly name: string;
   readonly address: string;
 }
@@ -45,7 +45,7 @@ interface OrderedShard {
 export class ShardOrder {
   readonly #shards: readonly OrderedShard[];
 
-  constructor(shards: readonly Walked[]) {
+  constructor(shards: readonly ScannedShard[]) {
     const taken = new Set([0]); // cursor 0 would end the iteration
     this.#shards = shards
       .map(({ name, address }, index) => {
