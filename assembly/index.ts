@@ -43,7 +43,7 @@ export { listNode, listpackElement } from "./host/listpacks";
 export { databaseShape, heapShape, stringSpareBytes, valueShape } from "./host/shapes";
 // MIGRATE
 export { frameMoving, nextMoving, packMoving, passMoving, rewindMoving } from "./rdb/movingkeys";
-export { dropMoved, isMoving, keepMoving, noteMoving, walkMoving } from "./rdb/movingkeys";
+export { dropMoved, isMoving, keepMoving, collectMoving, walkMoving } from "./rdb/movingkeys";
 // RDB serialisation
 export { crc64 } from "./base/crc64";
 export { rdbCheckPayload, rdbDump } from "./rdb/payload";

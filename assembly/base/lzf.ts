@@ -104,12 +104,12 @@ function goOn(source: usize, end: usize, stop: usize, base: u32, limit: usize): 
   let out = written;
   while (at < to) {
     const slot = Lzf.slot(table, at);
-    const noted = load<u32>(slot);
+    const previous = load<u32>(slot);
     const position = (at - source) as u32;
     store<u32>(slot, base + position);
-    const from = source + (noted - base);
+    const from = source + (previous - base);
     // Position 0 is never matched: a stored value equal to `base` means "not from this input".
-    if (noted > base && position - (noted - base) <= FARTHEST_BACK && Lzf.sameThree(from, at)) {
+    if (previous > base && position - (previous - base) <= FARTHEST_BACK && Lzf.sameThree(from, at)) {
       const literals = out - run - 1;
       if (literals > 0) store<u8>(run, literals - 1);
       else out = run;

@@ -17,7 +17,7 @@ import { Entry } from "../table/entry";
 import { hashOf } from "../base/siphash";
 import { TableRecord } from "../table/record";
 import { checkHeap } from "./checkheap";
-import { checkEntry, noteLimits } from "./checkvalue";
+import { checkEntry, updateLimits } from "./checkvalue";
 
 /** Maximum number of request arguments to check. */
 const ARGUMENTS: u32 = 16;
@@ -42,7 +42,7 @@ export function noteRequest(): void {
  */
 export function checkRequest(): void {
   assert(sumOfRequest() == inputChecksum, "a command has written into its request");
-  noteLimits();
+  updateLimits();
   const count = min(Args.count(), ARGUMENTS);
   for (let i: u32 = 1; i < count; i++) checkNamed(Args.ptr(i), Args.length(i));
   if (++checks % HEAP_EVERY == 0) checkHeap();
@@ -68,7 +68,7 @@ export function checkBytes(ptr: usize, length: u32): void {
 
 /** Checks one key in the selected database, if it exists. */
 export function checkKey(key: usize, length: u32): void {
-  noteLimits();
+  updateLimits();
   checkNamed(key, length);
 }
 
@@ -100,7 +100,7 @@ function checkLocation(entry: usize, slot: u32, hash: u64, tag: u8): void {
 
 /** Checks a range of slots of one database. Each call continues where the previous call stopped. */
 export function checkSome(): void {
-  noteLimits();
+  updateLimits();
   const slots = <u32>SLOT_COUNT;
   const db = Database.at((cursor / slots) % <u32>ALL_DATABASES);
   if (Database.directory(db) == 0) {
@@ -117,7 +117,7 @@ export function checkSome(): void {
 
 /** Checks all keys and the heap. Slow for a large data set. */
 export function checkAll(): void {
-  noteLimits();
+  updateLimits();
   for (let index: u32 = 0; index < <u32>ALL_DATABASES; index++) {
     const db = Database.at(index);
     if (Database.directory(db) == 0) continue;

@@ -56,7 +56,7 @@ let zsetEntries: u32 = 0;
 let zsetValue: u32 = 0;
 
 /** Updates the highest limits from the current configuration. */
-export function noteLimits(): void {
+export function updateLimits(): void {
   hashEntries = max(hashEntries, load<u32>(STATE_HASH_MAX_ENTRIES));
   hashValue = max(hashValue, load<u32>(STATE_HASH_MAX_VALUE));
   setIntegers = max(setIntegers, load<u32>(STATE_SET_MAX_INTSET));

@@ -180,7 +180,7 @@ function writeEntry(
  * Sets the stream's last ID (XSETID). Lowering it marks the stream as unordered, because a new entry may then
  * have a smaller ID than a deleted entry that is still in a listpack.
  */
-export function noteLast(stream: usize, ms: u64, seq: u64): void {
+export function resetLastId(stream: usize, ms: u64, seq: u64): void {
   if (isIdBefore(ms, seq, Stream.lastMs(stream), Stream.lastSeq(stream))) Stream.setMixed(stream);
   Stream.setLast(stream, ms, seq);
 }

@@ -127,7 +127,7 @@ export function isEntryPack(lp: usize, ms: u64, seq: u64): bool {
     const entryMs = ms + elementInteger;
     const seqAt = Listpack.next(msAt);
     if (seqAt == end || !readElement(seqAt)) return false;
-    noteId(entryMs, seq + elementInteger, seen == 0);
+    trackId(entryMs, seq + elementInteger, seen == 0);
     at = Listpack.next(seqAt);
     let elements = fields;
     let own: i64 = fields + FIXED_ELEMENTS;
@@ -147,7 +147,7 @@ export function isEntryPack(lp: usize, ms: u64, seq: u64): bool {
   return seen - seenDeleted == live && seenDeleted == deleted && seen != 0;
 }
 
-function noteId(ms: u64, seq: u64, isFirst: bool): void {
+function trackId(ms: u64, seq: u64, isFirst: bool): void {
   if (isFirst) {
     packFirstMs = ms;
     packFirstSeq = seq;

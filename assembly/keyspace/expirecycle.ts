@@ -47,7 +47,7 @@ export function expireCycle(budget: f64): i32 {
     ttlSum = 0;
     ttlCount = 0;
     while (left > 0 && slot < <u32>SLOT_COUNT && Database.expiring(db) != 0) left -= sweepSlot(db, left);
-    noteTtl(db);
+    updateAverageTtl(db);
     if (slot < <u32>SLOT_COUNT && Database.expiring(db) != 0) break;
     database = (database + 1) % DATABASE_COUNT;
     slot = 0;
@@ -117,7 +117,7 @@ function sweepChain(db: usize, first: usize): f64 {
   return cost;
 }
 
-function noteTtl(db: usize): void {
+function updateAverageTtl(db: usize): void {
   if (ttlCount == 0) return;
   const sample = ttlSum / ttlCount;
   const before = Database.averageTtl(db);

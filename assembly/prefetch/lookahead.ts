@@ -38,7 +38,7 @@ function number(at: usize, end: usize, type: u32): u32 {
  * Stores an argument's address and length at `at`. The address is 0 if the argument has not been fully
  * received.
  */
-function note(at: usize, ptr: usize, length: u32, end: usize): void {
+function saveArgument(at: usize, ptr: usize, length: u32, end: usize): void {
   store<u32>(at, ptr + length > end ? 0 : <u32>ptr);
   store<u32>(at, length, 4);
 }
@@ -70,8 +70,8 @@ function read(index: u32, at: usize, end: usize): usize {
     const length = number(next, end, 0x24);
     if (length == u32.MAX_VALUE) break;
     if (i == 0 && after + 2 <= end && callsScript(after)) keyAt = 3;
-    else if (i == keyAt) note(key, after, length, end);
-    else if (i - keyAt - 1 < 2) note(named + ((i - keyAt - 1) << 3), after, length, end);
+    else if (i == keyAt) saveArgument(key, after, length, end);
+    else if (i - keyAt - 1 < 2) saveArgument(named + ((i - keyAt - 1) << 3), after, length, end);
     next = after + length + 2;
   }
   return load<u32>(key) == 0 ? 0 : next;

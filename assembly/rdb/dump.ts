@@ -91,7 +91,7 @@ export function rdbDumpBegin(slot: u32, key: usize, keyLength: u32): i32 {
   store<u32>(dump, keyLength, 8);
   store<u8>(dump, <u8>compresses, 13);
   Bytes.copy(dump + KEY, key, keyLength);
-  Shape.note(dump, entry);
+  Shape.save(dump, entry);
   store<u32>(STATE_RESULT_PTR, <u32>dump);
   return 1;
 }
@@ -111,7 +111,7 @@ function entryOf(database: u32, slot: u32, key: usize, length: u32): usize {
  * inside the value.
  */
 abstract class Shape {
-  static note(dump: usize, entry: usize): void {
+  static save(dump: usize, entry: usize): void {
     store<u8>(dump, <u8>Entry.type(entry), 14);
     store<u8>(dump, <u8>Entry.encoding(entry), 15);
     store<u32>(dump, Entry.valueLength(entry), 16);

@@ -36,7 +36,7 @@ import { alloc, free } from "../heap/heap";
 import { dispose } from "../keyspace/lazyfree";
 import { emptyListpack, LISTPACK_EMPTY } from "../formats/listpack";
 import { INTSET_HEAD, Intset } from "../formats/intset";
-import { noteLoaded } from "./loaded";
+import { trackLoaded } from "./loaded";
 import { lzfExpand, lzfRead, lzfWritten } from "../base/lzf";
 import { addElement, isBlob, isBuiltEmpty, convertBuilt, takeBlob } from "./element";
 import {
@@ -319,7 +319,7 @@ export function rdbFeedText(value: usize, ptr: usize, length: u32, budget: u32):
  */
 export function rdbStore(value: usize, database: u32): i32 {
   const entry = Value.built(value);
-  if (!ASC_NO_ASSERT) noteLoaded(entry);
+  if (!ASC_NO_ASSERT) trackLoaded(entry);
   Entry.setClock(entry, load<u32>(STATE_ACCESS_CLOCK));
   if (!placeAnew(database, entry)) return REFUSED_OUT_OF_MEMORY;
   free(value);

@@ -16,7 +16,7 @@ export let longestInHash: u32 = 0;
 export let longestMember: u32 = 0;
 
 /** Updates the maximum lengths for a loaded value that is about to be stored. */
-export function noteLoaded(entry: usize): void {
+export function trackLoaded(entry: usize): void {
   if (Entry.encoding(entry) != ENCODING_LISTPACK) return;
   const type = Entry.type(entry);
   if (type == TYPE_HASH) longestInHash = max(longestInHash, longestOfPairs(Entry.value(entry), false));

@@ -111,7 +111,7 @@ abstract class Key {
  * address is returned in STATE_RESULT_PTR.
  * @returns the number of keys (if 0, no list is created), or REFUSED_OUT_OF_MEMORY
  */
-export function noteMoving(from: u32, to: u32): i32 {
+export function collectMoving(from: u32, to: u32): i32 {
   const cellCount = to - from > FEW ? tableCapacityFor(to - from) : 0;
   let totalBytes: u64 = KEYS_HEAD + 4 * <u64>cellCount;
   for (let i = from; i < to; i++) totalBytes += Key.size(Args.length(i));

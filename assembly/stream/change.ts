@@ -25,7 +25,7 @@ import {
   ENCODING_RECORD,
 } from "../abi";
 import { parse, parsed } from "../base/integers";
-import { LONGEST_PACK, appendEntry, noteLast } from "../entrylog/append";
+import { LONGEST_PACK, appendEntry, resetLastId } from "../entrylog/append";
 import { Found, beginEntries, nextEntry } from "../entrylog/cursor";
 import { isIdBefore } from "../entrylog/idtree";
 import { removeEntry, renewFirst } from "../entrylog/remove";
@@ -207,7 +207,7 @@ export function xsetid(): i32 {
     if (nextEntry() && isIdBefore(ms, seq, Found.ms, Found.seq)) return REFUSED_SETID_TOP;
     if (added != -1 && Stream.length(stream) > <u64>added) return REFUSED_SETID_ADDED;
   }
-  noteLast(stream, ms, seq);
+  resetLastId(stream, ms, seq);
   if (added != -1) Stream.setAdded(stream, added);
   if ((deletedMs | deletedSeq) != 0) Stream.setDeleted(stream, deletedMs, deletedSeq);
   replyOk();

@@ -27,7 +27,7 @@ import { MAX_LINE_BYTES, Reply, replyArray } from "../wire/reply";
 import { ID_ROOM, entryRoom, openToRead, replyEntry, replyId, stream } from "./access";
 import { beginConsumers, consumerFor, consumersMade, nowMs, refuseNaming } from "./groups";
 import { idMs, idSeq, readId, readStart } from "./id";
-import { Noted } from "./noted";
+import { IdList } from "./noted";
 import { requestedGroup, openGroup, refused } from "./pending";
 import { reservePropagation, propagateClaim, propagateSetId } from "./propagate";
 
@@ -260,17 +260,17 @@ export function xautoclaim(): i32 {
 function claimFrom(group: usize, startMs: u64, startSeq: u64, leastIdle: i64, most: i64): i32 {
   const pending = Group.pending(group);
   beginClaims();
-  Noted.begin();
+  IdList.begin();
   let attempts = most * ATTEMPTS;
-  let isNoted = true;
+  let isCollected = true;
   let cell = seekId(pending, startMs, startSeq);
-  for (; cell != 0 && attempts > 0 && <i64>Noted.count < most && isNoted; attempts--) {
+  for (; cell != 0 && attempts > 0 && <i64>IdList.count < most && isCollected; attempts--) {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);
     const hasEntry = isThere(ms, seq);
     if (!hasEntry || !isTooFresh(cell, leastIdle)) {
       expectClaim(cell, hasEntry);
-      isNoted = Noted.add(ms, seq);
+      isCollected = IdList.add(ms, seq);
     }
     cell = seekBehind(pending, ms, seq);
   }
@@ -278,17 +278,17 @@ function claimFrom(group: usize, startMs: u64, startSeq: u64, leastIdle: i64, mo
   const nextSeq = cell == 0 ? 0 : IdCell.seq(cell);
   const outer = openReply();
   const start = outer == NOT_OPEN ? NOT_OPEN : openReply();
-  if (!isNoted || start == NOT_OPEN || !hasRoomToClaim()) {
+  if (!isCollected || start == NOT_OPEN || !hasRoomToClaim()) {
     if (outer != NOT_OPEN) Reply.truncate(outer);
-    Noted.end();
+    IdList.end();
     return REFUSED_OUT_OF_MEMORY;
   }
-  const changes = Noted.count;
-  const cleared = claimNoted(group);
+  const changes = IdList.count;
+  const cleared = claimCollected(group);
   closeWithArray(start, changes - cleared);
   replyArray(cleared);
-  for (let i: u32 = 0; i < cleared; i++) replyId(Noted.ms(i), Noted.seq(i));
-  Noted.end();
+  for (let i: u32 = 0; i < cleared; i++) replyId(IdList.ms(i), IdList.seq(i));
+  IdList.end();
   // The cursor for the next call comes first in the reply, so write it into the space left for the header.
   const end = Reply.written();
   Reply.truncate(outer);
@@ -302,12 +302,12 @@ function claimFrom(group: usize, startMs: u64, startSeq: u64, leastIdle: i64, mo
  * Claims the IDs in `IdList`. Returns the number of IDs whose entries were deleted, and moves those IDs to
  * the front of the list.
  */
-function claimNoted(group: usize): u32 {
+function claimCollected(group: usize): u32 {
   let cleared: u32 = 0;
-  for (let i: u32 = 0; i < Noted.count; i++) {
-    const ms = Noted.ms(i);
-    const seq = Noted.seq(i);
-    if (claim(group, ms, seq, 0, false) == CLEARED) Noted.set(cleared++, ms, seq);
+  for (let i: u32 = 0; i < IdList.count; i++) {
+    const ms = IdList.ms(i);
+    const seq = IdList.seq(i);
+    if (claim(group, ms, seq, 0, false) == CLEARED) IdList.set(cleared++, ms, seq);
   }
   return cleared;
 }

@@ -10,17 +10,17 @@ const FEW_PAIRS: usize = memory.data(1024, 8);
 let row: usize = FEW_PAIRS;
 let capacity: u32 = FEW;
 
-export abstract class Noted {
+export abstract class IdList {
   static count: u32 = 0;
 
   static begin(): void {
-    Noted.count = 0;
+    IdList.count = 0;
   }
 
   /** Appends an ID. Returns false if out of memory. */
   static add(ms: u64, seq: u64): bool {
-    if (Noted.count == capacity && !grow()) return false;
-    Noted.set(Noted.count++, ms, seq);
+    if (IdList.count == capacity && !grow()) return false;
+    IdList.set(IdList.count++, ms, seq);
     return true;
   }
 
@@ -46,7 +46,7 @@ export abstract class Noted {
 }
 
 function grow(): bool {
-  const bytes = Noted.count * PAIR;
+  const bytes = IdList.count * PAIR;
   const isFirst = row == FEW_PAIRS;
   const moved = isFirst ? alloc(bytes * 4) : resize(row, bytes, bytes * 2);
   if (moved == 0) return false;

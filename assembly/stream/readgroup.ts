@@ -29,7 +29,7 @@ import { MAX_LINE_BYTES, Reply, replyArray, replyNullArray } from "../wire/reply
 import { ID_ROOM, open, replyEntry, replyId, stream } from "./access";
 import { beginConsumers, consumerFor, consumersMade, nowMs, refuseNaming } from "./groups";
 import { idMs, idSeq, readId, toNextId } from "./id";
-import { Noted } from "./noted";
+import { IdList } from "./noted";
 import { reservePropagation, propagateClaim, propagateCreateConsumer, propagateSetId } from "./propagate";
 import { Reading, closeStreams, hasBehind, isSign, openKey, readReading, reopenKey, replyKey } from "./read";
 
@@ -51,7 +51,7 @@ export function xreadgroup(): i32 {
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
   Record.begin();
-  Noted.begin();
+  IdList.begin();
   request++;
   amidst = 0;
   served = 0;
@@ -59,8 +59,8 @@ export function xreadgroup(): i32 {
   beginConsumers();
   let isReplied = true;
   for (let i: u32 = 0; i < Reading.keys && isReplied; i++) isReplied = replyFor(i);
-  isReplied = isReplied && deliverNoted();
-  Noted.end();
+  isReplied = isReplied && deliverCollected();
+  IdList.end();
   if (delivered != 0) {
     Reply.truncate(deliveredEnd);
     closeStreams(start, delivered);
@@ -113,20 +113,20 @@ function replyFor(index: u32): bool {
   const idAt = keyAt + Reading.keys;
   const group = requestedGroup();
   if (Group.request(group) == request) {
-    if (!deliverNoted()) return false;
+    if (!deliverCollected()) return false;
     reopenKey(index);
   }
   Group.setRequest(group, request);
   const isNew = isSign(idAt, GREATER) || isLastOfAll(idAt);
   if (isNew && !hasMore(group)) return true;
-  const head = Noted.count;
-  if (!Noted.add(index, 0) || !replyKey(keyAt)) return false;
+  const head = IdList.count;
+  if (!IdList.add(index, 0) || !replyKey(keyAt)) return false;
   const start = openReply();
   if (start == NOT_OPEN) return false;
   if (!isNew) assert(readId(idAt), "a stream ID that was already validated failed to parse");
   if (!(isNew ? replyNew(group) : replyPending(group))) return false;
-  const count = Noted.count - head - 1;
-  Noted.set(head, index, isNew ? count : count | PENDING);
+  const count = IdList.count - head - 1;
+  IdList.set(head, index, isNew ? count : count | PENDING);
   closeWithArray(start, count);
   served++;
   return true;
@@ -146,20 +146,20 @@ function hasMore(group: usize): bool {
 
 /** Returns true if COUNT IDs have been collected since list index `head`. */
 function isEnough(head: u32): bool {
-  return Reading.count != 0 && <u64>(Noted.count - head) >= Reading.count;
+  return Reading.count != 0 && <u64>(IdList.count - head) >= Reading.count;
 }
 
 /** Replies with the entries after the group's last delivered ID. Returns false if out of memory. */
 function replyNew(group: usize): bool {
-  const head = Noted.count;
+  const head = IdList.count;
   const last = endCell(Group.pending(group), false);
   let ms = Group.lastMs(group);
   const seq = Group.lastSeq(group) + 1;
   if (seq == 0) ms++;
   beginEntries(stream, ms, seq, u64.MAX_VALUE, u64.MAX_VALUE, false);
-  while (!isEnough(head) && nextEntry()) if (!Noted.add(Found.ms, Found.seq) || !replyEntry()) return false;
-  const count = Noted.count - head;
-  if (count != 0 && last != 0 && !IdCell.isBefore(last, Noted.ms(head), Noted.seq(head))) amidst += count;
+  while (!isEnough(head) && nextEntry()) if (!IdList.add(Found.ms, Found.seq) || !replyEntry()) return false;
+  const count = IdList.count - head;
+  if (count != 0 && last != 0 && !IdCell.isBefore(last, IdList.ms(head), IdList.seq(head))) amidst += count;
   return true;
 }
 
@@ -177,13 +177,13 @@ function replyPending(group: usize): bool {
   const consumerAt = Reading.groupAt + 1;
   const consumer = findConsumer(group, Args.ptr(consumerAt), Args.length(consumerAt));
   if (consumer == 0 || !toNextId()) return true;
-  const head = Noted.count;
+  const head = IdList.count;
   const own = Consumer.pending(consumer);
   let cell = seekId(own, idMs, idSeq);
   while (cell != 0 && !isEnough(head)) {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);
-    if (!Noted.add(ms, seq)) return false;
+    if (!IdList.add(ms, seq)) return false;
     beginEntries(stream, ms, seq, ms, seq, false);
     if (nextEntry()) {
       if (!replyEntry()) return false;
@@ -199,11 +199,11 @@ function replyPending(group: usize): bool {
 }
 
 /** Delivers all collected IDs. Returns false, without delivering any, if there is not enough memory. */
-function deliverNoted(): bool {
-  if (Noted.count == 0) return true;
+function deliverCollected(): bool {
+  if (IdList.count == 0) return true;
   if (!hasRoomToDeliver()) return false;
-  for (let at: u32 = 0; at < Noted.count;) at = deliverKey(at);
-  Noted.begin();
+  for (let at: u32 = 0; at < IdList.count;) at = deliverKey(at);
+  IdList.begin();
   amidst = 0;
   delivered = served;
   deliveredEnd = Reply.written();
@@ -218,7 +218,7 @@ function hasRoomToDeliver(): bool {
   let longest: u32 = 0;
   for (let i: u32 = 0; i < Reading.keys; i++) longest = max(longest, Args.length(Reading.keysAt + i));
   const nameLength = Args.length(Reading.groupAt + 1);
-  const count = Noted.count + served;
+  const count = IdList.count + served;
   return (
     reservePropagation(longest, Args.length(Reading.groupAt), nameLength, count) &&
     hasRoomForIds(count, amidst, nameLength)
@@ -230,10 +230,10 @@ function hasRoomToDeliver(): bool {
  * pair.
  */
 function deliverKey(head: u32): u32 {
-  const keyAt = Reading.keysAt + <u32>Noted.ms(head);
-  const isPending = (Noted.seq(head) & PENDING) != 0;
-  const end = head + 1 + <u32>Noted.seq(head);
-  reopenKey(<u32>Noted.ms(head));
+  const keyAt = Reading.keysAt + <u32>IdList.ms(head);
+  const isPending = (IdList.seq(head) & PENDING) != 0;
+  const end = head + 1 + <u32>IdList.seq(head);
+  reopenKey(<u32>IdList.ms(head));
   const groupAt = Reading.groupAt;
   const group = requestedGroup();
   const isKnown = findConsumer(group, Args.ptr(groupAt + 1), Args.length(groupAt + 1)) != 0;
@@ -241,8 +241,8 @@ function deliverKey(head: u32): u32 {
   assert(consumer != 0, "out of memory creating a consumer despite the earlier check");
   if (!isKnown && Reading.acknowledges) propagateCreateConsumer(keyAt, groupAt, groupAt + 1);
   for (let i = head + 1; i < end; i++) {
-    const ms = Noted.ms(i);
-    const seq = Noted.seq(i);
+    const ms = IdList.ms(i);
+    const seq = IdList.seq(i);
     if (isPending) {
       deliverAgain(group, ms, seq);
       continue;

@@ -98,7 +98,7 @@ function applyRole(step: StepContext, sender: ClusterNode, header: Header): void
     markDeparted(step, released);
   }
   step.saveSoon();
-  step.noteTopology();
+  step.markTopologyChanged();
 }
 
 /**
@@ -151,7 +151,7 @@ export function applyClaim(
     // saved first. Slots lost in an atomic migration are already saved as `leaving`.
     if (lost.length > transferred.length) step.saveBriefly();
     else step.saveSoon();
-    step.noteTopology();
+    step.markTopologyChanged();
   }
   if (mySeat === undefined || lost.length === 0) return;
   const isWholeClaim = countSlots(claimed) === lost.length;
@@ -302,7 +302,7 @@ export function handleUpdate(step: StepContext, body: Extract<BusMessage["body"]
   const node = state.nodes.get(body.node);
   if (node === undefined || node === state.myself || node.configEpoch >= body.configEpoch) return;
   const isPromotedReplica = state.isOfOurShard(node);
-  if (state.turnIntoMaster(node)) step.noteTopology();
+  if (state.turnIntoMaster(node)) step.markTopologyChanged();
   if (isPromotedReplica) noteMemberRole(step, node);
   node.configEpoch = body.configEpoch;
   step.saveSoon();
@@ -325,7 +325,7 @@ function settleCollision(step: StepContext, sender: ClusterNode, senderEpoch: nu
   step.beginDurableChange();
   state.currentEpoch++;
   myself.configEpoch = state.currentEpoch;
-  step.notes.announce = true;
+  step.pending.announce = true;
   step.log(
     "verbose",
     `WARNING: configEpoch collision with node ${sender.id}. configEpoch set to ${state.currentEpoch}`,
@@ -358,7 +358,7 @@ export function updateAddress(step: StepContext, sender: ClusterNode, link: Link
   dropFlags(sender, FLAG_NOADDR);
   step.log("notice", `Address updated for node ${sender.id}, now ${address.ip}:${address.port}`);
   step.saveSoon();
-  step.noteTopology();
+  step.markTopologyChanged();
   if (!isReached) step.openLink(sender);
   if (step.state.masterOf(step.state.myself) === sender) replicateFromMaster(step);
   return true;

@@ -96,8 +96,8 @@ export function suspectIfDead(step: StepContext, node: ClusterNode): void {
 function suspect(step: StepContext, node: ClusterNode): void {
   addFlags(node, FLAG_PFAIL);
   step.log("debug", `*** NODE ${node.id} possibly failing`);
-  step.noteTopology();
-  step.notes.announce = true; // send the failure report now instead of with the next heartbeat
+  step.markTopologyChanged();
+  step.pending.announce = true; // send the failure report now instead of with the next heartbeat
   failIfAgreed(step, node);
 }
 
@@ -144,7 +144,7 @@ function markFailed(step: StepContext, node: ClusterNode): void {
   addFlags(node, FLAG_FAIL);
   node.failedAtMs = step.nowMs;
   step.saveSoon();
-  step.noteTopology();
+  step.markTopologyChanged();
 }
 
 /** Called when a node replies to a PING. Clears PFAIL, or clears FAIL if that is allowed. */
@@ -152,12 +152,12 @@ export function trustAgain(step: StepContext, node: ClusterNode): void {
   if (isSuspected(node)) {
     dropFlags(node, FLAG_PFAIL);
     step.saveSoon();
-    step.noteTopology();
+    step.markTopologyChanged();
   } else if (hasFailed(node) && mayClearFailure(step, node)) {
     dropFlags(node, FLAG_FAIL);
     step.log("notice", `Clear FAIL state for node ${node.id}: node is reachable again.`);
     step.saveSoon();
-    step.noteTopology();
+    step.markTopologyChanged();
   }
 }
 

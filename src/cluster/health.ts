@@ -39,7 +39,7 @@ export class Health {
     this.startedAtMs = step.nowMs;
     this.#isWaitingForPeers = true;
     state.current = false;
-    step.notes.health = true;
+    step.pending.health = true;
     for (const node of state.peers()) {
       step.dropLink(node);
       step.openLink(node);
@@ -57,7 +57,7 @@ export class Health {
       state.current = false;
       if (state.ok) {
         state.ok = false;
-        step.notes.routes = true;
+        step.pending.routes = true;
         step.log(
           "notice",
           "Cluster state changed: fail (waiting for other nodes to confirm the cluster configuration)",
@@ -75,7 +75,7 @@ export class Health {
     if (ok === state.ok) return !ok;
     if (ok && isMaster(state.myself) && !isBack) return true;
     state.ok = ok;
-    step.notes.routes = true;
+    step.pending.routes = true;
     step.log("notice", `Cluster state changed: ${ok ? "ok" : "fail"}`);
     return !ok;
   }

@@ -202,7 +202,7 @@ class Machine implements ClusterMachine {
       case "tick":
         if (event.facts !== undefined) this.#onReplication(event.facts);
         step.allowance = UNASKED_PER_TICK;
-        if (this.#healthPending) step.notes.health = true;
+        if (this.#healthPending) step.pending.health = true;
         step.isStarting &&= this.#ticks < START_TICKS;
         tick(step, ++this.#ticks);
         if (state.isLoading) return;
@@ -231,8 +231,8 @@ class Machine implements ClusterMachine {
           unfence(step);
         }
         step.saveSoon();
-        step.noteTopology();
-        step.notes.announce = true;
+        step.markTopologyChanged();
+        step.pending.announce = true;
         return;
       case "saveFailed":
         return this.#onSaveFailed(event.reason, event.ofStep);
@@ -262,7 +262,7 @@ class Machine implements ClusterMachine {
     const { state } = this;
     // CLUSTER SLOTS omits replicas with offset 0, so announce immediately when that changes.
     const hasData = facts.offset > 0;
-    if (isReplica(state.myself) && hasData !== state.replication.offset > 0) step.notes.announce = true;
+    if (isReplica(state.myself) && hasData !== state.replication.offset > 0) step.pending.announce = true;
     if (facts.masterLinkUp && !state.replication.masterLinkUp) noteResync(step);
     const masterLastSeenAtMs =
       facts.masterLastSeenAtMs === 0 ? 0 : this.#clock.inner(facts.masterLastSeenAtMs);
@@ -370,9 +370,9 @@ class Machine implements ClusterMachine {
   }
 
   #updateHealth(): void {
-    const { notes } = this.#step;
-    if (!notes.health) return;
-    notes.health = false;
+    const { pending } = this.#step;
+    if (!pending.health) return;
+    pending.health = false;
     this.#healthPending = this.#health.update(this.#step);
   }
 
@@ -382,38 +382,38 @@ class Machine implements ClusterMachine {
    */
   #speak(): void {
     const step = this.#step;
-    const { notes } = step;
+    const { pending } = step;
     if (step.allowance <= 0) return;
-    if (notes.announceLater) {
-      notes.announceLater = false;
+    if (pending.announceLater) {
+      pending.announceLater = false;
       this.#isAnnouncementDelayed = true;
       this.#echoAtTick = this.#ticks + ECHO_TICKS;
     }
-    if (notes.announce && !this.#isAnnouncementDelayed) {
-      notes.announce = false;
+    if (pending.announce && !this.#isAnnouncementDelayed) {
+      pending.announce = false;
       this.#echoAtTick = this.#ticks + ECHO_TICKS;
       broadcastPong(step);
     } else if (this.#echoAtTick !== 0 && this.#ticks >= this.#echoAtTick) {
-      notes.announce = false;
+      pending.announce = false;
       broadcastPong(step, this.#isAnnouncementDelayed ? undefined : withTwoLinks(this.state));
       this.#isAnnouncementDelayed = false;
       this.#echoAtTick = 0;
-    } else if (notes.news) sendNews(step);
-    notes.news = false;
+    } else if (pending.news) sendNews(step);
+    pending.news = false;
   }
 
   #updateRoutes(): void {
     const step = this.#step;
-    if (!step.notes.routes) return;
-    step.notes.routes = false;
+    if (!step.pending.routes) return;
+    step.pending.routes = false;
     this.#routes.refresh(this.state);
     step.do({ type: "routesChanged" });
   }
 
   #save(): readonly ClusterEffect[] {
-    const { notes, effects, venture } = this.#step;
-    const { save } = notes;
-    notes.save = "no";
+    const { pending, effects, venture } = this.#step;
+    const { save } = pending;
+    pending.save = "no";
     const sync = save === "sync" || save === "brief";
     this.#unsaved = sync ? { effects, venture } : undefined;
     if (save === "no") return effects;

@@ -211,7 +211,7 @@ function learnOwnIp(step: StepContext, link: Link, type: "ping" | "meet"): void 
   myself.ip = link.localIp;
   step.log("notice", `IP address for this node updated to ${myself.ip}`);
   step.saveSoon();
-  step.noteTopology();
+  step.markTopologyChanged();
 }
 
 /**
@@ -244,6 +244,6 @@ function identify(
   step.dropLink(node);
   state.loseAddress(node);
   step.saveSoon();
-  step.noteTopology();
+  step.markTopologyChanged();
   return undefined;
 }

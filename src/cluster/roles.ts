@@ -47,8 +47,8 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   step.replicationTarget = undefined;
   replicateFromMaster(step, sharesHistory);
   step.saveNow();
-  step.noteTopology();
-  step.notes.announceLater = true;
+  step.markTopologyChanged();
+  step.pending.announceLater = true;
 }
 
 /**
@@ -75,8 +75,8 @@ export function becomeMaster(step: StepContext): void {
   releaseWinner(step, state.myself.id);
   step.do({ type: "promote" });
   step.saveNow();
-  step.noteTopology();
-  step.notes.announce = true;
+  step.markTopologyChanged();
+  step.pending.announce = true;
 }
 
 /**

@@ -40,7 +40,7 @@ export function endSolo(step: StepContext): void {
   const { state } = step;
   if (!state.solo) return;
   state.solo = false;
-  step.noteTopology();
+  step.markTopologyChanged();
   step.saveSoon();
   state.unsettledSinceMs = step.nowMs;
 }
@@ -90,8 +90,8 @@ export function settleSlotsWithKeys(step: StepContext): void {
   }
   if (changed === 0) return;
   step.saveNow();
-  step.noteTopology();
-  step.notes.announce = true;
+  step.markTopologyChanged();
+  step.pending.announce = true;
 }
 
 /**

@@ -15,7 +15,7 @@ import { shareSlots } from "./slot-table.ts";
 import type { ClusterState } from "./state.ts";
 
 /** Work that handlers have requested for the end of the step. */
-interface Notes {
+interface PendingWork {
   save: "no" | "lazy" | "brief" | "sync";
   /** True if cluster_state must be recomputed. */
   health: boolean;
@@ -50,7 +50,7 @@ export class StepContext {
   nowMs = 0;
   /** Effects of the current step. */
   effects: ClusterEffect[] = [];
-  readonly notes: Notes = {
+  readonly pending: PendingWork = {
     save: "no",
     health: true,
     routes: true,
@@ -89,7 +89,7 @@ export class StepContext {
 
   /** Schedules a save of nodes.conf without waiting for it. */
   saveSoon(): void {
-    if (this.notes.save === "no") this.notes.save = "lazy";
+    if (this.pending.save === "no") this.pending.save = "lazy";
   }
 
   /**
@@ -97,7 +97,7 @@ export class StepContext {
    * crash but not a power failure. Use it for changes that the cluster can agree on again if they are lost.
    */
   saveBriefly(): void {
-    if (this.notes.save !== "sync") this.notes.save = "brief";
+    if (this.pending.save !== "sync") this.pending.save = "brief";
   }
 
   /**
@@ -105,7 +105,7 @@ export class StepContext {
    * checkpoint stay in memory.
    */
   saveNow(): void {
-    this.notes.save = "sync";
+    this.pending.save = "sync";
   }
 
   /**
@@ -134,23 +134,23 @@ export class StepContext {
 
   #remember(scope: "everything" | "slot", putBack: () => void): void {
     const { replicationTarget, venture } = this;
-    const { announce } = this.notes;
+    const { announce } = this.pending;
     const undo = (): void => {
       putBack();
       venture?.undo();
       this.replicationTarget = replicationTarget;
-      this.notes.announce = announce;
-      this.noteTopology();
+      this.pending.announce = announce;
+      this.markTopologyChanged();
       this.saveSoon();
     };
     this.venture = { effectsBefore: venture?.effectsBefore ?? this.effects.length, scope, undo };
   }
 
   /** Records that a node's slots, role or flags changed. */
-  noteTopology(): void {
+  markTopologyChanged(): void {
     this.suspects = undefined;
-    this.notes.health = true;
-    this.notes.routes = true;
+    this.pending.health = true;
+    this.pending.routes = true;
   }
 
   send(link: LinkId, body: Body, marks: HeaderMarks = {}): void {
@@ -260,6 +260,6 @@ export class StepContext {
     this.dropInbound(node);
     this.state.removeNode(node);
     this.saveSoon();
-    this.noteTopology();
+    this.markTopologyChanged();
   }
 }

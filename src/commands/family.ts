@@ -51,6 +51,6 @@ export function keysUnknown(...flags: readonly KeyFlag[]): KeySpec {
 }
 
 /** Returns the spec with a note added, which COMMAND INFO shows. */
-export function noted(spec: KeySpec, notes: string): KeySpec {
+export function withNotes(spec: KeySpec, notes: string): KeySpec {
   return { ...spec, notes };
 }

@@ -26,7 +26,7 @@ export class MovingKeys {
    * counts as a read. Returns undefined if none exists. Throws OUT_OF_MEMORY.
    */
   static among(memory: Memory, from: number, to: number): MovingKeys | undefined {
-    const count = orThrow(memory.wasm.noteMoving(from, to));
+    const count = orThrow(memory.wasm.collectMoving(from, to));
     return count === 0 ? undefined : new MovingKeys(memory, memory.result().ptr);
   }
 

@@ -55,7 +55,7 @@ export class Invariants {
    */
   speaks(node: SimNode): void {
     for (const message of node.speaking.splice(0)) {
-      this.#noteVote(node, message);
+      this.#checkVote(node, message);
       this.#checkEpochSaved(node, message);
     }
   }
@@ -155,7 +155,7 @@ export class Invariants {
    * Checks that an outgoing vote is on the voter's disk and is its only vote in that epoch, even across
    * restarts.
    */
-  #noteVote(node: SimNode, message: BusMessage): void {
+  #checkVote(node: SimNode, message: BusMessage): void {
     const vote = voteIn(message);
     if (vote === undefined) return;
     const { state } = node.machine;

@@ -23,7 +23,7 @@ export interface Change {
  * A control record about an atomic slot migration. "arrived": the import is complete. "leaving": the target
  * may soon own the slots. "staying": the export has ended.
  */
-export interface SlotsNote {
+export interface MigrationRecord {
   readonly note: "arrived" | "leaving" | "staying";
   readonly slots: readonly number[];
   /** The migration's target, for "leaving". */
@@ -73,7 +73,7 @@ export class Replication {
     this.wrote(node, change);
   }
 
-  note(node: SimNode, note: SlotsNote): void {
+  note(node: SimNode, note: MigrationRecord): void {
     node.offset++;
     if (note.note === "arrived") for (const slot of note.slots) node.taken.add(slot);
     this.#apply(node, note);
@@ -168,7 +168,7 @@ export class Replication {
     });
   }
 
-  #apply(node: SimNode, record: Change | SlotsNote): void {
+  #apply(node: SimNode, record: Change | MigrationRecord): void {
     if ("note" in record) applyNote(node, record);
     else {
       const { slot, key, version } = record;
@@ -190,7 +190,7 @@ export class Replication {
     }
   }
 
-  #reportImport(node: SimNode, record: Change | SlotsNote): void {
+  #reportImport(node: SimNode, record: Change | MigrationRecord): void {
     if ("note" in record ? record.note !== "arrived" : record.isRestored !== true) return;
     const slots = "note" in record ? record.slots : [record.slot];
     this.world.feed(node, {
@@ -216,7 +216,7 @@ export class Replication {
   }
 }
 
-function applyNote(node: SimNode, { note, slots, target = "" }: SlotsNote): void {
+function applyNote(node: SimNode, { note, slots, target = "" }: MigrationRecord): void {
   for (const slot of slots) {
     if (note === "arrived") node.keys.adopt(slot, node.staged);
     else if (note === "leaving") node.leaving.set(slot, target);

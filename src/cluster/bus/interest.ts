@@ -46,7 +46,7 @@ export function interestIn(channelCount: number, marks: Iterable<Mark>): Interes
   while (length * 8 < channelCount * BITS_PER_CHANNEL) length *= 2;
   let interest: Interest = { table: new Uint8Array(length), prefixes: [] };
   for (const mark of marks) {
-    if (typeof mark === "number") note(interest.table, mark);
+    if (typeof mark === "number") setBits(interest.table, mark);
     else interest = withMark(interest, mark);
   }
   return interest;
@@ -63,11 +63,11 @@ export function withMark(interest: Interest, mark: Mark): Interest {
   if (typeof mark !== "number")
     return { table, prefixes: prefixes.length < MOST_PREFIXES ? [...prefixes, mark] : [EVERYTHING] };
   const longer = table.slice();
-  note(longer, mark);
+  setBits(longer, mark);
   return { table: longer, prefixes };
 }
 
-function note(table: Uint8Array, hash: number): void {
+function setBits(table: Uint8Array, hash: number): void {
   for (const bit of bitsOf(table, hash)) table[bit >> 3]! |= 1 << (bit & 7);
 }
 

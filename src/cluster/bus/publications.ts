@@ -116,7 +116,7 @@ export function addSubscription(step: StepContext, mark: Mark): void {
     advertised.addedNumber = number;
     step.send(id, { type: "interestAdded", number, mark });
   }
-  noteKnown(step);
+  updateKnownSubscription(step);
 }
 
 /** Called at every tick. Expires the leases that this node has granted. */
@@ -127,11 +127,11 @@ export function expireLeases(step: StepContext): void {
     for (const link of state.links.values())
       if (link.advertised !== undefined && --link.advertised.ticksLeft === 0) delete link.advertised;
   }
-  noteKnown(step);
+  updateKnownSubscription(step);
 }
 
 /** Advances `knownSubscription` to the latest subscription that all peers with a lease have acknowledged. */
-function noteKnown(step: StepContext): void {
+function updateKnownSubscription(step: StepContext): void {
   const { state } = step;
   let known = state.lastSubscription;
   if (state.knownSubscription === known) return;
@@ -159,7 +159,7 @@ export function handleInterest(step: StepContext, link: Link, body: InterestBody
     }
     case "interestAck":
       if (link.advertised !== undefined) link.advertised.ackedNumber = body.number;
-      return noteKnown(step);
+      return updateKnownSubscription(step);
     default:
       body satisfies never;
   }

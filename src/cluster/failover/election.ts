@@ -372,8 +372,8 @@ export function takeOver(step: StepContext, configEpoch: number): void {
   settleAfterPromotion(step);
   state.election = { phase: "idle" };
   endManual(step);
-  step.noteTopology();
-  step.notes.announce = true;
+  step.markTopologyChanged();
+  step.pending.announce = true;
 }
 
 // --- The voter ------------------------------------------------------------------------------------------------
@@ -492,7 +492,12 @@ const goesBefore = (one: ClusterNode, other: ClusterNode): boolean =>
   (one.replicationOffset === other.replicationOffset && one.id < other.id);
 
 /** Records this node's vote for node `id` to take slots from `sourceNode`. */
-export function noteTaker(step: StepContext, giver: ClusterNode, id: NodeId, epoch: number): void {
+export function recordPendingTransfer(
+  step: StepContext,
+  giver: ClusterNode,
+  id: NodeId,
+  epoch: number,
+): void {
   const others = giver.takers.filter((taker) => isTransferPending(step, taker));
   giver.takers = [...others, { id, epoch, votedAtMs: step.nowMs }];
 }

@@ -131,7 +131,7 @@ export function completeHandshake(
   // After a crash, gossip restores every peer but the first.
   if (state.peerCount === 1) step.saveBriefly();
   else step.saveSoon();
-  step.noteTopology();
+  step.markTopologyChanged();
 }
 
 /**

@@ -87,7 +87,7 @@ function updateKnownNode(
     setAddress(node, entry);
     dropFlags(node, FLAG_NOADDR);
     step.saveSoon();
-    step.noteTopology();
+    step.markTopologyChanged();
     step.openLink(node);
   }
 }
@@ -113,7 +113,7 @@ function learnOf(step: StepContext, sender: ClusterNode, entry: GossipEntry): vo
   setAddress(node, entry);
   passOn(step, node, sender);
   step.saveSoon();
-  step.noteTopology();
+  step.markTopologyChanged();
   connectOrWait(step, node);
 }
 
@@ -147,7 +147,7 @@ export function applyExtensions(step: StepContext, sender: ClusterNode, extensio
   if (sender.hostname === hostname) return;
   sender.hostname = hostname;
   step.saveSoon();
-  step.noteTopology();
+  step.markTopologyChanged();
 }
 
 function passOn(step: StepContext, newcomer: ClusterNode, sender: ClusterNode): void {

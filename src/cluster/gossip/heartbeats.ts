@@ -178,7 +178,7 @@ export function introduce(step: StepContext, newcomer: ClusterNode): void {
     addNews(step, node, newcomer);
     addNews(step, newcomer, node);
   }
-  step.notes.news = true;
+  step.pending.news = true;
 }
 
 /**

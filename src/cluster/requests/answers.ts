@@ -87,7 +87,7 @@ function answerChange(
  */
 function changed(step: StepContext): void {
   step.saveNow();
-  step.noteTopology();
+  step.markTopologyChanged();
 }
 
 /**
@@ -97,7 +97,7 @@ function changed(step: StepContext): void {
  */
 function changedSlots(step: StepContext): void {
   step.saveBriefly();
-  step.noteTopology();
+  step.markTopologyChanged();
 }
 
 function meet(step: StepContext, { ip, port, busPort }: Request<"meet">): Answer {
@@ -119,7 +119,7 @@ function forget(step: StepContext, id: string): Answer {
   step.removeNode(node);
   state.forget(id, step.nowMs);
   step.saveNow();
-  step.notes.announce = true;
+  step.pending.announce = true;
   return OK;
 }
 
@@ -137,8 +137,8 @@ function replicate(step: StepContext, id: string): Answer {
   unfence(step);
   becomeReplicaOf(step, node);
   // Announce immediately: this node lost no slots, so there is no other claim to wait for.
-  step.notes.announceLater = false;
-  step.notes.announce = true;
+  step.pending.announceLater = false;
+  step.pending.announce = true;
   return OK;
 }
 
@@ -331,7 +331,7 @@ function closeSlot(step: StepContext, slot: number, id: string): Answer | undefi
 function takeImported(step: StepContext, slot: number): void {
   bumpWithoutConsensus(step);
   step.state.slots.importing.delete(slot);
-  step.notes.announce = true;
+  step.pending.announce = true;
 }
 
 /**

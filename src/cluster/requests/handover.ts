@@ -82,7 +82,7 @@ export function freezeSlots(step: StepContext, { slots, node, epoch }: Request<"
   }
   for (const slot of slots) state.slots.leaving.set(slot, node);
   step.saveBriefly(); // a source that is killed and restarts must not serve the slots either
-  step.noteTopology();
+  step.markTopologyChanged();
   return OK;
 }
 
@@ -104,7 +104,7 @@ export function releaseSlots(step: StepContext, { slots, isDoubtful }: Request<"
   }
   for (const slot of kept) leaving.delete(slot);
   step.saveSoon();
-  step.noteTopology();
+  step.markTopologyChanged();
   return OK;
 }
 
@@ -142,7 +142,7 @@ export function takeSlots(step: StepContext, { slots, source, epoch }: Request<"
     state.slots.close(slot);
     state.slots.assign(slot, state.myself);
   }
-  step.noteTopology();
+  step.markTopologyChanged();
   return OK;
 }
 
@@ -212,6 +212,6 @@ function useEpoch(step: StepContext, epoch: number): void {
   state.reservations.delete(epoch);
   state.currentEpoch = Math.max(state.currentEpoch, epoch);
   state.myself.configEpoch = epoch;
-  step.notes.announce = true;
+  step.pending.announce = true;
   step.log("warning", `New configEpoch set to ${epoch}`);
 }

@@ -21,7 +21,7 @@ import {
   canStillWin,
   denySpent,
   isVoter,
-  noteTaker,
+  recordPendingTransfer,
   reasonToKeepVote,
   usableMs,
   votersOf,
@@ -105,7 +105,7 @@ export function reserveEpoch(step: StepContext, moved: readonly number[], from: 
   if (isVoter(myself)) {
     state.lastVoteEpoch = epoch;
     votes.add(myself.id);
-    if (source !== undefined) noteTaker(step, source, myself.id, epoch);
+    if (source !== undefined) recordPendingTransfer(step, source, myself.id, epoch);
   }
   const isGranted = votes.size >= votesNeeded(step) || !canBeElected(step);
   const againAtMs = nowMs + limitMs * RETRY_FRACTION;
@@ -203,7 +203,7 @@ export function handleReserve(step: StepContext, sender: ClusterNode, header: He
   step.beginDurableChange();
   state.lastVoteEpoch = epoch;
   const from = state.nodes.get(wanted.slice(0, ID_LENGTH));
-  if (from !== undefined) noteTaker(step, from, sender.id, epoch);
+  if (from !== undefined) recordPendingTransfer(step, from, sender.id, epoch);
   sendToPeer(step, sender, "grant", String(epoch));
 }
 

@@ -1,6 +1,6 @@
 // Command table entries for the bitmap commands. All of them run in the engine (the WebAssembly module).
 import { engine } from "../../engine/exports.ts";
-import { family, keyAt, keysFrom, noted } from "../family.ts";
+import { family, keyAt, keysFrom, withNotes } from "../family.ts";
 import type { KeyFinder } from "../getkeys.ts";
 
 const UNIT_OPTION = [["7.0.0", "Added the `BYTE|BIT` option."]] as const;
@@ -39,7 +39,7 @@ export const bitmaps = family("bitmap", [
     arity: -2,
     flags: ["write", "denyoom"],
     keys: [
-      noted(
+      withNotes(
         keyAt(1, "RW", "access", "update", "variable_flags"),
         "This command allows both access and modification of the key",
       ),

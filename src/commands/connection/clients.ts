@@ -33,7 +33,7 @@ export interface WithLibrary {
 }
 
 /** Validates and stores the attribute of a CLIENT SETINFO request. */
-export function noteLibrary(client: WithLibrary, args: Args): void {
+export function setLibraryInfo(client: WithLibrary, args: Args): void {
   const field = args.is(2, "LIB-NAME") ? "libraryName" : args.is(2, "LIB-VER") ? "libraryVersion" : undefined;
   if (field === undefined) throw new ReplyError(`ERR Unrecognized option '${args.latin1(2)}'`);
   const value = args.bytes(3);
@@ -58,7 +58,7 @@ export function libraryFields({ libraryName, libraryVersion }: WithLibrary): rea
 }
 
 export function setInfo(ctx: Context, args: Args, reply: Reply): void {
-  noteLibrary(ctx.client, args);
+  setLibraryInfo(ctx.client, args);
   reply.ok();
 }
 

@@ -4,7 +4,7 @@ import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
 import { unknownPfdebug } from "../../resp/errors.ts";
 import type { Context } from "../context.ts";
-import { family, keyAt, keysFrom, noted } from "../family.ts";
+import { family, keyAt, keysFrom, withNotes } from "../family.ts";
 
 /**
  * Rejects an unknown PFDEBUG subcommand. The engine handles all valid ones through the entry's `shortcut`.
@@ -30,7 +30,7 @@ export const hyperLogLogs = family("hyperloglog", [
     arity: -2,
     flags: ["readonly", "may_replicate"],
     keys: [
-      noted(
+      withNotes(
         keysFrom(1, -1, 1, "RW", "access"),
         "RW because it may change the internal representation of the key, and propagate to replicas",
       ),

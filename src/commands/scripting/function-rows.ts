@@ -1,5 +1,5 @@
 // Command table entries for FCALL, FCALL_RO and the FUNCTION subcommands.
-import { family, keysCounted, noted } from "../family.ts";
+import { family, keysCounted, withNotes } from "../family.ts";
 import type { Command } from "../row.ts";
 import {
   call,
@@ -32,7 +32,7 @@ export const functionFamily = family("scripting", [
     ...common,
     name: "fcall",
     flags: [...RUNS, "may_replicate"],
-    keys: [noted(keysCounted(2, "RW", "access", "update"), `${ASSUMED} RW and UPDATE`)],
+    keys: [withNotes(keysCounted(2, "RW", "access", "update"), `${ASSUMED} RW and UPDATE`)],
     summary: "Calls a function from a loaded library.",
     run: call,
   },
@@ -40,7 +40,7 @@ export const functionFamily = family("scripting", [
     ...common,
     name: "fcall_ro",
     flags: [...RUNS, "readonly"],
-    keys: [noted(keysCounted(2, "RO", "access"), `${ASSUMED} RO and ACCESS`)],
+    keys: [withNotes(keysCounted(2, "RO", "access"), `${ASSUMED} RO and ACCESS`)],
     summary: "Calls a read-only function from a loaded library.",
     run: callReadOnly,
   },

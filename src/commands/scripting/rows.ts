@@ -1,5 +1,5 @@
 // Command table entries for Lua scripting: EVAL, its variants and the SCRIPT subcommands.
-import { family, keysCounted, noted } from "../family.ts";
+import { family, keysCounted, withNotes } from "../family.ts";
 import type { Command } from "../row.ts";
 import {
   debug,
@@ -32,7 +32,7 @@ export const scriptFamily = family("scripting", [
     ...common,
     name: "eval",
     flags: RUNS,
-    keys: [noted(anyUse, `${ASSUMED} RW and UPDATE`)],
+    keys: [withNotes(anyUse, `${ASSUMED} RW and UPDATE`)],
     since: "2.6.0",
     summary: "Runs a Lua script.",
     syntax: "script numkeys [key...] [arg...]",
@@ -43,7 +43,7 @@ export const scriptFamily = family("scripting", [
     ...common,
     name: "eval_ro",
     flags: [...RUNS.filter((flag) => flag !== "may_replicate"), "readonly"],
-    keys: [noted(reads, `${ASSUMED} RO and ACCESS`)],
+    keys: [withNotes(reads, `${ASSUMED} RO and ACCESS`)],
     since: "7.0.0",
     summary: "Runs a read-only Lua script.",
     syntax: "script numkeys [key...] [arg...]",

@@ -1,15 +1,15 @@
 // Command table entries for SORT and SORT_RO.
-import { family, keyAt, keysUnknown, noted } from "../family.ts";
+import { family, keyAt, keysUnknown, withNotes } from "../family.ts";
 import type { Command } from "../row.ts";
 import { sortedKey, sortedKeyAndStore } from "./request.ts";
 import { sort } from "./sort.ts";
 
-const PATTERNS = noted(
+const PATTERNS = withNotes(
   keysUnknown("RO", "access"),
   "For the optional BY/GET keyword. It is marked 'unknown' because the key names derive from the content of the key we sort",
 );
 
-const STORED = noted(
+const STORED = withNotes(
   keysUnknown("OW", "update"),
   "For the optional STORE keyword. It is marked 'unknown' because the keyword can appear anywhere in the argument array",
 );

@@ -2,7 +2,7 @@
 // the blocking part of XREAD and XREADGROUP.
 import { engine } from "../../engine/exports.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { family, keyAt, keysAfter, noted } from "../family.ts";
+import { family, keyAt, keysAfter, withNotes } from "../family.ts";
 import { behindStreams } from "../getkeys.ts";
 import { type HelpLine, writeHelp } from "../help.ts";
 import type { Context } from "../context.ts";
@@ -50,7 +50,10 @@ export const streams = family("stream", [
     arity: -5,
     flags: ["write", "denyoom", "fast"],
     keys: [
-      noted(keyAt(1, "RW", "update"), "UPDATE instead of INSERT because of the optional trimming feature"),
+      withNotes(
+        keyAt(1, "RW", "update"),
+        "UPDATE instead of INSERT because of the optional trimming feature",
+      ),
     ],
     since: "5.0.0",
     complexity:

@@ -1,7 +1,7 @@
 // Command table entries for the string commands. Commands that need only the keyspace run in the engine (the
 // WebAssembly module).
 import { engine } from "../../engine/exports.ts";
-import { family, keyAt, keysFrom, noted } from "../family.ts";
+import { family, keyAt, keysFrom, withNotes } from "../family.ts";
 import { readWhen } from "../getkeys.ts";
 import { getex, psetex, setex } from "./expiry.ts";
 import { incrbyfloat } from "./float.ts";
@@ -73,7 +73,7 @@ export const strings = family("string", [
     name: "getex",
     arity: -2,
     flags: ["write", "fast"],
-    keys: [noted(keyAt(1, "RW", "access", "update"), "RW and UPDATE because it changes the TTL")],
+    keys: [withNotes(keyAt(1, "RW", "access", "update"), "RW and UPDATE because it changes the TTL")],
     since: "6.2.0",
     complexity: "O(1)",
     summary: "Returns a string and optionally sets or removes its expiry.",
@@ -202,7 +202,7 @@ export const strings = family("string", [
     arity: -3,
     flags: ["write", "denyoom"],
     keys: [
-      noted(
+      withNotes(
         keyAt(1, "RW", "access", "update", "variable_flags"),
         "RW and ACCESS due to the optional `GET` argument",
       ),

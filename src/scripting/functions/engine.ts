@@ -159,7 +159,7 @@ export class FunctionEngine {
     this.#keyCount = keyCount;
     const reference = this.#opened?.references.get(called) ?? this.#reload(called);
     if (typeof reference !== "number") return reference;
-    return this.#noted(this.#opened!.world.run(reference, this.#prepare, 2));
+    return this.#trackSuspension(this.#opened!.world.run(reference, this.#prepare, 2));
   }
 
   /**
@@ -189,10 +189,10 @@ export class FunctionEngine {
 
   /** Resumes the suspended function. */
   resume(): ScriptStop | undefined {
-    return this.#noted(this.#opened!.world.resume());
+    return this.#trackSuspension(this.#opened!.world.resume());
   }
 
-  #noted(stop: ScriptStop | undefined): ScriptStop | undefined {
+  #trackSuspension(stop: ScriptStop | undefined): ScriptStop | undefined {
     this.#isSuspended = stop === SUSPENDED;
     return stop;
   }

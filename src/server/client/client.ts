@@ -300,7 +300,7 @@ export class ClientConnection implements Client, ConnectionUser {
   }
 
   /** A client that takes what it is sent, however slowly, is not silent. */
-  noteOutput(nowMs: number): void {
+  updateOutputActivity(nowMs: number): void {
     const { outputBytes } = this;
     if (outputBytes !== this.#outputBefore) this.lastActiveAtMs = nowMs;
     this.#outputBefore = outputBytes;
@@ -320,7 +320,7 @@ export class ClientConnection implements Client, ConnectionUser {
   }
 
   /** What is in the logs now is what this client has written or seen. */
-  noteLogs({ backlog, aof }: Logs): void {
+  recordLogOffsets({ backlog, aof }: Logs): void {
     this.loggedTo = backlog.end;
     this.fileLoggedTo = aof.loggedTo;
   }
@@ -331,9 +331,9 @@ export class ClientConnection implements Client, ConnectionUser {
    * @param end where the log ends now
    * @param noted where it ended when that was noted last
    */
-  loggedBefore(end: number, noted = this.loggedTo): number {
+  loggedBefore(end: number, recordedOffset = this.loggedTo): number {
     const ranNothingSince = this.isExecuting || this.decoder.start === this.batchStart;
-    return ranNothingSince ? Math.min(noted, end) : end;
+    return ranNothingSince ? Math.min(recordedOffset, end) : end;
   }
 
   get cannotBlock(): boolean {

@@ -23,13 +23,13 @@ export class Transaction {
   }
 
   /** A request was queued. */
-  note(needs: number, flags: number): void {
+  addRequirements(needs: number, flags: number): void {
     this.needs |= needs;
     this.flags |= flags;
   }
 
   /** One of them names a key of this slot. */
-  noteSlot(slot: number): void {
+  addSlot(slot: number): void {
     if (this.slot < 0) this.slot = slot;
     else if (slot !== this.slot) this.isCrossSlot = true;
   }

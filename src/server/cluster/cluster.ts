@@ -364,7 +364,7 @@ export class Cluster implements ClusterFace {
     this.#triedAtMs = monotonicMs();
     try {
       const text = this.nodesConf;
-      if (isBrief) this.#file.note(text);
+      if (isBrief) this.#file.writeJournal(text);
       else this.#file.replace(text);
     } catch (error) {
       this.#saveIsDue = true;

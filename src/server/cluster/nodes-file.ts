@@ -16,7 +16,7 @@ export class NodesFile {
   /** What the file says; undefined = to be read: a replacement that failed may have been made or not. */
   #text: string | undefined;
   /** What the journal says, where it counts. */
-  #noted = "";
+  #journalText = "";
   #isBehind = false;
   /** When the file was replaced, or has come to be behind. */
   #changedAtMs = 0;
@@ -52,7 +52,7 @@ export class NodesFile {
     const text = this.#fileText();
     const newest = readJournal(this.path, text);
     this.#isBehind = newest !== undefined;
-    return (this.#newest = this.#noted = newest ?? text);
+    return (this.#newest = this.#journalText = newest ?? text);
   }
 
   /** Throws DiskError; what was saved last still holds then. */
@@ -71,12 +71,12 @@ export class NodesFile {
    * its bytes already. What says nothing new is saved: the bus and an operator tell a master of one slot lost, both.
    * Throws DiskError; what was saved last still holds then.
    */
-  note(text: string): void {
+  writeJournal(text: string): void {
     if (text === this.#newest) return;
     this.#newest = undefined;
     try {
       this.#journal.write(text, this.#fileText());
-      this.#newest = this.#noted = text;
+      this.#newest = this.#journalText = text;
       if (!this.#isBehind) this.#changedAtMs = this.clock();
       this.#isBehind = true;
     } catch (error) {
@@ -98,7 +98,7 @@ export class NodesFile {
     try {
       this.replace(text);
     } catch (error) {
-      if (this.#isBehind) this.#journal.write(this.#noted, this.#fileText());
+      if (this.#isBehind) this.#journal.write(this.#journalText, this.#fileText());
       throw error;
     }
   }

@@ -228,8 +228,8 @@ class SnapshotLoader implements ImportSnapshotLoader {
       else keys.stamped(clock, () => run(request));
     };
     const requests = new RequestSink(this.#keyspace, parts.rdb, propagate, add, () => changes.isLogged);
-    const noteRest = onRest && ((bytes: Uint8Array) => void (this.#rest = bytes));
-    this.#reader = new RdbReader(this.#sink(requests), codec, true, noteRest);
+    const saveRest = onRest && ((bytes: Uint8Array) => void (this.#rest = bytes));
+    this.#reader = new RdbReader(this.#sink(requests), codec, true, saveRest);
   }
 
   get done(): boolean {

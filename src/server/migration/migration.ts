@@ -128,7 +128,7 @@ export class NodeMigration implements Migration {
 
   /** The deletion is the client's own write, as WAIT has it. */
   #goOn(client: ClientConnection): void {
-    client.noteLogs(this.parts);
+    client.recordLogOffsets(this.parts);
     client.resume();
   }
 

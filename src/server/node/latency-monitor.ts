@@ -15,7 +15,7 @@ export class LatencyMonitor implements LatencyEvents {
   thresholdMs = 0;
   readonly #series = new Map<LatencyEvent, Series>();
 
-  note(event: LatencyEvent, duration: number): void {
+  record(event: LatencyEvent, duration: number): void {
     const ms = Math.floor(duration);
     if (this.thresholdMs === 0 || ms < this.thresholdMs) return;
     const atSeconds = Math.floor(nowMs() / 1000);

@@ -4,7 +4,7 @@ import {
   killClients,
   listedClients,
 } from "../../commands/connection/chosen-clients.ts";
-import { libraryFields, nameClient, noteLibrary } from "../../commands/connection/clients.ts";
+import { libraryFields, nameClient, setLibraryInfo } from "../../commands/connection/clients.ts";
 import type { Args } from "../../engine/args.ts";
 import { nowMs } from "../../io/clock.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -52,7 +52,7 @@ export function setName(client: ProxyClient, args: Args, reply: Reply): void {
 }
 
 export function setInfo(client: ProxyClient, args: Args, reply: Reply): void {
-  noteLibrary(client, args);
+  setLibraryInfo(client, args);
   reply.ok();
 }
 

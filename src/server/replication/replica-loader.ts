@@ -63,7 +63,7 @@ export class ReplicaLoader {
     this.#aofBase = host.aof.receiveBase();
     const codec = codecOf(host.rdb);
     this.#sink = new KeyspaceSink(host, {
-      aux: (name, value) => this.#noteFact(name, value),
+      aux: (name, value) => this.#onAuxField(name, value),
       library: (code) => host.functions.loadFromRdb(code),
     });
     this.#reader = new RdbReader(this.#sink, codec);
@@ -124,7 +124,7 @@ export class ReplicaLoader {
     this.#fail("the transfer was aborted");
   }
 
-  #noteFact(name: string, value: string): void {
+  #onAuxField(name: string, value: string): void {
     if (name === HIDDEN_STREAM_FIELD) this.#streamDatabase = hiddenDatabase(value) ?? 0;
     if (name === CONTROL_RECORD_FIELD) this.#onControlRecord(value);
     if (name !== "repl-stream-db") return;

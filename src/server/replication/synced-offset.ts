@@ -10,7 +10,7 @@ interface Logs {
 
 export class SyncedOffset {
   #offset = 0;
-  #noted: { readonly offset: number; readonly loggedTo: number } | undefined;
+  #syncStart: { readonly offset: number; readonly loggedTo: number } | undefined;
 
   constructor(private readonly logs: Logs) {}
 
@@ -20,19 +20,20 @@ export class SyncedOffset {
     if (aof.state === "off") return undefined;
     const { syncedTo } = aof;
     if (syncedTo >= aof.loggedTo) this.#offset = backlog.end;
-    else if (this.#noted !== undefined && syncedTo >= this.#noted.loggedTo) this.#offset = this.#noted.offset;
+    else if (this.#syncStart !== undefined && syncedTo >= this.#syncStart.loggedTo)
+      this.#offset = this.#syncStart.offset;
     return this.#offset;
   }
 
   /** A sync begins. */
-  note(): void {
+  markSyncStart(): void {
     const { aof, backlog } = this.logs;
-    this.#noted = { offset: backlog.end, loggedTo: aof.loggedTo };
+    this.#syncStart = { offset: backlog.end, loggedTo: aof.loggedTo };
   }
 
   /** The offsets are those of another history now. */
   forget(): void {
     this.#offset = 0;
-    this.#noted = undefined;
+    this.#syncStart = undefined;
   }
 }

@@ -111,7 +111,7 @@ export class Dispatcher {
     }
     this.timer.stop(client);
     frame.flushLog();
-    if (client.transaction === undefined) client.noteLogs(this.parts);
+    if (client.transaction === undefined) client.recordLogOffsets(this.parts);
     client.sendReplies(replies);
     client.isRunning = false;
     frame.end();

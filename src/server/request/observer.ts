@@ -55,7 +55,7 @@ export class Observer implements Copyable {
     const { admin, latencyMonitor, table } = this.parts;
     const flags = table.flags[id]!;
     if (latencyMonitor.thresholdMs > 0)
-      latencyMonitor.note((flags & flagBit.fast) === 0 ? "command" : "fast-command", us / 1000);
+      latencyMonitor.record((flags & flagBit.fast) === 0 ? "command" : "fast-command", us / 1000);
     if (client.isBlockedOnKeys) {
       client.keptRequest = admin.slowlog.thresholdUs < 0 ? undefined : { args: abridged(this), us };
       return;

@@ -101,14 +101,14 @@ export class Router {
   }
 
   /** The request just placed is queued: its slots are the transaction's. */
-  noteSlots(id: number, transaction: Transaction): void {
+  addSlotsTo(id: number, transaction: Transaction): void {
     const positions = this.#keyPositions;
     if (this.hasKeys[id] === 0 || !findKeys(this.table, id, this.args, positions) || positions.count === 0)
       return;
-    transaction.noteSlot(this.requests.memory.u32[SLOT]!);
+    transaction.addSlot(this.requests.memory.u32[SLOT]!);
     // It may name keys of several if the node is alone, which it may not be any more when EXEC comes.
     if (positions.count === 1 || this.authority?.isAlone !== true) return;
-    for (let n = 0; n < positions.count; n++) transaction.noteSlot(this.#slotAt(positions.position(n)));
+    for (let n = 0; n < positions.count; n++) transaction.addSlot(this.#slotAt(positions.position(n)));
   }
 
   /** As `place` for all requests of a transaction. */

@@ -26,10 +26,10 @@ const CALLS = 1024;
  * Words of a note, as a power of two: the call's slot, the bytes of its request, and where its reply begins; once it has run,
  * the bytes sent for it.
  */
-const NOTE_SHIFT = 2;
+const SAMPLE_SHIFT = 2;
 const REQUEST_BYTES = 1;
 const REPLY = 2;
-const NEXT_REPLY = REPLY + (1 << NOTE_SHIFT);
+const NEXT_REPLY = REPLY + (1 << SAMPLE_SHIFT);
 
 export interface SlotTimerParts {
   readonly backlog: Backlog;
@@ -44,7 +44,7 @@ export interface SlotTimerParts {
 
 export class SlotTimer extends CallTimer {
   /** One more than there are calls: it says where the last reply ends. */
-  readonly #notes = new Int32Array((CALLS + 1) << NOTE_SHIFT);
+  readonly #samples = new Int32Array((CALLS + 1) << SAMPLE_SHIFT);
   readonly #us = new Float64Array(CALLS);
   #count = 0;
   /** Of the notes, those whose calls have been timed. */
@@ -75,7 +75,7 @@ export class SlotTimer extends CallTimer {
   override join(id: number): void {
     if (this.#count === CALLS) this.stop();
     super.join(id);
-    this.#note(this.parts.memory.u32[SLOT]!, this.#requestBytes);
+    this.#addSample(this.parts.memory.u32[SLOT]!, this.#requestBytes);
   }
 
   override leave(): void {
@@ -86,13 +86,13 @@ export class SlotTimer extends CallTimer {
   override start(id: number): void {
     if (this.#count === CALLS) this.stop();
     super.start(id);
-    this.#note(this.parts.memory.u32[SLOT]!, this.#requestBytes);
+    this.#addSample(this.parts.memory.u32[SLOT]!, this.#requestBytes);
   }
 
   override execute(transaction: Transaction): void {
     super.execute(transaction);
     const { at, start } = this.#client.decoder;
-    if (transaction.slot >= 0) this.#note(transaction.slot, transaction.streamBytes + at - start);
+    if (transaction.slot >= 0) this.#addSample(transaction.slot, transaction.streamBytes + at - start);
   }
 
   override stop(client?: ClientConnection): void {
@@ -114,12 +114,12 @@ export class SlotTimer extends CallTimer {
     return this.#client.written - this.#writtenBefore + u32[ARENA_END]! - u32[ARENA]!;
   }
 
-  #note(slot: number, requestBytes: number): void {
-    const at = this.#count << NOTE_SHIFT;
-    const notes = this.#notes;
-    notes[at] = slot;
-    notes[at + REQUEST_BYTES] = requestBytes;
-    notes[at + REPLY] = this.#replyAt;
+  #addSample(slot: number, requestBytes: number): void {
+    const at = this.#count << SAMPLE_SHIFT;
+    const samples = this.#samples;
+    samples[at] = slot;
+    samples[at + REQUEST_BYTES] = requestBytes;
+    samples[at + REPLY] = this.#replyAt;
     if (this.#replicaCount > 0) this.#loggedTo[this.#count] = this.parts.changes.loggedBytes;
     this.#count++;
   }
@@ -129,12 +129,12 @@ export class SlotTimer extends CallTimer {
     const [from, to] = [this.#timed, this.#count];
     if (this.#client.isPostponedOrBlocked && this.parts.blockedClients.has(this.#client))
       return this.#postpone(us);
-    const notes = this.#notes;
-    notes[(to << NOTE_SHIFT) + REPLY] = this.#replyAt;
+    const samples = this.#samples;
+    samples[(to << SAMPLE_SHIFT) + REPLY] = this.#replyAt;
     const each = us / (to - from);
     for (let i = from; i < to; i++) {
-      const at = i << NOTE_SHIFT;
-      notes[at + REPLY] = notes[at + NEXT_REPLY]! - notes[at + REPLY]!;
+      const at = i << SAMPLE_SHIFT;
+      samples[at + REPLY] = samples[at + NEXT_REPLY]! - samples[at + REPLY]!;
       this.#us[i] = each;
     }
     this.#timed = to;
@@ -146,29 +146,29 @@ export class SlotTimer extends CallTimer {
     const loggedTo = this.#loggedTo;
     loggedTo[to] = this.parts.changes.loggedBytes;
     for (let i = from; i < to; i++)
-      this.#notes[(i << NOTE_SHIFT) + REPLY]! += (loggedTo[i + 1]! - loggedTo[i]!) * this.#replicaCount;
+      this.#samples[(i << SAMPLE_SHIFT) + REPLY]! += (loggedTo[i + 1]! - loggedTo[i]!) * this.#replicaCount;
   }
 
   /** The call noted last waits for its answer, and is counted when that comes. */
   #postpone(us: number): void {
-    const at = --this.#count << NOTE_SHIFT;
-    const [slot, bytesIn] = [this.#notes[at]!, this.#notes[at + REQUEST_BYTES]!];
+    const at = --this.#count << SAMPLE_SHIFT;
+    const [slot, bytesIn] = [this.#samples[at]!, this.#samples[at + REQUEST_BYTES]!];
     this.parts.slotStats.postponed(this.#client, { slot, us, bytesIn });
   }
 
   /** Adds up the calls that have been timed; what is asked for may be those of the call that runs. */
   #settle(): void {
-    const [timed, notes, us] = [this.#timed, this.#notes, this.#us];
+    const [timed, samples, us] = [this.#timed, this.#samples, this.#us];
     if (timed === 0) return;
     const { words } = this.counters;
     for (let i = 0; i < timed; i++) {
-      const at = i << NOTE_SHIFT;
-      const word = notes[at]! << SLOT_SHIFT;
+      const at = i << SAMPLE_SHIFT;
+      const word = samples[at]! << SLOT_SHIFT;
       words[word + CPU_US]! += us[i]!;
-      words[word + BYTES_IN]! += notes[at + REQUEST_BYTES]!;
-      words[word + BYTES_OUT]! += notes[at + REPLY]!;
+      words[word + BYTES_IN]! += samples[at + REQUEST_BYTES]!;
+      words[word + BYTES_OUT]! += samples[at + REPLY]!;
     }
-    notes.copyWithin(0, timed << NOTE_SHIFT, this.#count << NOTE_SHIFT);
+    samples.copyWithin(0, timed << SAMPLE_SHIFT, this.#count << SAMPLE_SHIFT);
     this.#loggedTo.copyWithin(0, timed, this.#count);
     this.#count -= timed;
     this.#timed = 0;

@@ -52,7 +52,7 @@ export class NodeTransactions implements Transactions {
     const transaction = new Transaction(this.parts.requests);
     transaction.streamBytes = connection.decoder.at - connection.decoder.start;
     connection.transaction = transaction;
-    connection.noteLogs(this.parts);
+    connection.recordLogOffsets(this.parts);
   }
 
   discard(client: Client): void {
@@ -136,8 +136,8 @@ export class NodeTransactions implements Transactions {
     if (!transaction.queue.add(decoder, args)) return false;
     transaction.streamBytes += decoder.at - decoder.start;
     const flags = declared.of(id);
-    transaction.note(gates.needsWith(id, flags) & ~NEEDS_TRACKING, flags);
-    router.noteSlots(id, transaction);
+    transaction.addRequirements(gates.needsWith(id, flags) & ~NEEDS_TRACKING, flags);
+    router.addSlotsTo(id, transaction);
     return true;
   }
 

@@ -73,7 +73,7 @@ export class NodeScripting implements Scripting, ScriptHost {
       lua: () => (lua ??= compileLua(readModule("lua"), readModule("lua.allocator"))),
       errorReturned: (text, isCounted, isWhole) => {
         if (!isCounted) node.stats.errorReply(text);
-        if (isWhole) this.#noteFailure();
+        if (isWhole) this.#countFailure();
       },
     };
     this.#engine = new ScriptEngine(this.parts);
@@ -183,7 +183,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     const text = textOf(code.name, failure);
     if (!failure.isCounted) throw new ReplyError(text);
     reply.error(text);
-    this.#noteFailure();
+    this.#countFailure();
   }
 
   /** Ends a slice of the script. A suspended script keeps its records and its routes for the next slice. */
@@ -200,7 +200,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   /** The request at hand has failed by an error that was counted when it arose. */
-  #noteFailure(): void {
+  #countFailure(): void {
     const { args, requests, stats, table } = this.node;
     const { bytes, u32 } = requests.memory;
     const id = table.resolveAny(bytes, u32, requests.argv, args.count);
@@ -221,7 +221,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     if (stop === SUSPENDED) return false;
     changes.apart();
     frame.flushLog();
-    client.noteLogs(this.node);
+    client.recordLogOffsets(this.node);
     client.scriptKeys = undefined;
     // The full sync from the new master will discard the script's writes, so they must not be acknowledged.
     if (this.#long.isOverruled) blockedClients.refuseForRole(client);

@@ -93,25 +93,26 @@ export class BlockedKeys implements Blocking {
   signal({ kind, database, key }: Pick<EngineEvent, "kind" | "database" | "key">): void {
     if (this.#count[kind - EVENT_READY] === 0) return;
     const awaited = this.#awaited.get(qualifyKey(database, key));
-    if (awaited !== undefined) this.#note(awaited);
+    if (awaited !== undefined) this.#markReady(awaited);
   }
 
   /** All keys of a database are gone; undefined = of all databases. */
   flushed(database?: number): void {
     for (const awaited of this.#awaited.values())
-      if (database === undefined || awaited.database === database) this.#note(awaited);
+      if (database === undefined || awaited.database === database) this.#markReady(awaited);
   }
 
   /** Two databases have changed places. */
   swapped(a: number, b: number): void {
     for (const awaited of this.#awaited.values())
-      if (awaited.database === a || awaited.database === b) this.#note(awaited);
+      if (awaited.database === a || awaited.database === b) this.#markReady(awaited);
   }
 
   /** Slots have arrived as a whole. At a replica clients may wait for their keys already, as it heard of their owner before. */
   onSlotsImported(slots: SlotBitmap): void {
     for (const awaited of this.#awaited.values())
-      if (awaited.database === 0 && hasSlot(slots, this.parts.keys.slotOf(awaited.key))) this.#note(awaited);
+      if (awaited.database === 0 && hasSlot(slots, this.parts.keys.slotOf(awaited.key)))
+        this.#markReady(awaited);
   }
 
   /** Serves whoever can be served. What that brings about, as BLMOVE feeds another list, is served in the next round. */
@@ -128,7 +129,7 @@ export class BlockedKeys implements Blocking {
   landed(): void {
     const postponed = this.#postponed;
     this.#postponed = new Set();
-    for (const awaited of postponed) this.#note(awaited);
+    for (const awaited of postponed) this.#markReady(awaited);
   }
 
   /** Slots may have gone to another node: whoever waits for their keys is told. */
@@ -165,7 +166,7 @@ export class BlockedKeys implements Blocking {
     this.#count[blocked.want.type]!--;
   }
 
-  #note(awaited: Awaited): void {
+  #markReady(awaited: Awaited): void {
     this.#ready.add(awaited);
     this.hasReady = true;
   }
@@ -206,7 +207,7 @@ export class BlockedKeys implements Blocking {
     context.begin(client);
     const startUs = monotonicUs();
     const goOn = (): void => {
-      client.noteLogs(this.parts); // what it was given is a write of its own
+      client.recordLogOffsets(this.parts); // what it was given is a write of its own
       client.resume();
     };
     blockedClients.unblockWithReply(client, (reply) => want.take(context, key, reply), goOn);

@@ -202,7 +202,7 @@ export class Cron {
     changes.handleEvents();
     const us = monotonicUs() - startUs;
     stats.totals.expireCycleMs += us / 1000;
-    latencyMonitor.note("expire-cycle", us / 1000);
+    latencyMonitor.record("expire-cycle", us / 1000);
     if (examined > 0)
       stats.totals.expiredShare += (expired / examined - stats.totals.expiredShare) * SAMPLE_WEIGHT;
     const isWorthwhile = examined > 0 && expired >= examined * (WORTHWHILE - this.#effort * WORTHWHILE_STEP);
@@ -222,7 +222,7 @@ export class Cron {
     const timeoutMs = this.parts.config.number("timeout") * 1000;
     if (timeoutMs === 0) return;
     for (const client of this.parts.clients.all()) {
-      client.noteOutput(now);
+      client.updateOutputActivity(now);
       if (client.mayIdle && now - client.lastActiveAtMs > timeoutMs)
         client.close("idle client exceeded the configured timeout");
     }

@@ -93,7 +93,7 @@ export class Eviction {
     if (!this.isOver || !this.#isAllowed) return true;
     const beganUs = monotonicUs();
     const isWithinLimit = this.#evictUntil(beganUs + this.#patienceUs);
-    this.parts.latencyMonitor.note("eviction-cycle", (monotonicUs() - beganUs) / 1000);
+    this.parts.latencyMonitor.record("eviction-cycle", (monotonicUs() - beganUs) / 1000);
     if (isWithinLimit !== undefined) return isWithinLimit;
     this.#overSinceUs ??= monotonicUs();
     this.parts.cron.wake();

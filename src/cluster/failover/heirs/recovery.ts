@@ -74,5 +74,5 @@ export function recordRecoveryStatus(step: StepContext, sender: ClusterNode, sta
 export function endRecovery(step: StepContext): void {
   if (step.state.recovery === undefined) return;
   step.state.recovery = undefined;
-  step.noteTopology();
+  step.markTopologyChanged();
 }

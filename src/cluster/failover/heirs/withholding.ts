@@ -106,7 +106,7 @@ export const isAwaitingCandidates = ({ myself, fence }: ClusterState): boolean =
 export function unfence(step: StepContext): void {
   if (step.state.fence === undefined) return;
   step.state.fence = undefined;
-  step.notes.health = true;
+  step.pending.health = true;
   step.saveSoon();
   step.do({ type: "fenceAcks", on: false });
 }

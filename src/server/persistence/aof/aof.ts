@@ -114,7 +114,7 @@ export class NodeAof implements AppendOnly {
       beforeCommit: () => this.#savePassedWrites(),
       syncBegins: () => this.syncBegins(),
       synced: () => this.synced(),
-      recordLatency: (event, ms) => host.latencyMonitor.note(event, ms),
+      recordLatency: (event, ms) => host.latencyMonitor.record(event, ms),
       needsBase: () => (this.isScheduled = true),
       onErrorChanged: () => host.gates.refresh(),
       exitOnDiskError: (reason) => host.exitOnDiskError(reason),

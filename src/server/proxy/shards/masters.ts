@@ -133,7 +133,7 @@ class Watcher {
       if (subscription === undefined || questions === undefined) {
         for (const connection of made) connection.close();
         const refused = results.find((result) => result.status === "rejected");
-        return this.#note(reasonOf(refused?.reason));
+        return this.#reportIfNew(reasonOf(refused?.reason));
       }
       this.#subscription = subscription;
       this.#questions = questions;
@@ -159,7 +159,7 @@ class Watcher {
       // One that asks for no password serves all the same.
       if (!(value instanceof Error) || wantsNoPassword(value.message)) return;
       this.close();
-      this.#note(value.message);
+      this.#reportIfNew(value.message);
     };
     connection.user = {
       received: (chunk) => {
@@ -183,7 +183,7 @@ class Watcher {
   #onAddressReply(name: string, value: ReplyValue): void {
     if (!Array.isArray(value)) {
       this.known.delete(name);
-      return this.#note(
+      return this.#reportIfNew(
         value instanceof Error ? value.message : `it does not monitor a master named ${name}`,
       );
     }
@@ -192,7 +192,7 @@ class Watcher {
     this.onMasterAddress(name, undefined);
   }
 
-  #note(error: string): void {
+  #reportIfNew(error: string): void {
     if (error !== this.#lastError) this.complain(error);
     this.#lastError = error;
   }

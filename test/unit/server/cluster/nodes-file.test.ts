@@ -33,8 +33,8 @@ test("what was noted is read by the next process, until the file is replaced", (
   const file = new NodesFile(path, false);
   expect(file.read()).toBe("");
   file.replace("one\n");
-  file.note("two\n");
-  file.note("three\n");
+  file.writeJournal("two\n");
+  file.writeJournal("three\n");
   expect(readFileSync(path, "utf8")).toBe("one\n");
   expect(readAnew()).toEqual({ text: "three\n", isBehind: true });
   file.replace("four\n");
@@ -46,7 +46,7 @@ test("what was noted is read by the next process, until the file is replaced", (
 test("a file that says again what it once said has left its journal behind", () => {
   const file = new NodesFile(path, false);
   file.replace("one\n");
-  file.note("two\n");
+  file.writeJournal("two\n");
   file.replace("one\n");
   expect(readAnew()).toEqual({ text: "one\n", isBehind: false });
   file.close();
@@ -55,7 +55,7 @@ test("a file that says again what it once said has left its journal behind", () 
 test("a cleared journal is synced, so that a power failure cannot bring its record back", async () => {
   const file = new NodesFile(path, true);
   file.replace("one\n");
-  file.note("two\n");
+  file.writeJournal("two\n");
   let journalOnDisk = readFileSync(journalOf(path)); // written back by the kernel
   const calls = watchingSyncs((name) => {
     if (name.endsWith(".journal")) journalOnDisk = readFileSync(name);
@@ -69,7 +69,7 @@ test("a cleared journal is synced, so that a power failure cannot bring its reco
 test("what another process left in the journal is gone once the file is replaced", () => {
   const before = new NodesFile(path, false);
   before.replace("one\n");
-  before.note("two\n");
+  before.writeJournal("two\n");
   const file = new NodesFile(path, false);
   expect(file.read()).toBe("two\n");
   file.replace("two\n");
@@ -82,7 +82,7 @@ test("what another process left in the journal is gone once the file is replaced
 test("a file that an operator wrote or removed counts, and not the journal", () => {
   const file = new NodesFile(path, false);
   file.replace("one\n");
-  file.note("two\n");
+  file.writeJournal("two\n");
   file.close();
   writeFileSync(path, "by hand\n");
   expect(readAnew().text).toBe("by hand\n");
@@ -94,11 +94,11 @@ test("where the journal cannot be written the file takes it", () => {
   const file = new NodesFile(path, false);
   file.replace("one\n");
   symlinkSync("/dev/full", journalOf(path));
-  file.note("two\n");
+  file.writeJournal("two\n");
   expect(file.isBehind).toBe(false);
   expect(readFileSync(path, "utf8")).toBe("two\n");
   expect(readAnew()).toEqual({ text: "two\n", isBehind: false });
-  file.note("three\n");
+  file.writeJournal("three\n");
   expect(readAnew()).toEqual({ text: "three\n", isBehind: true });
   file.close();
 });
@@ -106,14 +106,14 @@ test("where the journal cannot be written the file takes it", () => {
 test("what says nothing new is not written again", () => {
   const file = new NodesFile(path, false);
   file.replace("one\n");
-  file.note("one\n");
+  file.writeJournal("one\n");
   expect([file.isBehind, existsSync(journalOf(path))]).toEqual([false, false]);
-  file.note("two\n");
+  file.writeJournal("two\n");
   rmSync(journalOf(path));
-  file.note("two\n");
+  file.writeJournal("two\n");
   expect(existsSync(journalOf(path))).toBe(false);
   file.replace("three\n");
-  file.note("two\n");
+  file.writeJournal("two\n");
   expect(file.isBehind).toBe(true);
   file.close();
 });
@@ -124,12 +124,12 @@ test("what could not be saved is written when it is to be saved again", () => {
   symlinkSync("/dev/full", journalOf(path));
   const inTheWay = `${path}.tmp-${process.pid}`;
   mkdirSync(inTheWay);
-  expect(() => file.note("two\n")).toThrow(DiskError);
-  expect(() => file.note("two\n")).toThrow(DiskError);
+  expect(() => file.writeJournal("two\n")).toThrow(DiskError);
+  expect(() => file.writeJournal("two\n")).toThrow(DiskError);
   expect(() => file.replace("two\n")).toThrow(DiskError);
   expect(readFileSync(path, "utf8")).toBe("one\n");
   rmSync(inTheWay, { recursive: true });
-  file.note("two\n");
+  file.writeJournal("two\n");
   expect(readAnew().text).toBe("two\n");
   file.close();
 });
@@ -189,10 +189,10 @@ test("who saves briefly has a second before the file is replaced, however long a
   expect(file.isDue).toBe(false);
   nowMs += 5000;
   expect(file.isDue).toBe(true);
-  file.note("two\n");
+  file.writeJournal("two\n");
   expect(file.isDue).toBe(false);
   nowMs += 999;
-  file.note("three\n"); // nobody puts it off by going on
+  file.writeJournal("three\n"); // nobody puts it off by going on
   expect(file.isDue).toBe(false);
   nowMs += 1;
   expect(file.isDue).toBe(true);
@@ -204,7 +204,7 @@ test("a file that is prepared for notes says what it said, and so does one that 
   file.replace("one\n");
   file.prepare();
   expect(readAnew()).toEqual({ text: "one\n", isBehind: false });
-  file.note("two\n");
+  file.writeJournal("two\n");
   expect(readAnew()).toEqual({ text: "two\n", isBehind: true });
   file.replace("three\n");
   file.close();

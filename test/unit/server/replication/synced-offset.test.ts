@@ -16,7 +16,7 @@ test("under writes without end a replica has on disk what it had applied when th
   aof.syncedTo = 0;
   expect(synced.value).toBe(1000);
   applied(1100, 50);
-  synced.note();
+  synced.markSyncStart();
   applied(1200, 90);
   expect(synced.value).toBe(1000);
   aof.syncedTo = 50;
