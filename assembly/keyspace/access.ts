@@ -155,7 +155,7 @@ function relocate(from: usize, fromLength: u32, database: u32, to: usize, toLeng
   if (database == selected && Entry.hasKey(entry, to, toLength)) return 1;
   const fresh = reshape(entry, to, toLength, Entry.expires(entry) ? Entry.expireAt(entry) : 0);
   if (fresh == 0) return REFUSED_OUT_OF_MEMORY;
-  if (!placeAnew(database, fresh)) {
+  if (!placeAsNew(database, fresh)) {
     free(fresh);
     return REFUSED_OUT_OF_MEMORY;
   }
@@ -173,7 +173,7 @@ export function copyKey(from: usize, fromLength: u32, database: u32, to: usize, 
   if (entry == 0) return 0;
   const fresh = copyOf(entry, to, toLength);
   if (fresh == 0) return REFUSED_OUT_OF_MEMORY;
-  if (placeAnew(database, fresh)) return 1;
+  if (placeAsNew(database, fresh)) return 1;
   dispose(fresh);
   return REFUSED_OUT_OF_MEMORY;
 }
@@ -200,7 +200,7 @@ export function placeIn(database: u32, entry: usize): bool {
 }
 
 /** Like `placeIn`, but emits the key creation events even when it overwrites a key. */
-export function placeAnew(database: u32, entry: usize): bool {
+export function placeAsNew(database: u32, entry: usize): bool {
   if (!placeIn(database, entry)) return false;
   if (!hasReplaced) return true;
   const selected = load<u32>(STATE_DB);

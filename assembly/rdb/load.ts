@@ -29,7 +29,7 @@ import {
   TYPE_STRING,
   TYPE_ZSET,
 } from "../abi";
-import { placeAnew } from "../keyspace/access";
+import { placeAsNew } from "../keyspace/access";
 import { built, buildProblem, replaceBuilt, siblingOf, resumeBuild, trimBuilt } from "./builder";
 import { Entry, createEntry } from "../table/entry";
 import { alloc, free } from "../heap/heap";
@@ -321,7 +321,7 @@ export function rdbStore(value: usize, database: u32): i32 {
   const entry = Value.built(value);
   if (!ASC_NO_ASSERT) trackLoaded(entry);
   Entry.setClock(entry, load<u32>(STATE_ACCESS_CLOCK));
-  if (!placeAnew(database, entry)) return REFUSED_OUT_OF_MEMORY;
+  if (!placeAsNew(database, entry)) return REFUSED_OUT_OF_MEMORY;
   free(value);
   return 1;
 }

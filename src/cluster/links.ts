@@ -43,7 +43,7 @@ export function greet(step: StepContext, id: number, localIp: string): void {
  * A link that broke sooner than this after it was opened may break again, so it is reopened only at the next
  * tick, like a failed connection attempt.
  */
-const LASTING_MS = 1000;
+const STABLE_LINK_MS = 1000;
 
 /**
  * Handles a closed link. A link that was stable is reopened immediately, to find out quickly whether the node
@@ -56,7 +56,7 @@ export function loseLink(step: StepContext, id: number, isRefused = false): void
   const node = link?.node;
   if (link === undefined || node === undefined) return;
   if (node.link === id) {
-    const hasLasted = node.linkUp && step.nowMs - node.linkCreatedAtMs >= LASTING_MS;
+    const hasLasted = node.linkUp && step.nowMs - node.linkCreatedAtMs >= STABLE_LINK_MS;
     state.unlink(node);
     if (isInHandshake(node)) return;
     if (node.pingSentAtMs === 0) node.pingSentAtMs = step.nowMs;

@@ -11,9 +11,9 @@ export class DataFiles {
   readonly #aof: { readonly dir: string; readonly prefix: string } | undefined;
 
   /** @param node a node that has just started */
-  constructor({ config, directory, isLasting, persistence }: Node) {
+  constructor({ config, directory, isDurable, persistence }: Node) {
     this.snapshotPath = persistence.path;
-    this.#isTemporary = !isLasting;
+    this.#isTemporary = !isDurable;
     this.#hasSavePoints = persistence.isWanted;
     this.#aof = config.flag("appendonly")
       ? { dir: absolute(config.path("appenddirname"), directory), prefix: config.path("appendfilename") }

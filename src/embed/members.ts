@@ -52,18 +52,18 @@ export async function startMembers(
   options: ClusterOptions,
 ): Promise<Members> {
   const { port } = options;
-  const isLasting = options.dir !== undefined;
+  const isDurable = options.dir !== undefined;
   const directives = forMember(options);
   for (let attempt = 1; ; attempt++) {
     const ports =
       port === undefined ? await freePorts(dirs.length, directives) : dirs.map((_, i) => port + i);
     const configure = (i: number): Config =>
-      configOf({ ...directives, port: ports[i]!, dir: dirs[i]! }, isLasting);
+      configOf({ ...directives, port: ports[i]!, dir: dirs[i]! }, isDurable);
     const configs = dirs.map((_, i) => configure(i));
     const files = configs.map(nodesFile);
     const areNew = areUnused(dirs, files);
     try {
-      if (areNew) introduce(configs, masters, isLasting);
+      if (areNew) introduce(configs, masters, isDurable);
       return { nodes: await startAll(configs, configure, dirs, options), areNew };
     } catch (error) {
       // Remove the generated files: the next start may request a different topology.
@@ -123,7 +123,7 @@ async function isFree(bind: readonly string[], port: number): Promise<boolean> {
 }
 
 /** Writes the initial nodes.conf of each node of a new cluster. */
-function introduce(configs: readonly Config[], masters: number, isLasting: boolean): void {
+function introduce(configs: readonly Config[], masters: number, isDurable: boolean): void {
   const addresses = configs.map((config) => ({
     ip: reachableHost(config),
     port: config.number("port"),
@@ -131,7 +131,7 @@ function introduce(configs: readonly Config[], masters: number, isLasting: boole
     busPort: config.busPort,
   }));
   for (const [i, text] of newNodesConfs(addresses, masters, randomFraction).entries())
-    replaceFile(nodesFile(configs[i]!), text, isLasting);
+    replaceFile(nodesFile(configs[i]!), text, isDurable);
 }
 
 /** @param configure creates a fresh configuration for a node, for use when it restarts */
@@ -141,13 +141,13 @@ async function startAll(
   dirs: readonly string[],
   { dir, onCrash }: ClusterOptions,
 ): Promise<readonly EmbeddedNode[]> {
-  const isLasting = dir !== undefined;
+  const isDurable = dir !== undefined;
   const nodes: EmbeddedNode[] = [];
   try {
     prepareMemories(configs.length);
     for (const [i, config] of configs.entries()) {
-      const remake = (): Node => makeNode(configure(i), isLasting);
-      nodes.push(new EmbeddedNode(makeNode(config, isLasting), remake, dirs[i]!, false, onCrash));
+      const remake = (): Node => makeNode(configure(i), isDurable);
+      nodes.push(new EmbeddedNode(makeNode(config, isDurable), remake, dirs[i]!, false, onCrash));
     }
   } catch (error) {
     await killAll(nodes);

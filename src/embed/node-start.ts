@@ -40,9 +40,9 @@ export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
   const dir = ownsDir ? makeWorkDirectory() : absolute(options.dir);
   try {
     if (!ownsDir) makeDirectory(dir);
-    const isLasting = !ownsDir && options.isTemporary !== true;
+    const isDurable = !ownsDir && options.isTemporary !== true;
     return await startOnFreePort(options.port, (port) => {
-      const make = (): Node => makeNode(configOf({ ...options.config, port, dir }, isLasting), isLasting);
+      const make = (): Node => makeNode(configOf({ ...options.config, port, dir }, isDurable), isDurable);
       return new EmbeddedNode(make(), make, dir, ownsDir, options.onCrash);
     });
   } catch (error) {
@@ -87,8 +87,8 @@ async function startOnFreePort(
 }
 
 /** Constructs a node without starting it. Throws a StartError if the configuration is invalid. */
-export const makeNode = (config: Config, isLasting: boolean): Node =>
-  refusing(() => new Node(config, isLasting));
+export const makeNode = (config: Config, isDurable: boolean): Node =>
+  refusing(() => new Node(config, isDurable));
 
 /**
  * Makes `requirepass` the default for `masterauth`, so that any of the nodes can authenticate to its master.
@@ -105,9 +105,9 @@ const OF_PROCESS = ["daemonize", "pidfile", "supervised"] as const;
  * Builds a node's configuration from directives. Throws a StartError if they are invalid.
  * @param isDurable false for a temporary directory, where snapshots are disabled by default
  */
-export function configOf(directives: Directives, isLasting: boolean): Config {
+export function configOf(directives: Directives, isDurable: boolean): Config {
   const config = new Config();
-  const merged = { logfile: "node.log", ...(isLasting ? {} : { save: "" }), ...directives };
+  const merged = { logfile: "node.log", ...(isDurable ? {} : { save: "" }), ...directives };
   const lines = Object.entries<DirectiveValue>(merged).map(([name, value]): Line => {
     const words = [name, ...wordsOf(value)].map(fromUnicode);
     return { text: words.join(" "), words, where: "the options" };

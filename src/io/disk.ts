@@ -350,7 +350,7 @@ export const isVersionOf = (path: string, other: string): boolean =>
  * the directory. Throws DiskError.
  * @param isDurable false to skip fsync, if the file need not survive a machine crash
  */
-export function replaceFile(name: string, data: string | Uint8Array, isLasting = true): void {
+export function replaceFile(name: string, data: string | Uint8Array, isDurable = true): void {
   const path = replaceablePath(name);
   attempt(path, () => {
     const temporary = temporaryOf(path);
@@ -359,15 +359,15 @@ export function replaceFile(name: string, data: string | Uint8Array, isLasting =
       const file = openSync(temporary, "w", 0o644);
       try {
         for (let at = 0; at < bytes.length;) at += writeSync(file, bytes, at);
-        if (isLasting) syncFile(file);
+        if (isDurable) syncFile(file);
       } finally {
         closeSync(file);
       }
       // Delete the target first: some file systems flush a file that is renamed over another, which would be
       // the slowest step.
-      if (!isLasting) rmSync(path, { force: true });
+      if (!isDurable) rmSync(path, { force: true });
       const replace = (): void => renameOver(temporary, path);
-      if (isLasting) syncDirectory(path, replace);
+      if (isDurable) syncDirectory(path, replace);
       else replace();
     } catch (error) {
       try {

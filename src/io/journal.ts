@@ -87,12 +87,12 @@ export class Journal implements Resource {
    * @param isDurable true to sync the journal. Otherwise a power failure could revive the old record, which
    * applies again if the main file has its old content.
    */
-  clear(isLasting = false): void {
+  clear(isDurable = false): void {
     this.#isClear ??= !exists(journalOf(this.path));
     if (this.#isClear) return;
     try {
       this.#put(NOTHING, NOTHING.length);
-      if (isLasting) syncData(this.#file);
+      if (isDurable) syncData(this.#file);
     } catch {
       this.#remove();
     }

@@ -44,7 +44,7 @@ export class NewFile implements Resource {
    */
   constructor(
     name: string,
-    private readonly isLasting: boolean,
+    private readonly isDurable: boolean,
   ) {
     const path = (this.#path = replaceablePath(name));
     this.#temporary = temporaryOf(path);
@@ -73,7 +73,7 @@ export class NewFile implements Resource {
 
   /** Starts a background fsync if at least SYNC_EVERY bytes are unsynced. */
   syncAhead(): void {
-    if (!this.isLasting || this.#isSyncing || this.#unsynced < SYNC_EVERY) return;
+    if (!this.isDurable || this.#isSyncing || this.#unsynced < SYNC_EVERY) return;
     // A second descriptor, because `finish` may close the first meanwhile. Linux reports a write error to both.
     problemOf(() =>
       this.#sync(
@@ -92,9 +92,9 @@ export class NewFile implements Resource {
     attempt(path, () => {
       this.flush();
       if (this.#problem !== undefined) throw this.#problem;
-      if (this.isLasting) syncFile(this.#file);
+      if (this.isDurable) syncFile(this.#file);
       this.#close();
-      if (this.isLasting) syncDirectory(path, () => this.#replace(path));
+      if (this.isDurable) syncDirectory(path, () => this.#replace(path));
       else this.#replace(path);
     });
   }
@@ -107,20 +107,20 @@ export class NewFile implements Resource {
       try {
         attempt(this.#path, () => {
           this.#close();
-          if (this.isLasting) syncDirectoryInBackground(this.#path, () => this.#replace(), synced);
+          if (this.isDurable) syncDirectoryInBackground(this.#path, () => this.#replace(), synced);
           else this.#replace();
         });
       } catch (error) {
         return done(error as DiskError);
       }
-      if (!this.isLasting) done(undefined);
+      if (!this.isDurable) done(undefined);
     };
     try {
       this.flush();
     } catch (error) {
       return done(error as DiskError);
     }
-    if (!this.isLasting) return end(undefined);
+    if (!this.isDurable) return end(undefined);
     // An fsync that is already running does not cover later writes, so run another one after it.
     if (this.#isSyncing) this.#afterSync = () => this.#sync(end);
     else this.#sync(end);

@@ -117,11 +117,11 @@ function forgetReplicas(step: StepContext, { replicas }: Master): void {
  */
 export function resetMaster(step: StepContext, master: Master): void {
   for (const peer of master.sentinels.values()) removePeer(step, peer);
-  beginAnew(step, master, currentAddress(master));
+  reinitialize(step, master, currentAddress(master));
   step.emitInstanceEvent("warning", "+reset-master", master);
 }
 
-function beginAnew(step: StepContext, master: Master, address: Address): void {
+function reinitialize(step: StepContext, master: Master, address: Address): void {
   const { nowMs } = step;
   forgetReplicas(step, master);
   disconnect(step, master.link);
@@ -144,7 +144,7 @@ export function beginConfigEpoch(master: Master, epoch: number): void {
 export function changeAddress(step: StepContext, master: Master, to: Address): void {
   const { state, nowMs } = step;
   const addresses = [...Array.from(master.replicas.values(), ({ address }) => address), master.address];
-  beginAnew(step, master, to);
+  reinitialize(step, master, to);
   for (const address of addresses) {
     if (state.isSame(address, to)) continue;
     const replica = addReplica(state, master, address, nowMs);

@@ -150,7 +150,7 @@ test("clients at work see one MOVED for a slot, and nothing else", async () => {
     await eventually(() => load.report.requests > before + requests, LIMIT_MS, "the load goes on");
   };
   await untilWorked();
-  load.beginAnew();
+  load.resetCounters();
   for (let i = 0; i < moves; i++) {
     const { source, target } = await ends();
     await migrateSlots(source, FIRST_SLOTS, target.id);

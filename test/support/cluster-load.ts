@@ -74,13 +74,13 @@ export class ClusterLoad {
   async start(): Promise<void> {
     this.#watch = setInterval(() => this.#abortOverdue(REPLY_LIMIT_MS), WATCH_MS);
     await Promise.all(this.#clients.map((client) => client.writeAll()));
-    this.#tally.beginAnew();
+    this.#tally.resetCounters();
     this.resume();
   }
 
   /** Resets the request counters and latencies. Errors and findings stay in the report. */
-  beginAnew(): void {
-    this.#tally.beginAnew();
+  resetCounters(): void {
+    this.#tally.resetCounters();
   }
 
   /** The statistics so far. */

@@ -98,7 +98,7 @@ export async function killUnderLoad(scope: Scope, options: KillOptions): Promise
     for (const writer of writers) await writer.check(client, durableUntilMs);
     if (round === rounds) break;
     const leastMs = policy === "everysec" && random.chance(0.3) ? LONG_MS : 0;
-    const killedAtMs = await killAmid(server, writers, random, leastMs, disk);
+    const killedAtMs = await killWhileWriting(server, writers, random, leastMs, disk);
     await disk?.restart();
     durableUntilMs = policy === "everysec" ? killedAtMs - PUT_OFF_MS : Infinity;
   }
@@ -108,7 +108,7 @@ export async function killUnderLoad(scope: Scope, options: KillOptions): Promise
  * Runs the writers for at least `minDurationMs`, then kills the server.
  * @returns the time of the kill, from `performance.now`
  */
-async function killAmid(
+async function killWhileWriting(
   server: Server,
   writers: readonly Writer[],
   random: Random,

@@ -121,7 +121,7 @@ export class LoadedCluster {
 
   /** Resumes the paused workload with reset counters, and waits until it makes progress. */
   async resumeLoad(): Promise<void> {
-    this.load.beginAnew();
+    this.load.resetCounters();
     this.load.resume();
     await eventually(() => this.load.report.requests > 200, LIMIT_MS, "the workload makes progress");
   }

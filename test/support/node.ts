@@ -15,16 +15,16 @@ import { tempDir } from "./temp.ts";
 export function bareNode(
   scope: Scope,
   directives: Readonly<Record<string, string>> = {},
-  isLasting = false,
+  isDurable = false,
 ): Node {
   const dir = directives["dir"] ?? tempDir(scope);
-  const node = nodeIn(dir, { "cluster-enabled": "no", ...directives }, isLasting);
+  const node = nodeIn(dir, { "cluster-enabled": "no", ...directives }, isDurable);
   scope.defer(() => node.stop());
   return node;
 }
 
 /** Creates a node without starting it. The directory may contain files from an earlier node. */
-export function nodeIn(dir: string, directives: Readonly<Record<string, string>>, isLasting = false): Node {
+export function nodeIn(dir: string, directives: Readonly<Record<string, string>>, isDurable = false): Node {
   const config = new Config();
   const settings = { ...directives, dir, logfile: "node.log" };
   const lines = Object.entries(settings).map(([name, value]) => {
@@ -32,7 +32,7 @@ export function nodeIn(dir: string, directives: Readonly<Record<string, string>>
     return { text: words.join(" "), words, where: "the test" };
   });
   applyLines(config, lines, { read: () => "", expand: () => [] });
-  return new Node(config, isLasting);
+  return new Node(config, isDurable);
 }
 
 /** Loads the RDB file in a bare node's directory, as a master would. */

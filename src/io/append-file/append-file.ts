@@ -36,7 +36,7 @@ export class AppendFile implements Resource {
   constructor(
     readonly path: string,
     isNew: boolean,
-    private readonly isLasting: boolean,
+    private readonly isDurable: boolean,
   ) {
     refusePipe(path);
     if (isNew) remove(journalOf(path)); // left over from a deleted file with the same name
@@ -75,13 +75,13 @@ export class AppendFile implements Resource {
 
   /** Blocks until all data is on disk. Throws DiskError. */
   syncNow(): void {
-    if (this.isLasting && this.#settledBytes < this.sizeBytes) attempt(this.path, () => syncData(this.#file));
+    if (this.isDurable && this.#settledBytes < this.sizeBytes) attempt(this.path, () => syncData(this.#file));
     this.syncedBytes = this.#settledBytes = this.sizeBytes;
   }
 
   /** Syncs in the background, then calls `done` with the error, if any. */
   sync(done: (problem: DiskError | undefined) => void): void {
-    if (!this.isLasting) {
+    if (!this.isDurable) {
       this.syncNow();
       return done(undefined);
     }
@@ -95,7 +95,7 @@ export class AppendFile implements Resource {
    * appends are synced through the journal, which is faster; the first call creates it.
    */
   syncWithin(mostMs: number, done: (problem: DiskError | undefined) => void): void {
-    if (!this.isLasting) return this.sync(done);
+    if (!this.isDurable) return this.sync(done);
     const isJournaled = this.#writeJournal();
     const file = isJournaled ? this.#journal!.file : this.#file;
     const ended = this.#syncing(!isJournaled, done);

@@ -16,18 +16,18 @@ const CANNOT_REPLACE: ReadonlySet<string> = new Set(["EACCES", "EPERM", "EROFS",
  * DiskError.
  * @param isDurable false to skip fsync
  */
-export function rewriteFile(path: string, bytes: Uint8Array, isLasting = true): void {
-  const problem = problemOf(() => replaceFile(path, bytes, isLasting));
+export function rewriteFile(path: string, bytes: Uint8Array, isDurable = true): void {
+  const problem = problemOf(() => replaceFile(path, bytes, isDurable));
   if (problem === undefined) return;
   if (!CANNOT_REPLACE.has(problem.code) || !exists(path)) throw problem;
-  attempt(path, () => overwrite(path, bytes, isLasting));
+  attempt(path, () => overwrite(path, bytes, isDurable));
 }
 
 /**
  * Overwrites the file in place. It is padded with newlines first, so that it is valid after every step and a
  * full disk leaves the old text intact.
  */
-function overwrite(path: string, bytes: Uint8Array, isLasting: boolean): void {
+function overwrite(path: string, bytes: Uint8Array, isDurable: boolean): void {
   const file = openSync(path, "r+");
   try {
     const { size } = fstatSync(file);
@@ -36,7 +36,7 @@ function overwrite(path: string, bytes: Uint8Array, isLasting: boolean): void {
     padded.set(bytes);
     writeFrom(file, padded, 0);
     // The new text must be on disk before the truncation, which could otherwise cut the old text.
-    if (isLasting) syncFile(file);
+    if (isDurable) syncFile(file);
     ftruncateSync(file, bytes.length);
   } finally {
     closeSync(file);

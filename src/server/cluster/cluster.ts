@@ -43,7 +43,7 @@ export interface ClusterParts extends EffectParts, SlotRoutingParts {
   /** Where nodes.conf is kept, absolute. */
   readonly directory: string;
   /** False = what is saved is gone with this process anyway. */
-  readonly isLasting: boolean;
+  readonly isDurable: boolean;
   readonly busPort: number;
   readonly port: number;
 }
@@ -93,10 +93,10 @@ export class Cluster implements ClusterFace {
 
   /** Throws StartError when nodes.conf is in use or cannot be understood. */
   constructor(private readonly parts: ClusterParts) {
-    const { directory, isLasting, config, keys } = parts;
+    const { directory, isDurable, config, keys } = parts;
     this.#path = absolute(config.path("cluster-config-file"), directory);
-    this.#lock = isLasting ? lockNodesFile(this.#path) : undefined; // nobody else knows a directory made for one run
-    this.#file = new NodesFile(this.#path, isLasting);
+    this.#lock = isDurable ? lockNodesFile(this.#path) : undefined; // nobody else knows a directory made for one run
+    this.#file = new NodesFile(this.#path, isDurable);
     this.#effects = new ClusterEffects(parts, () => this.reportReplication());
     if (this.#lock?.isExclusive === false) {
       const text = `${runtimeName} cannot lock ${this.#path} on this system: make sure that no other node uses the file`;
@@ -226,7 +226,7 @@ export class Cluster implements ClusterFace {
 
   /** This node has ended: its next start begins with what it once knew. Throws DiskError. */
   rewind(nodesConf: string): void {
-    const file = new NodesFile(this.#path, this.parts.isLasting);
+    const file = new NodesFile(this.#path, this.parts.isDurable);
     file.replace(nodesConf);
     file.close();
   }

@@ -29,7 +29,7 @@ export class NodesFile {
    */
   constructor(
     private readonly path: string,
-    private readonly isLasting: boolean,
+    private readonly isDurable: boolean,
     private readonly clock = monotonicMs,
   ) {
     this.#journal = new Journal(path);
@@ -58,11 +58,11 @@ export class NodesFile {
   /** Throws DiskError; what was saved last still holds then. */
   replace(text: string): void {
     this.#newest = this.#text = undefined;
-    replaceFile(this.path, text, this.isLasting);
+    replaceFile(this.path, text, this.isDurable);
     this.#newest = this.#text = text;
     this.#isBehind = false;
     this.#changedAtMs = this.clock();
-    this.#journal.clear(this.isLasting);
+    this.#journal.clear(this.isDurable);
   }
 
   /**

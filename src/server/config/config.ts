@@ -170,10 +170,10 @@ export class Config implements Configuration {
   /** Sets a directive at start-up, from a line of a file or the command line. Throws ConfigError. */
   load(name: Name, words: readonly string[]): void {
     const { kind, initial } = directiveOf(name);
-    const beginsAnew = kind.replacedAtRunTime === true && !this.#loaded.has(name);
+    const replacesDefault = kind.replacedAtRunTime === true && !this.#loaded.has(name);
     const typed = kind.takesSeveral === true ? spread(words) : words;
     const given = EMPTY_MEANS_DEFAULT.has(name) && several(typed).length === 0 ? initial : typed;
-    const setting = kind.parse(given, beginsAnew ? undefined : this.#setting(name));
+    const setting = kind.parse(given, replacesDefault ? undefined : this.#setting(name));
     refuseUnbuilt(name, setting);
     this.#settings.set(name, setting);
     this.#loaded.add(name);

@@ -195,7 +195,7 @@ export class Node implements ClientHost, Server {
   constructor(
     readonly config: Config,
     /** False when the directory is removed once this process ends: nothing in it needs to survive a crash. */
-    readonly isLasting = true,
+    readonly isDurable = true,
     /** With the configuration of a sentinel: it holds no data and knows other commands. */
     role?: typeof SentinelRole,
   ) {

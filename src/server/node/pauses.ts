@@ -25,13 +25,13 @@ export interface PausesParts {
 }
 
 export class Pauses {
-  readonly #lasting = new Map<PausePurpose, Pause>();
+  readonly #active = new Map<PausePurpose, Pause>();
 
   constructor(private readonly parts: PausesParts) {}
 
   /** Whether no client's write can run now. */
   get areWritesPaused(): boolean {
-    return this.#lasting.size > 0;
+    return this.#active.size > 0;
   }
 
   /**
@@ -44,10 +44,10 @@ export class Pauses {
 
   /** Holds requests until then; a pause never makes one of its purpose that lasts already shorter or weaker. */
   begin(purpose: PausePurpose, reach: PauseReach, untilMs: number): void {
-    const before = this.#lasting.get(purpose);
+    const before = this.#active.get(purpose);
     before?.timer.stop();
     const latestMs = Math.max(untilMs, before?.untilMs ?? 0);
-    this.#lasting.set(purpose, {
+    this.#active.set(purpose, {
       reach: before?.reach === "all" ? "all" : reach,
       untilMs: latestMs,
       timer: after(Math.max(0, latestMs - nowMs()), () => this.end(purpose)),
@@ -56,10 +56,10 @@ export class Pauses {
   }
 
   end(purpose: PausePurpose): void {
-    const pause = this.#lasting.get(purpose);
+    const pause = this.#active.get(purpose);
     if (pause === undefined) return;
     pause.timer.stop();
-    this.#lasting.delete(purpose);
+    this.#active.delete(purpose);
     this.#setGates();
     // Not within the request that ends the pause: the requests released share its arenas. Those that another pause
     // holds are held anew.
@@ -67,12 +67,12 @@ export class Pauses {
   }
 
   stop(): void {
-    for (const pause of this.#lasting.values()) pause.timer.stop();
-    this.#lasting.clear();
+    for (const pause of this.#active.values()) pause.timer.stop();
+    this.#active.clear();
   }
 
   #setGates(): void {
-    const reaches = new Set([...this.#lasting.values()].map((pause) => pause.reach));
+    const reaches = new Set([...this.#active.values()].map((pause) => pause.reach));
     const { gates, memory, replication } = this.parts;
     gates.set(NEEDS_GO, reaches.has("all"));
     gates.set(NEEDS_WRITE_GO, reaches.has("write"));

@@ -17,7 +17,7 @@ export interface DataFileNameHost {
   readonly directory: string;
   readonly persistence: { readonly directory: string };
   /** False = a temporary directory that no other node uses. */
-  readonly isLasting: boolean;
+  readonly isDurable: boolean;
   readonly log: Log;
 }
 
@@ -34,9 +34,9 @@ export class DataFileName {
    * @param willWrite true also takes ownership of a name that has no owner
    */
   resolve(willWrite: boolean): void {
-    const { config, isLasting, log } = this.host;
+    const { config, isDurable, log } = this.host;
     const name = config.path(this.directive);
-    if (!isLasting || !config.flag("cluster-enabled") || name === "") return;
+    if (!isDurable || !config.flag("cluster-enabled") || name === "") return;
     problemOf(() => {
       if (this.#mayUse(name, willWrite)) return;
       const derived = this.#derive(name);

@@ -12,7 +12,7 @@ export class FileClaim {
    * @param directive what names the file
    */
   constructor(
-    private readonly host: { readonly isLasting: boolean },
+    private readonly host: { readonly isDurable: boolean },
     directive: "dbfilename" | "appendfilename",
   ) {
     this.#inUse = `the file is in use by another node: give each node its own dir or its own ${directive}`;
@@ -20,7 +20,7 @@ export class FileClaim {
 
   /** Makes sure that no other node writes this file; one held before is let go. Throws DiskError. */
   acquire(path: string): void {
-    if (!this.host.isLasting || this.#lock?.path === path) return;
+    if (!this.host.isDurable || this.#lock?.path === path) return;
     const lock = lockBeside(path);
     if (lock === undefined) throw new DiskError(path, this.#inUse);
     this.release();

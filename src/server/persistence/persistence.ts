@@ -183,7 +183,7 @@ export class NodePersistence implements Persistence {
     const how = config.value("repl-diskless-load");
     const isLeft = how === "disabled" || (how === "on-empty-db" && !wasEmpty);
     // The append-only file begins anew with the copy, and is what a start reads; nobody starts again with what need not last.
-    if (!isLeft || config.flag("appendonly") || !this.host.isLasting || this.path === "") return;
+    if (!isLeft || config.flag("appendonly") || !this.host.isDurable || this.path === "") return;
     if (this.isWanted || !config.flag("rdb-del-sync-files")) return this.#saveFullSync();
     try {
       this.#lockFile();

@@ -30,7 +30,7 @@ export interface SnapshotFileHost extends KeyspaceParts {
   readonly snapshots: Snapshots;
   readonly stats: Stats;
   /** False = the directory goes with this process: nothing needs to survive a crash. */
-  readonly isLasting: boolean;
+  readonly isDurable: boolean;
 }
 
 export interface SnapshotFileOptions {
@@ -64,7 +64,7 @@ export class SnapshotFile {
     changes.flush();
     this.changes = changes.sinceSave;
     this.#keysTotal = keys.total();
-    this.#file = new NewFile(path, host.isLasting);
+    this.#file = new NewFile(path, host.isDurable);
     const hasChecksum = config.flag("rdbchecksum") && options.asRequests !== true;
     const writer = new RdbWriter(
       hasChecksum ? (crc, bytes) => rdb.crc64(crc, bytes) : undefined,

@@ -98,7 +98,7 @@ export class WriteAcks implements OutputBuffer {
 
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
     const { changes, clients } = this.host;
-    const isSafe = !changes.isAmidUnit && this.#bufferedReplies.isEmpty && this.#isAllAcknowledged();
+    const isSafe = !changes.isInsideUnit && this.#bufferedReplies.isEmpty && this.#isAllAcknowledged();
     if (isSafe || this.#hasTimedOut || !this.master.isMaster)
       return clients.output.take(outlet, bytes, from, to);
     return this.#bufferedReplies.take(outlet, bytes, from, to);
@@ -122,7 +122,7 @@ export class WriteAcks implements OutputBuffer {
     const { backlog, changes } = this.host;
     changes.flush();
     if (changes.loggedWrites !== this.#lastWrite.count) {
-      if (changes.isAmidUnit) return; // some of it may not be in the log yet
+      if (changes.isInsideUnit) return; // some of it may not be in the log yet
       this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
     }
     this.#writes.pass(this.#lastWrite.logEnd, backlog.end);
@@ -173,7 +173,7 @@ export class WriteAcks implements OutputBuffer {
     if (isOff || !this.master.isMaster) return;
     const replicas = this.master.eligibleReplicas;
     const inSyncReplicas = this.#writes.choose(this.#requiredAcks, replicas);
-    const mayAnnounce = replicas.length > 0 && !pauses.areWritesPaused && !changes.isAmidUnit;
+    const mayAnnounce = replicas.length > 0 && !pauses.areWritesPaused && !changes.isInsideUnit;
     // Were this process started anew, it would have to know whom to ask.
     if (inSyncReplicas !== undefined && mayAnnounce && cluster?.isOnDisk === true) {
       this.master.propagateControl(["ECHO", formatInSyncReplicas(inSyncReplicas)]);

@@ -31,7 +31,7 @@ export interface SentinelParts {
   readonly log: Log;
   readonly pubsub: NodePubSub;
   /** False = nothing in its directory needs to survive a crash. */
-  readonly isLasting: boolean;
+  readonly isDurable: boolean;
   /** Ends the node as a crash would. */
   vanish(): void;
 }
@@ -147,11 +147,11 @@ export class Sentinel implements SentinelFace {
 
   /** @returns why the file could not be written */
   #save(): string | undefined {
-    const { config, isLasting } = this.parts;
+    const { config, isDurable } = this.parts;
     try {
       const old = readOld(this.#file);
       const text = rewriteConfiguration(old, config, { sentinelLines: writeLines(this.state) });
-      rewriteFile(this.#file, bytesOf(text), isLasting);
+      rewriteFile(this.#file, bytesOf(text), isDurable);
       return undefined;
     } catch (error) {
       if (error instanceof DiskError) return error.reason;

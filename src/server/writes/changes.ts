@@ -224,7 +224,7 @@ export class Changes {
   }
 
   /** A transaction or script has changed something and has not ended. */
-  get isAmidUnit(): boolean {
+  get isInsideUnit(): boolean {
     this.flush();
     return this.#unit.isBegun || this.#suspended?.isBegun === true;
   }

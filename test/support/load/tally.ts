@@ -66,7 +66,7 @@ export class Tally {
   }
 
   /** Resets the request counters, latencies and start time. Keeps the errors, outages and findings. */
-  beginAnew(): void {
+  resetCounters(): void {
     this.latencies.clear();
     this.reads = 0;
     this.writes = 0;

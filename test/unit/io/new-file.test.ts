@@ -67,10 +67,10 @@ function fill(file: NewFile): Buffer {
 const later = (file: NewFile): Promise<DiskError | undefined> =>
   new Promise((done) => file.finishLater(done));
 
-describe.each([true, false])("a new file, lasting: %p", (isLasting) => {
+describe.each([true, false])("a new file, lasting: %p", (isDurable) => {
   test("is whole in its place when finished, and not seen before", () => {
     writeFileSync(path, "old");
-    const file = new NewFile(path, isLasting);
+    const file = new NewFile(path, isDurable);
     const all = fill(file);
     expect(file.sizeBytes).toBe(all.length);
     expect(readFileSync(path, "utf8")).toBe("old");
@@ -81,7 +81,7 @@ describe.each([true, false])("a new file, lasting: %p", (isLasting) => {
 
   test("the same without waiting", async () => {
     writeFileSync(path, "old");
-    const file = new NewFile(path, isLasting);
+    const file = new NewFile(path, isDurable);
     const all = fill(file);
     expect(await later(file)).toBeUndefined();
     expect(readFileSync(path).equals(all)).toBe(true);
@@ -89,7 +89,7 @@ describe.each([true, false])("a new file, lasting: %p", (isLasting) => {
   });
 
   test("the disk may begin ahead, and the end still covers everything", async () => {
-    const file = new NewFile(path, isLasting);
+    const file = new NewFile(path, isDurable);
     const piece = new Uint8Array(1 << 20).fill(7);
     for (let i = 0; i < 40; i++) {
       file.write(piece);
@@ -101,7 +101,7 @@ describe.each([true, false])("a new file, lasting: %p", (isLasting) => {
 
   test("given up, it leaves the old file and nothing else", () => {
     writeFileSync(path, "old");
-    const file = new NewFile(path, isLasting);
+    const file = new NewFile(path, isDurable);
     fill(file);
     file.abandon();
     expect(readdirSync(directory)).toEqual(["file"]);
@@ -109,10 +109,10 @@ describe.each([true, false])("a new file, lasting: %p", (isLasting) => {
   });
 
   test("given up while the disk is at it, nobody is told of its end", async () => {
-    const file = new NewFile(path, isLasting);
+    const file = new NewFile(path, isDurable);
     fill(file);
     let told = 0;
-    if (isLasting) file.finishLater(() => told++);
+    if (isDurable) file.finishLater(() => told++);
     file.abandon();
     const other = new NewFile(join(directory, "other"), true);
     expect(await later(other)).toBeUndefined();
@@ -125,9 +125,9 @@ describe.each([true, false])("a new file, lasting: %p", (isLasting) => {
     const domain = new FaultDomain(() => {});
     let told = 0;
     const file = domain.within(() => {
-      const begun = new NewFile(path, isLasting);
+      const begun = new NewFile(path, isDurable);
       fill(begun);
-      if (isFinishing && isLasting) begun.finishLater(() => told++);
+      if (isFinishing && isDurable) begun.finishLater(() => told++);
       return begun;
     });
     expect(filesOpenIn(directory)).toBe(1);
@@ -143,7 +143,7 @@ describe.each([true, false])("a new file, lasting: %p", (isLasting) => {
 
   test("once finished it is no longer its domain's", async () => {
     const domain = new FaultDomain(() => {});
-    const file = domain.within(() => new NewFile(path, isLasting));
+    const file = domain.within(() => new NewFile(path, isDurable));
     const all = fill(file);
     expect(await domain.within(() => later(file))).toBeUndefined();
     writeFileSync(`${path}.tmp-${process.pid}`, "of the next");
@@ -155,10 +155,10 @@ describe.each([true, false])("a new file, lasting: %p", (isLasting) => {
 
   test("what cannot take its place says so", async () => {
     mkdirSync(join(path, "x"), { recursive: true });
-    const first = new NewFile(path, isLasting);
+    const first = new NewFile(path, isDurable);
     expect(() => first.finish()).toThrow(DiskError);
     first.abandon();
-    const second = new NewFile(path, isLasting);
+    const second = new NewFile(path, isDurable);
     const problem = await later(second);
     expect(problem).toBeInstanceOf(DiskError);
     expect(problem!.path).toBe(path);

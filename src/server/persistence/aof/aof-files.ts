@@ -156,7 +156,7 @@ export class AofFiles {
 
   /** Throws DiskError; `manifest` is unchanged then. */
   save(manifest: AofManifest): void {
-    replaceFile(this.#manifestPath, bytesOf(formatManifest(manifest)), this.host.isLasting);
+    replaceFile(this.#manifestPath, bytesOf(formatManifest(manifest)), this.host.isDurable);
     this.#manifest = manifest;
     this.#knownIn = this.directory;
   }
@@ -252,7 +252,7 @@ export class AofFiles {
   #makeDirectory(): void {
     const { directory } = this;
     const make = (): void => makeDirectory(directory);
-    if (!this.host.isLasting || exists(directory) || !exists(directoryOf(directory))) make();
+    if (!this.host.isDurable || exists(directory) || !exists(directoryOf(directory))) make();
     else attempt(directory, () => syncDirectory(directory, make));
   }
 

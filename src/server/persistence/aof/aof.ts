@@ -344,7 +344,7 @@ export class NodeAof implements AppendOnly {
   tick(): void {
     if (!this.#savePassedWrites()) return;
     this.#writer.tick();
-    if (this.state === "on" && this.#files.areGone) this.#beginAnew();
+    if (this.state === "on" && this.#files.areGone) this.#recreate();
     if (this.isRewriting || this.host.isLoading || !this.#limit.allows(monotonicMs())) return;
     if (this.host.scripting.isHalfDone) return; // a base must not contain part of a script's writes
     if (this.isScheduled) return void this.rewriteInBackground();
@@ -355,7 +355,7 @@ export class NodeAof implements AppendOnly {
   }
 
   /** The system writes on to a file without a name, and nobody would miss anything until the next start. */
-  #beginAnew(): void {
+  #recreate(): void {
     this.host.log.warn("The AOF was deleted while in use: scheduling a rewrite to recreate it");
     this.#abandonRewrite();
     this.#enter("waiting");
@@ -421,7 +421,7 @@ export class NodeAof implements AppendOnly {
     this.host.log.notice(
       `${last === undefined ? "Creating" : "Opening"} AOF incr file ${toUnicode(increment.name)}`,
     );
-    const file = new AppendFile(this.#files.pathOf(increment), last === undefined, this.host.isLasting);
+    const file = new AppendFile(this.#files.pathOf(increment), last === undefined, this.host.isDurable);
     try {
       if (last === undefined) this.#files.save(withIncrement(manifest, increment));
       this.#settledBytes = this.#files.sizeBytes() - file.sizeBytes;
@@ -451,7 +451,7 @@ export class NodeAof implements AppendOnly {
     if (this.state === "waiting") this.#writer.stop(); // of an attempt that failed: the base will have it
     this.#writer.drain(); // before the manifest names another: only the last may end too early
     const part = nextIncrement(this.#files.manifest, this.#files.name);
-    const file = new AppendFile(this.#files.pathOf(part), true, this.host.isLasting);
+    const file = new AppendFile(this.#files.pathOf(part), true, this.host.isDurable);
     const settledBytes = this.sizeBytes;
     try {
       // Without a base before it, it counts once there is one.
@@ -522,7 +522,7 @@ export class NodeAof implements AppendOnly {
     if (this.state !== "off") return;
     this.#enter("waiting");
     this.#abandonRewrite(); // what has changed since it began is nowhere
-    if (this.host.changes.isAmidUnit ? this.#startAfterTransaction() : this.rewriteInBackground()) return;
+    if (this.host.changes.isInsideUnit ? this.#startAfterTransaction() : this.rewriteInBackground()) return;
     this.#writer.stop();
     this.#enter("off");
     this.isScheduled = false;
@@ -581,7 +581,7 @@ export class NodeAof implements AppendOnly {
   receiveBase(): ReceivedBase | undefined {
     if (this.state === "off" && !this.#isInterrupted) return undefined;
     const path = this.#files.pathOf({ name: `${this.#files.name}.received.base.rdb` });
-    return new ReceivedBase(path, this.host.isLasting);
+    return new ReceivedBase(path, this.host.isDurable);
   }
 
   /**

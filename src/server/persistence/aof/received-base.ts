@@ -9,8 +9,8 @@ export class ReceivedBase {
   #problem: DiskError | undefined;
 
   /** @param path names the temporary file */
-  constructor(path: string, isLasting: boolean) {
-    this.#problem = problemOf(() => (this.#file = new NewFile(path, isLasting)));
+  constructor(path: string, isDurable: boolean) {
+    this.#problem = problemOf(() => (this.#file = new NewFile(path, isDurable)));
   }
 
   write(bytes: Uint8Array): void {

@@ -31,8 +31,8 @@ test("it goes on where the file ends, or begins anew", () => {
   other.close();
 });
 
-test.each([true, false])("it knows what is on disk, lasting: %p", async (isLasting) => {
-  const file = new AppendFile(path, false, isLasting);
+test.each([true, false])("it knows what is on disk, lasting: %p", async (isDurable) => {
+  const file = new AppendFile(path, false, isDurable);
   file.append([bytes("one")]);
   expect(file.syncedBytes).toBe(0);
   const sync = synced(file);
@@ -52,8 +52,8 @@ test("what the disk does not take leaves the file as it was", () => {
   file.close();
 });
 
-test.each([true, false])("who waits for a sync is held until it is done, lasting: %p", (isLasting) => {
-  const file = new AppendFile(path, false, isLasting);
+test.each([true, false])("who waits for a sync is held until it is done, lasting: %p", (isDurable) => {
+  const file = new AppendFile(path, false, isDurable);
   file.append([bytes("one")]);
   const problems: (DiskError | undefined)[] = [];
   file.syncWithin(60_000, (problem) => problems.push(problem));

@@ -135,12 +135,12 @@ test("what could not be saved is written when it is to be saved again", () => {
 });
 
 /** Runs code with a NodesFile called `file` in a process of its own, which ends by kill -9; gives what it wrote. */
-function inChild(code: string, wrapper: readonly string[], isLasting = false): string {
+function inChild(code: string, wrapper: readonly string[], isDurable = false): string {
   const module = new URL("../../../../src/server/cluster/nodes-file.ts", import.meta.url).pathname;
   const script = `
     const { chmodSync } = await import("node:fs");
     const { NodesFile } = await import(${JSON.stringify(module)});
-    const file = new NodesFile(${JSON.stringify(path)}, ${isLasting});
+    const file = new NodesFile(${JSON.stringify(path)}, ${isDurable});
     const attempt = (run) => {
       try {
         run();

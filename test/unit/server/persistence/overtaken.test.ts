@@ -16,8 +16,8 @@ function fill(peer: Peer, count: number): void {
   }
 }
 
-function filled(count: number, directives = {}, isLasting = false): { node: Node; peer: Peer } {
-  const node = bareNode(scope, directives, isLasting);
+function filled(count: number, directives = {}, isDurable = false): { node: Node; peer: Peer } {
+  const node = bareNode(scope, directives, isDurable);
   const peer = new Peer(node);
   fill(peer, count);
   return { node, peer };
