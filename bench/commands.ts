@@ -21,7 +21,7 @@ interface Case {
    * True if `__rand_int__` ranges over the request count instead of `RANGE`, to match the entries that the
    * first run added.
    */
-  readonly drawsOfAdded?: boolean;
+  readonly usesRequestRange?: boolean;
   /** A request sent to the empty server before each round. */
   readonly before?: readonly Argument[];
   /** Requests that create the test data. Default: each round starts with an empty server. */
@@ -88,7 +88,7 @@ const CASES: readonly Case[] = [
       ["XACK", "stream", "group", "0-__rand_int__"],
     ],
     before: ["XGROUP", "CREATE", "stream", "group", "0", "MKSTREAM"],
-    drawsOfAdded: true,
+    usesRequestRange: true,
   },
   // The built-in MSET test uses keys from different slots, which cluster mode rejects.
   { ...own("mset"), loads: [["MSET", ...Array.from({ length: 10 }, () => ["{k}:__rand_int__", "xxx"]).flat()]] },
@@ -194,7 +194,7 @@ async function runCase(
 
 function argsOf(found: Case, load: readonly string[], pipeline: number, less: number): string[] {
   const requests = Math.ceil((found.requests * (pipeline === 1 ? 1 : 5)) / less);
-  const settings = { P: pipeline, n: requests, r: found.drawsOfAdded === true ? requests : RANGE, c: 50 };
+  const settings = { P: pipeline, n: requests, r: found.usesRequestRange === true ? requests : RANGE, c: 50 };
   const words = Object.entries(settings).flatMap(([flag, value]) => [`-${flag}`, String(value)]);
   return ["redis-benchmark", ...words, "--csv", ...load];
 }

@@ -76,7 +76,7 @@ function read(i: number, random: Random): readonly Argument[] {
   }
 }
 
-function draw(random: Random, keys: number): readonly Argument[] {
+function randomRequest(random: Random, keys: number): readonly Argument[] {
   const i = random.below(keys);
   return random.weighted([
     [50, () => read(i, random)],
@@ -100,7 +100,7 @@ function exchange(port: number, seed: number, keys: number, untilMs: number): Pr
   return new Promise((resolve, reject) => {
     const socket: Socket = connect({ port, host: "127.0.0.1" });
     const send = (): void => {
-      const request = encodeRequest(draw(random, keys));
+      const request = encodeRequest(randomRequest(random, keys));
       sentMs = performance.now();
       socket.write(request);
     };

@@ -42,10 +42,10 @@ function* deletions(
   stretch: number,
 ): Generator<readonly Argument[]> {
   const random = new Random(seed);
-  const chance = new Random(seed + 1);
+  const selector = new Random(seed + 1);
   for (let i = 0; i < keys; i++) {
     const key = write(`${name}${i}`, random, stretch)[1]!;
-    if (chance.below(KEPT) !== 0) yield ["DEL", key];
+    if (selector.below(KEPT) !== 0) yield ["DEL", key];
   }
 }
 

@@ -23,7 +23,7 @@ const FAST = "fast";
  * `long` group, and a file that is run directly with `bun test`, use a new seed each time.
  */
 const USUAL_SEED = "2026";
-const DRAWS = /\b(seeded|pickSeed)\(/;
+const USES_RANDOM = /\b(seeded|pickSeed)\(/;
 
 /** Settings of the `long` group: higher iteration counts for the randomized tests, and a longer timeout. */
 const OFTEN = {
@@ -109,7 +109,7 @@ function pathsOf(group: string): readonly string[] {
   if (group === FAST) return testsOf(["unit", "sim"]).filter(isFast);
   const folder = `./test/${group}/`;
   return group === LONG
-    ? [folder, ...testsOf(["unit", "sim", "conformance"]).filter((file) => DRAWS.test(textOf(file)))]
+    ? [folder, ...testsOf(["unit", "sim", "conformance"]).filter((file) => USES_RANDOM.test(textOf(file)))]
     : [folder];
 }
 
@@ -141,8 +141,8 @@ async function runGroup(group: string, extra: readonly string[], reports: string
     `--reporter-outfile=${report}`,
     ...extra,
   ];
-  const chance = group === LONG ? OFTEN.env : { SLOTMESH_USUAL_SEED: USUAL_SEED };
-  const env = { ...chance, ...process.env };
+  const groupEnv = group === LONG ? OFTEN.env : { SLOTMESH_USUAL_SEED: USUAL_SEED };
+  const env = { ...groupEnv, ...process.env };
   const child = Bun.spawn(command, { cwd: ROOT, env, stdio: ["ignore", "inherit", "inherit"] });
   const code = await child.exited;
   const text = existsSync(report) ? readFileSync(report, "utf8") : "";

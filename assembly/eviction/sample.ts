@@ -21,7 +21,7 @@ const RUNS: u32 = 4;
  * Rejection sampling: a bucket with n keys is accepted as the start of a run with probability n /
  * SAMPLE_RANGE.
  */
-const DRAWS: u32 = 32;
+const SAMPLE_RANGE: u32 = 32;
 
 /** Position of the current run. */
 let slot: u32 = 0;
@@ -66,14 +66,14 @@ function sampleRun(index: u32, count: u32): u32 {
 function begin(db: usize): u32 {
   slot = drawSlot(db);
   const record = Database.slot(db, slot);
-  let chance: u32 = 0;
+  let position: u32 = 0;
   let length: u32 = 0;
   do {
     bucket = below(TableRecord.buckets(record));
-    chance = below(DRAWS);
+    position = below(SAMPLE_RANGE);
     length = chainLength(bucketAt(record, bucket));
-  } while (chance >= length && length <= DRAWS);
-  return length > DRAWS ? below(length) : chance;
+  } while (position >= length && length <= SAMPLE_RANGE);
+  return length > SAMPLE_RANGE ? below(length) : position;
 }
 
 /** Like `begin`, for volatile policies: picks a random bucket in a slot that has keys with an expiry. */

@@ -107,7 +107,7 @@ function replyDistinct(entry: usize, count: i64): bool {
   if (!replyHead(size)) return false;
   if (isListpack(entry)) return replyChosen(entry, all, size);
   if (size > all / 3) return sampleTable(entry, all, size);
-  return replyDrawn(entry, size);
+  return sampleByRejection(entry, size);
 }
 
 /**
@@ -144,7 +144,7 @@ function sampleTable(entry: usize, all: u32, size: u32): bool {
  * Picks random items and skips repeats until `size` distinct ones are found. Efficient only if `size` is a
  * small part of the hash.
  */
-function replyDrawn(entry: usize, size: u32): bool {
+function sampleByRejection(entry: usize, size: u32): bool {
   if (!Sample.begin(size)) return false;
   for (let need = size; need > 0;) {
     const item = drawMember(Entry.value(entry));

@@ -35,7 +35,7 @@ export function srandmember(): i32 {
   let done = true;
   if (Args.count() == 2) {
     if (set == 0) replyNull();
-    else done = replyDrawn(set, 1);
+    else done = replyRandom(set, 1);
   } else if (set == 0 || count == 0) {
     replyArray(0);
   } else {
@@ -50,10 +50,10 @@ export function srandmember(): i32 {
 function replyRepeated(set: usize, count: i64): bool {
   if (count > REPLY_LIMIT / LEAST_REPLY) return false;
   replyArray(<u32>count);
-  return replyDrawn(set, <u32>count);
+  return replyRandom(set, <u32>count);
 }
 
-function replyDrawn(set: usize, count: u32): bool {
+function replyRandom(set: usize, count: u32): bool {
   for (let i: u32 = 0; i < count; i++) {
     memberOfToken(set, drawToken(set));
     if (!replyMember()) return false;

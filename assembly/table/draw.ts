@@ -5,7 +5,7 @@ import { Cell, chainLength } from "./chain";
 import { below } from "../base/random";
 import { TableRecord } from "./record";
 
-const DRAWS: u32 = 32;
+const SAMPLE_RANGE: u32 = 32;
 
 /** The bucket that contains the element picked by the last `draw`. */
 export let drawnBucket: usize = 0;
@@ -15,14 +15,14 @@ export function draw(record: usize): usize {
   const buckets = TableRecord.buckets(record);
   for (;;) {
     const first = bucketAt(record, below(buckets));
-    let chance = below(DRAWS);
+    let position = below(SAMPLE_RANGE);
     // A bucket with more than 32 elements is always accepted; pick among all of its elements.
     const length = chainLength(first);
-    if (length > DRAWS) chance = below(length);
-    if (chance >= length) continue;
+    if (length > SAMPLE_RANGE) position = below(length);
+    if (position >= length) continue;
     drawnBucket = first;
     let line = first;
-    for (; chance >= BUCKET_ENTRIES; chance -= BUCKET_ENTRIES) line = Bucket.next(line);
-    return Cell.of(line, chance);
+    for (; position >= BUCKET_ENTRIES; position -= BUCKET_ENTRIES) line = Bucket.next(line);
+    return Cell.of(line, position);
   }
 }

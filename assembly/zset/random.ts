@@ -86,7 +86,7 @@ function replyRepeated(all: u32, count: i64): bool {
 /** Replies with `size` distinct members. `size` must be less than `all`. */
 function replyDistinct(all: u32, size: u32): bool {
   replyHead(size);
-  return size > all / 3 ? sampleInOrder(all, size) : replyDrawn(all, size);
+  return size > all / 3 ? sampleInOrder(all, size) : sampleByRejection(all, size);
 }
 
 /**
@@ -109,7 +109,7 @@ function sampleInOrder(all: u32, size: u32): bool {
  * Picks random ranks and skips repeats until `size` distinct ones are found. Efficient only if `size` is a
  * small part of `all`.
  */
-function replyDrawn(all: u32, size: u32): bool {
+function sampleByRejection(all: u32, size: u32): bool {
   if (!Sample.begin(size)) return false;
   let isDone = true;
   for (let need = size; need > 0 && isDone;) {

@@ -70,8 +70,8 @@ export async function startMembers(
       if (areNew) for (const file of files) remove(file);
       // Another process may have taken a randomly chosen port, so retry with new ports. A retry cannot help
       // if the port was set in the options or the configuration.
-      const isDrawn = error instanceof PortInUseError && ports.flatMap(portsOf).includes(error.port);
-      if (!isDrawn || port !== undefined || attempt === ATTEMPTS) throw error;
+      const isRandomPort = error instanceof PortInUseError && ports.flatMap(portsOf).includes(error.port);
+      if (!isRandomPort || port !== undefined || attempt === ATTEMPTS) throw error;
     }
   }
 }

@@ -115,8 +115,8 @@ export function driveElection(step: StepContext): void {
  * candidate gets a head start and jitter separates the others.
  */
 function restMs(step: StepContext, master: ClusterNode): number {
-  const chance = step.state.random();
-  return step.state.options.nodeTimeoutMs * (delayOf(step, master) === 0 ? chance / 4 : 0.5 + chance);
+  const jitter = step.state.random();
+  return step.state.options.nodeTimeoutMs * (delayOf(step, master) === 0 ? jitter / 4 : 0.5 + jitter);
 }
 
 /** Returns true if the cluster has moved past this epoch, so that it is better to retry in a new one. */

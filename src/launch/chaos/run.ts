@@ -76,7 +76,7 @@ async function breakAtRandom(ask: Ask, lengthMs: number, seed: number): Promise<
   });
   print(`use --seed ${seed} to repeat these faults\n`);
   while (nowMs() < endAtMs && !(await Promise.race([stopRequested, false]))) {
-    const fault = drawFault(random, ports);
+    const fault = randomFault(random, ports);
     const lastsMs = Math.min(random() * LONGEST_FAULT * nodeTimeoutMs, endAtMs - nowMs());
     print(`${fault.join(" ")}, for ${(lastsMs / 1000).toFixed(1)} s\n`);
     await ask(...fault);
@@ -85,9 +85,9 @@ async function breakAtRandom(ask: Ask, lengthMs: number, seed: number): Promise<
   }
 }
 
-function drawFault(random: () => number, ports: readonly number[]): readonly string[] {
-  const draw = <T>(from: readonly T[]): T => from[Math.floor(random() * from.length)]!;
-  const fault = draw(["kill", "stop", "pause", "partition", "delay", "drop"]);
+function randomFault(random: () => number, ports: readonly number[]): readonly string[] {
+  const pick = <T>(from: readonly T[]): T => from[Math.floor(random() * from.length)]!;
+  const fault = pick(["kill", "stop", "pause", "partition", "delay", "drop"]);
   if (fault === "delay") return [fault, "all", "all", String(Math.floor(random() * LONGEST_DELAY_MS))];
-  return [fault, fault === "drop" ? (random() / 2).toFixed(3) : String(draw(ports))];
+  return [fault, fault === "drop" ? (random() / 2).toFixed(3) : String(pick(ports))];
 }

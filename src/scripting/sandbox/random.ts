@@ -26,8 +26,8 @@ class Lrand48 {
   /** Returns a number in [0, 1). */
   next(): number {
     this.#state = (this.#state * FACTOR + ADDEND) & MASK;
-    const drawn = Number(this.#state >> 17n);
-    return (drawn % (LIMIT - 1)) / (LIMIT - 1);
+    const value = Number(this.#state >> 17n);
+    return (value % (LIMIT - 1)) / (LIMIT - 1);
   }
 }
 
@@ -40,18 +40,18 @@ export function registerRandom(lua: Lua, L: Pointer): void {
     if (low > high) api.luaL_argerror(at, argument, lua.name("interval is empty"));
     return Math.floor(share * toInt(high - low + 1)) + low; // the range overflows like a C int
   };
-  const draw: HostFunction = (at) => {
+  const randomFunction: HostFunction = (at) => {
     const count = api.lua_gettop(at);
     const share = random.next(); // a failing call also advances the generator
     if (count > 2) throw new LuaError("wrong number of arguments");
-    let drawn: number;
-    if (count === 0) drawn = share;
-    else if (count === 1) drawn = interval(at, 1, 1, integer(at, 1), share);
-    else drawn = interval(at, 2, integer(at, 1), integer(at, 2), share);
-    api.lua_pushnumber(at, drawn);
+    let value: number;
+    if (count === 0) value = share;
+    else if (count === 1) value = interval(at, 1, 1, integer(at, 1), share);
+    else value = interval(at, 2, integer(at, 1), integer(at, 2), share);
+    api.lua_pushnumber(at, value);
     return 1;
   };
-  lua.register(L, "random", draw);
+  lua.register(L, "random", randomFunction);
   lua.register(L, "randomseed", (at) => {
     random.seed(integer(at, 1));
     return 0;
