@@ -132,11 +132,11 @@ export function digestAll(): void {
   const exported = Database.at(EXPORTED_DATABASE);
   for (let index: u32 = 0; index < <u32>DATABASE_COUNT; index++) {
     const db = Database.at(index);
-    const hidden = index == 0 ? Database.keys(importing) + Database.keys(exported) : 0;
-    if (Database.keys(db) + hidden == 0) continue;
+    const stagedKeys = index == 0 ? Database.keys(importing) + Database.keys(exported) : 0;
+    if (Database.keys(db) + stagedKeys == 0) continue;
     mixNumber(ALL, index);
     addSlots(db);
-    if (hidden == 0) continue;
+    if (stagedKeys == 0) continue;
     addSlots(importing);
     addSlots(exported);
   }

@@ -4,7 +4,7 @@
 // A staging database (rdb/staging-databases.ts) is written as database 0 plus a control record: `SELECT 0`,
 // `ECHO slotmesh:arriving`. The control record applies until the next SELECT. It has no effect on
 // redis-server, which stores the keys in database 0.
-import { hiddenName } from "../rdb/hidden-databases.ts";
+import { stagingName } from "../rdb/hidden-databases.ts";
 import { joinBytes } from "../resp/copies.ts";
 import { encodeRequest, type Part } from "../resp/encode.ts";
 import type { LogRecord, RecordReader } from "./mutation-log.ts";
@@ -15,11 +15,11 @@ export const CONTROL_RECORD_PREFIX = "slotmesh:";
 
 /** Encodes the commands that select a database. */
 export function selecting(database: number): Uint8Array {
-  const hidden = hiddenName(database);
-  if (hidden === undefined) return encodeRequest(["SELECT", database]);
+  const staging = stagingName(database);
+  if (staging === undefined) return encodeRequest(["SELECT", database]);
   return joinBytes([
     encodeRequest(["SELECT", 0]),
-    encodeRequest(["ECHO", `${CONTROL_RECORD_PREFIX}${hidden}`]),
+    encodeRequest(["ECHO", `${CONTROL_RECORD_PREFIX}${staging}`]),
   ]);
 }
 

@@ -12,7 +12,7 @@ import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { NodeId } from "../cluster/bus/message.ts";
 import { rangesOf, rangeText } from "../cluster/bus/slot-bitmap.ts";
 import { CONTROL_RECORD_PREFIX } from "../log/record-stream.ts";
-import { hiddenDatabase } from "../rdb/hidden-databases.ts";
+import { stagingDatabase } from "../rdb/hidden-databases.ts";
 
 export type ControlRecord =
   | { readonly type: "database"; readonly database: number }
@@ -29,7 +29,7 @@ export function formatControlRecord(record: Exclude<ControlRecord, { type: "data
 /** Parses a control record. Returns undefined if the text is not one of these records. */
 export function parseControlRecord(text: string): ControlRecord | undefined {
   const database = text.startsWith(CONTROL_RECORD_PREFIX)
-    ? hiddenDatabase(text.slice(CONTROL_RECORD_PREFIX.length))
+    ? stagingDatabase(text.slice(CONTROL_RECORD_PREFIX.length))
     : undefined;
   if (database !== undefined) return { type: "database", database };
   const [, type, target, ranges] = PATTERN.exec(text) ?? [];

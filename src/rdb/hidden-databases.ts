@@ -9,12 +9,12 @@ const NAMES: ReadonlyMap<number, string> = new Map([
 ]);
 
 /** Returns the name of a staging database, or undefined for a regular database. */
-export function hiddenName(database: number): string | undefined {
+export function stagingName(database: number): string | undefined {
   return NAMES.get(database);
 }
 
 /** Returns the number of the staging database with this name, or undefined if there is none. */
-export function hiddenDatabase(name: string | undefined): number | undefined {
+export function stagingDatabase(name: string | undefined): number | undefined {
   for (const [database, each] of NAMES) if (each === name) return database;
   return undefined;
 }

@@ -5,7 +5,7 @@ import type { Incoming } from "../engine/incoming.ts";
 import type { Keys } from "../engine/keys.ts";
 import type { Memory } from "../engine/memory.ts";
 import type { Rdb } from "../engine/rdb.ts";
-import { hiddenName } from "./hidden-databases.ts";
+import { stagingName } from "./hidden-databases.ts";
 import {
   keyText,
   RdbError,
@@ -130,7 +130,7 @@ export class KeyspaceSink implements RdbSink {
 }
 
 function canStoreKeys(parts: KeyspaceParts, database: number): boolean {
-  return hiddenName(database) !== undefined || isDatabase(parts, database);
+  return stagingName(database) !== undefined || isDatabase(parts, database);
 }
 
 /** Returns the error for a database index that this server does not have. */

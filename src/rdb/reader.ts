@@ -46,8 +46,8 @@ import {
 } from "../../assembly/rdb/format.ts";
 import { byteText } from "../resp/byte-text.ts";
 import { quoteIfNeeded } from "../resp/words.ts";
-import { hiddenDatabase, hiddenName } from "./hidden-databases.ts";
-import { type Checksum, HIDDEN_FIELD } from "./writer.ts";
+import { stagingDatabase, stagingName } from "./hidden-databases.ts";
+import { type Checksum, STAGING_FIELD } from "./writer.ts";
 
 /** The input is corrupt or truncated, or contains data that this server does not support. */
 export class RdbError extends Error {
@@ -329,7 +329,7 @@ export class RdbReader {
       case RDB_SELECTDB:
         this.#database = this.#length();
         // This index is reserved for a staging database, so a file must not select it directly.
-        if (hiddenName(this.#database) !== undefined)
+        if (stagingName(this.#database) !== undefined)
           throw new RdbError(`database ${this.#database} is out of range for slotmesh`);
         return;
       case RDB_RESIZEDB: {
@@ -345,7 +345,7 @@ export class RdbReader {
       case RDB_AUX: {
         const name = decoder.decode(this.#string());
         const value = decoder.decode(this.#string());
-        if (name === HIDDEN_FIELD) this.#database = hiddenDatabase(value) ?? this.#database;
+        if (name === STAGING_FIELD) this.#database = stagingDatabase(value) ?? this.#database;
         return this.sink.aux(name, value);
       }
       case RDB_FUNCTION2: {

@@ -15,18 +15,18 @@ import {
   RDB_VERSION,
 } from "../../assembly/rdb/format.ts";
 import { REDIS_VERSION } from "../resp/compatibility.ts";
-import { hiddenName } from "./hidden-databases.ts";
+import { stagingName } from "./hidden-databases.ts";
 
 /**
  * AUX field after SELECTDB 0: the following entries belong to the named staging database (see
  * staging-databases.ts).
  */
-export const HIDDEN_FIELD = "slotmesh-database";
+export const STAGING_FIELD = "slotmesh-database";
 /**
  * AUX field after `repl-stream-db` 0: the replication stream continues in the named staging database until
  * its next SELECT.
  */
-export const HIDDEN_STREAM_FIELD = "slotmesh-stream-database";
+export const STAGING_STREAM_FIELD = "slotmesh-stream-database";
 
 /**
  * AUX field with a control record that is still in effect, for a replica that joins the stream at this
@@ -78,9 +78,9 @@ export class RdbWriter {
     this.#aux("ctime", Math.floor(origin.createdAtMs / 1000));
     this.#aux("used-mem", origin.usedMemory);
     if (origin.replication !== undefined) {
-      const hidden = hiddenName(origin.replication.database);
-      this.#aux("repl-stream-db", hidden === undefined ? origin.replication.database : 0);
-      if (hidden !== undefined) this.#aux(HIDDEN_STREAM_FIELD, hidden);
+      const staging = stagingName(origin.replication.database);
+      this.#aux("repl-stream-db", staging === undefined ? origin.replication.database : 0);
+      if (staging !== undefined) this.#aux(STAGING_STREAM_FIELD, staging);
       this.#aux("repl-id", origin.replication.replId);
       this.#aux("repl-offset", origin.replication.offset);
     }
@@ -101,10 +101,10 @@ export class RdbWriter {
     if (bytes.length === 0) return;
     if (database !== this.#database) {
       this.#database = database;
-      const hidden = hiddenName(database);
-      this.#put(Uint8Array.of(RDB_SELECTDB, ...rdbLength(hidden === undefined ? database : 0)));
+      const staging = stagingName(database);
+      this.#put(Uint8Array.of(RDB_SELECTDB, ...rdbLength(staging === undefined ? database : 0)));
       this.#put(Uint8Array.of(RDB_RESIZEDB, ...rdbLength(sizes.keys), ...rdbLength(sizes.expires)));
-      if (hidden !== undefined) this.#aux(HIDDEN_FIELD, hidden);
+      if (staging !== undefined) this.#aux(STAGING_FIELD, staging);
     }
     this.#put(bytes);
   }

@@ -107,7 +107,7 @@ export interface GateFacts {
   /** Forgets keys that clients cache, where they are too many. */
   limitTracking(): void;
   /** Replicas that must have what is here are missing, and for long. */
-  readonly hidesKeys: boolean;
+  readonly areKeysUnavailable: boolean;
   /** The client's replies are to wait for replicas. */
   awaitReplicas(client: ClientConnection): void;
 }
@@ -158,7 +158,7 @@ export class Gates {
     this.set(NEEDS_MEMORY | NEEDS_EVICTION, facts.memoryCeiling > 0);
     this.set(NEEDS_WRITABLE, facts.isReadOnlyReplica || facts.hasTooFewReplicas);
     this.set(NEEDS_FRESH, facts.isStale);
-    this.set(NEEDS_ACKS, facts.hidesKeys);
+    this.set(NEEDS_ACKS, facts.areKeysUnavailable);
     this.set(NEEDS_LOADED, facts.isLoading);
     this.set(NEEDS_DISK, facts.diskRefusal !== undefined);
   }
@@ -205,7 +205,7 @@ export class Gates {
       if (!facts.isReadOnlyReplica && facts.hasTooFewReplicas) return NO_REPLICAS;
       if (facts.isReadOnlyReplica) return READ_ONLY_REPLICA;
     }
-    if ((shut & NEEDS_ACKS) !== 0 && facts.hidesKeys) return NO_REPLICAS;
+    if ((shut & NEEDS_ACKS) !== 0 && facts.areKeysUnavailable) return NO_REPLICAS;
     if ((shut & NEEDS_UNSUBSCRIBED) !== 0 && client.protocol === 2) {
       return onlyWhileSubscribed(this.table.rows[id]!.fullName);
     }
@@ -231,7 +231,7 @@ export class Gates {
     if ((shut & NEEDS_WRITABLE) !== 0 && facts.isReadOnlyReplica) return READ_ONLY_REPLICA;
     if ((shut & NEEDS_DISK) !== 0 && facts.diskRefusal !== undefined) return facts.diskRefusal;
     if ((shut & NEEDS_WRITABLE) !== 0 && facts.hasTooFewReplicas) return NO_REPLICAS;
-    return (shut & NEEDS_ACKS) !== 0 && facts.hidesKeys ? NO_REPLICAS : undefined;
+    return (shut & NEEDS_ACKS) !== 0 && facts.areKeysUnavailable ? NO_REPLICAS : undefined;
   }
 
   /** Whether a request would see what is old, and must not. @param shut gates it needs that are closed */

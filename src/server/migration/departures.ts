@@ -49,14 +49,14 @@ export class ExportTracker {
 
   /** They are another node's: nobody sees their keys here any more, which are deleted a few at a time. */
   left(slots: readonly number[]): void {
-    this.parts.frame.run(() => this.parts.slotDeletions.add(this.#hide(slots)));
+    this.parts.frame.run(() => this.parts.slotDeletions.add(this.#moveToStaging(slots)));
   }
 
   /** Our master says so, or an append-only file: it says as well when which key is deleted. */
   onLeftRecord(slots: readonly number[]): void {
     for (const slot of slots) this.#targets.delete(slot); // any later key in these slots was imported
     this.parts.frame.run(() => {
-      this.#hide(slots);
+      this.#moveToStaging(slots);
       this.propagateLeft(slots);
     });
   }
@@ -66,7 +66,7 @@ export class ExportTracker {
   }
 
   /** @returns those whose keys are still to be deleted */
-  #hide(slots: readonly number[]): readonly number[] {
+  #moveToStaging(slots: readonly number[]): readonly number[] {
     const { keys, snapshots } = this.parts;
     const nonEmpty = slots.filter((slot) => keys.countInSlot(slot, 0) > 0);
     snapshots.moving(nonEmpty, 0, EXPORTED_DATABASE);

@@ -89,7 +89,7 @@ export class GateKeeping implements GateFacts {
     this.node.tracking.limit();
   }
 
-  get hidesKeys(): boolean {
+  get areKeysUnavailable(): boolean {
     return this.node.replication.master.acks.hidesKeys;
   }
 

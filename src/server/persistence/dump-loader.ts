@@ -11,9 +11,9 @@ import {
   type KeyspaceParts,
   type KeyspaceSinkOptions,
 } from "../../rdb/keyspace-sink.ts";
-import { hiddenDatabase } from "../../rdb/hidden-databases.ts";
+import { stagingDatabase } from "../../rdb/hidden-databases.ts";
 import { RdbError, RdbReader, type RdbKey } from "../../rdb/reader.ts";
-import { HIDDEN_STREAM_FIELD, NEWER_THAN, type RdbOrigin } from "../../rdb/writer.ts";
+import { STAGING_STREAM_FIELD, NEWER_THAN, type RdbOrigin } from "../../rdb/writer.ts";
 import type { Config } from "../config/config.ts";
 import { cannotLoad, isRefusal } from "./rdb-refusal.ts";
 import { type DataLoad, type Loaded, type LoadProgress, secondsSince, SteppedLoad } from "./stepped-load.ts";
@@ -182,7 +182,7 @@ class DumpFacts implements KeyspaceSinkOptions {
     if (this.#isBegun || replId === undefined || !isReplId(replId)) return;
     if (!isOffset(offset) || !isDatabase(this.parts, database)) return;
     this.#isBegun = true;
-    const hidden = hiddenDatabase(this.#about.get(HIDDEN_STREAM_FIELD));
-    this.options.begun({ replId, offset, database: hidden ?? database });
+    const staging = stagingDatabase(this.#about.get(STAGING_STREAM_FIELD));
+    this.options.begun({ replId, offset, database: staging ?? database });
   }
 }

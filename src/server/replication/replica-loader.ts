@@ -4,9 +4,9 @@
 // that dies half-way through a copy, or holds what we cannot, must not cost its replica all it had.
 import { parseControlRecord } from "../../migration/remarks.ts";
 import { Spool } from "../../io/disk.ts";
-import { hiddenDatabase } from "../../rdb/hidden-databases.ts";
+import { stagingDatabase } from "../../rdb/hidden-databases.ts";
 import { beyond, codecOf, isDatabase, KeyspaceSink } from "../../rdb/keyspace-sink.ts";
-import { HIDDEN_STREAM_FIELD, CONTROL_RECORD_FIELD } from "../../rdb/writer.ts";
+import { STAGING_STREAM_FIELD, CONTROL_RECORD_FIELD } from "../../rdb/writer.ts";
 import { RdbReader } from "../../rdb/reader.ts";
 import { type InSyncReplicas, parseInSyncReplicas } from "../../replication/holders.ts";
 import type { ReceivedBase } from "../persistence/aof/received-base.ts";
@@ -125,7 +125,7 @@ export class ReplicaLoader {
   }
 
   #onAuxField(name: string, value: string): void {
-    if (name === HIDDEN_STREAM_FIELD) this.#streamDatabase = hiddenDatabase(value) ?? 0;
+    if (name === STAGING_STREAM_FIELD) this.#streamDatabase = stagingDatabase(value) ?? 0;
     if (name === CONTROL_RECORD_FIELD) this.#onControlRecord(value);
     if (name !== "repl-stream-db") return;
     this.#streamDatabase = Number(value);

@@ -36,7 +36,7 @@ export class NodeDatabases implements Databases {
     snapshots.flushing(database);
     // Replicas are told even when nothing was there: they may hold keys that have expired here.
     const changes = Math.max(1, database === undefined ? keys.flushAll() : keys.flush(database));
-    if (isOfSlots) for (const hidden of [IMPORTING_DATABASE, EXPORTED_DATABASE]) keys.flush(hidden);
+    if (isOfSlots) for (const staging of [IMPORTING_DATABASE, EXPORTED_DATABASE]) keys.flush(staging);
     tracking.flushed();
     blocking.flushed(database);
     if (database === undefined) persistence.saveFlushed(changes);
