@@ -8,7 +8,7 @@ import {
   clear,
   isSettled,
   mastersOf,
-  mend,
+  checkAndFix,
   summarize,
   slotViewsOf,
   type Outcome,
@@ -124,7 +124,7 @@ async function endOf(
   if (stage !== stages[0] && !subjectIsRedis()) await untilOk(stage.running.map(({ port }) => port)); // no node waits for the fix
   const refused = former.isRunning ? undefined : summarize(await stage.cli("fix", ENTRY));
   const options = former.isRunning ? [] : [UNREACHABLE];
-  const { outcome: mended, wasOvertaken } = await mend(scene, ENTRY, { options, outcome: "mended" });
+  const { outcome: mended, wasOvertaken } = await checkAndFix(scene, ENTRY, { options, outcome: "fixed" });
   await comeBack(stage, former);
   const [slotAfter, keys] = [await slotViewsOf(scene), await scene.locateKeys()];
   await clear(scene, (await pairOf(stage, "A")).master.name);

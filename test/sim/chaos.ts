@@ -86,7 +86,7 @@ function killMasters(world: World, random: Random): void {
  * Runs `fix` until the nodes agree. A migration that was interrupted or ran during a partition can leave
  * slots that need it.
  */
-function mend(world: World): void {
+function repair(world: World): void {
   world.run(5000);
   for (let round = 0; round < MOST_FIXES && world.disagreement() !== undefined; round++) {
     finish(world, attempt(fix(world, world.nodes[0]!, { searchOwners: round % 2 === 1 })), SETTLE_MS);
@@ -121,7 +121,7 @@ export function survive(seed: number): World {
   }
   for (const end of ends) end();
   calm(world);
-  if (operators === "moving") mend(world);
+  if (operators === "moving") repair(world);
   if (operators === "forgetful") forgive(world);
   world.runUntil("agreed", SETTLE_MS);
   world.run(5000);

@@ -48,11 +48,11 @@ export function* fix(world: World, entry: SimNode, options: FixOptions = {}): Sc
   const open = new Set(
     seen.flatMap(({ migrating, importing }) => [...migrating.keys(), ...importing.keys()]),
   );
-  const mayMend = options.force === true || unreachableMasters(world, entry) === 0;
-  if (!mayMend && open.size > 0) throw new StepFailed("masters are unreachable");
+  const mayRepair = options.force === true || unreachableMasters(world, entry) === 0;
+  if (!mayRepair && open.size > 0) throw new StepFailed("masters are unreachable");
   const error = yield* attempt(fixOpenSlots(world, seen, open));
   // Cover unassigned slots even after an error: missing coverage may be the reason why MIGRATE failed.
-  yield* coverAll(world, seen, mayMend);
+  yield* coverAll(world, seen, mayRepair);
   if (error !== undefined) throw new StepFailed(error);
   if (options.searchOwners === true) yield* fixManyOwners(world, seen);
 }
@@ -61,11 +61,11 @@ function* fixOpenSlots(world: World, seen: readonly Seen[], slots: Iterable<numb
   for (const slot of slots) yield* fixOpenSlot(world, seen, slot);
 }
 
-function* coverAll(world: World, seen: readonly Seen[], mayMend: boolean): Script {
+function* coverAll(world: World, seen: readonly Seen[], mayRepair: boolean): Script {
   const others: number[] = [];
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     if (seen.some((one) => owns(one, slot))) continue;
-    if (!mayMend) throw new StepFailed("masters are unreachable");
+    if (!mayRepair) throw new StepFailed("masters are unreachable");
     if (world.invariants.watched.has(slot)) yield* cover(world, seen, slot);
     else others.push(slot);
   }

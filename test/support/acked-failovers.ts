@@ -66,7 +66,7 @@ class AckedFailovers {
       );
     await eventually(hasTakenOver, LIMIT_MS, "a replica is promoted");
     if (blow === "killed") await cluster.bringBack(master.port);
-    else await cluster.network!.mend();
+    else await cluster.network!.heal();
     await cluster.untilHealthy();
     await this.#untilWritten(50);
   }

@@ -60,7 +60,7 @@ export class BreakableNetwork {
     }`);
   }
 
-  async mend(): Promise<void> {
+  async heal(): Promise<void> {
     await nft(`flush chain inet ${this.#table} cut`);
   }
 }

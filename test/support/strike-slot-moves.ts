@@ -155,7 +155,7 @@ export class StruckMoves {
         await eventually(isAlive, LIMIT_MS, "the replica is promoted");
       } else if (!isKilled) await Bun.sleep(random.below(LONGEST_STOP_MS)); // duration of the fault
     } finally {
-      if (isCutOff) await cluster.network!.mend();
+      if (isCutOff) await cluster.network!.heal();
       else server.child.kill("SIGCONT");
     }
     if (isKilled) await cluster.bringBack(struck.port);

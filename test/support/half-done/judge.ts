@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import type { Scope } from "../cleanup.ts";
 import { subjectIsRedis } from "../servers.ts";
 import type { HalfDone } from "./kinds.ts";
-import { clear, forAnyOwner, isSettled, mend, type Mending, type Outcome } from "./outcome.ts";
+import { clear, forAnyOwner, isSettled, checkAndFix, type FixResult, type Outcome } from "./outcome.ts";
 import { ATTEMPTS, unlessOvertaken } from "./overtaken.ts";
 import { Scene } from "./scene.ts";
 import { Stage, type Kind, type Role } from "./stage.ts";
@@ -57,36 +57,34 @@ export function judge(scope: Scope, makes: readonly Make[], kinds: readonly Half
       const own = tags.slice(kinds.indexOf(kind) * ATTEMPTS);
       const all = [stages.theirs, ...stages.subjects];
       const [theirs, ...ours] = await unlessOvertaken(own, (tag) =>
-        Promise.all(all.map((stage) => mendingOf(stage, kind, tag))),
+        Promise.all(all.map((stage) => runCase(stage, kind, tag))),
       );
-      for (const [i, mending] of ours.entries()) expectSame(mending, theirs!.outcome, kind, makes[i]![0]);
+      for (const [i, result] of ours.entries()) expectSame(result, theirs!.outcome, kind, makes[i]![0]);
     });
   });
   return () => stages;
 }
 
-async function mendingOf(stage: Stage, kind: HalfDone, { tag, slot }: Tag): Promise<Mending> {
+async function runCase(stage: Stage, kind: HalfDone, { tag, slot }: Tag): Promise<FixResult> {
   const scene = new Scene(stage, slot, tag);
   let undo = kind.undo;
   try {
     await kind.make(scene);
-    const mending = await mend(scene, ENTRY, kind);
+    const result = await checkAndFix(scene, ENTRY, kind);
     undo = undefined; // checkAndFix has already called it
-    return kind.anyOwner === true ? { ...mending, outcome: forAnyOwner(mending.outcome) } : mending;
+    return kind.anyOwner === true ? { ...result, outcome: forAnyOwner(result.outcome) } : result;
   } finally {
     await undo?.(scene);
     await clear(scene, "A");
   }
 }
 
-function expectSame(mending: Mending, theirs: Outcome, kind: HalfDone, source: Kind): void {
-  const ours = mending.outcome;
+function expectSame(result: FixResult, theirs: Outcome, kind: HalfDone, source: Kind): void {
+  const ours = result.outcome;
   const isOurs = source !== "redis" && !subjectIsRedis();
   if (kind.keepsKeys === true && isOurs)
-    return kind.outcome === "mended"
-      ? expectMended(mending, { ...kind, lost: [] })
-      : expectKept(ours, theirs);
-  if (kind.outcome === "mended") expectMended(mending, kind);
+    return kind.outcome === "fixed" ? expectFixed(result, { ...kind, lost: [] }) : expectKept(ours, theirs);
+  if (kind.outcome === "fixed") expectFixed(result, kind);
   else expect([ours.fix.code, ours.after.code]).not.toEqual([0, 0]);
   if (kind.closesAlone !== true || !isOurs) return expect(ours).toEqual(theirs);
   // A slotmesh source has closed the slot by itself before the fix, so compare only the final state.
@@ -111,7 +109,7 @@ function expectKept(ours: Outcome, theirs: Outcome): void {
  * Checks the invariant for any server: a repaired slot has one owner, which has all its keys, and no other
  * node has any.
  */
-function expectMended({ outcome, output }: Mending, { lost = [] }: HalfDone): void {
+function expectFixed({ outcome, output }: FixResult, { lost = [] }: HalfDone): void {
   const { before, fix, after, slot, keys } = outcome;
   const outputs = [before.lines.join("\n"), output, after.lines.join("\n"), JSON.stringify({ slot, keys })];
   const details = outputs.join("\n--\n");

@@ -15,7 +15,7 @@ export interface HalfDone {
   /** Extra options for `redis-cli --cluster fix`. */
   readonly options?: readonly string[];
   /** Whether redis-cli is expected to repair the slot. */
-  readonly outcome: "mended" | "refused";
+  readonly outcome: "fixed" | "refused";
   /** True if slotmesh keeps keys that redis-server deletes: those in `lost`, or all keys if `fix` refuses. */
   readonly keepsKeys?: true;
   /**
@@ -44,7 +44,7 @@ export const KINDS: readonly HalfDone[] = [
   {
     name: "importing on the target only, no keys",
     make: (scene) => scene.set("B", "IMPORTING", "A"),
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "importing on the target only, keys on the source",
@@ -52,7 +52,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.fill("A");
       await scene.set("B", "IMPORTING", "A");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "importing on the target only, some keys moved",
@@ -63,12 +63,12 @@ export const KINDS: readonly HalfDone[] = [
       await scene.stable("A");
     },
     mixed: true,
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "migrating on the source only, no keys",
     make: (scene) => scene.set("A", "MIGRATING", "B"),
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "migrating on the source only, keys on the source",
@@ -76,7 +76,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.fill("A");
       await scene.set("A", "MIGRATING", "B");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "migrating on the source only, some keys moved",
@@ -86,7 +86,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.carry("A", "B", PART);
       await scene.stable("B");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "migrating on the source only, all keys moved",
@@ -96,13 +96,13 @@ export const KINDS: readonly HalfDone[] = [
       await scene.carry("A", "B");
       await scene.stable("B");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   // --- Both sides open ----------------------------------------------------------------------------------------
   {
     name: "open on both nodes, no keys",
     make: (scene) => scene.open("A", "B"),
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "open on both nodes, no keys moved",
@@ -110,7 +110,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.fill("A");
       await scene.open("A", "B");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "open on both nodes, some keys moved",
@@ -120,7 +120,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.carry("A", "B", PART);
     },
     mixed: true,
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "open on both nodes, all keys moved",
@@ -129,7 +129,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.open("A", "B");
       await scene.carry("A", "B");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "open on both nodes, large keys of all types",
@@ -139,7 +139,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.carry("A", "B", ["list", "hash"]);
     },
     mixed: true,
-    outcome: "mended",
+    outcome: "fixed",
   },
   // --- Closed on one side -------------------------------------------------------------------------------------
   {
@@ -154,7 +154,7 @@ export const KINDS: readonly HalfDone[] = [
     },
     closesAlone: true,
     mixed: true,
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "SETSLOT NODE on the target only, some keys moved",
@@ -170,7 +170,7 @@ export const KINDS: readonly HalfDone[] = [
       if (scene.stage.node("A").role.kind === "redis") await scene.untilEmpty("A");
     },
     keepsKeys: true,
-    outcome: "mended",
+    outcome: "fixed",
     lost: REST,
   },
   {
@@ -180,7 +180,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.set("A", "NODE", "B");
     },
     anyOwner: true,
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "SETSLOT NODE on the source only, all keys moved",
@@ -190,7 +190,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.carry("A", "B");
       await scene.set("A", "NODE", "B");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   // --- Gossip raced with a fix --------------------------------------------------------------------------------
   {
@@ -201,7 +201,7 @@ export const KINDS: readonly HalfDone[] = [
     },
     keepsKeys: true,
     mixed: true,
-    outcome: "mended",
+    outcome: "fixed",
     lost: REST,
   },
   {
@@ -215,7 +215,7 @@ export const KINDS: readonly HalfDone[] = [
     },
     keepsKeys: true,
     mixed: true,
-    outcome: "mended",
+    outcome: "fixed",
     lost: REST,
   },
   // --- More than two nodes ------------------------------------------------------------------------------------
@@ -225,7 +225,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.open("A", "B");
       await scene.set("C", "IMPORTING", "A");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "migrating on the source, importing on two nodes, keys on the source",
@@ -234,7 +234,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.open("A", "B");
       await scene.set("C", "IMPORTING", "A");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "migrating on the source, importing on two nodes, keys on the source and the target",
@@ -244,7 +244,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.set("C", "IMPORTING", "A");
       await scene.carry("A", "B", PART);
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "migrating on the source, importing on two nodes, keys on all three",
@@ -255,7 +255,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.carry("A", "B", PART.slice(0, 2));
       await scene.carry("A", "C", PART.slice(2, 3));
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "migrating to one node, importing on another, keys on the source and the importing node",
@@ -265,7 +265,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.set("C", "IMPORTING", "A");
       await scene.carry("A", "C", PART);
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "migrating to one node, importing on two others",
@@ -275,7 +275,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.set("C", "IMPORTING", "A");
       await scene.set("D", "IMPORTING", "A");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "importing on two nodes, keys on both and on the owner",
@@ -286,7 +286,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.carry("A", "B", PART.slice(0, 2));
       await scene.carry("A", "C", PART.slice(2, 3));
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   // --- Keys in two places -------------------------------------------------------------------------------------
   {
@@ -297,7 +297,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.copy("A", "B", PART);
     },
     mixed: true,
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "a key on both nodes with different values",
@@ -316,7 +316,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.runAsking("B", ["SET", scene.key("string"), "written at the target"]);
     },
     options: ["--cluster-replace"],
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "keys on both nodes with different types, with --cluster-replace",
@@ -330,7 +330,7 @@ export const KINDS: readonly HalfDone[] = [
       );
     },
     options: ["--cluster-replace"],
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "importing on the target only, equal values on the target and the owner",
@@ -339,14 +339,14 @@ export const KINDS: readonly HalfDone[] = [
       await scene.set("B", "IMPORTING", "A");
       await scene.copy("A", "B", PART);
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   // --- No owner -----------------------------------------------------------------------------------------------
   {
     name: "unassigned slot, no keys",
     make: unassign,
     anyOwner: true,
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "unassigned slot, keys on one node",
@@ -354,7 +354,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.fill("A");
       await unassign(scene);
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "unassigned slot, keys on a node other than its last owner",
@@ -365,7 +365,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.stable("B");
       await unassign(scene);
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "unassigned slot, keys on two nodes",
@@ -377,7 +377,7 @@ export const KINDS: readonly HalfDone[] = [
       await unassign(scene);
     },
     mixed: true,
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "unassigned slot, equal keys on two nodes",
@@ -386,7 +386,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.plant("A", "B", PART.slice(0, 3));
       await unassign(scene);
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "unassigned slot, still importing on the target, some keys moved",
@@ -396,7 +396,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.carry("A", "B", PART);
       await unassign(scene);
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "unassigned slot, still importing on the target, no keys",
@@ -405,7 +405,7 @@ export const KINDS: readonly HalfDone[] = [
       await unassign(scene);
     },
     anyOwner: true,
-    outcome: "mended",
+    outcome: "fixed",
   },
   // --- Keys on an uninvolved node -----------------------------------------------------------------------------
   {
@@ -416,7 +416,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.set("A", "MIGRATING", "B");
       await scene.set("B", "IMPORTING", "A");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   // --- Several owners -----------------------------------------------------------------------------------------
   {
@@ -427,7 +427,7 @@ export const KINDS: readonly HalfDone[] = [
     },
     undo: unite,
     options: ["--cluster-search-multiple-owners"],
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "two nodes own the slot, keys on the first, without --cluster-search-multiple-owners",
@@ -450,7 +450,7 @@ export const KINDS: readonly HalfDone[] = [
     },
     undo: (scene) => scene.meet("A", "D"),
     long: true,
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "the source forgot the target, some keys moved",
@@ -461,7 +461,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.forget("A", "D");
     },
     undo: (scene) => scene.meet("A", "D"),
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "the target forgot the source, some keys moved",
@@ -472,7 +472,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.forget("D", "A");
     },
     undo: (scene) => scene.meet("D", "A"),
-    outcome: "mended",
+    outcome: "fixed",
   },
   // --- After a restart ----------------------------------------------------------------------------------------
   {
@@ -484,7 +484,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.restart("A");
     },
     long: true,
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "open on both nodes, some keys moved, the target restarted",
@@ -494,7 +494,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.carry("A", "B", PART);
       await scene.restart("B");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "keys on a restarted node that neither owns nor imports the slot",
@@ -506,7 +506,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.stable("B");
       await scene.restart("B");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
   {
     name: "unassigned slot, keys on a restarted node",
@@ -515,7 +515,7 @@ export const KINDS: readonly HalfDone[] = [
       await unassign(scene);
       await scene.restart("A");
     },
-    outcome: "mended",
+    outcome: "fixed",
   },
 ];
 

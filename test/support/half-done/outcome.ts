@@ -77,18 +77,18 @@ export function isSettled(views: SlotViews): boolean {
  * Runs `check`, `fix` and `check` again. Before the second check, waits until the nodes agree or, if they do
  * not, until they have exchanged heartbeats.
  */
-export async function mend(
+export async function checkAndFix(
   scene: Scene,
   at: string,
   { options, outcome, undo }: Pick<HalfDone, "options" | "outcome" | "undo">,
-): Promise<Mending> {
+): Promise<FixResult> {
   const { stage } = scene;
   const before = summarize(await stage.cli("check", at));
   const keysBefore = await scene.locateKeys();
   const ran = await stage.cli("fix", at, ...(options ?? []));
   const fix = summarize(ran);
   await undo?.(scene);
-  if (outcome !== "mended" || !(await settles(scene))) await stage.untilHeartbeats();
+  if (outcome !== "fixed" || !(await settles(scene))) await stage.untilHeartbeats();
   const after = summarize(await stage.cli("check", at));
   const keys = await scene.locateKeys();
   const deleters = ran.code === 0 ? deletersOf(keysBefore, keys, ran.output) : [];
@@ -99,7 +99,7 @@ export async function mend(
   };
 }
 
-export interface Mending {
+export interface FixResult {
   readonly outcome: Outcome;
   /** The full output of `fix`, for failure messages. */
   readonly output: string;
