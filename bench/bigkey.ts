@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { Client } from "../test/support/client.ts";
 import { Scope } from "../test/support/cleanup.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
-import { startOurs } from "../test/support/servers.ts";
+import { startSlotmesh } from "../test/support/servers.ts";
 import { migrateSlots } from "../test/support/whole-slots.ts";
 import { feed } from "./feed.ts";
 import { processorMs } from "./load.ts";
@@ -84,7 +84,7 @@ interface Move {
 async function moves(fieldBytes: number, bytes: number, rounds: number): Promise<Move[]> {
   const scope = new Scope();
   try {
-    const masters = await Masters.start(scope, startOurs);
+    const masters = await Masters.start(scope, startSlotmesh);
     const [slot] = masters.slotsToMove(1, 1);
     // Give the target a second slot, because a master that loses its last slot becomes a replica.
     await migrateSlots(masters.nodes[0]!, [slot! + 1], masters.nodes[3]!.id);

@@ -32,7 +32,7 @@ interface Case {
  * Creates a case from redis-benchmark's built-in tests. List a test that adds elements before one that
  * removes them.
  */
-function own(tests: string): Case {
+function builtInCase(tests: string): Case {
   return {
     name: tests,
     loads: tests.split(",").map((test) => ["-t", test]),
@@ -74,14 +74,14 @@ function* sets(): Generator<Argument[]> {
 }
 
 const CASES: readonly Case[] = [
-  own("incr"),
-  own("lpush,lpop"),
-  own("rpush,rpop"),
-  own("sadd,spop"),
-  own("hset"),
-  own("zadd,zpopmin"),
+  builtInCase("incr"),
+  builtInCase("lpush,lpop"),
+  builtInCase("rpush,rpop"),
+  builtInCase("sadd,spop"),
+  builtInCase("hset"),
+  builtInCase("zadd,zpopmin"),
   {
-    ...own("xadd,xreadgroup,xack"),
+    ...builtInCase("xadd,xreadgroup,xack"),
     loads: [
       ["XADD", "stream", "0-*", "field", "value"],
       ["XREADGROUP", "GROUP", "group", "consumer", "COUNT", "1", "STREAMS", "stream", ">"],
@@ -91,7 +91,7 @@ const CASES: readonly Case[] = [
     usesRequestRange: true,
   },
   // The built-in MSET test uses keys from different slots, which cluster mode rejects.
-  { ...own("mset"), loads: [["MSET", ...Array.from({ length: 10 }, () => ["{k}:__rand_int__", "xxx"]).flat()]] },
+  { ...builtInCase("mset"), loads: [["MSET", ...Array.from({ length: 10 }, () => ["{k}:__rand_int__", "xxx"]).flat()]] },
   ...[100, 300, 500, 600].map((count) =>
     read(`LRANGE_${count}`, ["LRANGE", "list", "0", String(count - 1)], 10_000, pushes),
   ),

@@ -8,7 +8,7 @@ import { eventually } from "../test/support/eventually.ts";
 import { freePort } from "../test/support/ports.ts";
 import { run, spawn } from "../test/support/process.ts";
 import type { Runtime } from "../test/support/runtimes.ts";
-import { type Flags, ownAllSlots, type Server, startOurs, startRedis } from "../test/support/servers.ts";
+import { type Flags, ownAllSlots, type Server, startSlotmesh, startRedis } from "../test/support/servers.ts";
 import { feed } from "./feed.ts";
 
 export const VALUE_BYTES = 64;
@@ -39,7 +39,7 @@ export async function ourTarget(
   name = "slotmesh",
   flags: Flags = {},
 ): Promise<Target> {
-  const server = await startOurs(scope, { "cluster-enabled": "yes", ...flags }, { runtime });
+  const server = await startSlotmesh(scope, { "cluster-enabled": "yes", ...flags }, { runtime });
   await ownAllSlots(server);
   return targetOf(name, server);
 }

@@ -4,13 +4,13 @@ import type { Scope } from "../test/support/cleanup.ts";
 import { type NodeLine, untilAgreed, untilOk } from "../test/support/cluster.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
 import { freePorts } from "../test/support/ports.ts";
-import { redisCli, type Server, startOurs, startRedis } from "../test/support/servers.ts";
+import { redisCli, type Server, startSlotmesh, startRedis } from "../test/support/servers.ts";
 import { feed } from "./feed.ts";
 
-export type Start = typeof startOurs;
+export type Start = typeof startSlotmesh;
 export const KINDS: readonly (readonly [name: string, start: Start])[] = [
   ["redis-server", startRedis],
-  ["slotmesh", startOurs],
+  ["slotmesh", startSlotmesh],
 ];
 
 const MOVE_LIMIT_MS = 1_800_000;

@@ -9,7 +9,7 @@ import { cut } from "../src/launch/reshard/slot-plan.ts";
 import { ClusterLoad, type Report } from "../test/support/cluster-load.ts";
 import { tagsFor } from "../test/support/load/slots.ts";
 import { migrateSlots, ownsSlot } from "../test/support/whole-slots.ts";
-import { startOurs, startRedis } from "../test/support/servers.ts";
+import { startSlotmesh, startRedis } from "../test/support/servers.ts";
 import { feed } from "./feed.ts";
 import { countKeys, processorMs, steadyBytes } from "./load.ts";
 import { Masters } from "./masters.ts";
@@ -26,7 +26,7 @@ const QUICK = 20;
 
 const MOVERS = [
   { name: "redis-server, redis-cli", start: startRedis, move: byKeys },
-  { name: "slotmesh, MIGRATESLOTS", start: startOurs, move: migrateAtomically },
+  { name: "slotmesh, MIGRATESLOTS", start: startSlotmesh, move: migrateAtomically },
 ] as const;
 type Mover = (typeof MOVERS)[number];
 

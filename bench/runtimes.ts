@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { Scope } from "../test/support/cleanup.ts";
 import { manyClusters } from "../test/support/many-clusters.ts";
 import { RUNTIMES } from "../test/support/runtimes.ts";
-import { ROOT, startOurs, startRedis } from "../test/support/servers.ts";
+import { ROOT, startSlotmesh, startRedis } from "../test/support/servers.ts";
 import { fill, type Load, ourTarget, redisTarget, runBenchmark, type Target } from "./load.ts";
 import { compact, type Findings, median, type Options, pairedRatio, type Table, times } from "./report.ts";
 
@@ -85,7 +85,7 @@ async function ready({ rounds }: Options, figures: Record<string, number>): Prom
   const starts = new Map<string, (scope: Scope) => Promise<unknown>>([
     ["redis-server", (scope) => startRedis(scope)],
     ...([...RUNTIMES, "executable"] as const).map(
-      (runtime) => [runtime, (scope: Scope) => startOurs(scope, {}, { runtime })] as const,
+      (runtime) => [runtime, (scope: Scope) => startSlotmesh(scope, {}, { runtime })] as const,
     ),
   ]);
   const rows: (string | number)[][] = [];

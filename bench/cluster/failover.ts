@@ -12,7 +12,7 @@ import {
 } from "../../test/support/cluster.ts";
 import { tagsFor } from "../../test/support/load/slots.ts";
 import { freePorts } from "../../test/support/ports.ts";
-import { type Flags, type Server, startOurs } from "../../test/support/servers.ts";
+import { type Flags, type Server, startSlotmesh } from "../../test/support/servers.ts";
 import { KINDS, type Start } from "../masters.ts";
 import { type Findings, median, type Options } from "../report.ts";
 
@@ -28,7 +28,7 @@ const FLAGS = {
 };
 const SETS: readonly (readonly [name: string, start: Start, flags: Flags])[] = [
   ...KINDS.map(([name, start]) => [name, start, FLAGS] as const),
-  ["slotmesh, cluster-fast-fail yes", startOurs, { ...FLAGS, "cluster-fast-fail": "yes" }],
+  ["slotmesh, cluster-fast-fail yes", startSlotmesh, { ...FLAGS, "cluster-fast-fail": "yes" }],
 ];
 /** Requests per second from each client of the background load. */
 const LOAD_RATE = 200;

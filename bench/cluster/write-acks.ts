@@ -3,7 +3,7 @@
 import { Scope } from "../../test/support/cleanup.ts";
 import { Client } from "../../test/support/client.ts";
 import { untilAgreed, untilReplicating } from "../../test/support/cluster.ts";
-import { startOurs } from "../../test/support/servers.ts";
+import { startSlotmesh } from "../../test/support/servers.ts";
 import { fill, type Load, type Measured, ourTarget, runBenchmark, type Target } from "../load.ts";
 import { compact, type Findings, median, type Options, pairedRatio, times } from "../report.ts";
 
@@ -48,7 +48,7 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
 async function replicated(scope: Scope): Promise<Target> {
   const master = await ourTarget(scope);
   const flags = { "repl-diskless-sync-delay": 0 };
-  const replica = await startOurs(scope, flags);
+  const replica = await startSlotmesh(scope, flags);
   const [above, below] = await Promise.all([master.port, replica.port].map((port) => Client.open(port)));
   await above!.ok("CLUSTER", "MEET", "127.0.0.1", replica.port);
   await untilAgreed([master.port, replica.port]);

@@ -9,7 +9,7 @@ import { freePort } from "../../test/support/ports.ts";
 import { type Child, spawn } from "../../test/support/process.ts";
 import { Random } from "../../test/support/random.ts";
 import type { Argument } from "../../test/support/resp.ts";
-import { MAIN, type Server, startOurs, startRedis } from "../../test/support/servers.ts";
+import { MAIN, type Server, startSlotmesh, startRedis } from "../../test/support/servers.ts";
 import { feed } from "../feed.ts";
 import { infoField } from "../load.ts";
 import { write } from "../pauses.ts";
@@ -29,12 +29,12 @@ const SETTLED_MS = 3000;
 interface Subject {
   readonly name: string;
   readonly command: readonly string[];
-  readonly start: typeof startOurs;
+  readonly start: typeof startSlotmesh;
 }
 
 const SUBJECTS: readonly Subject[] = [
   { name: "redis-server", command: ["redis-server"], start: startRedis },
-  { name: "slotmesh", command: [process.execPath, MAIN, "server"], start: startOurs },
+  { name: "slotmesh", command: [process.execPath, MAIN, "server"], start: startSlotmesh },
 ];
 
 const ALONE = { "cluster-enabled": "no" };

@@ -59,7 +59,7 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
     sender.configEpoch = header.configEpoch;
     step.saveSoon();
   }
-  const isPromotedReplica = state.isOfOurShard(sender);
+  const isPromotedReplica = state.isReplicaInShard(sender);
   applyRole(step, sender, header);
   if (isPromotedReplica) noteMemberRole(step, sender);
   replicateFromGrandmaster(step, isPromotedReplica);
@@ -301,7 +301,7 @@ export function handleUpdate(step: StepContext, body: Extract<BusMessage["body"]
   if (state.isLoading) return;
   const node = state.nodes.get(body.node);
   if (node === undefined || node === state.myself || node.configEpoch >= body.configEpoch) return;
-  const isPromotedReplica = state.isOfOurShard(node);
+  const isPromotedReplica = state.isReplicaInShard(node);
   if (state.turnIntoMaster(node)) step.markTopologyChanged();
   if (isPromotedReplica) noteMemberRole(step, node);
   node.configEpoch = body.configEpoch;
@@ -338,7 +338,7 @@ function settleCollision(step: StepContext, sender: ClusterNode, senderEpoch: nu
  */
 export function mayBeReplaced(state: Readonly<ClusterState>): boolean {
   return (
-    !state.current && state.myself.slotCount > 0 && state.peers().some((node) => state.isOfOurShard(node))
+    !state.current && state.myself.slotCount > 0 && state.peers().some((node) => state.isReplicaInShard(node))
   );
 }
 

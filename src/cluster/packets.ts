@@ -7,7 +7,7 @@ import { applyClaims, applyHeader, handleUpdate, updateAddress } from "./claims.
 import { recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { admitPeer, completeHandshake, confirmJoin } from "./gossip/handshake.ts";
 import { applyExtensions, applyGossip } from "./gossip/hearsay.ts";
-import { isOurs, KINDS, type ModuleMessage } from "./failover/heirs/messages.ts";
+import { isSlotmeshMessage, KINDS, type ModuleMessage } from "./failover/heirs/messages.ts";
 import {
   handleStatusRequest,
   handleOutcomeRequest,
@@ -131,7 +131,7 @@ function handleModuleMessage(
   header: Header,
   message: ModuleMessage,
 ): void {
-  if (!isOurs(message)) return;
+  if (!isSlotmeshMessage(message)) return;
   const text = byteText(message.payload);
   switch (message.kind) {
     case KINDS.statusRequest:

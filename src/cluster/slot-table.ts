@@ -18,7 +18,7 @@ import { SlotMap, SlotSet } from "./bus/slot-map.ts";
 const UNOWNED = 0;
 
 /** Returns the node's bitmap for modification, copying it first if it is shared. */
-function ownSlots(node: ClusterNode): SlotBitmap {
+function writableSlots(node: ClusterNode): SlotBitmap {
   if (node.areSlotsShared) node.slots = node.slots.slice();
   node.areSlotsShared = false;
   return node.slots;
@@ -103,7 +103,7 @@ export class SlotTable {
     this.unassign(slot);
     this.#owners[slot] = node.ordinal;
     if ((node.flags & FLAG_MYSELF) !== 0) this.unmarkDeparted(slot);
-    addSlot(ownSlots(node), slot);
+    addSlot(writableSlots(node), slot);
     node.slotCount++;
     node.slotsVersion = ++this.#version;
     this.#assigned++;
@@ -112,7 +112,7 @@ export class SlotTable {
   /** Assigns a range of slots. Optimized for loading nodes.conf, when almost all slots are unassigned. */
   assignRun({ start, end }: SlotRange, node: ClusterNode): void {
     const owners = this.#owners;
-    const slots = ownSlots(node);
+    const slots = writableSlots(node);
     let added = 0;
     for (let slot = start; slot <= end; slot++) {
       if (owners[slot] !== UNOWNED) {
@@ -133,7 +133,7 @@ export class SlotTable {
     const owner = this.owner(slot);
     if (owner === undefined) return;
     this.#owners[slot] = UNOWNED;
-    removeSlot(ownSlots(owner), slot);
+    removeSlot(writableSlots(owner), slot);
     owner.slotCount--;
     owner.slotsVersion = ++this.#version;
     this.#assigned--;

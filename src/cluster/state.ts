@@ -357,7 +357,7 @@ export class ClusterState {
    * Returns true if the node is a replica in this node's shard: it replicates this node or this node's
    * master.
    */
-  isOfOurShard({ masterId }: ClusterNode): boolean {
+  isReplicaInShard({ masterId }: ClusterNode): boolean {
     return masterId !== null && masterId === (this.myself.masterId ?? this.myself.id);
   }
 

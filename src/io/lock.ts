@@ -11,7 +11,7 @@ const LOCK_EXCLUSIVE = 2;
 const LOCK_AT_ONCE = 4;
 const READ_AND_WRITE = 2;
 /** O_CLOEXEC, so that child processes do not inherit the lock. */
-const OURS_ALONE = process.platform === "linux" ? 0o2000000 : 0x1000000;
+const CLOSE_ON_EXEC = process.platform === "linux" ? 0o2000000 : 0x1000000;
 
 /** `flock` fails with these codes when another process holds the lock. */
 const HELD = new Set(["EAGAIN", "EWOULDBLOCK"]);
@@ -65,7 +65,7 @@ function open(path: string): { readonly file: number; close(): void } {
   if (libc === undefined) return { file, close: () => closeSync(file) };
   closeSync(file);
   const { close } = libc;
-  const same = libc.open(new TextEncoder().encode(`${path}\0`), READ_AND_WRITE | OURS_ALONE);
+  const same = libc.open(new TextEncoder().encode(`${path}\0`), READ_AND_WRITE | CLOSE_ON_EXEC);
   if (same < 0) throw lastSystemError();
   return { file: same, close: () => void close(same) };
 }

@@ -15,7 +15,7 @@ export interface Stop {
   /** The shard's index in the list passed to `ShardOrder`. */
   readonly index: number;
   /** The shard's own SCAN cursor. 0 is the start. */
-  readonly own: bigint;
+  readonly shardCursor: bigint;
 }
 
 const NAME_BITS = 12;
@@ -62,20 +62,20 @@ export class ShardOrder {
   stopAt(cursor: bigint): Stop | undefined {
     const mark = Number(BigInt.asUintN(Number(MARK_BITS), cursor));
     const exact = this.#shards.find((shard) => shard.mark === mark);
-    if (exact !== undefined) return { index: exact.index, own: cursor >> MARK_BITS };
+    if (exact !== undefined) return { index: exact.index, shardCursor: cursor >> MARK_BITS };
     // The shard was replaced or removed. Rescan all shards with the same name hash, because the cursor could
     // refer to any of them.
     const next = this.#shards.find(({ nameHash }) => nameHash >= mark >>> ADDRESS_BITS);
-    return next === undefined ? undefined : { index: next.index, own: 0n };
+    return next === undefined ? undefined : { index: next.index, shardCursor: 0n };
   }
 
   /**
    * Returns the next cursor for the client. The caller must check that it fits in 64 bits.
    * @param shardCursor the cursor that the shard returned
    */
-  cursorAfter({ index }: Stop, own: bigint): bigint {
+  cursorAfter({ index }: Stop, shardCursor: bigint): bigint {
     const at = this.#shards.findIndex((shard) => shard.index === index);
-    if (own !== 0n) return (own << MARK_BITS) | BigInt(this.#shards[at]!.mark);
+    if (shardCursor !== 0n) return (shardCursor << MARK_BITS) | BigInt(this.#shards[at]!.mark);
     return BigInt(this.#shards[at + 1]?.mark ?? 0);
   }
 }

@@ -17,7 +17,7 @@ import { SLOT_COUNT } from "../../assembly/abi.ts";
 
 const SLOT_BITS = 14n;
 const BEGUN_BITS = 17n;
-const OWN_SHIFT = 32n;
+const MASTER_CURSOR_SHIFT = 32n;
 
 export interface SlotStop {
   /** Start time of the iteration, as Unix time in seconds. */
@@ -26,7 +26,7 @@ export interface SlotStop {
   readonly isListing: boolean;
   readonly slot: number;
   /** The SCAN cursor of the master that owns `slot`. 0 is the start. */
-  readonly own: bigint;
+  readonly masterCursor: bigint;
 }
 
 /** The current owner of each slot, and the time at which the slot last moved. */
@@ -63,7 +63,7 @@ function nextSlot(history: SlotHistory<unknown>, begun: number, after: number): 
 
 function stopBehind(history: SlotHistory<unknown>, begun: number, after: number): SlotStop {
   const slot = nextSlot(history, begun, after);
-  return { begun, isListing: slot === undefined, slot: slot ?? 0, own: 0n };
+  return { begun, isListing: slot === undefined, slot: slot ?? 0, masterCursor: 0n };
 }
 
 /** Decodes a client's cursor into the position at which the iteration continues. */
@@ -75,20 +75,27 @@ export function slotStopAt(cursor: bigint, history: SlotHistory<unknown>, nowMs:
   const encodedStart = BigInt.asUintN(Number(BEGUN_BITS), cursor >> (SLOT_BITS + 1n));
   const begun = now - Number(BigInt.asUintN(Number(BEGUN_BITS), BigInt(now) - encodedStart));
   if (!isListing && hasMoved(history, slot, begun)) return stopBehind(history, begun, slot);
-  return { begun, isListing, slot, own: cursor >> OWN_SHIFT };
+  return { begun, isListing, slot, masterCursor: cursor >> MASTER_CURSOR_SHIFT };
 }
 
 /**
  * Returns the next cursor for the client. The caller must check that it fits in 64 bits.
  * @param masterCursor the cursor that the master returned
  */
-export function cursorAfter(stop: SlotStop, own: bigint, history: SlotHistory<unknown>): bigint {
-  return cursorOf(own === 0n ? stopBehind(history, stop.begun, stop.slot) : { ...stop, own });
+export function cursorAfter(stop: SlotStop, masterCursor: bigint, history: SlotHistory<unknown>): bigint {
+  return cursorOf(
+    masterCursor === 0n ? stopBehind(history, stop.begun, stop.slot) : { ...stop, masterCursor },
+  );
 }
 
-export function cursorOf({ begun, isListing, slot, own }: SlotStop): bigint {
+export function cursorOf({ begun, isListing, slot, masterCursor }: SlotStop): bigint {
   const time = BigInt.asUintN(Number(BEGUN_BITS), BigInt(begun));
-  return (own << OWN_SHIFT) | (time << (SLOT_BITS + 1n)) | (BigInt(isListing) << SLOT_BITS) | BigInt(slot);
+  return (
+    (masterCursor << MASTER_CURSOR_SHIFT) |
+    (time << (SLOT_BITS + 1n)) |
+    (BigInt(isListing) << SLOT_BITS) |
+    BigInt(slot)
+  );
 }
 
 /** A node's own slots, from the `myself` line of its CLUSTER NODES reply. */

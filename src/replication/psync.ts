@@ -28,9 +28,9 @@ export function answerPsync(
   kept: { readonly start: number; readonly end: number } | undefined,
 ): PsyncAnswer {
   const id = request.replId.toLowerCase();
-  const ours = id === history.replId;
+  const isCurrentId = id === history.replId;
   const former = id === history.replId2 && request.offset <= history.secondOffset;
-  if (!ours && !former) {
+  if (!isCurrentId && !former) {
     if (id === "?") return full("the replica has no replication ID to resume from");
     if (id !== history.replId2)
       return full(

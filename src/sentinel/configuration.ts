@@ -19,7 +19,7 @@ import { addressOf, DEFAULT_SETTINGS, type SentinelState } from "./state.ts";
 /** The words of a configuration line after `sentinel`. */
 export type SentinelLine = readonly string[];
 
-const OWN_OPTIONS = [DENY_SCRIPTS, ...SENTINEL_OPTIONS];
+const GLOBAL_OPTIONS = [DENY_SCRIPTS, ...SENTINEL_OPTIONS];
 const ID = /^[0-9a-f]{40}$/i;
 
 /** Valkey's spellings. A rewrite uses the name that both Redis and Valkey read. */
@@ -73,7 +73,7 @@ const WORDS: Readonly<Record<string, readonly number[]>> = {
 export const lineNames = (): readonly string[] => [
   ...Object.keys(LINES),
   ...ALIASES.keys(),
-  ...OWN_OPTIONS.map(({ name }) => name),
+  ...GLOBAL_OPTIONS.map(({ name }) => name),
   ...MASTER_OPTIONS.filter((option) => !("isUnwritten" in option)).map(({ name }) => name),
 ];
 
@@ -88,7 +88,7 @@ export const savedId = (lines: readonly SentinelLine[]): string | undefined =>
 export function readingOrder(line: SentinelLine): number {
   const name = line[0]?.toLowerCase() ?? "";
   if (name === "monitor") return 1;
-  return OWN_OPTIONS.some((option) => option.name === name) || name === "myid" ? 0 : 2;
+  return GLOBAL_OPTIONS.some((option) => option.name === name) || name === "myid" ? 0 : 2;
 }
 
 /** Applies one directive to the state. Returns an error message if the directive is invalid. */
@@ -98,7 +98,7 @@ export function readLine(
   nowMs: number,
 ): string | undefined {
   const name = ALIASES.get(typed.toLowerCase()) ?? typed.toLowerCase();
-  const own = OWN_OPTIONS.find((option) => option.name === name);
+  const own = GLOBAL_OPTIONS.find((option) => option.name === name);
   const ofMasters = MASTER_OPTIONS.find((option) => option.name === name && !("isUnwritten" in option));
   const read = Object.hasOwn(LINES, name) ? LINES[name] : undefined;
   if (own === undefined && ofMasters === undefined && read === undefined)
@@ -167,7 +167,9 @@ function readReplica(
 
 /** Returns the directives that represent the current state, for rewriting the configuration file. */
 export function writeLines(state: SentinelState): readonly SentinelLine[] {
-  const own = OWN_OPTIONS.filter((option) => state.settings[option.field] !== DEFAULT_SETTINGS[option.field]);
+  const own = GLOBAL_OPTIONS.filter(
+    (option) => state.settings[option.field] !== DEFAULT_SETTINGS[option.field],
+  );
   return [
     ["myid", state.id],
     ...own.map((option) => [option.name, sentinelOptionText(state, option)]),

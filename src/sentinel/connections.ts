@@ -141,10 +141,10 @@ export function release(step: StepContext, instance: Instance): void {
   const { link } = instance;
   link.owners.delete(instance);
   if (link.owners.size === 0) return disconnect(step, link);
-  const isOurs = (awaited: Awaited): boolean =>
+  const isForInstance = (awaited: Awaited): boolean =>
     (awaited.type === "state" && awaited.peer === instance) ||
     ("instance" in awaited && awaited.instance === instance);
-  link.awaited = link.awaited.map((awaited) => (isOurs(awaited) ? { type: "ignored" } : awaited));
+  link.awaited = link.awaited.map((awaited) => (isForInstance(awaited) ? { type: "ignored" } : awaited));
 }
 
 function sendPing(step: StepContext, instance: Instance): void {

@@ -17,7 +17,7 @@ import { currentAddress } from "./phase.ts";
 import type { SentinelState } from "./state.ts";
 import type { StepContext } from "./turn.ts";
 
-function own<I extends Instance>(instance: I): I {
+function attachToLink<I extends Instance>(instance: I): I {
   instance.link.owners.add(instance);
   return instance;
 }
@@ -48,7 +48,7 @@ export function addMaster(
 ): Master | undefined {
   if (state.masters.has(name)) return undefined;
   const settings = defaultSettings(state, quorum);
-  const master = own(createMaster(name, address, settings, createLink(nowMs), nowMs));
+  const master = attachToLink(createMaster(name, address, settings, createLink(nowMs), nowMs));
   state.masters.set(name, master);
   return master;
 }
@@ -62,7 +62,7 @@ export function addReplica(
 ): Replica | undefined {
   const name = joined(state.announced(address), address.port);
   if (master.replicas.has(name)) return undefined;
-  const replica = own(createReplica(master, name, address, createLink(nowMs), nowMs));
+  const replica = attachToLink(createReplica(master, name, address, createLink(nowMs), nowMs));
   master.replicas.set(name, replica);
   return replica;
 }
@@ -80,7 +80,7 @@ export function addPeer(
 ): Peer | undefined {
   if (master.sentinels.has(id)) return undefined;
   const link = linkOf(state, id) ?? createLink(nowMs);
-  const peer = own(createPeer(master, id, address, link, nowMs));
+  const peer = attachToLink(createPeer(master, id, address, link, nowMs));
   master.sentinels.set(id, peer);
   return peer;
 }
@@ -128,7 +128,7 @@ function reinitialize(step: StepContext, master: Master, address: Address): void
   const { name, settings, replicas, sentinels, configEpoch, formerAddress, voteEpoch } = master;
   const fresh = createMaster(name, address, settings, createLink(nowMs), nowMs);
   Object.assign(master, { ...fresh, replicas, sentinels, configEpoch, formerAddress, voteEpoch });
-  own(master);
+  attachToLink(master);
 }
 
 /**

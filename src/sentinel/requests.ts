@@ -112,7 +112,7 @@ export function changeMaster(
  * SENTINEL CONFIG SET. Returns true on success, false for an invalid value, and undefined for an unknown
  * option.
  */
-export function changeOwn(step: StepContext, name: string, value: string): boolean | undefined {
+export function setGlobalOption(step: StepContext, name: string, value: string): boolean | undefined {
   const { state } = step;
   const option = SENTINEL_OPTIONS.find((known) => known.name === name);
   if (option === undefined) return undefined;

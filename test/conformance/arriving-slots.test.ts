@@ -13,7 +13,7 @@ import { freePort } from "../support/ports.ts";
 import { Random } from "../support/random.ts";
 import { attachReplica } from "../support/replication.ts";
 import { encodeRequest } from "../support/resp.ts";
-import { type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const ALONE = { "cluster-enabled": "no" };
@@ -122,7 +122,7 @@ async function expectSame(target: Target, followers: readonly Client[]): Promise
 
 /** Two followers that come before anything arrives, or in the middle. */
 async function followersOf(target: Target): Promise<readonly [redis: Client, ours: Client]> {
-  const servers: Server[] = await Promise.all([startRedis(scope), startOurs(scope, ALONE)]);
+  const servers: Server[] = await Promise.all([startRedis(scope), startSlotmesh(scope, ALONE)]);
   const [redis, ours] = await Promise.all(servers.map((server) => attachReplica(server, target)));
   return [redis!, ours!];
 }
@@ -223,12 +223,12 @@ test("killed when it has the slots and not taken their keys over, it does so whe
 
 test("replicas of a replica that come amid what arrives go on there", async () => {
   const target = await Target.start();
-  const middle = await startOurs(scope, { ...ALONE, "repl-diskless-sync-delay": 0 });
+  const middle = await startSlotmesh(scope, { ...ALONE, "repl-diskless-sync-delay": 0 });
   const replica = await attachReplica(middle, target);
   const half = Math.floor(rdb.length / 2);
   const copy = arrive(target, 0, half);
   await expectSame(target, [replica]);
-  const servers = await Promise.all([startRedis(scope), startOurs(scope, ALONE)]);
+  const servers = await Promise.all([startRedis(scope), startSlotmesh(scope, ALONE)]);
   const [redis, ours] = await Promise.all(servers.map((server) => attachReplica(server, middle)));
   arrive(target, half, rdb.length, copy);
   change(target);
@@ -259,7 +259,7 @@ test("a link that breaks amid what arrives goes on there", async () => {
 test("a replica that is restarted amid what arrives goes on there", async () => {
   const target = await Target.start();
   const flags = { ...ALONE, save: "3600 1", replicaof: `127.0.0.1 ${target.port}` };
-  const server = await startOurs(scope, flags);
+  const server = await startSlotmesh(scope, flags);
   const half = Math.floor(rdb.length / 2);
   await expectSame(target, [await server.connect()]);
   const copy = arrive(target, 0, half);
@@ -268,7 +268,7 @@ test("a replica that is restarted amid what arrives goes on there", async () => 
   await server.stop("SIGTERM");
   arrive(target, half, rdb.length, copy);
   change(target);
-  const replica = await (await startOurs(scope, flags, { dir: server.dir })).connect();
+  const replica = await (await startSlotmesh(scope, flags, { dir: server.dir })).connect();
   await expectSame(target, [replica]);
   expect(target.node.stats.totals.fullSyncs).toBe(fullSyncs);
   await expectSizes([replica], [await sized(target.client)]);

@@ -7,7 +7,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { type Random, seeded } from "../support/random.ts";
 import { payload } from "../support/rdbforms.ts";
-import { startOurs, startRedis } from "../support/servers.ts";
+import { startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 const CASES = 800;
@@ -46,7 +46,7 @@ async function judgesValues(judge: Client, random: Random): Promise<Buffer[]> {
 
 test("what is accepted here is a value there", async () => {
   const [ours, theirs] = await Promise.all([
-    startOurs(scope),
+    startSlotmesh(scope),
     startRedis(scope, { "sanitize-dump-payload": "yes" }),
   ]);
   const [subject, judge] = await Promise.all([ours.connect(), theirs.connect()]);

@@ -4,7 +4,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { parseInfo } from "../support/info.ts";
-import { startOurs, startRedis, type Flags, type Server } from "../support/servers.ts";
+import { startSlotmesh, startRedis, type Flags, type Server } from "../support/servers.ts";
 
 const scope = fileScope();
 const LIMIT = 1 << 20;
@@ -32,7 +32,7 @@ const overLimit = async (client: Client): Promise<number> =>
 
 test.each([
   ["redis-server", (flags: Flags) => startRedis(scope, flags)],
-  ["ours", (flags: Flags) => startOurs(scope, flags)],
+  ["ours", (flags: Flags) => startSlotmesh(scope, flags)],
 ])(
   "%s closes the link of a peer that does not read",
   async (_, start) => {
@@ -77,7 +77,7 @@ test.each([
 
 test("what one transaction publishes is held to the limit message by message", async () => {
   const flags = { "cluster-link-sendbuf-limit": "1mb" };
-  const [talker, sleeper] = await pair((others) => startOurs(scope, { ...others, ...flags }));
+  const [talker, sleeper] = await pair((others) => startSlotmesh(scope, { ...others, ...flags }));
   const client = await talker.connect();
   sleeper.child.kill("SIGSTOP");
   await client.ok("MULTI");
@@ -92,7 +92,7 @@ test("what one transaction publishes is held to the limit message by message", a
 
 test.each([
   ["redis-server", (flags: Flags) => startRedis(scope, flags)],
-  ["ours", (flags: Flags) => startOurs(scope, flags)],
+  ["ours", (flags: Flags) => startSlotmesh(scope, flags)],
 ])(
   "%s makes links anew that DEBUG CLUSTERLINK has closed",
   async (_, start) => {

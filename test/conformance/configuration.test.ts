@@ -12,7 +12,7 @@ import {
   type Flags,
   MAIN,
   type Server,
-  startOurs,
+  startSlotmesh,
   startRedis,
   type StartOptions,
 } from "../support/servers.ts";
@@ -29,7 +29,7 @@ async function both(
 ): Promise<Server[]> {
   return [
     await startRedis(scope, flags, options),
-    await startOurs(scope, { "cluster-enabled": "no", ...flags }, options),
+    await startSlotmesh(scope, { "cluster-enabled": "no", ...flags }, options),
   ];
 }
 
@@ -111,7 +111,7 @@ test("included files: patterns, files within files, and where a relative name be
   const flags = { "enable-protected-configs": "yes" };
   const servers = [
     await startRedis(scope, flags, { config, dir: dirs[0]! }),
-    await startOurs(scope, { "cluster-enabled": "no", ...flags }, { config, dir: dirs[1]! }),
+    await startSlotmesh(scope, { "cluster-enabled": "no", ...flags }, { config, dir: dirs[1]! }),
   ];
   const shown = await same(servers, async (server) => {
     const client = await server.connect();
@@ -125,7 +125,7 @@ test("who is on the machine may change what is protected, where that is said", a
   const flags = { "enable-protected-configs": "local" };
   const servers = [
     await startRedis(scope, flags),
-    await startOurs(scope, { "cluster-enabled": "no", ...flags }),
+    await startSlotmesh(scope, { "cluster-enabled": "no", ...flags }),
   ];
   const answers = await same(servers, async (server) => {
     const client = await server.connect();
@@ -135,7 +135,7 @@ test("who is on the machine may change what is protected, where that is said", a
 });
 
 test("a policy that goes by how keys are used has no integers shared", async () => {
-  const servers = [await startRedis(scope), await startOurs(scope, { "cluster-enabled": "no" })];
+  const servers = [await startRedis(scope), await startSlotmesh(scope, { "cluster-enabled": "no" })];
   const counts = await same(servers, async (server) => {
     const client = await server.connect();
     const found = [];

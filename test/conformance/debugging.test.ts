@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
 import { plain } from "../support/resp.ts";
-import { startOurs, startRedis, type Server } from "../support/servers.ts";
+import { startSlotmesh, startRedis, type Server } from "../support/servers.ts";
 
 const scope = fileScope();
 const ALONE = { "cluster-enabled": "no" };
@@ -33,13 +33,13 @@ test("DEBUG answers as redis-server does, numbers of bytes left out", async () =
   };
   const [theirs, ours] = await Promise.all([
     startRedis(scope, ALONE).then(answers),
-    startOurs(scope, ALONE).then(answers),
+    startSlotmesh(scope, ALONE).then(answers),
   ]);
   expect(ours).toEqual(theirs);
 });
 
 test("a connection that says nothing takes memory too", async () => {
-  const client = await (await startOurs(scope, ALONE)).connect();
+  const client = await (await startSlotmesh(scope, ALONE)).connect();
   const normal = async (): Promise<number> =>
     Number(/mem_clients_normal:(\d+)/.exec(await client.text("INFO", "memory"))?.[1]);
   const one = await normal();
@@ -61,7 +61,7 @@ test("so do the keys that a client watches, and its subscriptions", async () => 
     const left = await bytes();
     return [...after.map((now, i) => now > before[i]! + 50_000), left[0]! < after[0]!];
   };
-  const servers = await Promise.all([startRedis(scope, ALONE), startOurs(scope, ALONE)]);
+  const servers = await Promise.all([startRedis(scope, ALONE), startSlotmesh(scope, ALONE)]);
   expect(await Promise.all(servers.map(grown))).toEqual([
     [true, true, true],
     [true, true, true],
@@ -70,7 +70,7 @@ test("so do the keys that a client watches, and its subscriptions", async () => 
 
 test("messages of the bus are lost that DEBUG DROP-CLUSTER-PACKET-FILTER names", async () => {
   const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 1000 };
-  const [node, other] = await Promise.all([startOurs(scope, flags), startOurs(scope, flags)]);
+  const [node, other] = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);
   const [client, listener, speaker] = await Promise.all([node.connect(), node.connect(), other.connect()]);
   await client.ok("CLUSTER", "MEET", "127.0.0.1", other.port);
   const heartbeats = async (): Promise<number> =>

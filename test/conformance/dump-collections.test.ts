@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { type Random, seeded } from "../support/random.ts";
-import { startOurs, startRedis } from "../support/servers.ts";
+import { startSlotmesh, startRedis } from "../support/servers.ts";
 
 type Argument = string | number | Uint8Array;
 
@@ -14,7 +14,7 @@ let subject: Client;
 
 beforeAll(async () => {
   judge = await (await startRedis(scope)).connect();
-  subject = await (await startOurs(scope, { "cluster-enabled": "no" })).connect();
+  subject = await (await startSlotmesh(scope, { "cluster-enabled": "no" })).connect();
 }, 60_000);
 
 async function bytesOf(client: Client, ...request: readonly Argument[]): Promise<Buffer> {

@@ -4,14 +4,14 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { attachReplica, replicationInfo, untilCaughtUp, untilLinked } from "../support/replication.ts";
-import { type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 const FLAGS = { "repl-diskless-sync-delay": 0 };
 
 type Start = () => Promise<Server>;
 const redis: Start = () => startRedis(scope, FLAGS);
-const ours: Start = () => startOurs(scope, { ...FLAGS, "cluster-enabled": "no" });
+const ours: Start = () => startSlotmesh(scope, { ...FLAGS, "cluster-enabled": "no" });
 
 interface Pair {
   readonly servers: readonly [Server, Server];

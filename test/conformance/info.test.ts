@@ -3,11 +3,11 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
 import { encodeRequest } from "../support/resp.ts";
-import { type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 const startBoth = (): Promise<Server[]> =>
-  Promise.all([startRedis(scope), startOurs(scope, { "cluster-enabled": "no" })]);
+  Promise.all([startRedis(scope), startSlotmesh(scope, { "cluster-enabled": "no" })]);
 
 test("INFO has every field that redis-server's has, in its order", async () => {
   const servers = await startBoth();

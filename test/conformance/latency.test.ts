@@ -2,13 +2,13 @@
 import { beforeAll, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
-import { startOurs, startRedis } from "../support/servers.ts";
+import { startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 let clients: readonly [Client, Client];
 
 beforeAll(async () => {
-  const servers = await Promise.all([startRedis(scope), startOurs(scope)]);
+  const servers = await Promise.all([startRedis(scope), startSlotmesh(scope)]);
   clients = await Promise.all([servers[0].connect(), servers[1].connect()]);
 }, 60_000);
 

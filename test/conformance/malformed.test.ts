@@ -5,7 +5,7 @@ import { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { type RunningProxy, serverLines, startProxy } from "../support/proxy.ts";
 import { Random, seeded } from "../support/random.ts";
-import { type Server, startOurs, startRedis, startSubject } from "../support/servers.ts";
+import { type Server, startSlotmesh, startRedis, startSubject } from "../support/servers.ts";
 import { judged } from "./harness/conformance.ts";
 import { type Listening, showTranscript, transcribe } from "./harness/transcript.ts";
 
@@ -128,7 +128,7 @@ describe("random bytes", () => {
   const TOGETHER = 50;
 
   test("thousands of streams leave the node serving", async () => {
-    const server = await startOurs(scope);
+    const server = await startSlotmesh(scope);
     const witness = await server.connect();
     await witness.ok("SET", "witness", "untouched");
     await seeded(async (random) => {

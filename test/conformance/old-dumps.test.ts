@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import { freePort } from "../support/ports.ts";
 import { run } from "../support/process.ts";
-import { MAIN, type Server, startOurs, startRedis } from "../support/servers.ts";
+import { MAIN, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
@@ -29,7 +29,7 @@ test("a dump.rdb of every version of Redis loads with the same data", async () =
   const files = readdirSync(FILES).filter((file) => file.startsWith("redis-"));
   expect(files.length).toBe(8);
   for (const file of files) {
-    const server = await startOurs(scope, ALONE, { dir: dirWith(file) });
+    const server = await startSlotmesh(scope, ALONE, { dir: dirWith(file) });
     expect([file, await digest(server)]).toEqual([file, expected]);
     await server.stop();
   }

@@ -9,7 +9,14 @@ import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/ports.ts";
 import { run } from "../support/process.ts";
 import { contents, replicationInfo, untilCaughtUp, untilLinked } from "../support/replication.ts";
-import { type Flags, MAIN, type Server, startOurs, startRedis, startSubject } from "../support/servers.ts";
+import {
+  type Flags,
+  MAIN,
+  type Server,
+  startSlotmesh,
+  startRedis,
+  startSubject,
+} from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
@@ -17,7 +24,7 @@ const ALONE: Flags = { "cluster-enabled": "no" };
 
 type Start = (flags: Flags, dir: string) => Promise<Server>;
 const redis: Start = (flags, dir) => startRedis(scope, flags, { dir });
-const ours: Start = (flags, dir) => startOurs(scope, { ...ALONE, ...flags }, { dir });
+const ours: Start = (flags, dir) => startSlotmesh(scope, { ...ALONE, ...flags }, { dir });
 
 /** Strings of every form a file has for them, in several databases, some to expire. */
 async function fill(client: Client): Promise<void> {
@@ -326,7 +333,7 @@ describe("a replica that comes back with its file needs no copy", () => {
     await writes.ok("SET", "before", 1);
     await untilCaughtUp(writes, reads);
     await first.stop();
-    const start = startMaster === redis ? startRedis : startOurs;
+    const start = startMaster === redis ? startRedis : startSlotmesh;
     const own = startMaster === redis ? {} : ALONE;
     const second = await start(scope, { ...own, ...flags }, { dir: first.dir, port: first.port });
     const again = await second.connect();

@@ -8,13 +8,13 @@ import { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/ports.ts";
 import { run } from "../support/process.ts";
-import { type Flags, MAIN, type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Flags, MAIN, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
 
 const both = (flags: Flags = {}): Promise<readonly [Server, Server]> =>
-  Promise.all([startRedis(scope, flags), startOurs(scope, { "cluster-enabled": "no", ...flags })]);
+  Promise.all([startRedis(scope, flags), startSlotmesh(scope, { "cluster-enabled": "no", ...flags })]);
 
 /** Holds a dialogue with each; what both were told. */
 async function same<T>(servers: readonly Server[], dialogue: (server: Server) => Promise<T>): Promise<T> {
@@ -60,7 +60,7 @@ describe("a unix socket", () => {
       await server.stop("SIGKILL");
       return [...told, existsSync(path)];
     });
-    const again = await startOurs(
+    const again = await startSlotmesh(
       scope,
       { "cluster-enabled": "no", unixsocket: "a b.sock" },
       { dir: servers[1].dir },
@@ -104,7 +104,7 @@ describe("a unix socket", () => {
   });
 
   test("stays with the node that serves it", async () => {
-    const first = await startOurs(scope, { "cluster-enabled": "no", unixsocket: "s" });
+    const first = await startSlotmesh(scope, { "cluster-enabled": "no", unixsocket: "s" });
     const path = join(first.dir, "s");
     const flags = ["--cluster-enabled", "no", "--port", "0", "--unixsocket", path];
     const ended = await run([process.execPath, MAIN, "server", ...flags], { cwd: tempDir(scope) });
@@ -161,7 +161,10 @@ test.skipIf(Bun.which("ss") === null)("tcp-backlog is how many may wait to be ac
 });
 
 test("in a cluster the bus stays where it is, and peers hear of the port", async () => {
-  const [peer, node] = await Promise.all([startRedis(scope, { "cluster-enabled": "yes" }), startOurs(scope)]);
+  const [peer, node] = await Promise.all([
+    startRedis(scope, { "cluster-enabled": "yes" }),
+    startSlotmesh(scope),
+  ]);
   const [there, here] = [await peer.connect(), await node.connect()];
   await here.ok("CLUSTER", "MEET", "127.0.0.1", peer.port);
   const id = await here.text("CLUSTER", "MYID");

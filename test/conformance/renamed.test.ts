@@ -4,7 +4,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { run } from "../support/process.ts";
-import { MAIN, type Server, startOurs, startRedis } from "../support/servers.ts";
+import { MAIN, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { listenToStream, type StreamListener } from "../support/stream-listener.ts";
 
 const scope = fileScope();
@@ -26,7 +26,7 @@ beforeAll(async () => {
   const flags = { "repl-diskless-sync-delay": 0, "repl-ping-replica-period": 3600 };
   servers = await Promise.all([
     startRedis(scope, flags, { config }),
-    startOurs(scope, { ...flags, "cluster-enabled": "no" }, { config }),
+    startSlotmesh(scope, { ...flags, "cluster-enabled": "no" }, { config }),
   ]);
   parties = await Promise.all(servers.map((server) => listenToStream(scope, server)));
 }, 60_000);
@@ -108,9 +108,9 @@ test("monitors see what the client said", async () => {
 });
 
 test("a replica of ours that renamed a command still understands its master", async () => {
-  const master = await startOurs(scope, { "cluster-enabled": "no" });
+  const master = await startSlotmesh(scope, { "cluster-enabled": "no" });
   const flags = { "cluster-enabled": "no", replicaof: `127.0.0.1 ${master.port}` };
-  const replica = await startOurs(scope, flags, {
+  const replica = await startSlotmesh(scope, flags, {
     config: ['rename-command SADD ""', "rename-command SET put"],
   });
   const [says, follows] = [await master.connect(), await replica.connect()];

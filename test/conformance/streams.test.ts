@@ -1,7 +1,7 @@
 // Streams against redis-server: see streams.stream.ts.
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
-import { startOurs } from "../support/servers.ts";
+import { startSlotmesh } from "../support/servers.ts";
 import { conformance, examples } from "./harness/conformance.ts";
 import { streamStep } from "./streams.stream.ts";
 
@@ -21,7 +21,7 @@ examples({
 const scope = fileScope();
 
 test("nodes that begin smaller than those before them, which redis-server does not survive", async () => {
-  const client = await (await startOurs(scope)).connect();
+  const client = await (await startSlotmesh(scope)).connect();
   const value = "1234567890123456789012345678";
   await client.ok("CONFIG", "SET", "stream-node-max-bytes", 60);
   await client.ask("XADD", "s", "1-1", "a", "b");

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
 import { attachReplica } from "../support/replication.ts";
-import { type Flags, type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Flags, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
@@ -17,7 +17,7 @@ const servers: readonly [string, Start][] = [
   ["redis-server", (flags = {}, dir = tempDir(scope)) => startRedis(scope, flags, { dir })],
   [
     "slotmesh",
-    (flags, dir = tempDir(scope)) => startOurs(scope, { "cluster-enabled": "no", ...flags }, { dir }),
+    (flags, dir = tempDir(scope)) => startSlotmesh(scope, { "cluster-enabled": "no", ...flags }, { dir }),
   ],
 ];
 

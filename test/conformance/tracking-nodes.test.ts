@@ -5,7 +5,7 @@ import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
 import { untilCaughtUp } from "../support/replication.ts";
 import { plain } from "../support/resp.ts";
-import { type Flags, type Server, startOurs, startRedis, startSubject } from "../support/servers.ts";
+import { type Flags, type Server, startSlotmesh, startRedis, startSubject } from "../support/servers.ts";
 import { Party } from "./harness/party.ts";
 
 const scope = fileScope();
@@ -53,7 +53,7 @@ test("clients of a replica are told of a new copy, of its master's writes and of
 // redis-server 7.0 says nothing of these, and its clients go on reading what they have cached; later versions tell.
 test("clients are told of the keys of a slot that moves away", async () => {
   const flags = { "cluster-enabled": "yes" };
-  const [loser, winner] = await Promise.all([startOurs(scope, flags), startOurs(scope, flags)]);
+  const [loser, winner] = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);
   const [old, fresh] = [await loser.connect(), await winner.connect()];
   await old.ok("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
   await old.ok("CLUSTER", "MEET", "127.0.0.1", String(winner.port));

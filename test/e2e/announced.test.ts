@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
-import { type Flags, ownAllSlots, type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Flags, ownAllSlots, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 
@@ -26,10 +26,10 @@ async function meet(server: Server, peer: Client): Promise<void> {
 }
 
 test.each([
-  ["ours", startOurs],
+  ["ours", startSlotmesh],
   ["redis-server", startRedis],
 ] as const)("an announced address goes when it is taken back; a peer of %s", async (_kind, startPeer) => {
-  const server = await startOurs(scope);
+  const server = await startSlotmesh(scope);
   await ownAllSlots(server);
   const client = await server.connect();
   const id = await client.text("CLUSTER", "MYID");
@@ -65,16 +65,16 @@ test.each([
 
 test("an address announced at one start and not at the next is forgotten", async () => {
   const flags: Flags = { "cluster-announce-ip": "203.0.113.9" };
-  const first = await startOurs(scope, flags);
+  const first = await startSlotmesh(scope, flags);
   await ownAllSlots(first);
   const before = await first.connect();
   const id = await before.text("CLUSTER", "MYID");
   expect((await places(before, id))[1]).toBe(`203.0.113.9:${first.port}`);
   await first.stop("SIGTERM");
-  const second = await startOurs(scope, {}, { dir: first.dir, port: first.port });
+  const second = await startSlotmesh(scope, {}, { dir: first.dir, port: first.port });
   const client = await second.connect();
   expect((await places(client, id))[1]).toBe(`:${second.port}`); // nobody has reached it yet
-  const peer = await (await startOurs(scope)).connect();
+  const peer = await (await startSlotmesh(scope)).connect();
   await meet(second, peer);
   const isTold = async (): Promise<boolean> =>
     (await places(client, id)).every((each) => each.startsWith(`127.0.0.1:${second.port}`));
@@ -82,7 +82,7 @@ test("an address announced at one start and not at the next is forgotten", async
 });
 
 test("what nodes.conf and INFO could not hold is refused, and the file stays readable", async () => {
-  const server = await startOurs(scope);
+  const server = await startSlotmesh(scope);
   const client = await server.connect();
   for (const name of ["cluster-announce-ip", "replica-announce-ip"]) {
     for (const ip of ["10.0.0.9,x", "10.0.0.9 x", "10.0.0.9\nx", '10.0.0.9"', "10.0.0.9\u00e9"]) {
@@ -95,13 +95,13 @@ test("what nodes.conf and INFO could not hold is refused, and the file stays rea
   await client.ok("CONFIG", "SET", "cluster-announce-ip", "fe80::1%eth_0.x-y");
   const id = await client.text("CLUSTER", "MYID");
   await server.stop("SIGTERM");
-  const again = await (await startOurs(scope, {}, { dir: server.dir })).connect();
+  const again = await (await startSlotmesh(scope, {}, { dir: server.dir })).connect();
   expect(await again.text("CLUSTER", "MYID")).toBe(id);
 });
 
 test("nodes meet by host name", async () => {
   const flags = { "cluster-enabled": "yes" };
-  const [server, peer] = await Promise.all([startOurs(scope, flags), startOurs(scope, flags)]);
+  const [server, peer] = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);
   const client = await server.connect();
   const refusal = await client.ask("CLUSTER", "MEET", "nobody.invalid", peer.port);
   expect(String(refusal)).toContain(`Invalid node address specified: nobody.invalid:${peer.port}`);

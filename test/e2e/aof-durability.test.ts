@@ -7,7 +7,7 @@ import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { parseInfo } from "../support/info.ts";
 import { attachReplica, untilCaughtUp } from "../support/replication.ts";
-import { type Flags, type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Flags, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 const KEYS = 2000;
@@ -31,7 +31,7 @@ async function populated(server: Server): Promise<Client> {
 
 async function killAndRestart(server: Server, flags: Flags = ALWAYS): Promise<Client> {
   await server.stop("SIGKILL");
-  return (await startOurs(scope, flags, { dir: server.dir })).connect();
+  return (await startSlotmesh(scope, flags, { dir: server.dir })).connect();
 }
 
 test.each([
@@ -41,7 +41,7 @@ test.each([
 ])("%s that is promoted right after a full sync keeps all keys", async (_, appendfsync, hasData) => {
   const master = await startRedis(scope, STANDALONE);
   await populated(master);
-  const replica = await startOurs(scope, { ...ALWAYS, ...STALLED_REWRITE, appendfsync });
+  const replica = await startSlotmesh(scope, { ...ALWAYS, ...STALLED_REWRITE, appendfsync });
   if (hasData) await (await replica.connect()).ok("SET", "old", "data");
   const client = await attachReplica(replica, master);
   await client.ok("REPLICAOF", "NO", "ONE");
@@ -52,9 +52,9 @@ test.each([
 });
 
 test("a replica that is killed right after a full sync has every write that it acknowledged", async () => {
-  const master = await startOurs(scope, STANDALONE);
+  const master = await startSlotmesh(scope, STANDALONE);
   const writer = await populated(master);
-  const replica = await startOurs(scope, { ...ALWAYS, ...STALLED_REWRITE });
+  const replica = await startSlotmesh(scope, { ...ALWAYS, ...STALLED_REWRITE });
   await attachReplica(replica, master);
   await writer.ok("SET", "streamed", "write");
   expect(Number(await writer.ask("WAIT", 1, 0))).toBe(1);
@@ -67,7 +67,7 @@ test("a replica that is killed right after a full sync has every write that it a
 test("with aof-use-rdb-preamble no, the received RDB is rewritten as commands", async () => {
   const master = await startRedis(scope, STANDALONE);
   await populated(master);
-  const replica = await startOurs(scope, { ...ALWAYS, "aof-use-rdb-preamble": "no" });
+  const replica = await startSlotmesh(scope, { ...ALWAYS, "aof-use-rdb-preamble": "no" });
   await attachReplica(replica, master);
   const directory = join(replica.dir, "appendonlydir");
   await eventually(() => readdirSync(directory).every((name) => !name.includes(".rdb")), 10_000);
@@ -76,7 +76,7 @@ test("with aof-use-rdb-preamble no, the received RDB is rewritten as commands", 
 });
 
 test("writes wait for the first base, and reads do not", async () => {
-  const server = await startOurs(scope, { ...ALWAYS, ...STALLED_REWRITE, appendonly: "no" });
+  const server = await startSlotmesh(scope, { ...ALWAYS, ...STALLED_REWRITE, appendonly: "no" });
   const client = await populated(server);
   await client.ok("CONFIG", "SET", "appendonly", "yes");
   const writer = await server.connect();
@@ -105,7 +105,7 @@ test.each([
   "a transaction that sets %s and writes is on disk when it is acknowledged",
   async (_, commands, appendfsync) => {
     const flags = { ...ALWAYS, ...STALLED_REWRITE, appendonly: "no", appendfsync };
-    const server = await startOurs(scope, flags);
+    const server = await startSlotmesh(scope, flags);
     const client = await populated(server);
     await attachReplica(await startRedis(scope), server); // writes are logged before the AOF is enabled
     await client.pipeline(["MULTI", ...commands, "EXEC"].map((command) => command.split(" ")));
@@ -118,7 +118,7 @@ test.each([
 );
 
 test("writes are refused while the first base cannot be written", async () => {
-  const server = await startOurs(scope, { ...ALWAYS, ...STALLED_REWRITE, appendonly: "no" });
+  const server = await startSlotmesh(scope, { ...ALWAYS, ...STALLED_REWRITE, appendonly: "no" });
   const client = await populated(server);
   await client.ok("CONFIG", "SET", "appendonly", "yes");
   const obstacle = join(server.dir, "appendonlydir", "appendonly.aof.1.base.rdb");
@@ -138,7 +138,7 @@ test("a replica acknowledges nothing until its first base is on disk", async () 
   const master = await startRedis(scope, STANDALONE);
   const writer = await populated(master);
   const flags = { ...ALWAYS, ...STALLED_REWRITE, appendonly: "no" };
-  const replica = await startOurs(scope, flags);
+  const replica = await startSlotmesh(scope, flags);
   const client = await attachReplica(replica, master);
   await client.ok("CONFIG", "SET", "appendonly", "yes");
   await writer.ok("SET", "streamed", "write");

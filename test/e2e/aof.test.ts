@@ -15,7 +15,7 @@ import {
 import { eventually } from "../support/eventually.ts";
 import { seeded } from "../support/random.ts";
 import { killUnderLoad } from "../support/killed-writers.ts";
-import { type Flags, redisCli, startOurs, startSubject } from "../support/servers.ts";
+import { type Flags, redisCli, startSlotmesh, startSubject } from "../support/servers.ts";
 import { smallDisk } from "../support/small-disk.ts";
 
 const scope = fileScope();
@@ -80,7 +80,7 @@ test("a full disk: writes are refused, go on when there is room again, and none 
   const ballast = join(dir, "ballast");
   writeFileSync(ballast, new Uint8Array(1 << 20));
   const flags: Flags = { "cluster-enabled": "no", appendonly: "yes", save: "" };
-  const server = await startOurs(scope, flags, { dir });
+  const server = await startSlotmesh(scope, flags, { dir });
   const client = await server.connect();
   let acknowledged = 0;
   const write = async (): Promise<string> => {
@@ -95,6 +95,6 @@ test("a full disk: writes are refused, go on when there is room again, and none 
   rmSync(ballast);
   await eventually(async () => (await write()) === "OK", 5000, "there is room again");
   await server.stop("SIGKILL");
-  const again = await (await startOurs(scope, flags, { dir })).connect();
+  const again = await (await startSlotmesh(scope, flags, { dir })).connect();
   expect(await again.ask("DBSIZE")).toBe(acknowledged);
 }, 60_000);

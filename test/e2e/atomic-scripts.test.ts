@@ -9,7 +9,7 @@ import { FakeTarget } from "../support/fake-target.ts";
 import { GATE, spin, startLongScript } from "../support/long-script.ts";
 import { attachReplica, replicationInfo, untilCaughtUp, untilLinked } from "../support/replication.ts";
 import { encodeRequest } from "../support/resp.ts";
-import { type Flags, type Server, startOurs } from "../support/servers.ts";
+import { type Flags, type Server, startSlotmesh } from "../support/servers.ts";
 import { listenToStream } from "../support/stream-listener.ts";
 import { untilMigrationEnds } from "../support/whole-slots.ts";
 
@@ -35,7 +35,7 @@ const values = (client: Client): Promise<unknown> => client.ask("MGET", ...KEYS)
 const writeOld = (client: Client): Promise<void> => client.ok("MSET", KEYS[0]!, "old", KEYS[1]!, "old");
 
 async function startWithKeys(flags: Flags): Promise<[Server, Client]> {
-  const server = await startOurs(scope, flags);
+  const server = await startSlotmesh(scope, flags);
   const client = await server.connect();
   await writeOld(client);
   return [server, client];
@@ -43,7 +43,7 @@ async function startWithKeys(flags: Flags): Promise<[Server, Client]> {
 
 async function restart(server: Server, flags: Flags): Promise<Client> {
   await server.stop("SIGKILL");
-  return (await startOurs(scope, flags, { dir: server.dir })).connect();
+  return (await startSlotmesh(scope, flags, { dir: server.dir })).connect();
 }
 
 /** Lua that publishes a message. A test that receives it knows that the script has come this far. */
@@ -116,7 +116,7 @@ describe("a replica", () => {
 
   test("has nothing of a script whose master is killed", async () => {
     const [master] = await startWithKeys(STANDALONE);
-    const replica = await attachReplica(await startOurs(scope, STANDALONE), master);
+    const replica = await attachReplica(await startSlotmesh(scope, STANDALONE), master);
     await startLongScript(master, twoWrites(GATE), { keys: KEYS });
     await master.stop("SIGKILL");
     await eventually(
@@ -129,7 +129,7 @@ describe("a replica", () => {
   test("gets no full sync from the middle of a script", async () => {
     const [master, client] = await startWithKeys({ ...STANDALONE, "repl-diskless-sync-delay": 1000 });
     const [replica, subscriber] = [
-      await (await startOurs(scope, STANDALONE)).connect(),
+      await (await startSlotmesh(scope, STANDALONE)).connect(),
       await subscribe(master),
     ];
     await replica.ok("REPLICAOF", "127.0.0.1", master.port);
@@ -149,7 +149,7 @@ describe("a replica", () => {
     ["a full sync", { "repl-backlog-size": 16_384 }],
   ])("applies %s only after its own long script has ended", async (_, flags) => {
     const [master, client] = await startWithKeys({ ...STANDALONE, ...flags });
-    const server = await startOurs(scope, STANDALONE);
+    const server = await startSlotmesh(scope, STANDALONE);
     const replica = await attachReplica(server, master);
     await untilCaughtUp(client, replica);
     const readTwice = `local a = redis.call('get', KEYS[1]) ${GATE} return a .. ' ' .. tostring(redis.call('get', KEYS[2]))`;
@@ -168,7 +168,7 @@ describe("a replica", () => {
 
   test("does not expire its own keys under its long script", async () => {
     const [master] = await startWithKeys(STANDALONE);
-    const server = await startOurs(scope, { ...STANDALONE, "replica-read-only": "no" });
+    const server = await startSlotmesh(scope, { ...STANDALONE, "replica-read-only": "no" });
     await attachReplica(server, master);
     const script = `redis.call('set', 'own', 1, 'px', 50) ${spin(400)} ${GATE} return redis.call('exists', 'own')`;
     expect(await (await startLongScript(server, script)).finish()).toBe(":1");
@@ -177,7 +177,7 @@ describe("a replica", () => {
 
 test("WAIT after a long script covers the script's writes", async () => {
   const [master] = await startWithKeys(STANDALONE);
-  const replica = await startOurs(scope, STANDALONE);
+  const replica = await startSlotmesh(scope, STANDALONE);
   const client = await master.connect();
   await untilCaughtUp(client, await attachReplica(replica, master));
   await client.ok("CONFIG", "SET", "busy-reply-threshold", 20);
@@ -205,7 +205,7 @@ describe("in a cluster", () => {
 
   /** The first node owns the slot of the keys; the others own one slot each, or none. */
   async function startMasters(slotsOfOthers: readonly (number | undefined)[]): Promise<Server[]> {
-    const servers = await Promise.all([0, ...slotsOfOthers].map(() => startOurs(scope, FLAGS)));
+    const servers = await Promise.all([0, ...slotsOfOthers].map(() => startSlotmesh(scope, FLAGS)));
     const [first, ...others] = await Promise.all(servers.map((server) => server.connect()));
     const owned = slotsOfOthers.filter((slot) => slot !== undefined);
     await first!.ok("CLUSTER", "ADDSLOTSRANGE", owned.length, 16_383);

@@ -8,7 +8,7 @@ import { serverLines, startProxy } from "../support/proxy.ts";
 import { attachReplica, untilCaughtUp } from "../support/replication.ts";
 import { encodeRequest } from "../support/resp.ts";
 import { SOCKET_RUNTIMES } from "../support/runtimes.ts";
-import { type Flags, type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Flags, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 
@@ -43,7 +43,7 @@ async function storeValues(client: Client, count: number, length: number): Promi
 
 describe.each(SOCKET_RUNTIMES)("under %s", (runtime) => {
   const startServer = (flags: Flags = {}): Promise<Server> =>
-    startOurs(scope, { "cluster-enabled": "no", ...flags }, { runtime });
+    startSlotmesh(scope, { "cluster-enabled": "no", ...flags }, { runtime });
 
   test("a subscriber that reads late receives every large message intact", async () => {
     const server = await startServer({ "client-output-buffer-limit": "pubsub 0 0 0" });

@@ -10,7 +10,7 @@ import { eventually } from "../support/eventually.ts";
 import { parseInfo } from "../support/info.ts";
 import { mutate, mutateCompact, offerCompact, recordedPackets } from "../support/mutate-bus.ts";
 import { seeded, type Random } from "../support/random.ts";
-import { startOurs, type Server } from "../support/servers.ts";
+import { startSlotmesh, type Server } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
@@ -27,7 +27,7 @@ async function startAcquainted(): Promise<Server> {
   const others = ids.map((id, i) => `${id} 127.0.0.1:${i + 3}@${i + 3} master - 0 0 ${i + 2} connected\n`);
   const vars = `vars currentEpoch ${ids.length + 1} lastVoteEpoch 0\n`;
   writeFileSync(`${dir}/nodes.conf`, self + others.join("") + vars);
-  return startOurs(scope, { "cluster-enabled": "yes", "cluster-require-full-coverage": "no" }, { dir });
+  return startSlotmesh(scope, { "cluster-enabled": "yes", "cluster-require-full-coverage": "no" }, { dir });
 }
 
 function open(server: Server): Promise<Socket> {
@@ -50,7 +50,7 @@ async function expectLoads(server: Server): Promise<void> {
   const told = await client.text("CLUSTER", "MYID");
   expect(parseNodesConf(readFileSync(`${server.dir}/nodes.conf`, "utf8")).nodes.length).toBeGreaterThan(0);
   await server.stop("SIGKILL");
-  const again = await startOurs(scope, { "cluster-enabled": "yes" }, { dir: server.dir });
+  const again = await startSlotmesh(scope, { "cluster-enabled": "yes" }, { dir: server.dir });
   expect(await (await again.connect()).text("CLUSTER", "MYID")).toBe(told);
   await again.stop();
 }

@@ -6,7 +6,7 @@ import { fileScope, type Scope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
 import { type NodeLine, startCluster } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
-import { type Server, startOurs } from "../support/servers.ts";
+import { type Server, startSlotmesh } from "../support/servers.ts";
 
 const KEYS = Array.from({ length: 200 }, (_, i) => `key:${i}`);
 
@@ -120,7 +120,7 @@ describe("a node alone", () => {
   let server: Server;
 
   beforeAll(async () => {
-    server = await startOurs(scope);
+    server = await startSlotmesh(scope);
   });
 
   test("ioredis Cluster takes it for a cluster of one", async () => {

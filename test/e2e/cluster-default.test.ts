@@ -4,7 +4,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { freePort } from "../support/ports.ts";
 import { run } from "../support/process.ts";
-import { MAIN, ownAllSlots, startOurs } from "../support/servers.ts";
+import { MAIN, ownAllSlots, startSlotmesh } from "../support/servers.ts";
 import { stockConfiguration } from "../support/stock-configurations.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -33,7 +33,7 @@ async function failedStart(cwd: string, ...args: readonly string[]): Promise<str
 }
 
 test("commands name the directive until the node joins a cluster", async () => {
-  const server = await startOurs(scope, { pidfile: "" }, { config: stockConfiguration("Redis 7.0") });
+  const server = await startSlotmesh(scope, { pidfile: "" }, { config: stockConfiguration("Redis 7.0") });
   const client = await server.connect();
   for (const request of STANDALONE_ONLY) {
     const error = await errorOf(client, request);
@@ -45,7 +45,7 @@ test("commands name the directive until the node joins a cluster", async () => {
 });
 
 test("with an explicit cluster-enabled yes, the error is Redis's", async () => {
-  const client = await (await startOurs(scope, { "cluster-enabled": "yes" })).connect();
+  const client = await (await startSlotmesh(scope, { "cluster-enabled": "yes" })).connect();
   expect(await errorOf(client, "SELECT 1")).toBe("-ERR SELECT is not allowed in cluster mode");
 });
 
@@ -55,13 +55,13 @@ test("the replicaof directive", async () => {
 
 test.each(["no", "yes"])("data in a second database, with appendonly %s", async (appendonly) => {
   const flags = { "cluster-enabled": "no", appendonly, save: "1000 1" };
-  const server = await startOurs(scope, flags);
+  const server = await startSlotmesh(scope, flags);
   const client = await server.connect();
   await client.ok("SELECT", 1);
   await client.ok("SET", "key", "value");
   await server.stop();
   expect(await failedStart(server.dir, "--appendonly", appendonly)).toContain(HINT);
-  const again = await (await startOurs(scope, flags, { dir: server.dir })).connect();
+  const again = await (await startSlotmesh(scope, flags, { dir: server.dir })).connect();
   await again.ok("SELECT", 1);
   expect(await again.ask("GET", "key")).toBe("value");
 });

@@ -9,7 +9,7 @@ import { info, nodesOf, untilAgreed, untilOk, untilReplicating } from "../suppor
 import { eventually } from "../support/eventually.ts";
 import { freePort, freePortRun } from "../support/ports.ts";
 import { type Child, spawn } from "../support/process.ts";
-import { redisCli, MAIN, ROOT, startOurs } from "../support/servers.ts";
+import { redisCli, MAIN, ROOT, startSlotmesh } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
@@ -26,7 +26,7 @@ describe("a server", () => {
     ["SEGFAULT", "Out of bounds memory access"],
   ] as const) {
     test(`DEBUG ${how} ends it with a report, a code of its own and no reply`, async () => {
-      const server = await startOurs(scope);
+      const server = await startSlotmesh(scope);
       await crash(server.port, how);
       const { code, output } = await server.child.exited;
       expect(code).toBe(CODE);
@@ -42,7 +42,7 @@ describe("a server", () => {
   }
 
   test("says no more than the fault where crash-log-enabled is no", async () => {
-    const server = await startOurs(scope, { "crash-log-enabled": "no" });
+    const server = await startSlotmesh(scope, { "crash-log-enabled": "no" });
     await crash(server.port);
     const { code, output } = await server.child.exited;
     expect(code).toBe(CODE);
@@ -70,7 +70,7 @@ describe("a server", () => {
   }
 
   test("is not ended by those who may not use DEBUG", async () => {
-    const server = await startOurs(scope, { "enable-debug-command": "no" });
+    const server = await startSlotmesh(scope, { "enable-debug-command": "no" });
     expect(await redisCli(["-p", server.port, "debug", "panic"])).toStartWith(
       "ERR DEBUG command not allowed",
     );
@@ -80,7 +80,7 @@ describe("a server", () => {
   test("saves nothing over what it saved before, and frees its lock and its pidfile", async () => {
     const dir = tempDir(scope);
     const flags = { "cluster-enabled": "yes", save: "3600 1", pidfile: `${dir}/pid` };
-    const first = await startOurs(scope, flags, { dir });
+    const first = await startSlotmesh(scope, flags, { dir });
     const client = await first.connect();
     await client.ok("SET", "k", "saved");
     await client.ok("SAVE");
@@ -91,14 +91,14 @@ describe("a server", () => {
     expect((await first.child.exited).code).toBe(CODE);
     expect(readFileSync(`${dir}/dump.rdb`).equals(before)).toBe(true);
     expect(existsSync(`${dir}/pid`)).toBe(false);
-    const second = await startOurs(scope, flags, { dir });
+    const second = await startSlotmesh(scope, flags, { dir });
     expect(await (await second.connect()).text("GET", "k")).toBe("saved");
   });
 
   test("sends neither clients nor replicas what a half-run request wrote", async () => {
     const alone = { "cluster-enabled": "no" };
-    const master = await startOurs(scope, alone);
-    const replica = await startOurs(scope, { ...alone, replicaof: `127.0.0.1 ${master.port}` });
+    const master = await startSlotmesh(scope, alone);
+    const replica = await startSlotmesh(scope, { ...alone, replicaof: `127.0.0.1 ${master.port}` });
     await untilReplicating([replica.port]);
     const client = await master.connect();
     await client.ok("SET", "whole", "1");

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { freePort } from "../support/ports.ts";
 import { run } from "../support/process.ts";
-import { ROOT, startOurs } from "../support/servers.ts";
+import { ROOT, startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 
@@ -21,7 +21,7 @@ await server.stop();
 `;
 
 test("a node of another process is left for good", async () => {
-  const peer = await startOurs(scope);
+  const peer = await startSlotmesh(scope);
   const ended = await run([process.execPath, "-e", SCRIPT, String(await freePort()), String(peer.port)]);
   expect(ended.code, ended.output).toBe(0);
 }, 30_000);

@@ -4,7 +4,7 @@ import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/ports.ts";
 import { spawn } from "../support/process.ts";
-import { type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 const EXPORTER = "prometheus-redis-exporter";
@@ -52,7 +52,7 @@ test.skipIf(!isInstalled)(
   async () => {
     const [theirs, ours] = [
       await exported(await startRedis(scope)),
-      await exported(await startOurs(scope, { "cluster-enabled": "no" })),
+      await exported(await startSlotmesh(scope, { "cluster-enabled": "no" })),
     ];
     const names = (told: Map<string, string>): string[] =>
       [...new Set([...told.keys()].map((name) => name.replace(/\{.*/, "")))].toSorted();

@@ -14,7 +14,7 @@ import {
   type NodeLine,
 } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
-import { redisCli, type Server, startOurs } from "../support/servers.ts";
+import { redisCli, type Server, startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 const LIMIT_MS = 30_000;
@@ -84,7 +84,7 @@ test("a dead master is replaced whose address an empty node has got, and its rep
   const dead = servers.find((server) => server.port === port)!;
   const left = servers.filter((server) => server !== dead);
   await dead.stop("SIGKILL");
-  await startOurs(scope, { "cluster-enabled": "yes", "repl-diskless-sync-delay": 0 }, { port });
+  await startSlotmesh(scope, { "cluster-enabled": "yes", "repl-diskless-sync-delay": 0 }, { port });
   await left.find((server) => server.port === heir.port)!.child.waitForOutput(/the replica of another node/);
   for (const server of left) {
     await eventually(

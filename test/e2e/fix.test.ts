@@ -9,8 +9,8 @@ const kinds = KINDS.filter(({ long }) => long !== true);
 const stages = judge(fileScope(), [["ours", "ours"]], kinds);
 
 test("a node without a replica dies, the target of one move and the source of another", async () => {
-  const { theirs, subjects } = stages();
-  const [expected, ours] = await Promise.all([theirs, ...subjects].map(runDeadNodeCase));
+  const { reference, subjects } = stages();
+  const [expected, ours] = await Promise.all([reference, ...subjects].map(runDeadNodeCase));
   expect(ours!.refused.code).toBe(1);
   expect([ours!.fix.code, ours!.after.code, ours!.returned.code]).toEqual([0, 0, 0]);
   expect(ours).toEqual(expected!);

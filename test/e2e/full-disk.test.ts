@@ -6,14 +6,14 @@ import { parseNodesConf } from "../../src/cluster/nodes-conf.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { untilInFile } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
-import { startOurs, type Server } from "../support/servers.ts";
+import { startSlotmesh, type Server } from "../support/servers.ts";
 
 const scope = fileScope();
 const NEW_FILE = (server: Server): string => `${server.dir}/nodes.conf.tmp-${server.child.pid}`;
 
 /** Nothing is left to be written of itself. */
 async function startMaster(): Promise<Server> {
-  const server = await startOurs(scope, { "cluster-enabled": "yes" });
+  const server = await startSlotmesh(scope, { "cluster-enabled": "yes" });
   const client = await server.connect();
   await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
   await untilInFile(server);
@@ -61,7 +61,7 @@ test("a passing failure passes by itself", async () => {
 });
 
 test("a new node that cannot save who it is does not start", async () => {
-  const attempt = startOurs(scope, {
+  const attempt = startSlotmesh(scope, {
     "cluster-enabled": "yes",
     "cluster-config-file": "/dev/full/nodes.conf",
   });

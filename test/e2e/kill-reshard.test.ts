@@ -3,7 +3,7 @@ import { test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { Reshards } from "../support/kill-reshard.ts";
 import { seeded } from "../support/random.ts";
-import { startOurs } from "../support/servers.ts";
+import { startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 const LIMIT_MS = 300_000;
@@ -12,7 +12,7 @@ test(
   "source and target are killed, their replicas take over, and nothing they held is lost",
   () =>
     seeded(async (random) => {
-      const reshards = await Reshards.begin(scope, startOurs, random);
+      const reshards = await Reshards.begin(scope, startSlotmesh, random);
       await reshards.kill("source");
       await reshards.kill("target");
       await reshards.end();

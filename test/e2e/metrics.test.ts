@@ -4,13 +4,13 @@ import { fileScope } from "../support/cleanup.ts";
 import { exchange } from "../support/half-close.ts";
 import { freePort } from "../support/ports.ts";
 import { attachReplica } from "../support/replication.ts";
-import { startOurs } from "../support/servers.ts";
+import { startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 
 test("INFO and CLUSTER INFO as metrics", async () => {
   const port = await freePort();
-  const server = await startOurs(scope, { "metrics-port": port });
+  const server = await startSlotmesh(scope, { "metrics-port": port });
   const client = await server.connect();
   await client.ask("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
   await client.ok("SET", "a", "1", "EX", 1000);
@@ -39,7 +39,9 @@ test("INFO and CLUSTER INFO as metrics", async () => {
 
 test("an error code is one label, whatever characters it has", async () => {
   const port = await freePort();
-  const client = await (await startOurs(scope, { "metrics-port": port, "cluster-enabled": "no" })).connect();
+  const client = await (
+    await startSlotmesh(scope, { "metrics-port": port, "cluster-enabled": "no" })
+  ).connect();
   const codes = ["quota:user=7,count=-1,limit=5", "x\r\nused_memory:7\r\n", 'a"}\\', "é€", "a:b", "a#b"];
   for (const code of codes)
     await client.reply("EVAL", "return {err=ARGV[1]}", 0, Buffer.from(`${code} exceeded`));
@@ -60,7 +62,7 @@ test("an error code is one label, whatever characters it has", async () => {
 test("a master and its replica label each other by address", async () => {
   const ports = [await freePort(), await freePort()];
   const [master, replica] = await Promise.all(
-    ports.map((port) => startOurs(scope, { "metrics-port": port, "cluster-enabled": "no" })),
+    ports.map((port) => startSlotmesh(scope, { "metrics-port": port, "cluster-enabled": "no" })),
   );
   await attachReplica(replica!, master!);
   const [ofMaster, ofReplica] = await Promise.all(
@@ -77,7 +79,7 @@ test("a master and its replica label each other by address", async () => {
 
 test("a query string, HEAD and a half-closed client are served", async () => {
   const port = await freePort();
-  await startOurs(scope, { "metrics-port": port });
+  await startSlotmesh(scope, { "metrics-port": port });
   expect(await exchange(port, "GET /metrics?x=1 HTTP/1.1\r\n\r\n")).toMatch(
     /^HTTP\/1.1 200 OK\r\n.*\nredis_up 1\n/s,
   );
@@ -90,13 +92,13 @@ test("a query string, HEAD and a half-closed client are served", async () => {
 
 test("any other request is refused", async () => {
   const port = await freePort();
-  await startOurs(scope, { "metrics-port": port });
+  await startSlotmesh(scope, { "metrics-port": port });
   expect((await fetch(`http://127.0.0.1:${port}/`)).status).toBe(404);
   expect((await fetch(`http://127.0.0.1:${port}/metrics`, { method: "POST" })).status).toBe(404);
 });
 
 test("CONFIG SET opens, moves and closes the port, and leaves it where the new one cannot be had", async () => {
-  const server = await startOurs(scope);
+  const server = await startSlotmesh(scope);
   const client = await server.connect();
   const [first, second] = [await freePort(), await freePort()];
   const isServed = (port: number): Promise<boolean> =>

@@ -13,7 +13,7 @@ import { freePorts } from "../support/ports.ts";
 import {
   ownAllSlots,
   type Server,
-  startOurs,
+  startSlotmesh,
   startRedis,
   startSubject,
   type StartOptions,
@@ -100,12 +100,12 @@ describe.if(isLinux)("open files", () => {
   });
 
   test("maxclients that they allow stays, and too low a limit is no start", async () => {
-    const ours = await startOurs(scope, { maxclients: 300 }, { openFiles: 332 });
+    const ours = await startSlotmesh(scope, { maxclients: 300 }, { openFiles: 332 });
     const client = await ours.connect();
     expect(await client.ask("CONFIG", "GET", "maxclients")).toEqual(["maxclients", "300"]);
     expect(ours.child.output).not.toContain("reduced");
     const options: StartOptions = { openFiles: 32 };
-    await expect(startOurs(scope, {}, options)).rejects.toThrow(/'ulimit -n' is 32/);
+    await expect(startSlotmesh(scope, {}, options)).rejects.toThrow(/'ulimit -n' is 32/);
   });
 
   test("idle clients of a node of a cluster, one of whose nodes dies, take none it needs", async () => {
@@ -166,7 +166,7 @@ describe.if(isLinux)("open files", () => {
 
   test("those who leave and do not close hold little, and not for long", async () => {
     const config = ["cluster-enabled yes"];
-    const server = await startOurs(scope, {}, { config, openFiles: 256 });
+    const server = await startSlotmesh(scope, {}, { config, openFiles: 256 });
     await ownAllSlots(server);
     const operator = await server.connect();
     for (let round = 0; round < 3; round++) {
@@ -182,8 +182,8 @@ describe.if(isLinux)("open files", () => {
   test("strangers on the bus are few, and nodes still find in", async () => {
     const [port = 0, other = 0] = await freePorts(2);
     const config = ["cluster-enabled yes", "cluster-node-timeout 5000"];
-    const server = await startOurs(scope, {}, { port, config, openFiles: 256 });
-    const friend = await startOurs(scope, {}, { port: other, config });
+    const server = await startSlotmesh(scope, {}, { port, config, openFiles: 256 });
+    const friend = await startSlotmesh(scope, {}, { port: other, config });
     await ownAllSlots(server);
     const operator = await server.connect();
     const clients = await idle(port, 300);
@@ -255,7 +255,7 @@ describe.if(isLinux)("open files", () => {
 
   test("a stranger on the bus that claims much, or reads nothing, is sent away", async () => {
     const [port = 0] = await freePorts(1);
-    const server = await startOurs(scope, {}, { port, config: ["cluster-enabled yes"] });
+    const server = await startSlotmesh(scope, {}, { port, config: ["cluster-enabled yes"] });
     const [claimer] = await idle(port + BUS_OFFSET, 1);
     const head = Buffer.alloc(400_000);
     head.write("RCmb");

@@ -6,7 +6,7 @@ import { journalOf } from "../../src/io/journal.ts";
 import { fileScope } from "../support/cleanup.ts";
 import { nodesOf, untilAgreed, untilInFile } from "../support/cluster.ts";
 import { freePorts } from "../support/ports.ts";
-import { redisCli, type Server, startOurs } from "../support/servers.ts";
+import { redisCli, type Server, startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 const FLAGS = { "cluster-enabled": "yes" };
@@ -23,7 +23,7 @@ function range(first: number, last: number): number[] {
 
 async function start(): Promise<{ servers: readonly Server[]; other: string }> {
   const ports = await freePorts(3);
-  const servers = await Promise.all(ports.map((port) => startOurs(scope, FLAGS, { port })));
+  const servers = await Promise.all(ports.map((port) => startSlotmesh(scope, FLAGS, { port })));
   await redisCli(["--cluster", "create", ...servers.map(({ address }) => address), "--cluster-yes"]);
   const nodes = await untilAgreed(ports);
   await untilInFile(servers[0]!);
@@ -91,13 +91,13 @@ test("a node killed right after its answer comes back with what it was told", as
     const client = await victim.connect();
     for (const slot of slots) await client.ok(...words(slot));
     await victim.stop("SIGKILL");
-    victim = await startOurs(scope, FLAGS, { port: victim.port, dir: victim.dir });
+    victim = await startSlotmesh(scope, FLAGS, { port: victim.port, dir: victim.dir });
     expect({ what, slots: await slotsOf(victim) }).toEqual({ what, slots: [...owned, ...open] });
     await untilInFile(victim);
   }
   await victim.stop();
   expect(existsSync(journalOf(join(victim.dir, "nodes.conf")))).toBe(false);
   const last = steps.at(-1)!;
-  victim = await startOurs(scope, FLAGS, { port: victim.port, dir: victim.dir });
+  victim = await startSlotmesh(scope, FLAGS, { port: victim.port, dir: victim.dir });
   expect(await slotsOf(victim)).toEqual([...last.owned, ...last.open]);
 });

@@ -9,7 +9,7 @@ import { info } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePortRun } from "../support/ports.ts";
 import { type Child, spawn } from "../support/process.ts";
-import { type Flags, MAIN, redisCli, ROOT, type Server, startOurs } from "../support/servers.ts";
+import { type Flags, MAIN, redisCli, ROOT, type Server, startSlotmesh } from "../support/servers.ts";
 import { smallDisk } from "../support/small-disk.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -25,7 +25,7 @@ const SAVES: Flags = { save: "3600 100000" };
 
 /** A server with one key. */
 async function withKey(flags: Flags, dir = tempDir(scope)): Promise<{ server: Server; client: Client }> {
-  const server = await startOurs(scope, flags, { dir });
+  const server = await startSlotmesh(scope, flags, { dir });
   const client = await server.connect();
   await client.ok("SET", "key", "value");
   return { server, client };
@@ -33,7 +33,7 @@ async function withKey(flags: Flags, dir = tempDir(scope)): Promise<{ server: Se
 
 /** What a new process finds in the directory. */
 async function found(dir: string, flags: Flags = SAVES): Promise<unknown> {
-  const server = await startOurs(scope, flags, { dir });
+  const server = await startSlotmesh(scope, flags, { dir });
   const client = await server.connect();
   const value = await client.ask("GET", "key");
   await server.stop("SIGKILL");
@@ -113,7 +113,7 @@ describe("one node", () => {
     server.child.kill("SIGTERM");
     const lasts = await Promise.all(answered);
     await server.child.exited;
-    const again = await startOurs(scope, SAVES, { dir: server.dir });
+    const again = await startSlotmesh(scope, SAVES, { dir: server.dir });
     const client = await again.connect();
     for (const [i, last] of lasts.entries()) {
       // One more may have run whose answer the closing connection took with it.
@@ -149,7 +149,7 @@ describe("one node", () => {
     await server.stop();
     const endedAtMs = Date.now();
     await eventually(() => Date.now() > endedAtMs + 100, 5000, "the key has expired");
-    const again = await (await startOurs(scope, SAVES, { dir: server.dir })).connect();
+    const again = await (await startSlotmesh(scope, SAVES, { dir: server.dir })).connect();
     expect(await again.ask("DBSIZE")).toBe(2);
     expect(await again.ask("TTL", "long")).toBeGreaterThan(900);
   });
@@ -232,7 +232,7 @@ describe("slotmesh cluster --dir", () => {
     const firstPort = await freePortRun(3);
     const ports = [firstPort, firstPort + 1, firstPort + 2];
     const first = await start(ports, dir, 0);
-    const later = await startOurs(scope, { "cluster-enabled": "yes" });
+    const later = await startSlotmesh(scope, { "cluster-enabled": "yes" });
     const change = async (...words: (string | number)[]): Promise<void> => {
       const command = [process.execPath, MAIN, ...words.map(String), "--port", String(firstPort), "--yes"];
       const { code, output } = await spawn(scope, command).exited;

@@ -15,7 +15,7 @@ import {
 import { eventually } from "../support/eventually.ts";
 import { plain } from "../support/resp.ts";
 import { SOCKET_RUNTIMES } from "../support/runtimes.ts";
-import { redisCli, type Server, startOurs, startRedis } from "../support/servers.ts";
+import { redisCli, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 
@@ -156,9 +156,9 @@ describe("a cluster of both kinds", () => {
 });
 
 describe.each([
-  ["a replica of ours", startRedis, startOurs],
-  ["a replica of theirs", startOurs, startRedis],
-  ["a replica of ours, of ours", startOurs, startOurs],
+  ["a replica of ours", startRedis, startSlotmesh],
+  ["a replica of theirs", startSlotmesh, startRedis],
+  ["a replica of ours, of ours", startSlotmesh, startSlotmesh],
 ])("without a cluster: %s", (_, startMaster, startReplica) => {
   test("hears what is published on its master, and its replica what it hears", async () => {
     const flags = { "cluster-enabled": "no", "repl-diskless-sync-delay": 0 };
@@ -214,7 +214,11 @@ describe("one node", () => {
   test.each(SOCKET_RUNTIMES)(
     "under %s cuts a subscriber that does not read, and serves the others",
     async (runtime) => {
-      const server = await startOurs(scope, { "client-output-buffer-limit": "pubsub 1mb 0 0" }, { runtime });
+      const server = await startSlotmesh(
+        scope,
+        { "client-output-buffer-limit": "pubsub 1mb 0 0" },
+        { runtime },
+      );
       const [slow, quick, publisher] = [
         await server.connect(),
         await server.connect(),
@@ -237,7 +241,7 @@ describe("one node", () => {
   );
 
   test("redis-cli and ioredis hear keyspace notifications", async () => {
-    const server = await startOurs(scope, { "notify-keyspace-events": "Ex$" });
+    const server = await startSlotmesh(scope, { "notify-keyspace-events": "Ex$" });
     const client = new Redis(server.port);
     const writer = new Redis(server.port);
     for (const redis of [client, writer]) scope.defer(() => redis.disconnect());

@@ -6,12 +6,12 @@ import { join } from "node:path";
 import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
-import { type Flags, type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Flags, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 const KINDS = {
   ours: (flags: Flags, dir?: string): Promise<Server> =>
-    startOurs(scope, { "cluster-enabled": "no", ...flags }, dir === undefined ? {} : { dir }),
+    startSlotmesh(scope, { "cluster-enabled": "no", ...flags }, dir === undefined ? {} : { dir }),
   redis: (flags: Flags, dir?: string): Promise<Server> =>
     startRedis(scope, flags, dir === undefined ? {} : { dir }),
 } as const;

@@ -17,7 +17,7 @@ import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { Random, seeded } from "../support/random.ts";
 import type { Reply } from "../support/resp.ts";
-import { type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 /** Of all clients together: before the replica comes, while it gets its copy, and after. */
 const STEPS = 4000;
@@ -49,18 +49,18 @@ const AT_ONCE = { "repl-diskless-sync-delay": 0 };
 
 for (const clients of [1, 16]) {
   test(`redis-server follows ours, which ${clients} write to at once`, async () => {
-    const [ours, redis] = await Promise.all([startOurs(scope, ALONE), startRedis(scope, AT_ONCE)]);
+    const [ours, redis] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope, AT_ONCE)]);
     await seeded((random) => follow(ours, redis, random, clients));
   }, 120_000);
 
   test(`ours follows redis-server, which ${clients} write to at once`, async () => {
-    const [ours, redis] = await Promise.all([startOurs(scope, ALONE), startRedis(scope, AT_ONCE)]);
+    const [ours, redis] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope, AT_ONCE)]);
     await seeded((random) => follow(redis, ours, random, clients));
   }, 120_000);
 }
 
 test("what a master has done is done by ours, however short its own strings may be", async () => {
-  const [ours, redis] = await Promise.all([startOurs(scope, ALONE), startRedis(scope, AT_ONCE)]);
+  const [ours, redis] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope, AT_ONCE)]);
   const [master, replica] = [await redis.connect(), await ours.connect()];
   await replica.ok("CONFIG", "SET", "proto-max-bulk-len", "1mb");
   await replica.ok("REPLICAOF", "127.0.0.1", redis.port);

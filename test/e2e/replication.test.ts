@@ -14,7 +14,7 @@ import {
   untilLinked,
 } from "../support/replication.ts";
 import { SOCKET_RUNTIMES } from "../support/runtimes.ts";
-import { type Flags, type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Flags, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 
@@ -24,7 +24,7 @@ const ALONE: Flags = { "cluster-enabled": "no" };
 function start(kind: Kind, flags: Flags = {}): Promise<Server> {
   // A real master would wait five seconds for more replicas before it begins a copy.
   if (kind === "theirs") return startRedis(scope, { "repl-diskless-sync-delay": 0, ...flags });
-  return startOurs(scope, { ...ALONE, ...flags });
+  return startSlotmesh(scope, { ...ALONE, ...flags });
 }
 
 /** Fills a server with strings of every form: numbers, short, long, compressible, binary, with and without expiry. */
@@ -233,7 +233,7 @@ test("a replica with a password follows a master that asks for one", async () =>
 test.each(SOCKET_RUNTIMES)(
   "under %s a replica that does not read is dropped at its limit, and the next is served",
   async (runtime) => {
-    const server = await startOurs(
+    const server = await startSlotmesh(
       scope,
       { ...ALONE, "client-output-buffer-limit": "replica 8mb 0 0" },
       { runtime },

@@ -13,7 +13,7 @@ import {
 } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Child, type ExitResult, spawn } from "../support/process.ts";
-import { MAIN, type Server, startOurs } from "../support/servers.ts";
+import { MAIN, type Server, startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 const RUN_MS = 240_000;
@@ -143,7 +143,7 @@ test(
   async () => {
     const password = "s3 cret";
     const secured = { masterauth: password, "cluster-enabled": "yes" };
-    const start = (): Promise<Server> => startOurs(scope, secured, { password });
+    const start = (): Promise<Server> => startSlotmesh(scope, secured, { password });
     const [alone, ...others] = (await Promise.all([start(), start(), start()])) as [Server, Server, Server];
     const client = await alone.connect();
     await client.pipeline(Array.from({ length: 300 }, (_, i) => ["SET", `key:${i}`, i]));

@@ -9,7 +9,7 @@ import { manyClusters } from "../support/many-clusters.ts";
 import { freePorts } from "../support/ports.ts";
 import { run } from "../support/process.ts";
 import { downloadDeno, OLDEST_DENO, type Runtime, RUNTIMES } from "../support/runtimes.ts";
-import { redisCli, ROOT, type Server, startOurs } from "../support/servers.ts";
+import { redisCli, ROOT, type Server, startSlotmesh } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 const scope = fileScope();
@@ -31,7 +31,7 @@ describe("one cluster under three runtimes", () => {
   beforeAll(async () => {
     const ports = await freePorts(runtimes.length);
     servers = await Promise.all(
-      runtimes.map((runtime, i) => startOurs(scope, {}, { port: ports[i]!, config, runtime })),
+      runtimes.map((runtime, i) => startSlotmesh(scope, {}, { port: ports[i]!, config, runtime })),
     );
     await createWithCli(servers, 1);
     const nodes = await untilAgreed(ports);
@@ -56,7 +56,7 @@ describe("one cluster under three runtimes", () => {
       await untilOk(others.map(({ port }) => port));
       await eventually(async () => (await keysLost(witness!)) === 0, 10_000, "every key is there");
       const { port, dir } = master;
-      const again = await startOurs(scope, {}, { port, dir, config, runtime });
+      const again = await startSlotmesh(scope, {}, { port, dir, config, runtime });
       servers[RUNTIMES.indexOf(runtime)] = again;
       const isReplica = async (): Promise<boolean> =>
         (await nodesOf(witness!.port)).some((node) => node.port === port && node.flags.join() === "slave");

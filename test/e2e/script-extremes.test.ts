@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { type Random, seeded } from "../support/random.ts";
-import { startOurs } from "../support/servers.ts";
+import { startSlotmesh } from "../support/servers.ts";
 
 const CALLS = Number(process.env["SLOTMESH_CASES"] ?? 6);
 
@@ -94,7 +94,7 @@ test.each(["bun", "node"] as const)(
   "no call with extreme arguments stops a node under %s",
   async (runtime) => {
     const flags = { "lua-memory-limit": "20mb", "busy-reply-threshold": 20, loglevel: "warning" };
-    const client = await (await startOurs(scope, flags, { runtime })).connect();
+    const client = await (await startSlotmesh(scope, flags, { runtime })).connect();
     const sha = await client.text("SCRIPT", "LOAD", "return 'intact'");
     const names = (await client.ask("EVAL", LIST_FUNCTIONS, 0)) as string[];
     expect(names.length).toBeGreaterThan(120);

@@ -5,7 +5,7 @@ import { fileScope } from "../support/cleanup.ts";
 import type { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { payload } from "../support/rdbforms.ts";
-import { type Server, startOurs } from "../support/servers.ts";
+import { type Server, startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 
@@ -27,7 +27,7 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
   const evaluate = (script: string) => client.ask("EVAL", script, 0);
 
   beforeAll(async () => {
-    server = await startOurs(scope, { "lua-memory-limit": "32mb", "cluster-enabled": "no" }, { runtime });
+    server = await startSlotmesh(scope, { "lua-memory-limit": "32mb", "cluster-enabled": "no" }, { runtime });
     client = await server.connect();
     await client.ok("SET", "kept", "value");
     sha = await client.text("SCRIPT", "LOAD", "return redis.call('get', 'kept')");
@@ -94,8 +94,8 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
 
   test("writes before the failure are kept and replicated, also after a suspension", async () => {
     const flags = { "cluster-enabled": "no" };
-    const master = await startOurs(scope, { ...flags, "busy-reply-threshold": 1 }, { runtime });
-    const [writer, reader] = [await master.connect(), await (await startOurs(scope, flags)).connect()];
+    const master = await startSlotmesh(scope, { ...flags, "busy-reply-threshold": 1 }, { runtime });
+    const [writer, reader] = [await master.connect(), await (await startSlotmesh(scope, flags)).connect()];
     await reader.ok("REPLICAOF", "127.0.0.1", master.port);
     await eventually(
       async () => (await reader.text("INFO")).includes("master_link_status:up"),
@@ -246,7 +246,7 @@ describe.each(["bun", "node"] as const)("under %s", (runtime) => {
 });
 
 test("FUNCTION RESTORE rejects a library that never ends", async () => {
-  const client = await (await startOurs(scope)).connect();
+  const client = await (await startSlotmesh(scope)).connect();
   const code = Buffer.from("#!lua name=endless\nwhile true do end");
   const FUNCTION_OPCODE = 0xf5;
   const dump = Buffer.from(payload([FUNCTION_OPCODE, code.length, ...code]));

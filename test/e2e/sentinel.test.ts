@@ -8,7 +8,7 @@ import { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { replicationInfo } from "../support/replication.ts";
 import { plain } from "../support/resp.ts";
-import { type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import {
   fieldsOf,
   killMaster,
@@ -40,7 +40,7 @@ function restart(server: Server, make: Make): Promise<Server> {
   const { port, dir } = server;
   return make === "redis"
     ? startRedis(scope, {}, { port, dir })
-    : startOurs(scope, { "cluster-enabled": "no" }, { port, dir });
+    : startSlotmesh(scope, { "cluster-enabled": "no" }, { port, dir });
 }
 
 /**

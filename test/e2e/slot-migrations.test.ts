@@ -17,7 +17,7 @@ import {
 import { eventually } from "../support/eventually.ts";
 import { slotOf, tagsFor } from "../support/load/slots.ts";
 import { freePorts } from "../support/ports.ts";
-import { redisCli, type Server, startOurs, startRedis } from "../support/servers.ts";
+import { redisCli, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import {
   isGoing,
   migrateSlots,
@@ -42,7 +42,7 @@ const servers = new Map<number, Server>();
 
 beforeAll(async () => {
   const ports = await freePorts(6);
-  const started = await Promise.all(ports.map((port) => startOurs(scope, FLAGS, { port })));
+  const started = await Promise.all(ports.map((port) => startSlotmesh(scope, FLAGS, { port })));
   for (const server of started) servers.set(server.port, server);
   await createWithCli(started, 1);
   await untilWhole();
@@ -360,7 +360,7 @@ test("a target fetches slots by itself, and both ends come back from their files
   for (const { port } of [source, target]) {
     const { dir } = servers.get(port)!;
     await servers.get(port)!.stop(port === source.port ? "SIGKILL" : "SIGTERM");
-    servers.set(port, await startOurs(scope, FLAGS, { port, dir }));
+    servers.set(port, await startSlotmesh(scope, FLAGS, { port, dir }));
   }
   expect(changes(before, await heldByMasters())).toEqual([]);
   await untilReplicasHoldTheSame();
@@ -393,7 +393,7 @@ test("a redis-server can neither take nor give slots whole; redis-cli moves them
 
 test("where most masters are redis-servers, which vote for replicas alone, nodes of ours hand each other slots all the same", async () => {
   const flags = { "cluster-enabled": "yes" };
-  const ours = await Promise.all([startOurs(scope, flags), startOurs(scope, flags)]);
+  const ours = await Promise.all([startSlotmesh(scope, flags), startSlotmesh(scope, flags)]);
   const theirs = await Promise.all([startRedis(scope, flags), startRedis(scope, flags)]);
   const all = [...ours, ...theirs];
   await createWithCli(all, 0);

@@ -17,7 +17,7 @@ import { Scope } from "../support/cleanup.ts";
 import { Client } from "../support/client.ts";
 import { freePort } from "../support/ports.ts";
 import { type ExitResult, run, spawn } from "../support/process.ts";
-import { MAIN, type Server, startOurs, startRedis } from "../support/servers.ts";
+import { MAIN, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { tempDir } from "../support/temp.ts";
 
 setDefaultTimeout(120_000);
@@ -48,7 +48,7 @@ async function piped(server: Server): Promise<Buffer> {
 async function serves(dir: string, isOurs: boolean): Promise<unknown> {
   const flags = { save: "", "cluster-enabled": "no" };
   const server = isOurs
-    ? await startOurs(scope, flags, { dir })
+    ? await startSlotmesh(scope, flags, { dir })
     : await startRedis(scope, { save: "" }, { dir });
   const client = await server.connect();
   return client.ask("GET", "key");
@@ -62,7 +62,7 @@ describe("a backup taken through a pipe", () => {
     ["ours", "no"],
   ] as const)("of %s with repl-diskless-sync %s loads here and there", async (whose, diskless) => {
     const flags = { "repl-diskless-sync": diskless, "repl-diskless-sync-delay": 0 };
-    const server = whose === "ours" ? await startOurs(scope, flags) : await startRedis(scope, flags);
+    const server = whose === "ours" ? await startSlotmesh(scope, flags) : await startRedis(scope, flags);
     const client = await server.connect();
     await client.ok("SET", "key", "value");
     const backup = await piped(server);

@@ -9,7 +9,7 @@ import { Client } from "../support/client.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/ports.ts";
 import { type ExitResult, run, spawn } from "../support/process.ts";
-import { MAIN, redisCli, ROOT, startOurs } from "../support/servers.ts";
+import { MAIN, redisCli, ROOT, startSlotmesh } from "../support/servers.ts";
 import { RELEASES, stockConfiguration } from "../support/stock-configurations.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -33,7 +33,7 @@ function complaints(ended: ExitResult): string[] {
 
 describe("what a start prints", () => {
   test("version, runtime, ports, process id and what to do next", async () => {
-    const server = await startOurs(scope);
+    const server = await startSlotmesh(scope);
     await server.child.waitForOutput("redis-cli"); // it may answer before what it prints is read here
     const { output, pid } = server.child;
     const { version } = JSON.parse(readFileSync(`${ROOT}package.json`, "utf8")) as { version: string };
@@ -74,7 +74,7 @@ describe("a configuration file", () => {
       "# a comment", "", "port 1", "Cluster-Enabled yes", "  maxmemory   1gb  ", "bind 127.0.0.1", `logfile "${logs}/server.log"`,
       'save ""', "tcp-keepalive 123", "maxmemory-policy noeviction", 'requirepass "open\\x20sesame"', "enable-debug-command local",
     ]; // prettier-ignore
-    const server = await startOurs(scope, { "tcp-keepalive": 77 }, { config, password: "open sesame" });
+    const server = await startSlotmesh(scope, { "tcp-keepalive": 77 }, { config, password: "open sesame" });
     const client = await server.connect();
     expect(await client.ask("CONFIG", "GET", "maxmemory")).toEqual(["maxmemory", "1073741824"]);
     expect(await client.ask("CONFIG", "GET", "tcp-keepalive")).toEqual(["tcp-keepalive", "77"]);
@@ -84,13 +84,13 @@ describe("a configuration file", () => {
   });
 
   test.each(RELEASES)("that comes with %s starts a node", async (release) => {
-    const server = await startOurs(scope, { pidfile: "" }, { config: stockConfiguration(release) });
+    const server = await startSlotmesh(scope, { pidfile: "" }, { config: stockConfiguration(release) });
     const client = await server.connect();
     await client.ok("SET", "key", "value");
   });
 
   test("what has no effect here and does no harm is passed over, and said", async () => {
-    const server = await startOurs(scope, { "oom-score-adj": "yes", "io-threads": 4 });
+    const server = await startSlotmesh(scope, { "oom-score-adj": "yes", "io-threads": 4 });
     await server.child.waitForOutput(/'oom-score-adj' has no effect here[^]*'io-threads' has no effect here/);
     const client = await server.connect();
     expect(await client.ask("CONFIG", "GET", "io-threads")).toEqual(["io-threads", "4"]);
@@ -104,7 +104,7 @@ describe("a configuration file", () => {
     const hasIpv6 = Object.values(networkInterfaces()).some((each) =>
       each?.some(({ family }) => family === "IPv6"),
     );
-    const server = await startOurs(scope, { bind: "0.0.0.0 -::", "protected-mode": "yes" });
+    const server = await startSlotmesh(scope, { bind: "0.0.0.0 -::", "protected-mode": "yes" });
     expect(await redisCli(["-h", "127.0.0.1", "-p", server.port, "ping"])).toBe("PONG\n");
     if (hasIpv6) expect(await redisCli(["-h", "::1", "-p", server.port, "ping"])).toBe("PONG\n");
   });
@@ -149,7 +149,7 @@ describe("a configuration file", () => {
 
 describe("what keeps a node from starting is one clear line and status 1", () => {
   test("the port is in use", async () => {
-    const other = await startOurs(scope);
+    const other = await startSlotmesh(scope);
     const ended = await attempt("--port", other.port);
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(/in use/);
@@ -206,7 +206,7 @@ describe("what keeps a node from starting is one clear line and status 1", () =>
   });
 
   test("nodes.conf is locked by another process", async () => {
-    const other = await startOurs(scope);
+    const other = await startSlotmesh(scope);
     const ended = await attempt("--port", await freePort(), "--dir", other.dir);
     expect(ended.code).toBe(1);
     expect(ended.output).toMatch(/nodes\.conf/);
@@ -226,7 +226,7 @@ describe("what keeps a node from starting is one clear line and status 1", () =>
 
 describe("the end", () => {
   test.each(["SIGTERM", "SIGINT"] as const)("%s ends it cleanly", async (signal) => {
-    const server = await startOurs(scope);
+    const server = await startSlotmesh(scope);
     const client = await server.connect();
     await client.ok("SET", "a", "b");
     server.child.kill(signal);
@@ -236,7 +236,7 @@ describe("the end", () => {
   });
 
   test("its process id stands in pidfile while it runs", async () => {
-    const server = await startOurs(scope, { pidfile: "node.pid" });
+    const server = await startSlotmesh(scope, { pidfile: "node.pid" });
     const path = join(server.dir, "node.pid");
     const client = await server.connect();
     const info = await client.text("INFO", "server");
@@ -246,7 +246,7 @@ describe("the end", () => {
   });
 
   test("SHUTDOWN ends it without a reply", async () => {
-    const server = await startOurs(scope);
+    const server = await startSlotmesh(scope);
     const client = await server.connect();
     client.write("*2\r\n$8\r\nSHUTDOWN\r\n$6\r\nNOSAVE\r\n");
     expect((await client.untilClosed()).toString()).toBe("");
@@ -254,7 +254,7 @@ describe("the end", () => {
   });
 
   test("redis-cli shutdown", async () => {
-    const server = await startOurs(scope);
+    const server = await startSlotmesh(scope);
     await redisCli(["-p", server.port, "shutdown", "nosave"]);
     expect((await server.child.exited).code).toBe(0);
   });
@@ -276,25 +276,25 @@ describe("the end", () => {
   });
 
   test("a node that comes back is the same node", async () => {
-    const first = await startOurs(scope);
+    const first = await startSlotmesh(scope);
     const client = await first.connect();
     await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16383);
     const id = await client.text("CLUSTER", "MYID");
     await first.stop();
     expect(existsSync(join(first.dir, "nodes.conf"))).toBe(true);
-    const second = await startOurs(scope, {}, { dir: first.dir, port: first.port });
+    const second = await startSlotmesh(scope, {}, { dir: first.dir, port: first.port });
     const again = await second.connect();
     expect(await again.text("CLUSTER", "MYID")).toBe(id);
     expect(await again.text("CLUSTER", "INFO")).toContain("cluster_slots_assigned:16384\r\n");
   });
 
   test("kill -9 loses neither identity nor slots", async () => {
-    const first = await startOurs(scope);
+    const first = await startSlotmesh(scope);
     const client = await first.connect();
     await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 99);
     const id = await client.text("CLUSTER", "MYID");
     await first.stop("SIGKILL");
-    const second = await startOurs(scope, {}, { dir: first.dir });
+    const second = await startSlotmesh(scope, {}, { dir: first.dir });
     const again = await second.connect();
     expect(await again.text("CLUSTER", "MYID")).toBe(id);
     expect(await again.text("CLUSTER", "NODES")).toContain(" 0-99\n");
@@ -303,7 +303,7 @@ describe("the end", () => {
 
 describe("safe by default", () => {
   test("protected mode and the loopback", async () => {
-    const server = await startOurs(scope);
+    const server = await startSlotmesh(scope);
     const client = await server.connect();
     expect(await client.ask("CONFIG", "GET", "protected-mode")).toEqual(["protected-mode", "yes"]);
     const dir = tempDir(scope);
@@ -327,7 +327,7 @@ describe("safe by default", () => {
   });
 
   test("a node with a password answers nobody without it", async () => {
-    const server = await startOurs(scope, {}, { password: "secret" });
+    const server = await startSlotmesh(scope, {}, { password: "secret" });
     const stranger = await Client.open(server.port);
     scope.defer(() => stranger.close());
     expect(await stranger.ask("GET", "a")).toBe("-NOAUTH Authentication required.");

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
 import { type Child, type ExitResult, run, spawn } from "../support/process.ts";
-import { MAIN, startOurs, startRedis } from "../support/servers.ts";
+import { MAIN, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 const password = "open sesame";
@@ -16,7 +16,7 @@ const status = (...words: (string | number)[]): Promise<ExitResult & { stdout: s
 
 test.each([
   ["redis-server", startRedis],
-  ["slotmesh", startOurs],
+  ["slotmesh", startSlotmesh],
 ] as const)("a master and its replica, %s both", async (_, start) => {
   const flags = { "cluster-enabled": "yes", requirepass: password, masterauth: password, save: "" };
   const [master, replica] = await Promise.all([
@@ -57,8 +57,8 @@ test.each([
 test("the slots of a dead master are unreachable before the cluster has detected its failure", async () => {
   const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 600_000, requirepass: password };
   const [alive, dead] = await Promise.all([
-    startOurs(scope, flags, { password }),
-    startOurs(scope, flags, { password }),
+    startSlotmesh(scope, flags, { password }),
+    startSlotmesh(scope, flags, { password }),
   ]);
   const [first, second] = await Promise.all([alive.connect(), dead.connect()]);
   await first.ok("CLUSTER", "ADDSLOTSRANGE", 0, 9999);
@@ -79,7 +79,7 @@ test("the slots of a dead master are unreachable before the cluster has detected
 });
 
 test("a node that never met another serves every slot", async () => {
-  const { port } = await startOurs(scope, { requirepass: password }, { password });
+  const { port } = await startSlotmesh(scope, { requirepass: password }, { password });
   const { code, stdout } = await status(port, "--json");
   expect(code).toBe(0);
   expect(JSON.parse(stdout)).toMatchObject({

@@ -5,7 +5,7 @@ import type { Client } from "../support/client.ts";
 import { createWithCli, untilOk } from "../support/cluster.ts";
 import { tagsFor } from "../support/load/slots.ts";
 import { freePorts } from "../support/ports.ts";
-import { startOurs } from "../support/servers.ts";
+import { startSlotmesh } from "../support/servers.ts";
 import { untilMigrationEnds } from "../support/whole-slots.ts";
 
 const scope = fileScope();
@@ -14,7 +14,7 @@ const nodes: { readonly client: Client; readonly id: string; readonly port: numb
 beforeAll(async () => {
   const ports = await freePorts(3);
   const servers = await Promise.all(
-    ports.map((port) => startOurs(scope, { "cluster-enabled": "yes" }, { port })),
+    ports.map((port) => startSlotmesh(scope, { "cluster-enabled": "yes" }, { port })),
   );
   await createWithCli(servers, 0);
   await untilOk(ports);

@@ -2,15 +2,15 @@
 import { expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { attachReplica } from "../support/replication.ts";
-import { startOurs, startRedis } from "../support/servers.ts";
+import { startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 const WITH_FILE = { "cluster-enabled": "no", appendonly: "yes", save: "" };
 
 test("a write is on the disks of a master and its replica", async () => {
   const [master, replica] = await Promise.all([
-    startOurs(scope, { ...WITH_FILE, appendfsync: "always" }),
-    startOurs(scope, { ...WITH_FILE, appendfsync: "always" }),
+    startSlotmesh(scope, { ...WITH_FILE, appendfsync: "always" }),
+    startSlotmesh(scope, { ...WITH_FILE, appendfsync: "always" }),
   ]);
   await attachReplica(replica, master);
   const client = await master.connect();
@@ -27,7 +27,7 @@ test("a write is on the disks of a master and its replica", async () => {
 test("redis-server 7.0 as a master takes our acknowledgements, and as a replica has no file that counts", async () => {
   const [theirs, ours] = await Promise.all([
     startRedis(scope, { save: "", "repl-diskless-sync-delay": "0" }),
-    startOurs(scope, WITH_FILE),
+    startSlotmesh(scope, WITH_FILE),
   ]);
   await attachReplica(ours, theirs);
   const master = await theirs.connect();

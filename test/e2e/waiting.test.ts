@@ -8,7 +8,7 @@ import { startCluster } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { seeded, type Random } from "../support/random.ts";
 import { attachReplica, untilCaughtUp } from "../support/replication.ts";
-import { type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 
 const scope = fileScope();
 const ALONE = { "cluster-enabled": "no" };
@@ -145,7 +145,7 @@ async function findOwner(ports: readonly number[]): Promise<number> {
 }
 
 test("a thousand clients wait for one list, and each is served once", async () => {
-  const server = await startOurs(scope, ALONE);
+  const server = await startSlotmesh(scope, ALONE);
   const clients = await Promise.all(Array.from({ length: 1000 }, () => server.connect()));
   const replies = clients.map((client) => client.ask("BLPOP", "l", 60));
   const pusher = await server.connect();
@@ -161,14 +161,14 @@ test("a thousand clients wait for one list, and each is served once", async () =
 
 describe("replicas are told what those who waited took", () => {
   test("redis-server follows ours", async () => {
-    const [master, replica] = await Promise.all([startOurs(scope, ALONE), startRedis(scope)]);
+    const [master, replica] = await Promise.all([startSlotmesh(scope, ALONE), startRedis(scope)]);
     await seeded((random) => replicate(master, replica, random));
   }, 120_000);
 
   test("ours follows redis-server", async () => {
     const [master, replica] = await Promise.all([
       startRedis(scope, { "repl-diskless-sync-delay": 0 }),
-      startOurs(scope, ALONE),
+      startSlotmesh(scope, ALONE),
     ]);
     await seeded((random) => replicate(master, replica, random));
   }, 120_000);

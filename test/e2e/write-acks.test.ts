@@ -5,7 +5,7 @@ import type { Client } from "../support/client.ts";
 import { info, untilAgreed, untilOk, untilReplicating } from "../support/cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { tagsFor } from "../support/load/slots.ts";
-import { type Server, startOurs, startRedis } from "../support/servers.ts";
+import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import { isGoing, slotMigrations, untilMigrationEnds } from "../support/whole-slots.ts";
 
 const LIMIT_MS = 20_000;
@@ -24,7 +24,7 @@ const FLAGS = { "cluster-write-acks": 1, "repl-diskless-sync-delay": 0, "cluster
 async function start(flags: Record<string, string | number>): Promise<void> {
   scope = new Scope();
   const all = { ...FLAGS, ...flags };
-  [master, replica] = await Promise.all([startOurs(scope, all), startOurs(scope, all)]);
+  [master, replica] = await Promise.all([startSlotmesh(scope, all), startSlotmesh(scope, all)]);
   const client = await master.connect();
   await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
   await client.ok("CLUSTER", "MEET", "127.0.0.1", replica.port);
@@ -166,7 +166,7 @@ test("slots pass to a master whole once its replica has their keys", async () =>
   await start({ "cluster-node-timeout": 15_000 });
   try {
     await follow();
-    const source = await startOurs(scope, {});
+    const source = await startSlotmesh(scope, {});
     const [atSource, atMaster] = [await source.connect(), await master.connect()];
     await atMaster.ok("CLUSTER", "DELSLOTS", 0);
     await atSource.ok("CLUSTER", "ADDSLOTS", 0);
@@ -199,7 +199,7 @@ test("a replica that was replaced by another is to be forgotten; until then nobo
     const client = await master.connect();
     const gone = await (await replica.connect()).text("CLUSTER", "MYID");
     await replica.stop("SIGKILL");
-    replica = await startOurs(scope, { "cluster-write-acks": 1, "cluster-node-timeout": 1000 });
+    replica = await startSlotmesh(scope, { "cluster-write-acks": 1, "cluster-node-timeout": 1000 });
     const other = await replica.connect();
     await other.ok("CLUSTER", "MEET", "127.0.0.1", master.port);
     const id = await client.text("CLUSTER", "MYID");
@@ -268,7 +268,7 @@ describe("with a replica that follows", () => {
   });
 
   test("a blocked client is not answered whom MIGRATE held up until the replica was gone", async () => {
-    const target = await startOurs(scope, { "cluster-enabled": "no" });
+    const target = await startSlotmesh(scope, { "cluster-enabled": "no" });
     const [client, blocked, migrating] = [
       await master.connect(),
       await master.connect(),
@@ -311,7 +311,7 @@ describe("a master that is back before it was missed leaves its place to its rep
 
   async function restartMaster(): Promise<void> {
     await master.stop("SIGKILL");
-    master = await startOurs(scope, FLAGS, { port: master.port, dir: master.dir });
+    master = await startSlotmesh(scope, FLAGS, { port: master.port, dir: master.dir });
   }
 
   async function expectReplaced(): Promise<void> {
@@ -354,7 +354,7 @@ describe("a master that is back before it was missed leaves its place to its rep
 const alone = fileScope();
 
 test("CONFIG SET cluster-write-acks 0 lets a master write that never had a replica", async () => {
-  const server = await startOurs(alone, { "cluster-write-acks": 1 });
+  const server = await startSlotmesh(alone, { "cluster-write-acks": 1 });
   const client = await server.connect();
   await client.ok("CLUSTER", "ADDSLOTSRANGE", 0, 16_383);
   await untilOk([server.port]);
@@ -364,7 +364,7 @@ test("CONFIG SET cluster-write-acks 0 lets a master write that never had a repli
 });
 
 test("without a cluster the setting is refused", async () => {
-  const server = await startOurs(alone, { "cluster-enabled": "no" });
+  const server = await startSlotmesh(alone, { "cluster-enabled": "no" });
   const client = await server.connect();
   expect(await client.ask("CONFIG", "SET", "cluster-write-acks", 1)).toContain("cluster-enabled is no");
   expect(await client.ask("CONFIG", "GET", "cluster-write-acks")).toEqual(["cluster-write-acks", "0"]);

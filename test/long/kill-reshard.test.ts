@@ -4,13 +4,13 @@ import { describe, expect, test } from "bun:test";
 import { fileScope } from "../support/cleanup.ts";
 import { type Killed, Reshards, type Victim } from "../support/kill-reshard.ts";
 import { seeded } from "../support/random.ts";
-import { startOurs, startRedis } from "../support/servers.ts";
+import { startSlotmesh, startRedis } from "../support/servers.ts";
 
 const KILLS = Number(process.env["SLOTMESH_KILLS"] ?? 20);
 const HOUR_MS = 3_600_000;
 
 describe.each([
-  ["ours", startOurs],
+  ["ours", startSlotmesh],
   ["redis-server", startRedis],
 ] as const)("%s", (name, start) => {
   const scope = fileScope();

@@ -3,12 +3,12 @@ import { expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
 import { fileScope } from "../support/cleanup.ts";
 import { eventually } from "../support/eventually.ts";
-import { startOurs } from "../support/servers.ts";
+import { startSlotmesh } from "../support/servers.ts";
 
 const scope = fileScope();
 
 test("SIGINT once more ends the node, and nothing is left of the unfinished file", async () => {
-  const server = await startOurs(scope, { save: "3600 1" });
+  const server = await startSlotmesh(scope, { save: "3600 1" });
   const client = await server.connect();
   const pairs = (from: number): string[] =>
     Array.from({ length: 10_000 }, (_, i) => [`{many}:${from + i}`, "x"]).flat();

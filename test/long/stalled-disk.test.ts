@@ -7,7 +7,7 @@ import { fileScope } from "../support/cleanup.ts";
 import { nodesOf } from "../support/cluster.ts";
 import { command, makeDisk, mountDisk } from "../support/disks.ts";
 import { eventually, within } from "../support/eventually.ts";
-import { startOurs } from "../support/servers.ts";
+import { startSlotmesh } from "../support/servers.ts";
 import { smallDisk } from "../support/small-disk.ts";
 import { tempDir } from "../support/temp.ts";
 
@@ -30,8 +30,8 @@ test("a stalled disk does not silence its node on the cluster's bus", async () =
   const dir = tempDir(scope); // nodes.conf is on a disk that goes on
   symlinkSync(inner, join(dir, "appendonlydir"));
   const flags = { "cluster-enabled": "yes", "cluster-node-timeout": 1000 };
-  const node = await startOurs(scope, { ...flags, appendonly: "yes", appendfsync: "always" }, { dir });
-  const peer = await startOurs(scope, flags);
+  const node = await startSlotmesh(scope, { ...flags, appendonly: "yes", appendfsync: "always" }, { dir });
+  const peer = await startSlotmesh(scope, flags);
   const client = await node.connect();
   await client.ok("CLUSTER", "ADDSLOTSRANGE", "0", "16383");
   await client.ok("CLUSTER", "MEET", "127.0.0.1", String(peer.port));

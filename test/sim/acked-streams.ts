@@ -363,18 +363,18 @@ export class AckedStreams extends Replication {
   }
 
   #replyToPsync(node: SimNode, master: SimNode, link: Link): void {
-    const theirs = this.#of(master);
+    const masterData = this.#of(master);
     const data = this.#of(node);
     const replId = data.hasHistory && !data.isOverrun ? data.history.replId : "?";
-    const kept = { start: 0, end: theirs.stream.length };
-    const answer = answerPsync({ replId, offset: data.stream.length + 1 }, theirs.history, kept);
-    const newId = theirs.history.replId;
+    const kept = { start: 0, end: masterData.stream.length };
+    const answer = answerPsync({ replId, offset: data.stream.length + 1 }, masterData.history, kept);
+    const newId = masterData.history.replId;
     const { origin } = master;
-    const length = theirs.stream.length;
-    const { stream } = theirs;
-    const { inSyncReplicas } = theirs.writes;
+    const length = masterData.stream.length;
+    const { stream } = masterData;
+    const { inSyncReplicas } = masterData.writes;
     const copy = answer.type === "full" ? stream.slice() : undefined;
-    theirs.links.add(link);
+    masterData.links.add(link);
     link.clearAtMs = this.sim.nowMs + this.net.delay();
     const { incarnation } = node;
     this.sim.later(link.clearAtMs - this.sim.nowMs, () => {

@@ -2,7 +2,7 @@
 // combination of faults.
 import type { BusMessage, NodeId } from "../../src/cluster/bus/message.ts";
 import { mayBeReplaced } from "../../src/cluster/claims.ts";
-import { isOurs, KINDS } from "../../src/cluster/failover/heirs/messages.ts";
+import { isSlotmeshMessage, KINDS } from "../../src/cluster/failover/heirs/messages.ts";
 import { isReplica } from "../../src/cluster/node.ts";
 import { parseNodesConf } from "../../src/cluster/nodes-conf.ts";
 import { route, servesAsking } from "../../src/cluster/route.ts";
@@ -18,7 +18,7 @@ import type { Surroundings } from "./surroundings.ts";
  */
 function voteIn({ header, body }: BusMessage): "other" | "self" | undefined {
   if (body.type === "authAck") return "other";
-  if (body.type !== "module" || !isOurs(body)) return undefined;
+  if (body.type !== "module" || !isSlotmeshMessage(body)) return undefined;
   if (body.kind === KINDS.grant) return "other";
   const hasVote = header.master === null && header.slots.some((byte) => byte !== 0);
   return body.kind === KINDS.reserve && hasVote ? "self" : undefined;

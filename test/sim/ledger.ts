@@ -169,8 +169,8 @@ export class Ledger {
         (claims(old, slot) && !old.machine.state.slots.leaving.has(slot));
       if (wasTarget && !isOwner) inherited.add(slot);
       for (const [key, allowedVersions] of keys) {
-        const theirs = old.keys.get(slot, key);
-        if (!isOwner && !wasTarget && theirs === undefined) continue;
+        const oldVersion = old.keys.get(slot, key);
+        if (!isOwner && !wasTarget && oldVersion === undefined) continue;
         const own = promoted.keys.get(slot, key);
         const others = this.mastersWithKey(slot, key).filter(
           // The promoted replica of an import's target has the imported keys, but not the importing state.
@@ -183,10 +183,10 @@ export class Ledger {
         const versions = others.map((node) => node.keys.get(slot, key));
         const mayBeAbsent = allowedVersions.has(undefined);
         if (isOwner) allowedVersions.clear();
-        for (const version of [own, theirs, ...versions])
+        for (const version of [own, oldVersion, ...versions])
           if (version !== undefined) allowedVersions.add(version);
         // The key may end up absent if its only other copies are on masters that are allowed to delete them.
-        if (own !== undefined || (!isOwner && theirs === undefined)) continue;
+        if (own !== undefined || (!isOwner && oldVersion === undefined)) continue;
         if (mayBeAbsent || others.every((node) => this.uninformed.has(node) || this.#deposed.has(node)))
           allowedVersions.add(undefined);
       }

@@ -7,7 +7,7 @@ import { nodesOf } from "./cluster.ts";
 import { eventually } from "./eventually.ts";
 import { isMaster, LIMIT_MS, LoadedCluster } from "./loaded-cluster.ts";
 import type { Random } from "./random.ts";
-import { startOurs } from "./servers.ts";
+import { startSlotmesh } from "./servers.ts";
 
 export type Blow = "killed" | "cut off";
 
@@ -41,7 +41,10 @@ class AckedFailovers {
       "cluster-write-acks": requiredAcks,
       "repl-diskless-sync-delay": 0,
     };
-    return new AckedFailovers(await LoadedCluster.begin(scope, startOurs, random, flags, replicas), random);
+    return new AckedFailovers(
+      await LoadedCluster.begin(scope, startSlotmesh, random, flags, replicas),
+      random,
+    );
   }
 
   /** Fails one random master. Returns when the cluster is healthy again. */

@@ -26,7 +26,7 @@ import {
 } from "./loaded-cluster.ts";
 import { type Child, run, spawn } from "./process.ts";
 import { type Random } from "./random.ts";
-import { type Flags, type startOurs, startRedis } from "./servers.ts";
+import { type Flags, type startSlotmesh, startRedis } from "./servers.ts";
 
 export type Victim = "source" | "target";
 
@@ -69,7 +69,7 @@ export class Reshards {
   ) {}
 
   /** Starts six nodes and the workload. */
-  static async begin(scope: Scope, start: typeof startOurs, random: Random): Promise<Reshards> {
+  static async begin(scope: Scope, start: typeof startSlotmesh, random: Random): Promise<Reshards> {
     return new Reshards(await LoadedCluster.begin(scope, start, random, FLAGS), random);
   }
 

@@ -8,7 +8,7 @@ import { type Client, Closed } from "./client.ts";
 import { eventually } from "./eventually.ts";
 import type { FragileDisk } from "./power.ts";
 import { Random } from "./random.ts";
-import { type Server, startOurs } from "./servers.ts";
+import { type Server, startSlotmesh } from "./servers.ts";
 import { tempDir } from "./temp.ts";
 
 export interface KillOptions {
@@ -93,7 +93,7 @@ export async function killUnderLoad(scope: Scope, options: KillOptions): Promise
   let durableUntilMs = Infinity;
   for (let round = 0; round <= rounds; round++) {
     const policy = policies[round % policies.length]!;
-    const server = await startOurs(scope, { appendonly: "yes", appendfsync: policy }, { dir });
+    const server = await startSlotmesh(scope, { appendonly: "yes", appendfsync: policy }, { dir });
     const client = await server.connect();
     for (const writer of writers) await writer.check(client, durableUntilMs);
     if (round === rounds) break;

@@ -12,7 +12,7 @@ import { createWithCli, type NodeLine, nodesOf, untilAgreed, untilOk, untilRepli
 import { eventually } from "./eventually.ts";
 import { freePorts } from "./ports.ts";
 import { type Random } from "./random.ts";
-import { type Flags, type Server, type startOurs, type StartOptions, startRedis } from "./servers.ts";
+import { type Flags, type Server, type startSlotmesh, type StartOptions, startRedis } from "./servers.ts";
 import { tempDir } from "./temp.ts";
 
 /** Number of hot slots. These are the lowest slots, and they hold half of the workload's keys. */
@@ -35,14 +35,14 @@ export class LoadedCluster {
 
   private constructor(
     private readonly scope: Scope,
-    private readonly start: typeof startOurs,
+    private readonly start: typeof startSlotmesh,
     private readonly flags: Flags,
   ) {}
 
   /** Creates the cluster with `replicas` replicas per master, and starts the workload. */
   static async begin(
     scope: Scope,
-    start: typeof startOurs,
+    start: typeof startSlotmesh,
     random: Random,
     flags: Flags,
     replicas = 1,
@@ -166,7 +166,7 @@ export class LoadedCluster {
    * Returns the versions of the workload's keys on a node. Saves an RDB file and loads it in a server started
    * with `startReader`.
    */
-  readVersions(scope: Scope, port: number, startReader: typeof startOurs): Promise<KeyVersions> {
+  readVersions(scope: Scope, port: number, startReader: typeof startSlotmesh): Promise<KeyVersions> {
     return this.#readFile(scope, port, startReader, (reader) => this.load.readVersions(reader.port));
   }
 
@@ -180,7 +180,7 @@ export class LoadedCluster {
   async #readFile<T>(
     scope: Scope,
     port: number,
-    startReader: typeof startOurs,
+    startReader: typeof startSlotmesh,
     read: (reader: Server) => Promise<T>,
   ): Promise<T> {
     const client = await Client.open(port);

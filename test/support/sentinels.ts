@@ -7,7 +7,7 @@ import { Client } from "./client.ts";
 import { eventually } from "./eventually.ts";
 import { untilLinked } from "./replication.ts";
 import { slotmesh, TESTED_RUNTIME } from "./runtimes.ts";
-import { type Server, start, type StartOptions, startOurs, startRedis } from "./servers.ts";
+import { type Server, start, type StartOptions, startSlotmesh, startRedis } from "./servers.ts";
 import { tempDir } from "./temp.ts";
 
 export type Make = "slotmesh" | "redis";
@@ -46,7 +46,7 @@ export async function startReplicated(scope: Scope, makes: readonly Make[]): Pro
     servers.push(
       await (make === "redis"
         ? startRedis(scope, extra)
-        : startOurs(scope, { ...extra, "cluster-enabled": "no" })),
+        : startSlotmesh(scope, { ...extra, "cluster-enabled": "no" })),
     );
   }
   for (const replica of servers.slice(1)) await untilLinked(await replica.connect());

@@ -90,7 +90,7 @@ export function startRedis(scope: Scope, flags: Flags = {}, options: StartOption
 }
 
 /** Like `startRedis`, but runs `slotmesh server`. */
-export function startOurs(scope: Scope, flags: Flags = {}, options: StartOptions = {}): Promise<Server> {
+export function startSlotmesh(scope: Scope, flags: Flags = {}, options: StartOptions = {}): Promise<Server> {
   const base = { bind: "127.0.0.1", save: "", "enable-debug-command": "yes" };
   const runtime = options.runtime ?? TESTED_RUNTIME;
   const engine = process.env["SLOTMESH_TEST_ENGINE"];
@@ -105,7 +105,7 @@ export function startOurs(scope: Scope, flags: Flags = {}, options: StartOptions
  * itself must show no differences, which validates the tests.
  */
 export function startSubject(scope: Scope, flags: Flags = {}, options: StartOptions = {}): Promise<Server> {
-  return subjectIsRedis() ? startRedis(scope, flags, options) : startOurs(scope, flags, options);
+  return subjectIsRedis() ? startRedis(scope, flags, options) : startSlotmesh(scope, flags, options);
 }
 
 export function subjectIsRedis(): boolean {

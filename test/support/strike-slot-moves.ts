@@ -24,7 +24,7 @@ import {
 import { slotOf, tagsFor } from "./load/slots.ts";
 import { run } from "./process.ts";
 import type { Random } from "./random.ts";
-import { type Flags, startOurs } from "./servers.ts";
+import { type Flags, startSlotmesh } from "./servers.ts";
 import { isGoing, ownsSlot, rangesOf, slotMigrations } from "./whole-slots.ts";
 
 export const VICTIMS = ["source", "target", "replica of the source", "replica of the target"] as const;
@@ -79,7 +79,7 @@ export class StruckMoves {
 
   /** Starts six nodes and the workload. */
   static async begin(scope: Scope, random: Random): Promise<StruckMoves> {
-    const cluster = await LoadedCluster.begin(scope, startOurs, random, FLAGS);
+    const cluster = await LoadedCluster.begin(scope, startSlotmesh, random, FLAGS);
     const { source } = pickSourceAndTarget(await cluster.untilHealthy(), random);
     const client = await Client.open(source.port);
     const [tag] = tagsFor([0]);
@@ -149,7 +149,7 @@ export class StruckMoves {
         await load.pause(HUNG_MS);
         const living = nodes.filter((node) => node === candidate || (isMaster(node) && node !== struck));
         // Load the RDB files with slotmesh, which discards the staged keys of an unfinished import.
-        for (const { port } of living) snapshots.push(await cluster.readVersions(scope, port, startOurs));
+        for (const { port } of living) snapshots.push(await cluster.readVersions(scope, port, startSlotmesh));
         const isAlive = async (): Promise<boolean> =>
           isMaster((await nodesOf(candidate.port)).find(({ id }) => id === candidate.id)!);
         await eventually(isAlive, LIMIT_MS, "the replica is promoted");

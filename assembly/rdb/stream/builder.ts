@@ -35,7 +35,7 @@ const GROUP: u32 = 3;
 const PENDING: u32 = 4;
 const CONSUMERS: u32 = 5;
 const CONSUMER: u32 = 6;
-const OWN: u32 = 7;
+const CONSUMER_PENDING: u32 = 7;
 const DONE: u32 = 8;
 
 /**
@@ -161,7 +161,7 @@ export function readStreamPart(state: usize, type: u32, isKept: bool): bool {
     case CONSUMER:
       return readConsumer(state, type, isKept);
     default:
-      if (!readOwn(state, isKept)) return false;
+      if (!readConsumerPending(state, isKept)) return false;
       LoadState.setLeft(state, LoadState.left(state) - 1);
       return LoadState.left(state) != 0 || endConsumer(state);
   }
@@ -284,11 +284,11 @@ function readConsumer(state: usize, type: u32, isKept: bool): bool {
   }
   LoadState.setLeft(state, lengthRead);
   if (lengthRead == 0) return endConsumer(state);
-  LoadState.setPart(state, OWN);
+  LoadState.setPart(state, CONSUMER_PENDING);
   return true;
 }
 
-function readOwn(state: usize, isKept: bool): bool {
+function readConsumerPending(state: usize, isKept: bool): bool {
   if (!readRawId()) return false;
   const unowned = LoadState.unowned(state);
   if (unowned == 0) return damaged();

@@ -26,7 +26,7 @@ const PACK: u32 = 1;
 const GROUP: u32 = 2;
 const PENDING: u32 = 3;
 const CONSUMER: u32 = 4;
-const OWN: u32 = 5;
+const CONSUMER_PENDING: u32 = 5;
 const DONE: u32 = 6;
 
 const ID: usize = memory.data(16);
@@ -103,7 +103,7 @@ function writePart(enough: u32): bool {
   if (phase == PACK) return writePack(enough);
   if (phase == GROUP) return writeGroup();
   if (phase == PENDING) return writePending();
-  return phase == CONSUMER ? writeConsumer() : writeOwn();
+  return phase == CONSUMER ? writeConsumer() : writeConsumerPending();
 }
 
 function currentGroup(): usize {
@@ -205,12 +205,12 @@ function writeConsumer(): bool {
     endConsumer();
   } else {
     goTo(first);
-    phase = OWN;
+    phase = CONSUMER_PENDING;
   }
   return true;
 }
 
-function writeOwn(): bool {
+function writeConsumerPending(): bool {
   if (!reserve(HEAD_ROOM)) return false;
   const own = Consumer.pending(currentConsumer());
   seekId(own, ms, seq);

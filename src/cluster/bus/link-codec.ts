@@ -37,7 +37,7 @@ export class LinkCodec {
   /** @param isOutbound true if this node opened the link */
   constructor(
     readonly shared: SharedCodec,
-    private readonly isOurs: boolean,
+    private readonly isOutbound: boolean,
   ) {}
 
   /** Returns the next complete message; see `FrameDecoder.next`. */
@@ -71,7 +71,7 @@ export class LinkCodec {
    */
   #offer(message: BusMessage): Uint8Array | undefined {
     const { header, body } = message;
-    if (!this.isOurs || !this.shared.speaksCompact || this.frames.compact !== undefined) return undefined;
+    if (!this.isOutbound || !this.shared.speaksCompact || this.frames.compact !== undefined) return undefined;
     if (!("gossip" in body)) return undefined;
     this.#expectCompact();
     return encodeMessage({

@@ -437,12 +437,12 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
  * Returns true if this master recently voted for its own replica. That replica may now own the slots, and the
  * vote that goes with them.
  */
-const isVoteWithOurs = ({ state, nowMs }: StepContext): boolean =>
+const hasVotedForOwnReplica = ({ state, nowMs }: StepContext): boolean =>
   state.myself.votedAtMs !== 0 && nowMs - state.myself.votedAtMs < MANUAL_LIMIT_MS;
 
 function recordDeferredCandidate(step: StepContext, candidate: ClusterNode): void {
   const master = step.state.masterOf(candidate);
-  if (master !== undefined && isVoteWithOurs(step)) master.candidateDeferredAtMs = step.nowMs;
+  if (master !== undefined && hasVotedForOwnReplica(step)) master.candidateDeferredAtMs = step.nowMs;
 }
 
 /**
@@ -542,7 +542,11 @@ export function denySpent(step: StepContext, sender: ClusterNode, { currentEpoch
  * apply to both elections and epoch reservations.
  * @param isForOwnReplica true if the request comes from this master's own replica
  */
-export function reasonToKeepVote(step: StepContext, header: Header, isForOurs: boolean): string | undefined {
+export function reasonToKeepVote(
+  step: StepContext,
+  header: Header,
+  isForOwnReplica: boolean,
+): string | undefined {
   const { state } = step;
   // 1. The request's epoch must not be outdated.
   if (header.currentEpoch < state.currentEpoch)
@@ -551,7 +555,7 @@ export function reasonToKeepVote(step: StepContext, header: Header, isForOurs: b
   if (state.lastVoteEpoch >= state.currentEpoch) return `already voted for epoch ${state.currentEpoch}`;
   if (state.saveError !== undefined) return `the vote cannot be saved (${state.saveError})`;
   // 3. A master whose replica may have taken over leaves the voting to that replica.
-  if (!isForOurs && isVoteWithOurs(step)) return "my own replica is taking over";
+  if (!isForOwnReplica && hasVotedForOwnReplica(step)) return "my own replica is taking over";
   // 4. No claimed slot may have an owner with a greater configEpoch.
   let refusal: string | undefined;
   forEachSlot(header.slots, (slot) => {

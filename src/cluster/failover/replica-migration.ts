@@ -42,7 +42,7 @@ export function moveToOrphan(step: StepContext): void {
  * Returns true for a replica with a sibling. Other nodes cannot migrate, so they skip the search for orphans.
  */
 const hasSibling = (state: ClusterState): boolean =>
-  isReplica(state.myself) && state.peers().some((node) => state.isOfOurShard(node));
+  isReplica(state.myself) && state.peers().some((node) => state.isReplicaInShard(node));
 
 /** Returns the number of working replicas of each master. */
 function countWorkingReplicas(state: ClusterState): Map<ClusterNode, number> {

@@ -52,7 +52,7 @@ export const isBeingReplaced = ({ shardChange }: ClusterState): boolean =>
  */
 export function noteMemberRole(step: StepContext, node: ClusterNode): void {
   const { state } = step;
-  if (!state.isOfOurShard(node)) {
+  if (!state.isReplicaInShard(node)) {
     const change = changeOf(step);
     state.shardChange = { ...change, members: [...change.members.filter((id) => id !== node.id), node.id] };
   }
@@ -80,7 +80,7 @@ export function noteTakenSlots(step: StepContext, taker: ClusterNode, count: num
  */
 export function rejoinShard(step: StepContext): void {
   const { state, nowMs } = step;
-  const replicas = state.peers().filter((node) => state.isOfOurShard(node) && !hasFailed(node));
+  const replicas = state.peers().filter((node) => state.isReplicaInShard(node) && !hasFailed(node));
   const pending = { replicas: replicas.map(({ id }) => id), untilMs: nowMs + RESTART_DELAY_MS };
   state.shardChange = { ...changeOf(step), pending };
   followSuccessor(step);

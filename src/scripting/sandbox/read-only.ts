@@ -41,7 +41,7 @@ export class ReadOnlyTables {
    */
   #stringMetatable = 0;
   #plainNext = 0;
-  #ownNext = 0;
+  #proxyAwareNext = 0;
 
   constructor(private readonly lua: Lua) {
     this.#api = lua.api;
@@ -117,13 +117,13 @@ export class ReadOnlyTables {
     api.lua_getfield(L, -1, lua.name("next"));
     this.#plainNext = api.luaL_ref(L, LUA_REGISTRYINDEX);
     lua.pushFunction(L, this.#next);
-    this.#ownNext = api.luaL_ref(L, LUA_REGISTRYINDEX);
+    this.#proxyAwareNext = api.luaL_ref(L, LUA_REGISTRYINDEX);
     api.lua_createtable(L, 0, 1);
     api.lua_getfield(L, -2, lua.name("string"));
     api.lua_setfield(L, -2, lua.name("__index"));
     this.protect(L);
     this.#stringMetatable = api.luaL_ref(L, LUA_REGISTRYINDEX);
-    api.lua_rawgeti(L, LUA_REGISTRYINDEX, this.#ownNext);
+    api.lua_rawgeti(L, LUA_REGISTRYINDEX, this.#proxyAwareNext);
     api.lua_setfield(L, -2, lua.name("next"));
     lua.register(L, "pairs", this.#pairs);
     lua.register(L, "rawget", this.#rawGet);
@@ -145,7 +145,7 @@ export class ReadOnlyTables {
     const api = this.#api;
     api.luaL_checktype(L, 1, LUA_TTABLE);
     const isReadOnly = this.#tables.has(api.lua_topointer(L, 1));
-    api.lua_rawgeti(L, LUA_REGISTRYINDEX, isReadOnly ? this.#ownNext : this.#plainNext);
+    api.lua_rawgeti(L, LUA_REGISTRYINDEX, isReadOnly ? this.#proxyAwareNext : this.#plainNext);
     api.lua_pushvalue(L, 1);
     api.lua_pushnil(L);
     return 3;

@@ -23,12 +23,16 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
    * Wraps a function of a table with `wrapper`. The original runs in the same Lua call frame, so its errors
    * report the usual name.
    */
-  const before = (table: number, name: string, change: (at: Pointer, own: HostFunction) => number): void => {
+  const before = (
+    table: number,
+    name: string,
+    change: (at: Pointer, original: HostFunction) => number,
+  ): void => {
     api.lua_getfield(L, table, lua.name(name));
-    const own: HostFunction = lua.functions.get(api.lua_tocfunction(L, -1));
+    const original: HostFunction = lua.functions.get(api.lua_tocfunction(L, -1));
     api.lua_settop(L, -2);
     api.lua_pushvalue(L, table);
-    lua.register(L, name, (at) => change(at, own));
+    lua.register(L, name, (at) => change(at, original));
     api.lua_settop(L, -2);
   };
 
@@ -49,11 +53,11 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
     ["find", [3]],
     ["match", [3]],
   ] as const)
-    before(strings, name, (at, own) => {
+    before(strings, name, (at, original) => {
       for (const index of positions) limit(at, index);
-      return own(at, lua);
+      return original(at, lua);
     });
-  before(strings, "format", (at, own) => {
+  before(strings, "format", (at, original) => {
     if (hasWideNumber(lua, at)) {
       const format = byteText(lua.checkBytes(at, 1));
       lua.spend(format.length);
@@ -63,12 +67,12 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
       );
       api.lua_replace(at, 1);
     }
-    return own(at, lua);
+    return original(at, lua);
   });
   api.lua_settop(L, strings - 1);
-  before(globals, "tonumber", (at, own) => {
+  before(globals, "tonumber", (at, original) => {
     const base = api.luaL_optinteger(at, 2, 10);
-    if (base === 10 || base < 2 || base > 36) return own(at, lua);
+    if (base === 10 || base < 2 || base > 36) return original(at, lua);
     const text = byteText(lua.checkBytes(at, 1));
     lua.spend(text.length);
     const value = unsigned(text, base);

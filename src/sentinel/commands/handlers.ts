@@ -207,7 +207,7 @@ function configSet(sentinel: SentinelFace, args: Args, reply: Reply, ctx: Contex
   const [typed, value] = [args.latin1(3), args.latin1(4)];
   const name = lowerAscii(typed);
   if (name === "sentinel-pass") ctx.redact(4);
-  const isSet = sentinel.runRequest((step) => requests.changeOwn(step, name, value));
+  const isSet = sentinel.runRequest((step) => requests.setGlobalOption(step, name, value));
   if (isSet === undefined) throw new ReplyError(`ERR Invalid argument '${typed}' to SENTINEL CONFIG SET`);
   if (!isSet) throw new ReplyError(`ERR Invalid value '${value}' to SENTINEL CONFIG SET '${typed}'`);
   confirm(sentinel, reply);

@@ -18,7 +18,7 @@ import type { Dispatcher } from "../request/dispatch.ts";
 import type { Clients } from "./clients.ts";
 import { BufferedChunks } from "./held-chunks.ts";
 import { Input, type RequestBlock } from "./input.ts";
-import type { OwnSubscriptions } from "../subscribe/pubsub.ts";
+import type { ClientSubscriptions } from "../subscribe/pubsub.ts";
 import type { Runs } from "../subscribe/pushes.ts";
 import type { Transaction } from "./transaction.ts";
 
@@ -105,7 +105,7 @@ export class ClientConnection implements Client, ConnectionUser {
   /** CLIENT NO-TOUCH. */
   isTraceless = false;
   tracking: Tracked | undefined;
-  #subscriptions: OwnSubscriptions | undefined;
+  #subscriptions: ClientSubscriptions | undefined;
   /** What waits for it in the block of server/subscribe/pushes.ts. */
   readonly pushes: Runs = [];
   /** MULTI was said. */
@@ -221,11 +221,11 @@ export class ClientConnection implements Client, ConnectionUser {
     return !this.isSpared && this.isCounted;
   }
 
-  get subscriptions(): OwnSubscriptions | undefined {
+  get subscriptions(): ClientSubscriptions | undefined {
     return this.#subscriptions;
   }
 
-  set subscriptions(all: OwnSubscriptions | undefined) {
+  set subscriptions(all: ClientSubscriptions | undefined) {
     this.#subscriptions = all;
     this.closedGates =
       all === undefined ? this.closedGates & ~NEEDS_UNSUBSCRIBED : this.closedGates | NEEDS_UNSUBSCRIBED;

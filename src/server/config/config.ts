@@ -279,8 +279,8 @@ export class Config implements Configuration {
         name: each.name,
         setting: this.#parse(each.name, each.spelling, each.text),
       }));
-      const own = next.find((each) => each.name === name)?.setting ?? this.#setting(name);
-      return own.value as ValueOf<N>;
+      const setting = next.find((each) => each.name === name)?.setting ?? this.#setting(name);
+      return setting.value as ValueOf<N>;
     } catch (error) {
       if (error instanceof SetError) return this.value(name);
       throw error;

@@ -16,16 +16,16 @@ export function renameCommands(
   const called = new Map(table.commands.map(({ command: { name } }) => [name, name]));
   for (const line of lines) {
     const [, from = "", to = ""] = line.words.map(lowerAscii);
-    const own = called.get(from);
-    if (own === undefined) {
+    const originalName = called.get(from);
+    if (originalName === undefined) {
       refuse(FatalConfigError.at(line, unknownReason(from, called.keys())));
       continue;
     }
     called.delete(from);
     if (called.has(to)) refuse(FatalConfigError.at(line, "Target command name already exists"));
-    else if (to !== "") called.set(to, own);
+    else if (to !== "") called.set(to, originalName);
   }
-  return table.calledBy(new Map(Array.from(called, ([call, own]) => [own, call])));
+  return table.calledBy(new Map(Array.from(called, ([call, originalName]) => [originalName, call])));
 }
 
 function unknownReason(name: string, known: Iterable<string>): string {

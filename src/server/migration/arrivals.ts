@@ -79,7 +79,7 @@ export class ImportStaging {
       [IMPORTING_DATABASE, EXPORTED_DATABASE].some((database) => keys.countInSlot(slot, database) > 0),
     );
     if (nonEmpty.length === 0) return true;
-    if (!pauses.allowOwnDeletions) return false;
+    if (!pauses.allowsLocalDeletions) return false;
     const [concerned, endUs] = [bitmapOf(nonEmpty), monotonicUs() + CLEAR_US];
     this.#deletions.add(nonEmpty);
     return frame.run(
@@ -182,13 +182,13 @@ export class ImportStaging {
     const { cluster, keys, slotDeletions } = this.parts;
     slotDeletions.resume();
     if (keys.size(IMPORTING_DATABASE) === 0) return;
-    const ours: number[] = [];
+    const owned: number[] = [];
     const others: number[] = [];
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
       if (keys.countInSlot(slot, IMPORTING_DATABASE) === 0) continue;
-      (cluster?.holderOf(slot) === "self" ? ours : others).push(slot);
+      (cluster?.holderOf(slot) === "self" ? owned : others).push(slot);
     }
-    this.adopt(ours);
+    this.adopt(owned);
     this.discard(others);
   }
 

@@ -42,7 +42,7 @@ export class SlotDeletions {
   add(slots: readonly number[]): void {
     for (const slot of slots) this.#slots.add(slot);
     this.#unpropagated = [...this.#unpropagated, ...slots];
-    if (this.parts.pauses.allowOwnDeletions) this.#propagatePending();
+    if (this.parts.pauses.allowsLocalDeletions) this.#propagatePending();
   }
 
   /** This node decides about its keys from here on: whatever its master, or its last run, had not deleted is. */
@@ -56,7 +56,7 @@ export class SlotDeletions {
   /** Deletes a few keys; whether there are more. */
   step(): boolean {
     if (this.#slots.size === 0) return false;
-    if (!this.parts.pauses.allowOwnDeletions) return false; // each round of the cron asks again
+    if (!this.parts.pauses.allowsLocalDeletions) return false; // each round of the cron asks again
     const slot = this.#slots.first;
     if (slot !== undefined) this.#deleteFrom(slot);
     return this.#slots.size > 0;

@@ -190,8 +190,8 @@ export class Transfer implements Deadline {
       this.#mayRetry = false;
       return this.#connect();
     }
-    const ownError = isWriting ? CANNOT_WRITE_TO_TARGET : CANNOT_READ_FROM_TARGET;
-    this.#end({ acknowledged, error: error === undefined ? ownError : targetError(error) });
+    const ioError = isWriting ? CANNOT_WRITE_TO_TARGET : CANNOT_READ_FROM_TARGET;
+    this.#end({ acknowledged, error: error === undefined ? ioError : targetError(error) });
   }
 
   /** Lets the target do nothing for as long as was asked for, and not longer. */

@@ -86,7 +86,7 @@ import { NodeFunctions } from "../scripting/functions.ts";
 import { NodeScripting } from "../scripting/scripting.ts";
 import { logStartupError } from "./startup-errors.ts";
 import { Stats } from "./stats.ts";
-import { OwnExpiries } from "../writes/own-expiries.ts";
+import { ReplicaExpiries } from "../writes/own-expiries.ts";
 import { SteppedRestores } from "../writes/stepped-restores.ts";
 import { BlockedClients } from "../subscribe/waiting.ts";
 
@@ -134,7 +134,7 @@ export class Node implements ClientHost, Server {
   readonly faults = new RequestFaults(this);
   readonly pauses: Pauses;
   readonly feed: KeyFeed;
-  readonly ownExpiries: OwnExpiries;
+  readonly replicaExpiries: ReplicaExpiries;
   readonly latencyMonitor = new LatencyMonitor();
   readonly metrics: MetricsPort;
   /** Whatever changes keys runs in it. */
@@ -233,7 +233,7 @@ export class Node implements ClientHost, Server {
     this.gates = new Gates(this.table, new GateKeeping(this));
     this.tracking = new KeyTracking(this);
     this.importInvalidations = new ImportInvalidations(this);
-    this.ownExpiries = new OwnExpiries(this);
+    this.replicaExpiries = new ReplicaExpiries(this);
     this.transactions = new NodeTransactions(this);
     this.scripting = new NodeScripting(this);
     this.functions = new NodeFunctions(this.scripting, this.rdb);
@@ -484,9 +484,9 @@ export class Node implements ClientHost, Server {
 
   /** Role, link or loading changed. */
   replicationChanged(): void {
-    const { cluster, gates, log, migration, ownExpiries, replication } = this;
+    const { cluster, gates, log, migration, replicaExpiries, replication } = this;
     gates.refresh();
-    ownExpiries.refresh();
+    replicaExpiries.refresh();
     if (replication.isReplicating && log.role === "M") migration.abort();
     if (this.sentinel === undefined) log.role = replication.isReplicating ? "S" : "M";
     cluster?.reportReplication();

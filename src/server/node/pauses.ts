@@ -38,7 +38,7 @@ export class Pauses {
    * Whether the node may delete keys by itself, because they expired or their slot was lost. A replica leaves that to its
    * master, while writes are held nothing may reach the log, and what is being loaded is whole first.
    */
-  get allowOwnDeletions(): boolean {
+  get allowsLocalDeletions(): boolean {
     return !this.areWritesPaused && !this.parts.isLoading && !this.parts.replication.isReplicating;
   }
 

@@ -80,7 +80,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   /** Connections that clients share. */
   links: Links;
   /** Connections of its own. */
-  readonly #ownLinks = new Map<Shard, Link>();
+  readonly #dedicatedLinks = new Map<Shard, Link>();
 
   constructor(
     readonly id: number,
@@ -113,7 +113,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
     this.pool.left(this, (this.#hasAllCome || this.#isEnding) && !this.#isMistaken);
     this.#pendingReplies = new Fifo(); // a shard may take long over the first, and others are kept until then
     leaveAll(this);
-    this.#closeOwn();
+    this.#closeDedicatedLinks();
   }
 
   get #isInputSuspended(): boolean {
@@ -214,9 +214,9 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
       !this.transaction.isShared
     )
       return this.#postpone();
-    const own = pool.commands.own[id];
+    const localHandler = pool.commands.localHandlers[id];
     try {
-      if (own !== undefined) return own(this, args);
+      if (localHandler !== undefined) return localHandler(this, args);
       if (this.transaction.isOpen) return this.transaction.add(id);
       const only = routes.onlyKey[id]!;
       if (only > 0 && !isBlocking) return this.forward(this.partitionOfArg(only), this.expect(), flags);
@@ -372,12 +372,16 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
     if (isBlocking && this.#hasAllCome) return this.finish();
     const bytes = this.request();
     const { redirects } = this.#set;
-    const link = this.ownLink(partition);
+    const link = this.dedicatedLink(partition);
     link.isPatient = isBlocking;
     if (isBlocking) this.connection.letGo();
     const pendingReply = this.expectAlone(isBlocking);
     if (redirects === undefined) return link.send(pendingReply, bytes);
-    const way = { redirects, linkTo: (shard: Shard): Link => this.#ownLinkTo(shard), mayRepeat: () => true };
+    const way = {
+      redirects,
+      linkTo: (shard: Shard): Link => this.#dedicatedLinkTo(shard),
+      mayRepeat: () => true,
+    };
     new Redirected(bytes, pendingReply, way, link).send();
   }
 
@@ -390,16 +394,16 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   }
 
   /** Throws a ReplyError when there are no more connections to be had. */
-  ownLink(partition: number): Link {
+  dedicatedLink(partition: number): Link {
     const shard = this.#set.shardAt(partition);
-    if (openSockets.isAtLimit && !this.#ownLinks.has(shard)) throw TOO_MANY_CLIENTS;
-    return this.#ownLinkTo(shard);
+    if (openSockets.isAtLimit && !this.#dedicatedLinks.has(shard)) throw TOO_MANY_CLIENTS;
+    return this.#dedicatedLinkTo(shard);
   }
 
-  #ownLinkTo(shard: Shard): Link {
-    const link = this.#ownLinks.get(shard) ?? shard.ownLink(this.lane);
+  #dedicatedLinkTo(shard: Shard): Link {
+    const link = this.#dedicatedLinks.get(shard) ?? shard.openDedicatedLink(this.lane);
     if (this.connection.isClosed) shard.closeDedicatedLink(link);
-    else this.#ownLinks.set(shard, link);
+    else this.#dedicatedLinks.set(shard, link);
     return link;
   }
 
@@ -412,12 +416,12 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   #link(): void {
     this.links = this.#set.linksOf(this.lane, this.id);
     this.#revision = this.#set.revision;
-    this.#closeOwn();
+    this.#closeDedicatedLinks();
   }
 
-  #closeOwn(): void {
-    for (const [shard, link] of this.#ownLinks) shard.closeDedicatedLink(link);
-    this.#ownLinks.clear();
+  #closeDedicatedLinks(): void {
+    for (const [shard, link] of this.#dedicatedLinks) shard.closeDedicatedLink(link);
+    this.#dedicatedLinks.clear();
   }
 
   /** What is to come waits until this has been answered. */

@@ -6,7 +6,7 @@ import { CommandTable } from "../../commands/table.ts";
 import { learnedRows } from "../../proxy/learned-rows.ts";
 import { type Route, routeOf } from "../../proxy/route.ts";
 import { readReply } from "../../resp/reply-reader.ts";
-import { ALONE, type OwnHandler, ownHandler } from "./own-commands.ts";
+import { ALONE, type LocalHandler, localHandler } from "./own-commands.ts";
 
 interface Routes {
   /** By row id. */
@@ -21,7 +21,7 @@ export interface ProxyCommands {
   /** By row id: 1 = it changes what those before or behind it mean, or comes on a connection of its own. */
   readonly alone: Uint8Array;
   /** By row id: what the proxy answers itself. */
-  readonly own: readonly (OwnHandler | undefined)[];
+  readonly localHandlers: readonly (LocalHandler | undefined)[];
 }
 
 function commandsOf(table: CommandTable): ProxyCommands {
@@ -37,7 +37,7 @@ function commandsOf(table: CommandTable): ProxyCommands {
     table,
     alone,
     routes: { of, onlyKey },
-    own: table.rows.map(({ fullName }) => ownHandler(fullName)),
+    localHandlers: table.rows.map(({ fullName }) => localHandler(fullName)),
   };
 }
 
@@ -61,7 +61,9 @@ export function commandsWith(reply: Uint8Array): ProxyCommands {
 function withMore(row: Command, learned: readonly Command[]): Command {
   const { subcommands } = row;
   if (subcommands === undefined) return row;
-  const theirs = learned.find(({ name }) => name === row.name)?.subcommands ?? [];
-  const more = theirs.filter(({ name }) => !subcommands.some((own) => own.name === name));
+  const learnedSubcommands = learned.find(({ name }) => name === row.name)?.subcommands ?? [];
+  const more = learnedSubcommands.filter(
+    ({ name }) => !subcommands.some((localHandlers) => localHandlers.name === name),
+  );
   return { ...row, subcommands: [...subcommands, ...more] };
 }

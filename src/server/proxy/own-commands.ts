@@ -26,13 +26,13 @@ import { select } from "./selecting.ts";
 import { leaveAll, subscribing } from "./subscribing.ts";
 
 /** Answers the request at hand; throws a ReplyError. */
-export type OwnHandler = (client: ProxyClient, args: Args) => void;
+export type LocalHandler = (client: ProxyClient, args: Args) => void;
 
 type Writer = (client: ProxyClient, args: Args, reply: Reply) => void;
 
 /** It does nothing that a transaction could hold. */
 const alone =
-  (write: Writer): OwnHandler =>
+  (write: Writer): LocalHandler =>
   (client, args) => {
     if (client.transaction.isOpen) return client.transaction.spoil(NOT_IN_TRANSACTION);
     client.reply((reply) => write(client, args, reply));
@@ -40,7 +40,7 @@ const alone =
 
 /** A transaction takes it along. */
 const queued =
-  (write: Writer): OwnHandler =>
+  (write: Writer): LocalHandler =>
   (client, args) => {
     if (client.transaction.isOpen) return client.transaction.add(undefined);
     client.reply((reply) => write(client, args, reply));
@@ -112,14 +112,14 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
  * cannot be reached will say NOSCRIPT when it is back, as one that was restarted does.
  */
 const everywhere =
-  (merge: Merge): OwnHandler =>
+  (merge: Merge): LocalHandler =>
   (client) => {
     if (client.transaction.isOpen) client.transaction.spoil(NOT_IN_TRANSACTION);
     else sendEverywhere(client, merge, true);
   };
 
 /** Any shard can tell. */
-const forwardToFirstShard: OwnHandler = (client) => {
+const forwardToFirstShard: LocalHandler = (client) => {
   if (client.transaction.isOpen) client.transaction.add(undefined);
   else client.forward(0, client.expect());
 };
@@ -151,7 +151,7 @@ export const ALONE: ReadonlySet<string> = new Set([
   ...subscribing.map(([name]) => name).filter((name) => name.endsWith("subscribe")),
 ]);
 
-const OWN: ReadonlyMap<string, OwnHandler> = new Map<string, OwnHandler>([
+const LOCAL_HANDLERS: ReadonlyMap<string, LocalHandler> = new Map<string, LocalHandler>([
   ["ping", queued(ping)],
   ["echo", queued((_client, args, reply) => reply.bulk(args.bytes(1)))],
   ["auth", alone(auth)],
@@ -194,5 +194,5 @@ const OWN: ReadonlyMap<string, OwnHandler> = new Map<string, OwnHandler>([
 ]);
 
 /** @returns undefined = the proxy does not answer it by itself */
-export const ownHandler = (fullName: string): OwnHandler | undefined =>
-  OWN.get(fullName) ?? (fullName.endsWith("|help") ? forwardToFirstShard : undefined);
+export const localHandler = (fullName: string): LocalHandler | undefined =>
+  LOCAL_HANDLERS.get(fullName) ?? (fullName.endsWith("|help") ? forwardToFirstShard : undefined);

@@ -49,7 +49,7 @@ export function scan(client: ProxyClient, args: Args): void {
     const stop = slotStopAt(cursor, slots, nowMs());
     if (stop.isListing) return listMoved(client, args, slots, stop);
     const link = client.links.writes[stop.slot]!;
-    return step(client, args, link, stop.own, (own) => cursorAfter(stop, own, slots));
+    return step(client, args, link, stop.masterCursor, (local) => cursorAfter(stop, local, slots));
   }
   const order = new ShardOrder(
     shards.map(({ name, address }) => ({
@@ -59,7 +59,9 @@ export function scan(client: ProxyClient, args: Args): void {
   );
   const stop = order.stopAt(cursor);
   if (stop === undefined) return client.reply((reply) => writeKeys(reply, 0n, []));
-  step(client, args, client.links.all[stop.index]!, stop.own, (own) => order.cursorAfter(stop, own));
+  step(client, args, client.links.all[stop.index]!, stop.shardCursor, (local) =>
+    order.cursorAfter(stop, local),
+  );
 }
 
 /** One step of a shard's own SCAN. @param after the client's cursor, from the one the shard has told */
@@ -67,11 +69,11 @@ function step(
   client: ProxyClient,
   args: Args,
   link: Link,
-  own: bigint,
-  after: (own: bigint) => bigint,
+  local: bigint,
+  after: (local: bigint) => bigint,
 ): void {
   const words = Array.from({ length: args.count }, (_, i) => args.bytes(i));
-  words[1] = bytesOf(String(own));
+  words[1] = bytesOf(String(local));
   const pendingReply = client.expect();
   const receiver = new ReplyCollector((reply) => {
     // `*2`, the cursor as a bulk, and the keys.
@@ -132,7 +134,7 @@ async function movedKeys(
   const { shards, redirects } = shardSet;
   const tellers = await Promise.all(shards.map(fetchMasterSlots));
   const owners: (MasterSlots | undefined)[] = Array.from({ length: SLOT_COUNT });
-  for (const master of tellers) for (const slot of master.own.served) owners[slot] = master;
+  for (const master of tellers) for (const slot of master.local.served) owners[slot] = master;
   const isLost = (_: unknown, slot: number): boolean =>
     slot >= stop.slot && owners[slot] === undefined && slots.masterOf(slot) !== undefined;
   // What nobody has may have gone to a master that is not known yet: the next step will know it.
@@ -144,8 +146,8 @@ async function movedKeys(
     for (; slot < SLOT_COUNT && listings.length < SLOTS_AT_ONCE; slot++) {
       const owner = owners[slot];
       if (owner === undefined) continue;
-      const { shard, own } = owner;
-      const to = own.leaving.get(slot);
+      const { shard, local } = owner;
+      const to = local.leaving.get(slot);
       if (shard === slots.masterOf(slot) && to === undefined && !hasMoved(slots, slot, stop.begun)) continue;
       const target = to === undefined ? undefined : redirects?.follow(`ASK ${slot} ${to}`)?.shard;
       listings.push(keysOf(slot, [shard, target]));
@@ -167,11 +169,11 @@ async function hasNews(set: ShardSet): Promise<boolean> {
 
 interface MasterSlots {
   readonly shard: Shard;
-  readonly own: OwnSlots;
+  readonly local: OwnSlots;
 }
 
 async function fetchMasterSlots(shard: Shard): Promise<MasterSlots> {
-  return { shard, own: readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES")))) };
+  return { shard, local: readOwnSlots(String(readReply(await query(shard, "CLUSTER", "NODES")))) };
 }
 
 /** @param shards first the one that keys leave, then the one where they arrive: none can slip through between */

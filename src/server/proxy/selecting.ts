@@ -43,7 +43,7 @@ export function select(client: ProxyClient, args: Args): void {
 
 /** Why the shard refuses the database; undefined = it has it. One that hangs must not keep clients from the others. */
 async function objectionOf(shard: Shard, database: number): Promise<string | undefined> {
-  const link = shard.ownLink({ protocol: 2, database });
+  const link = shard.openDedicatedLink({ protocol: 2, database });
   const reply = await Promise.race([replyOf(link, PING), pause(OBJECTION_MS)]);
   shard.closeDedicatedLink(link);
   if (reply === undefined) return UNREACHED;

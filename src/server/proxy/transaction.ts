@@ -143,7 +143,7 @@ export class Transaction {
     const partition = client.partitionOfKeys(id);
     if (partition !== (this.#watch?.partition ?? partition))
       throw new ReplyError("CROSSSLOT the watched keys belong to different shards");
-    const link = client.ownLink(partition);
+    const link = client.dedicatedLink(partition);
     const connection = link.nextConnection;
     client.forwardAlone(partition, false);
     this.#watch ??= { partition, link, connection };

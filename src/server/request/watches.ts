@@ -46,26 +46,26 @@ export class Watches implements KeyListener {
     const bytes = this.memory.copy(key);
     const { database } = client;
     const qualifiedKey = qualifyKey(database, byteText(bytes));
-    const mine = this.#byClient.get(client.id) ?? [];
+    const clientWatches = this.#byClient.get(client.id) ?? [];
     const others = this.#byKey.get(qualifiedKey) ?? [];
     if (others.some((watch) => watch.client === client)) return;
     const existed = this.keys.hasIn(database, bytes, HOW_PEEK);
     const hadExpired = !existed && this.keys.isStored(database, bytes);
     const watch = { client, database, key: bytes, qualifiedKey, existed, hadExpired };
     others.push(watch);
-    client.watchedCount = mine.push(watch);
+    client.watchedCount = clientWatches.push(watch);
     this.#byKey.set(qualifiedKey, others);
-    this.#byClient.set(client.id, mine);
-    if (this.#byClient.size === 1 && mine.length === 1) this.switched();
+    this.#byClient.set(client.id, clientWatches);
+    if (this.#byClient.size === 1 && clientWatches.length === 1) this.switched();
   }
 
   /** Forgets what a client watches. */
   drop(client: ClientConnection): void {
-    const mine = this.#byClient.get(client.id);
-    if (mine === undefined) return;
+    const clientWatches = this.#byClient.get(client.id);
+    if (clientWatches === undefined) return;
     this.#byClient.delete(client.id);
     client.watchedCount = 0;
-    for (const { qualifiedKey } of mine) {
+    for (const { qualifiedKey } of clientWatches) {
       const left = (this.#byKey.get(qualifiedKey) ?? []).filter((watch) => watch.client !== client);
       if (left.length > 0) this.#byKey.set(qualifiedKey, left);
       else this.#byKey.delete(qualifiedKey);
@@ -83,8 +83,8 @@ export class Watches implements KeyListener {
    * slot, among millions.
    */
   recheck(client: ClientConnection): void {
-    const mine = this.#byClient.get(client.id) ?? [];
-    if (mine.some((watch) => watch.existed !== this.#exists(watch))) this.#fail(client);
+    const clientWatches = this.#byClient.get(client.id) ?? [];
+    if (clientWatches.some((watch) => watch.existed !== this.#exists(watch))) this.#fail(client);
   }
 
   /** A database, or each, is about to lose its keys. */

@@ -21,7 +21,7 @@ import { connectionOf, type ClientConnection } from "../client/client.ts";
 import { Confirmations } from "./confirmations.ts";
 import type { PushPosition, Pushes } from "./pushes.ts";
 
-export type OwnSubscriptions = Readonly<Record<SubscriptionKind, Set<string>>>;
+export type ClientSubscriptions = Readonly<Record<SubscriptionKind, Set<string>>>;
 
 type Subscribers = Set<ClientConnection>;
 

@@ -84,8 +84,8 @@ export class Pushes {
 
   /** To be called before a push is written for many: the block must not be emptied while they are handed it. */
   relieve(): void {
-    const isOwn = this.#before.length > 0 || this.#after.length > 0;
-    if (!isOwn && (!this.#isGathering || this.#length > FLUSH_BYTES)) this.#flush();
+    const hasPushesForCaller = this.#before.length > 0 || this.#after.length > 0;
+    if (!hasPushesForCaller && (!this.#isGathering || this.#length > FLUSH_BYTES)) this.#flush();
   }
 
   /** Sends a push to one client. */

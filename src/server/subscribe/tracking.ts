@@ -69,7 +69,7 @@ export class KeyTracking implements Tracking, KeyListener {
   #overfull = 0;
   /** While changes are told: whose they are, what it is told itself, and where it is told what others are to know. */
   #current: ClientConnection | undefined;
-  #own: string[] = [];
+  #callerInvalidations: string[] = [];
   #position: PushPosition = "here";
 
   constructor(private readonly parts: TrackingParts) {
@@ -197,14 +197,14 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   /** @param others where the client is told what it is to hear on behalf of others, `own` where its own */
-  #invalidateForCaller(client: ClientConnection, others: PushPosition, own: PushPosition): void {
+  #invalidateForCaller(client: ClientConnection, others: PushPosition, callerPosition: PushPosition): void {
     this.#current = client;
     this.#position = others;
     this.#invalidateChanged();
     this.#current = undefined;
-    this.#position = own;
-    const bodies = this.#own;
-    this.#own = [];
+    this.#position = callerPosition;
+    const bodies = this.#callerInvalidations;
+    this.#callerInvalidations = [];
     for (const body of bodies)
       if (client.tracking !== undefined) this.#sendInvalidation(client, client.tracking, body);
     this.#position = "here";
@@ -235,7 +235,7 @@ export class KeyTracking implements Tracking, KeyListener {
       const client = this.parts.clients.get(id);
       if (client?.tracking === undefined || client.tracking.scope === "broadcast") continue;
       if (client !== this.#current) this.#sendInvalidation(client, client.tracking, listOf([key]));
-      else if (!client.tracking.noLoop) this.#own.push(listOf([key]));
+      else if (!client.tracking.noLoop) this.#callerInvalidations.push(listOf([key]));
     }
   }
 
@@ -244,7 +244,7 @@ export class KeyTracking implements Tracking, KeyListener {
     for (const client of this.parts.clients.all()) {
       if (client.tracking === undefined) continue;
       const body = nullFor(client.protocol);
-      if (client === this.#current) this.#own.push(body);
+      if (client === this.#current) this.#callerInvalidations.push(body);
       else this.#sendInvalidation(client, client.tracking, body);
     }
     this.#table.clear();

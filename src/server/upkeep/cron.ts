@@ -20,7 +20,7 @@ import type { ImportStaging } from "../migration/arrivals.ts";
 import type { NodeSlotStats } from "../cluster/slot-stats.ts";
 import type { Config } from "../config/config.ts";
 import { Defrag } from "./defrag.ts";
-import type { OwnExpiries } from "../writes/own-expiries.ts";
+import type { ReplicaExpiries } from "../writes/own-expiries.ts";
 import type { Eviction } from "../writes/eviction.ts";
 import type { ImportInvalidations } from "../subscribe/arrived-keys.ts";
 import type { KeyTracking } from "../subscribe/tracking.ts";
@@ -58,7 +58,7 @@ export interface CronParts {
   readonly tracking: KeyTracking;
   readonly stats: Stats;
   readonly eviction: Eviction;
-  readonly ownExpiries: OwnExpiries;
+  readonly replicaExpiries: ReplicaExpiries;
   readonly slotDeletions: SlotDeletions;
   readonly disownedKeys: SlotKeys;
   readonly importInvalidations: ImportInvalidations;
@@ -154,8 +154,8 @@ export class Cron {
     parts.clients.eviction.evictIfNeeded(parts.clients.all());
     parts.clients.measure(now);
     if (parts.tracking.isOn) parts.tracking.limit();
-    if (parts.ownExpiries.isOn && this.activeExpire && !parts.pauses.areWritesPaused)
-      parts.ownExpiries.expireCycle();
+    if (parts.replicaExpiries.isOn && this.activeExpire && !parts.pauses.areWritesPaused)
+      parts.replicaExpiries.expireCycle();
     parts.persistence.tick();
     parts.aof.tick();
     if (this.#sweepUs > 0) stats.totals.expireCyclesCutShort++;
@@ -193,7 +193,7 @@ export class Cron {
   /** A step of the search for expired keys. Goes on while it is worthwhile and this round has time for it. */
   #sweep(): boolean {
     const { keys, changes, latencyMonitor, pauses, stats } = this.parts;
-    if (this.#sweepUs <= 0 || !this.activeExpire || !pauses.allowOwnDeletions) {
+    if (this.#sweepUs <= 0 || !this.activeExpire || !pauses.allowsLocalDeletions) {
       this.#sweepUs = 0;
       return false;
     }

@@ -12,7 +12,7 @@ import type { KeyFeed, KeyListener } from "../request/key-feed.ts";
 /** Keys looked at in a round of the cron. */
 const KEYS_PER_CYCLE = 256;
 
-export interface OwnExpiriesParts {
+export interface ReplicaExpiriesParts {
   readonly clients: Clients;
   readonly config: Config;
   readonly feed: KeyFeed;
@@ -21,12 +21,12 @@ export interface OwnExpiriesParts {
   readonly replication: NodeReplication;
 }
 
-export class OwnExpiries implements KeyListener {
+export class ReplicaExpiries implements KeyListener {
   isOn = false;
   /** By place: a key's database and its name. */
   readonly #changed = new Map<string, readonly [database: number, key: string]>();
 
-  constructor(private readonly parts: OwnExpiriesParts) {
+  constructor(private readonly parts: ReplicaExpiriesParts) {
     parts.feed.add(this);
     parts.config.onChange("replica-read-only", () => this.refresh());
   }

@@ -4,7 +4,7 @@ import type { Job } from "bullmq";
 import { fileScope } from "../../support/cleanup.ts";
 import { eventually } from "../../support/eventually.ts";
 import { Queues } from "../../support/queues.ts";
-import { type Server, startOurs, startRedis } from "../../support/servers.ts";
+import { type Server, startSlotmesh, startRedis } from "../../support/servers.ts";
 import { tempDir } from "../../support/temp.ts";
 
 const scope = fileScope();
@@ -19,7 +19,7 @@ async function digest(server: Server): Promise<string> {
 test("a queue is the same on a replica, and after a restart", async () => {
   const flags = { "cluster-enabled": "no", appendonly: "yes" };
   const dir = tempDir(scope);
-  const server = await startOurs(scope, flags, { dir });
+  const server = await startSlotmesh(scope, flags, { dir });
   const replica = await startRedis(scope, { replicaof: `127.0.0.1 ${server.port}` });
   const queues = new Queues(scope, { ports: [server.port], isCluster: false });
   const queue = queues.open("orders");
@@ -44,5 +44,5 @@ test("a queue is the same on a replica, and after a restart", async () => {
   const written = await digest(server);
   await eventually(async () => (await digest(replica)) === written, 10_000, "the replica holds the same");
   await server.stop();
-  expect(await digest(await startOurs(scope, flags, { dir }))).toBe(written);
+  expect(await digest(await startSlotmesh(scope, flags, { dir }))).toBe(written);
 });

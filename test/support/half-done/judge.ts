@@ -27,7 +27,7 @@ function rolesOf([source, others]: Make): Role[] {
 }
 
 export interface Stages {
-  readonly theirs: Stage;
+  readonly reference: Stage;
   readonly subjects: readonly Stage[];
 }
 
@@ -36,8 +36,8 @@ async function startStages(scope: Scope, makes: readonly Make[]): Promise<Stages
   const all = [["redis", "redis"], ...makes] as const;
   const stages: Stage[] = [];
   for (const make of all) stages.push(await Stage.start(scope, rolesOf(make), NODE_TIMEOUT_MS));
-  const [theirs, ...subjects] = stages;
-  return { theirs: theirs!, subjects };
+  const [reference, ...subjects] = stages;
+  return { reference: reference!, subjects };
 }
 
 /** Declares one test for each case. Returns a getter for the clusters, for use by other tests in the file. */
@@ -48,18 +48,18 @@ export function judge(scope: Scope, makes: readonly Make[], kinds: readonly Half
   beforeAll(async () => {
     stages = await startStages(scope, makes);
     const wanted = kinds.length * ATTEMPTS;
-    const all = await slotsOfTags(stages.theirs.node("A").client, wanted * 4 + 50);
+    const all = await slotsOfTags(stages.reference.node("A").client, wanted * 4 + 50);
     tags = all.filter(({ slot }) => slot <= 5460);
   }, 120_000);
 
   describe("redis-cli --cluster fix repairs an interrupted migration as it does with Redis", () => {
     test.each(kinds.map((kind) => [kind.name, kind] as const))("%s", async (_name, kind) => {
       const own = tags.slice(kinds.indexOf(kind) * ATTEMPTS);
-      const all = [stages.theirs, ...stages.subjects];
-      const [theirs, ...ours] = await unlessOvertaken(own, (tag) =>
+      const all = [stages.reference, ...stages.subjects];
+      const [reference, ...ours] = await unlessOvertaken(own, (tag) =>
         Promise.all(all.map((stage) => runCase(stage, kind, tag))),
       );
-      for (const [i, result] of ours.entries()) expectSame(result, theirs!.outcome, kind, makes[i]![0]);
+      for (const [i, result] of ours.entries()) expectSame(result, reference!.outcome, kind, makes[i]![0]);
     });
   });
   return () => stages;
@@ -79,29 +79,31 @@ async function runCase(stage: Stage, kind: HalfDone, { tag, slot }: Tag): Promis
   }
 }
 
-function expectSame(result: FixResult, theirs: Outcome, kind: HalfDone, source: Kind): void {
+function expectSame(result: FixResult, reference: Outcome, kind: HalfDone, source: Kind): void {
   const ours = result.outcome;
   const isOurs = source !== "redis" && !subjectIsRedis();
   if (kind.keepsKeys === true && isOurs)
-    return kind.outcome === "fixed" ? expectFixed(result, { ...kind, lost: [] }) : expectKept(ours, theirs);
+    return kind.outcome === "fixed"
+      ? expectFixed(result, { ...kind, lost: [] })
+      : expectKept(ours, reference);
   if (kind.outcome === "fixed") expectFixed(result, kind);
   else expect([ours.fix.code, ours.after.code]).not.toEqual([0, 0]);
-  if (kind.closesAlone !== true || !isOurs) return expect(ours).toEqual(theirs);
+  if (kind.closesAlone !== true || !isOurs) return expect(ours).toEqual(reference);
   // A slotmesh source has closed the slot by itself before the fix, so compare only the final state.
   const { before, fix, ...end } = ours;
   expect([before.code, fix.code]).toEqual([0, 0]);
-  expect(end).toEqual({ after: theirs.after, slot: theirs.slot, keys: theirs.keys });
+  expect(end).toEqual({ after: reference.after, slot: reference.slot, keys: reference.keys });
 }
 
 /**
  * For a case that `fix` cannot repair, expects the same result as with Redis, except that the keys are still
  * on A for a later `fix`.
  */
-function expectKept(ours: Outcome, theirs: Outcome): void {
-  expect([ours.before, ours.fix]).toEqual([theirs.before, theirs.fix]);
+function expectKept(ours: Outcome, reference: Outcome): void {
+  expect([ours.before, ours.fix]).toEqual([reference.before, reference.fix]);
   const places = Object.entries(ours.keys).map(([suffix, place]) => `${suffix} at ${place[0]}`);
   expect(places.toSorted()).toEqual(Scene.SAMPLES.map((suffix) => `${suffix} at A`).toSorted());
-  expect({ ...ours.slot, A: "" }).toEqual({ ...theirs.slot, A: "" });
+  expect({ ...ours.slot, A: "" }).toEqual({ ...reference.slot, A: "" });
   expect(ours.slot["A"]).toMatch(/^owner D \[\d+-<-D\]$/);
 }
 

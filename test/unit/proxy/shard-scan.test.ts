@@ -25,8 +25,8 @@ function step(shards: readonly Shard[], cursor: bigint, seen: Set<string>): bigi
   const stop = order.stopAt(cursor);
   if (stop === undefined) return 0n;
   const { keys } = shards[stop.index]!;
-  seen.add(keys[Number(stop.own)]!);
-  const next = stop.own + 1n;
+  seen.add(keys[Number(stop.shardCursor)]!);
+  const next = stop.shardCursor + 1n;
   return order.cursorAfter(stop, next === BigInt(keys.length) ? 0n : next);
 }
 

@@ -68,7 +68,7 @@ test("whatever slots move meanwhile, all keys are shown, and those that stayed n
           listed += next.length;
           cursor = next.length < 500 ? 0n : cursorOf({ ...stop, slot: next.at(-1)! + 1 });
         } else {
-          const own = model.scan(model.masterOf(stop.slot), stop.own, seen);
+          const own = model.scan(model.masterOf(stop.slot), stop.masterCursor, seen);
           cursor = cursorAfter(stop, own, model);
         }
         expect(cursor).toBeLessThan(2n ** 64n);

@@ -73,11 +73,11 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
    */
   constructor(
     private readonly connection: BusConnection,
-    private readonly isOurs: boolean,
+    private readonly isInitiator: boolean,
     private readonly secrets: readonly Uint8Array[],
     private readonly signer: Signer,
   ) {
-    if (isOurs) this.#greet();
+    if (isInitiator) this.#greet();
   }
 
   get localAddress(): string {
@@ -123,7 +123,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
 
   closed(): void {
     // A peer that rejects the handshake closes the connection without giving a reason.
-    if (this.isOurs && (this.#stage === "greeting" || this.#stage === "proof"))
+    if (this.isInitiator && (this.#stage === "greeting" || this.#stage === "proof"))
       this.#refuse(
         "the peer closed the connection during authentication; check that both nodes have the same cluster-bus-secret",
       );
@@ -176,7 +176,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
       );
     this.#transcript.push(greeting.slice());
     this.#stage = "proof";
-    if (this.isOurs)
+    if (this.isInitiator)
       this.#prove(Array.from({ length: MOST_SECRETS }, (_, i) => this.secrets[i] ?? this.secrets[0]!));
     else this.#greet();
     return true;
@@ -185,7 +185,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   #prove(secrets: readonly Uint8Array[]): void {
     const proofs = new Uint8Array(secrets.length * SIGNATURE_BYTES);
     for (const [i, secret] of secrets.entries())
-      proofs.set(this.#proof(secret, this.isOurs), i * SIGNATURE_BYTES);
+      proofs.set(this.#proof(secret, this.isInitiator), i * SIGNATURE_BYTES);
     this.#sendHandshake(proofs);
   }
 
@@ -194,19 +194,19 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   }
 
   #readProof(): boolean {
-    const proofs = this.#came.take(SIGNATURE_BYTES * (this.isOurs ? 1 : MOST_SECRETS));
+    const proofs = this.#came.take(SIGNATURE_BYTES * (this.isInitiator ? 1 : MOST_SECRETS));
     if (proofs === undefined) return false;
     const secret = this.secrets.find((known) => {
-      const expected = this.#proof(known, !this.isOurs);
+      const expected = this.#proof(known, !this.isInitiator);
       for (let at = 0; at < proofs.length; at += SIGNATURE_BYTES)
         if (this.signer.isSame(proofs.subarray(at, at + SIGNATURE_BYTES), expected)) return true;
       return false;
     });
     if (secret === undefined) return this.#refuse("the peer does not know this node's cluster-bus-secret");
     this.#transcript.push(proofs.slice());
-    if (!this.isOurs) this.#prove([secret]);
-    this.#out.key = this.#derive(secret, KEY, this.isOurs);
-    this.#in.key = this.#derive(secret, KEY, !this.isOurs);
+    if (!this.isInitiator) this.#prove([secret]);
+    this.#out.key = this.#derive(secret, KEY, this.isInitiator);
+    this.#in.key = this.#derive(secret, KEY, !this.isInitiator);
     this.#stage = "pieces";
     for (const bytes of this.#unsent.splice(0)) this.send(bytes);
     if (this.#isFinishing) this.finish();

@@ -46,7 +46,7 @@ export const KINDS = {
   inquire: 10,
 } as const;
 
-export function isOurs({ moduleId }: ModuleMessage): boolean {
+export function isSlotmeshMessage({ moduleId }: ModuleMessage): boolean {
   return byteText(moduleId) === byteText(MODULE_ID);
 }
 

@@ -52,11 +52,11 @@ export class AofFiles {
   #isLegacy = false;
 
   readonly #claim: FileClaim;
-  readonly #ownName: DataFileName;
+  readonly #fileName: DataFileName;
 
   constructor(private readonly host: AofFilesHost) {
     this.#claim = new FileClaim(host, "appendfilename");
-    this.#ownName = new DataFileName(
+    this.#fileName = new DataFileName(
       host,
       "appendfilename",
       (name) =>
@@ -67,7 +67,7 @@ export class AofFiles {
 
   /** See `DataFileName.resolve`. */
   resolveName(willWrite: boolean): void {
-    this.#ownName.resolve(willWrite);
+    this.#fileName.resolve(willWrite);
   }
 
   /** As the file says it. */

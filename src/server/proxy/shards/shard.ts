@@ -35,7 +35,7 @@ export class Shard implements Destination {
   readonly movers = new Set<() => void>();
   /** Shared by clients. */
   readonly #lanes = new Map<string, readonly Link[]>();
-  readonly #own = new Set<Link>();
+  readonly #dedicatedLinks = new Set<Link>();
 
   /** @param failed told when it has failed as often as the pool bears */
   constructor(
@@ -68,14 +68,14 @@ export class Shard implements Destination {
   }
 
   /** A connection for one client alone, which is to end it by `endOwn`. */
-  ownLink(lane: Lane): Link {
+  openDedicatedLink(lane: Lane): Link {
     const link = new Link(this, lane, this.nowMs);
-    this.#own.add(link);
+    this.#dedicatedLinks.add(link);
     return link;
   }
 
   closeDedicatedLink(link: Link): void {
-    this.#own.delete(link);
+    this.#dedicatedLinks.delete(link);
     link.end();
   }
 
@@ -83,7 +83,7 @@ export class Shard implements Destination {
   moveTo(address: Address): void {
     this.address = address;
     this.#failures = 0;
-    for (const link of this.#own) link.close(REPLACES);
+    for (const link of this.#dedicatedLinks) link.close(REPLACES);
     for (const link of this.#shared()) {
       link.close(REPLACES);
       link.open();
@@ -154,6 +154,6 @@ export class Shard implements Destination {
 
   *#all(): Generator<Link> {
     yield* this.#shared();
-    yield* this.#own;
+    yield* this.#dedicatedLinks;
   }
 }
