@@ -48,10 +48,10 @@ async function serve(command: string, args: readonly string[], mode: Mode, progr
   if (hasFlag(searched, "--help", "-h"))
     return print((await import("./launch/command-line/help.ts")).helpOf(mode));
   ignoreSignals("SIGHUP", "SIGALRM"); // like redis-server: closing the terminal must not lose data
-  const refusal = await start(command, args, mode, program).catch(refusalOf);
-  if (isDaemon) reportStart(refusal);
-  else if (refusal !== undefined) printError(`${refusal}\n`);
-  if (refusal !== undefined) exit(1);
+  const failure = await start(command, args, mode, program).catch(describeStartFailure);
+  if (isDaemon) reportStart(failure);
+  else if (failure !== undefined) printError(`${failure}\n`);
+  if (failure !== undefined) exit(1);
 }
 
 /**
@@ -78,7 +78,7 @@ async function start(
 }
 
 /** Returns the message for an expected startup error. Rethrows any other error, which indicates a bug. */
-function refusalOf(error: unknown): string {
+function describeStartFailure(error: unknown): string {
   if (error instanceof FatalConfigError) return describeFatal(error, VERSION);
   if (error instanceof DiskError || error instanceof StartError || error instanceof EngineMissing)
     return `slotmesh: ${pathAndReasonOf(error)}`;

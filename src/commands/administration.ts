@@ -30,7 +30,7 @@ export interface Configuration {
 /** The directive-value pairs of a CONFIG SET request, in request order. */
 export type Pairs = readonly (readonly [name: string, text: string])[];
 
-export interface SettingRefused {
+export interface ConfigSetError {
   readonly argument: string;
   /** Why the value was rejected. Undefined if the directive is unknown. */
   readonly reason: string | undefined;
@@ -250,7 +250,7 @@ export interface Administration {
    * @param answer writes the reply, either immediately or after the client has waited. It may throw a
    * ReplyError.
    */
-  configure(client: Client, pairs: Pairs, answer: (reply: Reply, refused?: SettingRefused) => void): void;
+  configure(client: Client, pairs: Pairs, answer: (reply: Reply, refused?: ConfigSetError) => void): void;
   /**
    * Rewrites the config file, with every directive including defaults if `isWhole` is true. Returns an error
    * message on failure.

@@ -78,7 +78,7 @@ export async function finishRequests(node: Node): Promise<void> {
   inDomain(node, () => {
     for (const client of node.clients.all()) {
       if (client.isMaster || client.kind === "replica") continue;
-      node.blockedClients.refuse(client, WAS_RESET);
+      node.blockedClients.unblockWithError(client, WAS_RESET);
       written.push(new Promise((resolve) => client.connection.output.afterAll(resolve)));
     }
   });

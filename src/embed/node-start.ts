@@ -88,7 +88,7 @@ async function startOnFreePort(
 
 /** Constructs a node without starting it. Throws a StartError if the configuration is invalid. */
 export const makeNode = (config: Config, isDurable: boolean): Node =>
-  refusing(() => new Node(config, isDurable));
+  withStartError(() => new Node(config, isDurable));
 
 /**
  * Makes `requirepass` the default for `masterauth`, so that any of the nodes can authenticate to its master.
@@ -112,7 +112,7 @@ export function configOf(directives: Directives, isDurable: boolean): Config {
     const words = [name, ...wordsOf(value)].map(fromUnicode);
     return { text: words.join(" "), words, where: "the options" };
   });
-  refusing(() => applyLines(config, lines, { read: readByteText, expand }));
+  withStartError(() => applyLines(config, lines, { read: readByteText, expand }));
   const conflict = config.conflict();
   if (conflict !== undefined) throw new StartError(conflict);
   const foreign = OF_PROCESS.find((name) => !config.isDefault(name));
@@ -125,7 +125,7 @@ export function configOf(directives: Directives, isDurable: boolean): Config {
  * Calls `make` and converts a FatalConfigError to a StartError, because there is no configuration file or
  * line to report.
  */
-function refusing<T>(make: () => T): T {
+function withStartError<T>(make: () => T): T {
   try {
     return make();
   } catch (error) {

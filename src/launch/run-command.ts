@@ -46,7 +46,7 @@ export async function runCommand(args: readonly string[]): Promise<void> {
   if (["--version", "-v", "version"].includes(first)) return print(`slotmesh ${VERSION} (${runtime})\n`);
   if (HELP_WORDS.has(first)) return printHelp(others);
   const [command = first, ...rest] = withoutClusterPrefix(args);
-  if (!isRunnable(command)) return refuse(toUnicode(command));
+  if (!isRunnable(command)) return exitUnknownCommand(toUnicode(command));
   const asksForHelp =
     rest.includes("--help") || rest.includes("-h") || (rest[0] === "help" && !exists("help"));
   return asksForHelp ? print(helpOf(command)) : await RUN[command](rest);
@@ -63,12 +63,12 @@ function printHelp(topic: readonly string[]): void {
   if (HELP_WORDS.has(command)) return print(overview());
   return Object.hasOwn(COMMANDS, command)
     ? print(helpOf(command as CommandName))
-    : refuse(toUnicode(command));
+    : exitUnknownCommand(toUnicode(command));
 }
 
 const isRunnable = (word: string): word is keyof typeof RUN => Object.hasOwn(RUN, word);
 
-function refuse(command: string): never {
+function exitUnknownCommand(command: string): never {
   const isArgument = /^-|\.(conf|ya?ml)$/.test(command);
   const hint = isArgument
     ? `: the command comes first, as in 'slotmesh ${ownerOf(command)} ${command}'`

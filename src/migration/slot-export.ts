@@ -90,7 +90,7 @@ const RETRY_MS = 100;
  * migration. Returns undefined for other errors.
  * @param reason the peer's error reply, without the leading "-"
  */
-export function foreignRefusal(reason: string, end: "Source" | "Target"): string | undefined {
+export function unsupportedPeerMessage(reason: string, end: "Source" | "Target"): string | undefined {
   if (!reason.startsWith("ERR unknown subcommand")) return undefined;
   const what = end === "Source" ? "export" : "import";
   return `${end} node does not support atomic slot migration and cannot ${what} the slots; migrate them key by key with redis-cli --cluster reshard`;
@@ -213,7 +213,7 @@ export class SlotExport {
       return;
     }
     if (line === "-EPOCH" && this.phase === "taking") return this.#resume();
-    if (line.startsWith("-")) return this.#refused(line.slice(1));
+    if (line.startsWith("-")) return this.#onErrorReply(line.slice(1));
     switch (this.phase) {
       case "asking":
         this.phase = "copying";
@@ -232,8 +232,8 @@ export class SlotExport {
   }
 
   /** Handles an error reply: the target has not taken the slots and will not take them. */
-  #refused(reason: string): void {
-    const foreign = this.phase === "asking" ? foreignRefusal(reason, "Target") : undefined;
+  #onErrorReply(reason: string): void {
+    const foreign = this.phase === "asking" ? unsupportedPeerMessage(reason, "Target") : undefined;
     this.#fail(foreign ?? `Target replied: ${reason}`);
   }
 

@@ -51,13 +51,13 @@ export function pushRedisApi(
   const values = new ReplyValues(lua);
 
   /** Raises {err = text}, the error format of the `redis` table's functions. */
-  const refuse = (at: Pointer, text: string): never => {
+  const raise = (at: Pointer, text: string): never => {
     pushError(at, lua, text, false);
     return api.lua_error(at);
   };
 
   const running = (at: Pointer, name: string): void => {
-    if (!host.isRunning) refuse(at, `ERR ${name} can only be called inside a script invocation`);
+    if (!host.isRunning) raise(at, `ERR ${name} can only be called inside a script invocation`);
   };
 
   const call =
@@ -67,10 +67,10 @@ export function pushRedisApi(
       lua.enterServer(at);
       const problem = words.copyFromStack(at, lua);
       const isLong = requests.memory.u32[ARGC]! > FEW_WORDS;
-      const refusal = problem === undefined ? host.call() : BAD_ARGUMENTS[problem];
+      const error = problem === undefined ? host.call() : BAD_ARGUMENTS[problem];
       lua.leaveServer();
       if (isLong) api.lua_settop(at, 0); // free stack space for the reply
-      if (refusal !== undefined) pushError(at, lua, refusal, problem === undefined);
+      if (error !== undefined) pushError(at, lua, error, problem === undefined);
       else {
         const { bytes, start } = replies;
         const from = start + host.replyAt;
@@ -89,7 +89,7 @@ export function pushRedisApi(
     call: call(true),
     pcall: call(false),
     sha1hex: (at) => {
-      if (api.lua_gettop(at) !== 1) refuse(at, "ERR wrong number of arguments");
+      if (api.lua_gettop(at) !== 1) raise(at, "ERR wrong number of arguments");
       lua.spend(api.lua_objlen(at, 1));
       lua.pushText(at, host.sha1(lua.readBytes(at, 1) ?? new Uint8Array(0)));
       return 1;
@@ -112,10 +112,10 @@ export function pushRedisApi(
     },
     log: (at) => {
       const count = api.lua_gettop(at);
-      if (count < 2) refuse(at, "ERR redis.log() requires two arguments or more.");
-      if (api.lua_isnumber(at, 1) === 0) refuse(at, "ERR First argument must be a number (log level).");
+      if (count < 2) raise(at, "ERR redis.log() requires two arguments or more.");
+      if (api.lua_isnumber(at, 1) === 0) raise(at, "ERR First argument must be a number (log level).");
       const level = Math.trunc(api.lua_tonumber(at, 1));
-      if (!(level >= DEBUG && level <= WARNING)) refuse(at, "ERR Invalid debug level.");
+      if (!(level >= DEBUG && level <= WARNING)) raise(at, "ERR Invalid debug level.");
       const parts: string[] = [];
       for (let i = 2, left = MAX_LOG_BYTES; i <= count && left > 0; i++) {
         const bytes = lua.readBytes(at, i);
@@ -128,27 +128,27 @@ export function pushRedisApi(
     },
     setresp: (at) => {
       running(at, "redis.setresp");
-      if (api.lua_gettop(at) !== 1) refuse(at, "ERR redis.setresp() requires one argument.");
+      if (api.lua_gettop(at) !== 1) raise(at, "ERR redis.setresp() requires one argument.");
       const protocol = Math.trunc(api.lua_tonumber(at, 1));
-      if (protocol !== 2 && protocol !== 3) return refuse(at, "ERR RESP version must be 2 or 3.");
+      if (protocol !== 2 && protocol !== 3) return raise(at, "ERR RESP version must be 2 or 3.");
       lua.inServer(at, () => (host.protocol = protocol));
       return 0;
     },
     set_repl: (at) => {
       running(at, "redis.set_repl");
-      if (api.lua_gettop(at) !== 1) refuse(at, "ERR redis.set_repl() requires two arguments.");
+      if (api.lua_gettop(at) !== 1) raise(at, "ERR redis.set_repl() requires two arguments.");
       const readers = Math.trunc(api.lua_tonumber(at, 1));
       if ((readers & ~REPLICATE_ALL) !== 0)
-        refuse(at, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
+        raise(at, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
       lua.inServer(at, () => host.replicateTo(readers));
       return 0;
     },
     acl_check_cmd: (at) => {
       running(at, "redis.acl_check_cmd");
       const problem = lua.inServer(at, () => words.copyFromStack(at, lua));
-      if (problem !== undefined) refuse(at, BAD_ARGUMENTS[problem]);
+      if (problem !== undefined) raise(at, BAD_ARGUMENTS[problem]);
       if (!lua.inServer(at, () => host.knowsCommand()))
-        refuse(at, "ERR Invalid command passed to redis.acl_check_cmd()");
+        raise(at, "ERR Invalid command passed to redis.acl_check_cmd()");
       api.lua_pushboolean(at, 1); // there is only one user, and it has all permissions
       return 1;
     },

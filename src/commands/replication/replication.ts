@@ -91,7 +91,7 @@ export function psync(ctx: Context, args: Args, reply: Reply): void {
     if (ctx.server.clusterEnabled) throw FAILOVER_IN_CLUSTER;
     replication.takeOver(args.latin1(1));
   }
-  refuseIfUnable(ctx);
+  checkCanSync(ctx);
   const offset = args.integer(2);
   if (offset === undefined) throw NOT_INTEGER;
   replication.attach(ctx.client, { replId: args.latin1(1), offset: Number(offset) }, reply);
@@ -100,11 +100,11 @@ export function psync(ctx: Context, args: Args, reply: Reply): void {
 export function sync(ctx: Context, _args: Args, reply: Reply): void {
   const { replication } = ctx.server;
   if (replication.isReplica(ctx.client)) return;
-  refuseIfUnable(ctx);
+  checkCanSync(ctx);
   replication.attach(ctx.client, undefined, reply);
 }
 
-function refuseIfUnable(ctx: Context): void {
+function checkCanSync(ctx: Context): void {
   const refusal = ctx.server.replication.refusal(ctx.client);
   if (refusal !== undefined) throw new ReplyError(refusal);
 }

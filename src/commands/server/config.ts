@@ -3,7 +3,7 @@ import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { SettingRefused } from "../administration.ts";
+import type { ConfigSetError } from "../administration.ts";
 import type { Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
 
@@ -29,7 +29,7 @@ export function set(ctx: Context, args: Args): void {
   ctx.server.admin.configure(ctx.client, pairs, answerSet);
 }
 
-function answerSet(reply: Reply, refused?: SettingRefused): void {
+function answerSet(reply: Reply, refused?: ConfigSetError): void {
   if (refused === undefined) return reply.ok();
   const { argument, reason } = refused;
   throw new ReplyError(

@@ -128,7 +128,7 @@ const PATH_BYTES = process.platform === "linux" ? 108 : 104;
  * Throws if the path is too long. Node would truncate it and use a different socket, possibly in another
  * directory.
  */
-function refuseLong(path: string): void {
+function rejectLongPath(path: string): void {
   if (Buffer.byteLength(path) >= PATH_BYTES)
     throw Object.assign(new Error("the Unix socket path is too long"), { code: "EINVAL" });
 }
@@ -160,7 +160,7 @@ export const nodeTransport: Transport = {
   },
 
   async listenAt(path, data, events, { backlog = BACKLOG } = {}) {
-    refuseLong(path);
+    rejectLongPath(path);
     return await listenOn({ path, backlog }, data, events);
   },
 
@@ -170,7 +170,7 @@ export const nodeTransport: Transport = {
   },
 
   connectAt(path, data, events) {
-    refuseLong(path);
+    rejectLongPath(path);
     return connectTo({ path }, data, events);
   },
 };

@@ -22,7 +22,7 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
   const node = await LiveNode.open({ ...entry, ...parseAddress(options.node, entry.host) });
   const before = await surveyCluster(cluster, options.by, dialogue);
   const isNew = !before.nodes.some(({ id }) => id === node.id);
-  if (isNew) await refuseUsed(node);
+  if (isNew) await requireEmpty(node);
   cluster.add(node);
   const survey = isNew ? await joined(before, node) : before;
   const line = survey.nodes.find(({ id }) => id === node.id)!;
@@ -61,7 +61,7 @@ export async function addNode(cluster: LiveCluster, options: Options, dialogue: 
  * Rejects with an OperatorError unless the node is empty and in no cluster. Its keys, slots or peers would
  * conflict with the cluster's.
  */
-async function refuseUsed(node: LiveNode): Promise<void> {
+async function requireEmpty(node: LiveNode): Promise<void> {
   const { myself, nodes } = node.first;
   const keyspace = await node.text("INFO", "keyspace");
   const problem = [

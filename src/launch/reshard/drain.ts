@@ -5,7 +5,7 @@ import type { NodeLine, NodeView } from "../node-view.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
 import type { Dialogue } from "./dialogue.ts";
 import { fieldsOf } from "./jobs.ts";
-import { findNode, isAlive, type LiveCluster, type LiveNode, Refusal } from "./live-cluster.ts";
+import { findNode, isAlive, type LiveCluster, type LiveNode, NodeReplyError } from "./live-cluster.ts";
 import type { Options } from "./options.ts";
 import { mastersOf } from "./rebalance.ts";
 import { placeReplicas } from "./replicas.ts";
@@ -18,7 +18,7 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   const line = await findNode(nodes, options.node);
   const name = nameOf(line.id);
   const others = nodes.filter((each) => each !== line);
-  if (isAlive(line)) refuseAbsent(others, survey, name);
+  if (isAlive(line)) requireAllAlive(others, survey, name);
   await cluster.untilAgreed({ without: line.id, everybody: true }); // a node that is loading cannot run CLUSTER FORGET
 
   const weights = new Map([...options.weights, [line.id, 0]]);
@@ -100,7 +100,7 @@ async function removeNode(
  * Throws if another node is down. That node would miss CLUSTER FORGET, and later gossip the drained node back
  * into the cluster.
  */
-function refuseAbsent(others: readonly NodeLine[], { nameOf }: Survey, name: string): void {
+function requireAllAlive(others: readonly NodeLine[], { nameOf }: Survey, name: string): void {
   const absent = others.find((each) => !isAlive(each));
   if (absent === undefined) return;
   throw new OperatorError(
@@ -112,7 +112,7 @@ async function forget(node: LiveNode, id: string): Promise<void> {
   try {
     await node.ask("CLUSTER", "FORGET", id);
   } catch (error) {
-    const isForgotten = error instanceof Refusal && error.reply.startsWith("ERR Unknown node");
+    const isForgotten = error instanceof NodeReplyError && error.reply.startsWith("ERR Unknown node");
     if (!isForgotten) throw error;
   }
 }

@@ -18,7 +18,7 @@ const AGREE_MS = 30_000;
 const POLL_INTERVAL_MS = 50;
 
 /** An error reply from a node. */
-export class Refusal extends OperatorError {
+export class NodeReplyError extends OperatorError {
   constructor(
     where: string,
     request: string,
@@ -30,7 +30,7 @@ export class Refusal extends OperatorError {
 
 /** Converts the error of a failed request to an OperatorError that names the node. */
 function failureOf(error: unknown, { host, port }: LinkTarget, request: string): OperatorError {
-  if (error instanceof ReplyError) return new Refusal(`${host}:${port}`, request, error.message);
+  if (error instanceof ReplyError) return new NodeReplyError(`${host}:${port}`, request, error.message);
   return new OperatorError(`${host}:${port}: ${reasonOf(error)}`, { cause: error });
 }
 
@@ -199,7 +199,7 @@ export class LiveCluster {
         try {
           return await (await this.reach(line)).fetchView();
         } catch (error) {
-          const isLoading = error instanceof Refusal && error.reply.startsWith("LOADING ");
+          const isLoading = error instanceof NodeReplyError && error.reply.startsWith("LOADING ");
           if (!isLoading || everybody) throw error;
           return undefined;
         }

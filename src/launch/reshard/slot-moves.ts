@@ -8,7 +8,7 @@ import { OperatorError } from "../command-line/operator-error.ts";
 import { copyFunctions } from "../functions.ts";
 import type { Dialogue } from "./dialogue.ts";
 import type { Job } from "./jobs.ts";
-import { type LiveCluster, type LiveNode, Refusal } from "./live-cluster.ts";
+import { type LiveCluster, type LiveNode, NodeReplyError } from "./live-cluster.ts";
 import { cut, type Master, planMoves, type SlotMove, sumOf } from "./slot-plan.ts";
 import { exportsOf, type Survey } from "./survey.ts";
 import { count, countOf, duration, moveText, planText, progressText, rangesText } from "./texts.ts";
@@ -120,7 +120,7 @@ export class SlotMoves {
         );
       } catch (error) {
         // FUNCTION may be renamed or forbidden. Slots can move without it.
-        if (!(error instanceof Refusal)) throw error;
+        if (!(error instanceof NodeReplyError)) throw error;
         dialogue.printLine(`Functions were not copied to ${survey.nameOf(id)}: ${error.message}`);
       }
     }

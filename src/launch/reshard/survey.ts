@@ -7,7 +7,7 @@ import { countSlots, type NodeLine, type NodeView } from "../node-view.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
 import type { Dialogue } from "./dialogue.ts";
 import { exportsIn, fieldsOf, type Job } from "./jobs.ts";
-import { isAlive, type LiveCluster, type LiveNode, namesOf, Refusal } from "./live-cluster.ts";
+import { isAlive, type LiveCluster, type LiveNode, namesOf, NodeReplyError } from "./live-cluster.ts";
 import type { Measure } from "./options.ts";
 import { loadOf } from "./slot-plan.ts";
 
@@ -99,7 +99,7 @@ export async function exportsOf(node: LiveNode): Promise<Job[] | undefined> {
   try {
     return exportsIn(await node.ask("CLUSTER", "GETSLOTMIGRATIONS"));
   } catch (error) {
-    if (error instanceof Refusal && /unknown (sub)?command/i.test(error.reply)) return undefined;
+    if (error instanceof NodeReplyError && /unknown (sub)?command/i.test(error.reply)) return undefined;
     throw error;
   }
 }
@@ -150,7 +150,7 @@ async function memoryOfSlots(node: LiveNode): Promise<Map<number, number>> {
       if (typeof slot === "number" && typeof bytes === "number") found.set(slot, bytes);
     }
   } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
+    if (!(error instanceof NodeReplyError)) throw error;
   }
   return found;
 }

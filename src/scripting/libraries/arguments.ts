@@ -26,7 +26,7 @@ export function toInt(value: number): number {
  * Raises the Lua error "bad argument #n to 'function' (text)".
  * @param text Latin-1 text, one byte per character
  */
-export function refuseArgument(lua: Lua, L: Pointer, argument: number, text: string): never {
+export function raiseArgumentError(lua: Lua, L: Pointer, argument: number, text: string): never {
   lua.pushBytes(L, bytesOf(text));
   return lua.api.luaL_argerror(L, argument, lua.api.lua_tolstring(L, -1, 0));
 }

@@ -25,7 +25,7 @@ interface World {
   limitBytes(): number;
   grown(): void;
   /** Called when the memory could not grow. */
-  refused(): void;
+  onGrowthFailed(): void;
   /** Called every POLL_INTERVAL loop iterations of the C code. It must not call into Lua, but may throw. */
   poll(): void;
   /** Called when Lua raises an error outside any protected call, after which it cannot continue. */
@@ -34,8 +34,8 @@ interface World {
 
 export function importsOf(world: World): Imports {
   const missing = (): number => ENOSYS;
-  const refuse = (): number => {
-    world.refused();
+  const failGrowth = (): number => {
+    world.onGrowthFailed();
     return 0;
   };
   /** Cache of C functions by function table index. These table entries never change. */
@@ -64,13 +64,13 @@ export function importsOf(world: World): Imports {
       const { memory } = world.instance().api;
       const wanted = requested >>> 0;
       const limit = world.limitBytes();
-      if (wanted > limit) return refuse();
+      if (wanted > limit) return failGrowth();
       const currentBytes = memory.buffer.byteLength;
       const next = Math.min(limit, Math.max(wanted, currentBytes + (currentBytes >>> 2)));
       try {
         memory.grow(Math.ceil((next - currentBytes) / PAGE));
       } catch {
-        return refuse();
+        return failGrowth();
       }
       world.grown();
       return 1;

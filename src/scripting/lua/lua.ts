@@ -113,7 +113,7 @@ export class Lua {
         instance: () => this,
         limitBytes,
         grown: () => this.#refresh(),
-        refused: () => (this.hasReachedLimit = true),
+        onGrowthFailed: () => (this.hasReachedLimit = true),
         poll: () => this.onPoll(),
         // The only unprotected operations that can fail are allocations, such as growing the stack of another thread.
         panic: () => {

@@ -12,7 +12,7 @@ import {
 import { LuaError } from "../lua/lua-error.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";
 
-const REFUSED = "Attempt to modify a readonly table";
+const READ_ONLY_ERROR = "Attempt to modify a readonly table";
 
 /**
  * Offsets in Lua's `Table` struct that show whether a table is empty: the hash part pointer and the array
@@ -55,7 +55,7 @@ export class ReadOnlyTables {
     api.lua_pushvalue(L, -3);
     api.lua_setfield(L, -2, this.lua.name("__index"));
     this.lua.register(L, "__newindex", () => {
-      throw new LuaError(REFUSED);
+      throw new LuaError(READ_ONLY_ERROR);
     });
     api.lua_setmetatable(L, -2);
     const address = api.lua_topointer(L, -1);
@@ -103,8 +103,8 @@ export class ReadOnlyTables {
     this.#api.lua_replace(L, index);
   }
 
-  #refuseChange(L: Pointer): void {
-    if (this.#tables.has(this.#api.lua_topointer(L, 1))) throw new LuaError(REFUSED, false);
+  #rejectIfReadOnly(L: Pointer): void {
+    if (this.#tables.has(this.#api.lua_topointer(L, 1))) throw new LuaError(READ_ONLY_ERROR, false);
   }
 
   /**
@@ -166,7 +166,7 @@ export class ReadOnlyTables {
     api.luaL_checktype(L, 1, LUA_TTABLE);
     api.luaL_checkany(L, 2);
     api.luaL_checkany(L, 3);
-    this.#refuseChange(L);
+    this.#rejectIfReadOnly(L);
     api.lua_settop(L, 3);
     api.lua_rawset(L, 1);
     return 1;
@@ -192,7 +192,7 @@ export class ReadOnlyTables {
       api.luaL_argerror(L, 2, this.lua.name("nil or table expected"));
     if (api.luaL_getmetafield(L, 1, this.lua.name("__metatable")) !== 0)
       throw new LuaError("cannot change a protected metatable");
-    this.#refuseChange(L);
+    this.#rejectIfReadOnly(L);
     api.lua_settop(L, 2);
     api.lua_setmetatable(L, 1);
     return 1;

@@ -64,7 +64,7 @@ export class Sandbox {
    * names.
    */
   readonly #globals: number;
-  #refusing = 0;
+  #strictMetatable = 0;
 
   /** @param fill adds the server API to the globals table, which is on top of the stack */
   constructor(modules: LuaModules, limitBytes: () => number, fill: (lua: Lua, L: Pointer) => void) {
@@ -125,7 +125,7 @@ export class Sandbox {
     this.#tables.protect(L);
     api.lua_setfield(L, -2, lua.name("__metatable")); // `getmetatable` returns this read-only proxy
     api.lua_pushvalue(L, -1);
-    this.#refusing = api.luaL_ref(L, LUA_REGISTRYINDEX);
+    this.#strictMetatable = api.luaL_ref(L, LUA_REGISTRYINDEX);
     api.lua_setmetatable(L, GLOBALS);
     api.lua_pushvalue(L, GLOBALS);
     this.#tables.protect(L);
@@ -144,19 +144,19 @@ export class Sandbox {
     const { api, state } = lua;
     api.lua_createtable(state, 0, 1);
     api.lua_rawgeti(state, LUA_REGISTRYINDEX, table);
-    this.#refuseMissing(state);
+    this.#makeStrict(state);
     this.#tables.protect(state);
     api.lua_setfield(state, -2, lua.name(name));
-    this.#refuseMissing(state);
+    this.#makeStrict(state);
     return api.luaL_ref(state, LUA_REGISTRYINDEX);
   }
 
   /**
    * Makes the table on top of the stack raise an error, instead of returning nil, when a missing key is read.
    */
-  #refuseMissing(L: Pointer): void {
+  #makeStrict(L: Pointer): void {
     const { api } = this.lua;
-    api.lua_rawgeti(L, LUA_REGISTRYINDEX, this.#refusing);
+    api.lua_rawgeti(L, LUA_REGISTRYINDEX, this.#strictMetatable);
     api.lua_setmetatable(L, -2);
   }
 

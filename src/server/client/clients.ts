@@ -84,7 +84,7 @@ export class Clients {
   accept(connection: Connection): ConnectionUser | undefined {
     const { config, stats } = this.host;
     stats.totals.connections++;
-    const refusal = this.#refusal(connection);
+    const refusal = this.#rejectionReply(connection);
     if (refusal !== undefined) {
       stats.totals.rejectedConnections++;
       connection.send(encoder.encode(refusal));
@@ -176,7 +176,7 @@ export class Clients {
     for (const client of this.#all.values()) if (!client.isMaster) this.#limit(client);
   }
 
-  #refusal(connection: Connection): string | undefined {
+  #rejectionReply(connection: Connection): string | undefined {
     const { config, cluster } = this.host;
     const maxClients = config.number("maxclients") - (cluster?.bus.connectionCount ?? 0);
     if (this.#all.size >= maxClients || openSockets.isAtLimit)

@@ -3,7 +3,7 @@
 //
 // Names and values are bytes and kept as text with a character for each (resp/byte-text.ts): a password need not be UTF-8.
 import { BUS_OFFSET } from "../../cluster/options.ts";
-import type { Configuration, Pairs, SettingRefused } from "../../commands/administration.ts";
+import type { Configuration, Pairs, ConfigSetError } from "../../commands/administration.ts";
 import { Glob } from "../../commands/glob.ts";
 import { withClusterModeHint } from "../../commands/cluster-mode.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
@@ -174,7 +174,7 @@ export class Config implements Configuration {
     const typed = kind.takesSeveral === true ? spread(words) : words;
     const given = EMPTY_MEANS_DEFAULT.has(name) && several(typed).length === 0 ? initial : typed;
     const setting = kind.parse(given, replacesDefault ? undefined : this.#setting(name));
-    refuseUnbuilt(name, setting);
+    rejectUnsupported(name, setting);
     this.#settings.set(name, setting);
     this.#loaded.add(name);
     if (name === "requirepass") this.#loadedPasswords.push(setting.text);
@@ -291,7 +291,7 @@ export class Config implements Configuration {
    * Sets all pairs or none; the first that cannot be set says why.
    * @param isLocal whoever asks is on this machine
    */
-  set(pairs: Pairs, isLocal = false): SettingRefused | undefined {
+  set(pairs: Pairs, isLocal = false): ConfigSetError | undefined {
     try {
       this.#set(pairs, isLocal);
       return undefined;
@@ -385,7 +385,7 @@ export class Config implements Configuration {
     const words = kind.takesSeveral !== true ? [text] : text === "" ? [] : text.split(" ");
     try {
       const setting = kind.parse(words, kind.replacedAtRunTime === true ? undefined : before);
-      refuseUnbuilt(name, setting);
+      rejectUnsupported(name, setting);
       if (watched && setting.text !== before.text && !this.#watchers.has(name)) {
         throw new ConfigError("this directive can be set only at startup on this server");
       }
@@ -412,7 +412,7 @@ function isSame(a: Setting | undefined, b: Setting | undefined): boolean {
 }
 
 /** Directives nothing acts on keep their default; accepting another value would promise what does not happen. */
-function refuseUnbuilt(name: Name, setting: Setting): void {
+function rejectUnsupported(name: Name, setting: Setting): void {
   if (directiveOf(name).built !== false) return;
   const { text } = defaultOf(name);
   if (setting.text === text) return;

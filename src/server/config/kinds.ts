@@ -177,7 +177,7 @@ export function choice<const W extends string>(...options: readonly W[]): Kind<W
 /** Several of a set of words, as in `shutdown-on-sigterm nosave now`; `refuse` returns why some do not go together. */
 export function choices<const W extends string>(
   options: readonly W[],
-  refuse: (words: readonly W[]) => string | undefined,
+  validate: (words: readonly W[]) => string | undefined,
 ): Kind<readonly W[]> {
   return {
     takesSeveral: true,
@@ -187,7 +187,7 @@ export function choices<const W extends string>(
       if (found.length === 0 || found.includes(undefined)) {
         throw new ConfigError(`argument(s) must be one of the following: ${options.join(", ")}`);
       }
-      const reason = refuse(known);
+      const reason = validate(known);
       if (reason !== undefined) throw new ConfigError(reason);
       return { value: known, text: known.join(" ") };
     },
@@ -196,21 +196,21 @@ export function choices<const W extends string>(
 }
 
 /** Any bytes but NUL, where Redis would end the value without a word; `refuse` returns why others will not do. */
-export function string(refuse: (word: string) => string | undefined = () => undefined): Kind<string> {
-  return anyBytes((word) => (word.includes("\0") ? "argument must not contain a NUL byte" : refuse(word)));
+export function string(validate: (word: string) => string | undefined = () => undefined): Kind<string> {
+  return anyBytes((word) => (word.includes("\0") ? "argument must not contain a NUL byte" : validate(word)));
 }
 
 /** The name of a file: the system's calls take text. */
-export function fileName(refuse: (word: string) => string | undefined = () => undefined): Kind<string> {
-  return string((word) => (isUnicode(word) ? refuse(word) : "a file name must be valid UTF-8"));
+export function fileName(validate: (word: string) => string | undefined = () => undefined): Kind<string> {
+  return string((word) => (isUnicode(word) ? validate(word) : "a file name must be valid UTF-8"));
 }
 
 /** Any bytes; `refuse` returns why they will not do. */
-export function anyBytes(refuse: (word: string) => string | undefined = () => undefined): Kind<string> {
+export function anyBytes(validate: (word: string) => string | undefined = () => undefined): Kind<string> {
   return {
     parse(words) {
       const word = single(words);
-      const reason = refuse(word);
+      const reason = validate(word);
       if (reason !== undefined) throw new ConfigError(reason);
       return { value: word, text: word };
     },

@@ -46,9 +46,9 @@ export class FatalConfigError extends Error {
 }
 
 /** Told of what is wrong. A start ends at the first fault; whoever looks for all of them goes on. */
-export type Refuse = (error: FatalConfigError) => void;
+export type ConfigErrorHandler = (error: FatalConfigError) => void;
 
-export const throwConfigError: Refuse = (error) => {
+export const throwConfigError: ConfigErrorHandler = (error) => {
   throw error;
 };
 
@@ -67,7 +67,7 @@ export function shown(text: string): string {
 export function readLines(
   texts: readonly string[],
   whereIs: (line: number) => Omit<Line, "text" | "words">,
-  refuse: Refuse = throwConfigError,
+  refuse: ConfigErrorHandler = throwConfigError,
 ): Line[] {
   const lines: Line[] = [];
   for (const [index, raw] of texts.entries()) {
@@ -100,7 +100,12 @@ function trimmed(line: string): string {
 }
 
 /** The lines of a file of this name. */
-export function readFileLines(content: string, file: string, refuse?: Refuse, isIncluded = false): Line[] {
+export function readFileLines(
+  content: string,
+  file: string,
+  refuse?: ConfigErrorHandler,
+  isIncluded = false,
+): Line[] {
   const whereIs = (line: number): Omit<Line, "text" | "words"> => ({
     where: `the configuration file ${file}, at line ${line}`,
     place: `${file}:${line}`,

@@ -7,7 +7,13 @@ import { ConfigError } from "./kinds.ts";
 import { FOREIGN, type Name, OTHER_LINES, RETIRED, findDirective, spellings } from "./directives.ts";
 import type { Config } from "./config.ts";
 import { readDefaultUser } from "./default-user.ts";
-import { throwConfigError, FatalConfigError, type Line, readFileLines, type Refuse } from "./lines.ts";
+import {
+  throwConfigError,
+  FatalConfigError,
+  type Line,
+  readFileLines,
+  type ConfigErrorHandler,
+} from "./lines.ts";
 import { describeLookalike } from "./lookalikes.ts";
 import { nearest } from "./nearest.ts";
 
@@ -21,7 +27,7 @@ export interface Files {
 
 /** Told what becomes of each line. */
 export interface Reader {
-  readonly refuse: Refuse;
+  readonly refuse: ConfigErrorHandler;
   /** The line has been obeyed. @param name of the directive it sets, if it sets one */
   obeyed?(line: Line, name: Name | undefined): void;
   passedOver?(line: Line, why: string): void;

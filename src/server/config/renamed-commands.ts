@@ -2,14 +2,14 @@
 // the lines before it have left.
 import { lowerAscii } from "../../commands/ascii.ts";
 import type { CommandTable } from "../../commands/table.ts";
-import { throwConfigError, FatalConfigError, type Line, type Refuse } from "./lines.ts";
+import { throwConfigError, FatalConfigError, type Line, type ConfigErrorHandler } from "./lines.ts";
 import { suggestion } from "./nearest.ts";
 
 /** The table with the commands as these lines name them; itself when there are none. */
 export function renameCommands(
   table: CommandTable,
   lines: readonly Line[],
-  refuse: Refuse = throwConfigError,
+  refuse: ConfigErrorHandler = throwConfigError,
 ): CommandTable {
   if (lines.length === 0) return table;
   /** By the name it is called by, a command's own name. */

@@ -17,7 +17,7 @@ import { RdbReader, type RdbKey, type RdbPiece, type RdbSink } from "../../rdb/r
 import type { LongRequest } from "../../resp/encode.ts";
 import { OUT_OF_MEMORY } from "../../resp/errors.ts";
 import { SlotDeletions, type SlotDeletionsParts } from "./slot-deletions.ts";
-import { isRefusal } from "../persistence/rdb-refusal.ts";
+import { isDataError } from "../persistence/rdb-refusal.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import type { ClientConnection } from "../client/client.ts";
 import type { Dispatcher } from "../request/dispatch.ts";
@@ -242,7 +242,7 @@ class SnapshotLoader implements ImportSnapshotLoader {
 
   feed(bytes: Uint8Array): void {
     const { changes, eviction, frame, keys } = this.parts;
-    let refusal: Error | undefined;
+    let failure: Error | undefined;
     frame.run(() => {
       const before = this.#keyspace.keys;
       changes.flush();
@@ -252,12 +252,12 @@ class SnapshotLoader implements ImportSnapshotLoader {
         if ((isMost && eviction.isOver) || !eviction.freeMemory()) throw OUT_OF_MEMORY;
         this.#reader.feed(bytes);
       } catch (error) {
-        if (!isRefusal(error)) throw error;
-        refusal = error;
+        if (!isDataError(error)) throw error;
+        failure = error;
       }
       changes.sinceSave += this.#keyspace.keys - before;
     });
-    if (refusal !== undefined) throw refusal;
+    if (failure !== undefined) throw failure;
     const rest = this.#rest;
     this.#rest = undefined;
     if (rest !== undefined) this.onRest?.(rest);

@@ -96,7 +96,7 @@ export class NodeMigration implements Migration {
     for (const { client, transfer, keys } of moves) {
       transfer.abort();
       this.#land(keys);
-      this.parts.blockedClients.refuseForRole(client);
+      this.parts.blockedClients.unblockForRoleChange(client);
     }
     if (moves.length > 0) this.#landed();
   }
@@ -121,7 +121,7 @@ export class NodeMigration implements Migration {
           (reply) => reply.ok(),
           () => this.#goOn(client),
         );
-      else parts.blockedClients.refuse(client, error);
+      else parts.blockedClients.unblockWithError(client, error);
       this.#landed();
     });
   }

@@ -32,7 +32,7 @@ import type { Client } from "../../commands/context.ts";
 import { after, every, soon, type Timer } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
 import { slotsByTarget } from "../../migration/remarks.ts";
-import { type ExportPhase, foreignRefusal } from "../../migration/slot-export.ts";
+import { type ExportPhase, unsupportedPeerMessage } from "../../migration/slot-export.ts";
 import { FLUSHED, type ImportEvent, type ImportPhase } from "../../migration/slot-import.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { BAD_SLOT, ReplyError, SYNTAX } from "../../resp/errors.ts";
@@ -127,8 +127,8 @@ export class NodeSlotMigrations implements SlotMigrations {
     });
     const refuse = (reason: string): void => {
       const message =
-        foreignRefusal(reason, "Source") ?? `the source node did not start the migration: ${reason}`;
-      this.parts.blockedClients.refuse(connection, new ReplyError(`ERR ${message}`));
+        unsupportedPeerMessage(reason, "Source") ?? `the source node did not start the migration: ${reason}`;
+      this.parts.blockedClients.unblockWithError(connection, new ReplyError(`ERR ${message}`));
     };
     const words = rangeWords(ranges);
     const link = new PeerLink(this.parts.config, source, state.options.nodeTimeoutMs, {
@@ -265,10 +265,11 @@ export class NodeSlotMigrations implements SlotMigrations {
     const flushes = this.#flushes;
     const begin = (): void => {
       if (connection.isClosed) return;
-      if (this.#flushes > flushes) return this.parts.blockedClients.refuse(client, new ReplyError(FLUSHED));
+      if (this.#flushes > flushes)
+        return this.parts.blockedClients.unblockWithError(client, new ReplyError(FLUSHED));
       const refusal = checkCanImport(this.#cluster.state, slots, source);
       if (refusal !== undefined)
-        return this.parts.blockedClients.refuse(client, new ReplyError(refusal.error));
+        return this.parts.blockedClients.unblockWithError(client, new ReplyError(refusal.error));
       // They are its source's, which would not begin anew if it had not given up what it began before.
       this.#abortImports(slots, {
         type: "closed",
@@ -355,7 +356,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     for (const agreement of this.#agreements) {
       if (!agreement.open.delete(source)) continue;
       if (phase === "failed" || phase === "cancelled")
-        this.parts.blockedClients.refuse(
+        this.parts.blockedClients.unblockWithError(
           agreement.client,
           new ReplyError(`ERR ${message || "the slot migration was cancelled"}`),
         );

@@ -20,7 +20,7 @@ import { encodeRequest } from "../../resp/encode.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Config } from "../config/config.ts";
 import type { Pauses } from "../node/pauses.ts";
-import { refusalText } from "../persistence/snapshot-file.ts";
+import { dataErrorText } from "../persistence/snapshot-file.ts";
 import type { Snapshots } from "../persistence/snapshots.ts";
 import type { Changes } from "../writes/changes.ts";
 import type { ExportTracker } from "./departures.ts";
@@ -123,7 +123,7 @@ export class SlotSource {
     const { slots, target } = this.move;
     if (this.machine.canStop) {
       const refusal = checkCanExport(state, slots, target);
-      if (refusal !== undefined) return this.#refused(refusal);
+      if (refusal !== undefined) return this.#onRejected(refusal);
       const { hardBytes } = this.parts.config.value("client-output-buffer-limit").replica;
       if (hardBytes > 0 && this.backlogBytes > hardBytes) return this.stop("failed", TOO_SLOW);
     }
@@ -131,7 +131,7 @@ export class SlotSource {
   }
 
   /** The cluster machine does not let the slots go. */
-  #refused({ error }: Refusal): void {
+  #onRejected({ error }: Refusal): void {
     this.stop("failed", error.replace(/^ERR /, ""));
   }
 
@@ -248,7 +248,7 @@ export class SlotSource {
     const snapshot = new Snapshot(moved, writer, { createdAtMs: nowMs(), usedMemory: 0, aofBase: false });
     this.#snapshot = snapshot;
     snapshots.add(snapshot, {
-      failed: (error) => soon(() => this.stop("failed", refusalText(error))),
+      failed: (error) => soon(() => this.stop("failed", dataErrorText(error))),
       isWaitedFor: () => this.#schedule(),
     });
     this.#schedule();
@@ -268,7 +268,7 @@ export class SlotSource {
     const { slots, target: node } = this.move;
     if (this.parts.pauses.areWritesPaused) return this.stop("failed", WRITES_PAUSED);
     const result = this.cluster.ask({ type: "freezeSlots", slots, node, epoch });
-    if ("error" in result) return this.#refused(result);
+    if ("error" in result) return this.#onRejected(result);
     this.#feed({ type: "held" });
   }
 
@@ -300,7 +300,7 @@ export class SlotSource {
     try {
       snapshot.step(() => monotonicUs() < endUs && hasCapacity());
     } catch (error) {
-      return this.stop("failed", refusalText(error));
+      return this.stop("failed", dataErrorText(error));
     }
     this.keysSent = snapshot.keysDone;
     if (!snapshot.isDone) return this.#schedule();

@@ -193,7 +193,8 @@ export class Admin implements Administration {
     let refusal: string | undefined;
     node.shutdown.request(request, (answer) => {
       if (!isAnswered) return void ([isAnswered, refusal] = [true, answer]);
-      if (answer !== undefined) node.blockedClients.refuse(connection, new ReplyError(`ERR ${answer}`));
+      if (answer !== undefined)
+        node.blockedClients.unblockWithError(connection, new ReplyError(`ERR ${answer}`));
     });
     if (!isAnswered) node.blockedClients.begin(connection, 0, {});
     isAnswered = true;

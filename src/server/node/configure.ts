@@ -1,6 +1,6 @@
 // CONFIG SET. Most directives are set at once. Ports and addresses are set when they have been opened, and until then the
 // client waits: a runtime opens ports in its own time.
-import type { Administration, Pairs, SettingRefused } from "../../commands/administration.ts";
+import type { Administration, Pairs, ConfigSetError } from "../../commands/administration.ts";
 import type { Client } from "../../commands/context.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
@@ -38,7 +38,7 @@ export function configure(node: Node, client: Client, pairs: Pairs, answer: Answ
     port: config.valueAfter("port", pairs, isFromHere),
     metricsPort: config.valueAfter("metrics-port", pairs, isFromHere),
   };
-  const set = (): SettingRefused | undefined => {
+  const set = (): ConfigSetError | undefined => {
     const refused = config.set(pairs, isFromHere);
     if (refused === undefined)
       for (const warning of config.ignoredDirectiveWarnings(pairs.map(([name]) => name))) log.warn(warning);
@@ -50,9 +50,9 @@ export function configure(node: Node, client: Client, pairs: Pairs, answer: Answ
     return answer(node.reply, { argument, reason: "this directive cannot be changed inside MULTI" });
   const connection = connectionOf(client);
   blockedClients.begin(connection, 0, {});
-  const respond = (refused?: SettingRefused): void =>
+  const respond = (refused?: ConfigSetError): void =>
     blockedClients.unblockWithReply(connection, (reply) => answer(reply, refused));
-  const failed = (refused: SettingRefused): ((error: unknown) => void) =>
+  const failed = (refused: ConfigSetError): ((error: unknown) => void) =>
     contained((error: unknown) => {
       log.warn(reasonOf(error));
       respond(refused);

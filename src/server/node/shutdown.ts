@@ -8,7 +8,7 @@ import type { Node } from "./node.ts";
 import { ShutdownFailover } from "./succession.ts";
 
 /** As operators and tools know it from Redis. */
-const REFUSAL = "Errors trying to SHUTDOWN. Check logs.";
+const SHUTDOWN_ERROR = "Errors trying to SHUTDOWN. Check logs.";
 const SAVING = "Saving the final RDB snapshot before exiting.";
 /** How long nothing runs any more until the process is gone. */
 const LAST_MS = 60_000;
@@ -156,7 +156,7 @@ export class Shutdown {
   abort(): boolean {
     if (this.#wait === undefined) return false;
     this.node.log.write("warning", "Shutdown manually aborted.");
-    this.#goOn(REFUSAL, this.#wait.callbacks);
+    this.#goOn(SHUTDOWN_ERROR, this.#wait.callbacks);
     return true;
   }
 
@@ -170,7 +170,7 @@ export class Shutdown {
     node.frame.flushLog();
     node.persistence.abandon();
     const isSaved = node.scripting.isHalfDone ? this.#saveDuringScript(request) : this.#save(request);
-    if (!isSaved && !request.force) return REFUSAL;
+    if (!isSaved && !request.force) return SHUTDOWN_ERROR;
     node.pauses.begin("shutdown", "all", nowMs() + LAST_MS);
     node.log.write("warning", "slotmesh is now ready to exit, bye bye...");
     return undefined;

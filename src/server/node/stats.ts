@@ -104,7 +104,7 @@ export class Stats {
   }
 
   /** A command was refused before it ran. */
-  refused(id: number, text: string): void {
+  recordRejection(id: number, text: string): void {
     this.rejected[id]! += 1;
     this.errorReply(text);
   }

@@ -15,7 +15,7 @@ import { stagingDatabase } from "../../rdb/hidden-databases.ts";
 import { RdbError, RdbReader, type RdbKey } from "../../rdb/reader.ts";
 import { STAGING_STREAM_FIELD, NEWER_THAN, type RdbOrigin } from "../../rdb/writer.ts";
 import type { Config } from "../config/config.ts";
-import { cannotLoad, isRefusal } from "./rdb-refusal.ts";
+import { cannotLoad, isDataError } from "./rdb-refusal.ts";
 import { type DataLoad, type Loaded, type LoadProgress, secondsSince, SteppedLoad } from "./stepped-load.ts";
 
 /** Milliseconds between two lines of the log about a long load. */
@@ -79,7 +79,7 @@ export class DumpLoad implements DataLoad {
       }
     } catch (error) {
       this.close();
-      throw isRefusal(error) ? cannotLoad(this.path, error.message) : error;
+      throw isDataError(error) ? cannotLoad(this.path, error.message) : error;
     }
     const { keys, expired } = this.loaded;
     this.options.notice(`Done loading RDB, keys loaded: ${keys}, keys expired: ${expired}.`);

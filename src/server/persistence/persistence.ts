@@ -21,7 +21,7 @@ import { FileClaim } from "./file-claim.ts";
 import { cannotLoad } from "./rdb-refusal.ts";
 import type { DataLoad, Loaded, LoadProgress } from "./stepped-load.ts";
 import type { PersistenceFacts } from "../node/info.ts";
-import { refusalText, SnapshotFile, type SnapshotFileHost } from "./snapshot-file.ts";
+import { dataErrorText, SnapshotFile, type SnapshotFileHost } from "./snapshot-file.ts";
 
 /** After a background save failed, save points wait this long before the next. */
 const RETRY_MS = 5000;
@@ -141,7 +141,7 @@ export class NodePersistence implements Persistence {
     try {
       this.#cut().writeAtOnce();
     } catch (error) {
-      host.log.warn(`Write error saving DB on disk: ${refusalText(error)}`);
+      host.log.warn(`Write error saving DB on disk: ${dataErrorText(error)}`);
       return false;
     }
     host.log.notice("DB saved on disk");
@@ -191,14 +191,14 @@ export class NodePersistence implements Persistence {
       log.notice("Removing the RDB file after the full sync. This replica has persistence disabled");
       removeLater(this.path);
     } catch (error) {
-      log.warn(`Cannot remove the RDB file: ${this.path}: ${refusalText(error)}`);
+      log.warn(`Cannot remove the RDB file: ${this.path}: ${dataErrorText(error)}`);
     }
   }
 
   #saveFullSync(): void {
     const fail = (problem: unknown): void =>
       this.host.log.warn(
-        `Cannot save the data of the full sync, which is now only in memory: ${this.path}: ${refusalText(problem)}`,
+        `Cannot save the data of the full sync, which is now only in memory: ${this.path}: ${dataErrorText(problem)}`,
       );
     try {
       const file = this.#cut();
@@ -398,7 +398,7 @@ export class NodePersistence implements Persistence {
   }
 
   #failed(error: unknown, isLast: boolean): void {
-    this.host.log.warn(`Background saving error: ${this.path}: ${refusalText(error)}`);
+    this.host.log.warn(`Background saving error: ${this.path}: ${dataErrorText(error)}`);
     if (isLast) return;
     this.lastSucceeded = false;
     this.host.gates.refresh();

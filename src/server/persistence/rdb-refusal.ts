@@ -6,7 +6,7 @@ import { onOneLine } from "../../resp/words.ts";
 import { StartError } from "../config/start-error.ts";
 
 /** Whether an RDB is refused: by what it holds, for memory, or by the disk. Anything else is a fault of ours. */
-export function isRefusal(error: unknown): error is RdbError | ReplyError | DiskError {
+export function isDataError(error: unknown): error is RdbError | ReplyError | DiskError {
   return error instanceof RdbError || error instanceof ReplyError || error instanceof DiskError;
 }
 

@@ -177,7 +177,7 @@ export class SnapshotFile {
 }
 
 /** What the disk or memory refused; anything else is a fault of ours and thrown on. */
-export function refusalText(error: unknown): string {
+export function dataErrorText(error: unknown): string {
   if (error instanceof DiskError || error instanceof ReplyError) return error.message;
   throw error;
 }

@@ -145,7 +145,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
       }
       if (found === MALFORMED) {
         this.#isMistaken = true;
-        this.refuse(new ReplyError(`ERR ${decoder.error}`));
+        this.replyError(new ReplyError(`ERR ${decoder.error}`));
         this.finish();
       }
       break;
@@ -204,9 +204,9 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
     if (id === UNKNOWN && (args.is(0, "POST") || args.is(0, "HOST:"))) return this.#dropBrowser();
     if (rejection !== undefined) return this.transaction.reject(rejection, id);
     const flags = table.flags[id]!;
-    if (!this.isAuthenticated && (flags & flagBit.no_auth) === 0) return this.refuse(NO_AUTH);
+    if (!this.isAuthenticated && (flags & flagBit.no_auth) === 0) return this.replyError(NO_AUTH);
     if (this.isOnlyListening && table.rows[id]!.command.whileSubscribed !== true)
-      return this.refuse(onlyWhileSubscribed(table.rows[id]!.fullName));
+      return this.replyError(onlyWhileSubscribed(table.rows[id]!.fullName));
     const isBlocking = (flags & flagBit.blocking) !== 0;
     if (
       this.#pendingReplies.count > 0 &&
@@ -223,7 +223,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
       this.#route(id, isBlocking);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
-      this.refuse(error);
+      this.replyError(error);
     }
   }
 
@@ -444,7 +444,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
     deliverReply(this.expect(), bytes);
   }
 
-  refuse(error: ReplyError): void {
+  replyError(error: ReplyError): void {
     const bytes = errorBytes(error);
     deliverReply(this.expect(), bytes);
   }

@@ -65,14 +65,14 @@ export class Transaction {
   /** A request is refused; one of a transaction ends that. */
   spoil(error: ReplyError): void {
     if (this.isOpen) this.#isSpoilt = true;
-    this.client.refuse(error);
+    this.client.replyError(error);
   }
 
   /** A request is none that could run: whatever is wrong with EXEC ends the transaction. @param id UNKNOWN = of no row */
   reject(error: ReplyError, id: number): void {
     if (this.client.pool.commands.table.rows[id]?.fullName !== "exec") return this.spoil(error);
     this.reset();
-    this.client.refuse(abortedBy(error));
+    this.client.replyError(abortedBy(error));
   }
 
   /** The request at hand waits for EXEC. @param id its row; undefined = it has no keys */

@@ -9,7 +9,7 @@ import { randomHex } from "../../io/random.ts";
 import type { History } from "../../replication/history.ts";
 import { type InSyncReplicas, isAmong } from "../../replication/holders.ts";
 import type { SnapshotSource } from "../../rdb/snapshot.ts";
-import { isRefusal } from "../persistence/rdb-refusal.ts";
+import { isDataError } from "../persistence/rdb-refusal.ts";
 import { type FullSyncOrigin, FullSync } from "./replica-copy.ts";
 import type { ReplicaLink } from "./replica-link.ts";
 import type { ReplicationHost } from "./host.ts";
@@ -166,7 +166,7 @@ export class FullSyncScheduler {
         );
         if (!hasKeys) fullSync.produce(() => true, true);
       } catch (error) {
-        if (!isRefusal(error)) throw error;
+        if (!isDataError(error)) throw error;
         link.client.close(`full SYNC failed: ${error.message}`);
         continue;
       }
@@ -196,7 +196,7 @@ export class FullSyncScheduler {
   }
 
   #failed(fullSync: FullSync, error: unknown): void {
-    if (!isRefusal(error)) throw error;
+    if (!isDataError(error)) throw error;
     this.#drop(fullSync);
     for (const link of fullSync.links) link.client.close(`full SYNC failed: ${error.message}`);
   }

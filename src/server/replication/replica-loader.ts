@@ -11,7 +11,7 @@ import { RdbReader } from "../../rdb/reader.ts";
 import { type InSyncReplicas, parseInSyncReplicas } from "../../replication/holders.ts";
 import type { ReceivedBase } from "../persistence/aof/received-base.ts";
 import type { LoadProgress } from "../persistence/stepped-load.ts";
-import { isRefusal } from "../persistence/rdb-refusal.ts";
+import { isDataError } from "../persistence/rdb-refusal.ts";
 import { StepPacer } from "../persistence/step-pacer.ts";
 import { SteppedLoad, WORK_US } from "../persistence/stepped-load.ts";
 import type { ReplicationHost } from "./host.ts";
@@ -184,7 +184,7 @@ export class ReplicaLoader {
     try {
       run();
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isDataError(error)) throw error;
       this.#fail(error.message);
     }
   }

@@ -36,7 +36,7 @@ import type { KeyFeed } from "./key-feed.ts";
 import type { Notifications } from "../subscribe/notifications.ts";
 import type { Observer } from "./observer.ts";
 import type { Pushes } from "../subscribe/pushes.ts";
-import type { Refusals } from "./refusals.ts";
+import type { RequestErrors } from "./refusals.ts";
 import type { RequestContext } from "./request-context.ts";
 import type { KeyTracking } from "../subscribe/tracking.ts";
 
@@ -76,7 +76,7 @@ export class CommandRunner {
     private readonly parts: RunnerParts,
     private readonly timer: CallTimer,
     private readonly replyOutput: ReplyOutput,
-    private readonly refusals: Refusals,
+    private readonly requestErrors: RequestErrors,
   ) {
     const { table, requests } = parts;
     const commands = table.rows.map(({ command: { run, shortcut } }) =>
@@ -135,7 +135,7 @@ export class CommandRunner {
       }
       if (status < 0) {
         const { args, table } = this.parts;
-        this.refusals.fail(client, id, replyAt, engineRefusal(table, id, status, requests.memory, args));
+        this.requestErrors.fail(client, id, replyAt, engineRefusal(table, id, status, requests.memory, args));
       }
     }
     if (client.replyMode !== "on") this.replyOutput.muffle(client, replyAt);
@@ -212,7 +212,7 @@ export class CommandRunner {
       handler(context, args, reply);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
-      this.refusals.fail(client, id, replyAt, error);
+      this.requestErrors.fail(client, id, replyAt, error);
     }
     if (client.replyMode !== "on") this.replyOutput.muffle(client, replyAt);
     const { start, at, multibulk } = source;

@@ -23,7 +23,7 @@ import {
   NEEDS_NOTICE,
   NEEDS_TRACKING,
 } from "../client/gates.ts";
-import { Refusals, type RefusalParts } from "./refusals.ts";
+import { RequestErrors, type RequestErrorsParts } from "./refusals.ts";
 import { type ScriptCallParts, ScriptCalls } from "./script-calls.ts";
 import type { Transaction } from "../client/transaction.ts";
 import type { DeclaredFlags } from "../scripting/declared-flags.ts";
@@ -38,7 +38,7 @@ const ADMISSION = NEEDS_AUTH | NEEDS_ASSENT | NEEDS_CLIENT | NEEDS_DECLARED;
 
 const DB = STATE_DB >> 2;
 
-export interface DispatchParts extends RunnerParts, ExecParts, RefusalParts, ScriptCallParts, Logs {
+export interface DispatchParts extends RunnerParts, ExecParts, RequestErrorsParts, ScriptCallParts, Logs {
   readonly blocking: BlockedKeys;
   readonly declared: DeclaredFlags;
   readonly frame: ExecutionFrame;
@@ -46,7 +46,7 @@ export interface DispatchParts extends RunnerParts, ExecParts, RefusalParts, Scr
 
 export class Dispatcher {
   readonly #replyOutput: ReplyOutput;
-  readonly #refusals: Refusals;
+  readonly #requestErrors: RequestErrors;
   readonly #runner: CommandRunner;
   readonly #exec: Exec;
   #scriptCalls: ScriptCalls | undefined;
@@ -57,9 +57,9 @@ export class Dispatcher {
   ) {
     const { requests, replies, reply } = parts;
     this.#replyOutput = new ReplyOutput(requests.memory, replies, reply);
-    this.#refusals = new Refusals(parts, this.#replyOutput);
-    this.#runner = new CommandRunner(parts, timer, this.#replyOutput, this.#refusals);
-    this.#exec = new Exec(parts, this.#runner, timer, this.#replyOutput, this.#refusals);
+    this.#requestErrors = new RequestErrors(parts, this.#replyOutput);
+    this.#runner = new CommandRunner(parts, timer, this.#replyOutput, this.#requestErrors);
+    this.#exec = new Exec(parts, this.#runner, timer, this.#replyOutput, this.#requestErrors);
   }
 
   /** What runs the commands that scripts call; made when the first script comes. */
@@ -68,7 +68,7 @@ export class Dispatcher {
     if (this.#scriptCalls !== undefined) return this.#scriptCalls;
     // A script is one call, however many it makes: these are timed by themselves.
     const timer = new CallTimer(parts.stats, parts.observer);
-    const runner = new CommandRunner(parts, timer, this.#replyOutput, this.#refusals);
+    const runner = new CommandRunner(parts, timer, this.#replyOutput, this.#requestErrors);
     return (this.#scriptCalls = new ScriptCalls(parts, runner, timer, this.timer));
   }
 
@@ -102,7 +102,7 @@ export class Dispatcher {
       const found = decoder.next(requests, input.end);
       if (found === INCOMPLETE) break;
       if (found === MALFORMED) {
-        this.#refusals.malformed(client);
+        this.#requestErrors.malformed(client);
         break;
       }
       this.#request(client);
@@ -136,14 +136,14 @@ export class Dispatcher {
     const { decoder, transaction } = client;
     const id = this.#runner.prepareRequest(client, decoder.argc);
     client.lastCommand = id; // though it may be refused or have to wait
-    if (id === UNKNOWN) return this.#refusals.unknown(client);
+    if (id === UNKNOWN) return this.#requestErrors.unknown(client);
     if (!table.acceptsCount(id, decoder.argc))
-      return this.#refusals.reject(client, id, wrongArity(table, id));
+      return this.#requestErrors.reject(client, id, wrongArity(table, id));
     let needs = gates.needs[id]!;
     if (transaction !== undefined) needs |= transactions.needs(transaction, id);
     if ((needs & (client.closedGates | gates.closed) & ADMISSION) !== 0) {
       const refusal = gates.admit(id, client);
-      if (refusal !== undefined) return this.#refusals.reject(client, id, refusal);
+      if (refusal !== undefined) return this.#requestErrors.reject(client, id, refusal);
       if ((needs & NEEDS_DECLARED) !== 0) {
         needs = gates.needsWith(id, this.parts.declared.of(id));
         if (transaction !== undefined) needs |= transactions.needs(transaction, id);
@@ -152,19 +152,19 @@ export class Dispatcher {
     if (transaction !== undefined) {
       const refusal = transactions.refusal(client, id);
       if (refusal === POSTPONE) return client.postpone(this.parts.args);
-      if (refusal !== undefined) return this.#refusals.refuse(client, id, refusal);
+      if (refusal !== undefined) return this.#requestErrors.replyRejection(client, id, refusal);
     }
     if (router.hasKeys[id] === 1) {
       const refusal = router.route(id, decoder.argc, client);
       if (refusal === POSTPONE) return client.postpone(this.parts.args);
-      if (refusal !== undefined) return this.#refusals.reject(client, id, refusal);
+      if (refusal !== undefined) return this.#requestErrors.reject(client, id, refusal);
     }
     const shut = needs & (client.closedGates | gates.closed);
     if (shut !== 0 && !client.isMaster) {
       const verdict = gates.pass(shut, id, client);
       if (verdict === POSTPONE) return client.postpone(this.parts.args);
       if (verdict === LATER) return;
-      if (verdict !== undefined) return this.#refusals.reject(client, id, verdict);
+      if (verdict !== undefined) return this.#requestErrors.reject(client, id, verdict);
     }
     if (transaction !== undefined) return this.#runInside(client, transaction, id, shut);
     if ((shut & NEEDS_NOTICE) !== 0) gates.notice(shut, id, client);
@@ -185,7 +185,7 @@ export class Dispatcher {
       this.#runner.run(client, id, client.decoder);
     } else {
       if (!transactions.queue(client, transaction, id))
-        return this.#refusals.reject(client, id, OUT_OF_MEMORY);
+        return this.#requestErrors.reject(client, id, OUT_OF_MEMORY);
       if ((shut & NEEDS_TRACKING) !== 0) gates.notice(NEEDS_TRACKING, id, client);
       const replyAt = this.parts.replies.length;
       reply.raw(QUEUED);

@@ -12,7 +12,7 @@ import type { CommandRunner } from "./command-runner.ts";
 import { NEEDS_NOTICE, type Gates } from "../client/gates.ts";
 import type { Notifications } from "../subscribe/notifications.ts";
 import type { Pushes } from "../subscribe/pushes.ts";
-import type { Refusals } from "./refusals.ts";
+import type { RequestErrors } from "./refusals.ts";
 import type { Router } from "./router.ts";
 import type { Stats } from "../node/stats.ts";
 import type { Transaction } from "../client/transaction.ts";
@@ -37,7 +37,7 @@ export class Exec {
     private readonly runner: CommandRunner,
     private readonly timer: CallTimer,
     private readonly replyOutput: ReplyOutput,
-    private readonly refusals: Refusals,
+    private readonly requestErrors: RequestErrors,
   ) {}
 
   /** EXEC: what was queued runs, and its replies are the elements of one. */
@@ -52,7 +52,7 @@ export class Exec {
       requests.within(() => this.#runAll(client, transaction, isMute));
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
-      this.refusals.fail(client, id, replyAt, error);
+      this.requestErrors.fail(client, id, replyAt, error);
     }
     this.timer.stop(client);
     stats.called(id, this.timer.sinceUs - sinceUs, 1);

@@ -12,7 +12,7 @@ import type { Stats } from "../node/stats.ts";
 import type { KeyTracking } from "../subscribe/tracking.ts";
 import type { NodeTransactions } from "./transactions.ts";
 
-export interface RefusalParts {
+export interface RequestErrorsParts {
   readonly table: CommandTable;
   readonly args: Args;
   readonly replies: ReplyArena;
@@ -22,9 +22,9 @@ export interface RefusalParts {
   readonly transactions: NodeTransactions;
 }
 
-export class Refusals {
+export class RequestErrors {
   constructor(
-    private readonly parts: RefusalParts,
+    private readonly parts: RequestErrorsParts,
     private readonly replyOutput: ReplyOutput,
   ) {}
 
@@ -39,7 +39,7 @@ export class Refusals {
     if (client.onUnknown?.(args.text(0)) === true) return;
     if (client.transaction === undefined) client.asking = false;
     else client.transaction.isAborted = true;
-    if (tracking.isOn) tracking.refused(client, undefined);
+    if (tracking.isOn) tracking.onRejected(client, undefined);
     const refusal = notFound(table, args);
     client.onError?.(refusal.message);
     stats.errorReply(refusal.message);
@@ -51,20 +51,20 @@ export class Refusals {
   /** Refused before it ran, and with it the transaction it was to be part of. */
   reject(client: ClientConnection, id: number, refusal: ReplyError): void {
     const { transactions, observer } = this.parts;
-    this.refuse(client, id, transactions.rejected(client, id, refusal));
+    this.replyRejection(client, id, transactions.rejected(client, id, refusal));
     if (observer.hasMonitors && transactions.executes(id)) observer.show(client, id, true);
   }
 
   /** Refused before it ran. */
-  refuse(client: ClientConnection, id: number, refusal: ReplyError): void {
+  replyRejection(client: ClientConnection, id: number, refusal: ReplyError): void {
     const { table, replies, stats, tracking } = this.parts;
     const replyAt = replies.length;
     client.onError?.(refusal.message);
-    stats.refused(id, refusal.message);
+    stats.recordRejection(id, refusal.message);
     this.replyOutput.error(refusal.message);
     if (client.transaction === undefined && table.rows[id]!.command.keepsAsking !== true)
       client.asking = false;
-    if (tracking.isOn) tracking.refused(client, id);
+    if (tracking.isOn) tracking.onRejected(client, id);
     if (client.replyMode !== "on") this.replyOutput.muffle(client, replyAt);
   }
 

@@ -194,13 +194,13 @@ export class ScriptCalls {
     const shut = gates.needs[id]! & (client.closedGates | gates.closed);
     const refusal = this.#refusal(client, id, argc, shut);
     if (refusal !== undefined) {
-      stats.refused(id, refusal);
+      stats.recordRejection(id, refusal);
       return refusal;
     }
     if (router.hasKeys[id] === 1) {
       const detour = this.#detour(client, id, argc);
       if (detour !== undefined) {
-        stats.refused(id, detour);
+        stats.recordRejection(id, detour);
         return detour;
       }
     }

@@ -224,7 +224,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     client.recordLogOffsets(this.node);
     client.scriptKeys = undefined;
     // The full sync from the new master will discard the script's writes, so they must not be acknowledged.
-    if (this.#long.isOverruled) blockedClients.refuseForRole(client);
+    if (this.#long.isOverruled) blockedClients.unblockForRoleChange(client);
     else
       blockedClients.unblockWithReply(client, () => {
         const failure = stop ?? engine.reply();

@@ -16,7 +16,7 @@ import { SentinelState } from "../../sentinel/state.ts";
 import type { StepContext } from "../../sentinel/turn.ts";
 import { lineNames, readingOrder, readLine, savedId, writeLines } from "../../sentinel/configuration.ts";
 import type { Config } from "../config/config.ts";
-import { throwConfigError, FatalConfigError, type Line, type Refuse } from "../config/lines.ts";
+import { throwConfigError, FatalConfigError, type Line, type ConfigErrorHandler } from "../config/lines.ts";
 import { nearest } from "../config/nearest.ts";
 import { rewriteConfiguration } from "../config/rewrite.ts";
 import { StartError } from "../config/start-error.ts";
@@ -170,7 +170,7 @@ function currentLines(lines: readonly Line[]): readonly Line[] {
 }
 
 /** What the lines that begin with `sentinel` say. */
-export function readState(config: Config, refuse: Refuse = throwConfigError): SentinelState {
+export function readState(config: Config, refuse: ConfigErrorHandler = throwConfigError): SentinelState {
   const lines = currentLines(config.sentinelLines ?? []);
   const words = lines.map((line) => line.words.slice(1));
   const environment = {

@@ -143,7 +143,7 @@ export class BlockedKeys implements Blocking {
         const others = want.target === undefined ? all : [...all, want.target];
         const crossSlot = others.some((other) => keys.slotOf(other) !== slot);
         const refusal = cluster?.errorForBlockedClient({ slot, crossSlot, mayRead });
-        if (refusal !== undefined) blockedClients.refuse(client, refusal);
+        if (refusal !== undefined) blockedClients.unblockWithError(client, refusal);
       }
     }
   }
@@ -185,7 +185,7 @@ export class BlockedKeys implements Blocking {
       const type = keys.type(key);
       const { has, lost } = blocked.want;
       if (type !== blocked.want.type) {
-        if (lost !== undefined) this.parts.blockedClients.refuse(blocked.client, lost);
+        if (lost !== undefined) this.parts.blockedClients.unblockWithError(blocked.client, lost);
       } else if (has?.(this.parts.context, key) ?? true) {
         this.#serveClient(blocked, key);
       }

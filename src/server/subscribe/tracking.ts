@@ -139,7 +139,7 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   /** A request did not run. @param id undefined = there is no such command */
-  refused({ tracking, transaction }: ClientConnection, id: number | undefined): void {
+  onRejected({ tracking, transaction }: ClientConnection, id: number | undefined): void {
     if (tracking === undefined || transaction !== undefined) return;
     if (id === undefined || this.#keepsCaching[id] === 0) tracking.hasCaching = false;
   }

@@ -87,24 +87,24 @@ export class BlockedClients {
     const timedOut = this.#entries.get(client)?.handlers.timedOut;
     if (timedOut === undefined) return false;
     if (how === "timeout") this.unblockWithReply(client, timedOut);
-    else this.refuse(client, UNBLOCKED);
+    else this.unblockWithError(client, UNBLOCKED);
     return true;
   }
 
-  refuse(client: ClientConnection, error: ReplyError): void {
-    this.unblockWithReply(client, refusing(error));
+  unblockWithError(client: ClientConnection, error: ReplyError): void {
+    this.unblockWithReply(client, throwing(error));
   }
 
   /** The node has become a replica: nothing that could end their waits is to happen here any more. */
   disconnect(): void {
     for (const [client, { handlers }] of this.#entries) {
-      if (handlers.timedOut !== undefined) this.refuseForRole(client);
+      if (handlers.timedOut !== undefined) this.unblockForRoleChange(client);
     }
   }
 
   /** The node is a replica now, and what the client waits for was a master's to do. */
-  refuseForRole(client: ClientConnection): void {
-    this.unblockWithReply(client, refusing(ROLE_CHANGED), () => client.end());
+  unblockForRoleChange(client: ClientConnection): void {
+    this.unblockWithReply(client, throwing(ROLE_CHANGED), () => client.end());
   }
 
   /** A client is gone. */
@@ -137,7 +137,7 @@ export class BlockedClients {
   }
 }
 
-function refusing(error: ReplyError): () => void {
+function throwing(error: ReplyError): () => void {
   return () => {
     throw error;
   };

@@ -6,7 +6,7 @@
 //   one.
 import { codecOf, KeyspaceSink } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../src/rdb/reader.ts";
-import { isRefusal } from "../../../src/server/persistence/rdb-refusal.ts";
+import { isDataError } from "../../../src/server/persistence/rdb-refusal.ts";
 import { InProcess } from "../inprocess.ts";
 import { Random } from "../random.ts";
 import { text } from "../rdbforms.ts";
@@ -107,7 +107,7 @@ export class FileAttack implements Attack {
       reader.finish();
       return true;
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isDataError(error)) throw error;
       reader.abandon();
       return false;
     } finally {

@@ -76,10 +76,10 @@ export class Router {
       } catch (reason) {
         if (!(reason instanceof ConnectionLost)) throw reason;
         this.#connections.delete(port);
-        if (!this.options.nodesMayDie) return this.#refused(words, reason.message);
+        if (!this.options.nodesMayDie) return this.#fail(words, reason.message);
         tally.outages++;
         if (!isRepeatable && connection.wasOpened) return { type: "unknown" };
-        if (performance.now() - beginMs > PATIENCE_MS) return this.#refused(words, "no node is reachable");
+        if (performance.now() - beginMs > PATIENCE_MS) return this.#fail(words, "no node is reachable");
         await Bun.sleep(OUTAGE_PAUSE_MS);
         [port, asking, redirections] = [this.#anyPort(), false, 0];
         continue;
@@ -96,7 +96,7 @@ export class Router {
       const [code = "", , address = ""] = reply.text.split(" ");
       if (code === "MOVED" || code === "ASK") {
         if (++redirections > REDIRECTIONS_LIMIT)
-          return this.#refused(words, `redirected ${redirections} times, last by ${code}`);
+          return this.#fail(words, `redirected ${redirections} times, last by ${code}`);
         port = Number(address.slice(address.lastIndexOf(":") + 1));
         asking = code === "ASK";
         if (asking) tally.asked++;
@@ -109,14 +109,14 @@ export class Router {
         if (this.options.nodesMayDie && redirections > 2) await Bun.sleep(TRY_AGAIN_MS);
         continue;
       }
-      if (performance.now() - beginMs > PATIENCE_MS) return this.#refused(words, reply.text);
+      if (performance.now() - beginMs > PATIENCE_MS) return this.#fail(words, reply.text);
       if (code === "TRYAGAIN") {
         tally.tryAgain++;
         await Bun.sleep(TRY_AGAIN_MS);
       } else if (this.options.nodesMayDie && OUTAGES.has(code)) {
         tally.outages++;
         await Bun.sleep(OUTAGE_PAUSE_MS);
-      } else return this.#refused(words, reply.text);
+      } else return this.#fail(words, reply.text);
       [port, asking, redirections] = [this.#owners[slot] || this.#anyPort(), false, 0];
     }
   }
@@ -134,7 +134,7 @@ export class Router {
     this.#connections.clear();
   }
 
-  #refused(words: readonly string[], text: string): Outcome {
+  #fail(words: readonly string[], text: string): Outcome {
     this.tally.error(`${words[0] ?? ""}: ${text}`);
     return { type: "refused" };
   }

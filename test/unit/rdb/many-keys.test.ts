@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { codecOf, KeyspaceSink, type KeyspaceSinkOptions } from "../../../src/rdb/keyspace-sink.ts";
 import { RdbReader } from "../../../src/rdb/reader.ts";
-import { isRefusal } from "../../../src/server/persistence/rdb-refusal.ts";
+import { isDataError } from "../../../src/server/persistence/rdb-refusal.ts";
 import { FileAttack } from "../../support/attack/file-attack.ts";
 import { Random } from "../../support/random.ts";
 
@@ -26,7 +26,7 @@ class Files extends FileAttack {
       for (let at = 0; at < file.length; at += size) reader.feed(file.subarray(at, at + size));
       reader.finish();
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isDataError(error)) throw error;
       outcome = error.message;
     }
     reader.abandon();

@@ -93,7 +93,7 @@ export class JsonEncoder {
       output.byte(QUOTE);
       this.#number(key === 0 ? position + 1 : values.number(key));
       output.byte(QUOTE);
-    } else this.#refuse(type, "table key must be a number or string");
+    } else this.#raise(type, "table key must be a number or string");
     output.byte(COLON);
     this.#value(values.value(table, position));
   }
@@ -113,7 +113,7 @@ export class JsonEncoder {
     else if (type === LUA_TTABLE) this.#open(values.content(value));
     else if (type === LUA_TNIL || (type === LUA_TLIGHTUSERDATA && values.content(value) === 0))
       output.text("null");
-    else this.#refuse(type, "type not supported");
+    else this.#raise(type, "type not supported");
   }
 
   #open(table: Pointer): void {
@@ -154,7 +154,7 @@ export class JsonEncoder {
       largest > option(this.lua, this.#options, "sparseSafe");
     if (!isSparse) return largest;
     if (option(this.lua, this.#options, "sparseConvert") === 0)
-      this.#refuse(LUA_TTABLE, "excessively sparse array");
+      this.#raise(LUA_TTABLE, "excessively sparse array");
     return OBJECT;
   }
 
@@ -163,7 +163,7 @@ export class JsonEncoder {
     const precision = option(this.lua, this.#options, "encodePrecision");
     if (!Number.isFinite(value)) {
       const invalid = option(this.lua, this.#options, "encodeInvalidNumbers");
-      if (invalid === 0) this.#refuse(LUA_TNUMBER, "must not be NaN or Inf");
+      if (invalid === 0) this.#raise(LUA_TNUMBER, "must not be NaN or Inf");
       output.text(invalid === 1 ? formatG(value, precision) : "null");
     } else if (Math.floor(value) === value && Math.abs(value) < 10 ** precision && !Object.is(value, -0)) {
       output.text(String(value));
@@ -187,7 +187,7 @@ export class JsonEncoder {
     output.byte(QUOTE);
   }
 
-  #refuse(type: number, reason: string): never {
+  #raise(type: number, reason: string): never {
     throw new LuaError(`Cannot serialise ${TYPE_NAMES[type]}: ${reason}`);
   }
 }

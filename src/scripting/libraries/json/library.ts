@@ -2,7 +2,7 @@
 import { LUA_TBOOLEAN, LUA_TNIL, type Pointer, upvalueIndex } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { HostFunction, Lua } from "../../lua/lua.ts";
-import { refuseArgument, toInt } from "../arguments.ts";
+import { raiseArgumentError, toInt } from "../arguments.ts";
 import type { Output } from "../output.ts";
 import type { Values } from "../values.ts";
 import { JsonDecoder } from "./decode.ts";
@@ -20,7 +20,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
   const optionsOf = (L: Pointer): Pointer => api.lua_touserdata(L, upvalueIndex(1));
 
   const checkMaxArguments = (L: Pointer, count: number): void => {
-    if (api.lua_gettop(L) > count) refuseArgument(lua, L, count + 1, "found too many arguments");
+    if (api.lua_gettop(L) > count) raiseArgumentError(lua, L, count + 1, "found too many arguments");
     api.lua_settop(L, count);
   };
   /** Wraps an option setter that takes at most one argument. */
@@ -33,14 +33,14 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
 
   const functions: Record<string, HostFunction> = {
     encode(L) {
-      if (api.lua_gettop(L) !== 1) refuseArgument(lua, L, 1, "expected 1 argument");
+      if (api.lua_gettop(L) !== 1) raiseArgumentError(lua, L, 1, "expected 1 argument");
       output.clear();
       encoder.encode(values.argument(L, 1), optionsOf(L));
       output.push(L);
       return 1;
     },
     decode(L) {
-      if (api.lua_gettop(L) !== 1) refuseArgument(lua, L, 1, "expected 1 argument");
+      if (api.lua_gettop(L) !== 1) raiseArgumentError(lua, L, 1, "expected 1 argument");
       const text = api.luaL_checklstring(L, 1, lua.lengthAt);
       const length = lua.u32[lua.lengthAt >>> 2]!;
       if (length >= 2 && (lua.bytes[text] === 0 || lua.bytes[text + 1] === 0))
@@ -74,7 +74,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
       const value = toInt(api.luaL_checknumber(L, argument));
       // cjson always reports argument 1, whichever argument is out of range.
       if (value < least || value > most)
-        refuseArgument(lua, L, 1, `expected integer between ${least} and ${most}`);
+        raiseArgumentError(lua, L, 1, `expected integer between ${least} and ${most}`);
       setOption(lua, optionsOf(L), name, value);
     }
     api.lua_pushnumber(L, option(lua, optionsOf(L), name));
@@ -91,7 +91,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
     else if (type !== LUA_TNIL) {
       const [given = ""] = String.fromCharCode(...lua.checkBytes(L, argument).subarray(0, 1000)).split("\0");
       const value = names.indexOf(given);
-      if (value < 0) refuseArgument(lua, L, argument, `invalid option '${given}'`);
+      if (value < 0) raiseArgumentError(lua, L, argument, `invalid option '${given}'`);
       setOption(lua, optionsOf(L), name, value);
     }
     const value = option(lua, optionsOf(L), name);

@@ -2,7 +2,7 @@
 import type { Pointer } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { HostFunction, Lua } from "../../lua/lua.ts";
-import { refuseArgument, toInt64 } from "../arguments.ts";
+import { raiseArgumentError, toInt64 } from "../arguments.ts";
 import type { Output } from "../output.ts";
 import type { Values } from "../values.ts";
 import { MsgpackDecoder } from "./decode.ts";
@@ -59,7 +59,7 @@ export function msgpackFunctions(lua: Lua, values: Values, output: Output): Reco
   return {
     pack(L) {
       const count = values.argumentCount(L);
-      if (count === 0) refuseArgument(lua, L, 0, "MessagePack pack needs input.");
+      if (count === 0) raiseArgumentError(lua, L, 0, "MessagePack pack needs input.");
       output.clear();
       for (let i = 1; i <= count; i++) encoder.encode(values.argument(L, i));
       output.push(L);

@@ -14,7 +14,7 @@
 import type { Pointer } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { Lua } from "../../lua/lua.ts";
-import { refuseArgument } from "../arguments.ts";
+import { raiseArgumentError } from "../arguments.ts";
 
 const MAX_INT = 0x7fffffff;
 const MAX_INTEGER_SIZE = 32;
@@ -89,7 +89,7 @@ export class Format {
         throw new LuaError(`alignment ${alignment} is not a power of 2`);
       this.#alignment = alignment;
     } else if (this.option !== " ")
-      refuseArgument(this.lua, this.#L, 1, `invalid format option '${this.option}'`);
+      raiseArgumentError(this.lua, this.#L, 1, `invalid format option '${this.option}'`);
   }
 
   /** Parses an optional numeric suffix. Returns `fallback` if there is none. */

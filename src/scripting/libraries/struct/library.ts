@@ -3,7 +3,7 @@
 import type { Pointer } from "../../lua/c-api.ts";
 import { LuaError } from "../../lua/lua-error.ts";
 import type { HostFunction, Lua } from "../../lua/lua.ts";
-import { refuseArgument, toInt64 } from "../arguments.ts";
+import { raiseArgumentError, toInt64 } from "../arguments.ts";
 import type { Output } from "../output.ts";
 import type { Values } from "../values.ts";
 import { Format } from "./format.ts";
@@ -37,7 +37,7 @@ export function structFunctions(lua: Lua, values: Values, output: Output): Recor
     const length = lua.u32[lua.lengthAt >>> 2]!;
     const size = format.size === 0 ? length : format.size;
     // The C library reports the following argument in this error.
-    if (length < size) refuseArgument(lua, L, argument + 1, "string too short");
+    if (length < size) raiseArgumentError(lua, L, argument + 1, "string too short");
     output.copy(start, size);
     if (format.option === "c") return size;
     output.byte(0);
@@ -58,7 +58,7 @@ export function structFunctions(lua: Lua, values: Values, output: Output): Recor
         throw new LuaError("format 'c0' needs a previous size");
       size = wordsToInteger(integerToWords(api.lua_tonumber(L, -1)), 8, false);
       api.lua_settop(L, -2);
-      if (size > left) refuseArgument(lua, L, 2, "data string too short");
+      if (size > left) raiseArgumentError(lua, L, 2, "data string too short");
     }
     api.lua_pushlstring(L, start, size);
     return size;
@@ -115,14 +115,14 @@ export function structFunctions(lua: Lua, values: Values, output: Output): Recor
       const data = api.luaL_checklstring(L, 2, lua.lengthAt);
       const length = lua.u32[lua.lengthAt >>> 2]!;
       const first = toInt64(api.luaL_optnumber(L, 3, 1));
-      if (first === 0n) refuseArgument(lua, L, 3, "offset must be 1 or greater");
+      if (first === 0n) raiseArgumentError(lua, L, 3, "offset must be 1 or greater");
       const begin = Number(first - 1n);
       let position = begin;
       let count = 0;
       while (format.next()) {
         position += format.padding(position);
         if (position < 0 || position + format.size > length)
-          refuseArgument(lua, L, 2, "data string too short");
+          raiseArgumentError(lua, L, 2, "data string too short");
         api.luaL_checkstack(L, 2, lua.name("too many results"));
         const start = data + position;
         switch (format.option) {
@@ -171,9 +171,9 @@ export function structFunctions(lua: Lua, values: Values, output: Output): Recor
       let position = 0;
       while (format.next()) {
         position += format.padding(position);
-        if (format.option === "s") refuseArgument(lua, L, 1, "option 's' has no fixed size");
+        if (format.option === "s") raiseArgumentError(lua, L, 1, "option 's' has no fixed size");
         if (format.option === "c" && format.size === 0)
-          refuseArgument(lua, L, 1, "option 'c0' has no fixed size");
+          raiseArgumentError(lua, L, 1, "option 'c0' has no fixed size");
         // The C library ignores unknown alphanumeric options here.
         if (!/[0-9A-Za-z]/.test(format.option)) format.control();
         position += format.size;

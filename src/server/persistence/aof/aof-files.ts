@@ -128,7 +128,7 @@ export class AofFiles {
     try {
       this.know();
       this.#findLegacyFile();
-      if (!this.#isLegacy && !exists(this.#manifestPath)) this.#refuseLeftovers();
+      if (!this.#isLegacy && !exists(this.#manifestPath)) this.#rejectOrphanedFiles();
       for (const part of this.#manifest.increments) recoverFromJournal(this.pathOf(part));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
@@ -148,7 +148,7 @@ export class AofFiles {
     this.know();
     if (exists(this.#manifestPath)) return;
     if (!isOn) {
-      this.#refuseLeftovers();
+      this.#rejectOrphanedFiles();
       this.#manifest = withoutFiles(this.#manifest);
     }
     this.save(this.#manifest);
@@ -238,7 +238,7 @@ export class AofFiles {
    * Files without a manifest are somebody's data all the same, and a new beginning would write over them. Throws DiskError
    * where there are some.
    */
-  #refuseLeftovers(): void {
+  #rejectOrphanedFiles(): void {
     const found = listDirectory(this.directory).find(
       (file) =>
         file.startsWith(`${toUnicode(this.name)}.`) &&

@@ -8,7 +8,7 @@ import { type AofPart, partsOf } from "../../../log/aof-manifest.ts";
 import { toUnicode } from "../../../resp/byte-text.ts";
 import type { Config } from "../../config/config.ts";
 import { verifiesRdb } from "../dump-loader.ts";
-import { cannotLoad, isRefusal } from "../rdb-refusal.ts";
+import { cannotLoad, isDataError } from "../rdb-refusal.ts";
 import {
   type DataLoad,
   type DataReader,
@@ -49,7 +49,7 @@ export class AofLoad implements DataLoad {
       for (const { path } of this.#files) opened.push(new InputFile(path));
     } catch (error) {
       for (const file of opened) file.close();
-      throw refusalOfDisk(error);
+      throw diskErrorToStartError(error);
     }
     const last = opened.findLastIndex(({ sizeBytes }) => sizeBytes > 0);
     const firstTruncatable = Math.min(1, parts.length - 1); // a base with increments behind it was whole
@@ -73,7 +73,7 @@ export class AofLoad implements DataLoad {
       this.files.migrateLegacyFile();
     } catch (error) {
       this.close();
-      throw refusalOfDisk(error);
+      throw diskErrorToStartError(error);
     }
     this.host.log.notice(`DB loaded from append only file: ${secondsSince(this.#startedAtMs)} seconds`);
     return true;
@@ -140,20 +140,20 @@ class FileReader implements DataReader {
     try {
       run();
     } catch (error) {
-      throw refusalOf(this.path, error);
+      throw toStartError(this.path, error);
     }
   }
 }
 
 /** What a file did not give; anything else is told already. */
-const refusalOfDisk = (error: unknown): unknown =>
-  error instanceof DiskError ? refusalOf(error.path, error) : error;
+const diskErrorToStartError = (error: unknown): unknown =>
+  error instanceof DiskError ? toStartError(error.path, error) : error;
 
-function refusalOf(path: string, error: unknown): unknown {
+function toStartError(path: string, error: unknown): unknown {
   // No repair is suggested: `redis-check-aof --fix` deletes everything after the offset, also in a format that it merely does not know.
   if (error instanceof AofError) {
     const headline = error instanceof AofCommandError ? UNRECOVERABLE : BAD_FORMAT;
     return cannotLoad(`${path}, at byte ${error.offset}`, error.message, headline);
   }
-  return isRefusal(error) ? cannotLoad(path, error.message, UNRECOVERABLE) : error;
+  return isDataError(error) ? cannotLoad(path, error.message, UNRECOVERABLE) : error;
 }

@@ -32,7 +32,7 @@ import type { ExecutionFrame } from "../../request/frame.ts";
 import type { Cluster } from "../../cluster/cluster.ts";
 import type { NodeDatabases } from "../../writes/databases.ts";
 import type { NodePersistence } from "../persistence.ts";
-import { refusalText, SnapshotFile, type SnapshotFileHost } from "../snapshot-file.ts";
+import { dataErrorText, SnapshotFile, type SnapshotFileHost } from "../snapshot-file.ts";
 import type { DataLoad } from "../stepped-load.ts";
 import { AofFiles, type AofFilesHost } from "./aof-files.ts";
 import { AofLoad } from "./aof-loader.ts";
@@ -270,7 +270,7 @@ export class NodeAof implements AppendOnly {
       this.#isStale = false;
     } catch (error) {
       const path = error instanceof DiskError ? error.path : this.#files.directory;
-      throw new StartError(`Can't open the append-only file for writing: ${path}: ${refusalText(error)}`);
+      throw new StartError(`Can't open the append-only file for writing: ${path}: ${dataErrorText(error)}`);
     }
   }
 
@@ -281,7 +281,7 @@ export class NodeAof implements AppendOnly {
     try {
       if (this.state === "waiting") this.#writeFirstBase();
     } catch (error) {
-      this.host.log.warn(`Writing initial AOF base file failed: ${refusalText(error)}`);
+      this.host.log.warn(`Writing initial AOF base file failed: ${dataErrorText(error)}`);
       return false;
     }
     this.#writer.finish();
@@ -328,8 +328,8 @@ export class NodeAof implements AppendOnly {
       rewrite.file.write((problem) => this.#ended(rewrite, problem));
       return true;
     } catch (error) {
-      log.warn(`Can't rewrite append only file in background: ${refusalText(error)}`);
-      this.#failed(refusalText(error));
+      log.warn(`Can't rewrite append only file in background: ${dataErrorText(error)}`);
+      this.#failed(dataErrorText(error));
       return false;
     }
   }
@@ -383,7 +383,7 @@ export class NodeAof implements AppendOnly {
       return true;
     } catch (error) {
       host.exitOnDiskError(
-        `Error writing initial AOF base file when the AOF fsync policy is 'always': ${refusalText(error)}`,
+        `Error writing initial AOF base file when the AOF fsync policy is 'always': ${dataErrorText(error)}`,
       );
       return false;
     }
@@ -486,8 +486,8 @@ export class NodeAof implements AppendOnly {
       if (problem !== undefined) throw problem;
       this.#replaceBase(rewrite);
     } catch (error) {
-      log.warn(`Background AOF rewrite terminated with error: ${refusalText(error)}`);
-      return this.#failed(refusalText(error));
+      log.warn(`Background AOF rewrite terminated with error: ${dataErrorText(error)}`);
+      return this.#failed(dataErrorText(error));
     }
     this.lastSucceeded = true;
     this.#limit.reset();
@@ -572,7 +572,7 @@ export class NodeAof implements AppendOnly {
       // An empty base takes no time, and then the discarded keys cannot come back after a crash.
       if (this.host.keys.total() === 0) return this.#writeFirstBase();
     } catch (error) {
-      this.host.log.warn(`Error writing initial AOF base file: ${refusalText(error)}`);
+      this.host.log.warn(`Error writing initial AOF base file: ${dataErrorText(error)}`);
     }
     this.rewriteInBackground(); // tried again where that fails
   }

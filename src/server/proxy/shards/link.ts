@@ -214,13 +214,13 @@ export class Link {
       if (this.#early !== attempt) return;
       this.#counts.failed++;
       this.destination.missed();
-      this.#refuse(this.#error(fromUnicode(reasonOf(reason))));
+      this.#failConnect(this.#error(fromUnicode(reasonOf(reason))));
     });
     connectTo(address, this.destination.connectTimeoutMs).then(opened, refused);
     return undefined;
   }
 
-  #refuse(error: ReplyError): void {
+  #failConnect(error: ReplyError): void {
     this.#failure = { error, untilMs: this.nowMs() + RETRY_MS };
     this.#drop();
     this.#failAll(error);
@@ -268,7 +268,7 @@ export class Link {
       if (reply[0] !== MINUS) return this.#greet(outbox, more);
       const reason = errorText(reply);
       if (request[0] === "AUTH" && wantsNoPassword(reason)) return this.#greet(outbox, more);
-      this.#refuse(request[0] === "SELECT" ? new ReplyError(reason) : this.#error(reason));
+      this.#failConnect(request[0] === "SELECT" ? new ReplyError(reason) : this.#error(reason));
     });
     this.#write(outbox, bytes, 0, bytes.length, receiver);
   }

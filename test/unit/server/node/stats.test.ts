@@ -43,7 +43,7 @@ describe("stats", () => {
     const stats = new Stats(3);
     stats.called(1, 30, 3);
     stats.called(1, 10);
-    stats.refused(2, "NOAUTH Authentication required.");
+    stats.recordRejection(2, "NOAUTH Authentication required.");
     stats.failedWith(1, "WRONGTYPE Operation against a key");
     stats.errorReply("ERR unknown");
     expect([...stats.calls]).toEqual([0, 4, 0]);
