@@ -19,7 +19,7 @@ const HEAD = 1;
  * Budget multiplier for checksumming and for copying strings, which are at least this many times faster than
  * decoding elements.
  */
-const TEXT_PIECES = 4;
+const FAST_BUDGET_FACTOR = 4;
 /** A budget larger than any string. */
 const UNLIMITED = 0xffffffff;
 
@@ -86,7 +86,7 @@ export class SteppedRestore {
     const { payload, memory } = this;
     const length = Math.min(
       Math.max(payload.length - RDB_PAYLOAD_CHECKSUM, 0) - this.#summed,
-      budgetBytes * TEXT_PIECES,
+      budgetBytes * FAST_BUDGET_FACTOR,
     );
     this.#crc = memory.wasm.crc64(this.#crc, payload.ptr + this.#summed, length);
     this.#summed += length;
@@ -106,7 +106,7 @@ export class SteppedRestore {
     const rest = { ptr: payload.ptr + this.#at, length: left };
     // A string can be decoded only from its complete encoding, so pass the whole rest and limit the work with
     // the budget.
-    if (this.#isText && incoming.readLong(rest, Math.min(budgetBytes * TEXT_PIECES, UNLIMITED))) {
+    if (this.#isText && incoming.readLong(rest, Math.min(budgetBytes * FAST_BUDGET_FACTOR, UNLIMITED))) {
       this.isDone = incoming.needed === 0;
       return;
     }

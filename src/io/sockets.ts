@@ -61,7 +61,7 @@ export const openSockets = {
  * A socket can deliver megabytes at once. Input is passed to the handler in chunks of CHUNK_BYTES, for at
  * most TIME_SLICE_US before yielding, so that one heavy pipeline does not block all other clients.
  */
-const PIECE_BYTES = 16_384;
+const CHUNK_BYTES = 16_384;
 const TIME_SLICE_US = 1000;
 
 /** The address reported for both ends of a Unix socket, as in redis-server. */
@@ -289,7 +289,7 @@ export class Connection implements Outlet, Resource, SocketUser {
     if (
       user !== undefined &&
       this.#unread.length === 0 &&
-      chunk.length <= PIECE_BYTES &&
+      chunk.length <= CHUNK_BYTES &&
       !this.#isInputPaused
     )
       return user.received(chunk);
@@ -303,9 +303,9 @@ export class Connection implements Outlet, Resource, SocketUser {
     for (let chunk = this.#unread[0]; chunk !== undefined; chunk = this.#unread[0]) {
       if (this.#isInputPaused) return;
       if (monotonicUs() >= endUs) return this.#deliverLater();
-      if (chunk.length > PIECE_BYTES) this.#unread[0] = chunk.subarray(PIECE_BYTES);
+      if (chunk.length > CHUNK_BYTES) this.#unread[0] = chunk.subarray(CHUNK_BYTES);
       else this.#unread.shift();
-      this.#user?.received(chunk.subarray(0, PIECE_BYTES));
+      this.#user?.received(chunk.subarray(0, CHUNK_BYTES));
     }
     if (!this.#finishing && !this.#isInputPaused) this.#resume();
     if (this.#peerEnded) this.onEnd();

@@ -61,7 +61,7 @@ export interface KeyspaceSinkOptions {
  * Largest chunk, in bytes, that the engine loads directly. Larger chunks contain large values, which are
  * copied to the engine incrementally.
  */
-const LONGEST_PIECE = 262_144;
+const MAX_CHUNK_BYTES = 262_144;
 
 /** An RdbSink that stores keys in the keyspace. Throws RdbError and OUT_OF_MEMORY. */
 export class KeyspaceSink implements RdbSink {
@@ -90,7 +90,7 @@ export class KeyspaceSink implements RdbSink {
   piece(bytes: Uint8Array): RdbPiece | undefined {
     const { parts, options } = this;
     const liveFromMs = options.keeps === undefined ? 0 : options.keepsFromMs;
-    if (liveFromMs === undefined || bytes.length > LONGEST_PIECE) return undefined;
+    if (liveFromMs === undefined || bytes.length > MAX_CHUNK_BYTES) return undefined;
     const { ptr, length } = parts.rdb.bring(bytes);
     return {
       take: (fileDatabase, from) => {

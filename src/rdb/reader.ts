@@ -158,7 +158,7 @@ const LONG_TEXT = 262_144;
  * Extra buffer capacity, in bytes, for the chunk that completes a large record. Also the largest buffer that
  * is kept for reuse.
  */
-const LAST_PIECE = 1 << 20;
+const BUFFER_SLACK_BYTES = 1 << 20;
 /** The buffer for a large record grows to at most this multiple of the bytes received so far. */
 const AHEAD = 16;
 const NOTHING = new Uint8Array(0);
@@ -269,7 +269,10 @@ export class RdbReader {
     if (length > this.#kept.length) {
       // Grow towards the declared size only in proportion to the bytes received, so that a false length
       // cannot force a large allocation.
-      const capacity = length < LAST_PIECE ? length * 2 : Math.min(this.#needed + LAST_PIECE, length * AHEAD);
+      const capacity =
+        length < BUFFER_SLACK_BYTES
+          ? length * 2
+          : Math.min(this.#needed + BUFFER_SLACK_BYTES, length * AHEAD);
       const larger = new Uint8Array(Math.max(length, capacity));
       larger.set(this.#kept.subarray(0, this.#keptLength));
       this.#kept = larger;
@@ -288,7 +291,7 @@ export class RdbReader {
     this.#view = new DataView(all.buffer, all.byteOffset, all.byteLength);
     this.#at = 0;
     this.#keptLength = 0;
-    if (this.#kept.length > LAST_PIECE) this.#kept = NOTHING;
+    if (this.#kept.length > BUFFER_SLACK_BYTES) this.#kept = NOTHING;
   }
 
   #keepFrom(from: number): void {

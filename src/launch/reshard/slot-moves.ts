@@ -17,7 +17,7 @@ import { count, countOf, duration, moveText, planText, progressText, rangesText 
  * Maximum number of keys per batch. A batch takes a few seconds, which bounds the work that is repeated after
  * a failure.
  */
-export const KEYS_OF_PIECE = 100_000;
+export const MAX_KEYS_PER_BATCH = 100_000;
 const FIRST_POLL_MS = 5;
 const MAX_POLL_MS = 200;
 
@@ -30,7 +30,7 @@ export class SlotMoves {
   #movedSlots = 0;
   #movedKeys = 0;
   /** The batch that is being migrated. */
-  #piece: SlotMove | undefined;
+  #batch: SlotMove | undefined;
 
   /** @param tolerance see `planMoves` */
   constructor(
@@ -88,14 +88,14 @@ export class SlotMoves {
     this.dialogue.whenInterrupted = () => this.#leftBehind();
     await this.#provideFunctions();
     for (const move of this.#moves) {
-      for (const piece of cut(move, this.survey.keys, KEYS_OF_PIECE)) {
-        await this.#movePiece(piece, startedAtMs).catch((error: unknown) => {
+      for (const batch of cut(move, this.survey.keys, MAX_KEYS_PER_BATCH)) {
+        await this.#moveBatch(batch, startedAtMs).catch((error: unknown) => {
           if (!(error instanceof OperatorError)) throw error;
           throw new OperatorError(`${error.message}\n${this.#done()}`, { cause: error });
         });
-        this.#piece = undefined;
-        this.#movedSlots += piece.slots.length;
-        this.#movedKeys += this.#keysOf(piece);
+        this.#batch = undefined;
+        this.#movedSlots += batch.slots.length;
+        this.#movedKeys += this.#keysOf(batch);
         this.#showProgress(0, startedAtMs);
       }
     }
@@ -126,30 +126,30 @@ export class SlotMoves {
     }
   }
 
-  async #movePiece(piece: SlotMove, startedAtMs: number): Promise<void> {
-    const source = this.cluster.node(piece.source);
+  async #moveBatch(batch: SlotMove, startedAtMs: number): Promise<void> {
+    const source = this.cluster.node(batch.source);
     const before = new Set((await exportsOf(source))?.map(({ name }) => name));
-    const ranges = rangesOf(piece.slots);
+    const ranges = rangesOf(batch.slots);
     const words = rangeWords(ranges);
-    await source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...words, "NODE", piece.target);
-    this.#piece = piece;
+    await source.ask("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", ...words, "NODE", batch.target);
+    this.#batch = batch;
     for (let waitMs = FIRST_POLL_MS; ; waitMs = Math.min(waitMs * 1.5, MAX_POLL_MS)) {
       await pause(waitMs);
       const job = (await exportsOf(source))?.find(
-        ({ name, target }) => !before.has(name) && target === piece.target,
+        ({ name, target }) => !before.has(name) && target === batch.target,
       );
       if (job?.state === "success") return;
-      if (job?.state !== "active") throw this.#failed(piece, job);
+      if (job?.state !== "active") throw this.#failed(batch, job);
       this.#showProgress(job.keysSent ?? 0, startedAtMs);
     }
   }
 
-  #failed(piece: SlotMove, job: Job | undefined): OperatorError {
+  #failed(batch: SlotMove, job: Job | undefined): OperatorError {
     const { nameOf } = this.survey;
     const reason =
       job === undefined ? "the source no longer lists the migration" : `${job.state}: ${job.message}`;
     return new OperatorError(
-      `the migration of slots ${rangesText(rangesOf(piece.slots))} from ${nameOf(piece.source)} to ${nameOf(piece.target)} did not complete: ${reason}`,
+      `the migration of slots ${rangesText(rangesOf(batch.slots))} from ${nameOf(batch.source)} to ${nameOf(batch.target)} did not complete: ${reason}`,
     );
   }
 
@@ -164,7 +164,7 @@ export class SlotMoves {
 
   #leftBehind(): string {
     const { keys, nameOf } = this.survey;
-    const goesOn = this.#piece && `Still migrating in the background: ${moveText(this.#piece, keys, nameOf)}`;
+    const goesOn = this.#batch && `Still migrating in the background: ${moveText(this.#batch, keys, nameOf)}`;
     return ["Interrupted.", goesOn, this.#done()].filter(Boolean).join("\n");
   }
 

@@ -100,17 +100,17 @@ export const sumOf = (slots: readonly number[], values: Float64Array): number =>
 
 /** Splits a move into batches of at most `maxKeys` keys. A slot with more keys forms a batch of its own. */
 export function cut({ source, target, slots }: SlotMove, keys: Float64Array, mostKeys: number): SlotMove[] {
-  const pieces: number[][] = [];
+  const batches: number[][] = [];
   let capacity = 0;
   for (const slot of slots) {
-    if (pieces.length === 0 || keys[slot]! > capacity) {
-      pieces.push([]);
+    if (batches.length === 0 || keys[slot]! > capacity) {
+      batches.push([]);
       capacity = mostKeys;
     }
-    pieces.at(-1)!.push(slot);
+    batches.at(-1)!.push(slot);
     capacity -= keys[slot]!;
   }
-  return pieces.map((piece) => ({ source, target, slots: piece }));
+  return batches.map((batch) => ({ source, target, slots: batch }));
 }
 
 /** The owner index of a slot that no participant owns. */

@@ -21,7 +21,7 @@ import { NO_DATABASE, type TargetLink, type TargetLinks } from "./target-links.t
 /** Bytes handed to the socket before everybody else has a turn: a target that reads as fast as we send takes all at once. */
 export const BYTES_PER_ITERATION = 1 << 20;
 /** Handed over at a time: what the socket does not take of it is copied. */
-const PIECE_BYTES = 131_072;
+const CHUNK_BYTES = 131_072;
 
 const targetError = (text: string): ReplyError =>
   new ReplyError(`ERR Target instance replied with error: ${text}`);
@@ -147,10 +147,10 @@ export class Transfer implements Deadline {
       const block = this.#unsent[0];
       if (block === undefined) return this.#unpack();
       if (left <= 0) return this.#rest(connection);
-      connection.send(block, 0, Math.min(block.length, PIECE_BYTES));
-      if (block.length > PIECE_BYTES) this.#unsent[0] = block.subarray(PIECE_BYTES);
+      connection.send(block, 0, Math.min(block.length, CHUNK_BYTES));
+      if (block.length > CHUNK_BYTES) this.#unsent[0] = block.subarray(CHUNK_BYTES);
       else this.#unsent.shift();
-      left -= PIECE_BYTES;
+      left -= CHUNK_BYTES;
     }
   }
 

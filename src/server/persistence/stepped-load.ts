@@ -10,7 +10,7 @@ const STEP_US = 250;
  */
 export const WORK_US = 5000;
 /** Bytes read at a time: they are loaded in a quarter of a millisecond or so. */
-const PIECE = 16_384;
+const CHUNK_BYTES = 16_384;
 
 /** Where the bytes are. Throws DiskErrors. */
 export interface DataSource {
@@ -83,14 +83,14 @@ export class SteppedLoad {
   step(budgetUs = STEP_US): boolean {
     const endUs = monotonicUs() + budgetUs;
     for (let part = this.#parts[0]; part !== undefined; part = this.#parts[0]) {
-      const piece = part.source.read(PIECE);
-      if (piece === undefined) {
+      const chunk = part.source.read(CHUNK_BYTES);
+      if (chunk === undefined) {
         part.reader.finish();
         this.#closeFirst();
         continue;
       }
-      this.loadedBytes += piece.length;
-      part.reader.feed(piece);
+      this.loadedBytes += chunk.length;
+      part.reader.feed(chunk);
       if (monotonicUs() >= endUs) return false;
     }
     return true;

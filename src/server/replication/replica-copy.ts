@@ -17,7 +17,7 @@ import type { ReplicationHost } from "./host.ts";
 /** Bytes of a copy kept in memory, as long as every replica takes them. */
 export const FULL_SYNC_WINDOW_BYTES = 16 << 20;
 /** Bytes read from the file at a time. */
-const PIECE = 65536;
+const CHUNK_BYTES = 65536;
 
 const NO_BYTES = new Uint8Array(0);
 const encoder = new TextEncoder();
@@ -248,7 +248,7 @@ class CountedReader implements FullSyncReader {
       this.fullSync.spoolProduced(); // FLUSHALL may have had the snapshot completed outside of `produce`
       this.#head = encoder.encode(`$${this.fullSync.bytes.end}\r\n`);
     }
-    return this.#head.length > 0 ? this.#head : this.spool.readAt(this.#readBytes, PIECE);
+    return this.#head.length > 0 ? this.#head : this.spool.readAt(this.#readBytes, CHUNK_BYTES);
   }
 
   advance(length: number): void {

@@ -23,7 +23,7 @@ import type { RequestBlock } from "../client/input.ts";
 /** Payloads up to this size are read at once, some milliseconds, bytes. */
 const SMALL = 262_144;
 /** Bytes looked at between two looks at the clock, and what a step may take, microseconds. */
-const PIECE = 16_384;
+const CHUNK_BYTES = 16_384;
 const STEP_US = 1000;
 
 export interface SteppedRestoresParts {
@@ -125,7 +125,7 @@ export class SteppedRestores implements Restores {
     const endUs = monotonicUs() + STEP_US;
     do {
       if (this.parts.changes.isLogged && !payload.isComplete) payload.more();
-      else restore.more(PIECE);
+      else restore.more(CHUNK_BYTES);
     } while (!restore.isDone && monotonicUs() < endUs);
     if (restore.isDone) this.#finish(pending);
     else this.#pending.push(pending);

@@ -40,7 +40,7 @@ const LENGTH_BYTES = 2;
  * A longer frame is split into several records. This limits how much is buffered before a signature is
  * verified.
  */
-const PIECE_BYTES = 0xffff;
+const MAX_RECORD_BYTES = 0xffff;
 
 // Domain separation: the first byte signed with a secret is one of these values, plus 1 for the initiator.
 const PROOF = 0;
@@ -56,7 +56,7 @@ interface Direction {
 
 export class SignedConnection implements BusConnection, BusConnectionUser {
   user: BusConnectionUser | undefined;
-  #stage: "greeting" | "proof" | "pieces" | "over" = "greeting";
+  #stage: "greeting" | "proof" | "records" | "over" = "greeting";
   readonly #came = new PendingBytes();
   /** The handshake messages of both sides, in order. */
   readonly #transcript: Uint8Array[] = [];
@@ -97,15 +97,15 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   }
 
   send(bytes: Uint8Array): void {
-    if (this.#stage !== "pieces") return void this.#unsent.push(bytes);
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
-      const piece = bytes.subarray(at, at + PIECE_BYTES);
+    if (this.#stage !== "records") return void this.#unsent.push(bytes);
+    for (let at = 0; at < bytes.length; at += MAX_RECORD_BYTES) {
+      const record = bytes.subarray(at, at + MAX_RECORD_BYTES);
       const head = new Uint8Array(LENGTH_BYTES + SIGNATURE_BYTES);
-      head[0] = piece.length >> 8;
-      head[1] = piece.length;
-      head.set(this.#signPiece(this.#out, piece), LENGTH_BYTES);
+      head[0] = record.length >> 8;
+      head[1] = record.length;
+      head.set(this.#signRecord(this.#out, record), LENGTH_BYTES);
       this.connection.send(head);
-      this.connection.send(piece);
+      this.connection.send(record);
     }
   }
 
@@ -146,8 +146,8 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
         return this.#readGreeting();
       case "proof":
         return this.#readProof();
-      case "pieces":
-        return this.#readPiece();
+      case "records":
+        return this.#readRecord();
       case "over":
         return false;
       default:
@@ -207,13 +207,13 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
     if (!this.isInitiator) this.#prove([secret]);
     this.#out.key = this.#derive(secret, KEY, this.isInitiator);
     this.#in.key = this.#derive(secret, KEY, !this.isInitiator);
-    this.#stage = "pieces";
+    this.#stage = "records";
     for (const bytes of this.#unsent.splice(0)) this.send(bytes);
     if (this.#isFinishing) this.finish();
     return true;
   }
 
-  #readPiece(): boolean {
+  #readRecord(): boolean {
     const { bytes, start, length: cameBytes } = this.#came;
     const head = LENGTH_BYTES + SIGNATURE_BYTES;
     const length = readUint(bytes, start, LENGTH_BYTES);
@@ -222,18 +222,18 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
       return false;
     }
     const signature = bytes.subarray(start + LENGTH_BYTES, start + head);
-    const piece = bytes.subarray(start + head, start + head + length);
-    if (!this.signer.isSame(signature, this.#signPiece(this.#in, piece)))
+    const record = bytes.subarray(start + head, start + head + length);
+    if (!this.signer.isSame(signature, this.#signRecord(this.#in, record)))
       return this.#refuse("invalid signature: the data was altered, replayed or sent by another party");
     this.#came.skip(head + length);
-    this.user?.received(piece);
+    this.user?.received(record);
     return true;
   }
 
-  #signPiece(direction: Direction, piece: Uint8Array): Uint8Array {
+  #signRecord(direction: Direction, record: Uint8Array): Uint8Array {
     const sequence = new DataView(new ArrayBuffer(8));
     sequence.setBigUint64(0, BigInt(direction.count++));
-    const signature = this.signer.sign(direction.key, new Uint8Array(sequence.buffer), piece);
+    const signature = this.signer.sign(direction.key, new Uint8Array(sequence.buffer), record);
     return signature.subarray(0, SIGNATURE_BYTES);
   }
 
