@@ -56,7 +56,7 @@ function runFields(mayWrite: bool): i32 {
   let isWriting = false;
   let reach: u64 = 0;
   overflow = WRAP;
-  for (let at: u32 = 2; at < Args.count(); at += wordsOf(operation)) {
+  for (let at: u32 = 2; at < Args.count(); at += argumentCountOf(operation)) {
     const refused = readOperation(at);
     if (refused < 0) return refused;
     if (operation == OVERFLOW) continue;
@@ -70,7 +70,7 @@ function runFields(mayWrite: bool): i32 {
   return isWriting ? changeFields(replies, <u32>(reach >> 3)) : readFields(replies);
 }
 
-function wordsOf(kind: u32): u32 {
+function argumentCountOf(kind: u32): u32 {
   return kind == OVERFLOW ? 2 : kind == GET ? 3 : 4;
 }
 
@@ -119,7 +119,7 @@ function readFields(replies: u32): i32 {
   replyArray(replies);
   const bytes: usize = entry == 0 ? 0 : stringBytes(entry, DIGITS);
   const length = entry == 0 ? 0 : stringLength(entry);
-  for (let at: u32 = 2; at < Args.count(); at += wordsOf(operation)) {
+  for (let at: u32 = 2; at < Args.count(); at += argumentCountOf(operation)) {
     assert(readOperation(at) == 0);
     if (operation == GET) replyInteger(fieldOf(bytes, length));
   }
@@ -137,7 +137,7 @@ function changeFields(replies: u32, lastByte: u32): i32 {
   replyArray(replies);
   let changes: i32 = 0;
   overflow = WRAP;
-  for (let at: u32 = 2; at < Args.count(); at += wordsOf(operation)) {
+  for (let at: u32 = 2; at < Args.count(); at += argumentCountOf(operation)) {
     assert(readOperation(at) == 0);
     if (operation == OVERFLOW) continue;
     const old = fieldOf(bytes, length);

@@ -57,7 +57,7 @@ const STEP_BYTES: u32 = 32768;
  * Upper bound on the bytes of a RESTORE command other than the key and payload: RESP framing, command name,
  * TTL and REPLACE.
  */
-const WORDS: u32 = RECORD_HEAD * 6 + 48;
+const RESTORE_OVERHEAD_BYTES: u32 = RECORD_HEAD * 6 + 48;
 
 abstract class Moving {
   @inline static end(keys: usize): usize {
@@ -226,7 +226,7 @@ export function packMoving(keys: usize, isAsking: bool, replaces: bool): i32 {
 
 /** Writes the RESTORE command for a key, using the payload in the RDB output buffer. */
 function carry(key: usize, entry: usize, isAsking: bool, replaces: bool): bool {
-  if (!Record.reserve(WORDS + Key.length(key) + Out.length())) return false;
+  if (!Record.reserve(RESTORE_OVERHEAD_BYTES + Key.length(key) + Out.length())) return false;
   beginRestore(key, entry, isAsking, replaces);
   Record.bytes(Out.ptr(), Out.length());
   endRestore(replaces);
@@ -274,7 +274,7 @@ export function frameMoving(keys: usize, payloadBytes: u32, isAsking: bool, repl
   const key = Moving.next(keys);
   const entry = lookup(slotOf(Key.bytes(key), Key.length(key)), Key.bytes(key), Key.length(key));
   if (entry == 0) return 0;
-  if (!Record.reserve(WORDS + Key.length(key))) return REFUSED_OUT_OF_MEMORY;
+  if (!Record.reserve(RESTORE_OVERHEAD_BYTES + Key.length(key))) return REFUSED_OUT_OF_MEMORY;
   beginRestore(key, entry, isAsking, replaces);
   Record.open(payloadBytes);
   store<f64>(STATE_RESULT_NUMBER, load<u32>(STATE_RECORD_LENGTH));

@@ -12,14 +12,14 @@ import { ID_TEXT, renderId } from "./access";
 
 const TEXT: usize = memory.data(48);
 /** Upper bound on the size in bytes of one of these commands, excluding the key, group and consumer names. */
-const WORDS: u32 = 16 * RECORD_HEAD + 2 * ID_TEXT + 120;
+const MAX_FIXED_BYTES: u32 = 16 * RECORD_HEAD + 2 * ID_TEXT + 120;
 
 /**
  * Reserves space for `count` of these commands, given the maximum lengths of the names. Returns false if out
  * of memory.
  */
 export function reservePropagation(keyLength: u32, groupLength: u32, consumerLength: u32, count: u32): bool {
-  const bytes = <u64>count * (WORDS + keyLength + groupLength + consumerLength);
+  const bytes = <u64>count * (MAX_FIXED_BYTES + keyLength + groupLength + consumerLength);
   return bytes <= 0xf0000000 && Record.reserve(<u32>bytes);
 }
 

@@ -94,7 +94,7 @@ export function popper(type: TypeCode, name: string, { command, parts, head }: P
   return (ctx, args, reply) => {
     const last = args.count - 1;
     const timeoutMs = secondsAt(args, last);
-    serveOrBlock(ctx, wordsOf(args, 1, last), want, timeoutMs, reply);
+    serveOrBlock(ctx, copyArguments(args, 1, last), want, timeoutMs, reply);
   };
 }
 
@@ -121,8 +121,8 @@ export function manyPopper(
   return (ctx, args, reply) => {
     const whereAt = findWhereArgument(args, directions);
     const timeoutMs = secondsAt(args, 1);
-    const keys = wordsOf(args, 3, whereAt);
-    const how = wordsOf(args, whereAt, args.count);
+    const keys = copyArguments(args, 3, whereAt);
+    const how = copyArguments(args, whereAt, args.count);
     const take: Want["take"] = (context, key) => void context.run(command, [name, "1", key, ...how], 2);
     serveOrBlock(ctx, keys, { type, take }, timeoutMs, reply);
   };
@@ -146,6 +146,6 @@ function findWhereArgument(args: Args, directions: readonly string[]): number {
 }
 
 /** Returns copies of the arguments in [from, to). The copies remain valid after the request. */
-export function wordsOf(args: Args, from: number, to: number): Uint8Array[] {
+export function copyArguments(args: Args, from: number, to: number): Uint8Array[] {
   return Array.from({ length: to - from }, (_, i) => args.bytes(from + i));
 }

@@ -40,7 +40,7 @@ export class AofScanner {
   /** Unread bytes of the current argument. */
   #bytesLeft = 0;
   /** The command name, collected only if it can be MULTI or EXEC: a short name without arguments. */
-  #word: string | undefined;
+  #commandName: string | undefined;
   #isInTransaction = false;
 
   /**
@@ -104,7 +104,7 @@ export class AofScanner {
         if (!this.#endsNumber(byte)) return;
         if (this.#number < 1) throw this.#error("command has an argument count of 0");
         this.#argumentsLeft = this.#number;
-        this.#word = this.#number === 1 ? "" : undefined;
+        this.#commandName = this.#number === 1 ? "" : undefined;
         return this.#enter("length");
       case "length":
         if (this.#lineLength === 0) {
@@ -114,7 +114,7 @@ export class AofScanner {
         }
         if (!this.#endsNumber(byte)) return;
         this.#bytesLeft = this.#number;
-        if (this.#number > 5) this.#word = undefined;
+        if (this.#number > 5) this.#commandName = undefined;
         return this.#enter(this.#bytesLeft === 0 ? "end" : "argument");
       case "end":
         if (byte !== (this.#lineLength++ === 0 ? CR : LF))
@@ -127,8 +127,8 @@ export class AofScanner {
 
   #argument(bytes: Uint8Array, from: number): void {
     const length = Math.min(this.#bytesLeft, bytes.length - from);
-    if (this.#word !== undefined)
-      for (let i = 0; i < length; i++) this.#word += String.fromCharCode(bytes[from + i]!);
+    if (this.#commandName !== undefined)
+      for (let i = 0; i < length; i++) this.#commandName += String.fromCharCode(bytes[from + i]!);
     this.#bytesLeft -= length;
     this.#at += length;
     if (this.#bytesLeft === 0) this.#enter("end");
@@ -160,7 +160,7 @@ export class AofScanner {
 
   /** Finishes the command or annotation that ends with the current byte. */
   #endRequest(): void {
-    const word = this.#state === "annotation" ? undefined : this.#word?.toUpperCase();
+    const word = this.#state === "annotation" ? undefined : this.#commandName?.toUpperCase();
     if (word === "MULTI") this.#isInTransaction = true;
     if (word === "EXEC") this.#isInTransaction = false;
     if (!this.#isInTransaction) this.completeOffset = this.#at + 1;

@@ -90,9 +90,9 @@ export class ScriptEngine {
   readonly #prepare: HostFunction = (L, lua) => {
     const world = this.#world!;
     const argAt = this.#keyAt + this.#keyCount;
-    world.pushWords(L, this.#keyAt, argAt);
+    world.pushArguments(L, this.#keyAt, argAt);
     world.sandbox.setGlobal(L, lua.name("KEYS"));
-    world.pushWords(L, argAt, this.parts.args.count);
+    world.pushArguments(L, argAt, this.parts.args.count);
     world.sandbox.setGlobal(L, lua.name("ARGV"));
     return 0;
   };

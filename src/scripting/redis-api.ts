@@ -22,7 +22,7 @@ const ARGC = STATE_ARGC >> 2;
  * With up to this many arguments, the Lua stack still has space for the reply. With more, the stack is
  * cleared first.
  */
-const FEW_WORDS = 64;
+const MAX_ARGUMENTS_KEPT_ON_STACK = 64;
 
 const DEBUG = 0;
 const WARNING = 3;
@@ -45,7 +45,7 @@ export function pushRedisApi(
   lua: Lua,
   L: Pointer,
   { requests, replies, host, version }: ApiParts,
-  words: CallArguments,
+  callArgs: CallArguments,
 ): void {
   const { api } = lua;
   const values = new ReplyValues(lua);
@@ -65,8 +65,8 @@ export function pushRedisApi(
     (at) => {
       running(at, "redis.call/pcall");
       lua.enterServer(at);
-      const problem = words.copyFromStack(at, lua);
-      const isLong = requests.memory.u32[ARGC]! > FEW_WORDS;
+      const problem = callArgs.copyFromStack(at, lua);
+      const isLong = requests.memory.u32[ARGC]! > MAX_ARGUMENTS_KEPT_ON_STACK;
       const error = problem === undefined ? host.call() : BAD_ARGUMENTS[problem];
       lua.leaveServer();
       if (isLong) api.lua_settop(at, 0); // free stack space for the reply
@@ -145,7 +145,7 @@ export function pushRedisApi(
     },
     acl_check_cmd: (at) => {
       running(at, "redis.acl_check_cmd");
-      const problem = lua.inServer(at, () => words.copyFromStack(at, lua));
+      const problem = lua.inServer(at, () => callArgs.copyFromStack(at, lua));
       if (problem !== undefined) raise(at, BAD_ARGUMENTS[problem]);
       if (!lua.inServer(at, () => host.knowsCommand()))
         raise(at, "ERR Invalid command passed to redis.acl_check_cmd()");

@@ -46,12 +46,12 @@ export class World {
     discard: () => void,
     adapt: (L: Pointer, lua: Lua) => void = () => {},
   ) {
-    const words = callArguments.get(parts) ?? new CallArguments(parts.requests);
-    callArguments.set(parts, words);
+    const callArgs = callArguments.get(parts) ?? new CallArguments(parts.requests);
+    callArguments.set(parts, callArgs);
     const limitBytes = (): number => parts.limitBytes();
     try {
       this.sandbox = new Sandbox(parts.lua(), limitBytes, (lua, L) => {
-        pushRedisApi(lua, L, parts, words);
+        pushRedisApi(lua, L, parts, callArgs);
         adapt(L, lua);
         lua.api.lua_setfield(L, 1, lua.name("redis"));
       });
@@ -100,7 +100,7 @@ export class World {
   };
 
   /** Pushes a Lua array of the request's arguments from index `from` up to, but not including, `to`. */
-  pushWords(L: Pointer, from: number, to: number): void {
+  pushArguments(L: Pointer, from: number, to: number): void {
     const { lua } = this.sandbox;
     const { args, requests } = this.parts;
     lua.api.lua_createtable(L, to - from, 0);

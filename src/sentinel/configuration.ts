@@ -57,7 +57,7 @@ const LINES: Readonly<
 };
 
 /** Allowed argument counts of each directive, not counting its name. */
-const WORDS: Readonly<Record<string, readonly number[]>> = {
+const ARGUMENT_COUNTS: Readonly<Record<string, readonly number[]>> = {
   monitor: [4],
   myid: [1],
   "current-epoch": [1],
@@ -103,7 +103,7 @@ export function readLine(
   const read = Object.hasOwn(LINES, name) ? LINES[name] : undefined;
   if (own === undefined && ofMasters === undefined && read === undefined)
     return "Unrecognized sentinel configuration statement.";
-  const counts = WORDS[name] ?? [own === undefined ? 2 : 1];
+  const counts = ARGUMENT_COUNTS[name] ?? [own === undefined ? 2 : 1];
   if (!counts.includes(words.length)) return `wrong number of arguments for 'sentinel ${name}'`;
   if (read !== undefined) return read(state, words, nowMs);
   if (own !== undefined) {

@@ -6,7 +6,7 @@ import { engine } from "../../engine/exports.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { STREAM_GONE } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { type Want, wordsOf } from "../blocking.ts";
+import { type Want, copyArguments } from "../blocking.ts";
 import type { Context } from "../context.ts";
 
 /** Maximum number of entries returned to an unblocked client that gave no COUNT. */
@@ -74,7 +74,7 @@ export function xread(ctx: Context, args: Args, reply: Reply): void {
 export function xreadgroup(ctx: Context, args: Args, reply: Reply): void {
   if (ctx.client.cannotBlock) return reply.nullArray();
   const { timeoutMs, count, keysAt, keys, groupAt, acknowledges } = readingOf(args);
-  const [group, consumer] = wordsOf(args, groupAt, groupAt + 2) as [Uint8Array, Uint8Array];
+  const [group, consumer] = copyArguments(args, groupAt, groupAt + 2) as [Uint8Array, Uint8Array];
   const options = acknowledges ? ["NOACK"] : [];
   const want: Want = {
     type: TYPE_STREAM,
@@ -85,5 +85,5 @@ export function xreadgroup(ctx: Context, args: Args, reply: Reply): void {
     },
     lost: STREAM_GONE,
   };
-  ctx.server.blocking.wait(ctx.client, wordsOf(args, keysAt, keysAt + keys), want, timeoutMs);
+  ctx.server.blocking.wait(ctx.client, copyArguments(args, keysAt, keysAt + keys), want, timeoutMs);
 }

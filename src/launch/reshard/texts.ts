@@ -62,11 +62,11 @@ export function planText(
  * Aligns rows as a table.
  * @param textColumns number of leading columns that are left-aligned; the others are right-aligned
  */
-export function columns(rows: readonly (readonly string[])[], words = 1): string[] {
+export function columns(rows: readonly (readonly string[])[], textColumns = 1): string[] {
   const widths = rows[0]!.map((_, i) => Math.max(...rows.map((row) => row[i]!.length)));
   return rows.map(
     (row) =>
-      `  ${row.map((cell, i) => (i < words ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!))).join("  ")}`,
+      `  ${row.map((cell, i) => (i < textColumns ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!))).join("  ")}`,
   );
 }
 

@@ -10,7 +10,7 @@ import type { ClusterStatus, Vitals } from "./look.ts";
 const MEGABYTE = 2 ** 20;
 const HEAD = ["node", "role", "serves", "slots", "keys", "memory", "ops/s", "clients", "links"];
 /** Number of leading text columns, which are left-aligned. The numeric columns are right-aligned. */
-const WORDS = 3;
+const TEXT_COLUMNS = 3;
 
 /** The statistics cells of a node that does not respond. */
 const NOTHING: readonly string[] = ["", "", "", "", ""];
@@ -33,7 +33,7 @@ export function statusTable({ isOk, unreachable, nodes, vitals }: ClusterStatus)
     const cells = isHere ? cellsOf(own, nodes.length - 1) : NOTHING;
     return [nameOf(id), roleOf(line), serves, slotCount, ...cells];
   });
-  const [head = "", ...lines] = columns([HEAD, ...rows], WORDS);
+  const [head = "", ...lines] = columns([HEAD, ...rows], TEXT_COLUMNS);
   const served = countOf(slotsOf(nodes) - slotsOf(unreachable), SLOT_COUNT, "slot");
   const missing = unreachable.length === 0 ? "" : `, ${grouped(slotsOf(unreachable))} unreachable`;
   const state = inColour(isOk ? "ok" : "fail", isOk ? "green" : "red");

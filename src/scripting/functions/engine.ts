@@ -205,8 +205,8 @@ export class FunctionEngine {
   readonly #prepare: HostFunction = (L) => {
     const { world } = this.#opened!;
     const argAt = this.#keyAt + this.#keyCount;
-    world.pushWords(L, this.#keyAt, argAt);
-    world.pushWords(L, argAt, this.parts.args.count);
+    world.pushArguments(L, this.#keyAt, argAt);
+    world.pushArguments(L, argAt, this.parts.args.count);
     return 2;
   };
 

@@ -35,7 +35,7 @@ export class NumberReader {
 
   #unsigned(bytes: Uint8Array, start: number): number {
     const first = lower(bytes[start]);
-    if (first === 0x69 || first === 0x6e) return this.#word(bytes, start);
+    if (first === 0x69 || first === 0x6e) return this.#infinityOrNan(bytes, start);
     if (first === DIGIT_ZERO && lower(bytes[start + 1]) === 0x78) {
       const value = this.#hexadecimal(bytes, start + 2);
       if (value !== undefined) return value;
@@ -105,7 +105,7 @@ export class NumberReader {
   }
 
   /** Parses `inf`, `infinity`, `nan` or `nan(chars)`, case-insensitively. */
-  #word(bytes: Uint8Array, start: number): number {
+  #infinityOrNan(bytes: Uint8Array, start: number): number {
     const word = byteText(bytes, start, Math.min(start + 8, bytes.length)).toLowerCase();
     if (word.startsWith("inf")) {
       this.end = start + (word === "infinity" ? 8 : 3);

@@ -33,7 +33,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
   ignoreSignals("SIGALRM", ...SIGNALS_OF_TWEMPROXY);
   if (isWorker) serveCounters(() => proxy.numbers());
   try {
-    const { file, port } = readWords(args);
+    const { file, port } = parseArguments(args);
     limitClients();
     let seen = versionOf(file);
     await proxy.apply(poolsOf(file, port));
@@ -102,7 +102,10 @@ function reasonOf(error: unknown): string {
   throw error;
 }
 
-function readWords(args: readonly string[]): { readonly file: string; readonly port: number | undefined } {
+function parseArguments(args: readonly string[]): {
+  readonly file: string;
+  readonly port: number | undefined;
+} {
   const words = args.flatMap((arg) =>
     arg.startsWith("--port=") ? ["--port", arg.slice("--port=".length)] : arg,
   );

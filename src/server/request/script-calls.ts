@@ -78,7 +78,7 @@ export class ScriptCalls {
   /** Slot of its keys; NO_SLOT = it has named none yet. */
   #slot = NO_SLOT;
   /** Of the request that sent the script: its words, the state it runs in, and what the client was set to. */
-  #words = new Uint32Array(64);
+  #savedArgv = new Uint32Array(64);
   readonly #state = new Uint32Array(STATE.length);
   #database = 0;
   /** What the script has selected. */
@@ -108,9 +108,9 @@ export class ScriptCalls {
     const { gates, requests } = this.parts;
     const { u32 } = requests.memory;
     const length = u32[ARGC]! * 2;
-    if (length > this.#words.length) this.#words = new Uint32Array(length * 2);
+    if (length > this.#savedArgv.length) this.#savedArgv = new Uint32Array(length * 2);
     const { argv } = requests;
-    for (let i = 0; i < length; i++) this.#words[i] = u32[argv + i]!;
+    for (let i = 0; i < length; i++) this.#savedArgv[i] = u32[argv + i]!;
     for (let i = 0; i < STATE.length; i++) this.#state[i] = u32[STATE[i]!]!;
     this.#rights = rights;
     this.#lacksMemory = !client.isMaster && gates.lacksMemory(client);
@@ -173,7 +173,7 @@ export class ScriptCalls {
     for (let i = 0; i < STATE.length; i++) memory.u32[STATE[i]!] = this.#state[i]!;
     const { argv } = requests;
     const length = memory.u32[ARGC]! * 2;
-    for (let i = 0; i < length; i++) memory.u32[argv + i] = this.#words[i]!;
+    for (let i = 0; i < length; i++) memory.u32[argv + i] = this.#savedArgv[i]!;
     changes.begin(); // each call has been logged: the script itself is not
     reply.protocol = client.protocol;
   }

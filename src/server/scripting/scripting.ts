@@ -1,7 +1,7 @@
 // Scripts of this node's clients: the interpreter with the node around it.
 import type { LogLevel } from "../../cluster/events.ts";
 import type { ScriptFacts } from "../../commands/administration.ts";
-import { wordsOf } from "../../commands/blocking.ts";
+import { copyArguments } from "../../commands/blocking.ts";
 import type { Context } from "../../commands/context.ts";
 import type { RunningFunction } from "../../commands/scripting/functions.ts";
 import type { ScriptForm, Scripting } from "../../commands/scripting/scripting.ts";
@@ -173,7 +173,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     const stop = engine.run(code, KEYS_AT, keyCount);
     this.#leave(calls, stop);
     if (stop === SUSPENDED) {
-      const running = { name: code.name, words: wordsOf(args, 0, args.count) };
+      const running = { name: code.name, words: copyArguments(args, 0, args.count) };
       return this.#long.suspend(running, () => this.#goOn(client, engine, code.name));
     }
     client.scriptKeys = undefined;

@@ -33,7 +33,7 @@ const RULES: Readonly<Record<string, number>> = {
   random: EVICT_RANDOM,
 };
 /** The largest word the engine takes. */
-const WORD = 2 ** 32 - 1;
+const MAX_U32 = 2 ** 32 - 1;
 
 export interface EvictionParts {
   readonly importStaging: ImportStaging;
@@ -70,9 +70,11 @@ export class Eviction {
     config.watch("maxmemory", (bytes) => (this.#ceiling = bytes));
     config.onChange("maxmemory", () => parts.cron.wake());
     config.watch("maxmemory-eviction-tenacity", (tenacity) => (this.#patienceUs = patienceUs(tenacity)));
-    config.watch("lfu-log-factor", (factor) => memory.setU32(STATE_LFU_LOG_FACTOR, Math.min(factor, WORD)));
+    config.watch("lfu-log-factor", (factor) =>
+      memory.setU32(STATE_LFU_LOG_FACTOR, Math.min(factor, MAX_U32)),
+    );
     config.watch("lfu-decay-time", (minutes) =>
-      memory.setU32(STATE_LFU_DECAY_MINUTES, Math.min(minutes, WORD)),
+      memory.setU32(STATE_LFU_DECAY_MINUTES, Math.min(minutes, MAX_U32)),
     );
     config.watch("maxmemory-policy", () => this.#choose());
     config.watch("maxmemory-samples", () => this.#choose());

@@ -51,7 +51,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
     },
     encode_sparse_array(L) {
       checkMaxArguments(L, 3);
-      word(L, 1, "sparseConvert");
+      enumOption(L, 1, "sparseConvert");
       integer(L, 2, "sparseRatio", 0, MAX_INT);
       integer(L, 3, "sparseSafe", 0, MAX_INT);
       return 3;
@@ -59,9 +59,9 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
     encode_max_depth: one((L) => integer(L, 1, "encodeMaxDepth", 1, MAX_INT)),
     decode_max_depth: one((L) => integer(L, 1, "decodeMaxDepth", 1, MAX_INT)),
     encode_number_precision: one((L) => integer(L, 1, "encodePrecision", 1, 14)),
-    encode_keep_buffer: one((L) => word(L, 1, "keepBuffer")),
-    encode_invalid_numbers: one((L) => word(L, 1, "encodeInvalidNumbers", ["off", "on", "null"])),
-    decode_invalid_numbers: one((L) => word(L, 1, "decodeInvalidNumbers")),
+    encode_keep_buffer: one((L) => enumOption(L, 1, "keepBuffer")),
+    encode_invalid_numbers: one((L) => enumOption(L, 1, "encodeInvalidNumbers", ["off", "on", "null"])),
+    decode_invalid_numbers: one((L) => enumOption(L, 1, "decodeInvalidNumbers")),
     new(L) {
       push(L);
       return 1;
@@ -85,7 +85,7 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
    * Sets an enumerated option unless the argument is nil, then pushes the option's value. The first two names
    * correspond to false and true.
    */
-  function word(L: Pointer, argument: number, name: OptionName, names = ["off", "on"]): number {
+  function enumOption(L: Pointer, argument: number, name: OptionName, names = ["off", "on"]): number {
     const type = api.lua_type(L, argument);
     if (type === LUA_TBOOLEAN) setOption(lua, optionsOf(L), name, api.lua_toboolean(L, argument));
     else if (type !== LUA_TNIL) {

@@ -28,7 +28,7 @@ const PUNCTUATION = new Map<number, Token>([
   [0x7d, "T_OBJ_END"],
 ]);
 
-const WORDS = [
+const LITERALS = [
   { text: "true", token: "T_BOOLEAN" },
   { text: "false", token: "T_BOOLEAN" },
   { text: "null", token: "T_NULL" },
@@ -92,7 +92,7 @@ export class JsonTokens {
     const readsInvalid = option(this.lua, this.#options, "decodeInvalidNumbers") !== 0;
     if (byte === MINUS || (byte >= 0x30 && byte <= 0x39))
       return !readsInvalid && this.#isInvalidNumber() ? this.#error("invalid number") : this.#number();
-    for (const { text, token } of WORDS) {
+    for (const { text, token } of LITERALS) {
       if (!this.#startsWith(text, this.#at)) continue;
       this.#at += text.length;
       this.number = text === "true" ? 1 : 0;
