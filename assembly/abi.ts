@@ -430,7 +430,7 @@ export const FATE_HERE = 0;
 export const FATE_SENT = 1;
 export const FATE_KEPT = 2;
 /** The key was transferred and has been deleted here. */
-export const FATE_GONE = 3;
+export const MIGRATE_DELETED = 3;
 
 // --- Injected faults ---------------------------------------------------------------------------------------
 /** Read from an out-of-bounds address. */

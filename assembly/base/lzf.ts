@@ -81,7 +81,7 @@ export function lzfCompress(source: usize, length: u32, target: usize, capacity:
   seen = SHARED;
   const end = source + length;
   begin(source, target);
-  const fits = goOn(source, end, end, base, target + capacity);
+  const fits = compressUntil(source, end, end, base, target + capacity);
   return fits ? finish(end, target, target + capacity) : 0;
 }
 
@@ -95,7 +95,7 @@ function begin(source: usize, target: usize): void {
  * Compresses up to `stop`, or until fewer than three input bytes remain. Returns false if the output does not
  * fit.
  */
-function goOn(source: usize, end: usize, stop: usize, base: u32, limit: usize): bool {
+function compressUntil(source: usize, end: usize, stop: usize, base: u32, limit: usize): bool {
   const table = seen;
   const lastThree = end - 2;
   const to = min(stop, lastThree);
@@ -194,7 +194,7 @@ export abstract class LzfSteps {
     written = target + load<u32>(steps, 8);
     seen = table;
     const stop = min(<u64>reached + budget, <u64>end);
-    if (!goOn(source, end, <usize>stop, 0, limit)) return 0;
+    if (!compressUntil(source, end, <usize>stop, 0, limit)) return 0;
     if (reached >= end - 2) return finish(end, target, limit);
     store<u32>(steps, <u32>(reached - source));
     store<u32>(steps, <u32>(openRun - target), 4);

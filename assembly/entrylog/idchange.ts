@@ -247,7 +247,7 @@ export function dropAll(tree: usize): void {
 export function dropBefore(tree: usize): void {
   const size = IdTree.cellBytes(tree);
   const height = IdTree.height(tree);
-  let gone = foundCell;
+  let removed = foundCell;
   for (let i: u32 = 0; i < foundCell; i++) freeCellListpack(IdNode.cell(foundLeaf, i, size), size);
   closeCells(foundLeaf, 0, foundCell, size);
   let below = foundLeaf;
@@ -256,14 +256,14 @@ export function dropBefore(tree: usize): void {
     const index = IdPath.index(level - 1);
     for (let i: u32 = 0; i < index; i++) {
       const child = IdNode.child(node, i);
-      gone += countCells(child, height - level);
+      removed += countCells(child, height - level);
       leaveNode(tree, child, height - level);
     }
     closeCells(node, 0, index, INNER_CELL);
     IdCell.setWeight(IdNode.cell(node, 0, INNER_CELL), weigh(tree, below));
     below = node;
   }
-  IdTree.setCount(tree, IdTree.count(tree) - gone);
+  IdTree.setCount(tree, IdTree.count(tree) - removed);
   lowerRoot(tree);
 }
 

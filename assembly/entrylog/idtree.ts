@@ -200,7 +200,7 @@ export function seekUpTo(tree: usize, ms: u64, seq: u64): usize {
 
 /** Moves the cursor to the first or last cell. Returns the cell, or 0 if the tree is empty. */
 export function endCell(tree: usize, isFirst: bool): usize {
-  return IdTree.root(tree) == 0 ? 0 : goDown(tree, 0, IdTree.root(tree), isFirst);
+  return IdTree.root(tree) == 0 ? 0 : descend(tree, 0, IdTree.root(tree), isFirst);
 }
 
 /**
@@ -236,11 +236,11 @@ function step(tree: usize, level: u32, isForward: bool): usize {
   const node = IdPath.node(level);
   const index = isForward ? IdPath.index(level) + 1 : IdPath.index(level) - 1;
   IdPath.set(level, node, index);
-  return goDown(tree, level + 1, IdNode.child(node, index), isForward);
+  return descend(tree, level + 1, IdNode.child(node, index), isForward);
 }
 
 /** Descends from `start` to the first or last cell of its subtree, recording the path. */
-function goDown(tree: usize, from: u32, start: usize, isFirst: bool): usize {
+function descend(tree: usize, from: u32, start: usize, isFirst: bool): usize {
   const height = IdTree.height(tree);
   let node = start;
   for (let level = from; level < height; level++) {

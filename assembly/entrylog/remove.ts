@@ -83,10 +83,10 @@ export function trimToLength(stream: usize, length: u64, wholeOnly: bool, limit:
   const cell = seekWeight(index, <u32>min<u64>(isLimited ? limit + 1 : surplus, u32.MAX_VALUE));
   assert(cell != 0, "the stream's length exceeds the number of entries in its listpacks");
   const endsThere = !isLimited && <u64>weightBefore + IdCell.weight(cell) == surplus;
-  const gone = endsThere ? surplus : weightBefore;
+  const removed = endsThere ? surplus : weightBefore;
   if (endsThere && nextCell(index) == 0) dropAll(index);
   else dropBefore(index);
-  return finishTrim(stream, gone, wholeOnly || isLimited);
+  return finishTrim(stream, removed, wholeOnly || isLimited);
 }
 
 /**
@@ -105,8 +105,8 @@ export function trimToId(stream: usize, ms: u64, seq: u64, wholeOnly: bool, limi
   // the ID.
   readLastEntry(cell);
   const dropsAll = isIdBefore(Found.ms, Found.seq, ms, seq) && nextCell(index) == 0;
-  const gone = dropsAll ? Stream.length(stream) : weightBeforeFound(index);
-  if (limit != 0 && gone > limit) {
+  const removed = dropsAll ? Stream.length(stream) : weightBeforeFound(index);
+  if (limit != 0 && removed > limit) {
     seekWeight(index, <u32>limit + 1);
     const fewer = weightBefore;
     dropBefore(index);
@@ -114,7 +114,7 @@ export function trimToId(stream: usize, ms: u64, seq: u64, wholeOnly: bool, limi
   }
   if (dropsAll) dropAll(index);
   else dropBefore(index);
-  return finishTrim(stream, gone, wholeOnly);
+  return finishTrim(stream, removed, wholeOnly);
 }
 
 /**
@@ -123,29 +123,29 @@ export function trimToId(stream: usize, ms: u64, seq: u64, wholeOnly: bool, limi
  */
 function trimOneByOne(stream: usize, wholeOnly: bool, limit: u64): u64 {
   const index = Stream.index(stream);
-  let gone: u64 = 0;
+  let removed: u64 = 0;
   for (let cell = endCell(index, true); cell != 0; cell = endCell(index, true)) {
     const entries = IdCell.weight(cell);
-    if (limit != 0 && gone + entries > limit) return finishTrim(stream, gone, true);
+    if (limit != 0 && removed + entries > limit) return finishTrim(stream, removed, true);
     readLastEntry(cell);
     if (!isIdBefore(Found.ms, Found.seq, leastMs, leastSeq)) break;
     free(load<u32>(cell, ID_BYTES));
     addWeight(index, -(<i32>entries));
     removeCell(index);
-    gone += entries;
+    removed += entries;
   }
-  return finishTrim(stream, gone, wholeOnly);
+  return finishTrim(stream, removed, wholeOnly);
 }
 
 /**
  * Completes a trim after whole listpacks with `removed` entries have been dropped. Unless `isDone`, also
  * trims inside the first remaining listpack. Returns the total number of entries removed.
  */
-function finishTrim(stream: usize, gone: u64, isDone: bool): u64 {
-  Stream.setLength(stream, Stream.length(stream) - gone);
+function finishTrim(stream: usize, removed: u64, isDone: bool): u64 {
+  Stream.setLength(stream, Stream.length(stream) - removed);
   const more = isDone ? 0 : trimFirst(stream);
-  if (gone + more != 0) renewFirst(stream);
-  return gone + more;
+  if (removed + more != 0) renewFirst(stream);
+  return removed + more;
 }
 
 /** Flags entries of the first listpack as deleted until the trim target is reached. Returns their number. */

@@ -70,11 +70,11 @@ export function retireSlot(db: usize, slot: u32): u32 {
   const record = Database.slot(db, slot);
   if (record == 0 || TableRecord.count(record) == 0) return 0;
   const first = bucketAt(record, 0);
-  const gone = releaseChain(first, dispose);
+  const freed = releaseChain(first, dispose);
   Bucket.clear(first);
   push(first, KEYS, record, TABLE_RECORD);
   const keys = detachSlot(db, slot);
-  waiting += keys - gone;
+  waiting += keys - freed;
   return keys;
 }
 

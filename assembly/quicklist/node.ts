@@ -31,7 +31,7 @@ const MIN_SHRINK_CAPACITY: u32 = 256;
  * Incremented whenever a node is freed or moved (wraps around). A saved node address is valid while this is
  * unchanged.
  */
-export let nodesGone: u32 = 0;
+export let nodeGeneration: u32 = 0;
 
 export abstract class Node {
   @inline static prev(node: usize): usize {
@@ -130,7 +130,7 @@ export function twinOf(node: usize): usize {
 }
 
 export function freeNode(node: usize): void {
-  nodesGone++;
+  nodeGeneration++;
   if (Node.isPacked(node)) forgetExpansion(node);
   free(load<u32>(node, BLOCK));
   free(node);
@@ -144,7 +144,7 @@ export function relocateNode(node: usize): NewAddress {
   store<u32>(node, <u32>block, BLOCK);
   if (!isPacked) store<u32>(node, <u32>block + gap, LISTPACK);
   if (Quarantine.has(node)) {
-    nodesGone++;
+    nodeGeneration++;
     if (isPacked) forgetExpansion(node);
   }
   return relocate(node);

@@ -151,7 +151,7 @@ export function rdbDumpMore(dump: usize, enough: u32): i32 {
   const compressed = compresses;
   setRdbCompression(load<u8>(dump, 13) != 0);
   beginWriting(u32.MAX_VALUE);
-  const isWritten = load<u8>(dump, 12) == 0 ? begin(dump, entry) : goOn(dump, entry, enough);
+  const isWritten = load<u8>(dump, 12) == 0 ? begin(dump, entry) : continueWriting(dump, entry, enough);
   const isOpen = isWriting();
   WriteCursor.save(dump + CURSOR);
   setRdbCompression(compressed);
@@ -166,7 +166,7 @@ function begin(dump: usize, entry: usize): bool {
   return reserve(1) && writeHead(entry);
 }
 
-function goOn(dump: usize, entry: usize, enough: u32): bool {
+function continueWriting(dump: usize, entry: usize, enough: u32): bool {
   WriteCursor.resume(dump + CURSOR, entry);
   return writeMore(enough);
 }

@@ -13,7 +13,7 @@
 // first occurrence if the key is listed twice), or 0 if it is free.
 import {
   EVENT_DEL,
-  FATE_GONE,
+  MIGRATE_DELETED,
   FATE_HERE,
   FATE_KEPT,
   FATE_SENT,
@@ -323,7 +323,7 @@ export function dropMoved(keys: usize, answers: i32): i32 {
     if (lookup(slot, Key.bytes(key), Key.length(key)) != 0) removeFound(slot);
     else if (!wasDropped(keys, key)) continue; // the key has expired or was evicted
     Events.changed(EVENT_DEL, Key.bytes(key), Key.length(key));
-    Key.setFate(key, FATE_GONE);
+    Key.setFate(key, MIGRATE_DELETED);
     count++;
   }
   return count;
@@ -335,5 +335,5 @@ export function dropMoved(keys: usize, answers: i32): i32 {
  */
 function wasDropped(keys: usize, key: usize): bool {
   const first = findMoving(keys, Key.bytes(key), Key.length(key));
-  return first < key && Key.fate(first) == FATE_GONE;
+  return first < key && Key.fate(first) == MIGRATE_DELETED;
 }

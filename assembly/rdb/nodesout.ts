@@ -1,7 +1,7 @@
 // Resumable RDB writer for the nodes of a quicklist. Each node is written as a listpack. If rdbcompression is
 // on, a node that is already LZF-compressed is copied without recompression.
 import { RDB_NODE_PACKED } from "./format";
-import { Node, nodesGone } from "../quicklist/node";
+import { Node, nodeGeneration } from "../quicklist/node";
 import { readNode } from "../quicklist/packing";
 import { Quicklist } from "../quicklist/quicklist";
 import { LongText, writeText } from "./text";
@@ -56,13 +56,13 @@ export abstract class NodesOut {
     store<u32>(to, <u32>isInside);
     store<u32>(to, index, 4);
     store<u32>(to, <u32>node, 8);
-    store<u32>(to, nodesGone, 12);
+    store<u32>(to, nodeGeneration, 12);
   }
 
   static resume(from: usize, record: usize): void {
     isInside = load<u32>(from) != 0;
     index = load<u32>(from, 4);
-    node = load<u32>(from, 12) == nodesGone ? <usize>load<u32>(from, 8) : nodeAt(record, index);
+    node = load<u32>(from, 12) == nodeGeneration ? <usize>load<u32>(from, 8) : nodeAt(record, index);
   }
 }
 

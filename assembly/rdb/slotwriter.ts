@@ -114,7 +114,7 @@ export function rdbSlotOpen(database: u32, slot: u32): usize {
 export function rdbSlotMore(writer: usize, enough: u32): i32 {
   beginWriting(COMPRESS_LIMIT);
   let isWritten = true;
-  if (load<u32>(writer, ENTRY) != 0) isWritten = goOn(writer, enough);
+  if (load<u32>(writer, ENTRY) != 0) isWritten = continueWriting(writer, enough);
   else LongText.resume(0, 0, 0);
   while (isWritten && !isInside() && load<u64>(writer, RANK) != ALL && Out.length() < enough)
     isWritten = writeFamily(writer, enough);
@@ -176,7 +176,7 @@ export function rdbSlotEnd(writer: usize): void {
 export function rdbSlotClose(writer: usize): void {
   const job = WriteCursor.job(writer + CURSOR);
   if (job != 0) free(job);
-  letGo(writer);
+  unpinEntry(writer);
   while (!releaseMembers(writer + EARLY, SMALL_BYTES)) {}
   free(writer);
 }
@@ -186,15 +186,15 @@ function isInside(): bool {
   return isWriting() || LongText.isOpen();
 }
 
-function goOn(writer: usize, enough: u32): bool {
+function continueWriting(writer: usize, enough: u32): bool {
   WriteCursor.resume(writer + CURSOR, load<u32>(writer, ENTRY));
   const isWritten = writeMore(enough);
-  if (isWritten && !isInside()) letGo(writer);
+  if (isWritten && !isInside()) unpinEntry(writer);
   return isWritten;
 }
 
 /** Unpins the entry that was being written, and frees it if its key was deleted in the meantime. */
-function letGo(writer: usize): void {
+function unpinEntry(writer: usize): void {
   const entry = <usize>load<u32>(writer, ENTRY);
   store<u32>(writer, 0, ENTRY);
   if (entry != 0 && unpin(entry)) dispose(entry);

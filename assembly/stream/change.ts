@@ -138,11 +138,11 @@ export function xtrim(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const isRewritten = Trimming.isAbout;
   if (isRewritten && !reserveTrimmed()) return REFUSED_OUT_OF_MEMORY;
-  const gone = stream == 0 ? 0 : trim(stream);
-  replyInteger(gone);
-  if (gone == 0) return 0;
+  const removed = stream == 0 ? 0 : trim(stream);
+  replyInteger(removed);
+  if (removed == 0) return 0;
   Events.changed(EVENT_XTRIM, Args.ptr(1), Args.length(1));
-  const changes = <i32>min<u64>(gone, RECORDED - 1);
+  const changes = <i32>min<u64>(removed, RECORDED - 1);
   if (!isRewritten) return changes;
   propagateResolved(stream, 0, NEW_ID, 0);
   return changes + RECORDED;
@@ -159,18 +159,18 @@ export function xdel(): i32 {
   }
   for (let i: u32 = 2; i < Args.count(); i++) if (!readId(i)) return REFUSED_STREAM_ID;
   let removed: i32 = 0;
-  let isFirstGone = false;
+  let isFirstRemoved = false;
   for (let i: u32 = 2; i < Args.count(); i++) {
     assert(readId(i), "a stream ID that was already validated failed to parse");
     if (!removeEntry(stream, idMs, idSeq)) continue;
-    if (idMs == Stream.firstMs(stream) && idSeq == Stream.firstSeq(stream)) isFirstGone = true;
+    if (idMs == Stream.firstMs(stream) && idSeq == Stream.firstSeq(stream)) isFirstRemoved = true;
     if (isIdBefore(Stream.deletedMs(stream), Stream.deletedSeq(stream), idMs, idSeq))
       Stream.setDeleted(stream, idMs, idSeq);
     removed++;
   }
   replyInteger(removed);
   if (removed == 0) return 0;
-  if (isFirstGone || Stream.length(stream) == 0) renewFirst(stream);
+  if (isFirstRemoved || Stream.length(stream) == 0) renewFirst(stream);
   Events.changed(EVENT_XDEL, Args.ptr(1), Args.length(1));
   return removed;
 }

@@ -37,7 +37,7 @@ function seekMember(): usize {
 export function unite(aggregate: u32): bool {
   for (let i: u32 = 0; i < Sources.count(); i++) {
     const weight = Sources.weight(i);
-    for (let goesOn = firstSourceMember(i); goesOn; goesOn = nextSourceMember()) {
+    for (let hasNext = firstSourceMember(i); hasNext; hasNext = nextSourceMember()) {
       const score = orZero(currentScore * weight);
       const item = seekMember();
       if (item != 0) Item.setScore(item, combine(Item.score(item), score, aggregate));
@@ -52,7 +52,7 @@ export function unite(aggregate: u32): bool {
  * out of memory.
  */
 export function intersect(aggregate: u32): bool {
-  for (let goesOn = firstSourceMember(0); goesOn; goesOn = nextSourceMember()) {
+  for (let hasNext = firstSourceMember(0); hasNext; hasNext = nextSourceMember()) {
     let score = orZero(currentScore * Sources.weight(0));
     let i: u32 = 1;
     for (; i < Sources.count() && findInSource(i); i++) {
@@ -68,7 +68,7 @@ export function intersect(aggregate: u32): bool {
 /** Returns the size of the intersection, counting at most to `limit`. 0 means no limit. */
 export function intersectionSize(limit: i64): u32 {
   let size: u32 = 0;
-  for (let goesOn = firstSourceMember(0); goesOn; goesOn = nextSourceMember()) {
+  for (let hasNext = firstSourceMember(0); hasNext; hasNext = nextSourceMember()) {
     let i: u32 = 1;
     while (i < Sources.count() && findInSource(i)) i++;
     if (i == Sources.count()) size++;
@@ -88,7 +88,7 @@ export function subtract(): bool {
 }
 
 function subtractEach(): bool {
-  for (let goesOn = firstSourceMember(0); goesOn; goesOn = nextSourceMember()) {
+  for (let hasNext = firstSourceMember(0); hasNext; hasNext = nextSourceMember()) {
     let i: u32 = 1;
     while (i < Sources.count() && !findInSource(i)) i++;
     if (i != Sources.count()) continue;
@@ -99,12 +99,12 @@ function subtractEach(): bool {
 }
 
 function subtractAll(): bool {
-  for (let goesOn = firstSourceMember(0); goesOn; goesOn = nextSourceMember()) {
+  for (let hasNext = firstSourceMember(0); hasNext; hasNext = nextSourceMember()) {
     assert(seekMember() == 0);
     if (!addSought(Member.ptr(), Member.length(), currentScore)) return false;
   }
   for (let i: u32 = 1; i < Sources.count() && Result.count() != 0; i++) {
-    for (let goesOn = firstSourceMember(i); goesOn; goesOn = nextSourceMember()) {
+    for (let hasNext = firstSourceMember(i); hasNext; hasNext = nextSourceMember()) {
       if (seekMember() != 0) dropSought();
     }
   }

@@ -106,7 +106,7 @@ export interface Client {
   readonly address: string;
   readonly localAddress: string;
   /** True for a Unix socket connection. Both addresses are then the socket path with port 0. */
-  readonly cameByUnixSocket: boolean;
+  readonly isUnixSocket: boolean;
   readonly kind: ClientKind;
   readonly createdAtMs: number;
   readonly lastActiveAtMs: number;

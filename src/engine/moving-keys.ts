@@ -1,6 +1,12 @@
 // The keys of one MIGRATE command, which the engine tracks in a block of linear memory (see
 // assembly/rdb/movingkeys.ts). The owner must call `close` to free the block.
-import { FATE_GONE, FATE_SENT, MOVING_ALL, MOVING_LONG, STATE_RESULT_NUMBER } from "../../assembly/abi.ts";
+import {
+  MIGRATE_DELETED,
+  FATE_SENT,
+  MOVING_ALL,
+  MOVING_LONG,
+  STATE_RESULT_NUMBER,
+} from "../../assembly/abi.ts";
 import type { Slice } from "../resp/reply.ts";
 import type { Memory } from "./memory.ts";
 import { recordBytes } from "./record.ts";
@@ -101,8 +107,8 @@ export class MovingKeys {
   }
 
   /** Returns copies of the keys that were deleted. */
-  gone(): readonly Uint8Array[] {
-    return this.#copies(FATE_GONE);
+  deletedKeys(): readonly Uint8Array[] {
+    return this.#copies(MIGRATE_DELETED);
   }
 
   /** Returns copies of the keys that were sent but not deleted. */

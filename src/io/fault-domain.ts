@@ -15,7 +15,7 @@ export interface Resource {
   /** Called when the domain is paused. Incoming data should stay in the kernel's buffers. */
   halt?(): void;
   /** Called when the domain resumes. */
-  goOn?(): void;
+  onDomainResume?(): void;
 }
 
 let current: FaultDomain | undefined;
@@ -156,7 +156,7 @@ export class FaultDomain {
     if (missed === undefined) return;
     this.#missed = undefined;
     this.#isHalted = false;
-    for (const resource of this.#resources) resource.goOn?.(); // first, because the deferred callbacks may create resources that were never paused
+    for (const resource of this.#resources) resource.onDomainResume?.(); // first, because the deferred callbacks may create resources that were never paused
     for (const work of missed) work();
   }
 }

@@ -85,7 +85,7 @@ export class Network {
         for (const resource of domain?.resources ?? [])
           if (resource instanceof Connection) this.opened(resource);
     }
-    for (const way of this.#ways) way.goOn();
+    for (const way of this.#ways) way.deliverDue();
     for (const attempt of this.#attempts) attempt();
   }
 
@@ -175,8 +175,8 @@ type Late = { readonly dueAtMs: number; readonly deliver: () => void }[];
 class Way implements SocketUser, OutputBuffer {
   /** No fault domain: the network keeps running while the node is paused. */
   readonly domain = undefined;
-  readonly #coming: Late = [];
-  readonly #going: Late = [];
+  readonly #incoming: Late = [];
+  readonly #outgoing: Late = [];
   #timer: Timer | undefined;
   #peer: NetworkNode | undefined;
 
@@ -214,15 +214,15 @@ class Way implements SocketUser, OutputBuffer {
   #later(deliver: () => void): void {
     const peer = this.#findPeer();
     const latencyMs = peer === undefined ? 0 : this.network.latencyMs(peer, this.owner);
-    this.#coming.push({ dueAtMs: monotonicMs() + latencyMs, deliver });
-    this.goOn();
+    this.#incoming.push({ dueAtMs: monotonicMs() + latencyMs, deliver });
+    this.deliverDue();
   }
 
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
     const latencyMs = this.network.latencyMs(this.owner, this.#peer!);
-    if (latencyMs === 0 && this.#going.length === 0) return false;
+    if (latencyMs === 0 && this.#outgoing.length === 0) return false;
     const copy = bytes.slice(from, to);
-    this.#going.push({
+    this.#outgoing.push({
       dueAtMs: monotonicMs() + latencyMs,
       deliver: () => outlet.write(copy, 0, copy.length),
     });
@@ -231,8 +231,8 @@ class Way implements SocketUser, OutputBuffer {
   }
 
   afterAll(then: () => void): void {
-    if (this.#going.length === 0) then();
-    else this.#going.push({ dueAtMs: 0, deliver: then });
+    if (this.#outgoing.length === 0) then();
+    else this.#outgoing.push({ dueAtMs: 0, deliver: then });
   }
 
   /**
@@ -248,13 +248,13 @@ class Way implements SocketUser, OutputBuffer {
   }
 
   /** Delivers the events that are due, and flushes output that a partition had blocked. */
-  goOn(): void {
+  deliverDue(): void {
     this.#timer?.stop();
     const { network, connection } = this;
     if (connection.isClosed) return network.forget(this);
     connection.isCut = network.isCut(this.#findPeer() ?? "clients", this.owner);
     if (connection.isCut) return;
-    for (const late of [this.#coming, this.#going]) this.#drainQueue(late);
+    for (const late of [this.#incoming, this.#outgoing]) this.#drainQueue(late);
     this.wasDrained();
     if (network.isHealthy || connection.isClosed) network.forget(this);
     else this.#wait();
@@ -267,8 +267,9 @@ class Way implements SocketUser, OutputBuffer {
 
   #wait(): void {
     this.#timer?.stop();
-    const dueAtMs = Math.min(...[this.#coming, this.#going].map(([next]) => next?.dueAtMs ?? Infinity));
-    if (dueAtMs < Infinity) this.#timer = after(Math.max(0, dueAtMs - monotonicMs()), () => this.goOn());
+    const dueAtMs = Math.min(...[this.#incoming, this.#outgoing].map(([next]) => next?.dueAtMs ?? Infinity));
+    if (dueAtMs < Infinity)
+      this.#timer = after(Math.max(0, dueAtMs - monotonicMs()), () => this.deliverDue());
   }
 }
 

@@ -273,7 +273,7 @@ export class Connection implements Outlet, Resource, SocketUser {
     if (!this.#isPaused) this.socket.pause();
   }
 
-  goOn(): void {
+  onDomainResume(): void {
     if (!this.#isPaused && !this.#closed) this.socket.resume();
   }
 
@@ -325,7 +325,7 @@ export class Connection implements Outlet, Resource, SocketUser {
     this.#pause();
   }
 
-  letGo(): void {
+  resumeInput(): void {
     if (!this.#isInputPaused) return;
     this.#isInputPaused = false;
     if (this.#unread.length > 0) this.#deliverLater();

@@ -30,7 +30,7 @@ export const showAlone = (text: string): void =>
 export const replaceLine = (text: string): void => print(`${CSI}G${text}${CSI}K`);
 
 /** Calls `run` when writing to standard output fails, for example because `head` closed the pipe. */
-export function onReaderGone(run: () => void): void {
+export function onOutputClosed(run: () => void): void {
   process.stdout.on("error", run);
 }
 

@@ -127,7 +127,7 @@ export class SlotImport {
       case "reserved":
         return this.#reserved(event.epoch, nowMs);
       case "lagging":
-        return this.#goOnWaiting(nowMs);
+        return this.#keepWaiting(nowMs);
       case "answered":
         return this.#onTakeResult(event.refusal);
       case "outcomeRequested":
@@ -182,7 +182,7 @@ export class SlotImport {
    * Keeps waiting for the replicas. The source deletes its keys after the transfer, so keys that the replicas
    * lack would be lost if this node failed.
    */
-  #goOnWaiting(nowMs: number): void {
+  #keepWaiting(nowMs: number): void {
     const awaited = this.#awaited;
     if (awaited === undefined || ("epoch" in awaited && this.#isLate(nowMs))) return;
     this.#effects.push(

@@ -314,7 +314,7 @@ export class RdbReader {
 
   #record(): void {
     if (this.version === 0) return this.#head();
-    if (this.#value !== undefined) return this.#goOn(this.#value);
+    if (this.#value !== undefined) return this.#feedValue(this.#value);
     const opcode = this.#byte();
     switch (opcode) {
       case RDB_EXPIRE_MS:
@@ -427,7 +427,7 @@ export class RdbReader {
    * Feeds the available bytes to the current value. Consumed bytes are not buffered, so the value can be
    * arbitrarily large.
    */
-  #goOn(value: RdbValue): void {
+  #feedValue(value: RdbValue): void {
     const taken = value.feed(this.#bytes.subarray(this.#at));
     this.#at += taken;
     if (value.needed === 0) this.#value = undefined;

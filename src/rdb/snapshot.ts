@@ -135,10 +135,10 @@ export class Snapshot {
    * Writes until the snapshot is complete or `shouldContinue` returns false.
    * @param shouldContinue called after each chunk, and periodically while skipping empty slots
    */
-  step(mayGoOn: () => boolean): void {
+  step(shouldContinue: () => boolean): void {
     while (!this.#isDone) {
       const isPiece = this.#writePiece();
-      if (isPiece && !mayGoOn()) return;
+      if (isPiece && !shouldContinue()) return;
     }
   }
 
@@ -152,11 +152,11 @@ export class Snapshot {
    * @param database current database number; undefined for all databases
    * @returns false if `shouldContinue` stopped the work before it was complete
    */
-  hasWritten(database: number | undefined, mayGoOn: () => boolean): boolean {
+  hasWritten(database: number | undefined, shouldContinue: () => boolean): boolean {
     const isLeft = (): boolean =>
       database === undefined ? !this.#isDone : this.#remaining.some(({ current }) => current === database);
     this.#remaining.sort((a, b) => Number(b.current === database) - Number(a.current === database));
-    if (isLeft()) this.step(() => isLeft() && mayGoOn());
+    if (isLeft()) this.step(() => isLeft() && shouldContinue());
     return !isLeft();
   }
 

@@ -19,7 +19,7 @@ import { slotOf, tagsFor } from "../support/load/slots.ts";
 import { freePorts } from "../support/ports.ts";
 import { redisCli, type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import {
-  isGoing,
+  isInProgress,
   migrateSlots,
   ownsSlot,
   slotMigrations,
@@ -263,7 +263,7 @@ test("every key is in one place from the moment a slot has moved", async () => {
   const before = await sizes();
   await atSource.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target.id);
   // Asked without a pause: what is deleted by and by is still there when it ends.
-  for (let isMoving = true; isMoving;) isMoving = isGoing((await slotMigrations(atSource))[0]!);
+  for (let isMoving = true; isMoving;) isMoving = isInProgress((await slotMigrations(atSource))[0]!);
   expect(await sizes()).toBe(before);
   expect(await atSource.ask("KEYS", `{${TAG}}*`)).toEqual([]);
   const replica = (await untilWhole()).find(({ master }) => master === source.id)!;

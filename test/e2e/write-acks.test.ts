@@ -6,7 +6,7 @@ import { info, untilAgreed, untilOk, untilReplicating } from "../support/cluster
 import { eventually } from "../support/eventually.ts";
 import { tagsFor } from "../support/load/slots.ts";
 import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
-import { isGoing, slotMigrations, untilMigrationEnds } from "../support/whole-slots.ts";
+import { isInProgress, slotMigrations, untilMigrationEnds } from "../support/whole-slots.ts";
 
 const LIMIT_MS = 20_000;
 const NO_REPLICAS = "-NOREPLICAS Not enough good replicas to write.";
@@ -180,7 +180,7 @@ test("slots pass to a master whole once its replica has their keys", async () =>
       await atSource.ok("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE", target);
       const hasWaited = async (): Promise<boolean> => {
         const [job] = await slotMigrations(atSource);
-        return !isGoing(job!) || Number(job!["last_ack_time"]) >= Number(job!["create_time"]) + 3;
+        return !isInProgress(job!) || Number(job!["last_ack_time"]) >= Number(job!["create_time"]) + 3;
       };
       await eventually(hasWaited, LIMIT_MS, "the target has said for some seconds that it is not ready");
       expect(await atSource.ask("GET", key)).toBe("1");

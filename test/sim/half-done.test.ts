@@ -64,7 +64,7 @@ describe("a node that loses a slot in which it has keys", () => {
 
   test("deletes the keys after a delay if it was down when it lost the slot", () => {
     for (let seed = 1; seed <= 10; seed++) {
-      const world = comeBackWithout(seed);
+      const world = restartAfterLosingSlot(seed);
       expect(world.node("m0").keys.countIn(SLOT)).toBe(3);
       world.run(3000);
       expect(world.node("m0").keys.countIn(SLOT)).toBe(0);
@@ -87,7 +87,7 @@ describe("a node that loses a slot in which it has keys", () => {
    * Returns a cluster in which m0 lost the slot while it was down, and has since restarted and learned of the
    * loss.
    */
-  function comeBackWithout(seed: number): World {
+  function restartAfterLosingSlot(seed: number): World {
     const world = new World({ seed, masters: 3 });
     world.crash("m0");
     forceClaim(world);
@@ -99,7 +99,7 @@ describe("a node that loses a slot in which it has keys", () => {
 
   test("does not count a pause towards the deletion delay, so a pending operator command can keep the keys", () => {
     for (let seed = 1; seed <= 10; seed++) {
-      const world = comeBackWithout(seed);
+      const world = restartAfterLosingSlot(seed);
       world.run(1000);
       world.pause("m0");
       world.run(1900);
@@ -113,7 +113,7 @@ describe("a node that loses a slot in which it has keys", () => {
   });
 
   test("keeps the keys while the slot is unassigned and after it is claimed again", () => {
-    const world = comeBackWithout(1);
+    const world = restartAfterLosingSlot(1);
     world.partition(["m0"]); // otherwise the owner would claim the slot again at once
     world.run(100);
     runCluster(world, "m0", `delslots ${SLOT}`);

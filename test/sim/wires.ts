@@ -133,10 +133,10 @@ export class Wires {
    * @param isPowerFailure true for a power failure, which loses data in flight; otherwise the kernel still
    * delivers it
    */
-  dropAll(node: SimNode, isMachineGone: boolean): void {
+  dropAll(node: SimNode, isPowerFailure: boolean): void {
     for (const connection of node.connections) {
       connection.user = undefined;
-      if (isMachineGone) this.break(connection);
+      if (isPowerFailure) this.break(connection);
       else this.close(connection);
     }
     node.connections.clear();

@@ -279,16 +279,16 @@ export class World implements Surroundings {
    * @param isPowerFailure true for a power failure, which also loses writes without fsync and data in flight;
    * default: random
    */
-  crash(name: string, isMachineGone = this.random() < 0.5): void {
+  crash(name: string, isPowerFailure = this.random() < 0.5): void {
     const node = this.node(name);
-    this.#note(name, isMachineGone ? "loses power" : "is killed");
-    if (isMachineGone) node.disk = node.syncedDisk;
+    this.#note(name, isPowerFailure ? "loses power" : "is killed");
+    if (isPowerFailure) node.disk = node.syncedDisk;
     node.running = false;
     node.asleep = undefined;
     node.incarnation++;
     node.sending.clear();
     node.writesPaused = false;
-    this.wires.dropAll(node, isMachineGone);
+    this.wires.dropAll(node, isPowerFailure);
     this.streams.dropAll(node);
     this.replication.died(node);
   }

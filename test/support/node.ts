@@ -38,7 +38,7 @@ export function nodeIn(dir: string, directives: Readonly<Record<string, string>>
 /** Loads the RDB file in a bare node's directory, as a master would. */
 export function loadDump(node: Node): void {
   node.persistence.beginLoading(true, () => {});
-  while (!node.persistence.goOnLoading());
+  while (!node.persistence.continueLoading());
 }
 
 /**

@@ -25,7 +25,7 @@ import { slotOf, tagsFor } from "./load/slots.ts";
 import { run } from "./process.ts";
 import type { Random } from "./random.ts";
 import { type Flags, startSlotmesh } from "./servers.ts";
-import { isGoing, ownsSlot, rangesOf, slotMigrations } from "./whole-slots.ts";
+import { isInProgress, ownsSlot, rangesOf, slotMigrations } from "./whole-slots.ts";
 
 export const VICTIMS = ["source", "target", "replica of the source", "replica of the target"] as const;
 export type Victim = (typeof VICTIMS)[number];
@@ -218,7 +218,7 @@ export class StruckMoves {
       const client = await Client.open(port);
       const jobs = await slotMigrations(client);
       client.close();
-      if (jobs.some(isGoing)) return true;
+      if (jobs.some(isInProgress)) return true;
       if ((await nodesOf(port)).some(({ slots }) => slots.some((text) => text.startsWith("[")))) return true;
     }
     return false;

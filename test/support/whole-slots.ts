@@ -17,7 +17,7 @@ export async function slotMigrations(client: Client): Promise<readonly Job[]> {
   );
 }
 
-export function isGoing(job: Job): boolean {
+export function isInProgress(job: Job): boolean {
   return !["success", "failed", "cancelled"].includes(String(job["state"]));
 }
 
@@ -40,7 +40,7 @@ export function untilMigrationEnds(client: Client): Promise<Job> {
   return eventually(
     async () => {
       const [job] = await slotMigrations(client);
-      return job !== undefined && !isGoing(job) && job;
+      return job !== undefined && !isInProgress(job) && job;
     },
     MOVE_LIMIT_MS,
     "the migration has ended",

@@ -409,7 +409,8 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
   const master = state.masterOf(sender);
   const reason = reasonToKeepVote(step, header, master === state.myself);
   if (reason !== undefined) return reason;
-  if (master === state.myself && doOthersGoFirst(step)) return "a replica of another master has priority";
+  if (master === state.myself && shouldDeferOwnReplica(step))
+    return "a replica of another master has priority";
   // 5. The sender must be a replica of a failed master, unless the failover is manual.
   if (isMaster(sender)) return "it is a master node";
   if (master === undefined) return "I don't know its master";
@@ -451,7 +452,7 @@ function recordDeferredCandidate(step: StepContext, candidate: ClusterNode): voi
  * voted for its replica once gives priority to the replicas of masters with smaller ids, as long as they keep
  * asking.
  */
-function doOthersGoFirst({ state, nowMs }: StepContext): boolean {
+function shouldDeferOwnReplica({ state, nowMs }: StepContext): boolean {
   const { id, votedAtMs } = state.myself;
   if (votedAtMs === 0 || nowMs - votedAtMs >= 2 * MANUAL_LIMIT_MS) return false;
   return state

@@ -98,7 +98,7 @@ export function slots(ctx: Context, _args: Args, reply: Reply): void {
  * address, so it reports this one.
  */
 function reachedHost({ client }: Context): string {
-  if (client.cameByUnixSocket) return "";
+  if (client.isUnixSocket) return "";
   const { localAddress } = client;
   return localAddress.slice(0, localAddress.lastIndexOf(":")).replace(/^\[|\]$/g, "");
 }

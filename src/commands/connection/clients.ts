@@ -131,7 +131,7 @@ function flagsOf(client: Client): string {
   if (client.tracking?.scope === "broadcast") flags += "B";
   if (client.isDirty) flags += "d";
   if (client.isFinishing) flags += "c";
-  if (client.cameByUnixSocket) flags += "U";
+  if (client.isUnixSocket) flags += "U";
   if (client.readsReplica) flags += "r";
   if (client.isSpared) flags += "e";
   if (client.isTraceless) flags += "T";

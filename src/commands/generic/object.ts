@@ -49,12 +49,12 @@ export function referencesOf(ctx: Context, key: Slice, encoding: string): number
  * Returns true for the LRU and LFU policies. With `maxmemory` set, Redis does not share integers under these
  * policies.
  */
-const goesByUse = (policy: string): boolean => policy.endsWith("-lru") || policy.endsWith("-lfu");
+const isLruOrLfu = (policy: string): boolean => policy.endsWith("-lru") || policy.endsWith("-lfu");
 
 /** Returns true if Redis would share this integer value, which requires at most four digits and no sign. */
 function isShared(ctx: Context, key: Slice): boolean {
   const { config } = ctx.server.admin;
-  if (config.text("maxmemory") !== "0" && goesByUse(config.text("maxmemory-policy"))) return false;
+  if (config.text("maxmemory") !== "0" && isLruOrLfu(config.text("maxmemory-policy"))) return false;
   const value = ctx.keys.string(key, HOW_TRACELESS);
   return value !== undefined && value.length <= SHARED_DIGITS && ctx.keys.linear[value.ptr] !== MINUS;
 }

@@ -118,7 +118,7 @@ export class AppendFile implements Resource {
    * is synced again.
    */
   checkJournal(): void {
-    if (this.isSyncing || this.#journal?.isGone !== true) return;
+    if (this.isSyncing || this.#journal?.isDeleted !== true) return;
     this.#journal.close();
     this.#journal = undefined;
     this.syncedBytes = this.#settledBytes;

@@ -117,7 +117,7 @@ export class SyncJournal {
   }
 
   /** True if the journal file was deleted externally, so it would be missing after a crash. */
-  get isGone(): boolean {
+  get isDeleted(): boolean {
     return fstatSync(this.file).nlink === 0;
   }
 
@@ -127,7 +127,7 @@ export class SyncJournal {
       this.#preparing--;
       this.#isUsable &&= error === null;
       then();
-      if (this.#isClosed) this.#letGo();
+      if (this.#isClosed) this.#closeIfIdle();
     });
   }
 
@@ -168,10 +168,10 @@ export class SyncJournal {
   /** Closes the journal and leaves it on disk for recovery at the next start. */
   close(): void {
     this.#isClosed = true;
-    this.#letGo();
+    this.#closeIfIdle();
   }
 
-  #letGo(): void {
+  #closeIfIdle(): void {
     if (this.#preparing === 0) closeSync(this.file);
   }
 }

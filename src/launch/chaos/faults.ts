@@ -115,7 +115,7 @@ export class Faults {
   }
 
   /** Removes network faults and resumes paused nodes, so that every node can make progress. */
-  letGo(): void {
+  releaseAll(): void {
     this.network.heal();
     for (const node of this.cluster.nodes) if (node.state === "paused") this.#resume(node);
   }
@@ -244,7 +244,7 @@ export class Faults {
    */
   async #heal(): Promise<string> {
     const { nodes } = this.cluster;
-    this.letGo();
+    this.releaseAll();
     const ended = nodes.filter(({ state }) => state === "down" || state === "ended");
     await Promise.all(
       ended.map(async (node) => {

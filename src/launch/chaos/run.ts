@@ -4,7 +4,7 @@ import { nowMs, pause } from "../../io/clock.ts";
 import { pathAndReasonOf } from "../../io/disk.ts";
 import { exit, onSignal, print, printError } from "../../io/process.ts";
 import { randomFraction, seededFractions } from "../../io/random.ts";
-import { onReaderGone } from "../../io/terminal.ts";
+import { onOutputClosed } from "../../io/terminal.ts";
 import { Flags, misused } from "../command-line/flags.ts";
 import { askSupervisor, controlledPorts } from "./control-socket.ts";
 import { RESTART_WITH_DATA, type Shape } from "./faults.ts";
@@ -72,7 +72,7 @@ async function breakAtRandom(ask: Ask, lengthMs: number, seed: number): Promise<
   const endAtMs = nowMs() + lengthMs;
   const stopRequested = new Promise<true>((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM"] as const) onSignal(signal, () => resolve(true));
-    onReaderGone(() => resolve(true));
+    onOutputClosed(() => resolve(true));
   });
   print(`use --seed ${seed} to repeat these faults\n`);
   while (nowMs() < endAtMs && !(await Promise.race([stopRequested, false]))) {

@@ -164,8 +164,9 @@ export class SlotMoves {
 
   #leftBehind(): string {
     const { keys, nameOf } = this.survey;
-    const goesOn = this.#batch && `Still migrating in the background: ${moveText(this.#batch, keys, nameOf)}`;
-    return ["Interrupted.", goesOn, this.#done()].filter(Boolean).join("\n");
+    const inProgress =
+      this.#batch && `Still migrating in the background: ${moveText(this.#batch, keys, nameOf)}`;
+    return ["Interrupted.", inProgress, this.#done()].filter(Boolean).join("\n");
   }
 
   #done(): string {

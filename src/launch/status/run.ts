@@ -1,7 +1,7 @@
 // Implements `slotmesh status`: prints the state of a running cluster, once or every second.
 import { pause } from "../../io/clock.ts";
 import { exit, exitAtEnd, print, printError } from "../../io/process.ts";
-import { onReaderGone, showAlone } from "../../io/terminal.ts";
+import { onOutputClosed, showAlone } from "../../io/terminal.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { Flags, misused } from "../command-line/flags.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
@@ -26,7 +26,7 @@ export async function runStatus(args: readonly string[]): Promise<void> {
     const cluster = await LiveCluster.enter(target, REPLY_TIMEOUT_MS);
     const observer = new Observer(cluster);
     const [textOf, show] = flags.has("json") ? [statusJson, print] : [statusTable, showAlone];
-    onReaderGone(() => exit(0));
+    onOutputClosed(() => exit(0));
     while (flags.has("watch")) {
       show(textOf(await observer.collect()));
       await pause(REFRESH_MS);

@@ -240,7 +240,7 @@ export class ClientConnection implements Client, ConnectionUser {
     this.#isMonitor = isSo;
   }
 
-  get cameByUnixSocket(): boolean {
+  get isUnixSocket(): boolean {
     return this.connection.path !== undefined;
   }
 

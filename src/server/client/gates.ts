@@ -29,8 +29,8 @@ const NEEDS_FRESH = 16;
 /** Closed while the data set is being loaded. */
 const NEEDS_LOADED = 32;
 /** Closed while clients are paused, all requests or writes. */
-export const NEEDS_GO = 64;
-export const NEEDS_WRITE_GO = 128;
+export const NEEDS_UNPAUSED = 64;
+export const NEEDS_WRITES_UNPAUSED = 128;
 /** Closed while a snapshot is being taken: what a write touches is written out first, and a long value waited for. */
 export const NEEDS_SNAPSHOT = 256;
 /** Closed while the disk fails and writes are to stop for that. */
@@ -71,7 +71,7 @@ export const NEEDS_NO_FAULT = 262144;
 
 /** Closed while any gate is that a script may need open or not: it declares which. */
 export const NEEDS_DECLARED = 131072;
-const DECLARED = NEEDS_MEMORY | NEEDS_WRITABLE | NEEDS_FRESH | NEEDS_DISK | NEEDS_WRITE_GO;
+const DECLARED = NEEDS_MEMORY | NEEDS_WRITABLE | NEEDS_FRESH | NEEDS_DISK | NEEDS_WRITES_UNPAUSED;
 
 /** The request waits. */
 export const POSTPONE = Symbol("postpone");
@@ -211,7 +211,7 @@ export class Gates {
     }
     if (this.seesStale(shut)) return MASTER_DOWN;
     if ((shut & NEEDS_LOADED) !== 0 && facts.isLoading) return LOADING;
-    if ((shut & (NEEDS_GO | NEEDS_WRITE_GO)) !== 0) return POSTPONE;
+    if ((shut & (NEEDS_UNPAUSED | NEEDS_WRITES_UNPAUSED)) !== 0) return POSTPONE;
     if ((shut & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && facts.postponeForKeysInFlight(id, client)) return POSTPONE;
     const fault = (shut & NEEDS_NO_FAULT) === 0 ? undefined : facts.meetFault(id, client);
     if (fault !== undefined) return fault;
@@ -270,8 +270,8 @@ function needsOf(flags: number): number {
     (writes || (flags & flagBit.readonly) !== 0 ? NEEDS_ACKS : 0) |
     ((flags & flagBit.stale) === 0 ? NEEDS_FRESH : 0) |
     ((flags & flagBit.loading) === 0 ? NEEDS_LOADED : 0) |
-    (writes || (flags & flagBit.may_replicate) !== 0 ? NEEDS_WRITE_GO : 0) |
-    NEEDS_GO |
+    (writes || (flags & flagBit.may_replicate) !== 0 ? NEEDS_WRITES_UNPAUSED : 0) |
+    NEEDS_UNPAUSED |
     NEEDS_NO_FAULT |
     NEEDS_TRACKING
   );

@@ -50,8 +50,8 @@ export class Ports {
 
   /** Another port, or other addresses. Rejects with a StartError when they cannot be had: all is as before then. */
   move(hosts: readonly string[], port: number): Promise<void> {
-    const go = (): Promise<void> => this.#move({ hosts, port });
-    const moved = this.#moved.then(go);
+    const run = (): Promise<void> => this.#move({ hosts, port });
+    const moved = this.#moved.then(run);
     this.#moved = moved.catch(() => {}); // whoever asked is told
     return moved;
   }

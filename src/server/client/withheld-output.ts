@@ -4,7 +4,7 @@ import type { Outlet, OutputBuffer } from "../../io/turn.ts";
 interface Part {
   /** The subscription that has to be known before it goes out. */
   readonly number: number;
-  readonly goOn: () => void;
+  readonly send: () => void;
 }
 
 /** Stands before the output that a client had. */
@@ -27,14 +27,14 @@ export class SubscribeOutputBuffer implements OutputBuffer {
     this.#add(() => this.next.afterAll(then));
   }
 
-  #add(goOn: () => void): void {
-    this.#parts.push({ number: this.number, goOn });
+  #add(send: () => void): void {
+    this.#parts.push({ number: this.number, send });
   }
 
   /** Subscriptions up to this one are known. @returns whether nothing waits any more */
   release(known: number): boolean {
     const later = this.#parts.findIndex(({ number }) => number > known);
-    for (const { goOn } of this.#parts.splice(0, later < 0 ? this.#parts.length : later)) goOn();
+    for (const { send } of this.#parts.splice(0, later < 0 ? this.#parts.length : later)) send();
     return this.number <= known;
   }
 }

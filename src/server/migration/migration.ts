@@ -73,7 +73,7 @@ export class NodeMigration implements Migration {
         return new Packing(this.parts, writer, database, request, isSelected);
       },
       // Looking at a key may find that it has expired, which is told like any change.
-      goOn: (packing: Packing) => this.parts.frame.run(() => packing.step()),
+      encodeStep: (packing: Packing) => this.parts.frame.run(() => packing.step()),
       unpack: (packing: Packing) => {
         packing.close();
         packing.writer.reset();
@@ -119,7 +119,7 @@ export class NodeMigration implements Migration {
         parts.blockedClients.unblockWithReply(
           client,
           (reply) => reply.ok(),
-          () => this.#goOn(client),
+          () => this.#resume(client),
         );
       else parts.blockedClients.unblockWithError(client, error);
       this.#landed();
@@ -127,7 +127,7 @@ export class NodeMigration implements Migration {
   }
 
   /** The deletion is the client's own write, as WAIT has it. */
-  #goOn(client: ClientConnection): void {
+  #resume(client: ClientConnection): void {
     client.recordLogOffsets(this.parts);
     client.resume();
   }
@@ -143,9 +143,9 @@ export class NodeMigration implements Migration {
     if (count === 0) return;
     changes.sinceSave += count;
     if (changes.isLogged) {
-      const gone = keys.gone();
-      memory.slot = this.parts.keys.slotOf(gone[0]!); // in a cluster, that of all
-      changes.propagate(database, ["DEL", ...gone]);
+      const deleted = keys.deletedKeys();
+      memory.slot = this.parts.keys.slotOf(deleted[0]!); // in a cluster, that of all
+      changes.propagate(database, ["DEL", ...deleted]);
     }
     feed.running = undefined;
   }

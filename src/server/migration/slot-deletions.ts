@@ -105,16 +105,16 @@ export class SlotDeletions {
       changes.sinceSave += keys.flushSlot(slot);
       return this.#emptied(slot);
     }
-    const gone: Uint8Array[] = [];
-    keys.keysInSlot(slot, STEP_KEYS, (key) => gone.push(memory.copy(key)));
+    const deleted: Uint8Array[] = [];
+    keys.keysInSlot(slot, STEP_KEYS, (key) => deleted.push(memory.copy(key)));
     // Whether the time of one has come is its new owner's affair.
     memory.withExpired(EXPIRED_ALIVE, () => {
-      for (const key of gone) keys.delete(key);
+      for (const key of deleted) keys.delete(key);
     });
-    if (hasListeners) for (const key of gone) feed.changed(0, byteText(key), 0);
-    if (gone.length > 0) changes.propagate(database, ["DEL", ...gone]);
-    changes.sinceSave += gone.length;
-    if (gone.length < STEP_KEYS) this.#emptied(slot);
+    if (hasListeners) for (const key of deleted) feed.changed(0, byteText(key), 0);
+    if (deleted.length > 0) changes.propagate(database, ["DEL", ...deleted]);
+    changes.sinceSave += deleted.length;
+    if (deleted.length < STEP_KEYS) this.#emptied(slot);
   }
 
   #emptied(slot: number): void {

@@ -102,8 +102,8 @@ export class NodeSlotMigrations implements SlotMigrations {
   constructor(private readonly parts: SlotMigrationsParts) {}
 
   get jobs(): readonly SlotMigrationJob[] {
-    const going = [...this.#sources, ...this.#targets].map((party) => this.#jobOf(party));
-    return [...this.#finishedJobs, ...going].toSorted((a, b) => a.createdAtMs - b.createdAtMs);
+    const active = [...this.#sources, ...this.#targets].map((party) => this.#jobOf(party));
+    return [...this.#finishedJobs, ...active].toSorted((a, b) => a.createdAtMs - b.createdAtMs);
   }
 
   migrate(client: Client, moves: readonly SlotMove[]): void {
@@ -153,9 +153,9 @@ export class NodeSlotMigrations implements SlotMigrations {
   }
 
   #cancel(sources: readonly SlotSource[]): number {
-    const going = sources.filter(({ machine }) => machine.canStop);
-    for (const source of going) source.stop("cancelled", "");
-    return going.length;
+    const active = sources.filter(({ machine }) => machine.canStop);
+    for (const source of active) source.stop("cancelled", "");
+    return active.length;
   }
 
   /** A request of another node: see above. Throws a ReplyError where it is none. */

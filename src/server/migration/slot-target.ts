@@ -111,7 +111,7 @@ export class SlotTarget {
   #retryLater(bytes: Uint8Array): void {
     this.connection.pauseInput();
     soon(() => {
-      this.connection.letGo();
+      this.connection.resumeInput();
       this.#received(bytes);
     });
   }

@@ -32,7 +32,7 @@ export interface TransferHost {
   /** Begins to write the requests that carry the keys. */
   pack(isSelected: boolean): Packing;
   /** Goes on with that, and returns what it returns. Throws OUT_OF_MEMORY. */
-  goOn(packing: Packing): Shipment | undefined;
+  encodeStep(packing: Packing): Shipment | undefined;
   /** It is given up, or all of it is sent. */
   unpack(packing: Packing): void;
 }
@@ -117,7 +117,7 @@ export class Transfer implements Deadline {
     if (this.#packing !== packing) return;
     let shipment: Shipment | undefined;
     try {
-      shipment = this.host.goOn(packing);
+      shipment = this.host.encodeStep(packing);
     } catch (error) {
       if (!(error instanceof ReplyError)) throw error;
       return soon(() => this.#end({ acknowledged: [], error }));

@@ -372,7 +372,7 @@ export class Node implements ClientHost, Server {
     if (!persistence.isLoading) {
       persistence.beginLoading(isMaster, (history) => replication.resume(history, isMaster));
     }
-    if (!persistence.goOnLoading(budgetUs)) return false;
+    if (!persistence.continueLoading(budgetUs)) return false;
     if (this.config.flag("appendonly")) {
       this.aof.begin();
       this.admin.resetStatistics(); // nobody has asked for what was done again

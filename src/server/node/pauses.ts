@@ -5,7 +5,7 @@ import type { Memory } from "../../engine/memory.ts";
 import { after, nowMs, soon, type Timer } from "../../io/clock.ts";
 import type { Clients } from "../client/clients.ts";
 import type { NodeReplication } from "../replication/replication.ts";
-import { NEEDS_GO, NEEDS_WRITE_GO, type Gates } from "../client/gates.ts";
+import { NEEDS_UNPAUSED, NEEDS_WRITES_UNPAUSED, type Gates } from "../client/gates.ts";
 
 export type PausePurpose = "operator" | "failover" | "script" | "shutdown" | "aof";
 export type PauseReach = "all" | "write";
@@ -74,8 +74,8 @@ export class Pauses {
   #setGates(): void {
     const reaches = new Set([...this.#active.values()].map((pause) => pause.reach));
     const { gates, memory, replication } = this.parts;
-    gates.set(NEEDS_GO, reaches.has("all"));
-    gates.set(NEEDS_WRITE_GO, reaches.has("write"));
+    gates.set(NEEDS_UNPAUSED, reaches.has("all"));
+    gates.set(NEEDS_WRITES_UNPAUSED, reaches.has("write"));
     // Nothing may reach the log, the death of keys included: they are hidden until then. A replica hides them anyway.
     if (!replication.isReplicating)
       memory.setU32(STATE_KEEP_EXPIRED, this.areWritesPaused ? EXPIRED_HIDDEN : EXPIRED_DELETED);

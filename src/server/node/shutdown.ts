@@ -67,11 +67,11 @@ export class Shutdown {
   }
 
   /** Looks until it is so and then goes on; whoever asks meanwhile is among the answers. */
-  #await(wait: Omit<Wait, "timer">, isSo: () => boolean, goOn: () => void): void {
+  #await(wait: Omit<Wait, "timer">, isSo: () => boolean, proceed: () => void): void {
     const timer = every(POLL_INTERVAL_MS, () => {
       if (!isSo()) return;
       this.stop();
-      goOn();
+      proceed();
     });
     this.#wait = { ...wait, timer };
   }
@@ -156,7 +156,7 @@ export class Shutdown {
   abort(): boolean {
     if (this.#wait === undefined) return false;
     this.node.log.write("warning", "Shutdown manually aborted.");
-    this.#goOn(SHUTDOWN_ERROR, this.#wait.callbacks);
+    this.#cancel(SHUTDOWN_ERROR, this.#wait.callbacks);
     return true;
   }
 
@@ -205,13 +205,13 @@ export class Shutdown {
 
   #exit(request: ShutdownRequest, callbacks: readonly ShutdownCallback[]): void {
     const refusal = this.prepare(request);
-    if (refusal !== undefined) return this.#goOn(refusal, callbacks);
+    if (refusal !== undefined) return this.#cancel(refusal, callbacks);
     this.stop();
     for (const callback of callbacks) callback(undefined);
     soon(() => this.node.onShutdown());
   }
 
-  #goOn(refusal: string, callbacks: readonly ShutdownCallback[]): void {
+  #cancel(refusal: string, callbacks: readonly ShutdownCallback[]): void {
     this.stop();
     this.node.pauses.end("shutdown");
     for (const callback of callbacks) callback(refusal);

@@ -292,7 +292,7 @@ export class NodePersistence implements Persistence {
   }
 
   /** A step of the load; true = it is over. Throws StartError when the file cannot be loaded. */
-  goOnLoading(budgetUs?: number): boolean {
+  continueLoading(budgetUs?: number): boolean {
     const load = this.#load;
     if (load === undefined) return true;
     if (!load.step(budgetUs)) return false;

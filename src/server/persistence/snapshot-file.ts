@@ -121,7 +121,7 @@ export class SnapshotFile {
       isWaitedFor: () => {}, // it goes on by itself
     });
     const pacer = new StepPacer(this.host.stats, WORK_US);
-    const goOn = (): void => {
+    const step = (): void => {
       if (this.#isOver) return;
       const endUs = monotonicUs() + BUDGET_US;
       try {
@@ -130,8 +130,8 @@ export class SnapshotFile {
         return fail(error);
       }
       if (this.options.syncsAhead) this.#file.syncAhead();
-      if (this.#isDelayed) return pacer.rest(goOn);
-      if (!this.#snapshot.isDone) return pacer.next(goOn);
+      if (this.#isDelayed) return pacer.rest(step);
+      if (!this.#snapshot.isDone) return pacer.next(step);
       this.host.snapshots.remove(this.#snapshot);
       this.#file.finishLater((problem) => {
         if (this.#isOver) return;
@@ -140,7 +140,7 @@ export class SnapshotFile {
         ended(undefined);
       });
     };
-    soon(goOn);
+    soon(step);
   }
 
   /** `rdb-key-save-delay`: tests have a save take longer, key by key. */

@@ -7,7 +7,7 @@ import { errorBytes } from "./shards/whole-reply.ts";
 /** Whose answers they are. */
 export interface ReplyQueueOwner {
   /** It will read nothing more. */
-  readonly isGone: boolean;
+  readonly isDisconnected: boolean;
   /** Bytes of answers that wait for those before them. */
   keptBytes: number;
   /** An answer begins. */
@@ -38,7 +38,7 @@ export class PendingReply implements ReplyReceiver {
     if (!this.#hasBegun) client.begins();
     this.#hasBegun = true;
     if (client.isNext(this)) client.send(bytes, from, to);
-    else if (!client.isGone) {
+    else if (!client.isDisconnected) {
       (this.#kept ??= []).push(bytes.slice(from, to));
       client.keptBytes += to - from;
     }

@@ -67,7 +67,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   #isCrowded = false;
   #isEnding = false;
   /** The client sends nothing more: what it has sent is still taken. */
-  #hasAllCome = false;
+  #hasInputEnded = false;
   /** It sent what is no request. */
   #isMistaken = false;
   /** Messages that came while an answer was going out, or before it was told what it is subscribed to. */
@@ -106,11 +106,11 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   }
 
   drained(): void {
-    this.#goOn();
+    this.#resume();
   }
 
   closed(): void {
-    this.pool.left(this, (this.#hasAllCome || this.#isEnding) && !this.#isMistaken);
+    this.pool.left(this, (this.#hasInputEnded || this.#isEnding) && !this.#isMistaken);
     this.#pendingReplies = new Fifo(); // a shard may take long over the first, and others are kept until then
     leaveAll(this);
     this.#closeDedicatedLinks();
@@ -151,7 +151,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
       break;
     }
     input.close();
-    if (this.#hasAllCome && !this.#isInputSuspended) this.finish();
+    if (this.#hasInputEnded && !this.#isInputSuspended) this.finish();
     this.#isRunning = false;
     if (this.#isEnding && this.#pendingReplies.count === 0) this.#end();
   }
@@ -169,11 +169,11 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   }
 
   /** Takes requests again that had to wait. */
-  #goOn(): void {
+  #resume(): void {
     this.#isCrowded = this.#isCrowded && this.#isTooMuch();
     if (this.#isInputSuspended || this.#isRunning || this.connection.isClosed) return;
     this.#run();
-    if (!this.#isInputSuspended || this.#input.keptBytes <= MOST_INPUT) this.connection.letGo();
+    if (!this.#isInputSuspended || this.#input.keptBytes <= MOST_INPUT) this.connection.resumeInput();
   }
 
   /** The request at hand is taken again once all before it have been answered. */
@@ -369,12 +369,12 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
    * @param isWaiting it may take as long as it likes
    */
   forwardAlone(partition: number, isBlocking: boolean): void {
-    if (isBlocking && this.#hasAllCome) return this.finish();
+    if (isBlocking && this.#hasInputEnded) return this.finish();
     const bytes = this.request();
     const { redirects } = this.#set;
     const link = this.dedicatedLink(partition);
     link.isPatient = isBlocking;
-    if (isBlocking) this.connection.letGo();
+    if (isBlocking) this.connection.resumeInput();
     const pendingReply = this.expectAlone(isBlocking);
     if (redirects === undefined) return link.send(pendingReply, bytes);
     const way = {
@@ -454,7 +454,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
    * is gone looks the same, and must not be given the next element of a list.
    */
   ended(): void {
-    this.#hasAllCome = true;
+    this.#hasInputEnded = true;
     if (this.#isAlone) this.connection.close();
     else if (!this.#isInputSuspended) this.finish();
   }
@@ -471,7 +471,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
     this.connection.finish();
   }
 
-  get isGone(): boolean {
+  get isDisconnected(): boolean {
     return this.connection.isClosed;
   }
 
@@ -508,7 +508,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
       this.#isDraining = false;
       wasSuspended = true;
     }
-    if (wasSuspended && !this.#isRunning) this.#goOn();
+    if (wasSuspended && !this.#isRunning) this.#resume();
   }
 
   /** A client of RESP2 that is subscribed to anything takes what comes for messages. */

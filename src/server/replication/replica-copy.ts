@@ -127,11 +127,11 @@ export class FullSync {
    * @param mayGoOn whether there is time
    * @param isUrgent others wait for a copy that cannot begin before this one ends: slow replicas are not waited for
    */
-  produce(mayGoOn: () => boolean, isUrgent: boolean): void {
+  produce(hasTime: () => boolean, isUrgent: boolean): void {
     if (this.isDone || !this.mayProduce(isUrgent)) return;
     this.snapshot.step(() => {
       this.spoolProduced();
-      return mayGoOn() && this.mayProduce(isUrgent);
+      return hasTime() && this.mayProduce(isUrgent);
     });
     this.spoolProduced();
   }

@@ -116,7 +116,7 @@ export class ReplicaLoader {
       finish: () => this.#reader.finish(),
       abandon: () => this.#reader.abandon(),
     };
-    this.#goOn(new SteppedLoad([{ source: spool, reader }]));
+    this.#loadStep(new SteppedLoad([{ source: spool, reader }]));
   }
 
   /** The copy will not be completed. */
@@ -163,12 +163,12 @@ export class ReplicaLoader {
   }
 
   /** A step, then whatever else the event loop has to do. */
-  #goOn(load: SteppedLoad): void {
+  #loadStep(load: SteppedLoad): void {
     if (this.#isOver) return;
     let isLoaded = false;
     this.#attempt(() => (isLoaded = load.step()));
     if (isLoaded) this.#finish();
-    else this.#pacer.next(() => this.#goOn(load));
+    else this.#pacer.next(() => this.#loadStep(load));
   }
 
   #finish(): void {

@@ -224,7 +224,7 @@ export class ReplicationReplica {
 
   resumeInput(): void {
     this.#isInputPaused = false;
-    this.#connection?.letGo();
+    this.#connection?.resumeInput();
   }
 
   tick(): void {

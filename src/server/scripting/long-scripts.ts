@@ -77,7 +77,7 @@ export class LongScripts {
    * @param running as FUNCTION STATS tells it
    * @param goOn runs a slice of it; true = that was the last
    */
-  suspend(running: Omit<RunningFunction, "durationMs">, goOn: () => boolean): void {
+  suspend(running: Omit<RunningFunction, "durationMs">, runSlice: () => boolean): void {
     this.#running = running;
     const { log, pauses, replication, blockedClients } = this.node;
     log.warn(
@@ -89,17 +89,17 @@ export class LongScripts {
     pauses.begin("script", "all", Infinity);
     replication.replica.pauseInput();
     this.#wasMaster = !replication.isReplicating;
-    soon(() => this.#slice(goOn));
+    soon(() => this.#slice(runSlice));
   }
 
-  #slice(goOn: () => boolean): void {
+  #slice(runSlice: () => boolean): void {
     const { frame, isStopped, memory, pauses, replication } = this.node;
     if (isStopped) return;
     frame.begin();
     const { nowMs: present } = memory;
     memory.nowMs = this.#startMs;
     this.#sliceEndMs = present + SLICE_MS;
-    const isOver = goOn();
+    const isOver = runSlice();
     memory.nowMs = present;
     if (isOver) {
       this.busy = undefined;
@@ -111,7 +111,7 @@ export class LongScripts {
       frame.flushLog();
     }
     frame.end();
-    if (!isOver) soon(() => this.#slice(goOn));
+    if (!isOver) soon(() => this.#slice(runSlice));
   }
 
   /** The script was suspended, and has changed something: that is half of what it is to change. */

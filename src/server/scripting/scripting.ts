@@ -174,7 +174,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     this.#leave(calls, stop);
     if (stop === SUSPENDED) {
       const running = { name: code.name, words: copyArguments(args, 0, args.count) };
-      return this.#long.suspend(running, () => this.#goOn(client, engine, code.name));
+      return this.#long.suspend(running, () => this.#resumeSlice(client, engine, code.name));
     }
     client.scriptKeys = undefined;
     const failure = stop ?? engine.reply();
@@ -208,7 +208,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   /** A slice of a script that was suspended; the last one answers its client. */
-  #goOn(client: ClientConnection, engine: Engine<never>, name: string): boolean {
+  #resumeSlice(client: ClientConnection, engine: Engine<never>, name: string): boolean {
     const { changes, dispatcher, frame, blockedClients } = this.node;
     const calls = (this.#calls = dispatcher.scriptCalls);
     const { protocol } = this;

@@ -206,11 +206,11 @@ export class BlockedKeys implements Blocking {
     memory.slot = this.parts.keys.slotOf(key);
     context.begin(client);
     const startUs = monotonicUs();
-    const goOn = (): void => {
+    const resume = (): void => {
       client.recordLogOffsets(this.parts); // what it was given is a write of its own
       client.resume();
     };
-    blockedClients.unblockWithReply(client, (reply) => want.take(context, key, reply), goOn);
+    blockedClients.unblockWithReply(client, (reply) => want.take(context, key, reply), resume);
     context.end(client.database, 0, 0);
     this.parts.observer.served(client, monotonicUs() - startUs);
   }

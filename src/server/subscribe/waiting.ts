@@ -67,7 +67,7 @@ export class BlockedClients {
   unblockWithReply(
     client: ClientConnection,
     write: (reply: Reply) => void,
-    goOn = () => client.resume(),
+    resume = () => client.resume(),
   ): void {
     const entry = this.#forget(client);
     if (entry === undefined) return;
@@ -79,7 +79,7 @@ export class BlockedClients {
     if (!entry.isMute) pushes.send(client, bytes);
     slotStats.answered(client, entry.isMute ? 0 : bytes.length);
     client.unblock();
-    soon(goOn);
+    soon(resume);
   }
 
   /** Ends a wait for what it cannot end by itself; false = there is none that could. */

@@ -166,7 +166,7 @@ export class Changes {
     const events: EngineEvent[] = [];
     this.memory.takeEvents((event) => events.push(event));
     for (const event of events) {
-      if (event.kind === EVENT_EXPIRED || event.kind === EVENT_EVICTED) this.#gone(event);
+      if (event.kind === EVENT_EXPIRED || event.kind === EVENT_EVICTED) this.#propagateRemoval(event);
       this.listener(event);
     }
   }
@@ -179,7 +179,7 @@ export class Changes {
     this.listener({ kind, database, slot: this.memory.slot, key: bytes, replyOffset: undefined });
   }
 
-  #gone({ kind, database, slot, key }: EngineEvent): void {
+  #propagateRemoval({ kind, database, slot, key }: EngineEvent): void {
     if (kind === EVENT_EXPIRED) this.expiredKeys++;
     else this.evictedKeys++;
     if (!this.isLogged) return;

@@ -115,12 +115,12 @@ export class Eviction {
 
   /** Evicts a little of what makes memory exceed its ceiling; whether there is more to do. */
   step(): boolean {
-    const goesOn = this.isOver && this.#isAllowed && this.#evict() && this.isOver;
-    if (!goesOn) {
+    const hasMore = this.isOver && this.#isAllowed && this.#evict() && this.isOver;
+    if (!hasMore) {
       this.exceededMs += this.currentExceededMs;
       this.#overSinceUs = undefined;
     }
-    return goesOn;
+    return hasMore;
   }
 
   /** Milliseconds since requests had to run with memory above its ceiling; 0 = it is not. */

@@ -21,11 +21,11 @@ export interface DeadNodeResult {
    * State after the fix of the slot that was moving from A to D. `outgoing` is the slot that was moving from
    * D to B.
    */
-  readonly coming: SlotSnapshot;
-  readonly going: SlotSnapshot;
+  readonly incoming: SlotSnapshot;
+  readonly outgoing: SlotSnapshot;
   readonly returned: CliSummary;
-  readonly comingThen: SlotSnapshot;
-  readonly goingThen: SlotSnapshot;
+  readonly incomingAfterRestart: SlotSnapshot;
+  readonly outgoingAfterRestart: SlotSnapshot;
   /** D's flags in CLUSTER NODES after its restart. */
   readonly flags: readonly string[];
 }
@@ -41,14 +41,14 @@ export async function runDeadNodeCase(stage: Stage): Promise<DeadNodeResult> {
     const { tag, slot } = tags.findLast((each) => isIt(each.slot))!;
     return new Scene(stage, slot, tag);
   };
-  const coming = scene((slot) => slot <= 5460);
-  const going = scene((slot) => slot >= 16_380);
-  await coming.fill("A");
-  await coming.open("A", DEAD);
-  await coming.carry("A", DEAD, MOVED);
-  await going.fill(DEAD);
-  await going.open(DEAD, "B");
-  await going.carry(DEAD, "B", MOVED);
+  const incoming = scene((slot) => slot <= 5460);
+  const outgoing = scene((slot) => slot >= 16_380);
+  await incoming.fill("A");
+  await incoming.open("A", DEAD);
+  await incoming.carry("A", DEAD, MOVED);
+  await outgoing.fill(DEAD);
+  await outgoing.open(DEAD, "B");
+  await outgoing.carry(DEAD, "B", MOVED);
 
   const dead = stage.node(DEAD);
   await dead.kill();
@@ -57,10 +57,10 @@ export async function runDeadNodeCase(stage: Stage): Promise<DeadNodeResult> {
   const fix = summarize(await stage.cli("fix", ENTRY, "--cluster-fix-with-unreachable-masters"));
   const agreed = async (): Promise<CliSummary | false> => {
     const check = summarize(await stage.cli("check", ENTRY));
-    return check.code === 0 && (await areSettled([coming, going])) && check;
+    return check.code === 0 && (await areSettled([incoming, outgoing])) && check;
   };
   const after = await eventually(agreed, WAIT_MS, "all nodes agree and no slot is open");
-  const snapshots = { coming: await snapshotOf(coming), going: await snapshotOf(going) };
+  const snapshots = { incoming: await snapshotOf(incoming), outgoing: await snapshotOf(outgoing) };
 
   await dead.start();
   const hasYielded = async (): Promise<boolean> => {
@@ -70,7 +70,10 @@ export async function runDeadNodeCase(stage: Stage): Promise<DeadNodeResult> {
   await eventually(hasYielded, WAIT_MS, `${DEAD} is a replica without slots`);
   await stage.untilHeartbeats();
   const returned = summarize(await stage.cli("check", ENTRY));
-  const then = { comingThen: await snapshotOf(coming), goingThen: await snapshotOf(going) };
+  const then = {
+    incomingAfterRestart: await snapshotOf(incoming),
+    outgoingAfterRestart: await snapshotOf(outgoing),
+  };
   const { flags } = (await nodesOf(stage.node(ENTRY).port)).find(({ id }) => id === dead.id)!;
   // redis-cli assigns empty slots to random nodes, so the output of `fix` varies. Return only its exit code.
   return { refused, fix: { code: fix.code }, after, ...snapshots, returned, ...then, flags };

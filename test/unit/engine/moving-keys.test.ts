@@ -23,7 +23,7 @@ for (const count of [1, 2, 63, 64, 65, 66, 127, 128, 129, 3000]) {
       const sent = names.filter((name) => there.has(name));
       const answers = random.pick([0, 1, sent.length >> 1, sent.length - 1, sent.length]);
       moving.drop(answers);
-      const gone = moving.gone().map((name) => Buffer.from(name).toString());
+      const gone = moving.deletedKeys().map((name) => Buffer.from(name).toString());
       expect(gone).toEqual(sent.slice(0, answers));
       for (const name of named)
         expect(space.run("exists", name), name).toBe(gone.includes(name) ? ":0\r\n" : ":1\r\n");

@@ -57,7 +57,7 @@ interface Direction {
 export class SignedConnection implements BusConnection, BusConnectionUser {
   user: BusConnectionUser | undefined;
   #stage: "greeting" | "proof" | "records" | "over" = "greeting";
-  readonly #came = new PendingBytes();
+  readonly #pending = new PendingBytes();
   /** The handshake messages of both sides, in order. */
   readonly #transcript: Uint8Array[] = [];
   /** Outgoing data that is queued until the peer is authenticated. */
@@ -132,7 +132,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   }
 
   received(chunk: Uint8Array): void {
-    this.#came.add(chunk);
+    this.#pending.add(chunk);
     while (this.#read());
   }
 
@@ -168,7 +168,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   }
 
   #readGreeting(): boolean {
-    const greeting = this.#came.take(MARK_BYTES + NONCE_BYTES);
+    const greeting = this.#pending.take(MARK_BYTES + NONCE_BYTES);
     if (greeting === undefined) return false;
     if (readUint(greeting, 0, MARK_BYTES) !== SIGNED_MARK)
       return this.#refuse(
@@ -194,7 +194,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   }
 
   #readProof(): boolean {
-    const proofs = this.#came.take(SIGNATURE_BYTES * (this.isInitiator ? 1 : MOST_SECRETS));
+    const proofs = this.#pending.take(SIGNATURE_BYTES * (this.isInitiator ? 1 : MOST_SECRETS));
     if (proofs === undefined) return false;
     const secret = this.secrets.find((known) => {
       const expected = this.#proof(known, !this.isInitiator);
@@ -214,18 +214,18 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
   }
 
   #readRecord(): boolean {
-    const { bytes, start, length: cameBytes } = this.#came;
+    const { bytes, start, length: pendingBytes } = this.#pending;
     const head = LENGTH_BYTES + SIGNATURE_BYTES;
     const length = readUint(bytes, start, LENGTH_BYTES);
-    if (cameBytes < head + length) {
-      this.#came.keep();
+    if (pendingBytes < head + length) {
+      this.#pending.keep();
       return false;
     }
     const signature = bytes.subarray(start + LENGTH_BYTES, start + head);
     const record = bytes.subarray(start + head, start + head + length);
     if (!this.signer.isSame(signature, this.#signRecord(this.#in, record)))
       return this.#refuse("invalid signature: the data was altered, replayed or sent by another party");
-    this.#came.skip(head + length);
+    this.#pending.skip(head + length);
     this.user?.received(record);
     return true;
   }

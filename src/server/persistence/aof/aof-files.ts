@@ -188,7 +188,7 @@ export class AofFiles {
   }
 
   /** Whether somebody has removed the file that is written last. */
-  get areGone(): boolean {
+  get isLastFileMissing(): boolean {
     const last = this.#manifest.increments.at(-1);
     try {
       return last !== undefined && !exists(this.pathOf(last));

@@ -129,7 +129,7 @@ export class AofWriter {
    * What is logged from here on goes to another file. Throws DiskError, and nothing has changed, when the one before does
    * not take what it is due.
    */
-  goOnIn(next: AppendFile): void {
+  switchTo(next: AppendFile): void {
     if (this.#file === undefined) this.host.mutations.add(this.stream);
     else this.#leave(this.#file);
     this.#file = next;

@@ -266,7 +266,7 @@ export class NodeAof implements AppendOnly {
       this.#files.removeTemporaryFiles();
       const { manifest } = this.#files;
       const isNew = this.#isStale || partsOf(manifest).length === 0;
-      this.#goOn(isNew ? this.#withNewBase() : manifest);
+      this.#openIncrement(isNew ? this.#withNewBase() : manifest);
       this.#isStale = false;
     } catch (error) {
       const path = error instanceof DiskError ? error.path : this.#files.directory;
@@ -344,7 +344,7 @@ export class NodeAof implements AppendOnly {
   tick(): void {
     if (!this.#savePassedWrites()) return;
     this.#writer.tick();
-    if (this.state === "on" && this.#files.areGone) this.#recreate();
+    if (this.state === "on" && this.#files.isLastFileMissing) this.#recreate();
     if (this.isRewriting || this.host.isLoading || !this.#limit.allows(monotonicMs())) return;
     if (this.host.scripting.isHalfDone) return; // a base must not contain part of a script's writes
     if (this.isScheduled) return void this.rewriteInBackground();
@@ -395,7 +395,7 @@ export class NodeAof implements AppendOnly {
     this.isScheduled = true; // until it has succeeded
     const manifest = this.#withNewBase();
     this.#writer.skip(); // the base has these records
-    this.#goOn(manifest);
+    this.#openIncrement(manifest);
     this.isScheduled = false;
     this.lastSucceeded = true;
     this.#writer.rewritten();
@@ -415,7 +415,7 @@ export class NodeAof implements AppendOnly {
    * Logs to the last increment of the manifest, or to a new one, which it names then. Throws DiskError; nothing is written
    * where an increment is there, so that a node with a full disk can start and be read.
    */
-  #goOn(manifest: AofManifest): void {
+  #openIncrement(manifest: AofManifest): void {
     const last = manifest.increments.at(-1);
     const increment = last ?? nextIncrement(manifest, this.#files.name);
     this.host.log.notice(
@@ -427,7 +427,7 @@ export class NodeAof implements AppendOnly {
       this.#settledBytes = this.#files.sizeBytes() - file.sizeBytes;
       const { base } = manifest;
       this.baseBytes = base === undefined ? 0 : sizeOf(this.#files.pathOf(base));
-      this.#writer.goOnIn(file);
+      this.#writer.switchTo(file);
     } catch (error) {
       file.close();
       throw error;
@@ -456,7 +456,7 @@ export class NodeAof implements AppendOnly {
     try {
       // Without a base before it, it counts once there is one.
       if (this.state === "on") this.#files.save(withIncrement(this.#files.manifest, part));
-      this.#writer.goOnIn(file);
+      this.#writer.switchTo(file);
     } catch (error) {
       file.close();
       throw error;
@@ -594,7 +594,7 @@ export class NodeAof implements AppendOnly {
       this.#files.prepare(false);
       const base = nextBase(this.#files.manifest, this.#files.name, true);
       received.moveTo(this.#files.pathOf(base));
-      this.#goOn(withBase(this.#files.manifest, base, undefined));
+      this.#openIncrement(withBase(this.#files.manifest, base, undefined));
       log.notice(`Using the RDB received from the master as the AOF base file ${toUnicode(base.name)}`);
     });
     if (problem !== undefined)

@@ -54,7 +54,7 @@ function stage(blocks: Uint8Array[], socket = new Socket()): Stage {
     links: { take: () => link, keep: () => {}, close: () => {} } as unknown as TargetLinks,
     deadlines: new Deadlines(),
     pack: () => ({}) as Packing,
-    goOn: () => ({ blocks, preludes: 0, restores: 1 }),
+    encodeStep: () => ({ blocks, preludes: 0, restores: 1 }),
     unpack: () => {},
   };
   const request = { host: "host", port: 1, database: 0n, timeoutMs: 60_000 } as unknown as MigrateRequest;

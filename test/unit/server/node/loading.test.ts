@@ -60,16 +60,16 @@ async function starting(
   applyLines(config, lines, { read: () => "", expand: () => [] });
   const node = new Node(config, false);
   const { persistence } = node;
-  const step = persistence.goOnLoading.bind(persistence);
+  const step = persistence.continueLoading.bind(persistence);
   let steps = 0;
-  persistence.goOnLoading = () => (++steps === 1 ? step(0) : false);
+  persistence.continueLoading = () => (++steps === 1 ? step(0) : false);
   const started = node.start();
   started.catch(() => {}); // tests look at it later
   scope.defer(() => node.stop());
   await eventually(() => steps > 1, 5000, "the node serves");
   const client = await Client.open(port);
   scope.defer(() => client.close());
-  return { node, port, started, client, path, goOn: () => (persistence.goOnLoading = step) };
+  return { node, port, started, client, path, goOn: () => (persistence.continueLoading = step) };
 }
 
 test("commands that need no data work, all others are told", async () => {

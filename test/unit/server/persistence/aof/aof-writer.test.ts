@@ -106,7 +106,7 @@ class World implements AofWriterHost {
 
   constructor(policy: SyncPolicy) {
     this.writer.policy = policy;
-    this.writer.goOnIn(this.file);
+    this.writer.switchTo(this.file);
     scope.defer(() => this.writer.stop());
   }
 
@@ -350,7 +350,7 @@ test("always: a disk that fails those who hold everybody for it ends the node as
     ({ writer }) => writer.finish(),
     ({ writer }) => writer.stop(),
     ({ writer }) => (writer.policy = "everysec"),
-    ({ writer }) => expect(() => writer.goOnIn(new TestFile())).toThrow("Input/output error"),
+    ({ writer }) => expect(() => writer.switchTo(new TestFile())).toThrow("Input/output error"),
   ];
   for (const hold of holders) {
     const world = new World("always");
@@ -467,9 +467,9 @@ test("another file takes over where one ends, and one that is full gives nothing
   world.set("1");
   const next = new TestFile();
   world.file.isFull = true;
-  expect(() => world.writer.goOnIn(next)).toThrow(FULL);
+  expect(() => world.writer.switchTo(next)).toThrow(FULL);
   world.file.isFull = false;
-  world.writer.goOnIn(next);
+  world.writer.switchTo(next);
   expect([world.file.appends, next.appends]).toEqual([1, 0]);
   world.set("2");
   await turnOver();
@@ -503,7 +503,7 @@ test("what a former file lacks on disk counts until that is synced, or in a new 
     const { stream, writer } = world;
     world.set("1");
     const next = new TestFile();
-    writer.goOnIn(next);
+    writer.switchTo(next);
     const middle = stream.end;
     world.set("2");
     await turnOver();
@@ -554,7 +554,7 @@ test("replies are held no longer once the policy is another", async () => {
 test("switching to always syncs the previous increment first: a reply must not follow a gap", () => {
   const world = new World("everysec");
   world.set("1");
-  world.writer.goOnIn(new TestFile());
+  world.writer.switchTo(new TestFile());
   expect(world.file.syncedBytes).toBe(0);
   world.writer.policy = "always";
   expect(world.file.syncedBytes).toBe(world.file.sizeBytes);

@@ -37,7 +37,7 @@ function startedNode(directives = {}, from?: Node): Node {
 
 function load(node: Node): void {
   node.persistence.beginLoading(true, () => {});
-  while (!node.persistence.goOnLoading());
+  while (!node.persistence.continueLoading());
   node.aof.begin();
 }
 
