@@ -18,7 +18,7 @@ import {
   foundCell,
   foundLeaf,
 } from "./idtree";
-import { freeCellListpack, leaveNode } from "./idrelease";
+import { freeCellListpack, queueSubtree } from "./idrelease";
 
 /** Initial capacity of the root leaf, in cells. It doubles as needed. */
 const FIRST_CELLS: u32 = 2;
@@ -235,7 +235,7 @@ function lowerRoot(tree: usize): void {
 
 /** Empties the tree and queues its nodes to be freed incrementally (idrelease.ts). */
 export function dropAll(tree: usize): void {
-  if (IdTree.root(tree) != 0) leaveNode(tree, IdTree.root(tree), IdTree.height(tree));
+  if (IdTree.root(tree) != 0) queueSubtree(tree, IdTree.root(tree), IdTree.height(tree));
   IdTree.setRoot(tree, 0, 0);
   IdTree.setCount(tree, 0);
 }
@@ -257,7 +257,7 @@ export function dropBefore(tree: usize): void {
     for (let i: u32 = 0; i < index; i++) {
       const child = IdNode.child(node, i);
       removed += countCells(child, height - level);
-      leaveNode(tree, child, height - level);
+      queueSubtree(tree, child, height - level);
     }
     closeCells(node, 0, index, INNER_CELL);
     IdCell.setWeight(IdNode.cell(node, 0, INNER_CELL), weigh(tree, below));

@@ -16,12 +16,12 @@ let parts: usize = 0;
 const PART: usize = memory.data(16);
 
 /** Returns true if any subtree is waiting to be freed. */
-export function hasLeftParts(): bool {
+export function hasQueuedSubtrees(): bool {
   return parts != 0;
 }
 
 /** Queues a subtree that has been detached from `tree` to be freed later. */
-export function leaveNode(tree: usize, node: usize, height: u32): void {
+export function queueSubtree(tree: usize, node: usize, height: u32): void {
   const hasListpacks = IdTree.cellBytes(tree) == INNER_CELL;
   store<u16>(node, <u16>(hasListpacks ? height | HAS_LISTPACKS : height), 2);
   store<u32>(node, <u32>parts, 4);

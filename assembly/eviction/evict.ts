@@ -31,13 +31,13 @@ let lastDatabase: u32 = 0;
  */
 export function evict(ceiling: f64, steps: u32): bool {
   const selected = load<u32>(STATE_DB);
-  let isLeft = true;
-  for (let step: u32 = 0; step < steps && isLeft && usedBytes() > ceiling; step++) {
+  let canEvict = true;
+  for (let step: u32 = 0; step < steps && canEvict && usedBytes() > ceiling; step++) {
     if (hasPendingFrees()) releaseWaiting(RELEASE_STEP);
-    else isLeft = evictOne();
+    else canEvict = evictOne();
   }
   store<u32>(STATE_DB, selected);
-  return isLeft;
+  return canEvict;
 }
 
 function evictOne(): bool {

@@ -69,7 +69,7 @@ export abstract class Events {
    * Reports that a value is being deleted or overwritten. Clients blocked on a stream must learn that it is
    * gone.
    */
-  @inline static leaves(entry: usize): void {
+  @inline static removing(entry: usize): void {
     if (Entry.type(entry) == TYPE_STREAM) emitReady(entry);
   }
   /** Disables key creation events. Returns the previous mask, to be passed to `restoreWanted`. */

@@ -16,7 +16,7 @@ import { Bucket, bucketAt } from "../table/bucket";
 import { Database, detachDirectory, detachSlot } from "./database";
 import { Entry } from "../table/entry";
 import { free } from "../heap/heap";
-import { hasLeftParts, releaseParts } from "../entrylog/idrelease";
+import { hasQueuedSubtrees, releaseParts } from "../entrylog/idrelease";
 import { isFew, isSmall, releaseRecord } from "../kinds/kind";
 import { keepPinned, pinCount } from "./pins";
 import { releaseChain, releaseElements } from "../table/release";
@@ -106,7 +106,7 @@ export function forgetReleased(): void {
 
 /** Returns true if anything is queued for freeing, including empty tables. */
 export function hasPendingFrees(): bool {
-  return nodes != 0 || directories != 0 || hasLeftParts();
+  return nodes != 0 || directories != 0 || hasQueuedSubtrees();
 }
 
 /** Frees about `budget` queued blocks. Returns true if more remain. */
@@ -114,7 +114,7 @@ export function releaseWaiting(budget: u32): bool {
   if (isReleasing) return false;
   isReleasing = true;
   for (let left = <i32>budget; left > 0 && hasPendingFrees();) {
-    if (hasLeftParts()) left = releaseParts(left);
+    if (hasQueuedSubtrees()) left = releaseParts(left);
     else left = nodes != 0 ? releaseNode(left) : releaseSlots(left);
   }
   isReleasing = false;

@@ -57,7 +57,7 @@ export function insert(slot: u32, entry: usize, hash: u64): bool {
 
 /** Replaces the entry that `find` just found with `entry`, and frees the old entry and its value. */
 export function replaceFound(slot: u32, entry: usize): void {
-  Events.leaves(Cell.element(foundCell));
+  Events.removing(Cell.element(foundCell));
   dispose(exchangeFound(slot, entry));
 }
 
@@ -113,7 +113,7 @@ export function unlinkFound(slot: u32): usize {
  */
 export function removeAt(db: usize, slot: u32, first: usize, cell: usize): usize {
   const entry = takeFromChain(first, cell);
-  Events.leaves(entry);
+  Events.removing(entry);
   Database.count(db, slot, -1);
   if (Entry.expires(entry)) Database.countExpiring(db, slot, -1);
   return entry;

@@ -43,7 +43,7 @@ let deliveries: i64 = -1;
 let isIdOnly: bool = false;
 
 /** Results of `claim`. */
-const LEFT: i32 = 0;
+const SKIPPED: i32 = 0;
 const CLAIMED: i32 = 1;
 /** The entry no longer exists in the stream, so its ID was removed from the pending entries list (PEL). */
 const CLEARED: i32 = 2;
@@ -96,13 +96,13 @@ function hasRoomToClaim(): bool {
 function claim(group: usize, ms: u64, seq: u64, leastIdle: i64, isForced: bool): i32 {
   const had = findId(Group.pending(group), ms, seq);
   if (!isThere(ms, seq)) {
-    if (had == 0) return LEFT;
+    if (had == 0) return SKIPPED;
     propagateClaim(KEY, GROUP, group, had, ms, seq);
     assert(acknowledge(group, ms, seq), "a pending ID was not found in the PEL");
     return CLEARED;
   }
-  if (had == 0 && !isForced) return LEFT;
-  if (had != 0 && isTooFresh(had, leastIdle)) return LEFT;
+  if (had == 0 && !isForced) return SKIPPED;
+  if (had != 0 && isTooFresh(had, leastIdle)) return SKIPPED;
   if (isIdOnly) replyId(ms, seq);
   else assert(replyEntry(), "out of memory for a reply that was already reserved");
   const consumer = consumerFor(group, CONSUMER, KEY);
@@ -197,7 +197,7 @@ export function xclaim(): i32 {
   for (let i = IDLE + 1; i < idsEnd; i++) {
     assert(readId(i), "a stream ID that was already validated failed to parse");
     const outcome = claim(group, idMs, idSeq, leastIdle, isForced);
-    if (outcome == LEFT) continue;
+    if (outcome == SKIPPED) continue;
     if (outcome == CLAIMED) claimed++;
     changes++;
     isMoved = false; // the propagated XCLAIM already carries LASTID

@@ -22,7 +22,7 @@ export interface PubSub {
   /** Sends a push message to a client, regardless of its CLIENT REPLY mode. */
   push(client: Client, bytes: Uint8Array): void;
   /** Removes all subscriptions of a client without sending confirmations. */
-  left(client: Client): void;
+  unsubscribeAll(client: Client): void;
   /**
    * Delivers a message to the subscribers on this node.
    * @returns the number of deliveries. A client counts once for the channel and once for each matching

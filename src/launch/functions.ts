@@ -28,7 +28,7 @@ async function librariesOf(node: NodeClient): Promise<readonly Library[]> {
 export async function copyFunctions(
   from: NodeClient,
   to: NodeClient,
-  leaveOut: (message: string) => void,
+  onSkipped: (message: string) => void,
   existing: "replace" | "keep" = "replace",
 ): Promise<void> {
   const kept = new Set(existing === "keep" ? (await librariesOf(to)).map(({ name }) => name) : []);
@@ -36,7 +36,7 @@ export async function copyFunctions(
     if (kept.has(name)) continue;
     // Replies are decoded as UTF-8, so invalid bytes have been replaced and the code would be corrupted.
     if (code.includes("\ufffd"))
-      leaveOut(
+      onSkipped(
         `Library ${name} was skipped because it is not valid UTF-8. Copy it with FUNCTION DUMP and FUNCTION RESTORE.`,
       );
     else await to.ask("FUNCTION", "LOAD", "REPLACE", code);

@@ -209,7 +209,7 @@ class Supervisor implements Supervised {
     }
     const again = isCrash ? `, more than ${MOST_RESTARTS} times in ${RESTARTS_WITHIN_MS / 1000} s` : "";
     printError(
-      `node ${node.port} (process ${node.child.pid}) ${describe(ending)}${again}. ${this.#whatIsLeft()}\n`,
+      `node ${node.port} (process ${node.child.pid}) ${describe(ending)}${again}. ${this.#reportRemaining()}\n`,
     );
     printError(`its log: ${node.logPath}\n`);
   }
@@ -217,7 +217,7 @@ class Supervisor implements Supervised {
   /**
    * Returns a sentence about the remaining nodes after one has exited. If none remains, also ends the run.
    */
-  #whatIsLeft(): string {
+  #reportRemaining(): string {
     if (this.nodes.some(({ state }) => state !== "ended")) return "The other nodes keep running.";
     this.#end();
     return "All nodes have exited.";
@@ -231,7 +231,7 @@ class Supervisor implements Supervised {
     const reason = await this.untilReplaced(port);
     if (reason !== undefined && !this.#isStopping) {
       node.state = "ended";
-      return printError(`node ${port} is not restarted, because ${reason}. ${this.#whatIsLeft()}\n`);
+      return printError(`node ${port} is not restarted, because ${reason}. ${this.#reportRemaining()}\n`);
     }
     node.retryUntilMs = nowMs() + RETRY_MS;
     await this.start(node);
@@ -264,7 +264,7 @@ class Supervisor implements Supervised {
     } catch (error) {
       node.state = "ended";
       const reason = `${logPath}: ${reasonOf(error)}`;
-      return printError(`node ${port} cannot be restarted: ${reason}. ${this.#whatIsLeft()}\n`);
+      return printError(`node ${port} cannot be restarted: ${reason}. ${this.#reportRemaining()}\n`);
     }
     node.state = "starting";
     this.#watch(node);

@@ -102,7 +102,7 @@ export function cursorOf({ begun, isListing, slot, masterCursor }: SlotStop): bi
 export interface OwnSlots {
   readonly served: ReadonlySet<number>;
   /** The `host:port` of the target node for each slot in the MIGRATING state. */
-  readonly leaving: ReadonlyMap<number, string>;
+  readonly migrating: ReadonlyMap<number, string>;
 }
 
 export function readOwnSlots(text: string): OwnSlots {
@@ -110,13 +110,13 @@ export function readOwnSlots(text: string): OwnSlots {
   const addresses = new Map(lines.map(([id = "", place = ""]) => [id, place.replace(/[@,].*$/, "")]));
   const own = lines.find(([, , flags]) => flags?.split(",").includes("myself"))?.slice(8) ?? [];
   const served = new Set<number>();
-  const leaving = new Map<number, string>();
+  const migrating = new Map<number, string>();
   for (const word of own) {
     const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(word) ?? [];
     for (let slot = Number(first); slot <= Number(last); slot++) served.add(slot);
     const [, moving, id = ""] = /^\[(\d+)->-(\w+)\]$/.exec(word) ?? [];
     const to = addresses.get(id);
-    if (moving !== undefined && to !== undefined) leaving.set(Number(moving), to);
+    if (moving !== undefined && to !== undefined) migrating.set(Number(moving), to);
   }
-  return { served, leaving };
+  return { served, migrating };
 }

@@ -115,7 +115,7 @@ export class ReplicaMachine {
         else this.#startOver();
         break;
       case "stop":
-        this.#leave();
+        this.#closeLink();
         this.#master = undefined;
         this.#phase = { name: "idle" };
         break;
@@ -370,18 +370,18 @@ export class ReplicaMachine {
   #fail(reason: string, level: "notice" | "warning"): void {
     if (this.#phase.name === "idle") return;
     this.#log(level, `Replication link to MASTER is down: ${reason}`);
-    this.#leave();
+    this.#closeLink();
     this.#phase = { name: "waiting", retryAtMs: this.#nowMs + this.#retryMs };
     this.#retryMs = Math.min(this.#retryMs * 2, RETRY_LONGEST_MS);
   }
 
   #startOver(): void {
-    this.#leave();
+    this.#closeLink();
     this.#retryMs = RETRY_FIRST_MS;
     this.#connect();
   }
 
-  #leave(): void {
+  #closeLink(): void {
     if (this.#phase.name === "online") this.#wentDownAtMs = this.#nowMs;
     this.#buffered = [];
     this.#bufferedBytes = 0;

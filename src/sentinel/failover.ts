@@ -201,10 +201,10 @@ function reconfigure(
     freeSlots--;
   }
   const isLate = nowMs - sinceMs > master.settings.failoverTimeoutMs;
-  const isLeft = others.some((replica) => replica.reconfiguration !== "done" && !replica.isDown);
+  const hasPendingReplicas = others.some((replica) => replica.reconfiguration !== "done" && !replica.isDown);
   // If the promoted replica is down too, finish now, so that it becomes the master and can be failed over in
   // turn.
-  if (isLeft && !isLate && !promoted.isDown) return;
+  if (hasPendingReplicas && !isLate && !promoted.isDown) return;
   if (isLate) step.emitInstanceEvent("warning", "+failover-end-for-timeout", master);
   step.emitInstanceEvent("warning", "+failover-end", master);
   for (const replica of isLate ? others : []) {

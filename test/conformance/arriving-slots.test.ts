@@ -31,7 +31,7 @@ beforeEach(() => {
   scope = new Scope();
   source = bareNode(fileWide);
   runAll(new Peer(source), mixedKeys(KEYS, new Random(7)));
-  source.exportTracker.left(Array.from({ length: HALF }, (_, slot) => slot));
+  source.exportTracker.onSlotsLost(Array.from({ length: HALF }, (_, slot) => slot));
   source.frame.run(() => source.slotDeletions.finish());
   rdb = rdbOf(source);
 });
@@ -286,7 +286,7 @@ test("while slots leave, followers of every kind keep what is still to be delete
   const early = await followersOf(target);
   const { slotDeletions } = target.node;
   slotDeletions.step = () => false;
-  target.node.exportTracker.left(ARRIVING);
+  target.node.exportTracker.onSlotsLost(ARRIVING);
   const followers = [...early, ...(await followersOf(target))];
   await expectSame(target, followers);
   await expectSizes([target.client, ...followers], [own, all, own, all, own]);
@@ -302,7 +302,7 @@ test("killed before all keys of slots that left are deleted, it deletes them whe
   target.node.importStaging.adopt(ARRIVING);
   const followers = await followersOf(target);
   target.node.slotDeletions.step = () => false;
-  target.node.exportTracker.left(ARRIVING);
+  target.node.exportTracker.onSlotsLost(ARRIVING);
   await expectSame(target, followers);
   await target.restart();
   expect(await target.client.ask("DEBUG", "DIGEST")).toEqual(digest);

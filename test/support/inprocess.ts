@@ -48,7 +48,7 @@ export class InProcess {
   readonly keys: Keys;
   readonly rdb: Rdb;
   /** Number of requests that the engine passed back to a TypeScript handler. */
-  left = 0;
+  fallbackCount = 0;
   readonly client = { id: 1, name: "", database: 0, protocol: 2 as const, cannotBlock: true };
   readonly #args: Args;
   readonly #arena: ReplyArena;
@@ -131,7 +131,7 @@ export class InProcess {
     if (typeof run === "function") return this.#handle(run);
     const outcome = bindCommand(memory.wasm, run)();
     if (outcome === abi.LEFT_TO_HANDLER) {
-      this.left++;
+      this.fallbackCount++;
       return this.#handle(command.blockingHandler ?? (command.run as Handler));
     }
     if (outcome < 0) throw engineRefusal(commandTable, id, outcome, memory, this.#args);

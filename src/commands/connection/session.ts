@@ -126,7 +126,7 @@ export function reset(ctx: Context, _args: Args, reply: Reply): void {
   client.isMonitor = false;
   ctx.server.tracking.stop(client);
   ctx.server.transactions.discard(client);
-  ctx.server.pubsub.left(client);
+  ctx.server.pubsub.unsubscribeAll(client);
   client.authenticated = ctx.server.admin.config.text("requirepass") === "";
   client.protocol = 2;
   reply.protocol = 2;

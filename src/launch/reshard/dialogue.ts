@@ -8,7 +8,7 @@ import { OperatorError } from "../command-line/operator-error.ts";
 import type { Options } from "./options.ts";
 
 /** Maximum time that the cleanup may delay the exit after Ctrl-C. */
-const LEAVE_MS = 1000;
+const CLEANUP_TIMEOUT_MS = 1000;
 /** Interval between progress lines when the output is not a terminal. */
 const PROGRESS_INTERVAL_MS = 10_000;
 
@@ -16,21 +16,21 @@ export class Dialogue {
   /** Returns the message to print when Ctrl-C exits the command. While undefined, Ctrl-C is ignored. */
   whenInterrupted: (() => string) | undefined = () => "Nothing was changed.";
   /** Cleanup that runs before Ctrl-C exits the command. */
-  beforeLeaving: () => Promise<void> = async () => {};
+  cleanUp: () => Promise<void> = async () => {};
   #hasBar = false;
   #printedAtMs = nowMs();
 
   constructor(private readonly options: Options) {
-    onSignal("SIGINT", () => this.#leave());
-    onSignal("SIGTERM", () => this.#leave());
-    if (!isIgnored("SIGHUP")) onSignal("SIGHUP", () => this.#leave());
+    onSignal("SIGINT", () => this.#onInterrupt());
+    onSignal("SIGTERM", () => this.#onInterrupt());
+    if (!isIgnored("SIGHUP")) onSignal("SIGHUP", () => this.#onInterrupt());
   }
 
-  #leave(): void {
+  #onInterrupt(): void {
     if (this.whenInterrupted === undefined) return;
     this.printLine(this.whenInterrupted());
-    after(LEAVE_MS, () => exit(INTERRUPTED));
-    void this.beforeLeaving().then(() => exit(INTERRUPTED));
+    after(CLEANUP_TIMEOUT_MS, () => exit(INTERRUPTED));
+    void this.cleanUp().then(() => exit(INTERRUPTED));
   }
 
   /**

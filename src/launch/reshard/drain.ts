@@ -42,7 +42,7 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
 
   const givers = moves.areNone ? [] : [line, ...replicas].map(({ id }) => cluster.node(id));
   const release = await keepRoles(givers);
-  dialogue.beforeLeaving = release;
+  dialogue.cleanUp = release;
   try {
     await moves.run();
     dialogue.whenInterrupted = undefined; // after a partial FORGET, gossip would soon add the node back

@@ -85,7 +85,7 @@ export class SlotMoves {
   async run(): Promise<void> {
     if (this.areNone) return;
     const startedAtMs = nowMs();
-    this.dialogue.whenInterrupted = () => this.#leftBehind();
+    this.dialogue.whenInterrupted = () => this.#interruptMessage();
     await this.#provideFunctions();
     for (const move of this.#moves) {
       for (const batch of cut(move, this.survey.keys, MAX_KEYS_PER_BATCH)) {
@@ -162,7 +162,7 @@ export class SlotMoves {
     this.dialogue.showBar(text);
   }
 
-  #leftBehind(): string {
+  #interruptMessage(): string {
     const { keys, nameOf } = this.survey;
     const inProgress =
       this.#batch && `Still migrating in the background: ${moveText(this.#batch, keys, nameOf)}`;

@@ -33,7 +33,7 @@ export interface ClientHost {
   readonly replication: NodeReplication;
   readonly log: Log;
   /** A client is gone: all who know of it forget it. */
-  left(client: ClientConnection): void;
+  onClientClosed(client: ClientConnection): void;
 }
 
 /** The connection behind a client as handlers see it: all clients of a node are such. */
@@ -99,7 +99,7 @@ export class ClientConnection implements Client, ConnectionUser {
   isRunning = false;
   isPostponedOrBlocked = false;
   isFinishing = false;
-  #hasLeft = false;
+  #isClosed = false;
   /** CLIENT NO-EVICT. */
   isSpared = false;
   /** CLIENT NO-TOUCH. */
@@ -169,12 +169,12 @@ export class ClientConnection implements Client, ConnectionUser {
   }
 
   closed(): void {
-    if (this.#hasLeft) return;
-    this.#hasLeft = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.isFinishing = true;
     if (!this.isRunning) this.input.release();
     this.#bufferedInput.clear();
-    this.host.left(this);
+    this.host.onClientClosed(this);
   }
 
   /** Closes at once; `reason` goes to the log. */

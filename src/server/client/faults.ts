@@ -28,7 +28,7 @@ export interface FaultParts {
 }
 
 export class RequestFaults {
-  #faults: { readonly ids: readonly number[]; readonly fault: RequestFault; left: number }[] = [];
+  #faults: { readonly ids: readonly number[]; readonly fault: RequestFault; remaining: number }[] = [];
   /** By client whose request waits: until when; undefined = its time has come, and it runs as soon as nothing else holds it. */
   readonly #postponed = new Map<ClientConnection, Timer | undefined>();
 
@@ -39,7 +39,7 @@ export class RequestFaults {
     const row = this.parts.table.named(fault.command);
     if (row === undefined) throw new Error(`unknown command '${fault.command}'`);
     const ids = [row, ...row.subcommands].map(({ id }) => id);
-    this.#faults.push({ ids, fault, left: fault.times });
+    this.#faults.push({ ids, fault, remaining: fault.times });
     this.#setGate();
   }
 
@@ -67,7 +67,7 @@ export class RequestFaults {
     }
     const met = this.#faults.find(({ ids, fault }) => ids.includes(id) && this.#concerns(fault, id));
     if (met === undefined) return undefined;
-    if (--met.left <= 0) this.#faults = this.#faults.filter((each) => each !== met);
+    if (--met.remaining <= 0) this.#faults = this.#faults.filter((each) => each !== met);
     const { answer } = met.fault;
     if (typeof answer === "number")
       this.#postponed.set(

@@ -58,7 +58,7 @@ export class ClusterEffects {
         databases.settled();
         return replication.wasEmptied();
       case "deleteSlotKeys":
-        return this.#leave(effect.slots);
+        return this.#onSlotsLost(effect.slots);
       case "disownSlotKeys":
         disownedKeys.add(effect.slots);
         return this.#wakeLater();
@@ -103,12 +103,12 @@ export class ClusterEffects {
    * Slots have left: their keys go out of sight. Clients that waited for the new owner are told of it before, and are released only
    * by an effect that follows.
    */
-  #leave(slots: readonly number[]): void {
+  #onSlotsLost(slots: readonly number[]): void {
     const hide = (): void => {
       const { cluster, cron, exportTracker } = this.parts;
       if (cluster?.isMaster !== true) return;
       const served = cluster.servedSlots;
-      exportTracker.left(slots.filter((slot) => !hasSlot(served, slot)));
+      exportTracker.onSlotsLost(slots.filter((slot) => !hasSlot(served, slot)));
       cron.wake();
     };
     queueMicrotask(contained(() => soon(() => this.parts.scripting.whenIdle(hide))));

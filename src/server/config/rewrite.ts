@@ -27,7 +27,7 @@ export function rewriteConfiguration(
   const lines = fileLines(old);
   const lineDirectives = lines.map(directiveOn);
   const lastInclude = lineDirectives.lastIndexOf("include");
-  const left = new Map<string, string[]>();
+  const unwritten = new Map<string, string[]>();
   for (const name of Object.keys(DIRECTIVES) as Name[]) {
     if (
       includesDefaults ||
@@ -35,11 +35,11 @@ export function rewriteConfiguration(
       !config.isDefault(name) ||
       config.included.has(name)
     )
-      left.set(name, [...config.lines(name)]);
+      unwritten.set(name, [...config.lines(name)]);
   }
   for (const [name = "", ...words] of sentinelLines) {
     const key = `sentinel ${name}`;
-    left.set(key, [...(left.get(key) ?? []), [key, ...words.map(quoteIfNeeded)].join(" ")]);
+    unwritten.set(key, [...(unwritten.get(key) ?? []), [key, ...words.map(quoteIfNeeded)].join(" ")]);
   }
   const output: string[] = [];
   for (const [i, line] of lines.entries()) {
@@ -50,12 +50,12 @@ export function rewriteConfiguration(
     }
     // An included file that sets it as well would override it here: it goes behind that.
     if (i < lastInclude && config.included.has(name as Name)) continue;
-    const replacement = left.get(name)?.shift();
+    const replacement = unwritten.get(name)?.shift();
     if (replacement !== undefined) output.push(replacement);
     // The rest of a many-line directive follows its last standing line, so that it stays together.
-    if (lineDirectives.lastIndexOf(name) === i) output.push(...(left.get(name)?.splice(0) ?? []));
+    if (lineDirectives.lastIndexOf(name) === i) output.push(...(unwritten.get(name)?.splice(0) ?? []));
   }
-  const added = [...left.values()].flat();
+  const added = [...unwritten.values()].flat();
   if (added.length > 0 && !lines.includes(MARKER)) output.push(MARKER);
   return `${[...output, ...added].join("\n")}\n`;
 }

@@ -74,7 +74,7 @@ export class ImportStaging {
    */
   clear(slots: readonly number[]): boolean {
     const { exportTracker, frame, keys, pauses, slotDeletions } = this.parts;
-    exportTracker.left(slots);
+    exportTracker.onSlotsLost(slots);
     const nonEmpty = slots.filter((slot) =>
       [IMPORTING_DATABASE, EXPORTED_DATABASE].some((database) => keys.countInSlot(slot, database) > 0),
     );
@@ -95,7 +95,7 @@ export class ImportStaging {
     const { exportTracker, frame, slotDeletions, snapshots } = this.parts;
     const concerned = bitmapOf(slots);
     frame.run(() => {
-      exportTracker.left(slots);
+      exportTracker.onSlotsLost(slots);
       slotDeletions.finish(concerned);
       this.#deletions.add(slots);
       this.#deletions.finish(concerned);

@@ -48,7 +48,7 @@ export class ExportTracker {
   }
 
   /** They are another node's: nobody sees their keys here any more, which are deleted a few at a time. */
-  left(slots: readonly number[]): void {
+  onSlotsLost(slots: readonly number[]): void {
     this.parts.frame.run(() => this.parts.slotDeletions.add(this.#moveToStaging(slots)));
   }
 
@@ -107,7 +107,7 @@ export class ExportTracker {
     const { cluster } = this.parts;
     const doubtful = new Map(this.#targets);
     this.#targets.clear();
-    this.left([...doubtful.keys()].filter((slot) => cluster?.holderOf(slot) === "other"));
+    this.onSlotsLost([...doubtful.keys()].filter((slot) => cluster?.holderOf(slot) === "other"));
     for (const slot of doubtful.keys()) if (cluster?.holderOf(slot) !== "self") doubtful.delete(slot);
     return doubtful;
   }

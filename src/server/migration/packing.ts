@@ -80,10 +80,10 @@ export class Packing {
 
   /** Writes on at a long value; false = it goes on still. */
   #packMore(dump: SteppedDump): boolean {
-    for (let left = STEP_BYTES; left > 0 && dump.state === "open";) {
-      const piece = dump.more(left);
+    for (let remaining = STEP_BYTES; remaining > 0 && dump.state === "open";) {
+      const piece = dump.more(remaining);
       if (piece.length > 0) this.#pieces.push(piece);
-      left -= Math.max(piece.length, STEP_BYTES >> 2); // compressing takes its time and writes nothing
+      remaining -= Math.max(piece.length, STEP_BYTES >> 2); // compressing takes its time and writes nothing
     }
     if (dump.state === "open") return false;
     if (dump.state === "complete") this.#carry(dump.length);

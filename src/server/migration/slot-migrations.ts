@@ -279,7 +279,7 @@ export class NodeSlotMigrations implements SlotMigrations {
         connection.send(STILL_CLEARING);
         return void after(CLEARING_REST_MS, begin);
       }
-      this.parts.left(client);
+      this.parts.onClientClosed(client);
       const target: SlotTarget = new SlotTarget(
         this.parts,
         this.#cluster,

@@ -312,7 +312,7 @@ export class SlotSource {
   #pump(): void {
     const link = this.#link;
     if (link === undefined || this.#logReader === undefined || this.machine.phase === "doubting") return;
-    for (let left = BYTES_PER_ITERATION; link.isFree;) {
+    for (let remaining = BYTES_PER_ITERATION; link.isFree;) {
       const isSnapshot = !this.#isSnapshotSent;
       const [bytes, reader] = isSnapshot ? [this.#rdb, this.#rdbReader] : [this.#log, this.#logReader];
       const run = bytes.peek(reader);
@@ -322,11 +322,11 @@ export class SlotSource {
         this.#feed({ type: "copied" });
         return;
       }
-      if (left <= 0) return this.#schedule();
+      if (remaining <= 0) return this.#schedule();
       link.send(run);
       bytes.advance(reader, run.length);
       if (isSnapshot || reader.position <= this.#markedAt) this.machine.progressed(monotonicMs());
-      left -= run.length;
+      remaining -= run.length;
     }
     // A socket that takes no more says when it does.
     if (this.#snapshot !== undefined && link.isFree) this.#schedule();

@@ -143,14 +143,14 @@ export class Transfer implements Deadline {
   #send(connection: Connection): void {
     if (this.#isResting) return;
     this.#hasProgress = true;
-    for (let left = BYTES_PER_ITERATION; connection.queuedBytes === 0 && !connection.isClosed;) {
+    for (let remaining = BYTES_PER_ITERATION; connection.queuedBytes === 0 && !connection.isClosed;) {
       const block = this.#unsent[0];
       if (block === undefined) return this.#unpack();
-      if (left <= 0) return this.#rest(connection);
+      if (remaining <= 0) return this.#rest(connection);
       connection.send(block, 0, Math.min(block.length, CHUNK_BYTES));
       if (block.length > CHUNK_BYTES) this.#unsent[0] = block.subarray(CHUNK_BYTES);
       else this.#unsent.shift();
-      left -= CHUNK_BYTES;
+      remaining -= CHUNK_BYTES;
     }
   }
 

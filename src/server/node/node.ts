@@ -442,14 +442,14 @@ export class Node implements ClientHost, Server {
     this.crashed(new DiskFailure(reason));
   }
 
-  left(client: ClientConnection): void {
+  onClientClosed(client: ClientConnection): void {
     this.clients.remove(client);
     this.replication.master.left(client);
-    this.tracking.left(client);
-    this.transactions.left(client);
-    this.pubsub.left(client);
-    this.blockedClients.left(client);
-    this.restores.left(client);
+    this.tracking.onClientClosed(client);
+    this.transactions.onClientClosed(client);
+    this.pubsub.unsubscribeAll(client);
+    this.blockedClients.onClientClosed(client);
+    this.restores.onClientClosed(client);
   }
 
   get clusterEnabled(): boolean {

@@ -181,9 +181,9 @@ export class NodePersistence implements Persistence {
   persistFullSync(wasEmpty: boolean): void {
     const { config, log } = this.host;
     const how = config.value("repl-diskless-load");
-    const isLeft = how === "disabled" || (how === "on-empty-db" && !wasEmpty);
+    const keepsFile = how === "disabled" || (how === "on-empty-db" && !wasEmpty);
     // The append-only file begins anew with the copy, and is what a start reads; nobody starts again with what need not last.
-    if (!isLeft || config.flag("appendonly") || !this.host.isDurable || this.path === "") return;
+    if (!keepsFile || config.flag("appendonly") || !this.host.isDurable || this.path === "") return;
     if (this.isWanted || !config.flag("rdb-del-sync-files")) return this.#saveFullSync();
     try {
       this.#lockFile();

@@ -23,7 +23,7 @@ import { Redirected } from "./shards/redirected.ts";
 import type { Links, Redirects, ShardSet } from "./shards/shard-set.ts";
 import type { Shard } from "./shards/shard.ts";
 import { errorBytes } from "./shards/whole-reply.ts";
-import { leaveAll, noSubscriptions } from "./subscribing.ts";
+import { unsubscribeAll, noSubscriptions } from "./subscribing.ts";
 import { Transaction } from "./transaction.ts";
 
 /** Requests that may be without an answer at a time, at most and at least: as many as give `MOST_BYTES` of answers. */
@@ -110,9 +110,9 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   }
 
   closed(): void {
-    this.pool.left(this, (this.#hasInputEnded || this.#isEnding) && !this.#isMistaken);
+    this.pool.onClientClosed(this, (this.#hasInputEnded || this.#isEnding) && !this.#isMistaken);
     this.#pendingReplies = new Fifo(); // a shard may take long over the first, and others are kept until then
-    leaveAll(this);
+    unsubscribeAll(this);
     this.#closeDedicatedLinks();
   }
 

@@ -23,7 +23,7 @@ import { info } from "./info.ts";
 import { randomKey } from "./random-key.ts";
 import { scan } from "./scanning.ts";
 import { select } from "./selecting.ts";
-import { leaveAll, subscribing } from "./subscribing.ts";
+import { unsubscribeAll, subscribing } from "./subscribing.ts";
 
 /** Answers the request at hand; throws a ReplyError. */
 export type LocalHandler = (client: ProxyClient, args: Args) => void;
@@ -132,7 +132,7 @@ function quit(client: ProxyClient): void {
 function reset(client: ProxyClient): void {
   const { settings } = client.pool;
   client.transaction.reset();
-  leaveAll(client);
+  unsubscribeAll(client);
   client.name = "";
   client.isAuthenticated = settings.password === "";
   client.changeLane({ protocol: 2, database: settings.database });

@@ -138,7 +138,7 @@ export class Pool {
   }
 
   /** @param hasEnded it was the client's will */
-  left(client: ProxyClient, isCleanClose: boolean): void {
+  onClientClosed(client: ProxyClient, isCleanClose: boolean): void {
     if (!this.clients.delete(client)) return;
     if (isCleanClose) this.#endedCount++;
     else this.#failedCount++;

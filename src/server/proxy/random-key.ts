@@ -20,8 +20,8 @@ export function randomKey(client: ProxyClient, _args: Args): void {
   void Promise.all(all.map(sizeOf)).then((sizes) => {
     const problem = sizes.find((size) => size instanceof ReplyError);
     if (problem !== undefined) return pendingReply.fail(problem);
-    let left = randomFraction() * sizes.reduce<number>((sum, size) => sum + Number(size), 0);
-    const chosen = sizes.findIndex((size) => (left -= Number(size)) < 0);
+    let remaining = randomFraction() * sizes.reduce<number>((sum, size) => sum + Number(size), 0);
+    const chosen = sizes.findIndex((size) => (remaining -= Number(size)) < 0);
     all[Math.max(0, chosen)]!.send(pendingReply, request);
   });
 }

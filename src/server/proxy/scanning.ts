@@ -147,7 +147,7 @@ async function movedKeys(
       const owner = owners[slot];
       if (owner === undefined) continue;
       const { shard, local } = owner;
-      const to = local.leaving.get(slot);
+      const to = local.migrating.get(slot);
       if (shard === slots.masterOf(slot) && to === undefined && !hasMoved(slots, slot, stop.begun)) continue;
       const target = to === undefined ? undefined : redirects?.follow(`ASK ${slot} ${to}`)?.shard;
       listings.push(keysOf(slot, [shard, target]));

@@ -50,14 +50,14 @@ const subscribe =
     const pendingReply = client.expect();
     client.await(pendingReply);
     client.isSubscribing = true;
-    let left = names.length;
+    let remaining = names.length;
     let problem: ReplyError | undefined;
     const done = (reason: ReplyError | undefined): void => {
       problem ??= reason;
-      if (--left > 0) return;
+      if (--remaining > 0) return;
       client.isSubscribing = false;
       if (problem !== undefined) {
-        for (const name of names) leave(client, kind, name);
+        for (const name of names) removeSubscription(client, kind, name);
         return pendingReply.fail(problem);
       }
       for (const [i, bytes] of confirmations.entries())
@@ -66,7 +66,7 @@ const subscribe =
     for (const name of names) client.pool.hub.subscribe(client, kind, name, done);
   };
 
-function leave(client: ProxyClient, kind: Kind, name: string): void {
+function removeSubscription(client: ProxyClient, kind: Kind, name: string): void {
   if (!client.subscriptions[kind].delete(name)) return;
   client.subscriptionCount--;
   client.pool.hub.unsubscribe(client, kind, name);
@@ -81,7 +81,7 @@ const unsubscribe =
     const names = requested.length > 0 ? requested : [...subscriptions[kind]];
     const pendingReply = client.expect();
     const confirmations = (names.length === 0 ? [undefined] : names).map((name) => {
-      if (name !== undefined) leave(client, kind, name);
+      if (name !== undefined) removeSubscription(client, kind, name);
       return confirmation(client, VERBS[kind][1], name, countOf(subscriptions, kind));
     });
     for (const [i, bytes] of confirmations.entries())
@@ -89,8 +89,9 @@ const unsubscribe =
   };
 
 /** It is subscribed to nothing any more. */
-export function leaveAll(client: ProxyClient): void {
-  for (const kind of KINDS) for (const name of client.subscriptions[kind]) leave(client, kind, name);
+export function unsubscribeAll(client: ProxyClient): void {
+  for (const kind of KINDS)
+    for (const name of client.subscriptions[kind]) removeSubscription(client, kind, name);
 }
 
 /** To the shard the channel belongs to: whoever is subscribed behind the proxy is so there. */

@@ -53,7 +53,7 @@ export interface ReplicationHost {
   readonly importStaging: ImportStaging;
   readonly exportTracker: ExportTracker;
   readonly log: Log;
-  left(client: ClientConnection): void;
+  onClientClosed(client: ClientConnection): void;
   /** Role, link or loading changed: others decide by them. */
   replicationChanged(): void;
 }

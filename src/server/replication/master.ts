@@ -39,7 +39,7 @@ export class ReplicationMaster {
   readonly #waiters = new Map<ClientConnection, Waiter>();
   readonly #watchers = new Set<Watcher>();
   #pingedAtMs = 0;
-  #leftAtMs = 0;
+  #lastReplicaAtMs = 0;
   #isGetAckScheduled = false;
   readonly #fullSyncs: FullSyncScheduler;
   readonly acks: WriteAcks;
@@ -284,7 +284,7 @@ export class ReplicationMaster {
     if (link === undefined) return;
     this.#links.delete(client.id);
     if (link.phase !== "introduced") {
-      this.#leftAtMs = nowMs();
+      this.#lastReplicaAtMs = nowMs();
       this.host.log.notice(`Connection with replica ${link.ip}:${link.port} lost.`);
     }
     this.#fullSyncs.leave(link);
@@ -368,7 +368,7 @@ export class ReplicationMaster {
       this.flush();
     }
     const keptForMs = config.number("repl-backlog-ttl") * 1000;
-    if (!hasReplicas && backlog.window > 0 && keptForMs > 0 && now - this.#leftAtMs > keptForMs) {
+    if (!hasReplicas && backlog.window > 0 && keptForMs > 0 && now - this.#lastReplicaAtMs > keptForMs) {
       // What is written from here on is in no log: whoever comes back must not think it has everything.
       backlog.window = 0;
       this.history.renew(randomHex(20));
@@ -460,7 +460,7 @@ export class ReplicationMaster {
 
   /** The backlog is kept although no replica came yet: one may come back. */
   keepBacklogFromNow(): void {
-    this.#leftAtMs = this.#pingedAtMs = nowMs();
+    this.#lastReplicaAtMs = this.#pingedAtMs = nowMs();
   }
 
   /** From now on changes are kept. Those made before are not part of any history others know. */

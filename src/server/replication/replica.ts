@@ -315,7 +315,7 @@ export class ReplicationReplica {
     this.#unappliedBytes = 0;
     if (this.#client !== undefined) {
       this.#client.input.release();
-      this.host.left(this.#client);
+      this.host.onClientClosed(this.#client);
     }
     this.#client = undefined;
     this.#connection?.close();

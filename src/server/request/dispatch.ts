@@ -117,7 +117,7 @@ export class Dispatcher {
     frame.end();
     if (client.isFinishing || client.isPostponedOrBlocked) input.release();
     else input.keep();
-    if (client.isFinishing) this.parts.transactions.left(client);
+    if (client.isFinishing) this.parts.transactions.onClientClosed(client);
     if (client.isOverInputLimit) client.close("reached max query buffer length (client-query-buffer-limit)");
     requests.trim();
   }

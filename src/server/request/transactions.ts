@@ -86,7 +86,7 @@ export class NodeTransactions implements Transactions {
   }
 
   /** A client is gone; one whose requests run goes when they have. */
-  left(client: ClientConnection): void {
+  onClientClosed(client: ClientConnection): void {
     if (!client.isRunning) this.discard(client);
   }
 

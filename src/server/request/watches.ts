@@ -66,8 +66,8 @@ export class Watches implements KeyListener {
     this.#byClient.delete(client.id);
     client.watchedCount = 0;
     for (const { qualifiedKey } of clientWatches) {
-      const left = (this.#byKey.get(qualifiedKey) ?? []).filter((watch) => watch.client !== client);
-      if (left.length > 0) this.#byKey.set(qualifiedKey, left);
+      const remaining = (this.#byKey.get(qualifiedKey) ?? []).filter((watch) => watch.client !== client);
+      if (remaining.length > 0) this.#byKey.set(qualifiedKey, remaining);
       else this.#byKey.delete(qualifiedKey);
     }
     if (!this.isOn) this.switched();

@@ -171,7 +171,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     this.#long.begin(client, kind);
     if (!byDigest) calls.setTimeAside(); // it may have been compiled
     const stop = engine.run(code, KEYS_AT, keyCount);
-    this.#leave(calls, stop);
+    this.#endSlice(calls, stop);
     if (stop === SUSPENDED) {
       const running = { name: code.name, words: copyArguments(args, 0, args.count) };
       return this.#long.suspend(running, () => this.#resumeSlice(client, engine, code.name));
@@ -187,7 +187,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   /** Ends a slice of the script. A suspended script keeps its records and its routes for the next slice. */
-  #leave(calls: ScriptCalls, stop: ScriptStop | undefined): void {
+  #endSlice(calls: ScriptCalls, stop: ScriptStop | undefined): void {
     const { changes } = this.node;
     changes.handleEvents();
     if (this.#excludedReaders.length > 0) changes.excludeReaders([]);
@@ -217,7 +217,7 @@ export class NodeScripting implements Scripting, ScriptHost {
     changes.resumeUnit();
     if (this.#excludedReaders.length > 0) changes.excludeReaders(this.#excludedReaders);
     const stop = engine.resume();
-    this.#leave(calls, stop);
+    this.#endSlice(calls, stop);
     if (stop === SUSPENDED) return false;
     changes.apart();
     frame.flushLog();

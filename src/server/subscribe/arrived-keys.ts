@@ -21,7 +21,7 @@ export class ImportInvalidations {
   readonly #slots = new SlotSet();
   #cached: Iterator<string> | undefined;
   /** Cached keys still to be looked at. Those behind them have been read since. */
-  #left = 0;
+  #remaining = 0;
 
   constructor(private readonly parts: ImportInvalidationsParts) {
     this.#allKeys = new SlotKeys(parts, parts.tracking);
@@ -33,7 +33,7 @@ export class ImportInvalidations {
     if (this.#cached === undefined) this.#slots.clear();
     for (const slot of slots) this.#slots.add(slot);
     this.#cached = tracking.cachedKeys();
-    this.#left = tracking.keyCount;
+    this.#remaining = tracking.keyCount;
   }
 
   /** Tells of a few; whether there are more. */
@@ -44,7 +44,7 @@ export class ImportInvalidations {
   #checkCachedKeys(): boolean {
     const { keys, tracking } = this.parts;
     for (let i = 0; i < STEP_KEYS; i++) {
-      const next = this.#left-- > 0 ? this.#cached?.next() : undefined;
+      const next = this.#remaining-- > 0 ? this.#cached?.next() : undefined;
       if (next === undefined || next.done === true) {
         this.#cached = undefined;
         return false;

@@ -137,7 +137,7 @@ export class NodePubSub implements PubSub {
     this.parts.pushes.send(connectionOf(client), bytes);
   }
 
-  left(client: Client): void {
+  unsubscribeAll(client: Client): void {
     const connection = connectionOf(client);
     for (const kind of ["channel", "pattern", "shard"] as const)
       for (const name of connection.subscriptions?.[kind] ?? []) this.#remove(connection, kind, name);

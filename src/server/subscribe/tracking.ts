@@ -115,7 +115,7 @@ export class KeyTracking implements Tracking, KeyListener {
     this.clientCount--;
   }
 
-  left(client: Client): void {
+  onClientClosed(client: Client): void {
     this.stop(client);
     if (this.#members.delete(client.id)) this.#switch();
   }

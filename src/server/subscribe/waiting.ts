@@ -108,7 +108,7 @@ export class BlockedClients {
   }
 
   /** A client is gone. */
-  left(client: ClientConnection): void {
+  onClientClosed(client: ClientConnection): void {
     this.#forget(client);
   }
 

@@ -106,9 +106,9 @@ export class Eviction {
   /** Whether there is room now; undefined = not yet, and more could be evicted. */
   #evictUntil(endUs: number): boolean | undefined {
     do {
-      const isLeft = this.#evict();
+      const hasMore = this.#evict();
       if (!this.isOver) return true;
-      if (!isLeft) return false;
+      if (!hasMore) return false;
     } while (monotonicUs() < endUs);
     return undefined;
   }
@@ -143,19 +143,19 @@ export class Eviction {
   #evict(): boolean {
     const { keys, changes } = this.parts;
     if (this.#deleteUnserved()) return true;
-    const isLeft = keys.evict(this.#ceiling, STEPS);
+    const hasMore = keys.evict(this.#ceiling, STEPS);
     changes.handleEvents();
-    return isLeft;
+    return hasMore;
   }
 
   /** Keys of slots that have left, or will not arrive, go first; whether there are more. */
   #deleteUnserved(): boolean {
     const { importStaging, memory, slotDeletions } = this.parts;
     const { database, slot } = memory; // of the request that waits for room
-    const isLeft = slotDeletions.step() || importStaging.step();
+    const hasMore = slotDeletions.step() || importStaging.step();
     memory.database = database;
     memory.slot = slot;
-    return isLeft;
+    return hasMore;
   }
 
   #choose(): void {

@@ -54,9 +54,9 @@ export class ReplicaExpiries implements KeyListener {
   expireCycle(): void {
     const { keys, memory } = this.parts;
     // One that lives on goes behind the others: each is looked at once a round at most.
-    let left = Math.min(KEYS_PER_CYCLE, this.#changed.size);
+    let remaining = Math.min(KEYS_PER_CYCLE, this.#changed.size);
     for (const [qualifiedKey, [database, name]] of this.#changed) {
-      if (left-- === 0) return;
+      if (remaining-- === 0) return;
       this.#changed.delete(qualifiedKey);
       memory.database = database;
       const key = bytesOf(name);

@@ -99,7 +99,7 @@ export class SteppedRestores implements Restores {
   }
 
   /** A client is gone. */
-  left(client: ClientConnection): void {
+  onClientClosed(client: ClientConnection): void {
     const at = this.#pending.findIndex((pending) => pending.client === client);
     if (at < 0) return;
     const [pending] = this.#pending.splice(at, 1) as [Pending];

@@ -88,7 +88,7 @@ test("a node tells which slots it has, and where one of them is moving to", () =
     "ccc [::1]:7003@17003 master - 0 1 3 connected 100-16383",
     "",
   ];
-  const { served, leaving } = readOwnSlots(text.join("\n"));
+  const { served, migrating } = readOwnSlots(text.join("\n"));
   expect([...served]).toEqual([5, 7, 8, 9]);
-  expect([...leaving]).toEqual([[8, "[::1]:7003"]]);
+  expect([...migrating]).toEqual([[8, "[::1]:7003"]]);
 });

@@ -39,7 +39,7 @@ export class MsgpackDecoder {
   }
 
   /** Number of unread bytes. */
-  get left(): number {
+  get remainingBytes(): number {
     return this.#end - this.#at;
   }
 
@@ -181,7 +181,7 @@ export class MsgpackDecoder {
    * Consumes `length` bytes and returns the address of the first. Raises an error if the input is too short.
    */
   #need(length: number): Pointer {
-    if (this.left < length) throw new LuaError("Missing bytes in input.");
+    if (this.remainingBytes < length) throw new LuaError("Missing bytes in input.");
     const at = this.#at;
     this.#at += length;
     return at;

@@ -39,7 +39,7 @@ export function msgpackFunctions(lua: Lua, values: Values, output: Output): Reco
     decoder.begin(L, start + Number(offset), length - Number(offset));
     const count = unpack(Number(limit));
     decoder.reserve("in function mp_unpack_full");
-    api.lua_pushnumber(L, decoder.left === 0 ? -1 : length - decoder.left);
+    api.lua_pushnumber(L, decoder.remainingBytes === 0 ? -1 : length - decoder.remainingBytes);
     api.lua_insert(L, 2);
     return count + 1;
   }
@@ -52,7 +52,7 @@ export function msgpackFunctions(lua: Lua, values: Values, output: Output): Reco
 
   function unpack(limit: number): number {
     let count = 0;
-    for (; decoder.left > 0 && count < limit; count++) decoder.decode();
+    for (; decoder.remainingBytes > 0 && count < limit; count++) decoder.decode();
     return count;
   }
 

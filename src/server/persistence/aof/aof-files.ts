@@ -183,7 +183,7 @@ export class AofFiles {
   }
 
   /** The data are to be kept elsewhere from now on. */
-  get areLeftBehind(): boolean {
+  get hasDirectoryChanged(): boolean {
     return this.#knownIn !== undefined && this.#knownIn !== this.directory;
   }
 

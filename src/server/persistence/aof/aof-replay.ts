@@ -26,7 +26,7 @@ export interface AofReplayHost extends KeyspaceParts {
   readonly functions: NodeFunctions;
   readonly log: Log;
   readonly mutations: MutationLog;
-  left(client: ClientConnection): void;
+  onClientClosed(client: ClientConnection): void;
 }
 
 export interface AofReplayOptions {
@@ -99,7 +99,7 @@ export class AofReplay implements DataReader {
     if (client === undefined) return;
     client.input.release();
     client.connection.close();
-    this.host.left(client);
+    this.host.onClientClosed(client);
   }
 
   #begin(all: Uint8Array): void {

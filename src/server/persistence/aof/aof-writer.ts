@@ -131,13 +131,13 @@ export class AofWriter {
    */
   switchTo(next: AppendFile): void {
     if (this.#file === undefined) this.host.mutations.add(this.stream);
-    else this.#leave(this.#file);
+    else this.#closePrevious(this.#file);
     this.#file = next;
     this.stream.begin();
     this.#chooseOutput();
   }
 
-  #leave(file: AppendFile): void {
+  #closePrevious(file: AppendFile): void {
     this.#append(file);
     if (this.#policy === "always") this.#syncOrFail(file);
     else this.#syncFormer(file);
@@ -324,7 +324,7 @@ export class AofWriter {
   /** Whether the next sync waits for others to share it. */
   #isGathering(file: AppendFile): boolean {
     if ((this.stream.length === 0 && unsyncedBytes(file) === 0) || this.host.skipsSync) return false;
-    const leftMs = this.#group.leftMs(this.#bufferedReplies.count, this.host.nowMs());
+    const leftMs = this.#group.remainingMs(this.#bufferedReplies.count, this.host.nowMs());
     if (leftMs === 0) return false;
     this.#gathering ??= after(Math.ceil(leftMs), () => {
       this.#gathering = undefined;

@@ -134,7 +134,7 @@ export class NodeAof implements AppendOnly {
       else this.#turnOff();
     });
     config.onChange("dir", () => {
-      if (!this.#files.areLeftBehind) return;
+      if (!this.#files.hasDirectoryChanged) return;
       if (this.state !== "off")
         throw new ConfigError("the AOF is in use: set appendonly no, change dir, then set appendonly yes");
       if (!this.isRewriting) return;

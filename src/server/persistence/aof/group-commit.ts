@@ -50,7 +50,7 @@ export class GroupCommit {
   }
 
   /** For how long the next sync is to be put off; 0 = it is not. @param replies how many wait for it */
-  leftMs(replies: number, nowMs: number): number {
+  remainingMs(replies: number, nowMs: number): number {
     if (this.isComplete(replies) || this.isQuick) return 0;
     return Math.max(0, this.#syncedAtMs + this.#averageMs - nowMs);
   }

@@ -34,7 +34,7 @@ class Both {
   }
 
   run(...request: readonly Argument[]): string {
-    const left = this.engine.left;
+    const left = this.engine.fallbackCount;
     const [found, expected] = [this.engine, this.handler].map((side) => {
       const { reply, records } = side.run(...request);
       return JSON.stringify({ reply: plain(reply.value), records, ...this.#state(side) });
@@ -44,7 +44,7 @@ class Both {
       const shown = request.map((part) =>
         typeof part === "object" ? Buffer.from(part).toString("hex") : part,
       );
-      expect({ shown, left: this.engine.left > left, found }).toEqual({
+      expect({ shown, left: this.engine.fallbackCount > left, found }).toEqual({
         shown,
         left: false,
         found: expected!,
@@ -55,9 +55,9 @@ class Both {
 
   /** RESTORE of a payload nothing is wrong with, which is no affair of the handler's. */
   restore(value: Uint8Array, ...more: readonly Argument[]): void {
-    const { left } = this.engine;
+    const { fallbackCount } = this.engine;
     expect(this.run("RESTORE", "k", more[0] ?? "0", value, ...more.slice(1))).toContain('"OK"');
-    expect(this.engine.left).toBe(left);
+    expect(this.engine.fallbackCount).toBe(fallbackCount);
   }
 
   /** What was sent is read again: by the handler, by whoever logs it. */
@@ -180,7 +180,7 @@ describe("the engine's RESTORE and the handler's", () => {
       both.run("DEL", "k");
     }
     expect(both.run("RESTORE", "k", "0", stringPayload("x".repeat(LONGEST + 1 - head)))).toContain('"OK"');
-    expect(both.engine.left).toBe(1);
+    expect(both.engine.fallbackCount).toBe(1);
   });
 
   test("collections in every form, of sizes around the limits of the small encodings", () => {
@@ -254,7 +254,7 @@ describe("the engine's RESTORE and the handler's", () => {
       const sent = payload(value, 10, (crc, bytes) => rdb.crc64(crc, bytes));
       const restored = both.run("RESTORE", "k", "5000", sent);
       expect(restored).toContain('"OK"');
-      expect(both.engine.left).toBe(sent.length > LONGEST ? 1 : 0);
+      expect(both.engine.fallbackCount).toBe(sent.length > LONGEST ? 1 : 0);
       // Whoever is told of it reads the payload as well, and finds the same.
       const replica = new InProcess({ nowMs: NOW, shortcuts: true });
       const [record] = (JSON.parse(restored) as { records: string[][] }).records;
@@ -277,7 +277,7 @@ describe("the engine's RESTORE and the handler's", () => {
     const used = engine.memory.usedBytes;
     round();
     expect(engine.memory.usedBytes).toBe(used);
-    expect(engine.left).toBeGreaterThan(2 * damaged.length - 1);
+    expect(engine.fallbackCount).toBeGreaterThan(2 * damaged.length - 1);
   });
 
   const ttls = [

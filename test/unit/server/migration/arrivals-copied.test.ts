@@ -204,7 +204,7 @@ class Moving {
   }
 
   #lose(): void {
-    this.node.exportTracker.left([this.slot]);
+    this.node.exportTracker.onSlotsLost([this.slot]);
     this.#end("theirs");
   }
 
@@ -233,7 +233,7 @@ test("a slot that is lost and comes again while a copy is made is in it once", (
   arrive(node, "other"); // so that the copy has a part for what arrives
   const copying = new Copying(node);
   copying.snapshot.hasWritten(0, () => true);
-  node.exportTracker.left([node.keys.slotOf(Buffer.from("key"))]);
+  node.exportTracker.onSlotsLost([node.keys.slotOf(Buffer.from("key"))]);
   const slot = arrive(node, "key");
   copying.check();
   node.importStaging.adopt([slot]);

@@ -51,7 +51,7 @@ test("no client finds them from the moment the slot has left, here or at a repli
     node.backlog.advance(log, bytes.length);
     replica.dispatcher.receive(stream, bytes);
   };
-  node.exportTracker.left([slot]);
+  node.exportTracker.onSlotsLost([slot]);
   follow();
   expect([leftOf(node), leftOf(replica)]).toEqual([MANY, MANY]);
   expectOnlyWhatStays(peer, slot);
@@ -68,7 +68,7 @@ test("no client finds them from the moment the slot has left, here or at a repli
 
 test("without replicas or anybody who waits they go at once", () => {
   const { node, peer, slot } = filled();
-  node.exportTracker.left([slot]);
+  node.exportTracker.onSlotsLost([slot]);
   expect(node.slotDeletions.step()).toBe(false);
   expect(leftOf(node)).toBe(0);
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
@@ -87,7 +87,7 @@ test("the log of other slots that leave does not keep them from going at once, a
     log.open("target");
     node.mutations.add(log);
     if (hasReplica) node.backlog.open("replica");
-    node.exportTracker.left([slot]);
+    node.exportTracker.onSlotsLost([slot]);
     node.frame.run(() => node.slotDeletions.step());
     expect(leftOf(node)).toBe(left);
     expect(log.end).toBe(0);
@@ -97,7 +97,7 @@ test("the log of other slots that leave does not keep them from going at once, a
 test("with replicas they go in steps, each of which is logged, and the log makes a copy the same", () => {
   const { node, peer, slot } = filled();
   const reader = node.backlog.open("test")!;
-  node.exportTracker.left([slot]);
+  node.exportTracker.onSlotsLost([slot]);
   let steps = 0;
   let logged = 0;
   const stream: Buffer[] = [];
@@ -124,7 +124,7 @@ test("while writes are held nothing reaches the log: none is deleted, though all
   const reader = node.backlog.open("test")!;
   expect(peer.ask("CLIENT", "PAUSE", "100000", "WRITE")).toBe("+OK\r\n");
   const { end } = node.backlog;
-  node.exportTracker.left([slot]);
+  node.exportTracker.onSlotsLost([slot]);
   expect(node.frame.run(() => node.slotDeletions.step())).toBe(false);
   node.frame.run(() => node.slotDeletions.finish(emptyBitmap())); // as whenever any slot has another owner
   expect(node.backlog.end).toBe(end);
@@ -142,7 +142,7 @@ test("while writes are held nothing reaches the log: none is deleted, though all
 test("the last snapshot of a node holds none of them", () => {
   const { node, slot } = filled();
   node.backlog.open("test");
-  node.exportTracker.left([slot]);
+  node.exportTracker.onSlotsLost([slot]);
   node.slotDeletions.step();
   expect(node.shutdown.prepare({ save: true, now: true, force: false })).toBe(undefined);
   const next = bareNode(scope);
@@ -154,7 +154,7 @@ test("the last snapshot of a node holds none of them", () => {
 test("one that comes back deletes what a snapshot still held of them", () => {
   const { node, peer, slot } = filled();
   node.backlog.open("test");
-  node.exportTracker.left([slot]);
+  node.exportTracker.onSlotsLost([slot]);
   expect(peer.ask("SAVE")).toBe("+OK\r\n");
   const next = bareNode(scope);
   copyFileSync(node.persistence.path, `${next.directory}/dump.rdb`);
@@ -167,7 +167,7 @@ test("one that comes back deletes what a snapshot still held of them", () => {
 
 test("a node that is to be a replica leaves them to its master", () => {
   const { node, slot } = filled();
-  node.exportTracker.left([slot]);
+  node.exportTracker.onSlotsLost([slot]);
   node.slotDeletions.forget();
   expect(node.slotDeletions.step()).toBe(false);
   expect(leftOf(node)).toBe(MANY);
@@ -176,7 +176,7 @@ test("a node that is to be a replica leaves them to its master", () => {
 test("what is left goes at once when the slot is about to be served again", () => {
   const { node, slot } = filled();
   node.backlog.open("test");
-  node.exportTracker.left([slot]);
+  node.exportTracker.onSlotsLost([slot]);
   node.slotDeletions.step();
   expect(leftOf(node)).toBeGreaterThan(0);
   const served = emptyBitmap();
@@ -191,7 +191,7 @@ test("what is left goes at once when the slot is about to be served again", () =
 
 test("FLUSHALL takes them along", () => {
   const { node, peer, slot } = filled();
-  node.exportTracker.left([slot]);
+  node.exportTracker.onSlotsLost([slot]);
   expect(peer.ask("FLUSHALL")).toBe("+OK\r\n");
   expect(node.keys.total()).toBe(0);
 });
@@ -203,7 +203,7 @@ test("none of them is told as expired: that is its new owner's affair", () => {
   peer.ask("CONFIG", "SET", "notify-keyspace-events", "KEA");
   const listener = new Peer(node);
   listener.ask("PSUBSCRIBE", "*");
-  node.exportTracker.left([slot]);
+  node.exportTracker.onSlotsLost([slot]);
   node.memory.nowMs += 2000;
   node.keys.expireCycle(1e6);
   node.slotDeletions.finish();
@@ -220,7 +220,7 @@ test("clients that cache or WATCH one of them hear that it is gone", () => {
   caching.ask("CLIENT", "TRACKING", "ON");
   caching.ask("GET", "{gone}7");
   watching.ask("WATCH", "{gone}8");
-  node.exportTracker.left([slot]);
+  node.exportTracker.onSlotsLost([slot]);
   node.frame.run(() => node.slotDeletions.finish());
   expect(caching.takeOutput()).toContain("{gone}7");
   watching.ask("MULTI");
@@ -237,7 +237,7 @@ test("where there is no room to set them aside they are deleted at once", () => 
   node.keys.moveSlot = () => {
     throw OUT_OF_MEMORY;
   };
-  node.exportTracker.left([slot]);
+  node.exportTracker.onSlotsLost([slot]);
   expect(caching.takeOutput()).toContain("{gone}7");
   expect(node.keys.total()).toBe(1);
   expect(peer.ask("DBSIZE")).toBe(":1\r\n");
@@ -250,7 +250,7 @@ test("they make room before a key that is served is evicted", () => {
   const { node, peer, slot } = filled({ "maxmemory-policy": "allkeys-random" });
   node.backlog.open("test");
   for (let i = 0; i < 100; i++) peer.ask("SET", `served:${i}`, "v");
-  node.exportTracker.left([slot]);
+  node.exportTracker.onSlotsLost([slot]);
   peer.ask("CONFIG", "SET", "maxmemory", node.memory.usedBytes);
   for (let i = 0; i < 100; i++) peer.ask("SET", `more:${i}`, "v".repeat(1000));
   expect(peer.ask("DBSIZE")).toBe(":201\r\n");

@@ -118,7 +118,7 @@ describe("a trap in what a node does by itself ends it", () => {
     (await Client.open(one.node.port)).close();
     expect(await one.report()).toContain(BY_ITSELF);
     const other = await serving();
-    other.node.transactions.left = () => trap(other.node);
+    other.node.transactions.onClientClosed = () => trap(other.node);
     other.client.close();
     expect(await other.report()).toContain(BY_ITSELF);
   });
