@@ -18,7 +18,7 @@ import { Entry } from "../table/entry";
 import { free } from "../heap/heap";
 import { hasQueuedSubtrees, releaseParts } from "../entrylog/idrelease";
 import { isFew, isSmall, releaseRecord } from "../kinds/kind";
-import { keepPinned, pinCount } from "./pins";
+import { deferFreeIfPinned, pinCount } from "./pins";
 import { releaseChain, releaseElements } from "../table/release";
 import { TABLE_RECORD, TableRecord } from "../table/record";
 
@@ -49,7 +49,7 @@ function release(kind: u32, record: usize, budget: u32): bool {
 
 /** Frees an unlinked entry and its value: immediately if the value is small, otherwise lazily. */
 export function dispose(entry: usize): void {
-  if (pinCount != 0 && keepPinned(entry)) return;
+  if (pinCount != 0 && deferFreeIfPinned(entry)) return;
   if (isSmall(entry)) free(entry);
   else retire(entry);
 }

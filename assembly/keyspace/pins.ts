@@ -50,7 +50,7 @@ export function isPinned(entry: usize): bool {
  * Marks an entry's pins as deleted. Returns true if the entry is pinned and must not be freed until it is
  * unpinned.
  */
-export function keepPinned(entry: usize): bool {
+export function deferFreeIfPinned(entry: usize): bool {
   let isKept = false;
   for (let at = PINS; at < END; at += PIN) {
     if (load<u32>(at) != <u32>entry) continue;

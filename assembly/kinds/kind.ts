@@ -59,18 +59,18 @@ export function isSmall(entry: usize): bool {
 }
 
 /** Returns true if an external value is small enough to free synchronously. */
-export function isFew(kept: u32, record: usize, limit: u32): bool {
-  return kept == TYPE_STREAM ? Entries.isFew(record, limit) : TableRecord.count(record) <= limit;
+export function isFew(valueType: u32, record: usize, limit: u32): bool {
+  return valueType == TYPE_STREAM ? Entries.isFew(record, limit) : TableRecord.count(record) <= limit;
 }
 
 /**
  * Frees about `budget` blocks of an external value, and returns true once it is fully freed. Must not
  * allocate, because it also runs when memory is full.
  */
-export function releaseRecord(kept: u32, record: usize, budget: u32): bool {
-  if (kept == TYPE_LIST) return Nodes.release(record, budget);
-  if (kept == TYPE_ZSET) return Scored.release(record, budget);
-  if (kept == TYPE_STREAM) return Entries.release(record, budget);
+export function releaseRecord(valueType: u32, record: usize, budget: u32): bool {
+  if (valueType == TYPE_LIST) return Nodes.release(record, budget);
+  if (valueType == TYPE_ZSET) return Scored.release(record, budget);
+  if (valueType == TYPE_STREAM) return Entries.release(record, budget);
   return Members.release(record, budget);
 }
 
@@ -79,12 +79,12 @@ export function releaseRecord(kept: u32, record: usize, budget: u32): bool {
  * partial copy for the caller to free.
  */
 export function copyRecord(entry: usize, to: usize): bool {
-  const kept = Entry.type(entry);
+  const valueType = Entry.type(entry);
   const record = Entry.value(entry);
-  if (kept == TYPE_LIST) return Nodes.copy(record, to);
-  if (kept == TYPE_ZSET) return Scored.copy(record, to);
-  if (kept == TYPE_STREAM) return Entries.copy(record, to);
-  return Members.copy(record, to, kept);
+  if (valueType == TYPE_LIST) return Nodes.copy(record, to);
+  if (valueType == TYPE_ZSET) return Scored.copy(record, to);
+  if (valueType == TYPE_STREAM) return Entries.copy(record, to);
+  return Members.copy(record, to, valueType);
 }
 
 /**
@@ -93,11 +93,11 @@ export function copyRecord(entry: usize, to: usize): bool {
  */
 export function bytesBeyond(entry: usize, samples: u32): f64 {
   if (isSmall(entry)) return 0;
-  const kept = Entry.type(entry);
+  const valueType = Entry.type(entry);
   const record = Entry.value(entry);
-  if (kept == TYPE_LIST) return Nodes.bytes(record, samples);
-  if (kept == TYPE_ZSET) return Scored.bytes(record, samples);
-  if (kept == TYPE_STREAM) return Entries.bytes(record, samples);
+  if (valueType == TYPE_LIST) return Nodes.bytes(record, samples);
+  if (valueType == TYPE_ZSET) return Scored.bytes(record, samples);
+  if (valueType == TYPE_STREAM) return Entries.bytes(record, samples);
   return Members.bytes(record, samples);
 }
 
@@ -108,10 +108,10 @@ export function bytesBeyond(entry: usize, samples: u32): f64 {
  * @returns the cursor to resume at, or RELOCATED when finished
  */
 export function relocateRecord(entry: usize, from: u32): u32 {
-  const kept = Entry.type(entry);
+  const valueType = Entry.type(entry);
   const record = Entry.value(entry);
-  if (kept == TYPE_LIST) return Nodes.relocate(record, from);
-  if (kept == TYPE_ZSET) return Scored.relocate(record, from);
-  if (kept == TYPE_STREAM) return Entries.relocate(record, from);
+  if (valueType == TYPE_LIST) return Nodes.relocate(record, from);
+  if (valueType == TYPE_ZSET) return Scored.relocate(record, from);
+  if (valueType == TYPE_STREAM) return Entries.relocate(record, from);
   return Members.relocate(record, from);
 }

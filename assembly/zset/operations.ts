@@ -57,17 +57,17 @@ export function zdiff(): i32 {
 
 /** ZUNIONSTORE destination numkeys key … [WEIGHTS weight …] [AGGREGATE SUM | MIN | MAX] */
 export function zunionstore(): i32 {
-  return keep(UNION, EVENT_ZUNIONSTORE);
+  return computeAndStore(UNION, EVENT_ZUNIONSTORE);
 }
 
 /** ZINTERSTORE destination numkeys key … [WEIGHTS weight …] [AGGREGATE SUM | MIN | MAX] */
 export function zinterstore(): i32 {
-  return keep(INTERSECTION, EVENT_ZINTERSTORE);
+  return computeAndStore(INTERSECTION, EVENT_ZINTERSTORE);
 }
 
 /** ZDIFFSTORE destination numkeys key … */
 export function zdiffstore(): i32 {
-  return keep(DIFFERENCE, EVENT_ZDIFFSTORE);
+  return computeAndStore(DIFFERENCE, EVENT_ZDIFFSTORE);
 }
 
 /** ZINTERCARD numkeys key … [LIMIT limit] */
@@ -90,7 +90,7 @@ function reply(which: u32): i32 {
   return done;
 }
 
-function keep(which: u32, event: u32): i32 {
+function computeAndStore(which: u32, event: u32): i32 {
   const refused = compute(which, 2, true);
   return refused < 0 ? refused : storeResult(event, 1);
 }
@@ -98,8 +98,8 @@ function keep(which: u32, event: u32): i32 {
 /**
  * Parses the request, whose numkeys is argument `at`, and computes `Result`. Returns 0 or a REFUSED_ code.
  */
-function compute(which: u32, at: u32, isKept: bool): i32 {
-  const refused = begin(which, at, isKept, false);
+function compute(which: u32, at: u32, isStore: bool): i32 {
+  const refused = begin(which, at, isStore, false);
   if (refused < 0) return refused;
   Result.begin();
   const done = which == UNION ? unite(aggregate) : which == INTERSECTION ? intersect(aggregate) : subtract();
@@ -113,9 +113,9 @@ function compute(which: u32, at: u32, isKept: bool): i32 {
  * Looks up the inputs and parses the options. Returns 0 or a REFUSED_ code. After success, the caller must
  * call `Sources.end`.
  */
-function begin(which: u32, at: u32, isKept: bool, isCardinality: bool): i32 {
+function begin(which: u32, at: u32, isStore: bool, isCardinality: bool): i32 {
   operation = which;
-  isStored = isKept;
+  isStored = isStore;
   isCounted = isCardinality;
   if (!parse(Args.ptr(at), Args.length(at))) return REFUSED_NOT_INTEGER;
   if (parsed < 1) return REFUSED_NO_INPUT_KEYS;

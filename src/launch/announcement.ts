@@ -24,14 +24,14 @@ export function tableOf({ ready, plan, dir, tookMs, pidOf }: Announcement): stri
     const place = `${String(port).padEnd(5)}  ${String(pidOf(port) ?? "-").padEnd(7)}`;
     return `  ${place}  ${inColour(role.padEnd(width), role === "-" ? "red" : ROLE_COLOURS[role])}  ${serves}`;
   });
-  const kept = plan.dir === undefined ? "removed on exit" : "kept for the next start";
+  const retention = plan.dir === undefined ? "removed on exit" : "kept for the next start";
   const where = host === "127.0.0.1" ? "" : `-h ${host} `;
   const auth = password === undefined || sentinelPorts.length > 0 ? "" : " --askpass";
   return [
     inColour(headline, "bold"),
     inColour(`  port   process  ${"role".padEnd(width)}  serves`, "dim"),
     ...lines,
-    `ready in ${(tookMs / 1000).toFixed(2)} s, ${summary}; files in ${dir}, ${kept}`,
+    `ready in ${(tookMs / 1000).toFixed(2)} s, ${summary}; files in ${dir}, ${retention}`,
     `next: ${inColour(`redis-cli ${where}${next}${auth}`, "bold")}   (Ctrl-C stops all nodes)`,
     "",
   ].join("\n");

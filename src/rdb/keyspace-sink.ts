@@ -50,7 +50,7 @@ export interface KeyspaceSinkOptions {
   /** Receives the source code of each function library. Default: libraries are skipped. */
   library?(code: Uint8Array): void;
   /** Returns false to skip a key; its value is still validated. Default: all keys are kept. */
-  keeps?(about: RdbKey): boolean;
+  shouldKeep?(about: RdbKey): boolean;
   /** Destination database for all keys. Default: the databases that the file specifies. */
   readonly database?: number;
   /** `shouldKeep` is called only for keys that expire before this time, in Unix milliseconds. */
@@ -89,7 +89,7 @@ export class KeyspaceSink implements RdbSink {
 
   piece(bytes: Uint8Array): RdbPiece | undefined {
     const { parts, options } = this;
-    const liveFromMs = options.keeps === undefined ? 0 : options.keepsFromMs;
+    const liveFromMs = options.shouldKeep === undefined ? 0 : options.keepsFromMs;
     if (liveFromMs === undefined || bytes.length > MAX_CHUNK_BYTES) return undefined;
     const { ptr, length } = parts.rdb.bring(bytes);
     return {
@@ -105,17 +105,23 @@ export class KeyspaceSink implements RdbSink {
   }
 
   string(about: RdbKey, value: Uint8Array): void {
-    if (!this.#keeps(about)) return;
+    if (!this.#shouldKeep(about)) return;
     storeString(this.parts, this.#placed(about), value);
     this.keys++;
   }
 
   text(about: RdbKey, length: number): RdbValue {
-    return new TextSink(this.parts, this.#placed(about), length, this.#keeps(about), () => this.keys++);
+    return new TextSink(this.parts, this.#placed(about), length, this.#shouldKeep(about), () => this.keys++);
   }
 
   collection(about: RdbKey, type: number): RdbValue {
-    return new CollectionSink(this.parts, this.#placed(about), type, this.#keeps(about), () => this.keys++);
+    return new CollectionSink(
+      this.parts,
+      this.#placed(about),
+      type,
+      this.#shouldKeep(about),
+      () => this.keys++,
+    );
   }
 
   #placed(about: RdbKey): RdbKey {
@@ -123,9 +129,9 @@ export class KeyspaceSink implements RdbSink {
     return database === undefined ? about : { ...about, database };
   }
 
-  #keeps(about: RdbKey): boolean {
+  #shouldKeep(about: RdbKey): boolean {
     if (!canStoreKeys(this.parts, about.database)) throw beyond(this.parts, about.database);
-    return this.options.keeps?.(about) ?? true;
+    return this.options.shouldKeep?.(about) ?? true;
   }
 }
 

@@ -41,7 +41,7 @@ function pauseRandomNode(world: World, random: Random): void {
   world.later(random.between(1, SHORT_MS), () => world.resume(name));
 }
 
-function keepApart(world: World, random: Random): void {
+function cutRandomLink(world: World, random: Random): void {
   world.cut(random.pick(world.nodes).name, random.pick(world.nodes).name);
   world.later(random.between(1, SHORT_MS), () => world.heal());
 }
@@ -167,7 +167,7 @@ describe("a subscribing client", () => {
           [100, () => publishSome],
           [5, () => change],
           [1, () => () => pauseRandomNode(world, random)],
-          [1, () => () => keepApart(world, random)],
+          [1, () => () => cutRandomLink(world, random)],
         ])();
         world.run(random.between(0, 20));
       }

@@ -12,7 +12,7 @@ import { redisCli, startRedis, type Server } from "./servers.ts";
 
 const LIMIT_MS = 60_000;
 /** Maximum number of packets kept per type. Each kept packet has a different length. */
-const KEPT = 4;
+const SAMPLES_PER_TYPE = 4;
 
 const packets: Buffer[] = [];
 
@@ -135,7 +135,7 @@ for (const packet of packets) {
   const type = packet.readUInt16BE(12);
   const kept = byType.get(type) ?? new Map<number, Buffer>();
   byType.set(type, kept);
-  if (kept.size < KEPT && !kept.has(packet.length)) kept.set(packet.length, packet);
+  if (kept.size < SAMPLES_PER_TYPE && !kept.has(packet.length)) kept.set(packet.length, packet);
 }
 for (const [type, kept] of [...byType].toSorted(([x], [y]) => x - y))
   for (const packet of kept.values()) console.log(`${type} ${deflateRawSync(packet).toString("base64")}`);

@@ -6,7 +6,7 @@
  * Limit for each of an unknown peer's buffers: its incomplete incoming message, and the replies that it has
  * not read.
  */
-const KEPT_BYTES = 131_072;
+const MAX_BUFFERED_BYTES = 131_072;
 
 /** The buffer sizes of a cluster bus connection. */
 export interface UnknownPeerLink {
@@ -43,6 +43,8 @@ export class UnknownPeers<L extends UnknownPeerLink> {
   /** Returns true if the link belongs to an unknown peer and exceeds the buffer limit. */
   isGreedy(link: L): boolean {
     const { frames, connection } = link;
-    return this.#links.has(link) && Math.max(frames.pendingBytes, connection.queuedBytes) > KEPT_BYTES;
+    return (
+      this.#links.has(link) && Math.max(frames.pendingBytes, connection.queuedBytes) > MAX_BUFFERED_BYTES
+    );
   }
 }

@@ -407,7 +407,7 @@ export function handleAuthRequest(step: StepContext, sender: ClusterNode, header
 function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header): string | undefined {
   const { state } = step;
   const master = state.masterOf(sender);
-  const reason = reasonToKeepVote(step, header, master === state.myself);
+  const reason = reasonNotToVote(step, header, master === state.myself);
   if (reason !== undefined) return reason;
   if (master === state.myself && shouldDeferOwnReplica(step))
     return "a replica of another master has priority";
@@ -543,7 +543,7 @@ export function denySpent(step: StepContext, sender: ClusterNode, { currentEpoch
  * apply to both elections and epoch reservations.
  * @param isForOwnReplica true if the request comes from this master's own replica
  */
-export function reasonToKeepVote(
+export function reasonNotToVote(
   step: StepContext,
   header: Header,
   isForOwnReplica: boolean,

@@ -22,7 +22,7 @@ import {
   denySpent,
   isVoter,
   recordPendingTransfer,
-  reasonToKeepVote,
+  reasonNotToVote,
   usableMs,
   votersOf,
   votesNeeded,
@@ -216,7 +216,7 @@ function reasonToRefuse(
 ): string | undefined {
   const { state } = step;
   if (!isMaster(sender)) return "it is a replica";
-  const reason = reasonToKeepVote(step, header, false);
+  const reason = reasonNotToVote(step, header, false);
   if (reason !== undefined) return reason;
   const from = state.nodes.get(wanted.slice(0, ID_LENGTH));
   // A replica that this node voted for may have replaced the sender or the source without their knowing.

@@ -15,8 +15,8 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
   const { type, count } = ctx.keys.collection(key);
   // A set's iteration order differs between master and replica. Results that are stored or returned to a
   // script must be deterministic, so they are always sorted.
-  const isKept = request.store !== undefined || ctx.client.isInScript;
-  const how = request.isUnsorted && type === TYPE_SET && isKept ? byBytes(request) : request;
+  const mustBeDeterministic = request.store !== undefined || ctx.client.isInScript;
+  const how = request.isUnsorted && type === TYPE_SET && mustBeDeterministic ? byBytes(request) : request;
   const from = Math.min(Math.max(request.offset, 0), count);
   const wanted = request.limit < 0 ? count - from : Math.min(request.limit, count - from);
   const isBackwards = how.isUnsorted && type !== TYPE_SET && how.isDescending;

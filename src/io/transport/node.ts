@@ -9,14 +9,14 @@ import { startTimeout } from "../time/real-time.ts";
 import type { Attempt, RawListener, RawSocket, SocketEvents, Transport } from "./transport.ts";
 
 /** High-water mark of node:net's write buffer, and the largest single write, in bytes. */
-const KEPT_BYTES = 262_144;
+const HIGH_WATER_BYTES = 262_144;
 /** Time allowed for flushing buffered output when the socket is closed. */
 const FLUSH_MS = 5_000;
 
 /** Default listen backlog. */
 const BACKLOG = 511;
 
-const SETTINGS = { allowHalfOpen: true, highWaterMark: KEPT_BYTES };
+const SETTINGS = { allowHalfOpen: true, highWaterMark: HIGH_WATER_BYTES };
 
 class NodeSocket<T> implements RawSocket<T> {
   readonly remoteAddress: string;
@@ -53,7 +53,7 @@ class NodeSocket<T> implements RawSocket<T> {
     const to = from + length;
     let at = from;
     while (at < to && !this.isFull) {
-      const end = Math.min(to, at + KEPT_BYTES);
+      const end = Math.min(to, at + HIGH_WATER_BYTES);
       // Copy the bytes, because the caller reuses its buffer.
       const copy = Buffer.allocUnsafe(end - at);
       copy.set(bytes.subarray(at, end));

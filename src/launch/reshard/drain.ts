@@ -41,7 +41,7 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   if (!(await dialogue.agreesTo(plan.filter(Boolean).join("\n"), question))) return;
 
   const givers = moves.areNone ? [] : [line, ...replicas].map(({ id }) => cluster.node(id));
-  const release = await keepRoles(givers);
+  const release = await disableReplicaMigration(givers);
   dialogue.cleanUp = release;
   try {
     await moves.run();
@@ -58,7 +58,7 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
  * slot, and its replicas, would become replicas of the new owner and start needless full syncs.
  * @returns a function that restores the setting
  */
-async function keepRoles(nodes: readonly LiveNode[]): Promise<() => Promise<void>> {
+async function disableReplicaMigration(nodes: readonly LiveNode[]): Promise<() => Promise<void>> {
   const name = "cluster-allow-replica-migration";
   const set =
     (value: string) =>

@@ -34,7 +34,7 @@ const WHILE_LOADING = [
 const ONLY_EVAL = ["breakpoint", "debug", "replicate_commands"];
 
 /** `clear` discards an interpreter whose memory is larger than this. */
-const KEPT_BYTES = 32 << 20;
+const MAX_RETAINED_BYTES = 32 << 20;
 
 const TIMEOUT: Verdict = { error: "ERR FUNCTION LOAD timeout" };
 
@@ -140,7 +140,7 @@ export class FunctionEngine {
     this.#replace(new Catalogue());
     if (this.#opened === undefined || this.#isSuspended) return;
     const { sandbox } = this.#opened.world;
-    if (sandbox.lua.bytes.length > KEPT_BYTES) this.#opened = undefined;
+    if (sandbox.lua.bytes.length > MAX_RETAINED_BYTES) this.#opened = undefined;
     else sandbox.collectGarbage();
   }
 

@@ -6,7 +6,7 @@ import type { Lua } from "../lua/lua.ts";
 
 const FIRST_SIZE = 4096;
 /** A buffer larger than this is freed after use. */
-const KEPT_SIZE = 256 * 1024;
+const MAX_RETAINED_SIZE = 256 * 1024;
 /**
  * Output limit, equal to Redis's maximum string length. Without it, tables that reference each other could
  * exhaust memory.
@@ -23,7 +23,7 @@ export class Output {
   /** Empties the buffer. This also discards partial output left by an error. */
   clear(): void {
     this.#length = 0;
-    if (this.#size > KEPT_SIZE) this.#release();
+    if (this.#size > MAX_RETAINED_SIZE) this.#release();
   }
 
   #release(): void {

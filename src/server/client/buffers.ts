@@ -11,7 +11,7 @@ export function buffersOf(client: ClientConnection, { memory }: RequestArena): C
   const [from, end, limit] = [STATE_REPLY, STATE_REPLY_END, STATE_REPLY_LIMIT].map((at) => memory.getU32(at));
   return {
     inputBytes: client.inputBytes,
-    inputFreeBytes: Math.max(0, input.capacityBytes - input.keptBytes),
+    inputFreeBytes: Math.max(0, input.capacityBytes - input.bufferedBytes),
     argumentBytes: client.argumentBytes,
     replyCapacityBytes: limit! - from!,
     replyPeakBytes: client.replyPeakBytes,

@@ -133,7 +133,7 @@ export class ClientConnection implements Client, ConnectionUser {
   /** It waits for keys to come to be. */
   isBlockedOnKeys = false;
   /** The request it does so in, for the slow log: what is kept of its arguments, and how long it took so far. */
-  keptRequest: { readonly args: readonly Uint8Array[]; readonly us: number } | undefined;
+  pendingSlowlogEntry: { readonly args: readonly Uint8Array[]; readonly us: number } | undefined;
   #isUnblocked = false;
 
   constructor(
@@ -255,7 +255,7 @@ export class ClientConnection implements Client, ConnectionUser {
   /** What came and was not decoded yet; while its requests run, all of their batch. */
   get inputBytes(): number {
     const { decoder, input } = this;
-    const bytes = this.isRunning ? input.end - this.batchStart : input.keptBytes - decoder.decodedBytes;
+    const bytes = this.isRunning ? input.end - this.batchStart : input.bufferedBytes - decoder.decodedBytes;
     return bytes + this.#bufferedInput.byteCount;
   }
 
@@ -342,7 +342,7 @@ export class ClientConnection implements Client, ConnectionUser {
 
   /** Whether more waits to be run than a client may make wait. */
   get isOverInputLimit(): boolean {
-    return this.input.keptBytes + (this.transaction?.queue.length ?? 0) > this.inputLimit;
+    return this.input.bufferedBytes + (this.transaction?.queue.length ?? 0) > this.inputLimit;
   }
 
   /** Sends what is in the arena and empties it. */

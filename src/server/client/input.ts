@@ -37,7 +37,7 @@ export class Input {
   ) {}
 
   /** Bytes kept between chunks. */
-  get keptBytes(): number {
+  get bufferedBytes(): number {
     return this.#block === 0 ? (this.#spilled?.length ?? 0) : this.end - this.#from;
   }
 
@@ -66,7 +66,7 @@ export class Input {
   }
 
   /** Keeps what was not decoded, if anything, before another client uses the arena. */
-  keep(): void {
+  bufferRemainder(): void {
     const { arena, decoder } = this;
     const { memory } = arena;
     const from = decoder.keepFrom;
@@ -131,14 +131,14 @@ export class Input {
   }
 
   /** Makes the block longer, where it stands if that can be; false = it is as it was. */
-  #extend(kept: number, capacity: number): boolean {
+  #extend(bufferedLength: number, capacity: number): boolean {
     if (this.#block === 0 || this.#from !== this.#block) return false;
-    const block = this.arena.memory.wasm.resize(this.#block, kept, capacity) >>> 0;
+    const block = this.arena.memory.wasm.resize(this.#block, bufferedLength, capacity) >>> 0;
     if (block === 0) return false;
     this.#block = block;
     this.#capacity = capacity;
     this.#from = block;
-    this.end = block + kept;
+    this.end = block + bufferedLength;
     return true;
   }
 
@@ -146,17 +146,17 @@ export class Input {
   #ensureCapacity(length: number): boolean {
     const { arena, decoder } = this;
     const { memory } = arena;
-    const kept = this.#block === 0 ? 0 : this.end - this.#from;
+    const bufferedLength = this.#block === 0 ? 0 : this.end - this.#from;
     if (this.#block !== 0 && this.end + length <= this.#block + this.#capacity) return true;
     let target = this.#block;
-    if (kept + length > this.#capacity) {
+    if (bufferedLength + length > this.#capacity) {
       // Twice what has come, but no more than the awaited bulk needs: a length that was only claimed costs nothing. Of a
       // big bulk there is soon room for all, because what has come may have to be copied each time.
-      const needed = kept + length;
+      const needed = bufferedLength + length;
       const doubled = Math.max(BLOCK_BYTES, needed * 2);
       const ahead = needed < MUCH ? doubled : needed * 32;
       let capacity = decoder.wanted > needed ? Math.min(ahead, decoder.wanted) : doubled;
-      if (this.#extend(kept, capacity)) return true;
+      if (this.#extend(bufferedLength, capacity)) return true;
       target = memory.wasm.alloc(capacity) >>> 0;
       if (target === 0) {
         capacity = needed;
@@ -165,11 +165,11 @@ export class Input {
       if (target === 0) return false;
       this.#capacity = capacity;
     }
-    if (kept > 0) memory.bytes.copyWithin(target, this.#from, this.end);
+    if (bufferedLength > 0) memory.bytes.copyWithin(target, this.#from, this.end);
     if (this.#block !== 0 && this.#block !== target) memory.free(this.#block);
     this.#block = target;
     this.#from = target;
-    this.end = target + kept;
+    this.end = target + bufferedLength;
     return true;
   }
 }

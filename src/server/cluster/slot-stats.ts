@@ -14,7 +14,7 @@ export interface SlotStatsParts extends SlotMemoryParts {
 }
 
 /** Which word of the directive stands for a figure, and where it is counted. */
-const KEPT = {
+const METRIC_SOURCES = {
   "memory-bytes": ["mem", -1],
   "cpu-usec": ["cpu", CPU_US],
   "network-bytes-in": ["net", BYTES_IN],
@@ -31,7 +31,7 @@ export interface Unanswered {
 export class NodeSlotStats implements SlotStats {
   readonly #memory: SlotMemory;
   /** What is told beside the number of keys. */
-  #kept: readonly SlotCount[] = [];
+  #enabled: readonly SlotCount[] = [];
   /** Undefined while no requests are counted. */
   #counters: SlotCounters | undefined;
   /** Who owned each slot when that was looked at last. */
@@ -43,12 +43,12 @@ export class NodeSlotStats implements SlotStats {
   }
 
   has(metric: SlotMetric): boolean {
-    return metric === "key-count" || this.#kept.includes(KEPT[metric][0]);
+    return metric === "key-count" || this.#enabled.includes(METRIC_SOURCES[metric][0]);
   }
 
   figure(metric: Exclude<SlotMetric, "memory-bytes">, slot: number): number {
     if (metric === "key-count") return this.parts.keys.countInSlot(slot, 0);
-    return this.#counters?.get(slot, KEPT[metric][1]) ?? 0;
+    return this.#counters?.get(slot, METRIC_SOURCES[metric][1]) ?? 0;
   }
 
   weigh(...args: Parameters<SlotStats["weigh"]>): void {
@@ -66,10 +66,10 @@ export class NodeSlotStats implements SlotStats {
   }
 
   /** @returns whether `counters` are others now */
-  keep(kept: readonly SlotCount[]): boolean {
+  enable(enabled: readonly SlotCount[]): boolean {
     const before = this.#counters;
-    this.#kept = kept;
-    const counts = this.parts.cluster !== undefined && kept.some((count) => count !== "mem");
+    this.#enabled = enabled;
+    const counts = this.parts.cluster !== undefined && enabled.some((count) => count !== "mem");
     this.#counters = counts ? (before ?? new SlotCounters()) : undefined;
     this.routesChanged();
     return this.#counters !== before;

@@ -68,7 +68,7 @@ function applyLine(config: Config, line: Line, reader: Reader): void {
   const [name = "", ...words] = line.words;
   const directive = findDirective(name);
   const isRetired = RETIRED.has(name.toLowerCase()) && words.length === 1;
-  if (name.toLowerCase() === "sentinel") keepSentinelLine(config, line);
+  if (name.toLowerCase() === "sentinel") addSentinelLine(config, line);
   else if (name.toLowerCase() === "rename-command" && words.length === 2) config.renames.push(line);
   else if (directive !== undefined) setDirective(config, line, directive);
   else if (isRetired) return reader.passedOver?.(line, "obsolete directive");
@@ -94,7 +94,7 @@ function inside(config: Config, path: string): string {
   return config.isDefault("dir") ? path : absolute(path, config.path("dir"));
 }
 
-function keepSentinelLine({ sentinelLines }: Config, line: Line): void {
+function addSentinelLine({ sentinelLines }: Config, line: Line): void {
   if (sentinelLines === undefined) throw FatalConfigError.at(line, NOT_A_SENTINEL);
   if (line.words.length < 2) throw FatalConfigError.at(line, "wrong number of arguments");
   sentinelLines.push(line);

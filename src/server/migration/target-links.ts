@@ -50,7 +50,7 @@ export class TargetLinks {
   }
 
   /** Its request has been answered. */
-  keep(link: TargetLink): void {
+  release(link: TargetLink): void {
     this.#busy.delete(link);
     if (link.connection.isClosed) return;
     link.idleSinceMs = nowMs();

@@ -73,9 +73,9 @@ export class Transfer implements Deadline {
   }
 
   begin(): void {
-    const kept = this.host.links.take(this.#target);
-    if (kept === undefined) this.#connect();
-    else this.#use(kept);
+    const cached = this.host.links.take(this.#target);
+    if (cached === undefined) this.#connect();
+    else this.#use(cached);
   }
 
   /** Gives up; nobody is told. */
@@ -226,7 +226,7 @@ export class Transfer implements Deadline {
     // Answered before it was all sent: what is left of a request would stand before the next one.
     const isInStep = this.#packing === undefined && !this.#replies.hasSurplus;
     if (link !== undefined && !isInStep) this.host.links.close(link);
-    else if (link !== undefined) this.host.links.keep(link);
+    else if (link !== undefined) this.host.links.release(link);
     this.#unpack();
     this.ended(outcome);
   }

@@ -4,7 +4,7 @@ import type { ClientConnection } from "../client/client.ts";
 import type { GateFacts, POSTPONE } from "../client/gates.ts";
 import type { Node } from "./node.ts";
 
-export class GateKeeping implements GateFacts {
+export class NodeGateContext implements GateFacts {
   constructor(private readonly node: Node) {}
 
   meetFault(id: number, client: ClientConnection): ReplyError | typeof POSTPONE | undefined {

@@ -50,7 +50,7 @@ import { Shutdown } from "./shutdown.ts";
 import { NodeDatabases } from "../writes/databases.ts";
 import { ExecutionFrame } from "../request/frame.ts";
 import { Eviction } from "../writes/eviction.ts";
-import { GateKeeping } from "./gate-keeping.ts";
+import { NodeGateContext } from "./gate-keeping.ts";
 import { RequestFaults } from "../client/faults.ts";
 import { Gates } from "../client/gates.ts";
 import { Ports } from "../client/ports.ts";
@@ -230,7 +230,7 @@ export class Node implements ClientHost, Server {
     this.disownedKeys = new SlotKeys(this, this.feed);
     this.slotStats = new NodeSlotStats(this);
     this.cron = new Cron(this);
-    this.gates = new Gates(this.table, new GateKeeping(this));
+    this.gates = new Gates(this.table, new NodeGateContext(this));
     this.tracking = new KeyTracking(this);
     this.importInvalidations = new ImportInvalidations(this);
     this.replicaExpiries = new ReplicaExpiries(this);
@@ -281,7 +281,7 @@ export class Node implements ClientHost, Server {
     );
     for (const name of GATE_DIRECTIVES) config.watch(name, () => this.gates.refresh());
     config.watch("cluster-slot-stats-enabled", (kept) => {
-      if (this.slotStats.keep(kept)) this.dispatcher = this.#newDispatcher();
+      if (this.slotStats.enable(kept)) this.dispatcher = this.#newDispatcher();
     });
   }
 

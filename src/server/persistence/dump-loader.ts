@@ -165,7 +165,7 @@ class DumpFacts implements KeyspaceSinkOptions {
   }
 
   /** One that has expired meanwhile is left out, which is told. */
-  keeps(about: RdbKey): boolean {
+  shouldKeep(about: RdbKey): boolean {
     const { expireAtMs, database, key } = about;
     if (this.options.keeps?.(about) === false) return false;
     if (!this.options.isMaster || expireAtMs === undefined || expireAtMs >= this.startedAtMs) return true;

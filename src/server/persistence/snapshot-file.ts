@@ -160,7 +160,7 @@ export class SnapshotFile {
   /** Takes an RDB, and writes requests. */
   #requestWriter(): (bytes: Uint8Array) => void {
     const codec = codecOf(this.host.rdb);
-    const checker = new KeyspaceSink(this.host, { aux: () => {}, keeps: () => false });
+    const checker = new KeyspaceSink(this.host, { aux: () => {}, shouldKeep: () => false });
     let selected = -1;
     if (this.host.config.flag("aof-timestamp-enabled"))
       this.#file.write(timestampLine(Math.floor(this.startedAtMs / 1000)));

@@ -9,7 +9,7 @@ export interface ReplyQueueOwner {
   /** It will read nothing more. */
   readonly isDisconnected: boolean;
   /** Bytes of answers that wait for those before them. */
-  keptBytes: number;
+  bufferedReplyBytes: number;
   /** An answer begins. */
   begins(): void;
   /** Whether all answers before this one have gone out. */
@@ -23,7 +23,7 @@ export interface ReplyQueueOwner {
 
 export class PendingReply implements ReplyReceiver {
   isComplete = false;
-  #kept: Uint8Array[] | undefined;
+  #buffered: Uint8Array[] | undefined;
   #hasBegun = false;
 
   constructor(private readonly client: ReplyQueueOwner) {}
@@ -39,8 +39,8 @@ export class PendingReply implements ReplyReceiver {
     this.#hasBegun = true;
     if (client.isNext(this)) client.send(bytes, from, to);
     else if (!client.isDisconnected) {
-      (this.#kept ??= []).push(bytes.slice(from, to));
-      client.keptBytes += to - from;
+      (this.#buffered ??= []).push(bytes.slice(from, to));
+      client.bufferedReplyBytes += to - from;
     }
     if (!isLast) return;
     this.isComplete = true;
@@ -56,12 +56,12 @@ export class PendingReply implements ReplyReceiver {
 
   /** Its turn has come: what was kept goes out. */
   release(): void {
-    for (const bytes of this.#kept ?? []) this.client.send(bytes, 0, bytes.length);
+    for (const bytes of this.#buffered ?? []) this.client.send(bytes, 0, bytes.length);
     this.#forget();
   }
 
   #forget(): void {
-    for (const { length } of this.#kept ?? []) this.client.keptBytes -= length;
-    this.#kept = undefined;
+    for (const { length } of this.#buffered ?? []) this.client.bufferedReplyBytes -= length;
+    this.#buffered = undefined;
   }
 }

@@ -50,7 +50,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   readonly decoder = new Decoder();
   readonly #input: ProxyInput;
   #pendingReplies = new Fifo<PendingReply>();
-  keptBytes = 0;
+  bufferedReplyBytes = 0;
   /** What is sent next must not overtake this answer. */
   #awaited: PendingReply | undefined;
   /** It was asked on a connection of the client's own, and may take long. */
@@ -99,10 +99,10 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   received(chunk: Uint8Array): void {
     this.#input.receive(chunk);
     if (!this.#isInputSuspended) this.#run();
-    if (!this.#isInputSuspended || this.#input.keptBytes <= MOST_INPUT) return;
+    if (!this.#isInputSuspended || this.#input.bufferedBytes <= MOST_INPUT) return;
     // One that waits must be heard when it leaves, or it would be given the next element of a list.
     if (!this.#isAlone) this.connection.pauseInput();
-    else if (this.#input.keptBytes > MOST_BYTES) this.connection.close();
+    else if (this.#input.bufferedBytes > MOST_BYTES) this.connection.close();
   }
 
   drained(): void {
@@ -173,7 +173,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
     this.#isCrowded = this.#isCrowded && this.#isTooMuch();
     if (this.#isInputSuspended || this.#isRunning || this.connection.isClosed) return;
     this.#run();
-    if (!this.#isInputSuspended || this.#input.keptBytes <= MOST_INPUT) this.connection.resumeInput();
+    if (!this.#isInputSuspended || this.#input.bufferedBytes <= MOST_INPUT) this.connection.resumeInput();
   }
 
   /** The request at hand is taken again once all before it have been answered. */
@@ -477,7 +477,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
 
   /** What was asked cannot be called back: whoever asks for much and reads nothing must not fill the memory. */
   begins(): void {
-    const unread = this.keptBytes + this.connection.queuedBytes;
+    const unread = this.bufferedReplyBytes + this.connection.queuedBytes;
     if (unread > 0 && unread > this.pool.settings.mostUnread) this.pool.sendAway(this, unread);
   }
 

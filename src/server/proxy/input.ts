@@ -20,17 +20,17 @@ export class ProxyInput {
     private readonly decoder: Decoder,
   ) {}
 
-  get keptBytes(): number {
+  get bufferedBytes(): number {
     return this.end - this.#from;
   }
 
   receive(chunk: Uint8Array): void {
-    const kept = this.keptBytes;
-    if (kept === 0) {
+    const bufferedLength = this.bufferedBytes;
+    if (bufferedLength === 0) {
       this.#bytes = chunk;
       this.end = chunk.length;
     } else {
-      if (this.end + chunk.length > this.#bytes.length) this.#grow(kept, chunk.length);
+      if (this.end + chunk.length > this.#bytes.length) this.#grow(bufferedLength, chunk.length);
       this.#bytes.set(chunk, this.end);
       this.end += chunk.length;
     }
@@ -47,9 +47,9 @@ export class ProxyInput {
     const from = this.decoder.keepFrom;
     this.decoder.suspend(this.table);
     this.#from = from;
-    const kept = this.keptBytes;
-    if (kept > 0 && kept * WASTE >= this.#bytes.buffer.byteLength) return;
-    this.#bytes = kept === 0 ? EMPTY : this.#bytes.slice(from, this.end);
+    const bufferedLength = this.bufferedBytes;
+    if (bufferedLength > 0 && bufferedLength * WASTE >= this.#bytes.buffer.byteLength) return;
+    this.#bytes = bufferedLength === 0 ? EMPTY : this.#bytes.slice(from, this.end);
     this.#from = 0;
     this.end = this.#bytes.length;
   }
@@ -62,14 +62,14 @@ export class ProxyInput {
     decoder.at = 0;
   }
 
-  #grow(kept: number, length: number): void {
-    const needed = kept + length;
+  #grow(bufferedLength: number, length: number): void {
+    const needed = bufferedLength + length;
     const { wanted } = this.decoder;
     // Twice what has come, but no more than the awaited bulk needs: a length that was only claimed costs nothing.
     const roomier = new Uint8Array(wanted > needed ? Math.min(needed * 2, wanted) : needed * 2);
     roomier.set(this.#bytes.subarray(this.#from, this.end));
     this.#bytes = roomier;
     this.#from = 0;
-    this.end = kept;
+    this.end = bufferedLength;
   }
 }

@@ -21,7 +21,7 @@ const SIGNALS_OF_TWEMPROXY = ["SIGUSR1", "SIGUSR2", "SIGTTIN", "SIGTTOU"] as con
 const CONFIG_POLL_INTERVAL_MS = 500;
 /** Open files a proxy can use, and those of them that clients leave to the connections to shards and sentinels. */
 const MOST_FILES = 65_536;
-const KEPT_FILES = 128;
+const RESERVED_FILES = 128;
 
 /** @param args the words after `proxy` on the command line */
 export async function runProxy(args: readonly string[]): Promise<void> {
@@ -70,7 +70,7 @@ export async function runProxy(args: readonly string[]): Promise<void> {
 /** A proxy without open files could neither follow a failover nor turn anybody away: clients are refused before that. */
 function limitClients(): void {
   const files = allowOpenFiles(MOST_FILES);
-  if (files !== undefined) openSockets.limit = Math.max(files.now - KEPT_FILES, files.now >> 1);
+  if (files !== undefined) openSockets.limit = Math.max(files.now - RESERVED_FILES, files.now >> 1);
 }
 
 /** A file that cannot be read or is wrong changes nothing. */

@@ -153,8 +153,8 @@ export class ReplicationMaster {
     client.onDrained = () => this.#pump(link);
     link.ackAtMs = nowMs();
     if (request !== undefined) {
-      const kept = backlog.window > 0 ? { start: backlog.start, end: backlog.end } : undefined;
-      const answer = answerPsync(request, history, kept);
+      const backlogRange = backlog.window > 0 ? { start: backlog.start, end: backlog.end } : undefined;
+      const answer = answerPsync(request, history, backlogRange);
       if (answer.type === "partial") {
         stats.totals.partialSyncs++;
         reply.simple(link.supportsPsync2 ? `CONTINUE ${history.replId}` : "CONTINUE");
@@ -180,7 +180,7 @@ export class ReplicationMaster {
       }
     }
     stats.totals.fullSyncs++;
-    this.#keepBacklog();
+    this.#ensureBacklog();
     let isLater = false;
     this.#fullSyncs.request(link, ({ replId, offset }) => {
       const line = `FULLRESYNC ${replId} ${offset}`;
@@ -213,8 +213,8 @@ export class ReplicationMaster {
    */
   leaveOffsetZero(): void {
     if (this.host.backlog.end > 0) return;
-    this.#keepBacklog();
-    this.keepBacklogFromNow();
+    this.#ensureBacklog();
+    this.restartBacklogTtl();
     this.propagateControl(["PING"]);
     this.flush();
   }
@@ -367,13 +367,18 @@ export class ReplicationMaster {
       this.propagateControl(["PING"]);
       this.flush();
     }
-    const keptForMs = config.number("repl-backlog-ttl") * 1000;
-    if (!hasReplicas && backlog.window > 0 && keptForMs > 0 && now - this.#lastReplicaAtMs > keptForMs) {
+    const backlogTtlMs = config.number("repl-backlog-ttl") * 1000;
+    if (
+      !hasReplicas &&
+      backlog.window > 0 &&
+      backlogTtlMs > 0 &&
+      now - this.#lastReplicaAtMs > backlogTtlMs
+    ) {
       // What is written from here on is in no log: whoever comes back must not think it has everything.
       backlog.window = 0;
       this.history.renew(randomHex(20));
       host.log.notice(
-        `Replication backlog freed after ${keptForMs / 1000} seconds without connected replicas.`,
+        `Replication backlog freed after ${backlogTtlMs / 1000} seconds without connected replicas.`,
       );
     }
   }
@@ -459,12 +464,12 @@ export class ReplicationMaster {
   }
 
   /** The backlog is kept although no replica came yet: one may come back. */
-  keepBacklogFromNow(): void {
+  restartBacklogTtl(): void {
     this.#lastReplicaAtMs = this.#pingedAtMs = nowMs();
   }
 
   /** From now on changes are kept. Those made before are not part of any history others know. */
-  #keepBacklog(): void {
+  #ensureBacklog(): void {
     const { backlog, config } = this.host;
     if (backlog.window > 0) return;
     this.history.renew(randomHex(20));

@@ -401,7 +401,7 @@ export class ReplicationReplica {
     }
     this.#database = client.database;
     // A transaction counts once all of it is here: a link that breaks within it must bring it from its beginning.
-    this.#count(client.input.keptBytes + (client.transaction?.streamBytes ?? 0));
+    this.#count(client.input.bufferedBytes + (client.transaction?.streamBytes ?? 0));
     this.listener.logged();
     if (!this.#mustAcknowledge) {
       if (this.inSyncReplicas !== undefined) this.feed({ type: "acknowledge" }); // clients wait for it
@@ -424,12 +424,12 @@ export class ReplicationReplica {
   }
 
   /** All of the unapplied bytes but the last `kept` have been applied. */
-  #count(kept: number): void {
+  #count(unappliedBytes: number): void {
     let index = 0;
-    while (this.#unappliedBytes > kept) {
+    while (this.#unappliedBytes > unappliedBytes) {
       const piece = this.#unapplied[index];
       if (piece === undefined) break;
-      const part = piece.subarray(0, this.#unappliedBytes - kept);
+      const part = piece.subarray(0, this.#unappliedBytes - unappliedBytes);
       this.host.backlog.appendStream(part);
       this.#unappliedBytes -= part.length;
       if (part.length === piece.length) index++;

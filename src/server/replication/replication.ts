@@ -73,7 +73,7 @@ export class NodeReplication implements Replication {
     this.history.renew(replId);
     backlog.restart(offset);
     backlog.window = config.number("repl-backlog-size");
-    this.master.keepBacklogFromNow();
+    this.master.restartBacklogTtl();
     if (isMaster) {
       this.master.acks.onPromoted();
       return this.history.shift(randomHex(20), offset);
@@ -207,7 +207,7 @@ export class NodeReplication implements Replication {
     this.replica.stop();
     this.master.acks.onPromoted(this.replica.inSyncReplicas);
     this.replica.inSyncReplicas = undefined;
-    this.master.keepBacklogFromNow();
+    this.master.restartBacklogTtl();
     this.host.config.recordMaster(undefined);
     this.master.dropReplicas("this node was promoted to master");
     this.host.replicationChanged();

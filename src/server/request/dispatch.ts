@@ -116,7 +116,7 @@ export class Dispatcher {
     client.isRunning = false;
     frame.end();
     if (client.isFinishing || client.isPostponedOrBlocked) input.release();
-    else input.keep();
+    else input.bufferRemainder();
     if (client.isFinishing) this.parts.transactions.onClientClosed(client);
     if (client.isOverInputLimit) client.close("reached max query buffer length (client-query-buffer-limit)");
     requests.trim();

@@ -57,7 +57,7 @@ export class Observer implements Copyable {
     if (latencyMonitor.thresholdMs > 0)
       latencyMonitor.record((flags & flagBit.fast) === 0 ? "command" : "fast-command", us / 1000);
     if (client.isBlockedOnKeys) {
-      client.keptRequest = admin.slowlog.thresholdUs < 0 ? undefined : { args: abridged(this), us };
+      client.pendingSlowlogEntry = admin.slowlog.thresholdUs < 0 ? undefined : { args: abridged(this), us };
       return;
     }
     if (!admin.slowlog.concerns(us) || (flags & flagBit.skip_slowlog) !== 0) return;
@@ -68,8 +68,8 @@ export class Observer implements Copyable {
   /** A client has got what it waited for, which took so many microseconds more; of the time it waited nothing counts. */
   served(client: ClientConnection, moreUs: number): void {
     const { slowlog } = this.parts.admin;
-    const { args, us } = client.keptRequest ?? { args: [], us: 0 };
-    client.keptRequest = undefined;
+    const { args, us } = client.pendingSlowlogEntry ?? { args: [], us: 0 };
+    client.pendingSlowlogEntry = undefined;
     if (args.length > 0 && slowlog.concerns(us + moreUs))
       slowlog.addTruncated(args, us + moreUs, nowMs(), client.address, client.name);
   }

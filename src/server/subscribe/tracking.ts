@@ -63,7 +63,7 @@ export class KeyTracking implements Tracking, KeyListener {
   readonly #broadcasts = new Broadcasts();
   readonly #keyPositions = new KeyPositions();
   /** By row id: 1 = CLIENT CACHING outlives it. */
-  readonly #keepsCaching: Uint8Array;
+  readonly #preservesCachingFlag: Uint8Array;
   #changes: Change[] = [];
   /** Requests in a row that found the table too large. */
   #overfull = 0;
@@ -73,7 +73,7 @@ export class KeyTracking implements Tracking, KeyListener {
   #position: PushPosition = "here";
 
   constructor(private readonly parts: TrackingParts) {
-    this.#keepsCaching = Uint8Array.from(parts.table.rows, ({ container }) =>
+    this.#preservesCachingFlag = Uint8Array.from(parts.table.rows, ({ container }) =>
       container?.command === clientRow ? 1 : 0,
     );
     parts.feed.add(this);
@@ -134,14 +134,18 @@ export class KeyTracking implements Tracking, KeyListener {
     if (this.#changes.length > 0)
       this.#invalidateForCaller(client, this.#repliesBeforeWrite(id) ? "after" : "before", "after");
     this.#remember(client, id);
-    if (client.transaction === undefined && client.tracking !== undefined && this.#keepsCaching[id] === 0)
+    if (
+      client.transaction === undefined &&
+      client.tracking !== undefined &&
+      this.#preservesCachingFlag[id] === 0
+    )
       client.tracking.hasCaching = false;
   }
 
   /** A request did not run. @param id undefined = there is no such command */
   onRejected({ tracking, transaction }: ClientConnection, id: number | undefined): void {
     if (tracking === undefined || transaction !== undefined) return;
-    if (id === undefined || this.#keepsCaching[id] === 0) tracking.hasCaching = false;
+    if (id === undefined || this.#preservesCachingFlag[id] === 0) tracking.hasCaching = false;
   }
 
   /** Tells what changed outside of requests; what a running request does waits for its reply. */

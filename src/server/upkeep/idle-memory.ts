@@ -9,7 +9,7 @@ const SHARE = 0.2;
 /** The least a round gives back, so that the last of it goes too. */
 const LEAST_BYTES = 2 ** 20;
 /** What stays, as a part of what is in use. */
-const KEPT_SHARE = 1 / 32;
+const RETAINED_FRACTION = 1 / 32;
 /** Given back at a time: some hundred microseconds. */
 const STEP_BYTES = 4 * 2 ** 20;
 
@@ -23,7 +23,7 @@ export class IdleMemory {
   /** A round of the cron begins; there are `rate` of them a second. */
   round(rate: number): void {
     const { idleBytes, activeBytes } = this.memory;
-    const surplus = idleBytes - activeBytes * KEPT_SHARE;
+    const surplus = idleBytes - activeBytes * RETAINED_FRACTION;
     this.#dueBytes = surplus <= 0 ? 0 : Math.max((surplus * SHARE) / rate, LEAST_BYTES);
   }
 

@@ -93,9 +93,9 @@ export class FileAttack implements Attack {
   #load(file: Uint8Array, random: Random): boolean {
     const { memory, keys, rdb } = this.at;
     const parts = { memory, keys, rdb, loadedDatabases: DATABASES };
-    const keeps = (): boolean => random.chance(0.9);
+    const shouldKeep = (): boolean => random.chance(0.9);
     const keepsFromMs = random.chance(0.3) ? undefined : random.pick([0, this.at.memory.nowMs]); // if set, the engine can load keys in bulk
-    const sink = new KeyspaceSink(parts, { aux: () => {}, keeps, keepsFromMs });
+    const sink = new KeyspaceSink(parts, { aux: () => {}, shouldKeep, keepsFromMs });
     const reader = new RdbReader(sink, codecOf(rdb));
     const longest = random.pick([1, 7, 100, 1e6]);
     try {

@@ -42,7 +42,7 @@ test("nobody could tell the difference", () => {
   let loaded = 0;
   for (let index = 1; index <= FILES; index++) {
     const file = files.whole(index);
-    const expected = files.load(file, file.length, { keeps: () => true });
+    const expected = files.load(file, file.length, { shouldKeep: () => true });
     for (const size of [1, 50, 1000, file.length])
       expect(`${index} ${files.load(file, size, {})}`).toBe(`${index} ${expected}`);
     if (expected !== nothing && expected.startsWith(" ")) loaded++;
@@ -61,11 +61,11 @@ test("a key that may have to be left out is asked about, and no other", () => {
   const keys = [key("a", 5000), key("b", 999), key("c", 1000), key("d", 1)];
   const file = Buffer.concat([Buffer.from("REDIS0003"), ...keys, Buffer.from([255])]);
   const asked: string[] = [];
-  const keeps: KeyspaceSinkOptions["keeps"] = ({ key: name }) => {
+  const shouldKeep: KeyspaceSinkOptions["shouldKeep"] = ({ key: name }) => {
     asked.push(Buffer.from(name).toString());
     return false;
   };
-  expect(files.load(file, file.length, { keeps, keepsFromMs: 1000 })).toStartWith(" 2 ");
+  expect(files.load(file, file.length, { shouldKeep, keepsFromMs: 1000 })).toStartWith(" 2 ");
   expect(asked).toEqual(["b", "d"]);
 });
 
@@ -82,7 +82,7 @@ test("a long string takes its place as it comes, in pieces of any size", () => {
   const expected = ` 2 ${Buffer.from(rdb.digest()).toString("hex")}`;
   keys.flushAll();
   for (const size of [997, 32_768, 262_144, file.length]) expect(files.load(file, size, {})).toBe(expected);
-  expect(files.load(file, 32_768, { keeps: () => false })).toBe(` 0 ${"0".repeat(40)}`);
+  expect(files.load(file, 32_768, { shouldKeep: () => false })).toBe(` 0 ${"0".repeat(40)}`);
   const used = Array.from({ length: 6 }, () => {
     expect(files.load(file.subarray(0, 100_000), 32_768, {})).toStartWith("the input ends in the middle 0 ");
     return files.end();

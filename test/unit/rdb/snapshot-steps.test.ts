@@ -102,13 +102,13 @@ function load(pieces: readonly Uint8Array[]): (key: string) => string {
   const [keys, rdb] = [new Keys(memory, () => 0.5), new Rdb(memory)];
   const parts = { memory, keys, rdb, loadedDatabases: 16 };
   const met = new Set<string>();
-  const keeps = ({ key }: { readonly key: Uint8Array }): boolean => {
+  const shouldKeep = ({ key }: { readonly key: Uint8Array }): boolean => {
     const text = Buffer.from(key).toString();
     if (met.has(text)) throw new Error(`${text} twice`);
     met.add(text);
     return true;
   };
-  const sink = new KeyspaceSink(parts, { aux: () => {}, keeps });
+  const sink = new KeyspaceSink(parts, { aux: () => {}, shouldKeep });
   const reader = new RdbReader(sink, codecOf(rdb));
   for (const piece of pieces) reader.feed(piece);
   reader.finish();

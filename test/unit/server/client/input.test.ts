@@ -23,7 +23,7 @@ test("a request of very many arguments outlives the argv table being made small 
     const isLast = at + CHUNK >= bytes.length;
     expect(decoder.next(arena, input.end)).toBe(isLast ? REQUEST : INCOMPLETE);
     if (isLast) break;
-    input.keep();
+    input.bufferRemainder();
     arena.trim();
   }
   const found = Array.from({ length: decoder.argc }, (_, i) => {

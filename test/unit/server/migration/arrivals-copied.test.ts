@@ -99,7 +99,7 @@ function expectOnce(node: Node, rdb: Uint8Array): void {
   const seen = new Set<string>();
   const checker = new KeyspaceSink(node, {
     aux: none,
-    keeps: ({ key }) => {
+    shouldKeep: ({ key }) => {
       const text = Buffer.from(key).toString();
       if (seen.has(text)) throw new Error(`${text} is in the copy twice`);
       seen.add(text);
