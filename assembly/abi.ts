@@ -394,7 +394,7 @@ export const EVENT_XDEL = 0xb02;
  * XGROUP CREATE with MKSTREAM created the key. This is a modification without a keyspace notification of its
  * own.
  */
-export const EVENT_XGROUP_MADE = 0xb03;
+export const EVENT_XGROUP_MKSTREAM = 0xb03;
 /**
  * Flag in an event code: the event only causes a keyspace notification. WATCH and client tracking ignore it.
  */

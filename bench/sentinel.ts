@@ -1,14 +1,14 @@
 // Benchmark: Sentinel failover time for a master with one replica, with slotmesh sentinels and with
 // redis-sentinel.
 import { Scope } from "../test/support/cleanup.ts";
-import { type Make, startReplicated, watch } from "../test/support/sentinels.ts";
+import { type Implementation, startReplicated, watch } from "../test/support/sentinels.ts";
 import { type Findings, median, type Options, ratio } from "./report.ts";
 
 const DOWN_AFTER_MS = 1000;
 /** Number of failovers for each of the `--rounds`. */
 const ROUNDS_TIMES = 7;
 /** The combinations of sentinel and monitored server to measure. */
-const SETS: readonly (readonly [name: string, sentinels: Make, servers: Make])[] = [
+const SETS: readonly (readonly [name: string, sentinels: Implementation, servers: Implementation])[] = [
   ["redis-sentinel over redis-server", "redis", "redis"],
   ["slotmesh over redis-server", "slotmesh", "redis"],
   ["slotmesh over slotmesh", "slotmesh", "slotmesh"],
@@ -17,7 +17,10 @@ const SETS: readonly (readonly [name: string, sentinels: Make, servers: Make])[]
 /**
  * Kills the master. Returns the milliseconds until the first and the last sentinel publish +switch-master.
  */
-async function failOver(sentinels: Make, servers: Make): Promise<readonly [first: number, last: number]> {
+async function failOver(
+  sentinels: Implementation,
+  servers: Implementation,
+): Promise<readonly [first: number, last: number]> {
   const scope = new Scope();
   try {
     const pair = await startReplicated(scope, [servers, servers]);

@@ -59,7 +59,7 @@ function checkSlab(page: u32, record: usize): void {
   const size = load<u32>(CLASS_SIZE + index);
   const bump = load<u32>(record, BUMP);
   assert(bump % size == 0 && bump <= PAGE, "a slab's bump offset is not on a block boundary within the page");
-  const made = bump / size;
+  const carved = bump / size;
   let freed: u32 = 0;
   for (let block: usize = load<u32>(record, FIRST); block != 0; block = load<u32>(block)) {
     const offset = <u32>(block - Page.start(page));
@@ -68,10 +68,10 @@ function checkSlab(page: u32, record: usize): void {
       "a slab's free list contains an invalid address",
     );
     freed++;
-    assert(freed <= made, "a slab's free list contains a cycle");
+    assert(freed <= carved, "a slab's free list contains a cycle");
   }
   const used = <u32>load<u16>(record, USED);
-  assert(used == made - freed, "a slab's count of used blocks is wrong");
+  assert(used == carved - freed, "a slab's count of used blocks is wrong");
   const isListed =
     load<u32>(CLASS_SLAB + index) == page || load<u32>(record, PREV) != 0 || load<u32>(record, NEXT) != 0;
   const isFull = used == load<u32>(CLASS_CAPACITY + index);

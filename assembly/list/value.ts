@@ -90,7 +90,7 @@ export function openList(list: usize): void {
  */
 export function createList(slot: u32, key: usize, keyLength: u32, capacity: u32): bool {
   const inlineCapacity = min(max(capacity, LISTPACK_EMPTY), INLINE_MOST);
-  const made = createValue(
+  const created = createValue(
     slot,
     key,
     keyLength,
@@ -99,7 +99,7 @@ export function createList(slot: u32, key: usize, keyLength: u32, capacity: u32)
     LISTPACK_EMPTY,
     inlineCapacity,
   );
-  if (made == 0) return false;
+  if (created == 0) return false;
   // Look the new entry up, because only the most recently found entry can be resized.
   entry = find(slot, key, keyLength);
   emptyListpack(List.value());

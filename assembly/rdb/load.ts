@@ -189,9 +189,9 @@ function newBuilt(type: u32, key: usize, keyLength: u32, expireAtMs: f64): usize
     return set;
   }
   if (type == TYPE_STREAM) {
-    const made = createEntry(key, keyLength, type, ENCODING_RECORD, STREAM_BYTES, STREAM_BYTES, expireAtMs);
-    if (made != 0) Stream.init(Entry.value(made));
-    return made;
+    const stream = createEntry(key, keyLength, type, ENCODING_RECORD, STREAM_BYTES, STREAM_BYTES, expireAtMs);
+    if (stream != 0) Stream.init(Entry.value(stream));
+    return stream;
   }
   const size = LISTPACK_EMPTY;
   const entry = createEntry(key, keyLength, type, ENCODING_LISTPACK, size, size, expireAtMs);

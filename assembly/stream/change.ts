@@ -63,7 +63,7 @@ export function xadd(): i32 {
   const refused = openToWrite();
   if (refused < 0) return refused;
   if (!Reply.reserve(ID_ROOM)) return REFUSED_OUT_OF_MEMORY;
-  if (stream == 0 && Trimming.makesNone) {
+  if (stream == 0 && Trimming.hasNoMkStream) {
     replyNull();
     return 0;
   }

@@ -25,7 +25,7 @@ import { NOT_OPEN, closeReply, closeWithArray, openReply } from "../wire/deferre
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyArray } from "../wire/reply";
 import { ID_ROOM, entryRoom, openToRead, replyEntry, replyId, stream } from "./access";
-import { beginConsumers, consumerFor, consumersMade, nowMs, refuseNaming } from "./groups";
+import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseNaming } from "./groups";
 import { idMs, idSeq, readId, readStart } from "./id";
 import { IdList } from "./noted";
 import { requestedGroup, openGroup, refused } from "./pending";
@@ -207,7 +207,7 @@ export function xclaim(): i32 {
     changes++;
   }
   closeWithArray(start, claimed);
-  return changes == 0 ? 0 : RECORDED + changes + <i32>consumersMade;
+  return changes == 0 ? 0 : RECORDED + changes + <i32>consumersCreated;
 }
 
 /**
@@ -295,7 +295,7 @@ function claimFrom(group: usize, startMs: u64, startSeq: u64, leastIdle: i64, mo
   replyArray(3);
   replyId(nextMs, nextSeq);
   closeReply(outer, end);
-  return changes == 0 ? 0 : RECORDED + <i32>(changes + consumersMade);
+  return changes == 0 ? 0 : RECORDED + <i32>(changes + consumersCreated);
 }
 
 /**

@@ -5,7 +5,7 @@ import {
   EVENT_XGROUP_CREATECONSUMER,
   EVENT_XGROUP_DELCONSUMER,
   EVENT_XGROUP_DESTROY,
-  EVENT_XGROUP_MADE,
+  EVENT_XGROUP_MKSTREAM,
   EVENT_XGROUP_SETID,
   REFUSED_FORM,
   REFUSED_GROUP_EXISTS,
@@ -57,10 +57,10 @@ export function refuseNaming(code: i32, first: u32, second: u32): i32 {
 /**
  * Number of consumers that `consumerFor` has created during the current request. Each counts as one change.
  */
-export let consumersMade: u32 = 0;
+export let consumersCreated: u32 = 0;
 
 export function beginConsumers(): void {
-  consumersMade = 0;
+  consumersCreated = 0;
 }
 
 /**
@@ -73,23 +73,23 @@ export function consumerFor(group: usize, argument: u32, keyAt: u32): usize {
     Consumer.setSeenAt(found, nowMs());
     return found;
   }
-  const made = addConsumer(group, Args.ptr(argument), Args.length(argument), nowMs());
-  if (made == 0) return 0;
-  consumersMade++;
+  const created = addConsumer(group, Args.ptr(argument), Args.length(argument), nowMs());
+  if (created == 0) return 0;
+  consumersCreated++;
   Events.emit(EVENT_XGROUP_CREATECONSUMER, Args.ptr(keyAt), Args.length(keyAt));
-  return made;
+  return created;
 }
 
 /** The MKSTREAM and ENTRIESREAD options of XGROUP CREATE and XGROUP SETID. */
-let makesStream: bool = false;
+let hasMkStream: bool = false;
 let entriesRead: i64 = UNKNOWN;
 
 function readOptions(isCreate: bool): i32 {
-  makesStream = false;
+  hasMkStream = false;
   entriesRead = UNKNOWN;
   for (let i: u32 = 5; i < Args.count(); i++) {
     if (isCreate && isWord(i, "MKSTREAM")) {
-      makesStream = true;
+      hasMkStream = true;
     } else if (i + 1 < Args.count() && isWord(i, "ENTRIESREAD")) {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_NOT_INTEGER;
@@ -139,7 +139,7 @@ function readPosition(allowsMinMax: bool): i32 {
 export function xgroupcreate(): i32 {
   let refused = readOptions(true);
   if (refused < 0) return refused;
-  refused = openGroups(makesStream);
+  refused = openGroups(hasMkStream);
   if (refused < 0) return refused;
   if (Args.count() > 8) return REFUSED_FORM;
   refused = readPosition(false);
@@ -154,7 +154,7 @@ export function xgroupcreate(): i32 {
     return REFUSED_OUT_OF_MEMORY;
   }
   replyOk();
-  if (isNew) Events.changed(EVENT_XGROUP_MADE, Args.ptr(2), Args.length(2));
+  if (isNew) Events.changed(EVENT_XGROUP_MKSTREAM, Args.ptr(2), Args.length(2));
   Events.emit(EVENT_XGROUP_CREATE, Args.ptr(2), Args.length(2));
   return 1;
 }

@@ -27,7 +27,7 @@ import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyArray, replyNullArray } from "../wire/reply";
 import { ID_ROOM, open, replyEntry, replyId, stream } from "./access";
-import { beginConsumers, consumerFor, consumersMade, nowMs, refuseNaming } from "./groups";
+import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseNaming } from "./groups";
 import { idMs, idSeq, readId, toNextId } from "./id";
 import { IdList } from "./noted";
 import { reservePropagation, propagateClaim, propagateCreateConsumer, propagateSetId } from "./propagate";
@@ -64,7 +64,7 @@ export function xreadgroup(): i32 {
   if (delivered != 0) {
     Reply.truncate(deliveredEnd);
     closeStreams(start, delivered);
-    return RECORDED + <i32>(delivered + consumersMade);
+    return RECORDED + <i32>(delivered + consumersCreated);
   }
   Reply.truncate(start);
   if (!isReplied) return REFUSED_OUT_OF_MEMORY;

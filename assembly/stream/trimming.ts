@@ -51,7 +51,7 @@ export abstract class Trimming {
   static ms: u64 = 0;
   static seq: u64 = 0;
   /** XADD only: true if NOMKSTREAM was given, if the ID is not `*`, and if its sequence is not `*`. */
-  static makesNone: bool = false;
+  static hasNoMkStream: bool = false;
   static hasId: bool = false;
   static hasSequence: bool = true;
 }
@@ -74,7 +74,7 @@ export function readTrimming(isAdd: bool): i32 {
   Trimming.strategy = NONE;
   Trimming.isAbout = false;
   Trimming.limit = 0;
-  Trimming.makesNone = false;
+  Trimming.hasNoMkStream = false;
   Trimming.hasId = false;
   Trimming.hasSequence = true;
   let hasLimit = false;
@@ -99,7 +99,7 @@ export function readTrimming(isAdd: bool): i32 {
       Trimming.limit = parsed;
       hasLimit = true;
     } else if (isAdd && isWord(i, "NOMKSTREAM")) {
-      Trimming.makesNone = true;
+      Trimming.hasNoMkStream = true;
     } else if (isAdd) {
       if (!readNewId(i)) return REFUSED_STREAM_ID;
       Trimming.hasId = true;

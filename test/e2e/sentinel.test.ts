@@ -12,7 +12,7 @@ import { type Server, startSlotmesh, startRedis } from "../support/servers.ts";
 import {
   fieldsOf,
   killMaster,
-  type Make,
+  type Implementation,
   MASTER,
   masterPort,
   PATIENCE_MS,
@@ -36,7 +36,7 @@ async function hurry(sentinels: readonly Server[]): Promise<void> {
 }
 
 /** Starts a server that was killed once more, on its port and with its data directory. */
-function restart(server: Server, make: Make): Promise<Server> {
+function restart(server: Server, make: Implementation): Promise<Server> {
   const { port, dir } = server;
   return make === "redis"
     ? startRedis(scope, {}, { port, dir })
@@ -62,7 +62,7 @@ async function untilSo(server: Server, look: (client: Client) => Promise<boolean
   );
 }
 
-const GROUPS: readonly (readonly [sentinels: readonly Make[], servers: readonly Make[]])[] = [
+const GROUPS: readonly (readonly [sentinels: readonly Implementation[], servers: readonly Implementation[]])[] = [
   [["slotmesh", "slotmesh", "slotmesh"], ["slotmesh", "slotmesh"]],
   [["slotmesh", "slotmesh", "slotmesh"], ["redis", "slotmesh", "redis"]],
   [["slotmesh", "redis", "redis"], ["slotmesh", "redis"]],

@@ -4,7 +4,7 @@
 export type Version = number;
 
 /** The version of filler keys, which no client wrote. */
-const MADE_UP: Version = 0;
+const FILLER_VERSION: Version = 0;
 
 export class SimKeys {
   readonly #slots = new Map<number, Map<string, Version>>();
@@ -36,7 +36,7 @@ export class SimKeys {
 
   /** Adds `count` filler keys to a slot. */
   set(slot: number, count: number): this {
-    for (let n = 0; n < count; n++) this.put(slot, `filler ${n}`, MADE_UP);
+    for (let n = 0; n < count; n++) this.put(slot, `filler ${n}`, FILLER_VERSION);
     return this;
   }
 

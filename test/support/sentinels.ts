@@ -10,7 +10,7 @@ import { slotmesh, TESTED_RUNTIME } from "./runtimes.ts";
 import { type Server, start, type StartOptions, startSlotmesh, startRedis } from "./servers.ts";
 import { tempDir } from "./temp.ts";
 
-export type Make = "slotmesh" | "redis";
+export type Implementation = "slotmesh" | "redis";
 
 export const MASTER = "mymaster";
 
@@ -27,24 +27,28 @@ function redisSentinel(scope: Scope): string {
 /** Starts a sentinel with `lines` as its configuration file. */
 export function startSentinel(
   scope: Scope,
-  make: Make,
+  implementation: Implementation,
   lines: readonly string[],
   options: StartOptions = {},
 ): Promise<Server> {
-  const command = make === "redis" ? [redisSentinel(scope)] : [...slotmesh(TESTED_RUNTIME), "sentinel"];
-  const name = make === "redis" ? "redis-sentinel" : "slotmesh sentinel";
+  const command =
+    implementation === "redis" ? [redisSentinel(scope)] : [...slotmesh(TESTED_RUNTIME), "sentinel"];
+  const name = implementation === "redis" ? "redis-sentinel" : "slotmesh sentinel";
   return start(scope, name, command, { bind: "127.0.0.1" }, { ...options, config: lines });
 }
 
 /** Starts a master (the first entry) and its replicas, and waits until every replication link is up. */
-export async function startReplicated(scope: Scope, makes: readonly Make[]): Promise<Server[]> {
+export async function startReplicated(
+  scope: Scope,
+  implementations: readonly Implementation[],
+): Promise<Server[]> {
   const servers: Server[] = [];
-  for (const make of makes) {
+  for (const implementation of implementations) {
     const [master] = servers;
     const flags = master === undefined ? {} : { replicaof: `127.0.0.1 ${master.port}` };
     const extra = { ...flags, "repl-diskless-sync-delay": 0 };
     servers.push(
-      await (make === "redis"
+      await (implementation === "redis"
         ? startRedis(scope, extra)
         : startSlotmesh(scope, { ...extra, "cluster-enabled": "no" })),
     );
@@ -78,18 +82,21 @@ export interface WatchOptions {
 export async function watch(
   scope: Scope,
   [master, ...replicas]: readonly Server[],
-  makes: readonly Make[],
+  implementations: readonly Implementation[],
   options: WatchOptions = {},
 ): Promise<Server[]> {
-  const quorum = Math.floor(makes.length / 2) + 1;
+  const quorum = Math.floor(implementations.length / 2) + 1;
   const lines = [
     `sentinel monitor ${MASTER} 127.0.0.1 ${master?.port} ${quorum}`,
     `sentinel down-after-milliseconds ${MASTER} ${options.downAfterMs ?? CALM_MS}`,
     `sentinel failover-timeout ${MASTER} 10000`,
     ...(options.lines ?? []),
   ];
-  const sentinels = await Promise.all(makes.map((make) => startSentinel(scope, make, lines)));
-  for (const sentinel of sentinels) await untilWatching(sentinel, makes.length - 1, replicas.length);
+  const sentinels = await Promise.all(
+    implementations.map((implementation) => startSentinel(scope, implementation, lines)),
+  );
+  for (const sentinel of sentinels)
+    await untilWatching(sentinel, implementations.length - 1, replicas.length);
   return sentinels;
 }
 

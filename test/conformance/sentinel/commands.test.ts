@@ -9,10 +9,10 @@ import { eventually } from "../../support/eventually.ts";
 import { redisFamilies } from "../../support/redis-rows.ts";
 import { plain, printable, printRequest } from "../../support/resp.ts";
 import { startRedis, type Server } from "../../support/servers.ts";
-import { type Make, MASTER, startSentinel } from "../../support/sentinels.ts";
+import { type Implementation, MASTER, startSentinel } from "../../support/sentinels.ts";
 
 const scope = fileScope();
-const MAKES: readonly Make[] = ["redis", "slotmesh"];
+const MAKES: readonly Implementation[] = ["redis", "slotmesh"];
 let master: Server;
 let sentinels: Server[];
 let clients: Client[];

@@ -16,9 +16,9 @@ export const ENTRY = "C";
 const SLOTS = { A: "0-5460", B: "5461-10922", C: "10923-16379", D: "16380-16383" };
 
 /** The server implementation of node A, the migration source, and that of all other nodes. */
-export type Make = readonly [source: Kind, others: Kind];
+export type ClusterMix = readonly [source: Kind, others: Kind];
 
-function rolesOf([source, others]: Make): Role[] {
+function rolesOf([source, others]: ClusterMix): Role[] {
   return Object.entries(SLOTS).map(([name, slots]) => ({
     name,
     slots,
@@ -32,8 +32,8 @@ export interface Stages {
 }
 
 /** Starts the reference Redis cluster and the clusters under test. */
-async function startStages(scope: Scope, makes: readonly Make[]): Promise<Stages> {
-  const all = [["redis", "redis"], ...makes] as const;
+async function startStages(scope: Scope, mixes: readonly ClusterMix[]): Promise<Stages> {
+  const all = [["redis", "redis"], ...mixes] as const;
   const stages: Stage[] = [];
   for (const make of all) stages.push(await Stage.start(scope, rolesOf(make), NODE_TIMEOUT_MS));
   const [reference, ...subjects] = stages;
@@ -41,12 +41,12 @@ async function startStages(scope: Scope, makes: readonly Make[]): Promise<Stages
 }
 
 /** Declares one test for each case. Returns a getter for the clusters, for use by other tests in the file. */
-export function judge(scope: Scope, makes: readonly Make[], kinds: readonly HalfDone[]): () => Stages {
+export function judge(scope: Scope, mixes: readonly ClusterMix[], kinds: readonly HalfDone[]): () => Stages {
   let stages: Stages;
   let tags: Tag[];
 
   beforeAll(async () => {
-    stages = await startStages(scope, makes);
+    stages = await startStages(scope, mixes);
     const wanted = kinds.length * ATTEMPTS;
     const all = await slotsOfTags(stages.reference.node("A").client, wanted * 4 + 50);
     tags = all.filter(({ slot }) => slot <= 5460);
@@ -59,7 +59,7 @@ export function judge(scope: Scope, makes: readonly Make[], kinds: readonly Half
       const [reference, ...ours] = await unlessOvertaken(own, (tag) =>
         Promise.all(all.map((stage) => runCase(stage, kind, tag))),
       );
-      for (const [i, result] of ours.entries()) expectSame(result, reference!.outcome, kind, makes[i]![0]);
+      for (const [i, result] of ours.entries()) expectSame(result, reference!.outcome, kind, mixes[i]![0]);
     });
   });
   return () => stages;

@@ -128,10 +128,10 @@ class Watcher {
     const attempts = [0, 1].map(() => connect(host, port, CONNECT_TIMEOUT_MS));
     const settled = contained((results: readonly PromiseSettledResult<Connection>[]) => {
       this.#isConnecting = false;
-      const made = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
-      const [subscription, questions] = made;
+      const connected = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
+      const [subscription, questions] = connected;
       if (subscription === undefined || questions === undefined) {
-        for (const connection of made) connection.close();
+        for (const connection of connected) connection.close();
         const refused = results.find((result) => result.status === "rejected");
         return this.#reportIfNew(reasonOf(refused?.reason));
       }
