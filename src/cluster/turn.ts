@@ -114,12 +114,12 @@ export class StepContext {
    * modification.
    */
   beginDurableChange(): void {
-    this.beginVenture();
+    this.checkpoint();
     this.saveNow();
   }
 
   /** Takes a checkpoint. If this step's save fails, all later changes are rolled back together. */
-  beginVenture(): void {
+  checkpoint(): void {
     if (this.venture?.scope === "everything") return;
     this.#remember("everything", takeCheckpoint(this.state));
   }
@@ -128,7 +128,7 @@ export class StepContext {
    * Like `checkpoint`, for a step that changes one slot. The step must call `checkpoint` before it changes
    * anything else.
    */
-  beginSlotVenture(slot: number): void {
+  checkpointSlot(slot: number): void {
     this.#remember("slot", takeSlotCheckpoint(this.state, slot));
   }
 

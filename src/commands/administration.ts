@@ -197,7 +197,7 @@ export interface Debugging {
    */
   separate(text: string): boolean;
   /** Generates a new replication ID, so that replicas need a full sync when they reconnect. */
-  beginHistory(): void;
+  changeReplicationId(): void;
   /** Propagates a command to the replicas without executing it here. */
   propagateToReplicas(parts: readonly Uint8Array[]): void;
   /** Replaces the dataset with the contents of the AOF, and replies to the client when that is done. */

@@ -41,7 +41,7 @@ export interface Child {
  * Spawns a process, and returns a synchronous failure instead of throwing it. Some runtimes throw errors that
  * others emit as events: the file is not executable, is being written, or the arguments are too long.
  */
-function begin(program: string, args: readonly string[], options: SpawnOptions): ChildProcess | Error {
+function trySpawn(program: string, args: readonly string[], options: SpawnOptions): ChildProcess | Error {
   try {
     return spawn(program, args, options);
   } catch (error) {
@@ -77,7 +77,7 @@ function sendSignal({ pid }: ChildProcess, name: NodeJS.Signals): void {
  * @returns a function that stops the watchdog
  */
 function wakeWhenAlone(pid: number): () => void {
-  const watch = begin("sh", ["-c", 'read -r line; kill -CONT "$0"', String(pid)], {
+  const watch = trySpawn("sh", ["-c", 'read -r line; kill -CONT "$0"', String(pid)], {
     stdio: ["pipe", "ignore", "ignore"],
     detached: true,
   });
@@ -103,7 +103,7 @@ export function startChild(
   const [program = "", ...args] = command;
   const log = logPath === undefined ? undefined : openSync(logPath, "a");
   try {
-    const child = begin(program, args, {
+    const child = trySpawn(program, args, {
       stdio: [
         "pipe",
         log ?? "inherit",
@@ -223,7 +223,7 @@ export async function startDaemon(
   logPath: string | undefined,
 ): Promise<string | ExitStatus> {
   const log = logPath === undefined ? "ignore" : openLog(logPath);
-  const child = begin(program, args, {
+  const child = trySpawn(program, args, {
     stdio: ["ignore", log, log, "pipe"],
     detached: true,
     windowsHide: true,
@@ -314,7 +314,7 @@ export function startScript(
   onExit: (status: { readonly code: number; readonly signal: number }) => void,
   directory?: string,
 ): Script {
-  const child = begin(program, args, {
+  const child = trySpawn(program, args, {
     stdio: ["ignore", "inherit", "inherit"],
     env: untethered(),
     cwd: directory,

@@ -16,12 +16,12 @@
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 
 const SLOT_BITS = 14n;
-const BEGUN_BITS = 17n;
+const START_TIME_BITS = 17n;
 const MASTER_CURSOR_SHIFT = 32n;
 
 export interface SlotStop {
   /** Start time of the iteration, as Unix time in seconds. */
-  readonly begun: number;
+  readonly startedAtSeconds: number;
   /** True in phase 1, which lists the moved slots from `slot` on. */
   readonly isListing: boolean;
   readonly slot: number;
@@ -43,27 +43,34 @@ const secondsOf = (ms: number): number => Math.floor(ms / 1000);
  * Returns true if the slot may have moved since the iteration started. A move within the starting second
  * counts.
  */
-export const hasMoved = ({ movedAtMs }: SlotHistory<unknown>, slot: number, begun: number): boolean =>
-  secondsOf(movedAtMs[slot]!) >= begun;
+export const hasMoved = (
+  { movedAtMs }: SlotHistory<unknown>,
+  slot: number,
+  startedAtSeconds: number,
+): boolean => secondsOf(movedAtMs[slot]!) >= startedAtSeconds;
 
 /**
  * Returns the lowest unmoved slot of the next master after the slot `after`, or undefined if all masters have
  * been scanned.
  */
-function nextSlot(history: SlotHistory<unknown>, begun: number, after: number): number | undefined {
+function nextSlot(
+  history: SlotHistory<unknown>,
+  startedAtSeconds: number,
+  after: number,
+): number | undefined {
   const passed = new Set<unknown>([undefined]);
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     const master = history.masterOf(slot);
-    if (passed.has(master) || hasMoved(history, slot, begun)) continue;
+    if (passed.has(master) || hasMoved(history, slot, startedAtSeconds)) continue;
     if (slot > after) return slot;
     passed.add(master);
   }
   return undefined;
 }
 
-function stopBehind(history: SlotHistory<unknown>, begun: number, after: number): SlotStop {
-  const slot = nextSlot(history, begun, after);
-  return { begun, isListing: slot === undefined, slot: slot ?? 0, masterCursor: 0n };
+function stopBehind(history: SlotHistory<unknown>, startedAtSeconds: number, after: number): SlotStop {
+  const slot = nextSlot(history, startedAtSeconds, after);
+  return { startedAtSeconds, isListing: slot === undefined, slot: slot ?? 0, masterCursor: 0n };
 }
 
 /** Decodes a client's cursor into the position at which the iteration continues. */
@@ -72,10 +79,11 @@ export function slotStopAt(cursor: bigint, history: SlotHistory<unknown>, nowMs:
   if (cursor === 0n) return stopBehind(history, now, -1);
   const slot = Number(BigInt.asUintN(Number(SLOT_BITS), cursor));
   const isListing = ((cursor >> SLOT_BITS) & 1n) === 1n;
-  const encodedStart = BigInt.asUintN(Number(BEGUN_BITS), cursor >> (SLOT_BITS + 1n));
-  const begun = now - Number(BigInt.asUintN(Number(BEGUN_BITS), BigInt(now) - encodedStart));
-  if (!isListing && hasMoved(history, slot, begun)) return stopBehind(history, begun, slot);
-  return { begun, isListing, slot, masterCursor: cursor >> MASTER_CURSOR_SHIFT };
+  const encodedStart = BigInt.asUintN(Number(START_TIME_BITS), cursor >> (SLOT_BITS + 1n));
+  const startedAtSeconds = now - Number(BigInt.asUintN(Number(START_TIME_BITS), BigInt(now) - encodedStart));
+  if (!isListing && hasMoved(history, slot, startedAtSeconds))
+    return stopBehind(history, startedAtSeconds, slot);
+  return { startedAtSeconds, isListing, slot, masterCursor: cursor >> MASTER_CURSOR_SHIFT };
 }
 
 /**
@@ -84,12 +92,12 @@ export function slotStopAt(cursor: bigint, history: SlotHistory<unknown>, nowMs:
  */
 export function cursorAfter(stop: SlotStop, masterCursor: bigint, history: SlotHistory<unknown>): bigint {
   return cursorOf(
-    masterCursor === 0n ? stopBehind(history, stop.begun, stop.slot) : { ...stop, masterCursor },
+    masterCursor === 0n ? stopBehind(history, stop.startedAtSeconds, stop.slot) : { ...stop, masterCursor },
   );
 }
 
-export function cursorOf({ begun, isListing, slot, masterCursor }: SlotStop): bigint {
-  const time = BigInt.asUintN(Number(BEGUN_BITS), BigInt(begun));
+export function cursorOf({ startedAtSeconds, isListing, slot, masterCursor }: SlotStop): bigint {
+  const time = BigInt.asUintN(Number(START_TIME_BITS), BigInt(startedAtSeconds));
   return (
     (masterCursor << MASTER_CURSOR_SHIFT) |
     (time << (SLOT_BITS + 1n)) |

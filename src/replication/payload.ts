@@ -27,7 +27,7 @@ export class PayloadReader {
   #total: number | undefined;
 
   /** True once the header line has been parsed. */
-  get begun(): boolean {
+  get hasHeader(): boolean {
     return this.#form !== undefined;
   }
 

@@ -321,13 +321,13 @@ export class ReplicaMachine {
   }
 
   #receiveRdb(phase: Phase & { name: "transfer" }, bytes: Uint8Array): Uint8Array {
-    const begun = phase.payload.begun;
+    const begun = phase.payload.hasHeader;
     const found = phase.payload.take(bytes);
     if (found.problem !== undefined) {
       this.#fail(found.problem, "warning");
       return new Uint8Array(0);
     }
-    if (!begun && phase.payload.begun) {
+    if (!begun && phase.payload.hasHeader) {
       const { replId, offset } = phase;
       this.#effects.push({ type: "rdbStart", replId, offset, size: phase.payload.progress.total });
     }

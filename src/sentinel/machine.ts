@@ -180,7 +180,7 @@ export class SentinelMachine {
 
   #runScripts(step: StepContext): void {
     const { nowMs, state } = step;
-    for (const { id, command } of state.scripts.begin(nowMs))
+    for (const { id, command } of state.scripts.startDueJobs(nowMs))
       step.do({ type: "runScript", job: id, command });
     for (const { id, command, running } of state.scripts.overrun(nowMs, state.timings.scriptMaxRuntime)) {
       step.announce("warning", "-script-timeout", `${command[0]} ${running?.pid ?? 0}`);

@@ -41,7 +41,7 @@ export class ScriptQueue {
   }
 
   /** Returns the jobs to start now and marks them as running. */
-  begin(nowMs: number): readonly ScriptJob[] {
+  startDueJobs(nowMs: number): readonly ScriptJob[] {
     const freeSlots = MOST_RUNNING - this.runningCount;
     const due = this.jobs
       .filter((job) => job.running === undefined && job.dueAtMs <= nowMs)

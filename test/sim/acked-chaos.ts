@@ -13,7 +13,7 @@ export interface Shards {
 }
 
 /** Creates three shards and starts a continuous write load on one slot of each. */
-export function begin(requiredAcks: number, options: Omit<WorldOptions, "masters">): Shards {
+export function startShards(requiredAcks: number, options: Omit<WorldOptions, "masters">): Shards {
   let streams: AckedStreams | undefined;
   const world = new World({
     masters: 3,
@@ -40,7 +40,7 @@ export function untilWritten(shards: Shards, slot: number, withinMs: number): nu
 
 /** Creates the shards and runs them until all replicas are in sync. */
 export function settled(requiredAcks: number, replicas: number, spares = 0): Shards {
-  const shards = begin(requiredAcks, { seed: 1, replicas, spares, delayMs: [10, 10] });
+  const shards = startShards(requiredAcks, { seed: 1, replicas, spares, delayMs: [10, 10] });
   untilWritten(shards, 0, 5000);
   shards.world.run(2000);
   return shards;
@@ -100,7 +100,11 @@ export function survive(seed: number): void {
   const random = new Random(seed);
   const perMaster = random.between(1, 3);
   const requiredAcks = random.between(1, Math.min(2, perMaster));
-  const shards = begin(requiredAcks, { seed, replicas: 3 * perMaster, delayMs: [1, random.pick([5, 60])] });
+  const shards = startShards(requiredAcks, {
+    seed,
+    replicas: 3 * perMaster,
+    delayMs: [1, random.pick([5, 60])],
+  });
   const { world, streams } = shards;
   world.run(2000);
   for (let n = 0; n < FAULTS; n++) {

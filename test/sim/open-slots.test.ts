@@ -17,13 +17,13 @@ const SLOT = 5;
 const KEYS = 6;
 const SEEDS = [1, 2];
 
-interface Begun {
+interface Setup {
   readonly world: World;
   readonly client: SimClient;
 }
 
 /** Creates a cluster in which m0 owns `SLOT` with `KEYS` keys, all of them replicated. */
-function begin(seed: number, spares = 0, masters = 3): Begun {
+function setUp(seed: number, spares = 0, masters = 3): Setup {
   const world = new World({ seed, masters, replicas: masters, spares, delayMs: [1, 10] });
   world.invariants.watched.add(SLOT);
   const client = new SimClient(world, new Random(seed));
@@ -100,7 +100,7 @@ test("clients never read a stale or missing key while slots migrate back and for
 describe("failover of the source during a migration", () => {
   test("the target imports from the promoted replica and keeps serving, and fix reunites the keys", () => {
     for (const seed of SEEDS) {
-      const { world } = begin(seed);
+      const { world } = setUp(seed);
       halfMove(world, "m0", "m1");
       world.crash("m0");
       world.runUntil(() => isMasterNow(world, "r0"), 20_000);
@@ -115,7 +115,7 @@ describe("failover of the source during a migration", () => {
   });
 
   test("the old source's return after fix has no effect", () => {
-    const { world } = begin(7);
+    const { world } = setUp(7);
     halfMove(world, "m0", "m1");
     world.crash("m0");
     world.runUntil(() => isMasterNow(world, "r0"), 20_000);
@@ -137,7 +137,7 @@ describe("failover of the source during a migration", () => {
 describe("failover of the target during a migration", () => {
   test("the source migrates to the promoted replica, and fix completes the migration", () => {
     for (const seed of SEEDS) {
-      const { world } = begin(seed);
+      const { world } = setUp(seed);
       halfMove(world, "m0", "m1");
       world.ask("r1", { type: "failover", how: "normal" });
       world.runUntil(() => isMasterNow(world, "r1") && !isMasterNow(world, "m1"), 10_000);
@@ -152,7 +152,7 @@ describe("failover of the target during a migration", () => {
 
 describe("keys in a slot that the node has lost", () => {
   test("are kept if the target closes the migration before all keys have moved", () => {
-    const { world } = begin(1);
+    const { world } = setUp(1);
     halfMove(world, "m0", "m1");
     set(world, "m1", "node", "m1");
     world.runUntil(() => world.ownerOf(SLOT) === "m1", 2000);
@@ -163,7 +163,7 @@ describe("keys in a slot that the node has lost", () => {
   });
 
   test("are kept if fix assigns the slot to the other master", () => {
-    const { world } = begin(2);
+    const { world } = setUp(2);
     halfMove(world, "m0", "m1");
     const ranges = [{ start: SLOT, end: SLOT }];
     world.ask("m1", { type: "delSlots", ranges });
@@ -177,7 +177,7 @@ describe("keys in a slot that the node has lost", () => {
 
   test("are kept if two operators migrate the slot to different targets", () => {
     for (const seed of SEEDS) {
-      const { world } = begin(seed);
+      const { world } = setUp(seed);
       const masters = knownMasters(world, world.node("m0"));
       const [source, one, two] = masters;
       world.spawn(start(world, source!, one!, masters));
@@ -189,7 +189,7 @@ describe("keys in a slot that the node has lost", () => {
   });
 
   test("are discarded when a replaced master restarts", () => {
-    const { world } = begin(3);
+    const { world } = setUp(3);
     world.crash("m0");
     world.runUntil(() => isMasterNow(world, "r0"), 20_000);
     world.run(2000);
@@ -204,7 +204,7 @@ describe("keys in a slot that the node has lost", () => {
   });
 
   test("are deleted again if a restart loads them from an old file", () => {
-    const { world } = begin(4);
+    const { world } = setUp(4);
     const [source, target] = [world.node("m0"), world.node("m1")];
     const before = source.keys.copy();
     const masters = knownMasters(world, source);
@@ -230,7 +230,7 @@ function* start(
 }
 
 test("a master that is importing keys remains a master when it loses its last slot", () => {
-  const { world } = begin(5, 1);
+  const { world } = setUp(5, 1);
   const other = 6;
   const [s0, m0, m1] = [world.node("s0"), world.node("m0"), world.node("m1")];
   const masters = knownMasters(world, m0);
@@ -244,7 +244,7 @@ test("a master that is importing keys remains a master when it loses its last sl
 });
 
 test("a master with no slots or keys left becomes a replica of the node that took its last slot", () => {
-  const { world } = begin(6, 1);
+  const { world } = setUp(6, 1);
   const [s0, m0, m1] = [world.node("s0"), world.node("m0"), world.node("m1")];
   const masters = knownMasters(world, m0);
   expect(finish(world, attempt(moveSlot(world, m0, s0, SLOT, masters)), 60_000)).toBe(undefined);
@@ -257,7 +257,7 @@ test("a master with no slots or keys left becomes a replica of the node that too
 
 describe("inconsistent slot states", () => {
   test("fix repairs a slot that is only importing, only migrating or unassigned", () => {
-    const { world } = begin(8);
+    const { world } = setUp(8);
     set(world, "m1", "importing", "m0");
     settle(world);
     set(world, "m0", "migrating", "m1");
@@ -271,7 +271,7 @@ describe("inconsistent slot states", () => {
   });
 
   test("the migrating and importing states survive a restart", () => {
-    const { world } = begin(9);
+    const { world } = setUp(9);
     halfMove(world, "m0", "m1");
     for (const name of ["m0", "m1"]) {
       world.crash(name);
@@ -282,7 +282,7 @@ describe("inconsistent slot states", () => {
   });
 
   test("forgetting the target closes the slot on the source, and no key is lost", () => {
-    const { world } = begin(10);
+    const { world } = setUp(10);
     halfMove(world, "m0", "m1");
     world.ask("m0", { type: "forget", node: world.node("m1").id });
     expect(stateOf(world, "m0").slots.migrating.size).toBe(0);
@@ -292,7 +292,7 @@ describe("inconsistent slot states", () => {
 });
 
 test("a replica rejects ADDSLOTS even for a slot that it sees as unassigned", () => {
-  const { world } = begin(12);
+  const { world } = setUp(12);
   const ranges = [{ start: SLOT, end: SLOT }];
   expect(world.ask("r0", { type: "delSlots", ranges })).toEqual({ status: "OK" });
   expect(world.ask("r0", { type: "addSlots", ranges })).toEqual({
@@ -301,7 +301,7 @@ test("a replica rejects ADDSLOTS even for a slot that it sees as unassigned", ()
 });
 
 test("a redundant SETSLOT succeeds, and a request to a crashed node times out", () => {
-  const { world } = begin(11);
+  const { world } = setUp(11);
   const [m0, m1] = [world.node("m0"), world.node("m1")];
   expect(finish(world, attempt(change(world, m1, setSlot(SLOT, "node", m0))), 5000)).toBe(undefined);
   world.crash("m0");

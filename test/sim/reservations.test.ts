@@ -3,7 +3,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { Random } from "../support/random.ts";
-import { begin, SLOTS } from "./whole-slots/strikes.ts";
+import { startMigration, SLOTS } from "./whole-slots/strikes.ts";
 import { rest } from "./whole-slots/rest.ts";
 import type { Script } from "./script.ts";
 import { World, type WorldOptions } from "./world.ts";
@@ -24,7 +24,7 @@ test("a replica that is elected while its master imports or exports slots gets a
   for (const name of ["r0", "r1"]) {
     for (let seed = 1; seed <= 15; seed++) {
       const world = start(seed);
-      begin(world, "m0", "m1");
+      startMigration(world, "m0", "m1");
       world.run(new Random(seed).between(0, 150));
       world.ask(name, { type: "failover", how: "force" });
       world.run(3000); // the invariants are checked after each event
@@ -36,7 +36,7 @@ test("a replica that is elected while its master imports or exports slots gets a
 test("a migration in a minority partition waits, even if the partition is new, and completes after it heals", () => {
   const world = start(1, 5);
   world.partition(["m0", "m1", "r0", "r1"]);
-  const move = begin(world, "m0", "m1");
+  const move = startMigration(world, "m0", "m1");
   world.run(1500);
   expect(move.machine.phase).toBe("following");
   expect(world.node("m0").machine.serveHere[SLOTS[0]!]).toBe(1);
@@ -49,7 +49,7 @@ test("a migration in a minority partition waits, even if the partition is new, a
 test("a source that lost power recovers the pending transfer from its dataset and resolves it", () => {
   for (let seed = 1; seed <= 5; seed++) {
     const world = start(seed);
-    begin(world, "m0", "m1");
+    startMigration(world, "m0", "m1");
     const { state } = world.node("m1").machine;
     world.runUntil(() => state.slots.owner(SLOTS[0]!) === state.myself, 5000);
     for (const name of ["m0", "m1"]) world.crash(name, true);
@@ -97,7 +97,7 @@ describe("a replica of the source is elected promptly although the masters have 
   test.each([300, 2000, 15_000])("when the migration is cancelled, node timeout %i ms", (nodeTimeoutMs) => {
     for (let seed = 1; seed <= 5; seed++) {
       const world = start(seed, 3, { nodeTimeoutMs });
-      const move = begin(world, "m0", "m1");
+      const move = startMigration(world, "m0", "m1");
       world.runUntil(hasVotes(world), 2000);
       move.stop("cancelled", "");
       world.run(100);
@@ -111,7 +111,7 @@ describe("a replica of the source is elected promptly although the masters have 
     for (let seed = 1; seed <= 10; seed++) {
       const world = start(seed, 3, { nodeTimeoutMs: 15_000, options: { fastFail: true } });
       world.run(2500); // let the links become stable
-      begin(world, "m0", "m1");
+      startMigration(world, "m0", "m1");
       world.runUntil(hasVotes(world), 2000);
       world.crash("m0", false);
       world.runUntil(isElected(world), 1000);
@@ -121,7 +121,7 @@ describe("a replica of the source is elected promptly although the masters have 
   test("when the target is partitioned, before the manual failover times out", () => {
     for (let seed = 1; seed <= 100; seed++) {
       const world = start(seed, 3, { nodeTimeoutMs: 15_000 });
-      begin(world, "m0", "m1");
+      startMigration(world, "m0", "m1");
       world.runUntil(hasVotes(world), 2000);
       world.partition(["m1"]);
       world.ask("r0", { type: "failover", how: "force" });

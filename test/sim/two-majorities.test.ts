@@ -4,7 +4,7 @@
 // side therefore has a majority.
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
-import { begin, untilWritten } from "./acked-chaos.ts";
+import { startShards, untilWritten } from "./acked-chaos.ts";
 import { SLOTS } from "./acked-streams.ts";
 import { World } from "./world.ts";
 
@@ -40,7 +40,7 @@ test("a partition during a promotion lets two replicas win one epoch, and the co
 });
 
 test("with cluster-write-acks, two winners of one epoch lose no acknowledged write", () => {
-  const shards = begin(1, OPTIONS);
+  const shards = startShards(1, OPTIONS);
   const { world, streams } = shards;
   split(world);
   expect(["r1", "r2"].map((name) => isMaster(selfOf(world, name)))).toEqual([true, true]);

@@ -7,7 +7,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { competingCandidatesOf } from "../../src/cluster/failover/heirs/withholding.ts";
 import { isMaster } from "../../src/cluster/node.ts";
-import { begin, settled, type Shards, untilWritten } from "./acked-chaos.ts";
+import { startShards, settled, type Shards, untilWritten } from "./acked-chaos.ts";
 import type { World } from "./world.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
@@ -148,7 +148,7 @@ describe("a candidate that the master has removed from its in-sync replicas", ()
 });
 
 test("a replica that is not yet in sync cannot complete a manual failover without its sibling's reply", () => {
-  const shards = begin(1, { seed: 1, replicas: 6, delayMs: [10, 10] });
+  const shards = startShards(1, { seed: 1, replicas: 6, delayMs: [10, 10] });
   const { world } = shards;
   untilWritten(shards, 0, 5000);
   shards.streams.save(world.node("r0")); // a replica without any data refuses the failover

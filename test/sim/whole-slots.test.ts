@@ -6,7 +6,7 @@ import { Random } from "../support/random.ts";
 import { load, SimClient } from "./client.ts";
 import { moveAround, survive } from "./whole-slots/chaos.ts";
 import { rest } from "./whole-slots/rest.ts";
-import { begin, PHASES, SLOTS, strike, STRIKES, worldOf } from "./whole-slots/strikes.ts";
+import { startMigration, PHASES, SLOTS, strike, STRIKES, worldOf } from "./whole-slots/strikes.ts";
 import type { World } from "./world.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
@@ -42,7 +42,7 @@ describe("without faults", () => {
         ["m1", "m2"],
         ["m2", "m0"],
       ] as const) {
-        const move = begin(world, from, to);
+        const move = startMigration(world, from, to);
         world.runUntil(() => move.machine.isOver, 5000);
         expect(move.machine).toMatchObject({ phase: "done", message: "" });
         expect(move.machine.pauseMs).toBeLessThan(60);
@@ -61,7 +61,7 @@ describe("without faults", () => {
       for (const slot of slots) world.invariants.watched.add(slot);
       loadStrictly(world, new Random(seed), slots);
       world.run(1000);
-      const moves = [begin(world, "m0", "m1"), begin(world, "m1", "m0", [6000, 6001])];
+      const moves = [startMigration(world, "m0", "m1"), startMigration(world, "m1", "m0", [6000, 6001])];
       world.runUntil(() => moves.every(({ machine }) => machine.isOver), 5000);
       expect(moves.map(({ machine }) => machine.phase)).toEqual(["done", "done"]);
       world.run(1000);
@@ -76,9 +76,9 @@ describe("without faults", () => {
       const random = new Random(seed);
       const world = worldOf(seed, { masters: 3, delayMs: [1, 40] });
       world.node("m0").keys.set(FROM_M0, 1);
-      const first = begin(world, "m0", "m1", [FROM_M0]);
+      const first = startMigration(world, "m0", "m1", [FROM_M0]);
       world.run(random.between(0, 60));
-      const second = begin(world, "m2", "m0", [FROM_M2]);
+      const second = startMigration(world, "m2", "m0", [FROM_M2]);
       world.runUntil(() => first.machine.phase === "taking", 5000);
       // Send a bus message that spreads the epoch reserved for m1, so that the next reserved epoch is higher.
       world.ask("m0", {
@@ -119,7 +119,7 @@ test("a promoted replica that missed the ownership transfer deletes the keys, an
   world.run(1000);
   end();
   world.node("r0").stuck = true;
-  const move = begin(world, "m0", "m1");
+  const move = startMigration(world, "m0", "m1");
   world.runUntil(() => move.machine.isOver, 5000);
   world.crash("m0");
   world.runUntil(() => isMaster(world.node("r0").machine.state.myself), 5000);
@@ -134,7 +134,7 @@ test("a promoted replica that missed the ownership transfer deletes the keys, an
 test("the target keeps its imported slots after a power failure", () => {
   const world = worldOf(1, { masters: 3 });
   for (const slot of SLOTS) world.node("m0").keys.set(slot, 1);
-  const move = begin(world, "m0", "m1");
+  const move = startMigration(world, "m0", "m1");
   world.runUntil(() => move.machine.isOver, 5000);
   world.crash("m1", true);
   world.cut("m1", "m0");
@@ -148,7 +148,7 @@ test("the target keeps its imported slots after a power failure", () => {
 
 test("a replica that is elected while its master takes slots gets a higher epoch than the master", () => {
   const world = worldOf(1, { masters: 3, replicas: 3, delayMs: [5, 5] });
-  const move = begin(world, "m0", "m1");
+  const move = startMigration(world, "m0", "m1");
   const { state } = world.node("m1").machine;
   world.runUntil(() => state.slots.owner(SLOTS[0]!) === state.myself, 5000);
   const epoch = state.myself.configEpoch;

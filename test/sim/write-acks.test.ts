@@ -3,7 +3,7 @@
 import { describe, expect, setDefaultTimeout, test } from "bun:test";
 import { isMaster } from "../../src/cluster/node.ts";
 import { pickSeed } from "../support/random.ts";
-import { begin, survive, untilWritten } from "./acked-chaos.ts";
+import { startShards, survive, untilWritten } from "./acked-chaos.ts";
 import type { SimNode } from "./sim-node.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
@@ -17,7 +17,7 @@ const isServingMaster = ({ machine: { state } }: SimNode): boolean => isMaster(s
 describe("a master with cluster-write-acks 1", () => {
   test("is replaced promptly after a crash by a replica that has every acknowledged write", () => {
     for (let seed = 1; seed <= 10; seed++) {
-      const shards = begin(1, { seed, replicas: 6, delayMs: [1, 20] });
+      const shards = startShards(1, { seed, replicas: 6, delayMs: [1, 20] });
       untilWritten(shards, 0, 5000);
       shards.world.run(1000);
       shards.world.crash("m0");
@@ -30,7 +30,7 @@ describe("a master with cluster-write-acks 1", () => {
   test.each([3, 6])(
     "is replaced when it is paused with its links open (%d replicas in the cluster)",
     (replicas) => {
-      const shards = begin(1, { seed: 1, replicas });
+      const shards = startShards(1, { seed: 1, replicas });
       const { world } = shards;
       untilWritten(shards, 0, 5000);
       world.run(1000);
@@ -45,7 +45,7 @@ describe("a master with cluster-write-acks 1", () => {
 
   test("is replaced after an immediate restart, because it has lost its in-memory data", () => {
     for (let seed = 1; seed <= 10; seed++) {
-      const shards = begin(1, { seed, replicas: 3, delayMs: [1, 20] });
+      const shards = startShards(1, { seed, replicas: 3, delayMs: [1, 20] });
       untilWritten(shards, 0, 5000);
       shards.world.run(1000);
       shards.world.crash("m0");
@@ -56,7 +56,7 @@ describe("a master with cluster-write-acks 1", () => {
   });
 
   test("is replaced only by TAKEOVER if the candidate cannot reach its sibling, which may have more data", () => {
-    const shards = begin(1, { seed: 1, replicas: 6 });
+    const shards = startShards(1, { seed: 1, replicas: 6 });
     const { world } = shards;
     untilWritten(shards, 0, 5000);
     for (const name of ["m0", "r3"]) world.crash(name);
@@ -70,7 +70,7 @@ describe("a master with cluster-write-acks 1", () => {
   });
 
   test("remains master when its whole shard restarts", () => {
-    const shards = begin(1, { seed: 1, replicas: 3 });
+    const shards = startShards(1, { seed: 1, replicas: 3 });
     const { world } = shards;
     untilWritten(shards, 0, 5000);
     for (const name of ["r0", "m0"]) world.crash(name);

@@ -42,7 +42,7 @@ class AckedFailovers {
       "repl-diskless-sync-delay": 0,
     };
     return new AckedFailovers(
-      await LoadedCluster.begin(scope, startSlotmesh, random, flags, replicas),
+      await LoadedCluster.create(scope, startSlotmesh, random, flags, replicas),
       random,
     );
   }

@@ -70,7 +70,7 @@ export class Reshards {
 
   /** Starts six nodes and the workload. */
   static async begin(scope: Scope, start: typeof startSlotmesh, random: Random): Promise<Reshards> {
-    return new Reshards(await LoadedCluster.begin(scope, start, random, FLAGS), random);
+    return new Reshards(await LoadedCluster.create(scope, start, random, FLAGS), random);
   }
 
   /** Starts one reshard and kills one node. Returns when the cluster is healthy again. */

@@ -40,7 +40,7 @@ export class LoadedCluster {
   ) {}
 
   /** Creates the cluster with `replicas` replicas per master, and starts the workload. */
-  static async begin(
+  static async create(
     scope: Scope,
     start: typeof startSlotmesh,
     random: Random,

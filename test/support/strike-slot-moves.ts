@@ -79,7 +79,7 @@ export class StruckMoves {
 
   /** Starts six nodes and the workload. */
   static async begin(scope: Scope, random: Random): Promise<StruckMoves> {
-    const cluster = await LoadedCluster.begin(scope, startSlotmesh, random, FLAGS);
+    const cluster = await LoadedCluster.create(scope, startSlotmesh, random, FLAGS);
     const { source } = pickSourceAndTarget(await cluster.untilHealthy(), random);
     const client = await Client.open(source.port);
     const [tag] = tagsFor([0]);

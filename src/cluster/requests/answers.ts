@@ -34,8 +34,8 @@ export function answerRequest(step: StepContext, request: ClusterRequest): Answe
   // An error reply must mean that nothing changed, so take a checkpoint to roll back to if the save fails.
   const { saveError } = step.state;
   if (saveError !== undefined) return unsaved(saveError);
-  if (request.type !== "setSlot" || step.state.solo) step.beginVenture();
-  else if (request.to !== "unreadable") step.beginSlotVenture(request.slot);
+  if (request.type !== "setSlot" || step.state.solo) step.checkpoint();
+  else if (request.to !== "unreadable") step.checkpointSlot(request.slot);
   return answerChange(step, request);
 }
 
@@ -226,7 +226,7 @@ function bumpWithoutConsensus(step: StepContext): boolean {
   const greatest = greatestEpoch(state);
   if (myself.configEpoch !== 0 && myself.configEpoch === greatest) return false;
   if (!hasNextEpoch(greatest)) return false;
-  step.beginVenture();
+  step.checkpoint();
   state.currentEpoch = greatest + 1;
   myself.configEpoch = state.currentEpoch;
   step.log("warning", `New configEpoch set to ${myself.configEpoch}`);
@@ -345,7 +345,7 @@ function followIfSlotless(step: StepContext, node: ClusterNode): void {
     "notice",
     `Configuration change detected: lost my last slot during slot migration. Reconfiguring myself as a replica of ${node.id}`,
   );
-  step.beginVenture();
+  step.checkpoint();
   becomeReplicaOf(step, node);
 }
 

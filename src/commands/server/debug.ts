@@ -94,7 +94,7 @@ function log(ctx: Context, args: Args, reply: Reply): void {
 }
 
 function changeReplicationId(ctx: Context, _args: Args, reply: Reply): void {
-  ctx.server.admin.debugging.beginHistory();
+  ctx.server.admin.debugging.changeReplicationId();
   reply.ok();
 }
 

@@ -17,16 +17,16 @@ export interface Transactions {
   unwatch(client: Client): void;
 }
 
-const isBegun = (client: Client): boolean => client.queuedCount >= 0;
+const isInMulti = (client: Client): boolean => client.queuedCount >= 0;
 
 export function multi({ client, server }: Context, _args: Args, reply: Reply): void {
-  if (isBegun(client)) throw NESTED_MULTI;
+  if (isInMulti(client)) throw NESTED_MULTI;
   server.transactions.begin(client);
   reply.ok();
 }
 
 export function discard({ client, server }: Context, _args: Args, reply: Reply): void {
-  if (!isBegun(client)) throw DISCARD_ALONE;
+  if (!isInMulti(client)) throw DISCARD_ALONE;
   server.transactions.discard(client);
   reply.ok();
 }
@@ -36,7 +36,7 @@ export function execAlone(): void {
 }
 
 export function watch({ client, server }: Context, args: Args, reply: Reply): void {
-  if (isBegun(client)) throw WATCH_INSIDE;
+  if (isInMulti(client)) throw WATCH_INSIDE;
   for (let i = 1; i < args.count; i++) server.transactions.watch(client, args, i);
   reply.ok();
 }

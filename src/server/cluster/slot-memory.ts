@@ -66,7 +66,7 @@ export class SlotMemory {
     }
     const request = { client: connectionOf(client), sum, answer };
     this.#pending.add(request);
-    blockedClients.begin(request.client, 0, { ended: () => void this.#pending.delete(request) });
+    blockedClients.block(request.client, 0, { ended: () => void this.#pending.delete(request) });
     cron.wake();
   }
 

@@ -88,7 +88,7 @@ export class Config implements Configuration {
   /** Directives a line of a file or the command line has set. */
   readonly #loaded = new Set<Name>();
   readonly #watchers = new Map<Name, Watcher<never>[]>();
-  readonly #begun = new Map<Name, string>();
+  readonly #modeDefaults = new Map<Name, string>();
   /** Directives that a line of an included file has set. */
   readonly included = new Set<Name>();
   /** Lines of `rename-command`, for renamed-commands.ts. */
@@ -108,19 +108,19 @@ export class Config implements Configuration {
     readonly program?: string,
   ) {
     if (sentinelLines !== undefined || program !== undefined) {
-      this.#begin("bind", "*", "-::*");
-      this.#begin("cluster-enabled", "no");
+      this.#setModeDefault("bind", "*", "-::*");
+      this.#setModeDefault("cluster-enabled", "no");
     }
     if (sentinelLines === undefined) return;
-    this.#begin("port", String(SENTINEL_PORT));
-    this.#begin("protected-mode", "no");
-    this.#begin("save", "");
+    this.#setModeDefault("port", String(SENTINEL_PORT));
+    this.#setModeDefault("protected-mode", "no");
+    this.#setModeDefault("save", "");
   }
 
   /** What holds where nobody says otherwise, and differs from `slotmesh server`. */
-  #begin(name: Name, ...words: readonly string[]): void {
+  #setModeDefault(name: Name, ...words: readonly string[]): void {
     this.record(name, words);
-    this.#begun.set(name, this.text(name));
+    this.#modeDefaults.set(name, this.text(name));
   }
 
   get isSentinel(): boolean {
@@ -340,7 +340,7 @@ export class Config implements Configuration {
   /** Whether the value is what any node has that reads nothing of the directive, whatever it is called by. */
   isDefault(name: Name): boolean {
     const text = this.text(name);
-    return text === defaultOf(name).text && text === (this.#begun.get(name) ?? text);
+    return text === defaultOf(name).text && text === (this.#modeDefaults.get(name) ?? text);
   }
 
   /** The master REPLICAOF or the cluster has this server follow; undefined = none. Watchers are not told. */

@@ -63,7 +63,7 @@ export class NodeMigration implements Migration {
   begin(client: Client, request: MigrateRequest): void {
     const connection = connectionOf(client);
     const { database } = client;
-    this.parts.blockedClients.begin(connection, 0, {});
+    this.parts.blockedClients.block(connection, 0, {});
     this.inFlight.add(request.keys);
     const host = {
       links: this.#links,

@@ -119,7 +119,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     const id = randomHex(20);
     const source = state.slots.owner(ranges[0]!.start)!;
     const connection = connectionOf(client);
-    this.parts.blockedClients.begin(connection, AGREEMENT_MS, {
+    this.parts.blockedClients.block(connection, AGREEMENT_MS, {
       timedOut: () => {
         throw new ReplyError("ERR timed out waiting for the source node");
       },
@@ -250,7 +250,7 @@ export class NodeSlotMigrations implements SlotMigrations {
     const connection = connectionOf(client);
     const agreement = { client: connection, open: new Set(sources), writeReply };
     this.#agreements.add(agreement);
-    this.parts.blockedClients.begin(connection, 0, {
+    this.parts.blockedClients.block(connection, 0, {
       // Unless all have agreed by then, the client was refused or has left, and nothing is to begin.
       ended: () => void (this.#agreements.delete(agreement) && this.#cancel(sources)),
     });
@@ -260,7 +260,7 @@ export class NodeSlotMigrations implements SlotMigrations {
   /** Slots of another node are to come over this client's connection. */
   #beginImport(client: ClientConnection, id: string, source: string, ranges: readonly SlotRange[]): void {
     const slots = slotsIn(ranges);
-    this.parts.blockedClients.begin(client, 0, {});
+    this.parts.blockedClients.block(client, 0, {});
     const { connection } = client;
     const flushes = this.#flushes;
     const begin = (): void => {

@@ -177,7 +177,7 @@ export class Admin implements Administration {
   resolveHost(client: Client, name: string, answer: (reply: Reply, ip: string | undefined) => void): void {
     const { blockedClients } = this.node;
     const connection = connectionOf(client);
-    blockedClients.begin(connection, 0, {});
+    blockedClients.block(connection, 0, {});
     const found = contained((ip: string | undefined) =>
       blockedClients.unblockWithReply(connection, (reply) => answer(reply, ip)),
     );
@@ -196,7 +196,7 @@ export class Admin implements Administration {
       if (answer !== undefined)
         node.blockedClients.unblockWithError(connection, new ReplyError(`ERR ${answer}`));
     });
-    if (!isAnswered) node.blockedClients.begin(connection, 0, {});
+    if (!isAnswered) node.blockedClients.block(connection, 0, {});
     isAnswered = true;
     return refusal;
   }

@@ -49,7 +49,7 @@ export function configure(node: Node, client: Client, pairs: Pairs, answer: Answ
   if (client.cannotBlock)
     return answer(node.reply, { argument, reason: "this directive cannot be changed inside MULTI" });
   const connection = connectionOf(client);
-  blockedClients.begin(connection, 0, {});
+  blockedClients.block(connection, 0, {});
   const respond = (refused?: ConfigSetError): void =>
     blockedClients.unblockWithReply(connection, (reply) => answer(reply, refused));
   const failed = (refused: ConfigSetError): ((error: unknown) => void) =>

@@ -68,7 +68,7 @@ export class NodeDebugging implements Debugging {
     return true;
   }
 
-  beginHistory(): void {
+  changeReplicationId(): void {
     this.node.log.warn("Changing replication IDs after receiving DEBUG CHANGE-REPL-ID");
     this.node.replication.beginHistory();
   }
@@ -82,7 +82,7 @@ export class NodeDebugging implements Debugging {
   reloadAppendOnly(client: Client): void {
     const { node } = this;
     const connection = connectionOf(client);
-    node.blockedClients.begin(connection, 0, {});
+    node.blockedClients.block(connection, 0, {});
     soon(() => {
       try {
         node.aof.reload();

@@ -28,7 +28,7 @@ export interface LoadOptions {
   /** Whether a key is kept; each is that has not expired, unless told. */
   keeps?(about: RdbKey): boolean;
   /** The history the file says its data is part of, before the first key. */
-  begun(history: NonNullable<RdbOrigin["replication"]>): void;
+  onHistory(history: NonNullable<RdbOrigin["replication"]>): void;
   /** Takes the text of a library of functions. Throws an RdbError. */
   library?(code: Uint8Array): void;
   /** A key was left out; its bytes are the reader's. */
@@ -140,7 +140,7 @@ export function markInDump(path: string): string | undefined {
 class DumpFacts implements KeyspaceSinkOptions {
   expired = 0;
   readonly #about = new Map<string, string>();
-  #isBegun = false;
+  #isHistoryReported = false;
 
   constructor(
     private readonly parts: KeyspaceParts,
@@ -157,7 +157,7 @@ class DumpFacts implements KeyspaceSinkOptions {
   aux(name: string, value: string): void {
     this.#about.set(name, value);
     if (name === "redis-ver") this.options.notice(`Loading RDB produced by version ${value}`);
-    this.#begin();
+    this.#reportHistory();
   }
 
   library(code: Uint8Array): void {
@@ -175,14 +175,14 @@ class DumpFacts implements KeyspaceSinkOptions {
   }
 
   /** As soon as all of it is known: the history. */
-  #begin(): void {
+  #reportHistory(): void {
     const replId = this.#about.get("repl-id");
     const offset = Number(this.#about.get("repl-offset") ?? NaN);
     const database = Number(this.#about.get("repl-stream-db") ?? NaN);
-    if (this.#isBegun || replId === undefined || !isReplId(replId)) return;
+    if (this.#isHistoryReported || replId === undefined || !isReplId(replId)) return;
     if (!isOffset(offset) || !isDatabase(this.parts, database)) return;
-    this.#isBegun = true;
+    this.#isHistoryReported = true;
     const staging = stagingDatabase(this.#about.get(STAGING_STREAM_FIELD));
-    this.options.begun({ replId, offset, database: staging ?? database });
+    this.options.onHistory({ replId, offset, database: staging ?? database });
   }
 }

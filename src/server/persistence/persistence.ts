@@ -50,7 +50,7 @@ export class NodePersistence implements Persistence {
   /** How often SAVE, BGSAVE or a save point has begun one. DEBUG RELOAD and the end of the node do not count. */
   saves = 0;
   /** How many files were begun, whatever for. */
-  filesBegun = 0;
+  filesStarted = 0;
   #loaded: Loaded = { keys: 0, expired: 0 };
   /** The file on its way into memory. */
   #load: DataLoad | undefined;
@@ -266,7 +266,7 @@ export class NodePersistence implements Persistence {
    * @param isMaster keys that have expired are left out, where nobody else decides when they do
    * @param begun told of the history the data is part of, before the first key
    */
-  beginLoading(isMaster: boolean, begun: (history: NonNullable<RdbOrigin["replication"]>) => void): void {
+  beginLoading(isMaster: boolean, onHistory: (history: NonNullable<RdbOrigin["replication"]>) => void): void {
     const { aof, config } = this.host;
     this.#name.resolve(this.isWanted);
     aof.resolveName();
@@ -274,7 +274,7 @@ export class NodePersistence implements Persistence {
     // Without an append-only file yet, the data of a dump begin one.
     this.#load =
       (config.flag("appendonly") ? aof.openLoad(markInDump(this.path)) : undefined) ??
-      openDump(this.path, this.host, { ...this.#loadOptions(isMaster), begun });
+      openDump(this.path, this.host, { ...this.#loadOptions(isMaster), onHistory });
   }
 
   /** Reserves the file for this node, which may change `path`. Throws DiskError. */
@@ -344,12 +344,12 @@ export class NodePersistence implements Persistence {
   #loadAtOnce(how: Partial<LoadOptions>): Loaded | undefined {
     const { host } = this;
     const options = this.#loadOptions(!host.replication.isReplicating);
-    const load = openDump(this.path, host, { ...options, begun: () => {}, ...how });
+    const load = openDump(this.path, host, { ...options, onHistory: () => {}, ...how });
     while (load?.step() === false);
     return load?.loaded;
   }
 
-  #loadOptions(isMaster: boolean): Omit<LoadOptions, "begun"> {
+  #loadOptions(isMaster: boolean): Omit<LoadOptions, "onHistory"> {
     const { changes, config, functions, log, rdb } = this.host;
     return {
       isMaster,
@@ -363,7 +363,7 @@ export class NodePersistence implements Persistence {
   /** Begins a file with the data as it is now. Throws what the disk or memory refuses. */
   #cut(): SnapshotFile {
     const { host } = this;
-    this.filesBegun++;
+    this.filesStarted++;
     if (this.path === "") throw new DiskError(this.path, "dbfilename is empty");
     this.#lockFile();
     this.#abandonFullSyncSave();

@@ -11,7 +11,7 @@ export interface ReplyQueueOwner {
   /** Bytes of answers that wait for those before them. */
   bufferedReplyBytes: number;
   /** An answer begins. */
-  begins(): void;
+  onReplyStarted(): void;
   /** Whether all answers before this one have gone out. */
   isNext(pendingReply: PendingReply): boolean;
   send(bytes: Uint8Array, from: number, to: number): void;
@@ -35,7 +35,7 @@ export class PendingReply implements ReplyReceiver {
 
   take(bytes: Uint8Array, from: number, to: number, isLast: boolean): void {
     const { client } = this;
-    if (!this.#hasBegun) client.begins();
+    if (!this.#hasBegun) client.onReplyStarted();
     this.#hasBegun = true;
     if (client.isNext(this)) client.send(bytes, from, to);
     else if (!client.isDisconnected) {

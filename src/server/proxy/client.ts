@@ -476,7 +476,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
   }
 
   /** What was asked cannot be called back: whoever asks for much and reads nothing must not fill the memory. */
-  begins(): void {
+  onReplyStarted(): void {
     const unread = this.bufferedReplyBytes + this.connection.queuedBytes;
     if (unread > 0 && unread > this.pool.settings.mostUnread) this.pool.sendAway(this, unread);
   }

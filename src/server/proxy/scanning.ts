@@ -148,7 +148,8 @@ async function movedKeys(
       if (owner === undefined) continue;
       const { shard, local } = owner;
       const to = local.migrating.get(slot);
-      if (shard === slots.masterOf(slot) && to === undefined && !hasMoved(slots, slot, stop.begun)) continue;
+      if (shard === slots.masterOf(slot) && to === undefined && !hasMoved(slots, slot, stop.startedAtSeconds))
+        continue;
       const target = to === undefined ? undefined : redirects?.follow(`ASK ${slot} ${to}`)?.shard;
       listings.push(keysOf(slot, [shard, target]));
     }

@@ -419,7 +419,7 @@ export class ReplicationMaster {
   #wait(client: ClientConnection, timeoutMs: number, reply: Reply, waiter: Waiter): void {
     if (waiter.hasEnough() || client.cannotBlock) return waiter.notify(reply);
     this.#waiters.set(client, waiter);
-    this.host.blockedClients.begin(client, timeoutMs, {
+    this.host.blockedClients.block(client, timeoutMs, {
       timedOut: waiter.notify,
       ended: () => this.#waiters.delete(client),
     });

@@ -24,7 +24,7 @@ const URGENT_MS = 5000;
 interface Waiter {
   readonly sinceMs: number;
   /** Told when it has its share. */
-  readonly begun: (origin: FullSyncOrigin) => void;
+  readonly onStarted: (origin: FullSyncOrigin) => void;
 }
 
 export class FullSyncScheduler {
@@ -53,9 +53,9 @@ export class FullSyncScheduler {
   }
 
   /** Gives a replica its share of a copy, at once if one can be had. @param begun told when it has it */
-  request(link: ReplicaLink, begun: (origin: FullSyncOrigin) => void): void {
+  request(link: ReplicaLink, onStarted: (origin: FullSyncOrigin) => void): void {
     link.phase = "waiting";
-    this.#waiting.set(link, { sinceMs: nowMs(), begun });
+    this.#waiting.set(link, { sinceMs: nowMs(), onStarted });
     if (link.withoutKeys) return this.#begin(new FullSync(this.host, this.#cut(NO_KEYS)), [link]);
     for (const fullSync of this.#fullSyncs)
       if (this.#isShared(fullSync, link)) return this.#begin(fullSync, [link]);
@@ -170,7 +170,7 @@ export class FullSyncScheduler {
         link.client.close(`full SYNC failed: ${error.message}`);
         continue;
       }
-      waiter?.begun(fullSync.origin);
+      waiter?.onStarted(fullSync.origin);
     }
     if (fullSync.links.length === 0) this.#drop(fullSync);
     this.wake();

@@ -71,7 +71,7 @@ export class ReplicationReplica {
   ) {
     const synced = new SyncedOffset(host);
     this.#synced = synced;
-    host.aof.syncBegins = () => synced.markSyncStart();
+    host.aof.onSyncStart = () => synced.markSyncStart();
     const hasHistory = (): boolean => this.#hasHistory;
     const session = this.#session;
     const suppressesAcks = (): boolean => this.isFenced || this.#awaitsDisk;

@@ -85,7 +85,7 @@ export class LongScripts {
         `You can try killing the script using the ${this.#kind} KILL command.`,
     );
     this.busy = busyWith(this.#kind);
-    blockedClients.begin(this.#client!, 0, {});
+    blockedClients.block(this.#client!, 0, {});
     pauses.begin("script", "all", Infinity);
     replication.replica.pauseInput();
     this.#wasMaster = !replication.isReplicating;

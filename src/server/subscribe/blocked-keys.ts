@@ -76,7 +76,7 @@ export class BlockedKeys implements Blocking {
     this.parts.memory.want(CLASS_READY, true);
     this.#count[want.type]!++;
     connection.isBlockedOnKeys = true;
-    this.parts.blockedClients.begin(connection, timeoutMs, {
+    this.parts.blockedClients.block(connection, timeoutMs, {
       timedOut: (reply) => reply.nullArray(),
       ended: () => {
         connection.isBlockedOnKeys = false;

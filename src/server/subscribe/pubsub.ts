@@ -121,7 +121,7 @@ export class NodePubSub implements PubSub {
     const all = (connection.subscriptions ??= { channel: new Set(), pattern: new Set(), shard: new Set() });
     if (!all[kind].has(name)) {
       all[kind].add(name);
-      (this.#subscribersOf(kind, name) ?? this.#begin(kind, name)).add(connection);
+      (this.#subscribersOf(kind, name) ?? this.#addFirstSubscriber(kind, name)).add(connection);
     }
     this.#awaitPublishers(connection);
     return confirmation(connection, kind, VERBS[kind][0], name);
@@ -212,7 +212,7 @@ export class NodePubSub implements PubSub {
   }
 
   /** Its first subscriber comes. */
-  #begin(kind: SubscriptionKind, name: string): Subscribers {
+  #addFirstSubscriber(kind: SubscriptionKind, name: string): Subscribers {
     this.#interest = undefined;
     this.parts.cluster?.subscribed(markOf(kind, name));
     const subscribers: Subscribers = new Set();

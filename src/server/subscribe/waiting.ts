@@ -49,7 +49,7 @@ export class BlockedClients {
   }
 
   /** The request at hand is answered later. @param timeoutMs 0 = it waits for ever */
-  begin(client: ClientConnection, timeoutMs: number, handlers: BlockHandlers): void {
+  block(client: ClientConnection, timeoutMs: number, handlers: BlockHandlers): void {
     const { timedOut } = handlers;
     const timer =
       timeoutMs > 0 && timedOut !== undefined

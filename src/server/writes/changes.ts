@@ -226,7 +226,7 @@ export class Changes {
   /** A transaction or script has changed something and has not ended. */
   get isInsideUnit(): boolean {
     this.flush();
-    return this.#unit.isBegun || this.#suspended?.isBegun === true;
+    return this.#unit.hasRecords || this.#suspended?.hasRecords === true;
   }
 
   #hasSeveralRecords(): boolean {

@@ -93,9 +93,9 @@ export class Eviction {
   /** Evicts what a command that takes memory must wait for; false = there is no room, and none can be made. */
   freeMemory(): boolean {
     if (!this.isOver || !this.#isAllowed) return true;
-    const beganUs = monotonicUs();
-    const isWithinLimit = this.#evictUntil(beganUs + this.#patienceUs);
-    this.parts.latencyMonitor.record("eviction-cycle", (monotonicUs() - beganUs) / 1000);
+    const startUs = monotonicUs();
+    const isWithinLimit = this.#evictUntil(startUs + this.#patienceUs);
+    this.parts.latencyMonitor.record("eviction-cycle", (monotonicUs() - startUs) / 1000);
     if (isWithinLimit !== undefined) return isWithinLimit;
     this.#overSinceUs ??= monotonicUs();
     this.parts.cron.wake();

@@ -28,13 +28,13 @@ export class LogUnit {
   }
 
   /** The unit has a record and has not ended. */
-  get isBegun(): boolean {
+  get hasRecords(): boolean {
     return this.#state === "open" || this.#pending.count > 0;
   }
 
   /** The unit has started and has no record. */
   get isEmpty(): boolean {
-    return this.#state !== "closed" && !this.isBegun;
+    return this.#state !== "closed" && !this.hasRecords;
   }
 
   /**

@@ -142,7 +142,7 @@ export const STRIKES: Readonly<Record<string, Strike>> = {
   },
 };
 
-export function begin(world: World, from: string, to: string, slots = SLOTS): MoveSource {
+export function startMigration(world: World, from: string, to: string, slots = SLOTS): MoveSource {
   const move = world.node(from).moves.migrate(slots, world.node(to).id);
   return typeof move === "string" ? world.fail(move) : move;
 }
@@ -166,7 +166,7 @@ export function strike(seed: number, phase: Phase, misfortune: Strike): { world:
   const clients = SLOTS.map(() => new SimClient(world, random));
   const ends = clients.map((client, n) => world.spawn(load(world, client, random, [SLOTS[n]!], KEYS)));
   world.run(1000);
-  const move = begin(world, "m0", "m1");
+  const move = startMigration(world, "m0", "m1");
   const { machine: target } = world.node("m1");
   const isThere = (): boolean =>
     phase === "taken"

@@ -62,7 +62,9 @@ test("whatever slots move meanwhile, all keys are shown, and those that stayed n
         nowMs += STEP_MS;
         const stop = slotStopAt(cursor, model, nowMs);
         if (stop.isListing) {
-          const moved = [...model.owners.keys()].filter((slot) => hasMoved(model, slot, stop.begun));
+          const moved = [...model.owners.keys()].filter((slot) =>
+            hasMoved(model, slot, stop.startedAtSeconds),
+          );
           const next = moved.filter((slot) => slot >= stop.slot).slice(0, 500);
           for (const slot of next) seen.add(slot);
           listed += next.length;

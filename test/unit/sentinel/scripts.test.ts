@@ -17,14 +17,21 @@ describe("the queue", () => {
     const queue = new ScriptQueue();
     for (let i = 0; i < 300; i++) {
       queue.add(["script", String(i)]);
-      if (i === 9) queue.begin(0);
+      if (i === 9) queue.startDueJobs(0);
     }
     expect(queue.jobs.length).toBe(256);
-    expect(queue.begin(0).map(({ command }) => command[1])).toEqual(["54", "55", "56", "57", "58", "59"]);
+    expect(queue.startDueJobs(0).map(({ command }) => command[1])).toEqual([
+      "54",
+      "55",
+      "56",
+      "57",
+      "58",
+      "59",
+    ]);
     expect(queue.runningCount).toBe(16);
     const [first] = queue.jobs;
     expect(queue.ended(first!.id, OK, 0, DELAY_MS)).toBeUndefined();
-    expect(queue.begin(0).length).toBe(1);
+    expect(queue.startDueJobs(0).length).toBe(1);
   });
 
   test("one that fails runs again after twice the time, ten times in all", () => {
@@ -33,11 +40,11 @@ describe("the queue", () => {
     let nowMs = 0;
     const waits: number[] = [];
     for (let tries = 1; ; tries++) {
-      const [job] = queue.begin(nowMs);
+      const [job] = queue.startDueJobs(nowMs);
       const failed = queue.ended(job!.id, tries % 2 === 0 ? AGAIN : { code: 0, signal: 15 }, nowMs, DELAY_MS);
       if (failed !== undefined) break;
       waits.push((job!.dueAtMs - nowMs) / DELAY_MS);
-      expect(queue.begin(job!.dueAtMs - 1)).toEqual([]);
+      expect(queue.startDueJobs(job!.dueAtMs - 1)).toEqual([]);
       nowMs = job!.dueAtMs;
     }
     expect(waits).toEqual([1, 2, 4, 8, 16, 32, 64, 128, 256]);
@@ -47,7 +54,7 @@ describe("the queue", () => {
   test("code 2 is final, and what runs too long is told once", () => {
     const queue = new ScriptQueue();
     queue.add(["script"]);
-    const [job] = queue.begin(0);
+    const [job] = queue.startDueJobs(0);
     expect(queue.overrun(60_000, 60_000)).toEqual([]);
     expect(queue.overrun(60_001, 60_000)).toEqual([job!]);
     expect(queue.overrun(60_002, 60_000)).toEqual([]);

@@ -41,7 +41,7 @@ export interface AofWriterHost {
   /** Called before replies are released under `always`. False = the node has stopped. */
   beforeCommit?(): boolean;
   /** A sync begins, of all that the file was given. */
-  syncBegins(): void;
+  onSyncStart(): void;
   /** More of the log is on disk. */
   synced(): void;
   /** Clients may have waited so long for the disk. */
@@ -283,7 +283,7 @@ export class AofWriter {
 
   /** @param holds everybody waits for it, if it does not take long */
   #sync(file: AppendFile, done: (problem: DiskError | undefined) => void, blocks = false): void {
-    this.host.syncBegins();
+    this.host.onSyncStart();
     const ended = (problem: DiskError | undefined): void => {
       done(problem);
       if (problem === undefined) this.host.synced();

@@ -65,7 +65,7 @@ interface Rewrite {
   /** The increment that was begun with it; undefined = nothing is logged. */
   readonly following: AofPart | undefined;
   /** How often a dump had been begun before it. */
-  readonly dumpsBegun: number;
+  readonly dumpsStarted: number;
 }
 
 export class NodeAof implements AppendOnly {
@@ -79,7 +79,7 @@ export class NodeAof implements AppendOnly {
   /** Bytes of all files when they were rewritten last. */
   baseBytes = 0;
   /** Told when a sync begins, and when more of the log is on disk. */
-  syncBegins: () => void = () => {};
+  onSyncStart: () => void = () => {};
   synced: () => void = () => {};
   readonly #limit = new RetryLimit();
   readonly #files: AofFiles;
@@ -112,7 +112,7 @@ export class NodeAof implements AppendOnly {
         return config.flag("no-appendfsync-on-rewrite") && isSaving();
       },
       beforeCommit: () => this.#savePassedWrites(),
-      syncBegins: () => this.syncBegins(),
+      onSyncStart: () => this.onSyncStart(),
       synced: () => this.synced(),
       recordLatency: (event, ms) => host.latencyMonitor.record(event, ms),
       needsBase: () => (this.isScheduled = true),
@@ -321,7 +321,7 @@ export class NodeAof implements AppendOnly {
         file: this.#baseFile(base),
         base,
         following,
-        dumpsBegun: host.persistence.filesBegun,
+        dumpsStarted: host.persistence.filesStarted,
       };
       this.#rewrite = rewrite;
       log.notice("Background append only file rewriting started");
@@ -473,7 +473,7 @@ export class NodeAof implements AppendOnly {
     const isStale =
       problem === undefined &&
       this.state === "off" &&
-      rewrite.dumpsBegun !== this.host.persistence.filesBegun;
+      rewrite.dumpsStarted !== this.host.persistence.filesStarted;
     if (isStale) remove(this.#files.pathOf(rewrite.base));
     if (problem === OVERTAKEN || isStale) {
       // A database was flushed that it had not written yet. Or, while nothing is logged, a dump was begun after it, which would

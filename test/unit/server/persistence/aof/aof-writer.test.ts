@@ -119,7 +119,7 @@ class World implements AofWriterHost {
   onErrorChanged(): void {
     this.faults++;
   }
-  syncBegins(): void {
+  onSyncStart(): void {
     this.syncsBegun++;
   }
   needsBase(): void {
