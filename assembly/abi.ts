@@ -71,9 +71,9 @@ export const STATE_STREAM_MAX_ENTRIES = 240;
 /** u32: non-zero if lookups must not update the access clock (CLIENT NO-TOUCH). */
 export const STATE_NO_TOUCH = 244;
 /** u32: non-zero to accept DUMP payloads without verifying their checksum. */
-export const STATE_ANY_CHECKSUM = 248;
+export const STATE_SKIP_CHECKSUM = 248;
 /** u32, for tests: list elements of at least this many bytes get their own quicklist node. 0 = off. */
-export const STATE_LIST_LARGE = 252;
+export const STATE_LIST_PACKED_THRESHOLD = 252;
 /** u32: proto-max-bulk-len, the size in bytes up to which a command such as APPEND may grow a string. */
 export const STATE_STRING_MAX = 256;
 
@@ -123,7 +123,7 @@ export const REFUSED_OFFSET = -31;
 export const REFUSED_BIT_OFFSET = -32;
 /** The bit argument of SETBIT (first code) or BITPOS (second code) is neither 0 nor 1. */
 export const REFUSED_BIT_VALUE = -33;
-export const REFUSED_BIT_SOUGHT = -34;
+export const REFUSED_BITPOS_VALUE = -34;
 /** BITOP NOT with more than one source key. */
 export const REFUSED_BITOP_NOT = -35;
 export const REFUSED_FIELD_TYPE = -36;
@@ -133,7 +133,7 @@ export const REFUSED_FIELD_WRITE = -38;
 // HyperLogLogs.
 export const REFUSED_NOT_HLL = -80;
 /** The value has a HyperLogLog header, but its register data is corrupt. */
-export const REFUSED_HLL_DAMAGED = -81;
+export const REFUSED_HLL_CORRUPT = -81;
 export const REFUSED_HLL_MISSING = -82;
 export const REFUSED_HLL_NOT_SPARSE = -83;
 /** PFSELFTEST failed. */
@@ -191,7 +191,7 @@ export const REFUSED_NO_STRATEGY = -138;
 /** XADD: the ID is 0-0; no ID is left after the stream's last ID; the ID is not greater than the last ID. */
 export const REFUSED_ID_ZERO = -139;
 export const REFUSED_ID_EXHAUSTED = -140;
-export const REFUSED_ID_NOT_BEHIND = -141;
+export const REFUSED_ID_NOT_GREATER = -141;
 export const REFUSED_ENTRY_TOO_LONG = -142;
 // XREAD.
 export const REFUSED_TIMEOUT = -143;
@@ -206,7 +206,7 @@ export const REFUSED_SETID_TOP = -150;
 export const REFUSED_SETID_ADDED = -151;
 export const REFUSED_NEGATIVE_ADDED = -152;
 /** Invalid arguments for a subcommand. The error text includes the subcommand name as the client sent it. */
-export const REFUSED_FORM = -153;
+export const REFUSED_SUBCOMMAND_SYNTAX = -153;
 // Consumer groups.
 export const REFUSED_GROUP_NEEDS_KEY = -154;
 export const REFUSED_GROUP_EXISTS = -155;
@@ -290,7 +290,7 @@ export const EXPIRED_ALIVE = 2;
 
 // --- Eviction ----------------------------------------------------------------------------------------------
 /** Initial LFU counter of a new key (LFU_INIT_VAL). */
-export const LFU_FIRST = 5;
+export const LFU_INITIAL = 5;
 /** Maximum of the LFU counter. */
 export const LFU_LIMIT = 255;
 /** Which key is evicted first: least recently used, least frequently used, nearest expiry, or random. */
@@ -398,7 +398,7 @@ export const EVENT_XGROUP_MKSTREAM = 0xb03;
 /**
  * Flag in an event code: the event only causes a keyspace notification. WATCH and client tracking ignore it.
  */
-export const EVENTS_NOTIFIED = 0x80;
+export const EVENT_NOTIFY_ONLY = 0x80;
 export const EVENT_XSETID = 0xb80;
 export const EVENT_XGROUP_CREATE = 0xb81;
 export const EVENT_XGROUP_SETID = 0xb82;
@@ -408,13 +408,13 @@ export const EVENT_XGROUP_DELCONSUMER = 0xb85;
 
 // --- Lookup modes for TypeScript command handlers ----------------------------------------------------------
 /** Updates neither the hit and miss counters nor the access clock. */
-export const HOW_TRACELESS = 0;
+export const LOOKUP_NO_TOUCH = 0;
 /** Like LOOKUP_NO_TOUCH, but an expired key is reported as missing without being deleted. */
-export const HOW_PEEK = 3;
+export const LOOKUP_PEEK = 3;
 /** Counts a hit or a miss, without a `keymiss` notification. */
-export const HOW_COUNTED = 1;
+export const LOOKUP_COUNTED = 1;
 /** A normal read: counts a hit or a miss and updates the access clock. */
-export const HOW_READ = 2;
+export const LOOKUP_READ = 2;
 
 // --- MIGRATE (rdb/movingkeys.ts) ---------------------------------------------------------------------------
 /**
@@ -425,10 +425,10 @@ export const MOVING_ALL = 0;
 export const MOVING_MORE = 1;
 export const MOVING_LONG = 2;
 /** The key has not been sent. */
-export const FATE_HERE = 0;
+export const MIGRATE_UNSENT = 0;
 /** The key was sent. It counts as transferred unless the host marks it MIGRATE_KEPT. */
-export const FATE_SENT = 1;
-export const FATE_KEPT = 2;
+export const MIGRATE_SENT = 1;
+export const MIGRATE_KEPT = 2;
 /** The key was transferred and has been deleted here. */
 export const MIGRATE_DELETED = 3;
 

@@ -34,15 +34,15 @@ export {
   moveKey,
   renameKey,
 } from "./keyspace/access";
-export { setExpiry, setString, shapeOf, stringOf, typeOf } from "./keyspace/access";
+export { setExpiry, setString, typeAndEncodingOf, stringOf, typeOf } from "./keyspace/access";
 export { fieldOf, setField } from "./hash/access";
 export { collectionOf, freeElements, listElements, setList } from "./host/collection";
 // Fault injection and introspection
 export { fault, inspect } from "./keyspace/fault";
 export { listNode, listpackElement } from "./host/listpacks";
-export { databaseShape, heapShape, stringSpareBytes, valueShape } from "./host/shapes";
+export { databaseTableStats, heapStats, stringSpareBytes, valueTableStats } from "./host/shapes";
 // MIGRATE
-export { frameMoving, nextMoving, packMoving, passMoving, rewindMoving } from "./rdb/movingkeys";
+export { frameMoving, nextMoving, packMoving, skipMoving, rewindMoving } from "./rdb/movingkeys";
 export { dropMoved, isMoving, keepMoving, collectMoving, walkMoving } from "./rdb/movingkeys";
 // RDB serialisation
 export { crc64 } from "./base/crc64";

@@ -1,5 +1,5 @@
 // Initialises a new instance of the engine (the WebAssembly module).
-import { stir } from "./base/random";
+import { seedRandom } from "./base/random";
 import { initCrc16 } from "./base/crc16";
 import { initEvents } from "./keyspace/events";
 import { seedHash } from "./base/siphash";
@@ -17,7 +17,7 @@ export function init(a: u32, b: u32, c: u32, d: u32): void {
   setRelease(releaseWaiting);
   initCrc16();
   seedHash(a, b, c, d);
-  stir(((<u64>b) << 32) | d);
+  seedRandom(((<u64>b) << 32) | d);
   assert(reserveReply(1));
   initEvents();
 }

@@ -12,7 +12,7 @@ import { lacksPackages, setUpAndRerun } from "./launch/engine-build.ts";
 import { toUnicode } from "./resp/byte-text.ts";
 import { hasFlag, readArguments } from "./server/config/arguments.ts";
 import { FatalConfigError } from "./server/config/lines.ts";
-import { AROUND, describeFatal, type Mode } from "./server/config/start.ts";
+import { SYSTEM_SOURCES, describeFatal, type Mode } from "./server/config/start.ts";
 import { StartError } from "./server/config/start-error.ts";
 import { configureOrLogError, logAndRethrow } from "./server/node/startup-errors.ts";
 import { VERSION } from "./server/node/version.ts";
@@ -66,7 +66,12 @@ async function start(
 ): Promise<string | undefined> {
   let input = "";
   const readInput = (): string => (input = daemonConfig ?? readStandardInput());
-  const config = configureOrLogError(args, { ...AROUND, readStandardInput: readInput }, mode, program);
+  const config = configureOrLogError(
+    args,
+    { ...SYSTEM_SOURCES, readStandardInput: readInput },
+    mode,
+    program,
+  );
   if (config.flag("daemonize") && !isDaemon && serviceManager(config.value("supervised")) === undefined) {
     const { runDaemon } = await import("./launch/daemon.ts");
     return (await runDaemon(config, command, args, input).catch(logAndRethrow(config))) ?? exit(0);

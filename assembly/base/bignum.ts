@@ -115,11 +115,11 @@ function divideStep(at: usize): u64 {
   const next: u64 = divisorLength > 1 ? load<u32>(at + last - 4) : 0;
   const head = ((<u64>load<u32>(at + last + 4)) << 32) | load<u32>(at + last);
   let guess = head / top;
-  let over = head - guess * top;
-  while (guess >> 32 != 0 || guess * second > ((over << 32) | next)) {
+  let partialRemainder = head - guess * top;
+  while (guess >> 32 != 0 || guess * second > ((partialRemainder << 32) | next)) {
     guess--;
-    over += top;
-    if (over >> 32 != 0) break;
+    partialRemainder += top;
+    if (partialRemainder >> 32 != 0) break;
   }
   if (guess == 0) return 0;
   if (subtractTimes(at, guess)) return guess;
@@ -134,14 +134,14 @@ function subtractTimes(at: usize, times: u64): bool {
   for (let i: u32 = 0; i < divisorLength; i++) {
     const word = at + (i << 2);
     const product = <u64>load<u32>(divisor + (i << 2)) * times + carry;
-    const had = load<u32>(word);
-    store<u32>(word, had - <u32>product);
-    carry = (product >> 32) + <u64>(had < <u32>product);
+    const oldWord = load<u32>(word);
+    store<u32>(word, oldWord - <u32>product);
+    carry = (product >> 32) + <u64>(oldWord < <u32>product);
   }
   const word = at + (divisorLength << 2);
-  const had = load<u32>(word);
-  store<u32>(word, had - <u32>carry);
-  return had >= carry;
+  const oldWord = load<u32>(word);
+  store<u32>(word, oldWord - <u32>carry);
+  return oldWord >= carry;
 }
 
 function addDivisor(at: usize): void {

@@ -38,9 +38,9 @@ const EXACT_INTEGERS: u64 = 9007199254740992;
 /** Number of decimal digits that always fit in 64 bits. */
 const SHORT: u32 = 19;
 /** Digits beyond this many affect rounding only by whether any of them is non-zero. */
-const LONGEST: u32 = 770;
+const MAX_DIGITS: u32 = 770;
 /** Exponents are clamped to this magnitude. Any larger exponent gives infinity or zero anyway. */
-const FAR: i32 = 1 << 28;
+const MAX_EXPONENT: i32 = 1 << 28;
 
 /** Result of the last parse. */
 export let parsedDouble: f64 = 0;
@@ -147,7 +147,7 @@ function readDecimal(from: usize, end: usize): usize {
   if (at < end && (load<u8>(at) | 0x20) == 0x65) {
     const stop = readExponent(at + 1, end);
     if (stop != at + 1) {
-      exponent = clamp(<i64>exponent + <i64>readPower);
+      exponent = clamp(<i64>exponent + <i64>parsedExponent);
       at = stop;
     }
   }
@@ -158,11 +158,11 @@ function readDecimal(from: usize, end: usize): usize {
 }
 
 function clamp(exponent: i64): i32 {
-  return <i32>max(min(exponent, <i64>FAR), -(<i64>FAR));
+  return <i32>max(min(exponent, <i64>MAX_EXPONENT), -(<i64>MAX_EXPONENT));
 }
 
 /** Result of `readExponent`. */
-let readPower: i32 = 0;
+let parsedExponent: i32 = 0;
 
 /** Parses the exponent after "e" or "p". Returns the address after it, or `from` if there are no digits. */
 function readExponent(from: usize, end: usize): usize {
@@ -175,9 +175,9 @@ function readExponent(from: usize, end: usize): usize {
   for (; at < end; at++) {
     const digit = <u32>load<u8>(at) - 48;
     if (digit > 9) break;
-    if (power < FAR) power = power * 10 + digit;
+    if (power < MAX_EXPONENT) power = power * 10 + digit;
   }
-  readPower = sign == 0x2d ? -min(power, FAR) : min(power, FAR);
+  parsedExponent = sign == 0x2d ? -min(power, MAX_EXPONENT) : min(power, MAX_EXPONENT);
   return at == digits ? from : at;
 }
 
@@ -212,7 +212,7 @@ function readHex(from: usize, end: usize): usize {
   if (at < end && (load<u8>(at) | 0x20) == 0x70) {
     const stop = readExponent(at + 1, end);
     if (stop != at + 1) {
-      exponent += readPower;
+      exponent += parsedExponent;
       at = stop;
     }
   }
@@ -236,15 +236,15 @@ function fromDigits(digits: u64, exponent: i32): f64 {
     const power = load<f64>(TENS + ((<usize>abs(exponent)) << 3));
     return exponent < 0 ? <f64>digits / power : <f64>digits * power;
   }
-  if (exponent >= 0 && exponent < FIVES_COUNT) return timesFives(digits, exponent);
-  if (exponent < 0 && exponent > -FIVES_COUNT) return overFives(digits, -exponent);
+  if (exponent >= 0 && exponent < FIVES_COUNT) return multiplyByFives(digits, exponent);
+  if (exponent < 0 && exponent > -FIVES_COUNT) return divideByFives(digits, -exponent);
   if (exponent > 310) return Infinity;
   if (exponent < -345) return 0;
   setBig(DIVIDEND, digits);
   return fromBig(exponent);
 }
 
-function timesFives(digits: u64, power: i32): f64 {
+function multiplyByFives(digits: u64, power: i32): f64 {
   const low = multiply(digits, Fives.power(power));
   const high = productHigh;
   if (high == 0) return assemble(low << clz(low), power - <i32>clz(low), false);
@@ -253,7 +253,7 @@ function timesFives(digits: u64, power: i32): f64 {
   return assemble(top, power + 64 - <i32>shift, low << shift != 0);
 }
 
-function overFives(digits: u64, power: i32): f64 {
+function divideByFives(digits: u64, power: i32): f64 {
   const five = Fives.power(power);
   const up = clz(digits);
   const upFive = clz(five);
@@ -281,7 +281,7 @@ function fromText(first: usize, last: usize, count: u32, exponent: i32): f64 {
   for (let at = first; at < last; at++) {
     const digit = <u32>load<u8>(at) - 48;
     if (digit > 9) continue;
-    if (kept < LONGEST) {
+    if (kept < MAX_DIGITS) {
       multiplyBig(DIVIDEND, 10, digit);
       kept++;
     } else {

@@ -10,7 +10,7 @@ import { multiply, productHigh } from "./wide";
 
 const DIGITS: i32 = 17;
 const BEYOND: u64 = 100000000000000000;
-const TEN_DIGITS_LESS: u64 = 100000000;
+const TEN_POW_8: u64 = 100000000;
 const LOG_10_OF_2: f64 = 0.30102999566398119521;
 const SCRATCH: usize = memory.data(24);
 
@@ -58,7 +58,7 @@ function renderPositive(value: f64, at: usize): u32 {
     // There are 18 digits: the estimate was too low, or rounding reached a power of ten. Compute them again.
     digits = scale(mantissa, exponent, DIGITS - 1 - first);
   }
-  return layOut(digits, first, at);
+  return formatDigits(digits, first, at);
 }
 
 /** Returns mantissa * 2^exponent * 10^power, rounded half to even. */
@@ -100,16 +100,16 @@ function shiftRight(high: u64, low: u64, by: i32): u64 {
 /**
  * Writes the digits in %g format, without trailing zeros. `first` is the decimal exponent of the first digit.
  */
-function layOut(digits: u64, first: i32, at: usize): u32 {
+function formatDigits(digits: u64, first: i32, at: usize): u32 {
   let rest = digits;
   let count = DIGITS;
-  if (rest % TEN_DIGITS_LESS == 0) {
-    rest /= TEN_DIGITS_LESS;
+  if (rest % TEN_POW_8 == 0) {
+    rest /= TEN_POW_8;
     count -= 8;
   }
   for (; rest % 10 == 0; rest /= 10) count--;
   render(rest, SCRATCH);
-  if (first < -4 || first >= DIGITS) return layOutPower(count, first, at);
+  if (first < -4 || first >= DIGITS) return formatScientific(count, first, at);
   if (first < 0) {
     store<u16>(at, 0x2e30);
     memory.fill(at + 2, 48, -first - 1);
@@ -129,7 +129,7 @@ function layOut(digits: u64, first: i32, at: usize): u32 {
 }
 
 /** Writes scientific notation: d.ddde+XX. */
-function layOutPower(count: i32, power: i32, at: usize): u32 {
+function formatScientific(count: i32, power: i32, at: usize): u32 {
   let end = at;
   store<u8>(end++, load<u8>(SCRATCH));
   if (count > 1) {

@@ -27,7 +27,7 @@ export function matchesGlob(pattern: usize, patternLength: u32, text: usize, len
     if (p < patternEnd && load<u8>(p) == STAR) {
       star = ++p;
       starAt = at;
-    } else if (p < patternEnd && fitsByte(p, patternEnd, load<u8>(at))) {
+    } else if (p < patternEnd && matchesByte(p, patternEnd, load<u8>(at))) {
       p = next;
       at++;
     } else {
@@ -41,9 +41,9 @@ export function matchesGlob(pattern: usize, patternLength: u32, text: usize, len
 }
 
 /** Matches one byte against the pattern element at `p`, which must not be a star. */
-function fitsByte(p: usize, end: usize, byte: u8): bool {
+function matchesByte(p: usize, end: usize, byte: u8): bool {
   const head = load<u8>(p);
-  if (head == OPEN) return fitsClass(p + 1, end, byte);
+  if (head == OPEN) return matchesClass(p + 1, end, byte);
   if (head == QUESTION) {
     next = p + 1;
     return true;
@@ -54,7 +54,7 @@ function fitsByte(p: usize, end: usize, byte: u8): bool {
 }
 
 /** Matches one byte against a character class. `p` points just after the opening bracket. */
-function fitsClass(p: usize, end: usize, byte: u8): bool {
+function matchesClass(p: usize, end: usize, byte: u8): bool {
   const isNegated = p < end && load<u8>(p) == CARET;
   let at = isNegated ? p + 1 : p;
   let isFound = false;

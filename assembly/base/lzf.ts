@@ -9,9 +9,9 @@
 // "very fast" mode.
 
 const SLOTS: u32 = 1 << 16;
-const LONGEST_RUN: usize = 32;
-const FARTHEST_BACK: u32 = 8192;
-const LONGEST_MATCH: usize = 264;
+const MAX_LITERAL_RUN: usize = 32;
+const MAX_DISTANCE: u32 = 8192;
+const MAX_MATCH: usize = 264;
 
 /**
  * Hash table that maps three bytes to their most recent position, stored as `origin` + position. Values not
@@ -46,7 +46,7 @@ abstract class Lzf {
 function matchLength(from: usize, at: usize, left: usize): usize {
   // A match normally excludes the last two input bytes. As in liblzf, this limit is not checked while
   // comparing the first 19 bytes, if at least 19 are left.
-  const longest = min(left - 2, LONGEST_MATCH);
+  const longest = min(left - 2, MAX_MATCH);
   let length: usize = 3;
   if (longest > 16) {
     while (length < 19) {
@@ -109,7 +109,7 @@ function compressUntil(source: usize, end: usize, stop: usize, base: u32, limit:
     store<u32>(slot, base + position);
     const from = source + (previous - base);
     // Position 0 is never matched: a stored value equal to `base` means "not from this input".
-    if (previous > base && position - (previous - base) <= FARTHEST_BACK && Lzf.sameThree(from, at)) {
+    if (previous > base && position - (previous - base) <= MAX_DISTANCE && Lzf.sameThree(from, at)) {
       const literals = out - run - 1;
       if (literals > 0) store<u8>(run, literals - 1);
       else out = run;
@@ -133,8 +133,8 @@ function compressUntil(source: usize, end: usize, stop: usize, base: u32, limit:
     } else {
       if (out >= limit) return false;
       store<u8>(out++, load<u8>(at++));
-      if (out - run - 1 == LONGEST_RUN) {
-        store<u8>(run, LONGEST_RUN - 1);
+      if (out - run - 1 == MAX_LITERAL_RUN) {
+        store<u8>(run, MAX_LITERAL_RUN - 1);
         run = out++;
       }
     }
@@ -153,8 +153,8 @@ function finish(end: usize, target: usize, limit: usize): u32 {
   if (out + 3 > limit) return 0;
   while (at < end) {
     store<u8>(out++, load<u8>(at++));
-    if (out - run - 1 == LONGEST_RUN) {
-      store<u8>(run, LONGEST_RUN - 1);
+    if (out - run - 1 == MAX_LITERAL_RUN) {
+      store<u8>(run, MAX_LITERAL_RUN - 1);
       run = out++;
     }
   }
@@ -199,12 +199,12 @@ export abstract class LzfSteps {
     store<u32>(steps, <u32>(reached - source));
     store<u32>(steps, <u32>(openRun - target), 4);
     store<u32>(steps, <u32>(written - target), 8);
-    return LZF_OPEN;
+    return LZF_UNFINISHED;
   }
 }
 
 export const LZF_STEPS: u32 = 20;
-export const LZF_OPEN: i64 = -1;
+export const LZF_UNFINISHED: i64 = -1;
 
 /**
  * Decompresses `length` bytes into exactly `expected` bytes. Never accesses memory outside the two buffers,

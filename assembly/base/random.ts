@@ -3,12 +3,12 @@
 let state: u64 = 1;
 
 /** Mixes a seed from the host into the generator's state. */
-export function stir(seed: u64): void {
+export function seedRandom(seed: u64): void {
   state = (seed ^ (state << 1)) | 1;
 }
 
 /** Returns a random integer in [0, limit), using xorshift64*. */
-export function below(limit: u32): u32 {
+export function randomBelow(limit: u32): u32 {
   state ^= state >> 12;
   state ^= state << 25;
   state ^= state >> 27;

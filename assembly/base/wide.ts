@@ -34,12 +34,12 @@ function digit(rest: u64, next: u64, by: u64): u64 {
   const upper = by >> 32;
   const lower = by & HALF;
   let guess = rest / upper;
-  let over = rest - guess * upper;
+  let partialRemainder = rest - guess * upper;
   // The guess is too high by at most two.
-  while (guess > HALF || guess * lower > ((over << 32) | next)) {
+  while (guess > HALF || guess * lower > ((partialRemainder << 32) | next)) {
     guess--;
-    over += upper;
-    if (over > HALF) break;
+    partialRemainder += upper;
+    if (partialRemainder > HALF) break;
   }
   remainder = ((rest << 32) | next) - guess * by;
   return guess;

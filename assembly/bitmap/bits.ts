@@ -28,9 +28,9 @@ export const INVALID_OFFSET: i64 = -1;
 export function parseBitOffset(index: u32, unit: u32): i64 {
   const ptr = Args.ptr(index);
   const length = Args.length(index);
-  const isCounted = unit != 0 && length != 0 && load<u8>(ptr) == 0x23;
-  if (!parse(ptr + usize(isCounted), length - u32(isCounted))) return INVALID_OFFSET;
-  const bitOffset = isCounted ? parsed * <i64>unit : parsed;
+  const hasHashPrefix = unit != 0 && length != 0 && load<u8>(ptr) == 0x23;
+  if (!parse(ptr + usize(hasHashPrefix), length - u32(hasHashPrefix))) return INVALID_OFFSET;
+  const bitOffset = hasHashPrefix ? parsed * <i64>unit : parsed;
   return <u64>bitOffset < (<u64>load<u32>(STATE_STRING_MAX)) << 3 ? bitOffset : INVALID_OFFSET;
 }
 
@@ -42,9 +42,9 @@ export function getbit(): i32 {
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));
   if (entry != 0 && !isString(entry)) return REFUSED_WRONG_TYPE;
   const byte = <u32>(bitOffset >> 3);
-  const isThere = entry != 0 && byte < stringLength(entry);
+  const isInRange = entry != 0 && byte < stringLength(entry);
   replyInteger(
-    isThere ? (load<u8>(stringBytes(entry, DIGITS) + byte) >> (7 - ((<u32>bitOffset) & 7))) & 1 : 0,
+    isInRange ? (load<u8>(stringBytes(entry, DIGITS) + byte) >> (7 - ((<u32>bitOffset) & 7))) & 1 : 0,
   );
   return 0;
 }
@@ -60,7 +60,7 @@ export function setbit(): i32 {
   if (found != 0 && !isString(found)) return REFUSED_WRONG_TYPE;
   const byte = <u32>(bitOffset >> 3);
   const hasGrown = found == 0 || byte >= stringLength(found);
-  const entry = reachByte(found, byte);
+  const entry = growToByte(found, byte);
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
   const at = Entry.value(entry) + byte;
   const shift = 7 - ((<u32>bitOffset) & 7);
@@ -79,7 +79,7 @@ export function setbit(): i32 {
  * @param entry the existing entry, or 0 if the key does not exist
  * @returns the entry, which may have moved, or 0 if out of memory
  */
-export function reachByte(entry: usize, byte: u32): NewAddress {
+export function growToByte(entry: usize, byte: u32): NewAddress {
   const slot = Args.slot();
   if (entry != 0) return extendString(slot, entry, byte + 1);
   return createZeros(slot, Args.ptr(1), Args.length(1), byte + 1);

@@ -19,7 +19,7 @@ import { DIGITS } from "../keyspace/stringvalue";
 import { Entry, isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
-import { INVALID_OFFSET, parseBitOffset, reachByte } from "./bits";
+import { INVALID_OFFSET, parseBitOffset, growToByte } from "./bits";
 import { parse, parsed } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNull } from "../wire/reply";
 
@@ -54,7 +54,7 @@ export function bitfieldRo(): i32 {
 function runFields(mayWrite: bool): i32 {
   let replies: u32 = 0;
   let isWriting = false;
-  let reach: u64 = 0;
+  let lastBit: u64 = 0;
   overflow = WRAP;
   for (let at: u32 = 2; at < Args.count(); at += argumentCountOf(operation)) {
     const refused = readOperation(at);
@@ -63,11 +63,11 @@ function runFields(mayWrite: bool): i32 {
     replies++;
     if (operation == GET) continue;
     isWriting = true;
-    reach = max(reach, bitOffset + width - 1);
+    lastBit = max(lastBit, bitOffset + width - 1);
   }
   if (isWriting && !mayWrite) return REFUSED_FIELD_WRITE;
   if (!Reply.reserve((replies + 1) * MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
-  return isWriting ? changeFields(replies, <u32>(reach >> 3)) : readFields(replies);
+  return isWriting ? changeFields(replies, <u32>(lastBit >> 3)) : readFields(replies);
 }
 
 function argumentCountOf(kind: u32): u32 {
@@ -121,7 +121,7 @@ function readFields(replies: u32): i32 {
   const length = entry == 0 ? 0 : stringLength(entry);
   for (let at: u32 = 2; at < Args.count(); at += argumentCountOf(operation)) {
     assert(readOperation(at) == 0);
-    if (operation == GET) replyInteger(fieldOf(bytes, length));
+    if (operation == GET) replyInteger(readField(bytes, length));
   }
   return 0;
 }
@@ -130,7 +130,7 @@ function changeFields(replies: u32, lastByte: u32): i32 {
   const found = lookupWrite(Args.slot(), Args.ptr(1), Args.length(1));
   if (found != 0 && !isString(found)) return REFUSED_WRONG_TYPE;
   const hasGrown = found == 0 || lastByte >= stringLength(found);
-  const entry = reachByte(found, lastByte);
+  const entry = growToByte(found, lastByte);
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
   const bytes = Entry.value(entry);
   const length = Entry.valueLength(entry);
@@ -140,15 +140,15 @@ function changeFields(replies: u32, lastByte: u32): i32 {
   for (let at: u32 = 2; at < Args.count(); at += argumentCountOf(operation)) {
     assert(readOperation(at) == 0);
     if (operation == OVERFLOW) continue;
-    const old = fieldOf(bytes, length);
+    const old = readField(bytes, length);
     if (operation == GET) {
       replyInteger(old);
-    } else if (!fit(old)) {
+    } else if (!computeNewValue(old)) {
       replyNull();
     } else {
-      replyInteger(operation == SET ? old : fitted);
-      writeField(bytes, fitted);
-      if (hasGrown || fitted != old) changes++;
+      replyInteger(operation == SET ? old : newValue);
+      writeField(bytes, newValue);
+      if (hasGrown || newValue != old) changes++;
     }
   }
   if (changes > 0) Events.changed(EVENT_SETBIT, Args.ptr(1), Args.length(1));
@@ -158,24 +158,25 @@ function changeFields(replies: u32, lastByte: u32): i32 {
 }
 
 /** The result of `computeNewValue`. */
-let fitted: i64 = 0;
+let newValue: i64 = 0;
 
 /**
  * Computes the value that the current SET or INCRBY stores in a field that contains `old`. Returns false if
  * the value overflows under OVERFLOW FAIL.
  */
-function fit(old: i64): bool {
+function computeNewValue(old: i64): bool {
   const base = operation == SET ? 0 : old;
-  fitted = base + amount;
+  newValue = base + amount;
   const most: i64 = ((<i64>1) << (width - u32(isSigned))) - 1;
   const least: i64 = isSigned ? -most - 1 : 0;
   // The sum may overflow 64 bits, but the unsigned distance from `base` to either limit cannot, so compare
   // with that distance.
-  const isAbove = amount > 0 ? <u64>amount > <u64>(most - base) : operation == SET && wrapsAround(most);
+  const isAbove =
+    amount > 0 ? <u64>amount > <u64>(most - base) : operation == SET && isNegativeOverflow(most);
   const isBelow = !isAbove && amount < 0 && <u64>-amount > <u64>(base - least);
   if (!isAbove && !isBelow) return true;
-  if (overflow == WRAP) fitted = extend(fitted);
-  else fitted = isAbove ? most : least;
+  if (overflow == WRAP) newValue = truncateToField(newValue);
+  else newValue = isAbove ? most : least;
   return overflow != FAIL;
 }
 
@@ -184,18 +185,18 @@ function fit(old: i64): bool {
  * applies to any negative value in an unsigned field, and in a signed field to values so low that `maxValue -
  * amount` overflows an i64.
  */
-function wrapsAround(most: i64): bool {
+function isNegativeOverflow(most: i64): bool {
   return amount < 0 && (!isSigned || (width < 64 && most - amount < 0));
 }
 
 /** Truncates a value to the current field's width, and sign-extends it if the field is signed. */
-function extend(bits: u64): i64 {
+function truncateToField(bits: u64): i64 {
   const above = 64 - width;
   return isSigned ? (<i64>(bits << above)) >> above : <i64>((bits << above) >> above);
 }
 
 /** Reads the current field. Bits past the end of the string read as 0. */
-function fieldOf(bytes: usize, length: u32): i64 {
+function readField(bytes: usize, length: u32): i64 {
   let value: u64 = 0;
   let at = bitOffset;
   for (let left = width; left > 0;) {
@@ -207,7 +208,7 @@ function fieldOf(bytes: usize, length: u32): i64 {
     at += part;
     left -= part;
   }
-  return extend(value);
+  return truncateToField(value);
 }
 
 function writeField(bytes: usize, value: u64): void {

@@ -44,7 +44,7 @@ export function bitop(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const sources = alloc(count * SOURCE);
   if (sources == 0) return REFUSED_OUT_OF_MEMORY;
-  const length = gather(sources, count);
+  const length = collectSources(sources, count);
   const done = length < 0 ? REFUSED_WRONG_TYPE : storeCombined(operation, sources, count, <u32>length);
   free(sources);
   return done;
@@ -61,7 +61,7 @@ function operationAt(index: u32): u32 {
  * Fills in a descriptor for each source key. Returns the length of the longest string, or -1 if a key has the
  * wrong type.
  */
-function gather(sources: usize, count: u32): i32 {
+function collectSources(sources: usize, count: u32): i32 {
   let longest: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
     const key = Args.ptr(i + 3);
@@ -102,7 +102,7 @@ function storeCombined(operation: u32, sources: usize, count: u32, length: u32):
   if (fresh == 0) return REFUSED_OUT_OF_MEMORY;
   combine(operation, Entry.value(fresh), length, sources, count);
   if (old != 0) {
-    Entry.inherit(fresh, old);
+    Entry.inheritFrequency(fresh, old);
     replaceFound(slot, fresh);
   } else if (!insert(slot, fresh, hash)) {
     free(fresh);

@@ -1,7 +1,7 @@
 // BITCOUNT and BITPOS. Both accept a range in bytes or bits, where negative indexes count from the end of the
 // string.
 import {
-  REFUSED_BIT_SOUGHT,
+  REFUSED_BITPOS_VALUE,
   REFUSED_NOT_INTEGER,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_SYNTAX,
@@ -53,7 +53,7 @@ export function bitcount(): i32 {
 /** BITPOS key bit [start [end [BYTE | BIT]]] */
 export function bitpos(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
-  if (<u64>parsed > 1) return REFUSED_BIT_SOUGHT;
+  if (<u64>parsed > 1) return REFUSED_BITPOS_VALUE;
   const bit = <u32>parsed;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const entry = lookupRead(Args.slot(), Args.ptr(1), Args.length(1));

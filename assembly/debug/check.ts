@@ -34,21 +34,21 @@ let inputChecksum: u64 = 0;
 
 /** Saves the checksum of the current request. Called before the command runs. */
 export function noteRequest(): void {
-  inputChecksum = sumOfRequest();
+  inputChecksum = requestChecksum();
 }
 
 /**
  * Asserts that the request is unmodified, and checks each argument that names a key in the selected database.
  */
 export function checkRequest(): void {
-  assert(sumOfRequest() == inputChecksum, "a command has written into its request");
+  assert(requestChecksum() == inputChecksum, "a command has written into its request");
   updateLimits();
   const count = min(Args.count(), ARGUMENTS);
   for (let i: u32 = 1; i < count; i++) checkNamed(Args.ptr(i), Args.length(i));
   if (++checks % HEAP_EVERY == 0) checkHeap();
 }
 
-function sumOfRequest(): u64 {
+function requestChecksum(): u64 {
   let sum: u64 = 0;
   const count = Args.count();
   for (let i: u32 = 0; i < count; i++) sum = crc64(sum, Args.ptr(i), Args.length(i));

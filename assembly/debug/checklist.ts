@@ -9,7 +9,7 @@ import { assertBlock } from "./checkheap";
 import { checkListpack } from "./checklistpack";
 
 /** Maximum uncompressed size in bytes of a compressed node. */
-const PACKED_MOST: u32 = 65536;
+const MAX_COMPRESS_BYTES: u32 = 65536;
 const EXPANDED: usize = memory.data(65536);
 
 export function checkQuicklist(list: usize): void {
@@ -35,18 +35,18 @@ export function checkQuicklist(list: usize): void {
 function checkNode(node: usize): u32 {
   const block = Node.block(node);
   const bytes = Node.bytes(node);
-  if (!Node.isPacked(node)) {
+  if (!Node.isCompressed(node)) {
     const lp = Node.listpack(node);
     assert(lp >= block && lp + bytes <= block + sizeOf(block), "a listpack extends beyond its block");
     const word = Listpack.countWord(lp);
     assert(word == min<u32>(Node.count(node), 65535), "a listpack's element count differs from its node's");
     return checkListpack(lp, sizeOf(block) - Node.gapBefore(node));
   }
-  const packed = Node.packedBytes(node);
+  const compressedSize = Node.compressedBytes(node);
   assert(
-    bytes >= LISTPACK_EMPTY && bytes <= PACKED_MOST && packed <= sizeOf(block),
+    bytes >= LISTPACK_EMPTY && bytes <= MAX_COMPRESS_BYTES && compressedSize <= sizeOf(block),
     "a compressed node has invalid sizes",
   );
-  assert(lzfDecompress(block, packed, EXPANDED, bytes), "a compressed node cannot be decompressed");
+  assert(lzfDecompress(block, compressedSize, EXPANDED, bytes), "a compressed node cannot be decompressed");
   return checkListpack(EXPANDED, bytes);
 }

@@ -8,7 +8,7 @@ import { compare } from "../base/bytes";
 /**
  * Listpacks with up to this many elements are also checked for duplicate fields, which takes quadratic time.
  */
-const FEW: u32 = 64;
+const MAX_DUPLICATE_CHECK: u32 = 64;
 
 /** Checks a listpack in a buffer of `capacity` bytes and returns its number of elements. */
 export function checkListpack(lp: usize, capacity: u32): u32 {
@@ -33,7 +33,7 @@ export function checkPairs(lp: usize, capacity: u32, longest: u32, isScored: boo
     const second = Listpack.next(at);
     assert(isScored || textLength(second) <= longest, "a hash value in a listpack is too long");
     const next = Listpack.next(second);
-    if (count <= FEW)
+    if (count <= MAX_DUPLICATE_CHECK)
       for (let other = next; other < end; other = Listpack.next(Listpack.next(other)))
         assert(!isSame(at, other), "a listpack has a duplicate field");
     at = next;

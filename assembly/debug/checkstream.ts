@@ -39,7 +39,7 @@ export function checkStream(stream: usize): void {
   let entries: u64 = 0;
   for (beginAll(stream); nextEntry();) entries++;
   assert(
-    entries == Stream.length(stream) || Stream.isMixed(stream),
+    entries == Stream.length(stream) || Stream.isUnordered(stream),
     "iterating a stream does not return as many entries as its length",
   );
   const groups = Stream.groups(stream);
@@ -84,8 +84,8 @@ function checkNode(node: usize, height: u32, size: u32): u32 {
 
 function checkNames(names: usize): void {
   const count = Names.count(names);
-  if (count == 0) return assertNone(Names.row(names));
-  assertBlock(Names.row(names));
+  if (count == 0) return assertNone(Names.array(names));
+  assertBlock(Names.array(names));
   for (let i: u32 = 0; i < count; i++) {
     const block = Names.at(names, i);
     assertBlock(block);
@@ -96,8 +96,8 @@ function checkNames(names: usize): void {
   }
 }
 
-function assertNone(row: usize): void {
-  assert(row == 0, "an empty name list still has an allocated array");
+function assertNone(array: usize): void {
+  assert(array == 0, "an empty name list still has an allocated array");
 }
 
 function checkGroup(group: usize): void {

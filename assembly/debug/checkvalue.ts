@@ -26,7 +26,7 @@ import { STREAM_BYTES, Stream } from "../entrylog/stream";
 import { Entry, entrySize } from "../table/entry";
 import { sizeOf } from "../heap/heap";
 import { INTSET_HEAD, Intset } from "../formats/intset";
-import { INLINE_MOST } from "../list/value";
+import { MAX_INLINE_BYTES } from "../list/value";
 import { longestInHash, longestMember } from "../rdb/loaded";
 import { QUICKLIST_BYTES } from "../quicklist/quicklist";
 import { TABLE_RECORD, TableRecord } from "../table/record";
@@ -107,7 +107,7 @@ function checkList(entry: usize): void {
   const value = Entry.value(entry);
   const length = Entry.valueLength(entry);
   if (Entry.encoding(entry) == ENCODING_LISTPACK) {
-    assert(length <= INLINE_MOST, "a listpack-encoded list is too large");
+    assert(length <= MAX_INLINE_BYTES, "a listpack-encoded list is too large");
     return assertThat(checkListpack(value, length) != 0, "a list is empty");
   }
   assert(Entry.encoding(entry) == ENCODING_RECORD, "a list has an invalid encoding");
@@ -180,6 +180,6 @@ function checkMembers(entry: usize, recordBytes: u32, payload: u32): void {
   if (isDue(count)) checkTable(record, payload, Entry.type(entry) == TYPE_HASH);
 }
 
-function assertThat(isSo: bool, otherwise: string): void {
-  assert(isSo, otherwise);
+function assertThat(isSo: bool, message: string): void {
+  assert(isSo, message);
 }

@@ -2,7 +2,13 @@
 // fullness rule is the same as in redis-server, so the same commands produce the same listpacks.
 import { STATE_STREAM_MAX_BYTES, STATE_STREAM_MAX_ENTRIES } from "../abi";
 import { Listpack, LISTPACK_EMPTY, emptyListpack } from "../formats/listpack";
-import { elementIs, integerSize, seekText, writeElement, writeInteger } from "../formats/listpackelement";
+import {
+  elementIs,
+  integerSize,
+  setSearchText,
+  writeElement,
+  writeInteger,
+} from "../formats/listpackelement";
 import { alloc, free, resize, sizeOf } from "../heap/heap";
 import { Args } from "../wire/args";
 import {
@@ -11,7 +17,7 @@ import {
   SAME_FIELDS,
   SPARE,
   changeInteger,
-  fitPack,
+  shrinkPack,
   integerOf,
 } from "./entrypack";
 import { insertId } from "./idchange";
@@ -19,9 +25,9 @@ import { ID_BYTES, IdCell, addWeight, endCell, findId, isIdBefore } from "./idtr
 import { Stream } from "./stream";
 
 /** Maximum size in bytes of a stream listpack, and therefore of an entry. */
-export const LONGEST_PACK: u64 = 1 << 30;
+export const MAX_PACK_BYTES: u64 = 1 << 30;
 /** Maximum number of bytes to preallocate for a growing listpack. */
-const AHEAD: u32 = 4096;
+const MAX_PREALLOCATED_BYTES: u32 = 4096;
 
 /**
  * Appends an entry whose ID is greater than the stream's last ID. Its `fields` field-value pairs are the
@@ -33,7 +39,7 @@ export function appendEntry(stream: usize, ms: u64, seq: u64, first: u32, fields
   const index = Stream.index(stream);
   // After XSETID has lowered the last ID, a listpack may already be indexed under this ID (from a deleted
   // entry). Append to that listpack, because index keys must be unique.
-  const same: usize = Stream.isMixed(stream) ? findId(index, ms, seq) : 0;
+  const same: usize = Stream.isUnordered(stream) ? findId(index, ms, seq) : 0;
   const tail = same != 0 ? same : endCell(index, false);
   if (tail == 0 || (same == 0 && isFull(load<u32>(tail, ID_BYTES), bytes))) {
     if (!beginPack(stream, tail, ms, seq, first, fields)) return false;
@@ -55,8 +61,8 @@ export function appendEntry(stream: usize, ms: u64, seq: u64, first: u32, fields
  */
 function isFull(lp: usize, bytes: u32): bool {
   const setting = load<u32>(STATE_STREAM_MAX_BYTES);
-  const mostBytes = setting == 0 ? LONGEST_PACK : min<u64>(setting, LONGEST_PACK);
-  if (<u64>Listpack.bytes(lp) + bytes >= mostBytes) return true;
+  const maxBytes = setting == 0 ? MAX_PACK_BYTES : min<u64>(setting, MAX_PACK_BYTES);
+  if (<u64>Listpack.bytes(lp) + bytes >= maxBytes) return true;
   const most = load<u32>(STATE_STREAM_MAX_ENTRIES);
   return most != 0 && EntryPack.live(lp) + EntryPack.deleted(lp) >= <i64>most;
 }
@@ -77,14 +83,14 @@ function maxElementsSize(first: u32, fields: u32, step: u32): u32 {
 
 /** Creates a listpack that contains one entry and adds it to the index. Returns false if out of memory. */
 function beginPack(stream: usize, tail: usize, ms: u64, seq: u64, first: u32, fields: u32): bool {
-  let ahead: u32 = 0;
+  let preallocated: u32 = 0;
   if (tail != 0) {
     // The new listpack will probably grow to the size of the previous one.
-    ahead = min(Listpack.bytes(load<u32>(tail, ID_BYTES)), AHEAD);
-    store<u32>(tail, <u32>fitPack(load<u32>(tail, ID_BYTES)), ID_BYTES);
+    preallocated = min(Listpack.bytes(load<u32>(tail, ID_BYTES)), MAX_PREALLOCATED_BYTES);
+    store<u32>(tail, <u32>shrinkPack(load<u32>(tail, ID_BYTES)), ID_BYTES);
   }
   const maxSize = LISTPACK_EMPTY + 24 + maxElementsSize(first, fields, 1) + SPARE;
-  const lp = alloc(max(maxSize, ahead));
+  const lp = alloc(max(maxSize, preallocated));
   if (lp == 0) return false;
   const cell = insertId(Stream.index(stream), ms, seq);
   if (cell == 0) {
@@ -105,25 +111,25 @@ function beginPack(stream: usize, tail: usize, ms: u64, seq: u64, first: u32, fi
 function appendToPack(cell: usize, ms: u64, seq: u64, first: u32, fields: u32): bool {
   let lp = <usize>load<u32>(cell, ID_BYTES);
   const isSame = hasFields(lp, first, fields);
-  const msMore = <i64>(ms - IdCell.ms(cell));
-  const seqMore = <i64>(seq - IdCell.seq(cell));
+  const msDelta = <i64>(ms - IdCell.ms(cell));
+  const seqDelta = <i64>(seq - IdCell.seq(cell));
   const maxSize =
     16 +
-    integerSize(msMore) +
-    integerSize(seqMore) +
+    integerSize(msDelta) +
+    integerSize(seqDelta) +
     maxElementsSize(isSame ? first + 1 : first, fields, isSame ? 2 : 1);
-  const had = Listpack.bytes(lp);
-  const need = had + maxSize + SPARE;
+  const oldSize = Listpack.bytes(lp);
+  const need = oldSize + maxSize + SPARE;
   if (need > sizeOf(lp)) {
-    let moved = resize(lp, had, max(need, min(had * 2, AHEAD)));
-    if (moved == 0) moved = resize(lp, had, need);
+    let moved = resize(lp, oldSize, max(need, min(oldSize * 2, MAX_PREALLOCATED_BYTES)));
+    if (moved == 0) moved = resize(lp, oldSize, need);
     if (moved == 0) return false;
     lp = moved;
     store<u32>(cell, <u32>lp, ID_BYTES);
   }
   const countAt = Listpack.first(lp);
   changeInteger(lp, countAt, integerOf(countAt) + 1);
-  writeEntry(lp, Listpack.end(lp), isSame ? SAME_FIELDS : 0, msMore, seqMore, first, fields, 0);
+  writeEntry(lp, Listpack.end(lp), isSame ? SAME_FIELDS : 0, msDelta, seqDelta, first, fields, 0);
   return true;
 }
 
@@ -137,7 +143,7 @@ function hasFields(lp: usize, first: u32, fields: u32): bool {
     const length = Args.length(i);
     // `elementIs` compares strings shorter than 64 bytes directly. Other encodings need `seekText` first.
     const head = <u32>load<u8>(at);
-    if (head < 0x80 || head >= 0xc0) seekText(ptr, length);
+    if (head < 0x80 || head >= 0xc0) setSearchText(ptr, length);
     if (!elementIs(at, ptr, length)) return false;
   }
   return true;
@@ -181,6 +187,6 @@ function writeEntry(
  * have a smaller ID than a deleted entry that is still in a listpack.
  */
 export function resetLastId(stream: usize, ms: u64, seq: u64): void {
-  if (isIdBefore(ms, seq, Stream.lastMs(stream), Stream.lastSeq(stream))) Stream.setMixed(stream);
+  if (isIdBefore(ms, seq, Stream.lastMs(stream), Stream.lastSeq(stream))) Stream.setUnordered(stream);
   Stream.setLast(stream, ms, seq);
 }

@@ -6,7 +6,7 @@
 //   while (nextEntry()) … Found.ms, Found.seq, Found.fields; beginFields(); nextField() …
 import { Listpack, skipElements } from "../formats/listpack";
 import { DELETED, EntryPack, SAME_FIELDS, integerOf } from "./entrypack";
-import { ID_BYTES, IdCell, endCell, previousCell, seekBehind, seekId, seekUpTo } from "./idtree";
+import { ID_BYTES, IdCell, endCell, previousCell, seekAfter, seekId, seekUpTo } from "./idtree";
 import { Stream } from "./stream";
 
 /** The current entry. */
@@ -31,7 +31,7 @@ let toMs: u64 = 0;
 let toSeq: u64 = 0;
 let isBackward: bool = false;
 /** True if the iteration also returns entries that are flagged as deleted. */
-let showsDeleted: bool = false;
+let includesDeleted: bool = false;
 
 /** The current listpack's master ID, the number of fields in its master entry, and its end address. */
 let masterMs: u64 = 0;
@@ -60,7 +60,7 @@ export function beginEntries(
   toMs = endMs;
   toSeq = endSeq;
   isBackward = backward;
-  showsDeleted = false;
+  includesDeleted = false;
   isInside = false;
   const index = Stream.index(subject);
   let cell = backward ? seekUpTo(index, toMs, toSeq) : seekUpTo(index, fromMs, fromSeq);
@@ -74,8 +74,8 @@ export function beginAll(subject: usize): void {
 }
 
 /** Makes the current iteration also return deleted entries. */
-export function showDeleted(): void {
-  showsDeleted = true;
+export function includeDeleted(): void {
+  includesDeleted = true;
 }
 
 /** Continues in the listpack that an index cell points to. A `cell` of 0 ends the iteration. */
@@ -98,7 +98,7 @@ function enter(cell: usize): void {
 
 /** Advances to the next entry. Returns false at the end of the range. */
 export function nextEntry(): bool {
-  if (isInside) passEntry(skipElements(Found.at, Found.hasOwnFields ? Found.fields * 2 : Found.fields));
+  if (isInside) skipEntry(skipElements(Found.at, Found.hasOwnFields ? Found.fields * 2 : Found.fields));
   while (Found.lp != 0) {
     if (isBackward) {
       const countAt = Listpack.previous(position);
@@ -111,7 +111,7 @@ export function nextEntry(): bool {
       for (let left = elements; left > 0; left--) at = Listpack.previous(at);
       position = at;
       readHead(at);
-      if (isHidden() || isBehind()) continue;
+      if (isHidden() || isAfter()) continue;
       if (isBefore()) return finish();
       return true;
     }
@@ -121,11 +121,11 @@ export function nextEntry(): bool {
     }
     readHead(position);
     if (!isHidden() && !isBefore()) {
-      if (isBehind()) return finish();
+      if (isAfter()) return finish();
       isInside = true;
       return true;
     }
-    passEntry(skipElements(Found.at, Found.hasOwnFields ? Found.fields * 2 : Found.fields));
+    skipEntry(skipElements(Found.at, Found.hasOwnFields ? Found.fields * 2 : Found.fields));
   }
   return false;
 }
@@ -134,7 +134,7 @@ export function nextEntry(): bool {
  * Advances past the current entry, given the address of its trailing element count. A caller that has read
  * all fields uses this so that they are not skipped a second time.
  */
-export function passEntry(countAt: usize): void {
+export function skipEntry(countAt: usize): void {
   position = Listpack.next(countAt);
   isInside = false;
 }
@@ -146,20 +146,20 @@ function finish(): bool {
 
 function enterNext(): void {
   const index = Stream.index(stream);
-  if (!isBackward) return enter(seekBehind(index, masterMs, masterSeq));
+  if (!isBackward) return enter(seekAfter(index, masterMs, masterSeq));
   const cell = seekId(index, masterMs, masterSeq);
   enter(cell == 0 ? 0 : previousCell(index));
 }
 
 function isHidden(): bool {
-  return !showsDeleted && (load<u8>(Found.flagsAt) & (<u8>DELETED)) != 0;
+  return !includesDeleted && (load<u8>(Found.flagsAt) & (<u8>DELETED)) != 0;
 }
 
 function isBefore(): bool {
   return Found.ms != fromMs ? Found.ms < fromMs : Found.seq < fromSeq;
 }
 
-function isBehind(): bool {
+function isAfter(): bool {
   return Found.ms != toMs ? Found.ms > toMs : Found.seq > toSeq;
 }
 
@@ -204,7 +204,7 @@ export function nextField(): void {
 
 /** Call after reading all fields of an entry, so that `nextEntry` does not have to skip them again. */
 export function endFields(): void {
-  if (!isBackward) passEntry(nextValue);
+  if (!isBackward) skipEntry(nextValue);
 }
 
 /** Reads the ID of a listpack's last entry, deleted or not, into `Found`. Ends any active iteration. */

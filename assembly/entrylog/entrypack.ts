@@ -51,11 +51,11 @@ export function integerOf(at: usize): i64 {
  * in bytes.
  */
 export function changeInteger(lp: usize, at: usize, value: i64): i32 {
-  const had = <u32>(Listpack.next(at) - at);
+  const oldSize = <u32>(Listpack.next(at) - at);
   const size = integerSize(value);
-  if (size != had) replaceBytes(lp, at, had, size, 0);
+  if (size != oldSize) replaceBytes(lp, at, oldSize, size, 0);
   writeInteger(at, value);
-  return <i32>size - <i32>had;
+  return <i32>size - <i32>oldSize;
 }
 
 /** Subtracts `more` from the listpack's live count and adds it to the deleted count. */
@@ -81,12 +81,12 @@ export function copyPack(lp: usize, capacity: u32): usize {
  * Releases the unused capacity of a listpack that will not grow any more. Returns its address, which may have
  * changed.
  */
-export function fitPack(lp: usize): NewAddress {
+export function shrinkPack(lp: usize): NewAddress {
   if (roundUp(Listpack.bytes(lp) + SPARE) >= sizeOf(lp)) return lp;
-  const fitting = copyPack(lp, 0);
-  if (fitting == 0) return lp;
+  const shrunk = copyPack(lp, 0);
+  if (shrunk == 0) return lp;
   free(lp);
-  return fitting;
+  return shrunk;
 }
 
 /**

@@ -41,7 +41,7 @@ function copyConsumers(from: usize, to: usize): bool {
     if (copy == 0) return false;
     Consumer.init(copy);
     Consumer.setSeenAt(copy, Consumer.seenAt(consumer));
-    Consumer.setTwin(consumer, copy);
+    Consumer.setClone(consumer, copy);
     if (!copyIds(Consumer.pending(consumer), Consumer.pending(copy))) return false;
   }
   return true;
@@ -57,6 +57,6 @@ function remapConsumers(node: usize, height: u32, size: u32): void {
       continue;
     }
     const cell = IdNode.cell(node, i, size);
-    Pending.setConsumer(cell, Consumer.twin(Pending.consumer(cell)));
+    Pending.setConsumer(cell, Consumer.clone(Pending.consumer(cell)));
   }
 }

@@ -3,7 +3,7 @@
 // consumer.
 import { dropAll, insertId, removeCell } from "./idchange";
 import { canAllocate } from "../heap/heap";
-import { ID_BYTES, IdCell, NODE_BYTES, endCell, findId, seekBehind } from "./idtree";
+import { ID_BYTES, IdCell, NODE_BYTES, endCell, findId, seekAfter } from "./idtree";
 import { Names, findName, insertName, nameIndex, removeLastName, removeNameAt } from "./names";
 import { releaseIds } from "./idrelease";
 import { CONSUMER_BYTES, Consumer, GROUP_BYTES, Group, PENDING, Pending, Stream } from "./stream";
@@ -46,8 +46,8 @@ const LARGE: u32 = 32768;
  * @param unordered how many of the IDs may be inserted between existing ones; each of those may split a node
  * in both PELs
  */
-export function hasRoomForIds(count: u32, amidst: u32, nameLength: u32): bool {
-  const nodes = <f64>(amidst + 16) * 2 * NODE_BYTES + <f64>count * (2 * ID_BYTES + PENDING) * 1.25;
+export function hasRoomForIds(count: u32, unordered: u32, nameLength: u32): bool {
+  const nodes = <f64>(unordered + 16) * 2 * NODE_BYTES + <f64>count * (2 * ID_BYTES + PENDING) * 1.25;
   const name = <f64>nameLength + CONSUMER_BYTES + 64;
   return canAllocate(nodes + (nameLength < LARGE ? name : 0), nameLength < LARGE ? 0 : name + 65536);
 }
@@ -58,16 +58,16 @@ export function hasRoomForIds(count: u32, amidst: u32, nameLength: u32): bool {
  */
 export function deliver(group: usize, consumer: usize, ms: u64, seq: u64): usize {
   const pending = Group.pending(group);
-  const had = findId(pending, ms, seq);
-  if (had != 0 && Pending.consumer(had) == consumer) return had;
+  const existing = findId(pending, ms, seq);
+  if (existing != 0 && Pending.consumer(existing) == consumer) return existing;
   if (insertId(Consumer.pending(consumer), ms, seq) == 0) return 0;
-  if (had != 0) {
-    forget(Consumer.pending(Pending.consumer(had)), ms, seq);
-    Pending.setConsumer(had, consumer);
-    return had;
+  if (existing != 0) {
+    removeId(Consumer.pending(Pending.consumer(existing)), ms, seq);
+    Pending.setConsumer(existing, consumer);
+    return existing;
   }
   const cell = insertId(pending, ms, seq);
-  if (cell == 0) forget(Consumer.pending(consumer), ms, seq);
+  if (cell == 0) removeId(Consumer.pending(consumer), ms, seq);
   else Pending.setConsumer(cell, consumer);
   return cell;
 }
@@ -79,11 +79,11 @@ export function acknowledge(group: usize, ms: u64, seq: u64): bool {
   if (cell == 0) return false;
   const consumer = Pending.consumer(cell);
   removeCell(pending);
-  forget(Consumer.pending(consumer), ms, seq);
+  removeId(Consumer.pending(consumer), ms, seq);
   return true;
 }
 
-function forget(tree: usize, ms: u64, seq: u64): void {
+function removeId(tree: usize, ms: u64, seq: u64): void {
   if (findId(tree, ms, seq) != 0) removeCell(tree);
   else assert(false, "a pending ID is missing from the group's or the consumer's PEL");
 }
@@ -109,10 +109,10 @@ export function dropConsumer(group: usize): void {
   const own = Consumer.pending(Names.at(consumers, index));
   const pending = Group.pending(group);
   // `removeId` overwrites the shared search path, so find each next ID with a new search.
-  for (let cell = endCell(own, true); cell != 0; cell = seekBehind(own, lastMs, lastSeq)) {
+  for (let cell = endCell(own, true); cell != 0; cell = seekAfter(own, lastMs, lastSeq)) {
     lastMs = IdCell.ms(cell);
     lastSeq = IdCell.seq(cell);
-    forget(pending, lastMs, lastSeq);
+    removeId(pending, lastMs, lastSeq);
   }
   dropAll(own);
   removeNameAt(consumers, index);

@@ -24,7 +24,7 @@ import { freeCellListpack, queueSubtree } from "./idrelease";
 const FIRST_CELLS: u32 = 2;
 
 /** Returns the capacity of a full-size node, for cells of `size` bytes. */
-function mostCells(size: u32): u32 {
+function maxCells(size: u32): u32 {
   return (NODE_BYTES - NODE_HEAD) / size;
 }
 
@@ -37,7 +37,7 @@ function createNode(cells: u32, size: u32): usize {
 }
 
 /** Returns the sum of the weights of a node's cells, or 0 if the tree does not store weights. */
-function weigh(tree: usize, node: usize): u32 {
+function sumWeights(tree: usize, node: usize): u32 {
   if (IdTree.cellBytes(tree) != INNER_CELL) return 0;
   let sum: u32 = 0;
   for (let i: u32 = 0; i < IdNode.count(node); i++) sum += IdCell.weight(IdNode.cell(node, i, INNER_CELL));
@@ -80,13 +80,13 @@ export function insertId(tree: usize, ms: u64, seq: u64): usize {
   }
   const root = IdTree.root(tree);
   const rootSize = IdTree.height(tree) == 0 ? size : INNER_CELL;
-  if (IdNode.count(root) == mostCells(rootSize) && !addRoot(tree)) return 0;
+  if (IdNode.count(root) == maxCells(rootSize) && !addRoot(tree)) return 0;
   const height = IdTree.height(tree);
   let node = IdTree.root(tree);
   for (let level: u32 = 0; level < height; level++) {
     let index = childFor(node, ms, seq);
     const childSize = level + 1 == height ? size : INNER_CELL;
-    if (IdNode.count(IdNode.child(node, index)) == mostCells(childSize)) {
+    if (IdNode.count(IdNode.child(node, index)) == maxCells(childSize)) {
       if (!splitChild(tree, node, index, childSize, level + 1 == height, ms, seq)) return 0;
       index = childFor(node, ms, seq);
     }
@@ -112,7 +112,7 @@ export function insertId(tree: usize, ms: u64, seq: u64): usize {
  */
 function growRoot(tree: usize, size: u32): usize {
   const leaf = IdTree.root(tree);
-  const capacity = min(IdNode.capacity(leaf) * 2, mostCells(size));
+  const capacity = min(IdNode.capacity(leaf) * 2, maxCells(size));
   const grown = createNode(capacity, size);
   if (grown == 0) return 0;
   const count = IdNode.count(leaf);
@@ -125,9 +125,9 @@ function growRoot(tree: usize, size: u32): usize {
 
 function addRoot(tree: usize): bool {
   const old = IdTree.root(tree);
-  const root = createNode(mostCells(INNER_CELL), INNER_CELL);
+  const root = createNode(maxCells(INNER_CELL), INNER_CELL);
   if (root == 0) return false;
-  putChild(root, 0, 0, 0, old, weigh(tree, old));
+  putChild(root, 0, 0, 0, old, sumWeights(tree, old));
   IdTree.setRoot(tree, root, IdTree.height(tree) + 1);
   return true;
 }
@@ -138,17 +138,17 @@ function addRoot(tree: usize): bool {
  */
 function splitChild(tree: usize, node: usize, index: u32, size: u32, isLeaf: bool, ms: u64, seq: u64): bool {
   const left = IdNode.child(node, index);
-  const right = createNode(mostCells(size), size);
+  const right = createNode(maxCells(size), size);
   if (right == 0) return false;
   const count = IdNode.count(left);
-  const isBehind = IdCell.isUpTo(IdNode.cell(left, count - 1, size), ms, seq);
+  const isAppend = IdCell.isUpTo(IdNode.cell(left, count - 1, size), ms, seq);
   // When appending, a leaf keeps all its cells. An inner node moves its last child, which the insertion
   // descends into.
-  const kept = !isBehind ? count >> 1 : isLeaf ? count : count - 1;
+  const kept = !isAppend ? count >> 1 : isLeaf ? count : count - 1;
   memory.copy(right + NODE_HEAD, IdNode.cell(left, kept, size), (count - kept) * size);
   IdNode.setCount(right, count - kept);
   IdNode.setCount(left, kept);
-  const weight = weigh(tree, right);
+  const weight = sumWeights(tree, right);
   const cell = IdNode.cell(node, index, INNER_CELL);
   IdCell.setWeight(cell, IdCell.weight(cell) - weight);
   const first = IdNode.cell(right, 0, size);
@@ -172,16 +172,16 @@ export function removeCell(tree: usize): void {
   closeCells(node, foundCell, 1, size);
   IdTree.setCount(tree, IdTree.count(tree) - 1);
   for (let level = height; level > 0; level--) {
-    const above = IdPath.node(level - 1);
+    const parent = IdPath.node(level - 1);
     const index = IdPath.index(level - 1);
     const count = IdNode.count(node);
     if (count == 0) {
       free(node);
-      closeCells(above, index, 1, INNER_CELL);
-    } else if (count > mostCells(size) >> 2 || !joinChild(above, index, size, level == height)) {
+      closeCells(parent, index, 1, INNER_CELL);
+    } else if (count > maxCells(size) >> 2 || !mergeChild(parent, index, size, level == height)) {
       return;
     }
-    node = above;
+    node = parent;
     size = INNER_CELL;
   }
   lowerRoot(tree);
@@ -191,17 +191,17 @@ export function removeCell(tree: usize): void {
  * Merges a nearly empty child with a sibling if the result is at most three quarters full. Returns true if it
  * merged.
  */
-function joinChild(node: usize, index: u32, size: u32, isLeaf: bool): bool {
-  if (index + 1 < IdNode.count(node) && joinNext(node, index, size, isLeaf)) return true;
-  return index > 0 && joinNext(node, index - 1, size, isLeaf);
+function mergeChild(node: usize, index: u32, size: u32, isLeaf: bool): bool {
+  if (index + 1 < IdNode.count(node) && mergeWithNext(node, index, size, isLeaf)) return true;
+  return index > 0 && mergeWithNext(node, index - 1, size, isLeaf);
 }
 
-function joinNext(node: usize, index: u32, size: u32, isLeaf: bool): bool {
+function mergeWithNext(node: usize, index: u32, size: u32, isLeaf: bool): bool {
   const left = IdNode.child(node, index);
   const right = IdNode.child(node, index + 1);
   const count = IdNode.count(left);
   const more = IdNode.count(right);
-  const most = mostCells(size);
+  const most = maxCells(size);
   if (count + more > most - (most >> 2)) return false;
   const cell = IdNode.cell(node, index, INNER_CELL);
   const next = IdNode.cell(node, index + 1, INNER_CELL);
@@ -260,7 +260,7 @@ export function dropBefore(tree: usize): void {
       queueSubtree(tree, child, height - level);
     }
     closeCells(node, 0, index, INNER_CELL);
-    IdCell.setWeight(IdNode.cell(node, 0, INNER_CELL), weigh(tree, below));
+    IdCell.setWeight(IdNode.cell(node, 0, INNER_CELL), sumWeights(tree, below));
     below = node;
   }
   IdTree.setCount(tree, IdTree.count(tree) - removed);

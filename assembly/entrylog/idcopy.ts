@@ -35,11 +35,11 @@ function copyNode(node: usize, height: u32, size: u32): usize {
   if (height == 0 && size != INNER_CELL) return copy;
   for (let i: u32 = 0; i < count; i++) {
     const child = IdNode.child(node, i);
-    const twin = height == 0 ? copyPack(child, 0) : copyNode(child, height - 1, size);
-    if (twin == 0) isComplete = false;
-    else IdNode.setChild(copy, i, twin);
+    const childCopy = height == 0 ? copyPack(child, 0) : copyNode(child, height - 1, size);
+    if (childCopy == 0) isComplete = false;
+    else IdNode.setChild(copy, i, childCopy);
     if (isComplete) continue;
-    IdNode.setCount(copy, twin == 0 ? i : i + 1);
+    IdNode.setCount(copy, childCopy == 0 ? i : i + 1);
     break;
   }
   return copy;

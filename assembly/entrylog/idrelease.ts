@@ -11,21 +11,21 @@ const HAS_LISTPACKS: u32 = 0x8000;
 /** Payload size in bytes of a leaf cell that points to a listpack. */
 export const INDEX_PAYLOAD_BYTES: u32 = INNER_CELL - ID_BYTES;
 
-let parts: usize = 0;
+let queuedSubtrees: usize = 0;
 /** Temporary tree header for the subtree being freed. */
-const PART: usize = memory.data(16);
+const SUBTREE: usize = memory.data(16);
 
 /** Returns true if any subtree is waiting to be freed. */
 export function hasQueuedSubtrees(): bool {
-  return parts != 0;
+  return queuedSubtrees != 0;
 }
 
 /** Queues a subtree that has been detached from `tree` to be freed later. */
 export function queueSubtree(tree: usize, node: usize, height: u32): void {
   const hasListpacks = IdTree.cellBytes(tree) == INNER_CELL;
   store<u16>(node, <u16>(hasListpacks ? height | HAS_LISTPACKS : height), 2);
-  store<u32>(node, <u32>parts, 4);
-  parts = node;
+  store<u32>(node, <u32>queuedSubtrees, 4);
+  queuedSubtrees = node;
 }
 
 /** Frees the listpack that a leaf cell points to. Does nothing for trees without listpacks. */
@@ -34,16 +34,16 @@ export function freeCellListpack(cell: usize, size: u32): void {
 }
 
 /** Frees about `budget` blocks of the queued subtrees. Returns the remaining budget. */
-export function releaseParts(budget: i32): i32 {
+export function releaseSubtrees(budget: i32): i32 {
   let left = budget;
-  while (parts != 0 && left > 0) {
-    const part = parts;
-    const shape = load<u16>(part, 2);
-    const next = load<u32>(part, 4);
-    IdTree.init(PART, (shape & HAS_LISTPACKS) != 0 ? INDEX_PAYLOAD_BYTES : 0);
-    IdTree.setRoot(PART, part, shape & (HAS_LISTPACKS - 1));
-    left = releaseIds(PART, left);
-    if (IdTree.root(PART) == 0) parts = next;
+  while (queuedSubtrees != 0 && left > 0) {
+    const subtree = queuedSubtrees;
+    const shape = load<u16>(subtree, 2);
+    const next = load<u32>(subtree, 4);
+    IdTree.init(SUBTREE, (shape & HAS_LISTPACKS) != 0 ? INDEX_PAYLOAD_BYTES : 0);
+    IdTree.setRoot(SUBTREE, subtree, shape & (HAS_LISTPACKS - 1));
+    left = releaseIds(SUBTREE, left);
+    if (IdTree.root(SUBTREE) == 0) queuedSubtrees = next;
   }
   return left;
 }
@@ -56,11 +56,11 @@ export function releaseIds(tree: usize, budget: i32): i32 {
   const size = IdTree.cellBytes(tree);
   let left = budget;
   while (IdTree.root(tree) != 0 && left > 0) {
-    let above: usize = 0;
+    let parent: usize = 0;
     let node = IdTree.root(tree);
     let level: u32 = 0;
     for (; level < IdTree.height(tree) && IdNode.count(node) != 0; level++) {
-      above = node;
+      parent = node;
       node = IdNode.child(node, IdNode.count(node) - 1);
     }
     if (size == INNER_CELL && level == IdTree.height(tree)) {
@@ -71,8 +71,8 @@ export function releaseIds(tree: usize, budget: i32): i32 {
     }
     free(node);
     left--;
-    if (above == 0) IdTree.setRoot(tree, 0, 0);
-    else IdNode.setCount(above, IdNode.count(above) - 1);
+    if (parent == 0) IdTree.setRoot(tree, 0, 0);
+    else IdNode.setCount(parent, IdNode.count(parent) - 1);
   }
   return left;
 }

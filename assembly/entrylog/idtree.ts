@@ -186,7 +186,7 @@ export function findId(tree: usize, ms: u64, seq: u64): usize {
 }
 
 /** Moves the cursor to the first cell after an ID. Returns the cell, or 0 if there is none. */
-export function seekBehind(tree: usize, ms: u64, seq: u64): usize {
+export function seekAfter(tree: usize, ms: u64, seq: u64): usize {
   const cell = seekId(tree, ms, seq);
   return cell != 0 && IdCell.is(cell, ms, seq) ? nextCell(tree) : cell;
 }

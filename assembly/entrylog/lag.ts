@@ -10,7 +10,7 @@ export const UNKNOWN: i64 = -1;
  * Returns true if XDEL has left a gap at or after the given ID. Deletions before the stream's first entry do
  * not count.
  */
-export function hasGapBehind(stream: usize, ms: u64, seq: u64): bool {
+export function hasGapFrom(stream: usize, ms: u64, seq: u64): bool {
   const deletedMs = Stream.deletedMs(stream);
   const deletedSeq = Stream.deletedSeq(stream);
   if (Stream.length(stream) == 0 || (deletedMs | deletedSeq) == 0) return false;
@@ -25,8 +25,8 @@ export function hasGapBehind(stream: usize, ms: u64, seq: u64): bool {
 export function estimateRead(stream: usize, ms: u64, seq: u64): i64 {
   const added = <i64>Stream.added(stream);
   if (added == 0) return 0;
-  const isBehindLast = isIdBefore(Stream.lastMs(stream), Stream.lastSeq(stream), ms, seq);
-  if (isBehindLast) return UNKNOWN;
+  const isAfterLast = isIdBefore(Stream.lastMs(stream), Stream.lastSeq(stream), ms, seq);
+  if (isAfterLast) return UNKNOWN;
   const length = <i64>Stream.length(stream);
   if (length == 0 || (ms == Stream.lastMs(stream) && seq == Stream.lastSeq(stream))) return added;
   const firstMs = Stream.firstMs(stream);
@@ -41,14 +41,14 @@ export function estimateRead(stream: usize, ms: u64, seq: u64): i64 {
 /** The number of entries that a group has not read yet. Valid only after `computeLag` has returned true. */
 export let lag: i64 = 0;
 
-export function knowsLag(stream: usize, group: usize): bool {
+export function computeLag(stream: usize, group: usize): bool {
   const added = <i64>Stream.added(stream);
   lag = 0;
   if (added == 0) return true;
   const ms = Group.lastMs(group);
   const seq = Group.lastSeq(group);
   let read = Group.read(group);
-  if (read == UNKNOWN || hasGapBehind(stream, ms, seq)) {
+  if (read == UNKNOWN || hasGapFrom(stream, ms, seq)) {
     read = estimateRead(stream, ms, seq);
     if (read == UNKNOWN) return false;
   }

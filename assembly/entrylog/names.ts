@@ -10,7 +10,7 @@ import { alloc, free, resize, sizeOf } from "../heap/heap";
 export let nameIndex: u32 = 0;
 
 export abstract class Names {
-  @inline static row(names: usize): usize {
+  @inline static array(names: usize): usize {
     return load<u32>(names);
   }
   @inline static count(names: usize): u32 {
@@ -54,10 +54,10 @@ export function findName(names: usize, ptr: usize, length: u32): usize {
 
 /** Grows the array if it is full. Returns false if out of memory. */
 function growIfFull(names: usize, count: u32): bool {
-  const row = Names.row(names);
-  const capacity: u32 = row == 0 ? 0 : sizeOf(row);
+  const array = Names.array(names);
+  const capacity: u32 = array == 0 ? 0 : sizeOf(array);
   if ((count + 1) << 2 <= capacity) return true;
-  const moved = row == 0 ? alloc(8) : resize(row, count << 2, capacity * 2);
+  const moved = array == 0 ? alloc(8) : resize(array, count << 2, capacity * 2);
   if (moved != 0) store<u32>(names, <u32>moved);
   return moved != 0;
 }
@@ -79,7 +79,7 @@ export function insertName(names: usize, ptr: usize, length: u32, bytes: u32): u
   store<u32>(block, length);
   store<u32>(block, bytes, 4);
   Bytes.copy(block + bytes, ptr, length);
-  const at = Names.row(names) + (nameIndex << 2);
+  const at = Names.array(names) + (nameIndex << 2);
   memory.copy(at + 4, at, (count - nameIndex) << 2);
   store<u32>(at, <u32>block);
   store<u32>(names, count + 1, 4);
@@ -92,11 +92,11 @@ export function insertName(names: usize, ptr: usize, length: u32, bytes: u32): u
 export function removeNameAt(names: usize, index: u32): void {
   const count = Names.count(names) - 1;
   free(Names.at(names, index));
-  const at = Names.row(names) + (index << 2);
+  const at = Names.array(names) + (index << 2);
   memory.copy(at, at + 4, (count - index) << 2);
   store<u32>(names, count, 4);
   if (count != 0) return;
-  free(Names.row(names));
+  free(Names.array(names));
   store<u32>(names, 0);
 }
 

@@ -9,7 +9,7 @@ import {
   foundMasterSeq,
   nextEntry,
   readLastEntry,
-  showDeleted,
+  includeDeleted,
 } from "./cursor";
 import { DELETED, EntryPack, countDeleted, flagDeleted } from "./entrypack";
 import { dropAll, dropBefore, removeCell } from "./idchange";
@@ -52,7 +52,7 @@ export function removeEntry(stream: usize, ms: u64, seq: u64): bool {
 }
 
 /** Recomputes the stream's first ID from its entries. */
-export function renewFirst(stream: usize): void {
+export function updateFirstId(stream: usize): void {
   if (Stream.length(stream) == 0) return Stream.setFirst(stream, 0, 0);
   beginAll(stream);
   if (nextEntry()) Stream.setFirst(stream, Found.ms, Found.seq);
@@ -60,9 +60,9 @@ export function renewFirst(stream: usize): void {
 
 /** The current trim target: a maximum length (MAXLEN), or the smallest ID to keep (MINID). */
 let toLength: bool = false;
-let mostLength: u64 = 0;
-let leastMs: u64 = 0;
-let leastSeq: u64 = 0;
+let maxLength: u64 = 0;
+let minMs: u64 = 0;
+let minSeq: u64 = 0;
 
 /**
  * Removes the oldest entries until `length` remain.
@@ -72,10 +72,10 @@ let leastSeq: u64 = 0;
  */
 export function trimToLength(stream: usize, length: u64, wholeOnly: bool, limit: u64): u64 {
   toLength = true;
-  mostLength = length;
-  const had = Stream.length(stream);
-  if (had <= length) return 0;
-  const surplus = had - length;
+  maxLength = length;
+  const oldLength = Stream.length(stream);
+  if (oldLength <= length) return 0;
+  const surplus = oldLength - length;
   const index = Stream.index(stream);
   const isLimited = limit != 0 && limit < surplus;
   // Find the first listpack to keep. The listpack that contains the last surplus entry is kept, unless that
@@ -95,10 +95,10 @@ export function trimToLength(stream: usize, length: u64, wholeOnly: bool, limit:
  */
 export function trimToId(stream: usize, ms: u64, seq: u64, wholeOnly: bool, limit: u64): u64 {
   toLength = false;
-  leastMs = ms;
-  leastSeq = seq;
+  minMs = ms;
+  minSeq = seq;
   const index = Stream.index(stream);
-  if (Stream.isMixed(stream)) return trimOneByOne(stream, wholeOnly, limit);
+  if (Stream.isUnordered(stream)) return trimOneByOne(stream, wholeOnly, limit);
   const cell = seekUpTo(index, ms, seq);
   if (cell == 0) return finishTrim(stream, 0, wholeOnly);
   // Drop all listpacks before the one that covers the ID. Drop that one too if its last entry is smaller than
@@ -128,7 +128,7 @@ function trimOneByOne(stream: usize, wholeOnly: bool, limit: u64): u64 {
     const entries = IdCell.weight(cell);
     if (limit != 0 && removed + entries > limit) return finishTrim(stream, removed, true);
     readLastEntry(cell);
-    if (!isIdBefore(Found.ms, Found.seq, leastMs, leastSeq)) break;
+    if (!isIdBefore(Found.ms, Found.seq, minMs, minSeq)) break;
     free(load<u32>(cell, ID_BYTES));
     addWeight(index, -(<i32>entries));
     removeCell(index);
@@ -144,7 +144,7 @@ function trimOneByOne(stream: usize, wholeOnly: bool, limit: u64): u64 {
 function finishTrim(stream: usize, removed: u64, isDone: bool): u64 {
   Stream.setLength(stream, Stream.length(stream) - removed);
   const more = isDone ? 0 : trimFirst(stream);
-  if (removed + more != 0) renewFirst(stream);
+  if (removed + more != 0) updateFirstId(stream);
   return removed + more;
 }
 
@@ -155,10 +155,10 @@ function trimFirst(stream: usize): u32 {
   let length = Stream.length(stream);
   let count: u32 = 0;
   beginAll(stream);
-  showDeleted();
+  includeDeleted();
   const lp = Found.lp;
-  while ((!toLength || length > mostLength) && nextEntry() && Found.lp == lp) {
-    if (!toLength && !isIdBefore(Found.ms, Found.seq, leastMs, leastSeq)) break;
+  while ((!toLength || length > maxLength) && nextEntry() && Found.lp == lp) {
+    if (!toLength && !isIdBefore(Found.ms, Found.seq, minMs, minSeq)) break;
     if ((load<u8>(Found.flagsAt) & (<u8>DELETED)) != 0) continue;
     flagDeleted(Found.flagsAt);
     count++;

@@ -26,7 +26,7 @@ import { INDEX_PAYLOAD_BYTES } from "./idrelease";
 
 export const STREAM_BYTES: u32 = 88;
 const GROUPS: usize = 12;
-const MIXED: usize = 20;
+const UNORDERED: usize = 20;
 const LENGTH: usize = 24;
 const LAST: usize = 32;
 const FIRST: usize = 48;
@@ -48,11 +48,11 @@ export abstract class Stream {
   @inline static groups(stream: usize): usize {
     return stream + GROUPS;
   }
-  @inline static isMixed(stream: usize): bool {
-    return load<u32>(stream, MIXED) != 0;
+  @inline static isUnordered(stream: usize): bool {
+    return load<u32>(stream, UNORDERED) != 0;
   }
-  @inline static setMixed(stream: usize): void {
-    store<u32>(stream, 1, MIXED);
+  @inline static setUnordered(stream: usize): void {
+    store<u32>(stream, 1, UNORDERED);
   }
   @inline static length(stream: usize): u64 {
     return load<u64>(stream, LENGTH);
@@ -142,7 +142,7 @@ export abstract class Group {
 export const CONSUMER_BYTES: u32 = 32;
 const SEEN: usize = 8;
 const CONSUMER_PENDING: usize = 16;
-const TWIN: usize = 28;
+const CLONE: usize = 28;
 
 export abstract class Consumer {
   static init(consumer: usize): void {
@@ -157,11 +157,11 @@ export abstract class Consumer {
   @inline static pending(consumer: usize): usize {
     return consumer + CONSUMER_PENDING;
   }
-  @inline static twin(consumer: usize): usize {
-    return load<u32>(consumer, TWIN);
+  @inline static clone(consumer: usize): usize {
+    return load<u32>(consumer, CLONE);
   }
-  @inline static setTwin(consumer: usize, twin: usize): void {
-    store<u32>(consumer, <u32>twin, TWIN);
+  @inline static setClone(consumer: usize, clone: usize): void {
+    store<u32>(consumer, <u32>clone, CLONE);
   }
 }
 

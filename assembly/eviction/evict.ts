@@ -6,7 +6,7 @@ import { Cell } from "../table/chain";
 import { Database } from "../keyspace/database";
 import { Entry } from "../table/entry";
 import { record as recordEvent } from "../keyspace/events";
-import { Candidate, forgetCandidates, takeCandidate } from "./pool";
+import { Candidate, clearCandidates, takeCandidate } from "./pool";
 import { candidatesIn, evictionRule, isVolatile, samples, scoreOf } from "./rule";
 import { sampleKeys } from "./sample";
 import { shrink } from "../table/growth";
@@ -42,16 +42,16 @@ export function evict(ceiling: f64, steps: u32): bool {
 
 function evictOne(): bool {
   if (evictionRule == EVICT_NONE) return false;
-  return evictionRule == EVICT_RANDOM ? evictAny() : evictBest();
+  return evictionRule == EVICT_RANDOM ? evictRandom() : evictBest();
 }
 
 /** Evicts a random key, visiting the databases round-robin. */
-function evictAny(): bool {
+function evictRandom(): bool {
   for (let tries: u32 = 0; tries < <u32>DATABASE_COUNT; tries++) {
     lastDatabase = (lastDatabase + 1) % <u32>DATABASE_COUNT;
     const db = Database.at(lastDatabase);
     if (candidatesIn(db) == 0) continue;
-    forgetCandidates();
+    clearCandidates();
     sampleKeys(lastDatabase, 1);
     if (evictFromPool()) return true;
   }
@@ -59,13 +59,13 @@ function evictAny(): bool {
 }
 
 function evictBest(): bool {
-  let some = false;
+  let hasCandidates = false;
   for (let index: u32 = 0; index < <u32>DATABASE_COUNT; index++) {
     if (candidatesIn(Database.at(index)) == 0) continue;
-    some = true;
+    hasCandidates = true;
     sampleKeys(index, samples);
   }
-  return some && evictFromPool();
+  return hasCandidates && evictFromPool();
 }
 
 /** Evicts the best candidate in the pool that is still eligible. */

@@ -61,6 +61,6 @@ export function takeCandidate(): usize {
 }
 
 /** Empties the pool, for example because the policy has changed and the scores are no longer comparable. */
-export function forgetCandidates(): void {
+export function clearCandidates(): void {
   count = 0;
 }

@@ -2,7 +2,7 @@
 import { EVICT_LFU, EVICT_NONE, EVICT_RANDOM, EVICT_TTL, LFU_LIMIT, STATE_ACCESS_CLOCK } from "../abi";
 import { Database } from "../keyspace/database";
 import { Entry } from "../table/entry";
-import { forgetCandidates } from "./pool";
+import { clearCandidates } from "./pool";
 import { frequencyOf } from "../table/frequency";
 
 /** The ranking of keys, an EVICT_ constant. */
@@ -17,7 +17,7 @@ export function setEviction(which: u32, onlyVolatile: bool, count: u32): void {
   evictionRule = which;
   isVolatile = onlyVolatile;
   samples = count;
-  forgetCandidates();
+  clearCandidates();
 }
 
 /** Returns the number of keys in a database that are eligible for eviction. */

@@ -4,7 +4,7 @@
 import { SLOT_COUNT } from "../abi";
 import { BUCKET_ENTRIES, Bucket, bucketAt } from "../table/bucket";
 import { chainLength } from "../table/chain";
-import { below } from "../base/random";
+import { randomBelow } from "../base/random";
 import { Database } from "../keyspace/database";
 import { drawExpiringSlot, drawSlot } from "../keyspace/drawslot";
 import { Entry } from "../table/entry";
@@ -14,7 +14,7 @@ import { hashOf } from "../base/siphash";
 import { TableRecord } from "../table/record";
 
 /** Maximum number of buckets and slots that one run visits. Keys with an expiry may be rare. */
-const PATIENCE: u32 = 256;
+const MAX_STEPS: u32 = 256;
 /** Maximum number of runs per sample, if the runs find no key. */
 const RUNS: u32 = 4;
 /**
@@ -45,7 +45,7 @@ function sampleRun(index: u32, count: u32): u32 {
   let skip = isVolatile ? beginExpiring(db) : begin(db);
   const first = slot;
   let seen: u32 = 0;
-  for (let steps: u32 = 0; steps < PATIENCE && seen < count; steps++) {
+  for (let steps: u32 = 0; steps < MAX_STEPS && seen < count; steps++) {
     const record = Database.slot(db, slot);
     if (bucket >= TableRecord.buckets(record)) {
       slot = (slot + 1) & (SLOT_COUNT - 1);
@@ -69,17 +69,17 @@ function begin(db: usize): u32 {
   let position: u32 = 0;
   let length: u32 = 0;
   do {
-    bucket = below(TableRecord.buckets(record));
-    position = below(SAMPLE_RANGE);
+    bucket = randomBelow(TableRecord.buckets(record));
+    position = randomBelow(SAMPLE_RANGE);
     length = chainLength(bucketAt(record, bucket));
   } while (position >= length && length <= SAMPLE_RANGE);
-  return length > SAMPLE_RANGE ? below(length) : position;
+  return length > SAMPLE_RANGE ? randomBelow(length) : position;
 }
 
 /** Like `begin`, for volatile policies: picks a random bucket in a slot that has keys with an expiry. */
 function beginExpiring(db: usize): u32 {
   slot = drawExpiringSlot(db);
-  if (slot != missed) bucket = below(TableRecord.buckets(Database.slot(db, slot)));
+  if (slot != missed) bucket = randomBelow(TableRecord.buckets(Database.slot(db, slot)));
   return 0;
 }
 

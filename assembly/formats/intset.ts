@@ -86,16 +86,16 @@ export function bytesWith(set: usize, value: i64): u32 {
  */
 export function insertInteger(set: usize, index: u32, value: i64): void {
   const count = Intset.count(set);
-  const had = Intset.width(set);
-  const width = max(had, intsetWidth(value));
+  const oldWidth = Intset.width(set);
+  const width = max(oldWidth, intsetWidth(value));
   const integers = set + INTSET_HEAD;
-  if (width == had) {
+  if (width == oldWidth) {
     const at = integers + index * width;
     memory.copy(at + width, at, (count - index) * width);
   } else {
     // Widen from back to front, so that no integer is overwritten before it is read.
     for (let i = count; i-- > 0;) {
-      writeInteger(integers, i < index ? i : i + 1, width, readInteger(integers, i, had));
+      writeInteger(integers, i < index ? i : i + 1, width, readInteger(integers, i, oldWidth));
     }
     store<u32>(set, width);
   }

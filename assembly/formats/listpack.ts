@@ -19,7 +19,7 @@
 //   writeElement(writeElement(at, field, fieldLength), value, valueLength);
 //
 // Positions are addresses: `at` points to the start of an element or to the terminator.
-import { elementBytes, elementIs, seekText } from "./listpackelement";
+import { elementBytes, elementIs, setSearchText } from "./listpackelement";
 
 export const LISTPACK_HEAD: u32 = 6;
 /** Size of an empty listpack in bytes. */
@@ -60,7 +60,7 @@ export abstract class Listpack {
   /** Returns the element before `at`, which must not be the first element. */
   @inline static previous(at: usize): usize {
     const last = <u32>load<u8>(at - 1);
-    return last < 128 ? at - 1 - last : previousFar(at);
+    return last < 128 ? at - 1 - last : previousLong(at);
   }
   /** Returns the last element of a non-empty listpack. */
   @inline static last(lp: usize): usize {
@@ -71,7 +71,7 @@ export abstract class Listpack {
 /**
  * Returns the element before `at` when its backlen has several bytes (7 bits each, least significant last).
  */
-function previousFar(at: usize): usize {
+function previousLong(at: usize): usize {
   let body: u32 = 0;
   let shift: u32 = 0;
   let byte = at;
@@ -134,14 +134,14 @@ export function skipElements(at: usize, count: u32): usize {
  * @param countDelta change in the number of elements
  * @returns `at`
  */
-export function replaceBytes(lp: usize, at: usize, had: u32, size: u32, more: i32): usize {
+export function replaceBytes(lp: usize, at: usize, oldSize: u32, size: u32, more: i32): usize {
   assert(
-    at >= Listpack.first(lp) && at + had <= Listpack.end(lp),
+    at >= Listpack.first(lp) && at + oldSize <= Listpack.end(lp),
     "the range to replace is outside the listpack",
   );
-  const after = at + had;
-  if (size != had) memory.copy(at + size, after, lp + Listpack.bytes(lp) - after);
-  Listpack.setBytes(lp, Listpack.bytes(lp) - had + size);
+  const after = at + oldSize;
+  if (size != oldSize) memory.copy(at + size, after, lp + Listpack.bytes(lp) - after);
+  Listpack.setBytes(lp, Listpack.bytes(lp) - oldSize + size);
   const word = Listpack.countWord(lp);
   if (word != COUNT_UNKNOWN) Listpack.setCountWord(lp, word + more);
   return at;
@@ -153,7 +153,7 @@ export function replaceBytes(lp: usize, at: usize, had: u32, size: u32, more: i3
  * @returns the element, or 0 if not found
  */
 export function findElement(at: usize, ptr: usize, length: u32, step: u32): usize {
-  seekText(ptr, length);
+  setSearchText(ptr, length);
   let here = at;
   while (!Listpack.isEnd(here)) {
     if (elementIs(here, ptr, length)) return here;

@@ -30,8 +30,8 @@ export let elementLength: u32 = 0;
 export let elementInteger: i64 = 0;
 
 /** The search value as an integer, set by `setSearchText`. */
-let soughtIsInteger: bool = false;
-let soughtInteger: i64 = 0;
+let searchIsInteger: bool = false;
+let searchInteger: i64 = 0;
 
 /** Returns the size of the body of the element at `at`. */
 function bodyBytes(at: usize): u32 {
@@ -194,9 +194,9 @@ export function textLength(at: usize): u32 {
 }
 
 /** Sets the search value for later `elementIs` calls, so that it is parsed as an integer only once. */
-export function seekText(ptr: usize, length: u32): void {
-  soughtIsInteger = parse(ptr, length);
-  soughtInteger = parsed;
+export function setSearchText(ptr: usize, length: u32): void {
+  searchIsInteger = parse(ptr, length);
+  searchInteger = parsed;
 }
 
 /**
@@ -205,6 +205,6 @@ export function seekText(ptr: usize, length: u32): void {
 export function elementIs(at: usize, ptr: usize, length: u32): bool {
   const head = <u32>load<u8>(at);
   if (head >= 0x80 && head < 0xc0) return (head & 63) == length && equal(at + 1, ptr, length);
-  if (readElement(at)) return soughtIsInteger && elementInteger == soughtInteger;
+  if (readElement(at)) return searchIsInteger && elementInteger == searchInteger;
   return elementLength == length && equal(elementPtr, ptr, length);
 }

@@ -10,7 +10,7 @@ import { render } from "../base/integers";
 
 const HEAD: u32 = 10;
 const END: u32 = 0xff;
-const FAR: u32 = 254;
+const LONG_LENGTH: u32 = 254;
 /**
  * Two scratch buffers for formatted integers, used alternately so that a field and its value are both valid.
  */
@@ -46,7 +46,7 @@ export function nextInZiplist(): bool {
     return false;
   }
   const left = <u32>(end - at);
-  const isFar = load<u8>(at) == FAR;
+  const isFar = load<u8>(at) == LONG_LENGTH;
   const head = at + (isFar ? 5 : 1);
   const shortest: u32 = isFar ? 6 : 2;
   if (load<u8>(at) == END || left < shortest) return false;

@@ -4,7 +4,7 @@
 //   | count u8, 254 = unknown | length, field, length, free u8, value, `free` unused bytes | ... | 0xFF |
 //   length: u8 below 254, or 254 and u32
 const END: u32 = 0xff;
-const FAR: u32 = 254;
+const LONG_LENGTH: u32 = 254;
 
 let at: usize = 0;
 let end: usize = 0;
@@ -51,9 +51,9 @@ let length: u32 = 0;
 /** Reads a length field into `length`. Returns false unless at least `length` + `more` bytes follow it. */
 function readLength(more: u32): bool {
   const first = <u32>load<u8>(at);
-  const size: u32 = first == FAR ? 5 : 1;
+  const size: u32 = first == LONG_LENGTH ? 5 : 1;
   if (first == END || size > <u32>(end - at)) return false;
-  length = first == FAR ? load<u32>(at, 1) : first;
+  length = first == LONG_LENGTH ? load<u32>(at, 1) : first;
   at += size;
   return <u64>length + more <= <u64>(end - at);
 }

@@ -4,9 +4,9 @@
 // precision: 26 steps, 52 bits.
 //
 // Latitudes are limited to ±85.05112878 degrees, the range of the Web Mercator projection.
-export const FINEST: u32 = 26;
-export const MOST_LONGITUDE: f64 = 180;
-export const MOST_LATITUDE: f64 = 85.05112878;
+export const MAX_STEP: u32 = 26;
+export const MAX_LONGITUDE: f64 = 180;
+export const MAX_LATITUDE: f64 = 85.05112878;
 
 const LATITUDE_BITS: u64 = 0x5555555555555555;
 const LONGITUDE_BITS: u64 = 0xaaaaaaaaaaaaaaaa;
@@ -17,17 +17,17 @@ export let latitude: f64 = 0;
 
 /** Returns true if longitude `x` and latitude `y` are within the supported range. */
 export function isOnMap(x: f64, y: f64): bool {
-  return abs(x) <= MOST_LONGITUDE && abs(y) <= MOST_LATITUDE;
+  return abs(x) <= MAX_LONGITUDE && abs(y) <= MAX_LATITUDE;
 }
 
 /**
  * Returns the cell that contains longitude `x` and latitude `y`, on a grid that spans latitudes up to
  * ±`maxLatitude`.
  */
-export function cellOf(x: f64, y: f64, step: u32, mostLatitude: f64): u64 {
+export function cellOf(x: f64, y: f64, step: u32, maxLatitude: f64): u64 {
   const parts = <f64>((<u64>1) << step);
-  const up = (y + mostLatitude) / (mostLatitude + mostLatitude);
-  const right = (x + MOST_LONGITUDE) / (MOST_LONGITUDE + MOST_LONGITUDE);
+  const up = (y + maxLatitude) / (maxLatitude + maxLatitude);
+  const right = (x + MAX_LONGITUDE) / (MAX_LONGITUDE + MAX_LONGITUDE);
   return spread(<u32>(up * parts)) | (spread(<u32>(right * parts)) << 1);
 }
 
@@ -42,9 +42,9 @@ export function cellOfScore(score: f64): u64 {
 
 /** Sets `longitude` and `latitude` to the centre of the cell that a score encodes. */
 export function decodeScore(score: f64): void {
-  Area.read(cellOfScore(score), FINEST);
-  longitude = max(-MOST_LONGITUDE, min(MOST_LONGITUDE, (Area.west + Area.east) / 2));
-  latitude = max(-MOST_LATITUDE, min(MOST_LATITUDE, (Area.south + Area.north) / 2));
+  Area.read(cellOfScore(score), MAX_STEP);
+  longitude = max(-MAX_LONGITUDE, min(MAX_LONGITUDE, (Area.west + Area.east) / 2));
+  latitude = max(-MAX_LATITUDE, min(MAX_LATITUDE, (Area.south + Area.north) / 2));
 }
 
 /** Bounding box, in degrees, of the cell last passed to `read`. */
@@ -57,10 +57,10 @@ export abstract class Area {
     const parts = <f64>((<u64>1) << step);
     const up = gather(cell);
     const right = gather(cell >> 1);
-    Area.south = -MOST_LATITUDE + (<f64>up / parts) * (MOST_LATITUDE + MOST_LATITUDE);
-    Area.north = -MOST_LATITUDE + (<f64>(up + 1) / parts) * (MOST_LATITUDE + MOST_LATITUDE);
-    Area.west = -MOST_LONGITUDE + (<f64>right / parts) * (MOST_LONGITUDE + MOST_LONGITUDE);
-    Area.east = -MOST_LONGITUDE + (<f64>(right + 1) / parts) * (MOST_LONGITUDE + MOST_LONGITUDE);
+    Area.south = -MAX_LATITUDE + (<f64>up / parts) * (MAX_LATITUDE + MAX_LATITUDE);
+    Area.north = -MAX_LATITUDE + (<f64>(up + 1) / parts) * (MAX_LATITUDE + MAX_LATITUDE);
+    Area.west = -MAX_LONGITUDE + (<f64>right / parts) * (MAX_LONGITUDE + MAX_LONGITUDE);
+    Area.east = -MAX_LONGITUDE + (<f64>(right + 1) / parts) * (MAX_LONGITUDE + MAX_LONGITUDE);
   }
 }
 

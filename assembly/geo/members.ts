@@ -16,7 +16,7 @@ import { RECORD_HEAD, Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNull, replyNullArray } from "../wire/reply";
 import { Zset, findScore, foundScore } from "../zset/zset";
 import { zadd } from "../zset/zsets";
-import { FINEST, MOST_LATITUDE, cellOf, decodeScore, latitude, longitude } from "./cells";
+import { MAX_STEP, MAX_LATITUDE, cellOf, decodeScore, latitude, longitude } from "./cells";
 import { distance } from "./distance";
 import { GEO_ROOM, replyCoordinate, replyDistance } from "./reply";
 import { parsedLatitude, parsedLongitude, readCoordinates, readUnit, unit } from "./request";
@@ -30,15 +30,15 @@ const SCORE_ROOM: u32 = 20;
  */
 export function geoadd(): i32 {
   let first: u32 = 2;
-  let isNew = false;
-  let isOld = false;
+  let isNx = false;
+  let isXx = false;
   for (; ; first++) {
-    if (isWord(first, "NX")) isNew = true;
-    else if (isWord(first, "XX")) isOld = true;
+    if (isWord(first, "NX")) isNx = true;
+    else if (isWord(first, "XX")) isXx = true;
     else if (!isWord(first, "CH")) break;
   }
   const triples = (Args.count() - first) / 3;
-  if ((Args.count() - first) % 3 != 0 || (isNew && isOld)) return REFUSED_SYNTAX;
+  if ((Args.count() - first) % 3 != 0 || (isNx && isXx)) return REFUSED_SYNTAX;
   const count = first + triples * 2;
   const argv = alloc(count * 8 + triples * SCORE_ROOM);
   if (argv == 0) return REFUSED_OUT_OF_MEMORY;
@@ -60,7 +60,7 @@ function writePairs(argv: usize, first: u32, text: usize): i32 {
     const refused = readCoordinates(i);
     if (refused < 0) return refused;
     store<u32>(to, <u32>score);
-    store<u32>(to, render(cellOf(parsedLongitude, parsedLatitude, FINEST, MOST_LATITUDE), score), 4);
+    store<u32>(to, render(cellOf(parsedLongitude, parsedLatitude, MAX_STEP, MAX_LATITUDE), score), 4);
     store<u32>(to, <u32>Args.ptr(i + 2), 8);
     store<u32>(to, Args.length(i + 2), 12);
   }
@@ -145,7 +145,7 @@ export function geohash(): i32 {
     }
     // Standard geohashes span latitudes up to ±90, so re-encode the point. The 52 bits fill ten characters;
     // the eleventh is always "0".
-    const cell = cellOf(longitude, latitude, FINEST, 90);
+    const cell = cellOf(longitude, latitude, MAX_STEP, 90);
     for (let n: u32 = 0; n < HASH_LETTERS; n++) {
       const letter = n == HASH_LETTERS - 1 ? 0 : (<u32>(cell >> (47 - n * 5))) & 31;
       store<u8>(HASH + n, load<u8>(changetype<usize>(LETTERS) + (letter << 1)));

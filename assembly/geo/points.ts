@@ -7,8 +7,8 @@ import { alloc, free, resize, sizeOf } from "../heap/heap";
 const POINT: u32 = 24;
 const INITIAL_BYTES: u32 = 64 * POINT;
 /** Ranges with fewer points than this use insertion sort. */
-const FEW: u32 = 7;
-const MANY: u32 = 40;
+const INSERTION_SORT_LIMIT: u32 = 7;
+const MEDIAN_OF_THREE_LIMIT: u32 = 40;
 const SPARE: usize = memory.data(24);
 
 let points: usize = 0;
@@ -119,7 +119,7 @@ function sortPart(from: u32, length: u32, wanted: u32): void {
   let start = from;
   let size = length;
   while (start < wanted) {
-    if (size < FEW) return sortFew(start, size);
+    if (size < INSERTION_SORT_LIMIT) return insertionSort(start, size);
     Points.swap(start, pivotOf(start, size));
     const end = start + size;
     // Points equal to the pivot collect at both ends: [start, a) and (d, end).
@@ -150,7 +150,7 @@ function sortPart(from: u32, length: u32, wanted: u32): void {
   }
 }
 
-function sortFew(from: u32, length: u32): void {
+function insertionSort(from: u32, length: u32): void {
   for (let i = from + 1; i < from + length; i++)
     for (let at = i; at > from && Points.compare(at - 1, at) > 0; at--) Points.swap(at, at - 1);
 }
@@ -163,8 +163,8 @@ function swapRuns(from: u32, end: u32, length: u32): void {
 function pivotOf(from: u32, length: u32): u32 {
   const middle = from + length / 2;
   const last = from + length - 1;
-  if (length == FEW) return middle;
-  if (length <= MANY) return medianOf(from, middle, last);
+  if (length == INSERTION_SORT_LIMIT) return middle;
+  if (length <= MEDIAN_OF_THREE_LIMIT) return medianOf(from, middle, last);
   const part = length / 8;
   return medianOf(
     medianOf(from, from + part, from + part * 2),

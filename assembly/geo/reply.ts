@@ -17,10 +17,10 @@ export function replyDistance(value: f64): void {
 }
 
 /** Writes `value / scale` to TEXT with `decimals` digits after the point. Returns the length. */
-function writeFixed(value: u64, parts: u64, decimals: u32): u32 {
-  let at = TEXT + render(value / parts, TEXT);
+function writeFixed(value: u64, scale: u64, decimals: u32): u32 {
+  let at = TEXT + render(value / scale, TEXT);
   store<u8>(at++, 0x2e);
-  let rest = value % parts;
+  let rest = value % scale;
   for (let i = decimals; i > 0; i--) {
     store<u8>(at + i - 1, <u8>(48 + (rest % 10)));
     rest /= 10;

@@ -33,7 +33,7 @@ import {
   readCell,
   seekCell,
 } from "../zset/zset";
-import { FINEST, cellOfScore, decodeScore, latitude, longitude } from "./cells";
+import { MAX_STEP, cellOfScore, decodeScore, latitude, longitude } from "./cells";
 import { Points, addPoint, sortPoints } from "./points";
 import { GEO_ROOM, replyCoordinate, replyDistance } from "./reply";
 import { readBox, readCentre, readCentreMember, readCircle } from "./request";
@@ -105,7 +105,7 @@ function search(source: u32, radius: u32, options: u32, flags: u32): i32 {
   if (zset != 0 && !Zset.is(zset)) return REFUSED_WRONG_TYPE;
   if (zset != 0) Zset.open(zset);
   Shape.reset();
-  let refused = radius == 0 ? 0 : readOldForm(zset, radius);
+  let refused = radius == 0 ? 0 : readPositionalShape(zset, radius);
   if (refused < 0) return refused;
   refused = readOptions(zset, options, flags);
   if (refused < 0) return refused;
@@ -120,7 +120,7 @@ function search(source: u32, radius: u32, options: u32, flags: u32): i32 {
 }
 
 /** Parses the positional centre and radius of GEORADIUS and GEORADIUSBYMEMBER. */
-function readOldForm(zset: usize, radius: u32): i32 {
+function readPositionalShape(zset: usize, radius: u32): i32 {
   // GEORADIUSBYMEMBER on a missing key does not validate the member or the radius.
   if (radius == 3 && zset == 0) return 0;
   const refused = radius == 3 ? readCentreMember(2) : readCentre(2);
@@ -219,7 +219,7 @@ function hasEnough(): bool {
 
 /** Adds the members of a cell that are inside the shape to `Points`. Returns false if out of memory. */
 function searchCell(cell: u64): bool {
-  const shift = (FINEST - Shape.step) * 2;
+  const shift = (MAX_STEP - Shape.step) * 2;
   const end = <f64>((cell + 1) << shift);
   let rank = rankOfScore(<f64>(cell << shift), false);
   const all = Zset.count();
@@ -227,8 +227,8 @@ function searchCell(cell: u64): bool {
   seekCell(rank);
   readCell();
   while (cellScore < end) {
-    const away = distanceWithin(cellScore);
-    if (away >= 0 && !addPoint(away, cellScore, rank)) return false;
+    const metres = distanceWithin(cellScore);
+    if (metres >= 0 && !addPoint(metres, cellScore, rank)) return false;
     if (++rank == all || hasEnough()) break;
     nextCell();
     readCell();

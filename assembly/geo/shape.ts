@@ -1,13 +1,13 @@
 // The area of a geospatial search (a circle or a box around a centre), and the choice of geohash cells that
 // cover it.
-import { Area, FINEST, MOST_LATITUDE, cellOf, decodeScore, latitude, longitude, neighbour } from "./cells";
+import { Area, MAX_STEP, MAX_LATITUDE, cellOf, decodeScore, latitude, longitude, neighbour } from "./cells";
 import { EARTH_RADIUS_M, degrees, distance, meridianDistance, radians } from "./distance";
 
 /** Half the width of the Mercator map, in metres. */
 const MAP_M: f64 = 20037726.37;
 /** (east, north) offsets of the centre cell and its eight neighbours, in search order. */
 
-const AROUND: usize = memory.data<i8>([0, 0, 0, 1, 0, -1, 1, 0, -1, 0, 1, 1, -1, 1, 1, -1, -1, -1]);
+const CELL_OFFSETS: usize = memory.data<i8>([0, 0, 0, 1, 0, -1, 1, 0, -1, 0, 1, 1, -1, 1, 1, -1, -1, -1]);
 
 export abstract class Shape {
   static longitude: f64 = 0;
@@ -43,8 +43,8 @@ let isEastUseless: bool = false;
 export function distanceWithin(score: f64): f64 {
   decodeScore(score);
   if (!Shape.isBox) {
-    const away = distance(Shape.longitude, Shape.latitude, longitude, latitude);
-    return away > Shape.radius * Shape.unit ? -1 : away;
+    const metres = distance(Shape.longitude, Shape.latitude, longitude, latitude);
+    return metres > Shape.radius * Shape.unit ? -1 : metres;
   }
   if (meridianDistance(latitude, Shape.latitude) > (Shape.height * Shape.unit) / 2) return -1;
   if (distance(longitude, latitude, Shape.longitude, latitude) > (Shape.width * Shape.unit) / 2) return -1;
@@ -82,7 +82,7 @@ export function coverShape(): void {
 }
 
 function setCell(): void {
-  Shape.cell = cellOf(Shape.longitude, Shape.latitude, Shape.step, MOST_LATITUDE);
+  Shape.cell = cellOf(Shape.longitude, Shape.latitude, Shape.step, MAX_LATITUDE);
 }
 
 /** Returns true if the neighbours of the centre cell reach the given bounds on all four sides. */
@@ -100,12 +100,12 @@ function isCovered(west: f64, east: f64, south: f64, north: f64): bool {
 }
 
 function stepFor(metres: f64): u32 {
-  if (metres == 0) return FINEST;
+  if (metres == 0) return MAX_STEP;
   let step: i32 = -1;
   for (let reach = metres; reach < MAP_M; reach *= 2) step++;
   if (abs(Shape.latitude) > 66) step--;
   if (abs(Shape.latitude) > 80) step--;
-  return <u32>max(1, min(step, <i32>FINEST));
+  return <u32>max(1, min(step, <i32>MAX_STEP));
 }
 
 /**
@@ -113,8 +113,8 @@ function stepFor(metres: f64): u32 {
  * into it.
  */
 export function searchedCell(index: u32): u64 {
-  const east = <i32>load<i8>(AROUND + (index << 1));
-  const north = <i32>load<i8>(AROUND + (index << 1), 1);
+  const east = <i32>load<i8>(CELL_OFFSETS + (index << 1));
+  const north = <i32>load<i8>(CELL_OFFSETS + (index << 1), 1);
   if ((east < 0 && isWestUseless) || (east > 0 && isEastUseless)) return NO_CELL;
   if ((north < 0 && isSouthUseless) || (north > 0 && isNorthUseless)) return NO_CELL;
   return neighbour(Shape.cell, Shape.step, east, north);

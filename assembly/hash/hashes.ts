@@ -36,7 +36,7 @@ import { Members } from "../prefetch/members";
  * Upper bound on the hashtable overhead per new item, in bytes: an overflow bucket plus a share of the
  * table's growth.
  */
-const TABLE_SHARE: u32 = 256;
+const ITEM_OVERHEAD_BYTES: u32 = 256;
 /**
  * Blocks larger than this many bytes are allocated as separate page runs. Below it, a growing block may pass
  * through every size class, and each class may need a new page.
@@ -172,7 +172,7 @@ function hasRoomForPairs(entry: usize): bool {
   let listpack: f64 = 0;
   if (entry == 0 || isListpack(entry)) {
     listpack = entry == 0 ? 0 : <f64>Entry.valueLength(entry);
-    if (entry != 0) small += 3 * listpack + <f64>countFields(entry) * TABLE_SHARE;
+    if (entry != 0) small += 3 * listpack + <f64>countFields(entry) * ITEM_OVERHEAD_BYTES;
     small += <f64>min(<u32>pairCount(), classes) * PAGE;
   }
   for (let i: u32 = 2; i < Args.count(); i += 2) {
@@ -180,7 +180,7 @@ function hasRoomForPairs(entry: usize): bool {
     const size = roundUp(itemSize(Args.length(i), payload));
     if (size > LARGE) large += size;
     else small += size;
-    small += TABLE_SHARE;
+    small += ITEM_OVERHEAD_BYTES;
     if (listpack != 0 || entry == 0) listpack += Args.length(i) + Args.length(i + 1) + 20;
   }
   if (listpack > LARGE) large += 2 * listpack;

@@ -10,7 +10,7 @@ import {
   STATE_PROTOCOL,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
-import { below } from "../base/random";
+import { randomBelow } from "../base/random";
 import { Entry } from "../table/entry";
 import { lookupRead } from "../keyspace/expiry";
 import { countFields, isHash, isListpack, readField, readValue, textLength, textPtr } from "./value";
@@ -22,7 +22,7 @@ import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyNull } from "../wire
 import { Sample } from "../heap/sample";
 
 /** Minimum number of bytes that a field takes in a reply. */
-const LEAST_REPLY: i64 = 6;
+const MIN_FIELD_REPLY_BYTES: i64 = 6;
 /** Upper bound on the size of a reply: the 4 GiB of WebAssembly memory. */
 const REPLY_LIMIT: i64 = 1 << 32;
 
@@ -89,11 +89,11 @@ function randomPosition(entry: usize): usize {
   const value = Entry.value(entry);
   if (!isListpack(entry)) return drawMember(value);
   const count = countFields(entry);
-  return seekElement(value, below(count) << 1, count << 1);
+  return seekElement(value, randomBelow(count) << 1, count << 1);
 }
 
 function replyRepeated(entry: usize, count: i64): bool {
-  if (count > REPLY_LIMIT / LEAST_REPLY || !replyHead(<u32>count)) return false;
+  if (count > REPLY_LIMIT / MIN_FIELD_REPLY_BYTES || !replyHead(<u32>count)) return false;
   for (let left = count; left > 0; left--) {
     if (!replyField(entry, randomPosition(entry))) return false;
   }
@@ -105,7 +105,7 @@ function replyDistinct(entry: usize, count: i64): bool {
   const all = countFields(entry);
   const size = <u32>min(count, <i64>all);
   if (!replyHead(size)) return false;
-  if (isListpack(entry)) return replyChosen(entry, all, size);
+  if (isListpack(entry)) return sampleListpack(entry, all, size);
   if (size > all / 3) return sampleTable(entry, all, size);
   return sampleByRejection(entry, size);
 }
@@ -114,10 +114,10 @@ function replyDistinct(entry: usize, count: i64): bool {
  * Picks `size` of a listpack's `all` fields in one pass by selection sampling, which makes every subset
  * equally likely.
  */
-function replyChosen(entry: usize, all: u32, size: u32): bool {
+function sampleListpack(entry: usize, all: u32, size: u32): bool {
   let at = Listpack.first(Entry.value(entry));
   for (let left = all, need = size; need > 0; left--) {
-    if (below(left) < need) {
+    if (randomBelow(left) < need) {
       need--;
       if (!replyField(entry, at)) return false;
     }
@@ -131,7 +131,7 @@ function sampleTable(entry: usize, all: u32, size: u32): bool {
   const record = Entry.value(entry);
   let position = MemberIterator.first(record);
   for (let left = all, need = size; need > 0; left--) {
-    if (below(left) < need) {
+    if (randomBelow(left) < need) {
       need--;
       if (!replyField(entry, MemberIterator.item(position))) return false;
     }

@@ -126,19 +126,19 @@ function appendPair(entry: usize, field: usize, fieldLength: u32, value: usize, 
 
 /** Replaces the listpack element at `at` with `value`. */
 function overwriteValue(entry: usize, at: usize, value: usize, length: u32): NewAddress {
-  const had = elementBytes(at);
+  const oldSize = elementBytes(at);
   const size = elementSize(value, length);
-  if (size == had) {
+  if (size == oldSize) {
     writeElement(at, value, length);
     return entry;
   }
-  const total = Entry.valueLength(entry) - had + size;
+  const total = Entry.valueLength(entry) - oldSize + size;
   const offset = at - Entry.value(entry);
-  const hash = size > had ? resizeValue(entry, total) : entry;
+  const hash = size > oldSize ? resizeValue(entry, total) : entry;
   if (hash == 0) return 0;
   const lp = Entry.value(hash);
-  writeElement(replaceBytes(lp, lp + offset, had, size, 0), value, length);
-  return size > had ? hash : resizeValue(hash, total);
+  writeElement(replaceBytes(lp, lp + offset, oldSize, size, 0), value, length);
+  return size > oldSize ? hash : resizeValue(hash, total);
 }
 
 /**

@@ -7,7 +7,7 @@ import { hashOf } from "../base/siphash";
 import { alloc, free } from "./heap";
 
 /** Up to this many strings use a static table and need no allocation. */
-const FEW: u32 = 32;
+const MAX_STATIC_COUNT: u32 = 32;
 const STATIC_TABLE: usize = memory.data(512);
 
 let table: usize = STATIC_TABLE;
@@ -20,9 +20,9 @@ export function tableCapacityFor(count: u32): u32 {
 
 /** Starts a duplicate check for up to `count` strings. Returns false if out of memory. */
 export function beginDistinct(count: u32): bool {
-  const size: u32 = count <= FEW ? FEW * 2 : tableCapacityFor(count);
-  if (count > FEW && count >= 1 << 28) return false;
-  table = count <= FEW ? STATIC_TABLE : alloc(size << 3);
+  const size: u32 = count <= MAX_STATIC_COUNT ? MAX_STATIC_COUNT * 2 : tableCapacityFor(count);
+  if (count > MAX_STATIC_COUNT && count >= 1 << 28) return false;
+  table = count <= MAX_STATIC_COUNT ? STATIC_TABLE : alloc(size << 3);
   if (table == 0) return false;
   memory.fill(table, 0, size << 3);
   mask = size - 1;
@@ -33,12 +33,12 @@ export function beginDistinct(count: u32): bool {
 export function addDistinct(ptr: usize, length: u32): bool {
   const hash = hashOf(ptr, length) | 1;
   let index = (<u32>(hash >> 32)) & mask;
-  let there = load<u64>(table + ((<usize>index) << 3));
-  while (there != 0 && there != hash) {
+  let stored = load<u64>(table + ((<usize>index) << 3));
+  while (stored != 0 && stored != hash) {
     index = (index + 1) & mask;
-    there = load<u64>(table + ((<usize>index) << 3));
+    stored = load<u64>(table + ((<usize>index) << 3));
   }
-  if (there == hash) return false;
+  if (stored == hash) return false;
   store<u64>(table + ((<usize>index) << 3), hash);
   return true;
 }

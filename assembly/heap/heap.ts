@@ -43,7 +43,7 @@ import { reclaim } from "./reclaim";
 const SMALL_LIMIT: u32 = 32768;
 const FINE_LIMIT: u32 = 1024;
 /** Lower bound on the usable bytes of a slab, across all size classes. */
-const PACKED: u32 = 60000;
+const MIN_USABLE_PAGE_BYTES: u32 = 60000;
 /** Pages reserved for incidental allocations, such as buckets, table records and key events. */
 const SPARE_PAGES: u32 = 4;
 /** Size classes are 4 bytes apart up to this size, and an eighth of a power of two apart above it. */
@@ -61,7 +61,7 @@ const UNWRITTEN: u8 = 0xcd;
 const FREED: u8 = 0xdd;
 const FREED_WORD: u32 = 0xdddddddd;
 const FREED_MARK: u64 = 0x9e3779b97f4a7c15;
-const MARKED: u32 = 4096;
+const MAX_POISON_BYTES: u32 = 4096;
 
 export const CLASS: usize = 1;
 export const USED: usize = 2;
@@ -163,7 +163,7 @@ export function alloc(size: u32): usize {
   store<u16>(record, <u16>inUse, USED);
   if (inUse == load<u32>(CLASS_CAPACITY + (index << 2))) unlink(CLASS_SLAB + (index << 2), record);
   used += bytes;
-  if (!ASC_NO_ASSERT) memory.fill(block, UNWRITTEN, min(bytes, MARKED));
+  if (!ASC_NO_ASSERT) memory.fill(block, UNWRITTEN, min(bytes, MAX_POISON_BYTES));
   return block;
 }
 
@@ -212,13 +212,13 @@ function markFreed(ptr: usize, record: usize): void {
     "free: the block was never allocated",
   );
   assert(size < 16 || load<u64>(ptr, 8) != FREED_MARK, "free: the block was already freed");
-  memory.fill(ptr, FREED, min(size, MARKED));
+  memory.fill(ptr, FREED, min(size, MAX_POISON_BYTES));
   if (size >= 16) store<u64>(ptr, FREED_MARK, 8);
 }
 
 /** Debug build only: asserts that a block has not been written to since it was freed. */
 function checkFreed(ptr: usize, size: u32): void {
-  const end = ptr + min(size, MARKED);
+  const end = ptr + min(size, MAX_POISON_BYTES);
   for (let at = ptr + 16; at + 4 <= end; at += 4)
     assert(load<u32>(at) == FREED_WORD, "a block was written to after it was freed");
 }
@@ -255,14 +255,14 @@ export function canAllocate(small: f64, large: f64): bool {
 
 function canAllocateNow(small: f64, large: f64): bool {
   const needLarge = large / <f64>PAGE;
-  const needSmall = small / <f64>PACKED + <f64>SPARE_PAGES - <f64>freePageCount();
+  const needSmall = small / <f64>MIN_USABLE_PAGE_BYTES + <f64>SPARE_PAGES - <f64>freePageCount();
   const growable = <f64>growablePages();
   if (growable >= needLarge + max(0, needSmall + <f64>classes)) return true;
   const concerned = <f64>classesOf(small);
   if (growable >= needLarge + max(0, needSmall + concerned)) return true;
   // Memory cannot grow enough, so require a single free run that is long enough for everything.
-  const inAll = needLarge + small / <f64>PACKED + <f64>SPARE_PAGES + concerned;
-  return inAll < <f64>freePageCount() && hasRun(<u32>Math.ceil(inAll));
+  const totalPages = needLarge + small / <f64>MIN_USABLE_PAGE_BYTES + <f64>SPARE_PAGES + concerned;
+  return totalPages < <f64>freePageCount() && hasRun(<u32>Math.ceil(totalPages));
 }
 
 /**
@@ -303,9 +303,9 @@ function allocRun(size: u32): usize {
 }
 
 function resizeLarge(ptr: usize, size: u32): bool {
-  const had = sizeOf(ptr);
+  const oldSize = sizeOf(ptr);
   if (!resizeRun(Page.of(ptr), pagesFor(size))) return false;
-  used += <u64>sizeOf(ptr) - <u64>had;
+  used += <u64>sizeOf(ptr) - <u64>oldSize;
   return true;
 }
 

@@ -148,12 +148,12 @@ function pageLimit(): u32 {
 /** Grows or shrinks a large block in place. Returns false if the pages after it are not available. */
 export function resizeRun(page: u32, length: u32): bool {
   const record = Page.record(page);
-  const had = load<u32>(record, FIRST);
-  if (length < had) {
-    freeRun(page + length, had - length);
+  const oldLength = load<u32>(record, FIRST);
+  if (length < oldLength) {
+    freeRun(page + length, oldLength - length);
   } else {
-    const after = page + had;
-    const more = length - had;
+    const after = page + oldLength;
+    const more = length - oldLength;
     if (after < pages && load<u8>(Page.record(after), KIND) != FREE) return false;
     const run = after < pages ? load<u32>(Page.record(after), FIRST) : 0;
     if (run < more) {

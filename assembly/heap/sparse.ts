@@ -26,7 +26,7 @@ let movedCount: u32 = 0;
  * @returns the block's address, unchanged if the block was not moved
  */
 export function relocate(block: usize): NewAddress {
-  const fresh = copyAway(block);
+  const fresh = copyIfQuarantined(block);
   if (fresh == 0) return block;
   free(block);
   return fresh;
@@ -36,7 +36,7 @@ export function relocate(block: usize): NewAddress {
  * Copies a block out of a quarantined slab; the caller frees the original. Returns the copy, or 0 if the slab
  * is not quarantined or memory is full.
  */
-export function copyAway(block: usize): usize {
+export function copyIfQuarantined(block: usize): usize {
   if (!Quarantine.has(block)) return 0;
   const size = sizeOf(block);
   const fresh = alloc(size);
@@ -55,7 +55,7 @@ export function takeMovedCount(): u32 {
 
 /** Slab utilisation is measured in LEVELS steps. Only slabs below MAX_THRESHOLD_LEVEL can be quarantined. */
 const LEVELS: u32 = 16;
-const WORTH_LEVELS: u32 = 12;
+const MAX_THRESHOLD_LEVEL: u32 = 12;
 /**
  * Histogram per size class: the number of slabs at each level, then the number of used blocks at each level
  * (u32 each).
@@ -110,7 +110,7 @@ export function beginQuarantine(): u32 {
     store<u32>(blocks, load<u32>(blocks) + load<u16>(record, USED));
   }
   // Reuse each class's first histogram word for its threshold: slabs below this level are quarantined.
-  for (let index: u32 = 0; index < classes; index++) store<u32>(Tally.slabs(index, 0), worthLevel(index));
+  for (let index: u32 = 0; index < classes; index++) store<u32>(Tally.slabs(index, 0), thresholdLevel(index));
   let count: u32 = 0;
   for (let page = Page.first(); page < Page.end(); page += Page.span(page)) {
     const record = Page.record(page);
@@ -141,7 +141,7 @@ function isPartlyUsed(record: usize): bool {
  * Returns the highest level such that moving the blocks out of all slabs below it saves at least a third of
  * those slabs, or 0 if there is no such level.
  */
-function worthLevel(index: u32): u32 {
+function thresholdLevel(index: u32): u32 {
   const capacity = load<u32>(CLASS_CAPACITY + (index << 2));
   let slabs: u32 = 0;
   let blocks: u32 = 0;
@@ -151,7 +151,7 @@ function worthLevel(index: u32): u32 {
   }
   let spareBlocks: u32 = 0;
   for (let level = LEVELS; level > 0; level--) {
-    if (level <= WORTH_LEVELS && slabs != 0) {
+    if (level <= MAX_THRESHOLD_LEVEL && slabs != 0) {
       const rest = blocks - min(blocks, spareBlocks);
       if ((slabs - (rest + capacity - 1) / capacity) * 3 >= slabs) return level;
     }

@@ -126,14 +126,14 @@ function add(ptr: usize, size: u32): bool {
 export function setList(key: usize, keyLength: u32, elements: usize, bytes: u32): i32 {
   if (!hasRoomToPush(bytes)) return REFUSED_OUT_OF_MEMORY;
   const slot = slotOf(key, keyLength);
-  const isThere = lookupWrite(slot, key, keyLength) != 0;
-  if (isThere) {
+  const exists = lookupWrite(slot, key, keyLength) != 0;
+  if (exists) {
     removeFound(slot);
     find(slot, key, keyLength);
   }
-  const wanted = isThere ? Events.unhearAppearing() : 0; // an overwritten key does not count as new
+  const wanted = exists ? Events.suppressCreated() : 0; // an overwritten key does not count as new
   const isCreated = createList(slot, key, keyLength, bytes);
-  if (isThere) Events.restoreWanted(wanted);
+  if (exists) Events.restoreWanted(wanted);
   if (!isCreated) return REFUSED_OUT_OF_MEMORY;
   for (let at = elements; at < elements + bytes;) {
     const size = load<u32>(at);

@@ -10,8 +10,8 @@ import { relocate } from "../heap/sparse";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Cell } from "../table/chain";
 import { Database } from "../keyspace/database";
-import { isSmall, relocateRecord } from "../kinds/kind";
-import { Effort, RELOCATED, relocateBuckets, relocatedLine } from "../kinds/relocation";
+import { isInlineValue, relocateRecord } from "../kinds/kind";
+import { DefragBudget, RELOCATED, relocateBuckets, relocatedLine } from "../kinds/relocation";
 import { isPinned, pinCount } from "../keyspace/pins";
 import { TableRecord } from "../table/record";
 
@@ -35,11 +35,11 @@ export function beginDefrag(): void {
  * @returns false when the pass is complete
  */
 export function defrag(budget: u32): bool {
-  Effort.left = budget;
+  DefragBudget.left = budget;
   for (; database < <u32>ALL_DATABASES; database++) {
     const db = Database.at(database);
     while (slot < <u32>SLOT_COUNT && Database.directory(db) != 0) {
-      if (Effort.left <= 0) return true;
+      if (DefragBudget.left <= 0) return true;
       defragSlot(db);
     }
     slot = 0;
@@ -51,16 +51,16 @@ export function defrag(budget: u32): bool {
 function defragSlot(db: usize): void {
   if ((slot & 127) == 0 && Database.blockKeys(db, slot >> 7) == 0) {
     slot += 128;
-    Effort.left--;
+    DefragBudget.left--;
     return;
   }
   const record = Database.slot(db, slot);
   for (; bucket < TableRecord.buckets(record); bucket++) {
-    if (Effort.left <= 0) return;
+    if (DefragBudget.left <= 0) return;
     relocateBuckets(record, bucket);
     if (!defragEntries(bucketAt(record, bucket))) return;
   }
-  Effort.left--;
+  DefragBudget.left--;
   slot++;
   bucket = 0;
 }
@@ -74,11 +74,11 @@ function defragEntries(first: usize): bool {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
       const cell = Cell.of(line, ctz(taken));
       if (inside != 0 && Cell.element(cell) != inside) continue;
-      const there = Cell.element(cell);
-      const entry = pinCount != 0 && isPinned(there) ? there : relocate(there);
+      const current = Cell.element(cell);
+      const entry = pinCount != 0 && isPinned(current) ? current : relocate(current);
       Cell.setElement(cell, entry);
-      Effort.left--;
-      if (isSmall(entry)) continue;
+      DefragBudget.left--;
+      if (isInlineValue(entry)) continue;
       reached = relocateRecord(entry, inside == 0 ? 0 : reached);
       inside = reached == RELOCATED ? 0 : entry;
       if (inside != 0) return false;

@@ -48,17 +48,17 @@ export function listNode(key: usize, length: u32, node: u32): bool {
     describe(0, listpackCount(value), Listpack.bytes(value), 0);
   } else {
     const at: usize = node == 0 ? Quicklist.head(value) : node;
-    const packed = Node.isPacked(at) ? Node.packedBytes(at) : 0;
-    describe(<u32>Node.next(at), Node.count(at), Node.bytes(at), packed);
+    const compressed = Node.isCompressed(at) ? Node.compressedBytes(at) : 0;
+    describe(<u32>Node.next(at), Node.count(at), Node.bytes(at), compressed);
   }
   return true;
 }
 
-function describe(next: u32, elements: u32, bytes: u32, packed: u32): void {
+function describe(next: u32, elements: u32, bytes: u32, compressed: u32): void {
   store<u32>(NODE, next);
   store<u32>(NODE, elements, 4);
   store<u32>(NODE, bytes, 8);
-  store<u32>(NODE, packed, 12);
+  store<u32>(NODE, compressed, 12);
   publish(NODE, 16);
 }
 

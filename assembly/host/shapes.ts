@@ -37,7 +37,7 @@ function add(at: usize, n: u32): void {
  * - pages in large blocks, number of large blocks, free pages, number of free runs;
  * - then for each size class: block size, slabs, used blocks, total capacity in blocks.
  */
-export function heapShape(): void {
+export function heapStats(): void {
   const length = CLASS_WORDS * WORD * (classes + 1);
   memory.fill(HEAP, 0, length);
   for (let i: u32 = 0; i < classes; i++) store<u32>(classAt(i), load<u32>(CLASS_SIZE + (i << 2)));
@@ -67,7 +67,7 @@ function classAt(index: u32): usize {
  * the largest number of elements in one bucket, and the numbers of buckets with 1, 2, 3, and 4 or more cache
  * lines.
  */
-export function databaseShape(index: u32): void {
+export function databaseTableStats(index: u32): void {
   memory.fill(TABLES, 0, 32);
   const db = Database.at(min(index, <u32>DATABASE_COUNT - 1));
   if (Database.directory(db) != 0)
@@ -89,7 +89,7 @@ export function stringSpareBytes(key: usize, length: u32): i32 {
  * Like `databaseTableStats`, for the hash table of one value. Returns false if the key is missing or has no
  * hash table.
  */
-export function valueShape(key: usize, length: u32): bool {
+export function valueTableStats(key: usize, length: u32): bool {
   memory.fill(TABLES, 0, 32);
   const entry = find(slotOf(key, length), key, length);
   if (entry == 0 || Entry.encoding(entry) != ENCODING_RECORD) return false;

@@ -3,7 +3,7 @@
 import { STATE_RESULT_NUMBER } from "../abi";
 import { sizeOf } from "../heap/heap";
 import { Database } from "../keyspace/database";
-import { bytesBeyond } from "../kinds/kind";
+import { externalBytes } from "../kinds/kind";
 import { Bucket, LINE, bucketAt } from "../table/bucket";
 import { TableRecord } from "../table/record";
 
@@ -25,7 +25,7 @@ export function slotBytes(database: u32, slot: u32, from: u32, limit: u32): f64 
       bytes += LINE;
       for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
         const entry = Bucket.entry(line, ctz(taken));
-        bytes += <f64>sizeOf(entry) + bytesBeyond(entry, SAMPLES);
+        bytes += <f64>sizeOf(entry) + externalBytes(entry, SAMPLES);
       }
     }
   }

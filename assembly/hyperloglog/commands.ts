@@ -5,7 +5,7 @@ import {
   EVENT_MODIFIED,
   EVENT_PFADD,
   EXPIRED_HIDDEN,
-  REFUSED_HLL_DAMAGED,
+  REFUSED_HLL_CORRUPT,
   REFUSED_OUT_OF_MEMORY,
   STATE_KEEP_EXPIRED,
   TYPE_STRING,
@@ -22,7 +22,7 @@ import { areRunsValid, estimateRegisters, estimateSparse } from "./estimate";
 import { Hll, REGISTER_COUNT, checkHll } from "./format";
 import { elementIndex, elementRank, hashElement } from "./hash";
 import { REGISTERS, mergeDense, raiseDense } from "./registers";
-import { DAMAGED, DRAFT, Draft, TOO_DENSE, mergeSparse, raiseSparse } from "./sparse";
+import { CORRUPT, DRAFT, Draft, TOO_DENSE, mergeSparse, raiseSparse } from "./sparse";
 
 /** PFADD key [element …] */
 export function pfadd(): i32 {
@@ -38,13 +38,13 @@ export function pfadd(): i32 {
     Entry.setEncoding(entry, ENCODING_RAW);
     // Without elements, skip the copy: the registers are not read, so corruption is not reported.
     if (!Hll.isSparse(Entry.value(entry)) || Args.count() == 2) hll = Entry.value(entry);
-    else if (!Draft.copy(Entry.value(entry), Entry.valueLength(entry))) return REFUSED_HLL_DAMAGED;
+    else if (!Draft.copy(Entry.value(entry), Entry.valueLength(entry))) return REFUSED_HLL_CORRUPT;
   }
   let changes = i32(entry == 0);
   for (let i: u32 = 2; i < Args.count(); i++) {
     hashElement(Args.ptr(i), Args.length(i));
     const raised = Hll.isSparse(hll) ? raiseDraft() : i32(raiseDense(hll, elementIndex, elementRank));
-    if (raised == DAMAGED) return REFUSED_HLL_DAMAGED;
+    if (raised == CORRUPT) return REFUSED_HLL_CORRUPT;
     changes += raised;
   }
   if (changes > 0) {
@@ -64,7 +64,7 @@ function raiseDraft(): i32 {
   Draft.rewind();
   const raised = raiseSparse(elementIndex, elementRank);
   if (raised != TOO_DENSE) return raised;
-  if (!Draft.makeDense()) return DAMAGED;
+  if (!Draft.makeDense()) return CORRUPT;
   return i32(raiseDense(DRAFT, elementIndex, elementRank));
 }
 
@@ -118,7 +118,7 @@ function countOne(): i32 {
   let estimate: u64 = 0;
   if (Hll.isSparse(hll)) {
     estimate = estimateSparse(hll, Entry.valueLength(entry));
-    if (!areRunsValid) return REFUSED_HLL_DAMAGED;
+    if (!areRunsValid) return REFUSED_HLL_CORRUPT;
   } else {
     memory.fill(REGISTERS, 0, REGISTER_COUNT);
     mergeDense(hll);
@@ -141,7 +141,7 @@ export function pfmerge(): i32 {
   const slot = Args.slot();
   const entry = lookupWrite(slot, Args.ptr(1), Args.length(1));
   if (entry == 0) Draft.empty();
-  else if (!Draft.copy(Entry.value(entry), Entry.valueLength(entry))) return REFUSED_HLL_DAMAGED;
+  else if (!Draft.copy(Entry.value(entry), Entry.valueLength(entry))) return REFUSED_HLL_CORRUPT;
   // `mergeAll` included the destination, so REGISTERS already contains the final result.
   if (hasDense || !raiseAll()) Draft.takeRegisters();
   Hll.makeStale(DRAFT);
@@ -168,7 +168,7 @@ function mergeAll(): i32 {
       mergeDense(hll);
       hasDense = true;
     } else if (!mergeSparse(hll, Entry.valueLength(entry))) {
-      return REFUSED_HLL_DAMAGED;
+      return REFUSED_HLL_CORRUPT;
     }
   }
   return 0;

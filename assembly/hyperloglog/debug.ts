@@ -2,14 +2,14 @@
 import {
   ENCODING_RAW,
   LEFT_TO_HANDLER,
-  REFUSED_HLL_DAMAGED,
+  REFUSED_HLL_CORRUPT,
   REFUSED_HLL_SELFTEST,
   REFUSED_HLL_MISSING,
   REFUSED_HLL_NOT_SPARSE,
   REFUSED_OUT_OF_MEMORY,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
-import { below } from "../base/random";
+import { randomBelow } from "../base/random";
 import { equal } from "../base/bytes";
 import { Entry } from "../table/entry";
 import { lookupWrite } from "../keyspace/expiry";
@@ -28,7 +28,7 @@ import { estimateRegisters, estimateSparse } from "./estimate";
 import { DENSE_BYTES, HLL_HEAD, Hll, REGISTER_COUNT, checkHll } from "./format";
 import { elementIndex, elementRank, hashElement } from "./hash";
 import { REGISTERS, mergeDense, packDense, raiseDense } from "./registers";
-import { DRAFT, Draft, LONGEST, Run, TOO_DENSE, raiseSparse } from "./sparse";
+import { DRAFT, Draft, MAX_SPARSE_BYTES, Run, TOO_DENSE, raiseSparse } from "./sparse";
 
 /** Maximum size of one register in the GETREG reply, in bytes. */
 const REGISTER_ROOM: u32 = 5;
@@ -67,7 +67,7 @@ export function pfdebug(): i32 {
 function makeDense(slot: u32, entry: usize): i32 {
   const hll = Entry.value(entry);
   if (!Hll.isSparse(hll)) return 0;
-  if (!Draft.copy(hll, Entry.valueLength(entry)) || !Draft.makeDense()) return REFUSED_HLL_DAMAGED;
+  if (!Draft.copy(hll, Entry.valueLength(entry)) || !Draft.makeDense()) return REFUSED_HLL_CORRUPT;
   return storeDraft(slot, 2, entry) ? 1 : REFUSED_OUT_OF_MEMORY;
 }
 
@@ -92,7 +92,7 @@ function replyRuns(entry: usize): i32 {
   const hll = Entry.value(entry);
   const length = Entry.valueLength(entry);
   if (!Hll.isSparse(hll)) return REFUSED_HLL_NOT_SPARSE;
-  if (length > LONGEST) return REFUSED_HLL_DAMAGED;
+  if (length > MAX_SPARSE_BYTES) return REFUSED_HLL_CORRUPT;
   const room = (length - HLL_HEAD) * RUN_ROOM + MAX_LINE_BYTES;
   if (!Reply.reserve(room * 2)) return REFUSED_OUT_OF_MEMORY;
   const text = Reply.end() + room;
@@ -133,7 +133,7 @@ export function pfselftest(): i32 {
 function testRegisters(): bool {
   Hll.init(DENSE);
   for (let i: u32 = 0; i < PACKINGS; i++) {
-    for (let index: u32 = 0; index < REGISTER_COUNT; index++) store<u8>(REGISTERS + index, below(63));
+    for (let index: u32 = 0; index < REGISTER_COUNT; index++) store<u8>(REGISTERS + index, randomBelow(63));
     packDense(DENSE);
     for (let index: u32 = 0; index < REGISTER_COUNT; index++) {
       const rank = <u32>load<u8>(REGISTERS + index);
@@ -157,7 +157,7 @@ function isPackedAs(hll: usize): bool {
 function testEstimates(): bool {
   memory.fill(REGISTERS, 0, REGISTER_COUNT);
   Draft.empty();
-  const seed = ((<u64>below(u32.MAX_VALUE)) << 32) | below(u32.MAX_VALUE);
+  const seed = ((<u64>randomBelow(u32.MAX_VALUE)) << 32) | randomBelow(u32.MAX_VALUE);
   let isSparse = true;
   let next: u64 = 1;
   for (let count: u64 = 1; count <= ELEMENTS; count++) {

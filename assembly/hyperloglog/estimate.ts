@@ -12,7 +12,7 @@ import { Run } from "./sparse";
 const COUNTS: usize = memory.data(1024);
 const TABLE: u32 = 256;
 /** If at most this many registers in a group of 64 are nonzero, only the nonzero ones are visited. */
-const FEW: u32 = 16;
+const MAX_FEW_NONZERO: u32 = 16;
 /** Number of hash bits that determine a rank. The highest possible rank is RANKS + 1. */
 const RANKS: u32 = 50;
 const ALPHA: f64 = 0.721347520444481703680; // prettier-ignore
@@ -24,7 +24,7 @@ export function estimateRegisters(): u64 {
   for (let at = REGISTERS; at < REGISTERS + REGISTER_COUNT; at += 64) {
     let nonzero = nonzeroMask(at);
     const count = <u32>popcnt(nonzero);
-    if (count > FEW) {
+    if (count > MAX_FEW_NONZERO) {
       for (let i: usize = 0; i < 64; i += 8) countEight(load<u64>(at + i));
       continue;
     }

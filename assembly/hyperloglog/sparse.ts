@@ -12,22 +12,22 @@ import { DENSE_BYTES, HLL_HEAD, Hll, REGISTER_COUNT } from "./format";
 import { REGISTERS, packDense } from "./registers";
 
 /** Maximum size of a valid sparse HyperLogLog: the header plus two bytes per register. */
-export const LONGEST: u32 = HLL_HEAD + REGISTER_COUNT * 2;
+export const MAX_SPARSE_BYTES: u32 = HLL_HEAD + REGISTER_COUNT * 2;
 export const DRAFT: usize = memory.data(32800);
 let length: u32 = 0;
 
-const MOST_RANK: u32 = 32;
-const MOST_RANKED: u32 = 4;
-const MOST_SHORT: u32 = 64;
+const MAX_SPARSE_RANK: u32 = 32;
+const MAX_VALUE_RUN: u32 = 4;
+const MAX_SHORT_ZERO_RUN: u32 = 64;
 /** Number of runs that `joinRuns` examines after a change. */
-const JOINED: u32 = 5;
+const JOIN_WINDOW: u32 = 5;
 
 /**
  * Results of `raiseSparse` other than 1 (changed) and 0 (unchanged): the dense encoding is needed; the runs
  * are corrupt.
  */
 export const TOO_DENSE: i32 = 2;
-export const DAMAGED: i32 = -1;
+export const CORRUPT: i32 = -1;
 
 export abstract class Run {
   @inline static isLong(at: usize): bool {
@@ -61,7 +61,7 @@ export abstract class Run {
 function writeRun(at: usize, rank: u32, count: u32): usize {
   if (count == 0) return at;
   if (rank != 0) Run.setRanked(at, rank, count);
-  else if (count <= MOST_SHORT) store<u8>(at, count - 1);
+  else if (count <= MAX_SHORT_ZERO_RUN) store<u8>(at, count - 1);
   else {
     store<u8>(at, 0x40 | ((count - 1) >> 8));
     store<u8>(at, count - 1, 1);
@@ -88,7 +88,7 @@ export abstract class Draft {
   }
   /** Copies a HyperLogLog into the draft. Returns false if it is too long to be valid. */
   static copy(hll: usize, bytes: u32): bool {
-    if (bytes > LONGEST) return false;
+    if (bytes > MAX_SPARSE_BYTES) return false;
     memory.copy(DRAFT, hll, bytes);
     length = bytes;
     Draft.rewind();
@@ -148,7 +148,7 @@ export function mergeSparse(hll: usize, bytes: u32): bool {
  * ascending indexes, or call `Draft.rewind` in between.
  */
 export function raiseSparse(index: u32, rank: u32): i32 {
-  if (rank > MOST_RANK) return TOO_DENSE;
+  if (rank > MAX_SPARSE_RANK) return TOO_DENSE;
   const end = DRAFT + length;
   let at = seekAt;
   let first = seekIndex;
@@ -167,7 +167,7 @@ export function raiseSparse(index: u32, rank: u32): i32 {
     at = Run.next(at);
   }
   if (seekAt == 0) Draft.rewind();
-  if (at >= end) return DAMAGED;
+  if (at >= end) return CORRUPT;
   const oldRank = Run.rank(at);
   if (oldRank >= rank) return 0;
   if (!replaceRun(at, end, oldRank, index - first, rank, first + count - 1 - index)) return TOO_DENSE;
@@ -196,12 +196,12 @@ function replaceRun(at: usize, end: usize, oldRank: u32, low: u32, rank: u32, hi
 /** Merges adjacent runs with the same nonzero value, among the first few runs starting at `from`. */
 function joinRuns(from: usize): void {
   let at = from;
-  for (let left = JOINED; left > 0 && at < DRAFT + length; left--) {
+  for (let left = JOIN_WINDOW; left > 0 && at < DRAFT + length; left--) {
     const rank = Run.rank(at);
     const next = Run.next(at);
     if (rank != 0 && next < DRAFT + length && Run.rank(next) == rank) {
       const count = Run.count(at, next) + Run.count(next, next);
-      if (count <= MOST_RANKED) {
+      if (count <= MAX_VALUE_RUN) {
         Run.setRanked(at, rank, count);
         memory.copy(next, next + 1, DRAFT + length - next - 1);
         length--;

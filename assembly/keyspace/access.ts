@@ -3,10 +3,10 @@
 // Keys and values are passed as (ptr, length) and must not point into the reply buffer. Results returned by
 // reference are stored in STATE_RESULT_PTR and STATE_RESULT_LENGTH.
 import {
-  HOW_PEEK,
-  HOW_COUNTED,
-  HOW_READ,
-  HOW_TRACELESS,
+  LOOKUP_PEEK,
+  LOOKUP_COUNTED,
+  LOOKUP_READ,
+  LOOKUP_NO_TOUCH,
   REFUSED_OUT_OF_MEMORY,
   REFUSED_WRONG_TYPE,
   STATE_DB,
@@ -18,20 +18,20 @@ import { copyOf } from "./copies";
 import { slotOf } from "../base/crc16";
 import { Entry, createEntry, isString, stringBytes, stringLength } from "../table/entry";
 import { Events } from "./events";
-import { lookup, lookupPeek, lookupDoomed, lookupInspected, lookupRead, lookupWrite } from "./expiry";
+import { lookup, lookupPeek, lookupForDelete, lookupInspected, lookupRead, lookupWrite } from "./expiry";
 import { frequencyOf } from "../table/frequency";
 import { free, sizeOf } from "../heap/heap";
 import { dispose } from "./lazyfree";
-import { bytesBeyond } from "../kinds/kind";
+import { externalBytes } from "../kinds/kind";
 import { DIGITS, storePlain, storeString } from "./stringvalue";
 import { find, foundHash, insert, removeFound, replaceFound, reshapeFound, unlinkFound } from "./slottable";
 
 /** Returns a key's entry, or 0 if the key does not exist. `mode` is a LOOKUP_ constant from abi.ts. */
 export function lookupByMode(key: usize, length: u32, how: u32): usize {
   const slot = slotOf(key, length);
-  if (how == HOW_READ) return lookupRead(slot, key, length);
-  if (how == HOW_PEEK) return lookupPeek(slot, key, length);
-  return how == HOW_COUNTED ? lookupInspected(slot, key, length) : lookup(slot, key, length);
+  if (how == LOOKUP_READ) return lookupRead(slot, key, length);
+  if (how == LOOKUP_PEEK) return lookupPeek(slot, key, length);
+  return how == LOOKUP_COUNTED ? lookupInspected(slot, key, length) : lookup(slot, key, length);
 }
 
 /** Returns the key's TYPE_ constant, or TYPE_NONE if the key does not exist. */
@@ -41,7 +41,7 @@ export function typeOf(key: usize, length: u32, how: u32): u32 {
 }
 
 /** Returns the key's TYPE_ constant + 8 * its ENCODING_ constant, or 0 if the key does not exist. */
-export function shapeOf(key: usize, length: u32, how: u32): u32 {
+export function typeAndEncodingOf(key: usize, length: u32, how: u32): u32 {
   const entry = lookupByMode(key, length, how);
   return entry == 0 ? 0 : Entry.type(entry) | (Entry.encoding(entry) << 3);
 }
@@ -83,7 +83,7 @@ export function setString(
 
 export function deleteKey(key: usize, length: u32): bool {
   const slot = slotOf(key, length);
-  if (lookupDoomed(slot, key, length) == 0) return false;
+  if (lookupForDelete(slot, key, length) == 0) return false;
   removeFound(slot);
   return true;
 }
@@ -169,7 +169,7 @@ function relocate(from: usize, fromLength: u32, database: u32, to: usize, toLeng
  * `renameKey`.
  */
 export function copyKey(from: usize, fromLength: u32, database: u32, to: usize, toLength: u32): i32 {
-  const entry = lookupByMode(from, fromLength, HOW_TRACELESS);
+  const entry = lookupByMode(from, fromLength, LOOKUP_NO_TOUCH);
   if (entry == 0) return 0;
   const fresh = copyOf(entry, to, toLength);
   if (fresh == 0) return REFUSED_OUT_OF_MEMORY;
@@ -205,7 +205,7 @@ export function placeAsNew(database: u32, entry: usize): bool {
   if (!hasReplaced) return true;
   const selected = load<u32>(STATE_DB);
   store<u32>(STATE_DB, database);
-  Events.appeared(entry);
+  Events.created(entry);
   store<u32>(STATE_DB, selected);
   return true;
 }
@@ -227,6 +227,6 @@ export function frequencyNow(clock: u32): u32 {
  * @param samples number of elements of a large value to measure before extrapolating; 0 measures all
  */
 export function memoryOf(key: usize, length: u32, samples: u32): f64 {
-  const entry = lookupByMode(key, length, HOW_TRACELESS);
-  return entry == 0 ? 0 : <f64>sizeOf(entry) + 8 + bytesBeyond(entry, samples);
+  const entry = lookupByMode(key, length, LOOKUP_NO_TOUCH);
+  return entry == 0 ? 0 : <f64>sizeOf(entry) + 8 + externalBytes(entry, samples);
 }

@@ -1,7 +1,7 @@
 // Deep-copies values for the COPY command. Inline values are copied as bytes; larger values are copied piece
 // by piece.
 import { Entry, createEntry } from "../table/entry";
-import { copyRecord, isSmall } from "../kinds/kind";
+import { copyRecord, isInlineValue } from "../kinds/kind";
 import { dispose } from "./lazyfree";
 
 /**
@@ -15,7 +15,7 @@ export function copyOf(entry: usize, key: usize, keyLength: u32): usize {
   const fresh = createEntry(key, keyLength, Entry.type(entry), encoding, length, length, expireAtMs);
   if (fresh == 0) return 0;
   const to = Entry.value(fresh);
-  if (isSmall(entry)) {
+  if (isInlineValue(entry)) {
     memory.copy(to, Entry.value(entry), length);
     return fresh;
   }

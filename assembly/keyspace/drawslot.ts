@@ -1,12 +1,12 @@
 // Picks a random hash slot of a database, weighted by its number of keys. A random key index is mapped first
 // to a block of 128 slots and then to a slot, by subtracting their key counts.
-import { below } from "../base/random";
+import { randomBelow } from "../base/random";
 import { Database, Slot } from "./database";
 import { TableRecord } from "../table/record";
 
 /** Returns a random slot. The database must not be empty. */
 export function drawSlot(db: usize): u32 {
-  let rest = below(Database.keys(db));
+  let rest = randomBelow(Database.keys(db));
   let block: u32 = 0;
   for (; rest >= Database.blockKeys(db, block); block++) rest -= Database.blockKeys(db, block);
   let slot = block << 7;
@@ -17,7 +17,7 @@ export function drawSlot(db: usize): u32 {
 
 /** Like `drawSlot`, weighted by keys with an expiry. The database must have at least one such key. */
 export function drawExpiringSlot(db: usize): u32 {
-  let rest = below(Database.expiring(db));
+  let rest = randomBelow(Database.expiring(db));
   let block: u32 = 0;
   for (; rest >= Database.blockExpiring(db, block); block++) rest -= Database.blockExpiring(db, block);
   let slot = block << 7;

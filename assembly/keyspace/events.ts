@@ -43,7 +43,7 @@ export function initEvents(): void {
   list = alloc(INITIAL_CAPACITY);
 }
 
-const APPEARED: u32 = (1 << (CLASS_NEW >> 8)) | (1 << (CLASS_READY >> 8));
+const CREATED: u32 = (1 << (CLASS_NEW >> 8)) | (1 << (CLASS_READY >> 8));
 const MODIFIED: u32 = 1 << (CLASS_MODIFIED >> 8);
 
 export abstract class Events {
@@ -62,8 +62,8 @@ export abstract class Events {
    * Reports that a key was created. As in Redis, overwriting a key does not count: a blocked client is not
    * served when ZRANGESTORE or SORT replaces an existing value.
    */
-  @inline static appeared(entry: usize): void {
-    if ((load<u32>(STATE_EVENTS_WANTED) & APPEARED) != 0) emitCreated(entry);
+  @inline static created(entry: usize): void {
+    if ((load<u32>(STATE_EVENTS_WANTED) & CREATED) != 0) emitCreated(entry);
   }
   /**
    * Reports that a value is being deleted or overwritten. Clients blocked on a stream must learn that it is
@@ -73,9 +73,9 @@ export abstract class Events {
     if (Entry.type(entry) == TYPE_STREAM) emitReady(entry);
   }
   /** Disables key creation events. Returns the previous mask, to be passed to `restoreWanted`. */
-  @inline static unhearAppearing(): u32 {
+  @inline static suppressCreated(): u32 {
     const wanted = load<u32>(STATE_EVENTS_WANTED);
-    store<u32>(STATE_EVENTS_WANTED, wanted & ~APPEARED);
+    store<u32>(STATE_EVENTS_WANTED, wanted & ~CREATED);
     return wanted;
   }
   @inline static restoreWanted(wanted: u32): void {

@@ -17,7 +17,7 @@ import { TableRecord } from "../table/record";
 /** Budget cost of checking a slot, where visiting one bucket line costs 1. */
 const SLOT_COST: f64 = 0.0625;
 /** Budget cost of deleting a key and recording its event. */
-const DEATH_COST: f64 = 10;
+const DELETE_COST: f64 = 10;
 /** Weight of the latest sample in the moving average of TTLs. */
 const SAMPLE_WEIGHT: f64 = 0.1;
 
@@ -100,7 +100,7 @@ function sweepChain(db: usize, first: usize): f64 {
         const isLast = Bucket.next(line) == 0;
         dispose(removeAt(db, slot, first, Cell.of(line, index)));
         expired++;
-        cost += DEATH_COST;
+        cost += DELETE_COST;
         if (removedLine && isLast) return cost;
         // The chain's last entry has moved into this position, so examine the position again.
         lanes = Bucket.expiring(line) & (-1 << index);

@@ -36,7 +36,7 @@ export function lookup(slot: u32, key: usize, length: u32): usize {
  * Like `lookup`, for commands that delete the key. Also returns a key that has expired but is being kept, as
  * on a replica.
  */
-export function lookupDoomed(slot: u32, key: usize, length: u32): usize {
+export function lookupForDelete(slot: u32, key: usize, length: u32): usize {
   const entry = find(slot, key, length);
   return entry != 0 && hasExpired(entry) && removeExpired(slot, entry) ? 0 : entry;
 }

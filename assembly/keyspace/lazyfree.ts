@@ -16,14 +16,14 @@ import { Bucket, bucketAt } from "../table/bucket";
 import { Database, detachDirectory, detachSlot } from "./database";
 import { Entry } from "../table/entry";
 import { free } from "../heap/heap";
-import { hasQueuedSubtrees, releaseParts } from "../entrylog/idrelease";
-import { isFew, isSmall, releaseRecord } from "../kinds/kind";
+import { hasQueuedSubtrees, releaseSubtrees } from "../entrylog/idrelease";
+import { isCheapToFree, isInlineValue, releaseRecord } from "../kinds/kind";
 import { deferFreeIfPinned, pinCount } from "./pins";
 import { releaseChain, releaseElements } from "../table/release";
 import { TABLE_RECORD, TableRecord } from "../table/record";
 
 /** Values with at most this many elements are freed immediately. Redis uses the same threshold. */
-const FEW: u32 = 64;
+const LAZYFREE_THRESHOLD: u32 = 64;
 /** Node kind for a slot's table of keys. All other kinds are TYPE_ constants. */
 const KEYS: u32 = TYPE_NONE;
 const NODE_HEAD: usize = 8;
@@ -34,7 +34,7 @@ const NODE_HEAD: usize = 8;
 const CURRENT_RECORD: usize = memory.data(96);
 
 const NEXT_DIRECTORY: usize = 12;
-const REACHED: usize = 28;
+const NEXT_SLOT: usize = 28;
 
 let nodes: usize = 0;
 let directories: usize = 0;
@@ -50,15 +50,15 @@ function release(kind: u32, record: usize, budget: u32): bool {
 /** Frees an unlinked entry and its value: immediately if the value is small, otherwise lazily. */
 export function dispose(entry: usize): void {
   if (pinCount != 0 && deferFreeIfPinned(entry)) return;
-  if (isSmall(entry)) free(entry);
+  if (isInlineValue(entry)) free(entry);
   else retire(entry);
 }
 
 function retire(entry: usize): void {
   const kind = Entry.type(entry);
   const record = Entry.value(entry);
-  if (isFew(kind, record, FEW)) {
-    while (!release(kind, record, FEW)) {}
+  if (isCheapToFree(kind, record, LAZYFREE_THRESHOLD)) {
+    while (!release(kind, record, LAZYFREE_THRESHOLD)) {}
     return free(entry);
   }
   push(entry, kind, record, Entry.valueLength(entry));
@@ -84,7 +84,7 @@ export function retireDatabase(db: usize): u32 {
   const directory = detachDirectory(db);
   if (directory == 0) return 0;
   store<u32>(directory, <u32>directories, NEXT_DIRECTORY);
-  store<u32>(directory, 0, REACHED);
+  store<u32>(directory, 0, NEXT_SLOT);
   directories = directory;
   waiting += keys;
   return keys;
@@ -114,7 +114,7 @@ export function releaseWaiting(budget: u32): bool {
   if (isReleasing) return false;
   isReleasing = true;
   for (let left = <i32>budget; left > 0 && hasPendingFrees();) {
-    if (hasQueuedSubtrees()) left = releaseParts(left);
+    if (hasQueuedSubtrees()) left = releaseSubtrees(left);
     else left = nodes != 0 ? releaseNode(left) : releaseSlots(left);
   }
   isReleasing = false;
@@ -143,7 +143,7 @@ function releaseNode(budget: i32): i32 {
     free(node);
     done(1);
   }
-  return budget - <i32>FEW;
+  return budget - <i32>LAZYFREE_THRESHOLD;
 }
 
 function done(count: u32): void {
@@ -154,7 +154,7 @@ function done(count: u32): void {
 function releaseSlots(budget: i32): i32 {
   const directory = directories;
   let left = budget;
-  let slot = load<u32>(directory, REACHED);
+  let slot = load<u32>(directory, NEXT_SLOT);
   for (; slot < <u32>SLOT_COUNT && left > 0; left--) {
     const record = directory + (slot << 4);
     if (TableRecord.buckets(record) != 0) {
@@ -163,7 +163,7 @@ function releaseSlots(budget: i32): i32 {
     }
     if (TableRecord.buckets(record) == 0) slot++;
   }
-  store<u32>(directory, slot, REACHED);
+  store<u32>(directory, slot, NEXT_SLOT);
   if (slot < <u32>SLOT_COUNT) return 0;
   directories = load<u32>(directory, NEXT_DIRECTORY);
   free(directory);

@@ -27,18 +27,18 @@ import { NOT_OPEN, closeReply, openReply } from "../wire/deferred";
 import { renderDouble } from "../base/doubletext";
 import { Entry } from "../table/entry";
 import { lookupRead } from "./expiry";
-import { firstOfFamily, nextFamily, secondOfFamily } from "../table/families";
+import { firstBucketOfGroup, nextScanGroup, secondBucketOfGroup } from "../table/families";
 import { matchesGlob } from "../base/glob";
 import { parse, parsed } from "../base/integers";
 import { Item } from "../table/item";
 import { MAX_LINE_BYTES, Reply, replyArray, replyBulk, replyBulkInteger } from "../wire/reply";
 
-const FIRST_COUNT: i64 = 10;
+const DEFAULT_COUNT: i64 = 10;
 /**
  * Limit on bucket groups visited per requested element, so that scanning a sparse table cannot block other
  * clients.
  */
-const PATIENCE: i64 = 10;
+const MAX_GROUPS_PER_ELEMENT: i64 = 10;
 const STAR: u8 = 42;
 const SCORE: usize = memory.data(40);
 
@@ -106,31 +106,32 @@ export function endScan(next: u32): i32 {
 /** Scans part of a hash table, starting at the request's cursor, and completes the reply. */
 export function scanTable(record: usize): i32 {
   const type = Entry.type(entry);
-  let patience = count > i64.MAX_VALUE / PATIENCE ? i64.MAX_VALUE : count * PATIENCE;
-  let family = <u32>cursor;
+  let groupsLeft =
+    count > i64.MAX_VALUE / MAX_GROUPS_PER_ELEMENT ? i64.MAX_VALUE : count * MAX_GROUPS_PER_ELEMENT;
+  let group = <u32>cursor;
   isComplete = true;
   do {
-    showChain(firstOfFamily(record, family), type);
-    const second = secondOfFamily(record, family);
-    if (second != 0) showChain(second, type);
-    family = nextFamily(record, family);
-    patience--;
-  } while (family != 0 && met < count && patience > 0 && isComplete);
-  return isComplete ? endScan(family) : Scan.fail();
+    appendChain(firstBucketOfGroup(record, group), type);
+    const second = secondBucketOfGroup(record, group);
+    if (second != 0) appendChain(second, type);
+    group = nextScanGroup(record, group);
+    groupsLeft--;
+  } while (group != 0 && met < count && groupsLeft > 0 && isComplete);
+  return isComplete ? endScan(group) : Scan.fail();
 }
 
 /** Appends the matching items of one bucket to the reply. Clears `isComplete` if out of memory. */
-function showChain(first: usize, type: u32): void {
+function appendChain(first: usize, type: u32): void {
   for (let line = first; line != 0; line = Bucket.next(line)) {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
       met++;
       const item = Bucket.entry(line, ctz(taken));
-      if (Scan.fits(Item.key(item), Item.keyLength(item)) && !showItem(item, type)) isComplete = false;
+      if (Scan.fits(Item.key(item), Item.keyLength(item)) && !appendItem(item, type)) isComplete = false;
     }
   }
 }
 
-function showItem(item: usize, type: u32): bool {
+function appendItem(item: usize, type: u32): bool {
   if (!Scan.show(Item.key(item), Item.keyLength(item))) return false;
   if (type == TYPE_HASH) return Scan.show(Item.value(item), Item.valueLength(item));
   return type != TYPE_ZSET || Scan.show(SCORE, renderDouble(Item.score(item), SCORE));
@@ -138,7 +139,7 @@ function showItem(item: usize, type: u32): bool {
 
 function readOptions(): i32 {
   pattern = 0;
-  count = FIRST_COUNT;
+  count = DEFAULT_COUNT;
   for (let i: u32 = 3; i < Args.count(); i += 2) {
     if (i + 1 == Args.count()) return REFUSED_SYNTAX;
     if (isWord(i, "COUNT")) {

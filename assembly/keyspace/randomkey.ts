@@ -3,7 +3,7 @@
 // drawslot.ts picks the slot, and table/draw.ts picks a key in that slot's table.
 import { EXPIRED_DELETED, STATE_KEEP_EXPIRED, STATE_RESULT_LENGTH, STATE_RESULT_PTR } from "../abi";
 import { Cell } from "../table/chain";
-import { stir } from "../base/random";
+import { seedRandom } from "../base/random";
 import { Database } from "./database";
 import { draw, drawnBucket } from "../table/draw";
 import { drawSlot } from "./drawslot";
@@ -24,7 +24,7 @@ let slot: u32 = 0;
  * false if there is none.
  */
 export function randomKey(seed: f64): bool {
-  stir(reinterpret<u64>(seed));
+  seedRandom(reinterpret<u64>(seed));
   const db = Database.selected();
   for (let tries: u32 = 0; Database.keys(db) != 0; tries++) {
     const cell = drawKey(db);

@@ -15,7 +15,7 @@ import {
 import { Bucket, bucketAt } from "../table/bucket";
 import { Database } from "./database";
 import { hasExpired } from "./expiry";
-import { firstOfFamily, nextFamily, secondOfFamily } from "../table/families";
+import { firstBucketOfGroup, nextScanGroup, secondBucketOfGroup } from "../table/families";
 import { List, addToList, beginList, endList } from "./keylist";
 import { TableRecord } from "../table/record";
 
@@ -23,7 +23,7 @@ import { TableRecord } from "../table/record";
  * Limit on bucket lines visited per requested key, so that scanning a sparse table cannot block other
  * clients.
  */
-const PATIENCE: u32 = 10;
+const MAX_LINES_PER_KEY: u32 = 10;
 
 let visited: u32 = 0;
 /** True if expired keys are also listed, with type TYPE_NONE. */
@@ -40,7 +40,7 @@ export function scan(slot: u32, group: u32, budget: u32, withExpired: bool): i32
   listsExpired = withExpired;
   visited = 0;
   const db = Database.selected();
-  const patience = <u64>budget * PATIENCE;
+  const maxVisited = <u64>budget * MAX_LINES_PER_KEY;
   let at = slot & (SLOT_COUNT - 1);
   let from = group;
   while (at < <u32>SLOT_COUNT && Database.directory(db) != 0) {
@@ -53,13 +53,13 @@ export function scan(slot: u32, group: u32, budget: u32, withExpired: bool): i32
       from = 0;
     } else {
       do {
-        const family = from;
-        from = nextFamily(record, family);
-        if (!listFamily(record, family)) return REFUSED_OUT_OF_MEMORY;
-      } while (from != 0 && List.count() < budget && <u64>visited < patience);
+        const currentGroup = from;
+        from = nextScanGroup(record, currentGroup);
+        if (!listGroup(record, currentGroup)) return REFUSED_OUT_OF_MEMORY;
+      } while (from != 0 && List.count() < budget && <u64>visited < maxVisited);
     }
     if (from == 0) at++;
-    if (List.count() >= budget || <u64>visited >= patience) {
+    if (List.count() >= budget || <u64>visited >= maxVisited) {
       store<f64>(STATE_RESULT_NUMBER, at == <u32>SLOT_COUNT ? 0 : <f64>from * <f64>SLOT_COUNT + <f64>at);
       return endList();
     }
@@ -83,19 +83,19 @@ export function listSlot(slot: u32, limit: u32): i32 {
   return endList();
 }
 
-function listFamily(record: usize, family: u32): bool {
-  if (!listChain(firstOfFamily(record, family))) return false;
-  const second = secondOfFamily(record, family);
+function listGroup(record: usize, currentGroup: u32): bool {
+  if (!listChain(firstBucketOfGroup(record, currentGroup))) return false;
+  const second = secondBucketOfGroup(record, currentGroup);
   return second == 0 || listChain(second);
 }
 
 function listChain(first: usize): bool {
-  const showAll = load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE;
+  const listAll = load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE;
   for (let line = first; line != 0; line = Bucket.next(line)) {
     visited++;
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
       const entry = Bucket.entry(line, ctz(taken));
-      if (showAll || !hasExpired(entry)) {
+      if (listAll || !hasExpired(entry)) {
         if (!addToList(entry)) return false;
       } else if (listsExpired && !addToList(entry, TYPE_NONE)) return false;
     }

@@ -1,7 +1,7 @@
 // Finds, inserts and removes keys in the hash table of one hash slot. table/bucket.ts defines the layout, and
 // table/growth.ts resizes the table.
 import { Bucket, EXPIRING_TAG, TAGS, bucketOf } from "../table/bucket";
-import { firstBucket } from "../table/bucketroom";
+import { createFirstBucket } from "../table/bucketroom";
 import { Cell, Chain, appendToChain, takeFromChain } from "../table/chain";
 import { Database, slotForInsert } from "./database";
 import { ENTRIES } from "../table/element";
@@ -44,14 +44,14 @@ export function insert(slot: u32, entry: usize, hash: u64): bool {
   const db = Database.selected();
   const record = slotForInsert(db, slot);
   if (record == 0) return false;
-  if (TableRecord.buckets(record) == 0 && !firstBucket(record)) return false;
+  if (TableRecord.buckets(record) == 0 && !createFirstBucket(record)) return false;
   const expires = Entry.expires(entry);
   const bucket = bucketOf(record, hash);
   if (appendToChain(bucket, entry, Bucket.tagOf(hash) | (expires ? EXPIRING_TAG : 0), 0) == 0) return false;
   Database.count(db, slot, 1);
   if (expires) Database.countExpiring(db, slot, 1);
   growIfFull(record, ENTRIES);
-  Events.appeared(entry);
+  Events.created(entry);
   return true;
 }
 

@@ -17,7 +17,7 @@ export const DIGITS: usize = memory.data(24);
  * A growing string doubles its capacity below this size. Larger strings grow by this size or by an eighth,
  * whichever is more.
  */
-const AHEAD: u32 = 1048576;
+const MAX_DOUBLING_BYTES: u32 = 1048576;
 
 /**
  * Stores a string value, using the integer encoding if the value is a canonical integer.
@@ -89,7 +89,7 @@ export function storeEncoded(
   if (fresh == 0) return false;
   Bytes.copy(Entry.value(fresh), value, length);
   if (entry != 0) {
-    Entry.inherit(fresh, entry);
+    Entry.inheritFrequency(fresh, entry);
     replaceFound(slot, fresh);
     return true;
   }
@@ -125,31 +125,31 @@ export function createZeros(slot: u32, key: usize, keyLength: u32, length: u32):
  * @returns the entry, which may have moved, or 0 if out of memory (nothing is changed)
  */
 export function extendString(slot: u32, entry: usize, length: u32): NewAddress {
-  const had = stringLength(entry);
+  const oldLength = stringLength(entry);
   if (Entry.encoding(entry) != ENCODING_INT && canHoldValue(entry, length)) {
-    if (length > had) {
-      memory.fill(Entry.value(entry) + had, 0, length - had);
+    if (length > oldLength) {
+      memory.fill(Entry.value(entry) + oldLength, 0, length - oldLength);
       Entry.setValueLength(entry, length);
     }
     Entry.setEncoding(entry, ENCODING_RAW);
     return entry;
   }
-  const total = max(length, had);
-  const moved = moveString(slot, entry, had, total, growthCapacity(total));
-  return moved != 0 ? moved : moveString(slot, entry, had, total, total);
+  const total = max(length, oldLength);
+  const moved = moveString(slot, entry, oldLength, total, growthCapacity(total));
+  return moved != 0 ? moved : moveString(slot, entry, oldLength, total, total);
 }
 
 /** Reallocates a string with `capacity` bytes and zero-pads it from `oldLength` to `total` bytes. */
-function moveString(slot: u32, entry: usize, had: u32, total: u32, capacity: u32): NewAddress {
+function moveString(slot: u32, entry: usize, oldLength: u32, total: u32, capacity: u32): NewAddress {
   const keyLength = Entry.keyLength(entry);
   const expires = Entry.expires(entry);
   if (Entry.encoding(entry) != ENCODING_INT && Entry.isWide(entry)) {
     // The header format stays the same, so the block may be able to grow in place.
     assert(isFound(entry), "the entry is not the result of the most recent lookup");
     const used = Entry.headLength(entry) + keyLength;
-    const moved = resize(entry, used + had, used + capacity);
+    const moved = resize(entry, used + oldLength, used + capacity);
     if (moved == 0) return 0;
-    memory.fill(Entry.value(moved) + had, 0, total - had);
+    memory.fill(Entry.value(moved) + oldLength, 0, total - oldLength);
     Entry.setValueLength(moved, total);
     Entry.setEncoding(moved, ENCODING_RAW);
     movedFound(moved);
@@ -166,14 +166,14 @@ function moveString(slot: u32, entry: usize, had: u32, total: u32, capacity: u32
     expireAtMs,
   );
   if (fresh == 0) return 0;
-  memory.copy(Entry.value(fresh), stringBytes(entry, DIGITS), had);
-  memory.fill(Entry.value(fresh) + had, 0, total - had);
-  Entry.inherit(fresh, entry);
+  memory.copy(Entry.value(fresh), stringBytes(entry, DIGITS), oldLength);
+  memory.fill(Entry.value(fresh) + oldLength, 0, total - oldLength);
+  Entry.inheritFrequency(fresh, entry);
   assert(isFound(entry), "the entry is not the result of the most recent lookup");
   replaceFound(slot, fresh);
   return fresh;
 }
 
 function growthCapacity(length: u32): u32 {
-  return length < AHEAD ? length * 2 : length + max(AHEAD, length >> 3);
+  return length < MAX_DOUBLING_BYTES ? length * 2 : length + max(MAX_DOUBLING_BYTES, length >> 3);
 }

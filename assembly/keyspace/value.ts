@@ -34,18 +34,18 @@ export function createValue(
  * fails.
  */
 export function resizeValue(entry: usize, length: u32): NewAddress {
-  const had = Entry.valueLength(entry);
-  if (canHoldValue(entry, length) && (length > had || !isWasteful(entry, length))) {
+  const oldLength = Entry.valueLength(entry);
+  if (canHoldValue(entry, length) && (length > oldLength || !isWasteful(entry, length))) {
     Entry.setValueLength(entry, length);
     return entry;
   }
   const fresh = cloneHead(entry, Entry.encoding(entry), length);
   if (fresh == 0) {
-    if (length > had) return 0;
+    if (length > oldLength) return 0;
     Entry.setValueLength(entry, length);
     return entry;
   }
-  memory.copy(Entry.value(fresh), Entry.value(entry), min(had, length));
+  memory.copy(Entry.value(fresh), Entry.value(entry), min(oldLength, length));
   return moveTo(entry, fresh);
 }
 

@@ -7,11 +7,11 @@ import { releaseIds } from "../entrylog/idrelease";
 import { IdTree, endCell, nextLeaf } from "../entrylog/idtree";
 import { Names } from "../entrylog/names";
 import { Consumer, GROUP_BYTES, Group, STREAM_BYTES, Stream } from "../entrylog/stream";
-import { Effort, NODE_COST, RELOCATED } from "./relocation";
+import { DefragBudget, NODE_COST, RELOCATED } from "./relocation";
 
-export abstract class Entries {
+export abstract class StreamKind {
   /** Returns true if the stream has at most `limit` listpacks and no consumer groups. */
-  static isFew(stream: usize, limit: u32): bool {
+  static isCheapToFree(stream: usize, limit: u32): bool {
     return IdTree.count(Stream.index(stream)) <= limit && Names.count(Stream.groups(stream)) == 0;
   }
 
@@ -50,9 +50,9 @@ export abstract class Entries {
     let leaves: u32 = 0;
     for (let cell = endCell(index, true); cell != 0; cell = nextLeaf(index), leaves++) {
       if (leaves < from) continue;
-      if (Effort.left <= 0) return leaves;
+      if (DefragBudget.left <= 0) return leaves;
       relocatePath(index);
-      Effort.left -= <i32>(NODE_COST * 8);
+      DefragBudget.left -= <i32>(NODE_COST * 8);
     }
     return RELOCATED;
   }

@@ -8,7 +8,7 @@ const DIGITS: usize = memory.data(24);
 let set: usize = 0;
 let index: u32 = 0;
 
-export abstract class Integers {
+export abstract class IntsetKind {
   @inline static begin(intset: usize): void {
     set = intset;
     index = 0;

@@ -14,12 +14,12 @@
 import { ENCODING_LISTPACK, ENCODING_RECORD, TYPE_LIST, TYPE_STREAM, TYPE_ZSET } from "../abi";
 import { Entry } from "../table/entry";
 import { TableRecord } from "../table/record";
-import { Entries } from "./entries";
-import { Integers } from "./integers";
-import { Members } from "./members";
-import { Nodes } from "./nodes";
-import { Packed } from "./packed";
-import { Scored } from "./scored";
+import { StreamKind } from "./entries";
+import { IntsetKind } from "./integers";
+import { HashtableKind } from "./members";
+import { QuicklistKind } from "./nodes";
+import { ListpackKind } from "./packed";
+import { ZsetKind } from "./scored";
 
 /** Type and encoding of the value being iterated. */
 let type: u32 = 0;
@@ -37,30 +37,32 @@ export function beginElements(entry: usize): void {
   const value = Entry.value(entry);
   type = Entry.type(entry);
   encoding = Entry.encoding(entry);
-  if (encoding == ENCODING_LISTPACK) Packed.begin(value);
-  else if (encoding != ENCODING_RECORD) Integers.begin(value);
-  else if (type == TYPE_LIST) Nodes.begin(value);
-  else if (type == TYPE_ZSET) Scored.begin(value);
-  else Members.begin(value);
+  if (encoding == ENCODING_LISTPACK) ListpackKind.begin(value);
+  else if (encoding != ENCODING_RECORD) IntsetKind.begin(value);
+  else if (type == TYPE_LIST) QuicklistKind.begin(value);
+  else if (type == TYPE_ZSET) ZsetKind.begin(value);
+  else HashtableKind.begin(value);
 }
 
 /** Loads the next element into `Element`. Returns false at the end. */
 export function nextElement(): bool {
-  if (encoding == ENCODING_LISTPACK) return Packed.next(type);
-  if (encoding != ENCODING_RECORD) return Integers.next();
-  if (type == TYPE_LIST) return Nodes.next();
-  if (type == TYPE_ZSET) return Scored.next();
-  return Members.next(type);
+  if (encoding == ENCODING_LISTPACK) return ListpackKind.next(type);
+  if (encoding != ENCODING_RECORD) return IntsetKind.next();
+  if (type == TYPE_LIST) return QuicklistKind.next();
+  if (type == TYPE_ZSET) return ZsetKind.next();
+  return HashtableKind.next(type);
 }
 
 /** Returns true if the whole value is stored in its entry. */
-export function isSmall(entry: usize): bool {
+export function isInlineValue(entry: usize): bool {
   return Entry.encoding(entry) != ENCODING_RECORD;
 }
 
 /** Returns true if an external value is small enough to free synchronously. */
-export function isFew(valueType: u32, record: usize, limit: u32): bool {
-  return valueType == TYPE_STREAM ? Entries.isFew(record, limit) : TableRecord.count(record) <= limit;
+export function isCheapToFree(valueType: u32, record: usize, limit: u32): bool {
+  return valueType == TYPE_STREAM
+    ? StreamKind.isCheapToFree(record, limit)
+    : TableRecord.count(record) <= limit;
 }
 
 /**
@@ -68,10 +70,10 @@ export function isFew(valueType: u32, record: usize, limit: u32): bool {
  * allocate, because it also runs when memory is full.
  */
 export function releaseRecord(valueType: u32, record: usize, budget: u32): bool {
-  if (valueType == TYPE_LIST) return Nodes.release(record, budget);
-  if (valueType == TYPE_ZSET) return Scored.release(record, budget);
-  if (valueType == TYPE_STREAM) return Entries.release(record, budget);
-  return Members.release(record, budget);
+  if (valueType == TYPE_LIST) return QuicklistKind.release(record, budget);
+  if (valueType == TYPE_ZSET) return ZsetKind.release(record, budget);
+  if (valueType == TYPE_STREAM) return StreamKind.release(record, budget);
+  return HashtableKind.release(record, budget);
 }
 
 /**
@@ -81,24 +83,24 @@ export function releaseRecord(valueType: u32, record: usize, budget: u32): bool 
 export function copyRecord(entry: usize, to: usize): bool {
   const valueType = Entry.type(entry);
   const record = Entry.value(entry);
-  if (valueType == TYPE_LIST) return Nodes.copy(record, to);
-  if (valueType == TYPE_ZSET) return Scored.copy(record, to);
-  if (valueType == TYPE_STREAM) return Entries.copy(record, to);
-  return Members.copy(record, to, valueType);
+  if (valueType == TYPE_LIST) return QuicklistKind.copy(record, to);
+  if (valueType == TYPE_ZSET) return ZsetKind.copy(record, to);
+  if (valueType == TYPE_STREAM) return StreamKind.copy(record, to);
+  return HashtableKind.copy(record, to, valueType);
 }
 
 /**
  * Estimates the bytes that a value uses outside its entry.
  * @param samples number of elements to measure before extrapolating; 0 measures all
  */
-export function bytesBeyond(entry: usize, samples: u32): f64 {
-  if (isSmall(entry)) return 0;
+export function externalBytes(entry: usize, samples: u32): f64 {
+  if (isInlineValue(entry)) return 0;
   const valueType = Entry.type(entry);
   const record = Entry.value(entry);
-  if (valueType == TYPE_LIST) return Nodes.bytes(record, samples);
-  if (valueType == TYPE_ZSET) return Scored.bytes(record, samples);
-  if (valueType == TYPE_STREAM) return Entries.bytes(record, samples);
-  return Members.bytes(record, samples);
+  if (valueType == TYPE_LIST) return QuicklistKind.bytes(record, samples);
+  if (valueType == TYPE_ZSET) return ZsetKind.bytes(record, samples);
+  if (valueType == TYPE_STREAM) return StreamKind.bytes(record, samples);
+  return HashtableKind.bytes(record, samples);
 }
 
 /**
@@ -110,8 +112,8 @@ export function bytesBeyond(entry: usize, samples: u32): f64 {
 export function relocateRecord(entry: usize, from: u32): u32 {
   const valueType = Entry.type(entry);
   const record = Entry.value(entry);
-  if (valueType == TYPE_LIST) return Nodes.relocate(record, from);
-  if (valueType == TYPE_ZSET) return Scored.relocate(record, from);
-  if (valueType == TYPE_STREAM) return Entries.relocate(record, from);
-  return Members.relocate(record, from);
+  if (valueType == TYPE_LIST) return QuicklistKind.relocate(record, from);
+  if (valueType == TYPE_ZSET) return ZsetKind.relocate(record, from);
+  if (valueType == TYPE_STREAM) return StreamKind.relocate(record, from);
+  return HashtableKind.relocate(record, from);
 }

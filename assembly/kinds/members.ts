@@ -1,7 +1,7 @@
 // Iterates, frees, copies, measures and defragments hash-table-encoded hashes and sets (see kind.ts).
 import { TYPE_HASH, TYPE_ZSET } from "../abi";
 import { alloc, free } from "../heap/heap";
-import { copyAway } from "../heap/sparse";
+import { copyIfQuarantined } from "../heap/sparse";
 import { Bucket, bucketAt } from "../table/bucket";
 import { Cell } from "../table/chain";
 import { Item, Length, itemSize } from "../table/item";
@@ -10,13 +10,13 @@ import { MemberIterator, memberBytes } from "../table/memberwalk";
 import { TableRecord } from "../table/record";
 import { movedItem } from "../tree/move";
 import { Element } from "./element";
-import { Effort, RELOCATED, relocateBuckets, relocatedLine } from "./relocation";
+import { DefragBudget, RELOCATED, relocateBuckets, relocatedLine } from "./relocation";
 
 /** The table being iterated, and the position of its next item (0 at the end). */
 let iteratedTable: usize = 0;
 let position: u64 = 0;
 
-export abstract class Members {
+export abstract class HashtableKind {
   static begin(record: usize): void {
     iteratedTable = record;
     position = MemberIterator.first(record);
@@ -81,14 +81,14 @@ export function copyItem(item: usize, to: usize, type: u32): usize {
  */
 export function relocateItems(record: usize, from: u32, tree: usize): u32 {
   for (let index = from; index < TableRecord.buckets(record); index++) {
-    if (Effort.left <= 0) return index;
+    if (DefragBudget.left <= 0) return index;
     relocateBuckets(record, index);
     for (let line = bucketAt(record, index); line != 0; line = relocatedLine(line)) {
       for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
         const cell = Cell.of(line, ctz(taken));
         const item = Cell.element(cell);
-        Effort.left--;
-        const moved = copyAway(item);
+        DefragBudget.left--;
+        const moved = copyIfQuarantined(item);
         if (moved == 0) continue;
         Cell.setElement(cell, moved);
         // Searching the tree still reads the old item, so free it afterwards.

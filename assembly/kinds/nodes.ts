@@ -1,10 +1,10 @@
 // Iterates, frees, copies, measures and defragments quicklist-encoded lists (see kind.ts).
 import { Listpack } from "../formats/listpack";
-import { Node, twinOf } from "../quicklist/node";
+import { Node, cloneNode } from "../quicklist/node";
 import { readNode } from "../quicklist/packing";
 import { Quicklist, linkNode, listBytes, relocateNodes, releaseQuicklist } from "../quicklist/quicklist";
-import { readPacked } from "./packed";
-import { Effort, NODE_COST, RELOCATED } from "./relocation";
+import { loadElement } from "./packed";
+import { DefragBudget, NODE_COST, RELOCATED } from "./relocation";
 
 /** Iterator state: the node that contains the next element (0 at the end), and that element's address. */
 let node: usize = 0;
@@ -20,14 +20,14 @@ function enter(next: usize): void {
   if (lp != 0) at = Listpack.first(lp);
 }
 
-export abstract class Nodes {
+export abstract class QuicklistKind {
   @inline static begin(record: usize): void {
     enter(Quicklist.head(record));
   }
 
   static next(): bool {
     if (node == 0) return false;
-    at = readPacked(at);
+    at = loadElement(at);
     if (Listpack.isEnd(at)) enter(Node.next(node));
     return true;
   }
@@ -39,9 +39,9 @@ export abstract class Nodes {
   /** Copies all nodes without decompressing them. */
   static copy(from: usize, to: usize): bool {
     for (let next = Quicklist.head(from); next != 0; next = Node.next(next)) {
-      const twin = twinOf(next);
-      if (twin == 0) return false;
-      linkNode(to, twin, 0);
+      const clone = cloneNode(next);
+      if (clone == 0) return false;
+      linkNode(to, clone, 0);
     }
     return true;
   }
@@ -51,9 +51,9 @@ export abstract class Nodes {
   }
 
   static relocate(record: usize, from: u32): u32 {
-    const limit = <u32>max(Effort.left, 1) / NODE_COST + 1;
+    const limit = <u32>max(DefragBudget.left, 1) / NODE_COST + 1;
     const next = relocateNodes(record, from, limit);
-    Effort.left -= <i32>(limit * NODE_COST);
+    DefragBudget.left -= <i32>(limit * NODE_COST);
     return next >= Quicklist.nodes(record) ? RELOCATED : next;
   }
 }

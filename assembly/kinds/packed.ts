@@ -11,14 +11,14 @@ const DIGITS: usize = memory.data(24);
 /** Address of the next element. */
 let at: usize = 0;
 
-export abstract class Packed {
+export abstract class ListpackKind {
   @inline static begin(lp: usize): void {
     at = Listpack.first(lp);
   }
 
   static next(type: u32): bool {
     if (Listpack.isEnd(at)) return false;
-    at = readPacked(at);
+    at = loadElement(at);
     if (type != TYPE_HASH && type != TYPE_ZSET) return true;
     readText(at);
     at = Listpack.next(at);
@@ -30,7 +30,7 @@ export abstract class Packed {
 }
 
 /** Loads a listpack element into `Element.text`. Returns the address of the next element. */
-export function readPacked(element: usize): usize {
+export function loadElement(element: usize): usize {
   if (readElement(element)) {
     Element.text = DIGITS;
     Element.textLength = render(elementInteger, DIGITS);

@@ -9,7 +9,7 @@ export const RELOCATED: u32 = 0xffffffff;
 /** Budget cost of visiting a list node or tree node, where visiting one element costs 1. */
 export const NODE_COST: u32 = 4;
 
-export abstract class Effort {
+export abstract class DefragBudget {
   /** Approximate number of elements that the current step may still visit. */
   static left: i32 = 0;
 }

@@ -10,7 +10,7 @@ import { Leaf } from "../tree/node";
 import { foundLeaf, seekRank } from "../tree/search";
 import { insertCell, releaseTree, treeBytes } from "../tree/tree";
 import { Element } from "./element";
-import { Effort, NODE_COST, RELOCATED } from "./relocation";
+import { DefragBudget, NODE_COST, RELOCATED } from "./relocation";
 import { copyItem, relocateItems } from "./members";
 
 /**
@@ -25,7 +25,7 @@ const IN_TREE: u32 = 0x80000000;
 let leafAt: usize = 0;
 let cellAt: u32 = 0;
 
-export abstract class Scored {
+export abstract class ZsetKind {
   static begin(record: usize): void {
     leafAt = 0;
     cellAt = 0;
@@ -82,9 +82,9 @@ export abstract class Scored {
       if (next != RELOCATED) return next;
     }
     while (rank < TableRecord.count(record)) {
-      if (Effort.left <= 0) return IN_TREE | rank;
+      if (DefragBudget.left <= 0) return IN_TREE | rank;
       rank = relocatePath(tree, rank);
-      Effort.left -= <i32>NODE_COST;
+      DefragBudget.left -= <i32>NODE_COST;
     }
     return RELOCATED;
   }

@@ -12,7 +12,7 @@ import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import { parse, parsed } from "../base/integers";
 import { openToRead } from "./access";
 import { Listpack } from "../formats/listpack";
-import { elementIs, seekText } from "../formats/listpackelement";
+import { elementIs, setSearchText } from "../formats/listpackelement";
 import { Chunk, List } from "./value";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNull } from "../wire/reply";
 
@@ -20,7 +20,7 @@ let rank: i64 = 0;
 /** The COUNT option, or -1 if it was not given. */
 let matchCount: i64 = 0;
 /** The MAXLEN option; 0 means no limit. */
-let mostCompared: i64 = 0;
+let maxCompared: i64 = 0;
 
 /** LPOS key element [RANK rank] [COUNT num-matches] [MAXLEN len] */
 export function lpos(): i32 {
@@ -40,7 +40,7 @@ export function lpos(): i32 {
 function readOptions(): i32 {
   rank = 1;
   matchCount = -1;
-  mostCompared = 0;
+  maxCompared = 0;
   for (let i: u32 = 3; i < Args.count(); i += 2) {
     const option: u32 = isWord(i, "RANK") ? 1 : isWord(i, "COUNT") ? 2 : isWord(i, "MAXLEN") ? 3 : 0;
     if (option == 0 || i + 1 == Args.count()) return REFUSED_SYNTAX;
@@ -53,8 +53,8 @@ function readOptions(): i32 {
       matchCount = parsed;
       if (!isInteger || matchCount < 0) return REFUSED_LPOS_COUNT;
     } else {
-      mostCompared = parsed;
-      if (!isInteger || mostCompared < 0) return REFUSED_LPOS_MAXLEN;
+      maxCompared = parsed;
+      if (!isInteger || maxCompared < 0) return REFUSED_LPOS_MAXLEN;
     }
   }
   return 0;
@@ -66,11 +66,11 @@ abstract class Search {
     isForward = rank > 0;
     // The minimum i64 cannot be negated. For that rank, Redis skips no matches.
     toSkip = isForward ? rank - 1 : rank == i64.MIN_VALUE ? 0 : -rank - 1;
-    toCompare = mostCompared == 0 ? List.count() : <u32>min(mostCompared, <i64>List.count());
+    toCompare = maxCompared == 0 ? List.count() : <u32>min(maxCompared, <i64>List.count());
     position = isForward ? 0 : List.count();
     chunk = 0;
     left = 0;
-    seekText(Args.ptr(2), Args.length(2));
+    setSearchText(Args.ptr(2), Args.length(2));
   }
   /**
    * Returns the index of the next match after those that RANK skips, -1 if there is none, or

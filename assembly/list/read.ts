@@ -13,7 +13,7 @@ export abstract class Range {
    * Clamps the range to a list of `count` elements. Returns the number of elements in the range, and sets
    * `rangeStart`.
    */
-  static within(start: i64, stop: i64, count: u32): u32 {
+  static clamp(start: i64, stop: i64, count: u32): u32 {
     const from = start < 0 ? max(start + count, 0) : start;
     const to = min(stop < 0 ? stop + count : stop, <i64>count - 1);
     rangeStart = <u32>from;
@@ -31,7 +31,7 @@ export function lrange(): i32 {
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = openToRead();
   if (found < 0) return found;
-  const count = found == 0 ? 0 : Range.within(start, stop, List.count());
+  const count = found == 0 ? 0 : Range.clamp(start, stop, List.count());
   if (count == 0) {
     replyArray(0);
     return 0;
@@ -55,10 +55,10 @@ function replyRange(start: u32, count: u32): bool {
   for (let left = count; left > 0;) {
     const lp = Chunk.read(chunk);
     if (lp == 0) return false;
-    const had = Chunk.count(chunk);
-    const here = min(left, had - index);
-    const at = seekElement(lp, index, had);
-    if (!replyRun(at, here, here == had - index ? Listpack.end(lp) : 0)) return false;
+    const chunkCount = Chunk.count(chunk);
+    const here = min(left, chunkCount - index);
+    const at = seekElement(lp, index, chunkCount);
+    if (!replyRun(at, here, here == chunkCount - index ? Listpack.end(lp) : 0)) return false;
     left -= here;
     index = 0;
     chunk = Chunk.next(chunk, true);

@@ -12,7 +12,7 @@ import { ENCODING_LISTPACK, ENCODING_RECORD, TYPE_LIST } from "../abi";
 import { Entry } from "../table/entry";
 import { canAddElement } from "../quicklist/limit";
 import { Node, copyNode, freeNode, spliceNode } from "../quicklist/node";
-import { readNode, unpackNode } from "../quicklist/packing";
+import { readNode, decompressNode } from "../quicklist/packing";
 import {
   LISTPACK_EMPTY,
   LISTPACK_HEAD,
@@ -35,8 +35,8 @@ import {
   removeElement,
   removeRange,
   seekNode,
-  soughtIndex,
-  soughtNode,
+  foundNodeIndex,
+  foundNode,
 } from "../quicklist/quicklist";
 import { find } from "../keyspace/slottable";
 import { createValue, replaceValue, resizeValue } from "../keyspace/value";
@@ -44,7 +44,7 @@ import { createValue, replaceValue, resizeValue } from "../keyspace/value";
 /** The chunk value for the inline listpack. All other chunk values are node addresses. */
 const INLINE: usize = 1;
 /** Maximum size of an inline listpack. It is small because a change at the front moves the whole listpack. */
-export const INLINE_MOST: u32 = 1024;
+export const MAX_INLINE_BYTES: u32 = 1024;
 
 let entry: usize = 0;
 
@@ -76,7 +76,7 @@ export abstract class List {
  */
 export function fitsInline(lp: usize, size: u32, length: u32): bool {
   const bytes = Listpack.bytes(lp);
-  return <u64>bytes + size <= INLINE_MOST && canAddElement(bytes, listpackCount(lp), length);
+  return <u64>bytes + size <= MAX_INLINE_BYTES && canAddElement(bytes, listpackCount(lp), length);
 }
 
 /** Makes the list in the given entry the current list. */
@@ -89,7 +89,7 @@ export function openList(list: usize): void {
  * key. Returns false if out of memory.
  */
 export function createList(slot: u32, key: usize, keyLength: u32, capacity: u32): bool {
-  const inlineCapacity = min(max(capacity, LISTPACK_EMPTY), INLINE_MOST);
+  const inlineCapacity = min(max(capacity, LISTPACK_EMPTY), MAX_INLINE_BYTES);
   const created = createValue(
     slot,
     key,
@@ -110,7 +110,7 @@ export function createList(slot: u32, key: usize, keyLength: u32, capacity: u32)
  * Converts the current list from an inline listpack to a quicklist. Returns false if out of memory; nothing
  * is changed then.
  */
-function becomeQuicklist(): bool {
+function convertToQuicklist(): bool {
   const lp = List.value();
   const count = listpackCount(lp);
   const node: usize = count == 0 ? 0 : copyNode(lp, count);
@@ -136,7 +136,7 @@ export function pushElement(ptr: usize, length: u32, atFront: bool): bool {
       if (at != 0) writeElement(at, ptr, length);
       return at != 0;
     }
-    if (!becomeQuicklist()) return false;
+    if (!convertToQuicklist()) return false;
   }
   return pushQuicklist(List.value(), ptr, length, atFront);
 }
@@ -149,7 +149,7 @@ export function endElement(atFront: bool): usize {
   if (List.isInline()) return endOf(List.value(), atFront);
   const list = List.value();
   const node = atFront ? Quicklist.head(list) : Quicklist.tail(list);
-  return unpackNode(node) ? endOf(Node.listpack(node), atFront) : 0;
+  return decompressNode(node) ? endOf(Node.listpack(node), atFront) : 0;
 }
 
 function endOf(lp: usize, atFront: bool): usize {
@@ -170,15 +170,15 @@ export function popElement(atFront: bool): void {
  * Like `spliceNode`, for the inline listpack: replaces `oldSize` bytes at `offset` with a gap of `size` bytes
  * and adds `more` to the element count. Returns the gap's address, or 0 if out of memory.
  */
-function spliceInline(offset: u32, had: u32, size: u32, more: i32): usize {
-  const total = Listpack.bytes(List.value()) - had + size;
-  if (size > had) {
+function spliceInline(offset: u32, oldSize: u32, size: u32, more: i32): usize {
+  const total = Listpack.bytes(List.value()) - oldSize + size;
+  if (size > oldSize) {
     const moved = resizeValue(entry, total);
     if (moved == 0) return 0;
     entry = moved;
-    return replaceBytes(List.value(), List.value() + offset, had, size, more);
+    return replaceBytes(List.value(), List.value() + offset, oldSize, size, more);
   }
-  replaceBytes(List.value(), List.value() + offset, had, size, more);
+  replaceBytes(List.value(), List.value() + offset, oldSize, size, more);
   entry = resizeValue(entry, total);
   return List.value() + offset;
 }
@@ -218,8 +218,8 @@ export function seekChunk(index: u32): void {
   foundIndex = index;
   if (List.isInline()) return;
   seekNode(List.value(), index);
-  foundChunk = soughtNode;
-  foundIndex = soughtIndex;
+  foundChunk = foundNode;
+  foundIndex = foundNodeIndex;
 }
 
 /**
@@ -227,7 +227,7 @@ export function seekChunk(index: u32): void {
  * out of memory.
  */
 export function unpackChunk(chunk: usize): bool {
-  return chunk == INLINE || unpackNode(chunk);
+  return chunk == INLINE || decompressNode(chunk);
 }
 
 /**
@@ -236,15 +236,15 @@ export function unpackChunk(chunk: usize): bool {
  * @returns the chunk to use from now on, or 0 if out of memory (nothing is changed then)
  */
 export function writableChunk(chunk: usize, growth: u32): NewAddress {
-  if (chunk != INLINE) return unpackNode(chunk) ? chunk : 0;
-  if (Listpack.bytes(List.value()) + growth <= INLINE_MOST) return chunk;
-  return becomeQuicklist() ? Quicklist.head(List.value()) : 0;
+  if (chunk != INLINE) return decompressNode(chunk) ? chunk : 0;
+  if (Listpack.bytes(List.value()) + growth <= MAX_INLINE_BYTES) return chunk;
+  return convertToQuicklist() ? Quicklist.head(List.value()) : 0;
 }
 
 /** Like `spliceNode`, for a chunk returned by `writableChunk`. Also updates the list's element count. */
-export function spliceChunk(chunk: usize, offset: u32, had: u32, size: u32, more: i32): usize {
-  if (chunk == INLINE) return spliceInline(offset, had, size, more);
-  const at = spliceNode(chunk, offset, had, size, more);
+export function spliceChunk(chunk: usize, offset: u32, oldSize: u32, size: u32, more: i32): usize {
+  if (chunk == INLINE) return spliceInline(offset, oldSize, size, more);
+  const at = spliceNode(chunk, offset, oldSize, size, more);
   if (at != 0) Quicklist.addCount(List.value(), more);
   return at;
 }
@@ -271,8 +271,8 @@ export function removeElements(start: u32, count: u32): void {
   if (count == 0) return;
   if (!List.isInline()) return removeRange(List.value(), start, count);
   const lp = List.value();
-  const had = listpackCount(lp);
-  const at = seekElement(lp, start, had);
-  const to = start + count == had ? Listpack.end(lp) : skipElements(at, count);
+  const oldSize = listpackCount(lp);
+  const at = seekElement(lp, start, oldSize);
+  const to = start + count == oldSize ? Listpack.end(lp) : skipElements(at, count);
   assert(spliceInline(<u32>(at - lp), <u32>(to - at), 0, -(<i32>count)) != 0);
 }

@@ -17,9 +17,15 @@ import { parse, parsed } from "../base/integers";
 import { openToWrite, removeIfEmpty } from "./access";
 import { insertBeside } from "../quicklist/insert";
 import { Node } from "../quicklist/node";
-import { packNode } from "../quicklist/packing";
+import { compressNode } from "../quicklist/packing";
 import { Listpack, seekElement } from "../formats/listpack";
-import { elementBytes, elementIs, elementSize, seekText, writeElement } from "../formats/listpackelement";
+import {
+  elementBytes,
+  elementIs,
+  elementSize,
+  setSearchText,
+  writeElement,
+} from "../formats/listpackelement";
 import { canAddElement } from "../quicklist/limit";
 import { Range, rangeStart } from "./read";
 import {
@@ -106,7 +112,7 @@ export function linsert(): i32 {
  * Finds the first element equal to the given bytes. Returns 1 if found, 0 if not, or REFUSED_OUT_OF_MEMORY.
  */
 function findPivot(ptr: usize, length: u32): i32 {
-  seekText(ptr, length);
+  setSearchText(ptr, length);
   for (let chunk = Chunk.first(true); chunk != 0; chunk = Chunk.next(chunk, true)) {
     const lp = Chunk.read(chunk);
     if (lp == 0) return REFUSED_OUT_OF_MEMORY;
@@ -165,7 +171,7 @@ export function lrem(): i32 {
  * Removes up to `limit` elements equal to the given bytes, starting from one end. Returns the number removed.
  */
 function removeEqual(ptr: usize, length: u32, most: u32, fromFront: bool): u32 {
-  seekText(ptr, length);
+  setSearchText(ptr, length);
   let removed: u32 = 0;
   for (let chunk = Chunk.first(fromFront); chunk != 0 && removed < most;) {
     const next = Chunk.next(chunk, fromFront);
@@ -182,7 +188,7 @@ function removeEqual(ptr: usize, length: u32, most: u32, fromFront: bool): u32 {
  * stays bounded during the scan.
  */
 function removeForward(chunk: usize, ptr: usize, length: u32, most: u32): u32 {
-  const wasPacked = !isInline(chunk) && Node.isPacked(chunk);
+  const wasPacked = !isInline(chunk) && Node.isCompressed(chunk);
   let lp = Chunk.read(chunk);
   assert(lp != 0, "out of memory reading a list node despite the earlier check");
   let offset = <u32>(Listpack.first(lp) - lp);
@@ -199,12 +205,12 @@ function removeForward(chunk: usize, ptr: usize, length: u32, most: u32): u32 {
     if (!removeAt(chunk, offset, bytes)) return removed;
     lp = Chunk.listpack(chunk);
   }
-  if (wasPacked && removed > 0) packNode(chunk);
+  if (wasPacked && removed > 0) compressNode(chunk);
   return removed;
 }
 
 function removeBackward(chunk: usize, ptr: usize, length: u32, most: u32): u32 {
-  const wasPacked = !isInline(chunk) && Node.isPacked(chunk);
+  const wasPacked = !isInline(chunk) && Node.isCompressed(chunk);
   let lp = Chunk.read(chunk);
   assert(lp != 0, "out of memory reading a list node despite the earlier check");
   let offset = <u32>(Listpack.end(lp) - lp);
@@ -219,7 +225,7 @@ function removeBackward(chunk: usize, ptr: usize, length: u32, most: u32): u32 {
     if (!removeAt(chunk, offset, bytes)) return removed;
     lp = Chunk.listpack(chunk);
   }
-  if (wasPacked && removed > 0) packNode(chunk);
+  if (wasPacked && removed > 0) compressNode(chunk);
   return removed;
 }
 
@@ -246,7 +252,7 @@ export function ltrim(): i32 {
   let removed: u32 = 0;
   if (found != 0) {
     const count = List.count();
-    const kept = Range.within(start, stop, count);
+    const kept = Range.clamp(start, stop, count);
     const before = kept == 0 ? count : rangeStart;
     const behind = kept == 0 ? 0 : count - rangeStart - kept;
     if (!prepareRemoval(0, before) || !prepareRemoval(count - behind, behind)) return REFUSED_OUT_OF_MEMORY;

@@ -8,14 +8,14 @@ import { slotOf } from "../base/crc16";
 import { Database } from "../keyspace/database";
 import { hashOf } from "../base/siphash";
 import { Bucket, bucketOf } from "../table/bucket";
-import { bigTablesMet } from "../table/members";
+import { bigTableLookups } from "../table/members";
 import { TableRecord } from "../table/record";
 import { prefetchMembers } from "./members";
 
 /** A keyspace with fewer keys is assumed to fit in the CPU cache. */
 const FEW_KEYS: u32 = 32768;
 /** Members are prefetched for this many batches after a lookup in a large collection. */
-const BATCHES_LIKE_IT: u32 = 16;
+const MEMBER_PREFETCH_BATCHES: u32 = 16;
 /** The keys to prefetch: | ptr u32 | length u32 | per key. */
 export const KEYS: usize = memory.data(128);
 const RECORDS: usize = memory.data(64);
@@ -31,9 +31,9 @@ let batchesLeft: u32 = 0;
 
 /** Returns true if recent requests looked up members in large collections. Call it once per batch. */
 function wantsMembers(): bool {
-  if (bigTablesMet != bigTablesSeen) batchesLeft = BATCHES_LIKE_IT;
+  if (bigTableLookups != bigTablesSeen) batchesLeft = MEMBER_PREFETCH_BATCHES;
   else if (batchesLeft != 0) batchesLeft--;
-  bigTablesSeen = bigTablesMet;
+  bigTablesSeen = bigTableLookups;
   return batchesLeft != 0;
 }
 

@@ -5,12 +5,12 @@
 // usual RESP form, `*argc $length name $length key ...`, and assumes that the key is the first argument, or
 // the third for a script call. Any other input ends the scan.
 import { KEYS, isWorthPrefetching, prefetchKeys } from "./keys";
-import { NAMED } from "./members";
+import { MEMBER_ARGS } from "./members";
 
 /** Maximum number of requests per batch. */
-const AHEAD: u32 = 16;
+const MAX_REQUESTS: u32 = 16;
 /** A longer argument ends the scan. */
-const LONGEST: u32 = 65536;
+const MAX_ARGUMENT_BYTES: u32 = 65536;
 
 /** Address just after the line that `readNumber` last parsed. */
 let after: usize = 0;
@@ -26,10 +26,10 @@ function number(at: usize, end: usize, type: u32): u32 {
     const digit = <u32>load<u8>(at) - 48;
     if (digit > 9) {
       after = at + 2;
-      return load<u8>(at) == 13 && value <= LONGEST ? value : u32.MAX_VALUE;
+      return load<u8>(at) == 13 && value <= MAX_ARGUMENT_BYTES ? value : u32.MAX_VALUE;
     }
     value = value * 10 + digit;
-    if (value > LONGEST) return u32.MAX_VALUE;
+    if (value > MAX_ARGUMENT_BYTES) return u32.MAX_VALUE;
   }
   return u32.MAX_VALUE;
 }
@@ -60,7 +60,7 @@ function read(index: u32, at: usize, end: usize): usize {
   const argc = number(at, end, 0x2a);
   if (argc - 2 > 1024) return 0;
   const key = KEYS + (index << 3);
-  const named = NAMED + (index << 4);
+  const named = MEMBER_ARGS + (index << 4);
   store<u32>(key, 0);
   store<u32>(named, 0);
   store<u32>(named, 0, 8);
@@ -78,7 +78,7 @@ function read(index: u32, at: usize, end: usize): usize {
 }
 
 /** `lookAhead` stores the prefetch result here, so that the compiler does not remove the reads. */
-const READ: usize = memory.data(8);
+const SINK: usize = memory.data(8);
 
 /**
  * Prefetches the keys of up to 16 pipelined requests.
@@ -91,13 +91,13 @@ export function lookAhead(from: usize, end: usize): usize {
   if (!isWorthPrefetching()) return end;
   let at = from;
   let count: u32 = 0;
-  while (count < AHEAD && at < end) {
+  while (count < MAX_REQUESTS && at < end) {
     const next = read(count, at, end);
     if (next == 0) break;
     at = next;
     count++;
   }
   if (count < 2) return from;
-  store<u32>(READ, prefetchKeys(count));
+  store<u32>(SINK, prefetchKeys(count));
   return min(at, end);
 }

@@ -13,11 +13,11 @@ import { hashOf } from "../base/siphash";
 import { isBigTable } from "../table/members";
 
 /** Per request, an (address u32, length u32) pair for each of the two arguments after the key. 0 = absent. */
-export const NAMED: usize = memory.data(256);
+export const MEMBER_ARGS: usize = memory.data(256);
 const HASHES: usize = memory.data(128);
 const LINES: usize = memory.data(64);
 /** `prefetchArguments` stores its result here, so that the compiler does not remove the reads. */
-const READ: usize = memory.data(8);
+const SINK: usize = memory.data(8);
 const BATCH: u32 = 16;
 
 /**
@@ -29,7 +29,7 @@ export function prefetchMembers(entries: usize, count: u32): u32 {
   let seen: u32 = 0;
   for (let i: u32 = 0; i < count; i++) {
     const entry: usize = load<u32>(entries + (i << 2));
-    const named: usize = entry == 0 ? <usize>0 : memberOf(entry, NAMED + (i << 4));
+    const named: usize = entry == 0 ? <usize>0 : memberOf(entry, MEMBER_ARGS + (i << 4));
     if (named == 0) store<u32>(LINES + (i << 2), 0);
     else seen ^= readLine(i, Entry.value(entry), load<u32>(named), load<u32>(named, 4));
   }
@@ -58,7 +58,7 @@ function prefetchArguments(record: usize, index: u32, step: u32): void {
   let count: u32 = 0;
   for (let i = index; i < Args.count() && count < BATCH; i += step)
     seen ^= readLine(count++, record, Args.ptr(i), Args.length(i));
-  store<u32>(READ, seen ^ readItems(count));
+  store<u32>(SINK, seen ^ readItems(count));
 }
 
 function readLine(i: u32, record: usize, member: usize, length: u32): u32 {

@@ -6,21 +6,21 @@
 // A cache entry is freed together with its node, so a deleted list leaves nothing behind.
 import { alloc, free, sizeOf } from "../heap/heap";
 
-const EXPANSIONS: u32 = 4;
-const expansions: usize = memory.data(32);
+const CACHE_SIZE: u32 = 4;
+const cache: usize = memory.data(32);
 let nextVictim: u32 = 0;
 
 /**
  * Returns a node's cached listpack, or 0 if it is not cached. The listpack stays valid while up to three
  * other nodes are read.
  */
-export function expansionOf(node: usize): usize {
-  for (let i: u32 = 0; i < EXPANSIONS; i++) {
-    const expansion = expansions + (i << 3);
-    if (load<u32>(expansion) != <u32>node) continue;
+export function cachedListpack(node: usize): usize {
+  for (let i: u32 = 0; i < CACHE_SIZE; i++) {
+    const cacheEntry = cache + (i << 3);
+    if (load<u32>(cacheEntry) != <u32>node) continue;
     // The caller may still hold pointers into this listpack, so make it the last entry to be replaced.
-    nextVictim = (i + 1) & (EXPANSIONS - 1);
-    return load<u32>(expansion, 4);
+    nextVictim = (i + 1) & (CACHE_SIZE - 1);
+    return load<u32>(cacheEntry, 4);
   }
   return 0;
 }
@@ -29,32 +29,32 @@ export function expansionOf(node: usize): usize {
  * Assigns the next cache entry to `node`, replacing the entry's previous node.
  * @returns a buffer of at least `bytes` for the caller to decompress into, or 0 if out of memory
  */
-export function expansionFor(node: usize, bytes: u32): usize {
-  const expansion = expansions + (nextVictim << 3);
-  let block: usize = load<u32>(expansion, 4);
+export function reserveCacheEntry(node: usize, bytes: u32): usize {
+  const cacheEntry = cache + (nextVictim << 3);
+  let block: usize = load<u32>(cacheEntry, 4);
   if (block == 0 || sizeOf(block) < bytes) {
-    release(expansion);
+    release(cacheEntry);
     block = alloc(bytes);
     if (block == 0) return 0;
-    store<u32>(expansion, <u32>block, 4);
+    store<u32>(cacheEntry, <u32>block, 4);
   }
-  store<u32>(expansion, <u32>node);
-  nextVictim = (nextVictim + 1) & (EXPANSIONS - 1);
+  store<u32>(cacheEntry, <u32>node);
+  nextVictim = (nextVictim + 1) & (CACHE_SIZE - 1);
   return block;
 }
 
 /**
  * Frees a node's cache entry. Call this when a compressed node is freed, moved or permanently decompressed.
  */
-export function forgetExpansion(node: usize): void {
-  for (let i: u32 = 0; i < EXPANSIONS; i++) {
-    const expansion = expansions + (i << 3);
-    if (load<u32>(expansion) == <u32>node) release(expansion);
+export function evictFromCache(node: usize): void {
+  for (let i: u32 = 0; i < CACHE_SIZE; i++) {
+    const cacheEntry = cache + (i << 3);
+    if (load<u32>(cacheEntry) == <u32>node) release(cacheEntry);
   }
 }
 
-function release(expansion: usize): void {
-  const block: usize = load<u32>(expansion, 4);
-  store<u64>(expansion, 0);
+function release(cacheEntry: usize): void {
+  const block: usize = load<u32>(cacheEntry, 4);
+  store<u64>(cacheEntry, 0);
   if (block != 0) free(block);
 }

@@ -1,9 +1,9 @@
 // Inserts an element in the middle of a quicklist. As in Redis, the element goes into the target node if it
 // fits; otherwise into an adjacent node, a new node, or one half of the split target node.
 import { NewAddress } from "../heap/heap";
-import { mayMerge, canAddElement } from "./limit";
+import { canMerge, canAddElement } from "./limit";
 import { Node, appendToNode, createNode, prependToNode, spliceNode } from "./node";
-import { readNode, unpackNode } from "./packing";
+import { readNode, decompressNode } from "./packing";
 import { LISTPACK_EMPTY, Listpack } from "../formats/listpack";
 import { ELEMENT_OVERHEAD, elementSize, writeElement } from "../formats/listpackelement";
 import { Quicklist, linkNode, removeNode } from "./quicklist";
@@ -22,7 +22,7 @@ export function insertBeside(
   length: u32,
   after: bool,
 ): bool {
-  if (!unpackNode(node)) return false;
+  if (!decompressNode(node)) return false;
   if (canAddElement(Node.bytes(node), Node.count(node), length)) {
     const lp = Node.listpack(node);
     const at = after ? offset + <u32>(Listpack.next(lp + offset) - (lp + offset)) : offset;
@@ -32,7 +32,7 @@ export function insertBeside(
   if (!isAtEnd) return split(list, node, offset, index, ptr, length, after);
   const neighbour = after ? Node.next(node) : Node.prev(node);
   if (neighbour != 0 && canAddElement(Node.bytes(neighbour), Node.count(neighbour), length)) {
-    if (!unpackNode(neighbour)) return false;
+    if (!decompressNode(neighbour)) return false;
     return added(list, after ? prependToNode(neighbour, ptr, length) : appendToNode(neighbour, ptr, length));
   }
   const fresh = createNode(LISTPACK_EMPTY + length + ELEMENT_OVERHEAD, false);
@@ -105,8 +105,8 @@ function mergeAround(list: usize, node: usize): void {
 function merge(list: usize, left: usize, right: usize): NewAddress {
   if (left == 0 || right == 0) return right;
   const count = Node.count(left) + Node.count(right);
-  if (!mayMerge(Node.bytes(left), Node.bytes(right), count)) return right;
-  if (!unpackNode(left)) return right;
+  if (!canMerge(Node.bytes(left), Node.bytes(right), count)) return right;
+  if (!decompressNode(left)) return right;
   const lp = readNode(right);
   if (lp == 0) return right;
   const bytes = Listpack.bytes(lp) - LISTPACK_EMPTY;

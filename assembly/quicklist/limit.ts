@@ -3,11 +3,11 @@
 //
 //   -1..-5   a node has up to 4, 8, 16, 32 or 64 KiB
 //   n >= 0   a node has up to n elements, and at most 8 KiB unless it has a single element
-import { STATE_LIST_LARGE, STATE_LIST_MAX_LISTPACK_SIZE } from "../abi";
+import { STATE_LIST_PACKED_THRESHOLD, STATE_LIST_MAX_LISTPACK_SIZE } from "../abi";
 import { LISTPACK_EMPTY } from "../formats/listpack";
 
 const SAFE_BYTES: u32 = 8192;
-const MOST_ELEMENTS: i32 = 32767;
+const MAX_ELEMENTS: i32 = 32767;
 /** Estimated encoding overhead of an element in bytes. */
 const OVERHEAD: u32 = 8;
 /** Bytes saved by merging two listpacks, as Redis estimates it. */
@@ -28,14 +28,14 @@ export function initialCapacity(bytes: u32): u32 {
  * Returns true if an element of `length` bytes may be added to a node with the given size and element count.
  */
 export function canAddElement(bytes: u32, count: u32, length: u32): bool {
-  const large = load<u32>(STATE_LIST_LARGE);
+  const large = load<u32>(STATE_LIST_PACKED_THRESHOLD);
   if (large != 0 && (length >= large || (count == 1 && isLarge(bytes, large)))) return false;
   return fits(<u64>bytes + length + OVERHEAD, count + 1);
 }
 
 /** Returns true if two nodes with the given sizes and combined element count may be merged. */
-export function mayMerge(bytes: u32, otherBytes: u32, count: u32): bool {
-  const large = load<u32>(STATE_LIST_LARGE);
+export function canMerge(bytes: u32, otherBytes: u32, count: u32): bool {
+  const large = load<u32>(STATE_LIST_PACKED_THRESHOLD);
   if (large != 0 && (isLarge(bytes, large) || isLarge(otherBytes, large))) return false;
   return fits(<u64>bytes + otherBytes - MERGED, count);
 }
@@ -48,5 +48,5 @@ function isLarge(bytes: u32, large: u32): bool {
 function fits(bytes: u64, count: u32): bool {
   const setting = load<i32>(STATE_LIST_MAX_LISTPACK_SIZE);
   if (bytes > <u64>nodeLimit()) return false;
-  return setting < 0 || <i32>count <= min(setting, MOST_ELEMENTS);
+  return setting < 0 || <i32>count <= min(setting, MAX_ELEMENTS);
 }

@@ -11,7 +11,7 @@
 import { relocate } from "../heap/sparse";
 import { NewAddress, alloc, free, roundUp, sizeOf } from "../heap/heap";
 import { Quarantine } from "../heap/quarantine";
-import { forgetExpansion } from "./expansion";
+import { evictFromCache } from "./expansion";
 import { LISTPACK_EMPTY, LISTPACK_HEAD, Listpack, emptyListpack } from "../formats/listpack";
 import { ELEMENT_OVERHEAD, elementSize, writeElement } from "../formats/listpackelement";
 import { nodeLimit } from "./limit";
@@ -22,7 +22,7 @@ const COUNT: usize = 8;
 const BLOCK: usize = 12;
 const LISTPACK: usize = 16;
 export const BYTES: usize = 20;
-export const PACKED: usize = 24;
+export const COMPRESSED_BYTES: usize = 24;
 const CAPACITY: usize = 28;
 
 const MIN_SHRINK_CAPACITY: u32 = 256;
@@ -50,7 +50,7 @@ export abstract class Node {
   @inline static count(node: usize): u32 {
     return load<u32>(node, COUNT);
   }
-  @inline static isPacked(node: usize): bool {
+  @inline static isCompressed(node: usize): bool {
     return load<u32>(node, LISTPACK) == 0;
   }
   /** Returns the address of the listpack, or 0 if the node is compressed. */
@@ -59,20 +59,20 @@ export abstract class Node {
   }
   /** Returns the uncompressed size of the listpack in bytes. */
   @inline static bytes(node: usize): u32 {
-    return Node.isPacked(node) ? load<u32>(node, BYTES) : Listpack.bytes(Node.listpack(node));
+    return Node.isCompressed(node) ? load<u32>(node, BYTES) : Listpack.bytes(Node.listpack(node));
   }
   /** Returns the heap block that contains the listpack or its compressed form. */
   @inline static block(node: usize): usize {
     return load<u32>(node, BLOCK);
   }
-  @inline static packedBytes(node: usize): u32 {
-    return load<u32>(node, PACKED);
+  @inline static compressedBytes(node: usize): u32 {
+    return load<u32>(node, COMPRESSED_BYTES);
   }
   /** Returns the number of unused bytes before the listpack in its block. */
   @inline static gapBefore(node: usize): u32 {
     return load<u32>(node, LISTPACK) - load<u32>(node, BLOCK);
   }
-  @inline static gapBehind(node: usize): u32 {
+  @inline static gapAfter(node: usize): u32 {
     return load<u32>(node, CAPACITY) - Node.gapBefore(node) - Listpack.bytes(Node.listpack(node));
   }
   /** Returns the memory usage of the node and its block in bytes. */
@@ -114,38 +114,38 @@ export function copyNode(lp: usize, count: u32): usize {
  * Copies a node, keeping it compressed if it is. The caller links the copy into a list. Returns 0 if out of
  * memory.
  */
-export function twinOf(node: usize): usize {
-  if (!Node.isPacked(node)) return copyNode(Node.listpack(node), Node.count(node));
-  const bytes = Node.packedBytes(node);
+export function cloneNode(node: usize): usize {
+  if (!Node.isCompressed(node)) return copyNode(Node.listpack(node), Node.count(node));
+  const bytes = Node.compressedBytes(node);
   const block = alloc(bytes);
-  const twin: usize = block == 0 ? 0 : alloc(NODE_BYTES);
-  if (twin == 0) {
+  const clone: usize = block == 0 ? 0 : alloc(NODE_BYTES);
+  if (clone == 0) {
     if (block != 0) free(block);
     return 0;
   }
   memory.copy(block, Node.block(node), bytes);
-  memory.copy(twin, node, NODE_BYTES);
-  setBlock(twin, block, 0);
-  return twin;
+  memory.copy(clone, node, NODE_BYTES);
+  setBlock(clone, block, 0);
+  return clone;
 }
 
 export function freeNode(node: usize): void {
   nodeGeneration++;
-  if (Node.isPacked(node)) forgetExpansion(node);
+  if (Node.isCompressed(node)) evictFromCache(node);
   free(load<u32>(node, BLOCK));
   free(node);
 }
 
 /** Moves a node and its block out of slabs that defragmentation is emptying. Returns the node's address. */
 export function relocateNode(node: usize): NewAddress {
-  const isPacked = Node.isPacked(node);
-  const gap = isPacked ? 0 : Node.gapBefore(node);
+  const isCompressed = Node.isCompressed(node);
+  const gap = isCompressed ? 0 : Node.gapBefore(node);
   const block = relocate(Node.block(node));
   store<u32>(node, <u32>block, BLOCK);
-  if (!isPacked) store<u32>(node, <u32>block + gap, LISTPACK);
+  if (!isCompressed) store<u32>(node, <u32>block + gap, LISTPACK);
   if (Quarantine.has(node)) {
     nodeGeneration++;
-    if (isPacked) forgetExpansion(node);
+    if (isCompressed) evictFromCache(node);
   }
   return relocate(node);
 }
@@ -167,7 +167,7 @@ function setCount(node: usize, count: u32): void {
 
 /** Appends an element to an uncompressed node. Returns false and changes nothing if out of memory. */
 export function appendToNode(node: usize, ptr: usize, length: u32): bool {
-  if (Node.gapBehind(node) >= length + ELEMENT_OVERHEAD) {
+  if (Node.gapAfter(node) >= length + ELEMENT_OVERHEAD) {
     const lp = Node.listpack(node);
     const end = writeElement(Listpack.end(lp), ptr, length);
     store<u8>(end, 0xff);
@@ -194,41 +194,41 @@ export function prependToNode(node: usize, ptr: usize, length: u32): bool {
  * @param countDelta change in the number of elements
  * @returns the gap's address, or 0 if out of memory (nothing is changed). Shrinking never fails.
  */
-export function spliceNode(node: usize, offset: u32, had: u32, size: u32, more: i32): usize {
+export function spliceNode(node: usize, offset: u32, oldSize: u32, size: u32, more: i32): usize {
   const lp = Node.listpack(node);
   const bytes = Listpack.bytes(lp);
   assert(
-    !Node.isPacked(node) && offset >= LISTPACK_HEAD && offset + had < bytes,
+    !Node.isCompressed(node) && offset >= LISTPACK_HEAD && offset + oldSize < bytes,
     "the range to replace is outside the node's listpack, or the node is compressed",
   );
-  const total = bytes - had + size;
-  const isNearFront = offset < bytes - offset - had;
+  const total = bytes - oldSize + size;
+  const isNearFront = offset < bytes - offset - oldSize;
   let to: usize;
-  if (size > had && size - had > load<u32>(node, CAPACITY) - bytes) {
-    to = moveListpack(node, offset, had, size, isNearFront);
+  if (size > oldSize && size - oldSize > load<u32>(node, CAPACITY) - bytes) {
+    to = moveListpack(node, offset, oldSize, size, isNearFront);
     if (to == 0) return 0;
   } else {
-    if (size > had && size - had > (isNearFront ? Node.gapBefore(node) : Node.gapBehind(node)))
+    if (size > oldSize && size - oldSize > (isNearFront ? Node.gapBefore(node) : Node.gapAfter(node)))
       slide(node, isNearFront);
-    to = makeGap(node, offset, had, size, isNearFront);
+    to = makeGap(node, offset, oldSize, size, isNearFront);
   }
   Listpack.setBytes(to, total);
   setCount(node, Node.count(node) + more);
-  return size < had ? shrinkBlock(node, offset) : to + offset;
+  return size < oldSize ? shrinkBlock(node, offset) : to + offset;
 }
 
 /**
  * Resizes the range in place; the side that moves must have enough free space. Returns the listpack's
  * address.
  */
-function makeGap(node: usize, offset: u32, had: u32, size: u32, isNearFront: bool): usize {
+function makeGap(node: usize, offset: u32, oldSize: u32, size: u32, isNearFront: bool): usize {
   const lp = Node.listpack(node);
-  if (size == had) return lp;
+  if (size == oldSize) return lp;
   if (!isNearFront) {
-    memory.copy(lp + offset + size, lp + offset + had, Listpack.bytes(lp) - offset - had);
+    memory.copy(lp + offset + size, lp + offset + oldSize, Listpack.bytes(lp) - offset - oldSize);
     return lp;
   }
-  const to = lp + had - size;
+  const to = lp + oldSize - size;
   moveShort(to, lp, offset);
   store<u32>(node, <u32>to, LISTPACK);
   return to;
@@ -256,16 +256,16 @@ function moveShort(to: usize, from: usize, length: u32): void {
 /**
  * Moves the listpack to a larger block and opens the gap, leaving the free space on the side that is growing.
  */
-function moveListpack(node: usize, offset: u32, had: u32, size: u32, isNearFront: bool): usize {
+function moveListpack(node: usize, offset: u32, oldSize: u32, size: u32, isNearFront: bool): usize {
   const lp = Node.listpack(node);
   const bytes = Listpack.bytes(lp);
-  const total = bytes - had + size;
+  const total = bytes - oldSize + size;
   let block = alloc(growthCapacity(total));
   if (block == 0) block = alloc(total);
   if (block == 0) return 0;
   const to = isNearFront ? block + sizeOf(block) - total : block;
   memory.copy(to, lp, offset);
-  memory.copy(to + offset + size, lp + offset + had, bytes - offset - had);
+  memory.copy(to + offset + size, lp + offset + oldSize, bytes - offset - oldSize);
   free(load<u32>(node, BLOCK));
   setBlock(node, block, to);
   return to;

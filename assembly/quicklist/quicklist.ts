@@ -9,17 +9,17 @@
 import { STATE_LIST_COMPRESS_DEPTH } from "../abi";
 import { initialCapacity, canAddElement } from "./limit";
 import { Node, appendToNode, createNode, freeNode, prependToNode, relocateNode, spliceNode } from "./node";
-import { packNode, unpackNode } from "./packing";
+import { compressNode, decompressNode } from "./packing";
 import { LISTPACK_EMPTY, LISTPACK_HEAD, Listpack, seekElement, skipElements } from "../formats/listpack";
 import { ELEMENT_OVERHEAD } from "../formats/listpackelement";
 
 export const QUICKLIST_BYTES: u32 = 16;
 /** Number of nodes at each end that are never compressed. list-compress-depth can raise it. */
-const PLAIN_NODES: u32 = 3;
+const MIN_COMPRESS_DEPTH: u32 = 3;
 
 /** Result of `seekNode`: a node, and the element's index within that node. */
-export let soughtNode: usize = 0;
-export let soughtIndex: u32 = 0;
+export let foundNode: usize = 0;
+export let foundNodeIndex: u32 = 0;
 
 export abstract class Quicklist {
   @inline static head(list: usize): usize {
@@ -112,7 +112,7 @@ export function relocateNodes(list: usize, index: u32, limit: u32): u32 {
 /** Appends a complete node, when loading a list. */
 export function appendNode(list: usize, node: usize): void {
   linkNode(list, node, 0);
-  packInside(list, false);
+  compressInterior(list, false);
 }
 
 /** Pushes an element at the head or the tail. Returns false and changes nothing if out of memory. */
@@ -122,8 +122,8 @@ export function pushQuicklist(list: usize, ptr: usize, length: u32, atFront: boo
     node = createNode(initialCapacity(LISTPACK_EMPTY + length + ELEMENT_OVERHEAD), atFront);
     if (node == 0) return false;
     linkNode(list, node, atFront ? Quicklist.head(list) : 0);
-    packInside(list, atFront);
-  } else if (!unpackNode(node)) {
+    compressInterior(list, atFront);
+  } else if (!decompressNode(node)) {
     return false;
   }
   const done = atFront ? prependToNode(node, ptr, length) : appendToNode(node, ptr, length);
@@ -133,12 +133,12 @@ export function pushQuicklist(list: usize, ptr: usize, length: u32, atFront: boo
 }
 
 /** Compresses the node that a new head or tail node has pushed past the compression depth. */
-function packInside(list: usize, atFront: bool): void {
-  const depth = max(PLAIN_NODES, load<u32>(STATE_LIST_COMPRESS_DEPTH));
+function compressInterior(list: usize, atFront: bool): void {
+  const depth = max(MIN_COMPRESS_DEPTH, load<u32>(STATE_LIST_COMPRESS_DEPTH));
   if (Quicklist.nodes(list) <= depth << 1) return;
   let node = atFront ? Quicklist.head(list) : Quicklist.tail(list);
   for (let left = depth; left > 0; left--) node = atFront ? Node.next(node) : Node.prev(node);
-  if (!Node.isPacked(node)) packNode(node);
+  if (!Node.isCompressed(node)) compressNode(node);
 }
 
 /**
@@ -151,14 +151,14 @@ export function seekNode(list: usize, index: u32): void {
     let left = index;
     for (node = Quicklist.head(list); left >= Node.count(node); node = Node.next(node))
       left -= Node.count(node);
-    soughtIndex = left;
+    foundNodeIndex = left;
   } else {
     let left = count - index;
     for (node = Quicklist.tail(list); left > Node.count(node); node = Node.prev(node))
       left -= Node.count(node);
-    soughtIndex = Node.count(node) - left;
+    foundNodeIndex = Node.count(node) - left;
   }
-  soughtNode = node;
+  foundNode = node;
 }
 
 /**
@@ -167,9 +167,9 @@ export function seekNode(list: usize, index: u32): void {
  */
 export function prepareRange(list: usize, start: u32, count: u32): bool {
   seekNode(list, start);
-  if ((soughtIndex > 0 || count < Node.count(soughtNode)) && !unpackNode(soughtNode)) return false;
+  if ((foundNodeIndex > 0 || count < Node.count(foundNode)) && !decompressNode(foundNode)) return false;
   seekNode(list, start + count - 1);
-  return soughtIndex == Node.count(soughtNode) - 1 || unpackNode(soughtNode);
+  return foundNodeIndex == Node.count(foundNode) - 1 || decompressNode(foundNode);
 }
 
 /**
@@ -178,14 +178,14 @@ export function prepareRange(list: usize, start: u32, count: u32): bool {
  */
 export function removeRange(list: usize, start: u32, count: u32): void {
   seekNode(list, start);
-  let node = soughtNode;
-  let index = soughtIndex;
+  let node = foundNode;
+  let index = foundNodeIndex;
   let left = count;
   while (left > 0) {
     const next = Node.next(node);
-    const had = Node.count(node);
-    const taken = min(left, had - index);
-    if (taken == had) removeNode(list, node);
+    const nodeCount = Node.count(node);
+    const taken = min(left, nodeCount - index);
+    if (taken == nodeCount) removeNode(list, node);
     else cutNode(list, node, index, taken);
     left -= taken;
     node = next;

@@ -35,7 +35,7 @@ import {
 } from "./read";
 
 /** No further element is added to a command once it has reached this many bytes. */
-const ENOUGH: u32 = 65536;
+const MAX_COMMAND_BYTES: u32 = 65536;
 const DIGITS: usize = memory.data(24);
 
 /** Number of arguments of the command being built. */
@@ -65,31 +65,31 @@ export function rdbAdditions(type: u32, key: usize, keyLength: u32, ptr: usize, 
   if (!Record.reserve(3 * RECORD_HEAD + keyLength)) return REFUSED_OUT_OF_MEMORY;
   // The argument count is known only at the end, so leave space for the array header.
   store<u32>(STATE_RECORD_LENGTH, RECORD_HEAD);
-  Record.text(verbOf(type));
+  Record.text(commandNameOf(type));
   Record.bytes(key, keyLength);
   count = 2;
   Input.begin(ptr, length);
   let read: i32 = 0;
   let taken = ptr;
-  while (<u32>read < most && load<u32>(STATE_RECORD_LENGTH) < ENOUGH && addElement(type)) {
+  while (<u32>read < most && load<u32>(STATE_RECORD_LENGTH) < MAX_COMMAND_BYTES && addElement(type)) {
     taken = Input.at();
     read++;
   }
   if (Input.isOutOfMemory()) return REFUSED_OUT_OF_MEMORY;
   if (Input.isDamaged()) return RDB_PAYLOAD_DAMAGED;
   store<f64>(STATE_RESULT_NUMBER, read == 0 ? <f64>Input.wanted() : <f64>(taken - ptr));
-  publish();
+  finishCommand();
   return read;
 }
 
-function verbOf(type: u32): string {
+function commandNameOf(type: u32): string {
   if (type == RDB_TYPE_HASH) return "HSET";
   if (type == RDB_TYPE_SET) return "SADD";
   return type == RDB_TYPE_ZSET_2 ? "ZADD" : "RPUSH";
 }
 
 /** Writes the array header directly before the arguments, and sets the result pointer and length. */
-function publish(): void {
+function finishCommand(): void {
   const end = load<u32>(STATE_RECORD_LENGTH);
   store<u32>(STATE_RECORD_LENGTH, 0);
   Record.request(count);

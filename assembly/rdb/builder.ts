@@ -14,21 +14,21 @@ import { RDB_PAYLOAD_DAMAGED } from "./format";
 /** The entry under construction. */
 export let built: usize = 0;
 /** The reason for the last failure: REFUSED_OUT_OF_MEMORY or RDB_PAYLOAD_DAMAGED. */
-export let buildProblem: i32 = 0;
+export let buildError: i32 = 0;
 
 export function resumeBuild(entry: usize): void {
   built = entry;
 }
 
 /** Records an out-of-memory failure and returns false. */
-export function noMemory(): bool {
-  buildProblem = REFUSED_OUT_OF_MEMORY;
+export function failOutOfMemory(): bool {
+  buildError = REFUSED_OUT_OF_MEMORY;
   return false;
 }
 
 /** Records that the input is corrupt (for example, a duplicate member) and returns false. */
-export function nonsense(): bool {
-  buildProblem = RDB_PAYLOAD_DAMAGED;
+export function failCorrupt(): bool {
+  buildError = RDB_PAYLOAD_DAMAGED;
   return false;
 }
 
@@ -51,12 +51,12 @@ export function growBuilt(length: u32): bool {
     Entry.setValueLength(built, length);
     return true;
   }
-  const had = Entry.valueLength(built);
+  const oldLength = Entry.valueLength(built);
   const encoding = Entry.encoding(built);
   let fresh = siblingOf(built, encoding, length, length + (length >> 1));
   if (fresh == 0) fresh = siblingOf(built, encoding, length, length);
-  if (fresh == 0) return noMemory();
-  memory.copy(Entry.value(fresh), Entry.value(built), had);
+  if (fresh == 0) return failOutOfMemory();
+  memory.copy(Entry.value(fresh), Entry.value(built), oldLength);
   replaceBuilt(fresh);
   return true;
 }
@@ -74,7 +74,7 @@ export function trimBuilt(): void {
 /** Replaces the value with a copy of the bytes at `ptr`. */
 export function fillBuilt(encoding: u32, ptr: usize, length: u32): bool {
   const fresh = siblingOf(built, encoding, length, length);
-  if (fresh == 0) return noMemory();
+  if (fresh == 0) return failOutOfMemory();
   memory.copy(Entry.value(fresh), ptr, length);
   replaceBuilt(fresh);
   return true;

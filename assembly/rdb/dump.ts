@@ -24,7 +24,7 @@ import { crc64 } from "../base/crc64";
 import { Database } from "../keyspace/database";
 import { ENTRIES } from "../table/element";
 import { Entry } from "../table/entry";
-import { isSmall } from "../kinds/kind";
+import { isInlineValue } from "../kinds/kind";
 import { hasExpired } from "../keyspace/expiry";
 import { hashOf } from "../base/siphash";
 import { alloc, free } from "../heap/heap";
@@ -118,7 +118,7 @@ abstract class Shape {
     store<u32>(dump, elementsOf(entry), 20);
     store<u32>(dump, bucketsOf(entry), 24);
   }
-  static isThatOf(dump: usize, entry: usize): bool {
+  static matches(dump: usize, entry: usize): bool {
     return (
       load<u8>(dump, 14) == <u8>Entry.type(entry) &&
       load<u8>(dump, 15) == <u8>Entry.encoding(entry) &&
@@ -131,12 +131,12 @@ abstract class Shape {
 
 /** Returns the element count from the header of a large value, or 0 for a value stored inline. */
 function elementsOf(entry: usize): u32 {
-  return isSmall(entry) ? 0 : TableRecord.count(Entry.value(entry));
+  return isInlineValue(entry) ? 0 : TableRecord.count(Entry.value(entry));
 }
 
 /** Returns the bucket count of a hashtable value, or 0 for a list or an inline value. */
 function bucketsOf(entry: usize): u32 {
-  return isSmall(entry) || Entry.type(entry) == TYPE_LIST ? 0 : TableRecord.buckets(Entry.value(entry));
+  return isInlineValue(entry) || Entry.type(entry) == TYPE_LIST ? 0 : TableRecord.buckets(Entry.value(entry));
 }
 
 /**
@@ -147,7 +147,7 @@ function bucketsOf(entry: usize): u32 {
  */
 export function rdbDumpMore(dump: usize, enough: u32): i32 {
   const entry = entryOf(load<u32>(dump), load<u32>(dump, 4), dump + KEY, load<u32>(dump, 8));
-  if (entry == 0 || !Shape.isThatOf(dump, entry)) return RDB_DUMP_GONE;
+  if (entry == 0 || !Shape.matches(dump, entry)) return RDB_DUMP_GONE;
   const compressed = compresses;
   setRdbCompression(load<u8>(dump, 13) != 0);
   beginWriting(u32.MAX_VALUE);
@@ -155,7 +155,7 @@ export function rdbDumpMore(dump: usize, enough: u32): i32 {
   const isOpen = isWriting();
   WriteCursor.save(dump + CURSOR);
   setRdbCompression(compressed);
-  if (!isWritten || !sum(dump, isOpen)) return REFUSED_OUT_OF_MEMORY;
+  if (!isWritten || !updateChecksum(dump, isOpen)) return REFUSED_OUT_OF_MEMORY;
   publishWritten();
   return isOpen ? RDB_DUMP_OPEN : RDB_DUMP_WHOLE;
 }
@@ -172,7 +172,7 @@ function continueWriting(dump: usize, entry: usize, enough: u32): bool {
 }
 
 /** Adds the current piece to the running checksum. After the last piece, appends the payload's footer. */
-function sum(dump: usize, isOpen: bool): bool {
+function updateChecksum(dump: usize, isOpen: bool): bool {
   const crc = load<u64>(dump, CRC);
   if (!isOpen) return endPayload(crc);
   store<u64>(dump, crc64(crc, Out.ptr(), Out.length()), CRC);

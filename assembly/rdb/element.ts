@@ -16,9 +16,9 @@ import {
   TYPE_ZSET,
 } from "../abi";
 import { parseDouble, parsedDouble } from "../base/double";
-import { built, buildProblem, fillBuilt, nonsense } from "./builder";
+import { built, buildError, fillBuilt, failCorrupt } from "./builder";
 import { addNode, addToList } from "./listbuilder";
-import { addField, packHash } from "./hashbuilder";
+import { addField, convertHashIfLarge } from "./hashbuilder";
 import { takeListpack } from "./listpackbuilder";
 import { addToSet, takeIntset } from "./setbuilder";
 import { addScored, packScored, takeScoredListpack } from "./zsetbuilder";
@@ -93,7 +93,7 @@ export function isBlob(type: u32): bool {
 
 /** Passes a builder failure on to `Input`, as out of memory or as corrupt input. Returns `isAdded`. */
 function checked(isAdded: bool): bool {
-  if (!isAdded) Input.refuse(buildProblem == REFUSED_OUT_OF_MEMORY);
+  if (!isAdded) Input.refuse(buildError == REFUSED_OUT_OF_MEMORY);
   return isAdded;
 }
 
@@ -116,7 +116,7 @@ export function addElement(type: u32, isKept: bool): bool {
   }
   if (type == RDB_TYPE_LIST) return !isKept || checked(addToList(ptr, length));
   if (type == RDB_TYPE_SET) return !isKept || checked(addToSet(ptr, length));
-  return checked(nonsense());
+  return checked(failCorrupt());
 }
 
 /** Reads the next quicklist node. Its listpack is validated even if the value is not kept. */
@@ -128,10 +128,10 @@ function addListNode(type: u32, isKept: bool): bool {
   }
   if (!readString(0)) return false;
   if (form == RDB_NODE_PLAIN)
-    return !isKept || checked(textLength > 0 ? addToList(textPtr, textLength) : nonsense());
-  if (form != RDB_NODE_PACKED) return checked(nonsense());
+    return !isKept || checked(textLength > 0 ? addToList(textPtr, textLength) : failCorrupt());
+  if (form != RDB_NODE_PACKED) return checked(failCorrupt());
   if (type == RDB_TYPE_LIST_QUICKLIST) return checked(takeZiplist(textPtr, textLength));
-  if (!isKept) return checked(isListpack(textPtr, textLength) || nonsense());
+  if (!isKept) return checked(isListpack(textPtr, textLength) || failCorrupt());
   return checked(addNode(textPtr, textLength));
 }
 
@@ -159,7 +159,7 @@ function takeText(type: u32, ptr: usize, length: u32): bool {
     case RDB_TYPE_ZSET_ZIPLIST:
       return takeZiplist(ptr, length);
     default:
-      return nonsense();
+      return failCorrupt();
   }
 }
 
@@ -173,7 +173,7 @@ function takeString(ptr: usize, length: u32): bool {
 
 /** Loads a listpack-encoded set, which Redis 7.2 and later write. */
 function takeSetListpack(lp: usize, bytes: u32): bool {
-  if (!isListpack(lp, bytes)) return nonsense();
+  if (!isListpack(lp, bytes)) return failCorrupt();
   for (let at = Listpack.first(lp); !Listpack.isEnd(at); at = Listpack.next(at)) {
     readText(at);
     if (!addToSet(elementPtr, elementLength)) return false;
@@ -182,32 +182,32 @@ function takeSetListpack(lp: usize, bytes: u32): bool {
 }
 
 function takeZipmap(ptr: usize, bytes: u32): bool {
-  if (!beginZipmap(ptr, bytes)) return nonsense();
+  if (!beginZipmap(ptr, bytes)) return failCorrupt();
   while (nextInZipmap()) {
     if (!addField(zipmapField, zipmapFieldLength, zipmapValue, zipmapValueLength)) return false;
   }
-  return zipmapIsValid || nonsense();
+  return zipmapIsValid || failCorrupt();
 }
 
 /** Loads a ziplist that contains list elements, or the pairs of a hash or sorted set. */
 function takeZiplist(ptr: usize, bytes: u32): bool {
-  if (!beginZiplist(ptr, bytes)) return nonsense();
+  if (!beginZiplist(ptr, bytes)) return failCorrupt();
   if (Entry.type(built) == TYPE_LIST) {
     while (nextInZiplist()) if (!addToList(ziplistPtr, ziplistLength)) return false;
-    return ziplistIsValid || nonsense();
+    return ziplistIsValid || failCorrupt();
   }
   while (nextInZiplist()) {
     const first = ziplistPtr;
     const length = ziplistLength;
-    if (!nextInZiplist()) return nonsense();
+    if (!nextInZiplist()) return failCorrupt();
     if (!addPair(first, length, ziplistPtr, ziplistLength)) return false;
   }
-  return ziplistIsValid || nonsense();
+  return ziplistIsValid || failCorrupt();
 }
 
 function addPair(first: usize, length: u32, second: usize, secondLength: u32): bool {
   if (Entry.type(built) == TYPE_HASH) return addField(first, length, second, secondLength);
-  return parseDouble(second, secondLength) ? addScored(first, length, parsedDouble) : nonsense();
+  return parseDouble(second, secondLength) ? addScored(first, length, parsedDouble) : failCorrupt();
 }
 
 /** Returns true if the value under construction is an empty collection, which must not be stored. */
@@ -223,6 +223,6 @@ export function isBuiltEmpty(): bool {
 
 /** Converts a completed value to the encoding that suits its size. */
 export function convertBuilt(): bool {
-  if (Entry.type(built) == TYPE_HASH) return packHash();
+  if (Entry.type(built) == TYPE_HASH) return convertHashIfLarge();
   return Entry.type(built) != TYPE_ZSET || packScored();
 }

@@ -1,6 +1,6 @@
 // Builds a hash from its RDB elements. See builder.ts for the shared state and the error convention.
 import { ENCODING_RECORD, ENCODING_LISTPACK, STATE_HASH_MAX_ENTRIES } from "../abi";
-import { built, fillBuilt, noMemory, nonsense } from "./builder";
+import { built, fillBuilt, failOutOfMemory, failCorrupt } from "./builder";
 import { appendText } from "./listpackbuilder";
 import { Entry } from "../table/entry";
 import { tableFrom } from "../hash/convert";
@@ -14,12 +14,12 @@ import { TABLE_RECORD } from "../table/record";
 export function addField(field: usize, fieldLength: u32, value: usize, length: u32): bool {
   if (Entry.encoding(built) == ENCODING_LISTPACK) {
     const lp = Entry.value(built);
-    if (findElement(Listpack.first(lp), field, fieldLength, 2) != 0) return nonsense();
+    if (findElement(Listpack.first(lp), field, fieldLength, 2) != 0) return failCorrupt();
     if (staysSmall(fieldLength, length)) return appendText(field, fieldLength) && appendText(value, length);
-    if (!spreadHash()) return false;
+    if (!convertToHashtable()) return false;
   }
-  if (!setItem(Entry.value(built), field, fieldLength, value, length)) return noMemory();
-  return itemIsNew || nonsense();
+  if (!setItem(Entry.value(built), field, fieldLength, value, length)) return failOutOfMemory();
+  return itemIsNew || failCorrupt();
 }
 
 function staysSmall(fieldLength: u32, length: u32): bool {
@@ -28,16 +28,16 @@ function staysSmall(fieldLength: u32, length: u32): bool {
 }
 
 /** Converts the listpack, which must not have duplicate fields, to a hashtable. */
-function spreadHash(): bool {
+function convertToHashtable(): bool {
   const record = tableFrom(Entry.value(built));
-  if (record == 0) return noMemory();
+  if (record == 0) return failOutOfMemory();
   if (fillBuilt(ENCODING_RECORD, record, TABLE_RECORD)) return true;
   assert(releaseMembers(record, u32.MAX_VALUE));
   return false;
 }
 
 /** Converts a loaded listpack to a hashtable if it has more than hash-max-listpack-entries fields. */
-export function packHash(): bool {
+export function convertHashIfLarge(): bool {
   if (Entry.encoding(built) != ENCODING_LISTPACK) return true;
-  return countFields(built) <= load<u32>(STATE_HASH_MAX_ENTRIES) || spreadHash();
+  return countFields(built) <= load<u32>(STATE_HASH_MAX_ENTRIES) || convertToHashtable();
 }

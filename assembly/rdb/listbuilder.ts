@@ -3,14 +3,14 @@
 // Quicklist nodes are kept as they arrive, without merging or splitting, so saving the list again produces
 // the same nodes.
 import { ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
-import { built, fillBuilt, noMemory, nonsense } from "./builder";
+import { built, fillBuilt, failOutOfMemory, failCorrupt } from "./builder";
 import { appendText } from "./listpackbuilder";
 import { Entry } from "../table/entry";
 import { copyNode, freeNode } from "../quicklist/node";
 import { Listpack, countElements } from "../formats/listpack";
 import { isListpack } from "../formats/listpackcheck";
 import { elementSize } from "../formats/listpackelement";
-import { INLINE_MOST, fitsInline } from "../list/value";
+import { MAX_INLINE_BYTES, fitsInline } from "../list/value";
 import { QUICKLIST_BYTES, appendNode, emptyQuicklist, pushQuicklist } from "../quicklist/quicklist";
 
 /** Scratch space for the quicklist header while a listpack is being converted. */
@@ -20,34 +20,34 @@ const RECORD: usize = memory.data(16);
 export function addToList(ptr: usize, length: u32): bool {
   if (Entry.encoding(built) == ENCODING_LISTPACK) {
     if (fitsInline(Entry.value(built), elementSize(ptr, length), length)) return appendText(ptr, length);
-    if (!spreadList()) return false;
+    if (!convertToQuicklist()) return false;
   }
-  return pushQuicklist(Entry.value(built), ptr, length, false) || noMemory();
+  return pushQuicklist(Entry.value(built), ptr, length, false) || failOutOfMemory();
 }
 
 /** Validates an untrusted listpack and appends it as a node. An empty listpack is skipped. */
 export function addNode(lp: usize, bytes: u32): bool {
-  if (!isListpack(lp, bytes)) return nonsense();
+  if (!isListpack(lp, bytes)) return failCorrupt();
   if (Listpack.isEmpty(lp)) return true;
   if (Entry.encoding(built) == ENCODING_LISTPACK) {
     const isFirst = Listpack.isEmpty(Entry.value(built));
-    if (isFirst && bytes <= INLINE_MOST) return fillBuilt(ENCODING_LISTPACK, lp, bytes);
-    if (!spreadList()) return false;
+    if (isFirst && bytes <= MAX_INLINE_BYTES) return fillBuilt(ENCODING_LISTPACK, lp, bytes);
+    if (!convertToQuicklist()) return false;
   }
   const node = copyNode(lp, countElements(lp));
-  if (node == 0) return noMemory();
+  if (node == 0) return failOutOfMemory();
   appendNode(Entry.value(built), node);
   return true;
 }
 
 /** Converts the inline listpack to a quicklist with that listpack as its first node. */
-function spreadList(): bool {
+function convertToQuicklist(): bool {
   const lp = Entry.value(built);
   emptyQuicklist(RECORD);
   let node: usize = 0;
   if (!Listpack.isEmpty(lp)) {
     node = copyNode(lp, countElements(lp));
-    if (node == 0) return noMemory();
+    if (node == 0) return failOutOfMemory();
     appendNode(RECORD, node);
   }
   if (fillBuilt(ENCODING_RECORD, RECORD, QUICKLIST_BYTES)) return true;

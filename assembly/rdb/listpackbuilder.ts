@@ -2,7 +2,7 @@
 // hash or sorted set: it must consist of pairs, and must not contain a field or member twice.
 import { ENCODING_LISTPACK } from "../abi";
 import { addDistinct, beginDistinct, endDistinct } from "../heap/distinct";
-import { built, fillBuilt, growBuilt, noMemory, nonsense } from "./builder";
+import { built, fillBuilt, growBuilt, failOutOfMemory, failCorrupt } from "./builder";
 import { Entry } from "../table/entry";
 import { Listpack, countElements, replaceBytes } from "../formats/listpack";
 import { isListpack } from "../formats/listpackcheck";
@@ -11,10 +11,10 @@ import { elementLength, elementPtr, elementSize, readText, writeElement } from "
 /** Appends an element. */
 export function appendText(ptr: usize, length: u32): bool {
   const size = elementSize(ptr, length);
-  const had = Entry.valueLength(built);
-  if (!growBuilt(had + size)) return false;
+  const oldLength = Entry.valueLength(built);
+  if (!growBuilt(oldLength + size)) return false;
   const lp = Entry.value(built);
-  writeElement(replaceBytes(lp, lp + had - 1, 0, size, 1), ptr, length);
+  writeElement(replaceBytes(lp, lp + oldLength - 1, 0, size, 1), ptr, length);
   return true;
 }
 
@@ -23,14 +23,14 @@ export function appendText(ptr: usize, length: u32): bool {
  * set.
  */
 export function takeListpack(lp: usize, bytes: u32, isPairs: bool): bool {
-  if (!isListpack(lp, bytes)) return nonsense();
-  return (!isPairs || isOfPairs(lp)) && fillBuilt(ENCODING_LISTPACK, lp, bytes);
+  if (!isListpack(lp, bytes)) return failCorrupt();
+  return (!isPairs || validatePairs(lp)) && fillBuilt(ENCODING_LISTPACK, lp, bytes);
 }
 
-function isOfPairs(lp: usize): bool {
+function validatePairs(lp: usize): bool {
   const count = countElements(lp);
-  if ((count & 1) != 0) return nonsense();
-  if (!beginDistinct(count >> 1)) return noMemory();
+  if ((count & 1) != 0) return failCorrupt();
+  if (!beginDistinct(count >> 1)) return failOutOfMemory();
   let isDistinct = true;
   for (
     let at = Listpack.first(lp);
@@ -41,5 +41,5 @@ function isOfPairs(lp: usize): bool {
     isDistinct = addDistinct(elementPtr, elementLength);
   }
   endDistinct();
-  return isDistinct || nonsense();
+  return isDistinct || failCorrupt();
 }

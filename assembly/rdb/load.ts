@@ -30,7 +30,7 @@ import {
   TYPE_ZSET,
 } from "../abi";
 import { placeAsNew } from "../keyspace/access";
-import { built, buildProblem, replaceBuilt, siblingOf, resumeBuild, trimBuilt } from "./builder";
+import { built, buildError, replaceBuilt, siblingOf, resumeBuild, trimBuilt } from "./builder";
 import { Entry, createEntry } from "../table/entry";
 import { alloc, free } from "../heap/heap";
 import { dispose } from "../keyspace/lazyfree";
@@ -99,7 +99,7 @@ export abstract class Value {
   @inline static written(value: usize): u32 {
     return load<u32>(value, 20);
   }
-  @inline static setReached(value: usize, read: u32, written: u32): void {
+  @inline static setProgress(value: usize, read: u32, written: u32): void {
     store<u32>(value, read, 16);
     store<u32>(value, written, 20);
   }
@@ -209,7 +209,7 @@ export function rdbFeed(value: usize, ptr: usize, length: u32): i32 {
   Input.begin(ptr, length);
   let taken = ptr;
   let outcome: i32 = RDB_VALUE_OPEN;
-  while (outcome == RDB_VALUE_OPEN && readOn(value)) {
+  while (outcome == RDB_VALUE_OPEN && readNext(value)) {
     taken = Input.at();
     if (Value.isCounted(value) && Value.left(value) == 0) outcome = finishValue(value);
   }
@@ -224,8 +224,8 @@ export function rdbFeed(value: usize, ptr: usize, length: u32): i32 {
  * Reads the element count or the next element. Returns false if the input is incomplete or corrupt, or if out
  * of memory.
  */
-function readOn(value: usize): bool {
-  if (Entry.type(Value.built(value)) == TYPE_STREAM) return readStreamOn(value);
+function readNext(value: usize): bool {
+  if (Entry.type(Value.built(value)) == TYPE_STREAM) return readNextStreamPart(value);
   if (!Value.isCounted(value)) {
     if (!readLength()) return false;
     Value.setLeft(value, lengthRead);
@@ -239,7 +239,7 @@ function readOn(value: usize): bool {
   return isRead;
 }
 
-function readStreamOn(value: usize): bool {
+function readNextStreamPart(value: usize): bool {
   resumeBuild(Value.built(value));
   if (!readStreamPart(value + STREAM_STATE, Value.type(value), Value.isKept(value))) return false;
   if (isStreamWhole(value + STREAM_STATE)) Value.setLeft(value, 0);
@@ -256,7 +256,7 @@ function finishValue(value: usize): i32 {
   const isSettled = convertBuilt();
   if (isSettled) trimBuilt();
   Value.setBuilt(value, built);
-  return isSettled ? RDB_VALUE_WHOLE : buildProblem;
+  return isSettled ? RDB_VALUE_WHOLE : buildError;
 }
 
 /**
@@ -270,7 +270,7 @@ function resumeLongString(value: usize, size: u32): bool {
   if (fresh == 0) return false;
   replaceBuilt(fresh);
   Value.setBuilt(value, fresh);
-  Value.setReached(value, 0, 0);
+  Value.setProgress(value, 0, 0);
   return true;
 }
 
@@ -284,7 +284,7 @@ export function rdbFeedBytes(value: usize, ptr: usize, length: u32, size: u32): 
   if (!resumeLongString(value, size)) return REFUSED_OUT_OF_MEMORY;
   const written = Value.written(value);
   memory.copy(Entry.value(built) + written, ptr, length);
-  Value.setReached(value, 0, written + length);
+  Value.setProgress(value, 0, written + length);
   return written + length == size ? RDB_VALUE_WHOLE : RDB_VALUE_OPEN;
 }
 
@@ -304,11 +304,11 @@ export function rdbFeedText(value: usize, ptr: usize, length: u32, budget: u32):
   if (rawPacked == 0) {
     const piece = min(budget, rawSize - done);
     memory.copy(text + done, rawPtr + done, piece);
-    Value.setReached(value, 0, done + piece);
+    Value.setProgress(value, 0, done + piece);
   } else {
     if (!lzfExpand(rawPtr, rawPacked, text, rawSize, Value.read(value), done, budget))
       return RDB_PAYLOAD_DAMAGED;
-    Value.setReached(value, lzfRead, lzfWritten);
+    Value.setProgress(value, lzfRead, lzfWritten);
   }
   return Value.written(value) == rawSize ? RDB_VALUE_WHOLE : RDB_VALUE_OPEN;
 }

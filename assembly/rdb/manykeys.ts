@@ -37,10 +37,10 @@ function loadKey(from: usize, length: u32, liveFromMs: f64): usize {
   let type = <u32>load<u8>(Input.take(1));
   let expireAtMs: f64 = 0;
   if (type == RDB_EXPIRE_MS) {
-    const moment = Input.take(8);
-    const behind: usize = moment == 0 ? 0 : Input.take(1);
+    const expiryAt = Input.take(8);
+    const behind: usize = expiryAt == 0 ? 0 : Input.take(1);
     if (behind == 0) return 0;
-    expireAtMs = <f64>load<i64>(moment);
+    expireAtMs = <f64>load<i64>(expiryAt);
     if (expireAtMs <= 0 || expireAtMs < liveFromMs) return 0;
     type = load<u8>(behind);
   }

@@ -14,9 +14,9 @@
 import {
   EVENT_DEL,
   MIGRATE_DELETED,
-  FATE_HERE,
-  FATE_KEPT,
-  FATE_SENT,
+  MIGRATE_UNSENT,
+  MIGRATE_KEPT,
+  MIGRATE_SENT,
   MOVING_ALL,
   MOVING_LONG,
   MOVING_MORE,
@@ -46,7 +46,7 @@ import { removeFound } from "../keyspace/slottable";
 const KEYS_HEAD: u32 = 16;
 const HEAD: u32 = 8;
 /** Lists of at most this many keys have no index. */
-const FEW: u32 = 64;
+const MAX_UNINDEXED_KEYS: u32 = 64;
 /**
  * Maximum number of keys, and approximate number of bytes, that one `packMoving` call writes before other
  * clients can run.
@@ -88,11 +88,11 @@ abstract class Key {
   @inline static length(key: usize): u32 {
     return load<u32>(key);
   }
-  @inline static fate(key: usize): u32 {
+  @inline static status(key: usize): u32 {
     return load<u32>(key, 4);
   }
-  @inline static setFate(key: usize, fate: u32): void {
-    store<u32>(key, fate, 4);
+  @inline static setStatus(key: usize, status: u32): void {
+    store<u32>(key, status, 4);
   }
   @inline static bytes(key: usize): usize {
     return key + HEAD;
@@ -112,7 +112,7 @@ abstract class Key {
  * @returns the number of keys (if 0, no list is created), or REFUSED_OUT_OF_MEMORY
  */
 export function collectMoving(from: u32, to: u32): i32 {
-  const cellCount = to - from > FEW ? tableCapacityFor(to - from) : 0;
+  const cellCount = to - from > MAX_UNINDEXED_KEYS ? tableCapacityFor(to - from) : 0;
   let totalBytes: u64 = KEYS_HEAD + 4 * <u64>cellCount;
   for (let i = from; i < to; i++) totalBytes += Key.size(Args.length(i));
   const keys: usize = totalBytes > <u64>i32.MAX_VALUE ? 0 : alloc(<u32>totalBytes);
@@ -123,7 +123,7 @@ export function collectMoving(from: u32, to: u32): i32 {
     const length = Args.length(i);
     if (lookupRead(slotOf(Args.ptr(i), length), Args.ptr(i), length) == 0) continue;
     store<u32>(key, length);
-    Key.setFate(key, FATE_HERE);
+    Key.setStatus(key, MIGRATE_UNSENT);
     Bytes.copy(Key.bytes(key), Args.ptr(i), length);
     key = Key.after(key);
     count++;
@@ -206,7 +206,7 @@ export function packMoving(keys: usize, isAsking: bool, replaces: bool): i32 {
       outcome = MOVING_MORE;
       break;
     }
-    Key.setFate(key, FATE_HERE);
+    Key.setStatus(key, MIGRATE_UNSENT);
     const entry = lookup(slotOf(Key.bytes(key), Key.length(key)), Key.bytes(key), Key.length(key));
     if (entry == 0) continue;
     const found = writeSmall(entry);
@@ -215,8 +215,8 @@ export function packMoving(keys: usize, isAsking: bool, replaces: bool): i32 {
       outcome = MOVING_LONG;
       break;
     }
-    if (!carry(key, entry, isAsking, replaces)) return REFUSED_OUT_OF_MEMORY;
-    Key.setFate(key, FATE_SENT);
+    if (!writeRestore(key, entry, isAsking, replaces)) return REFUSED_OUT_OF_MEMORY;
+    Key.setStatus(key, MIGRATE_SENT);
     written++;
   }
   Moving.setNext(keys, key);
@@ -225,7 +225,7 @@ export function packMoving(keys: usize, isAsking: bool, replaces: bool): i32 {
 }
 
 /** Writes the RESTORE command for a key, using the payload in the RDB output buffer. */
-function carry(key: usize, entry: usize, isAsking: bool, replaces: bool): bool {
+function writeRestore(key: usize, entry: usize, isAsking: bool, replaces: bool): bool {
   if (!Record.reserve(RESTORE_OVERHEAD_BYTES + Key.length(key) + Out.length())) return false;
   beginRestore(key, entry, isAsking, replaces);
   Record.bytes(Out.ptr(), Out.length());
@@ -280,12 +280,12 @@ export function frameMoving(keys: usize, payloadBytes: u32, isAsking: bool, repl
   store<f64>(STATE_RESULT_NUMBER, load<u32>(STATE_RECORD_LENGTH));
   Record.close();
   endRestore(replaces);
-  Key.setFate(key, FATE_SENT);
+  Key.setStatus(key, MIGRATE_SENT);
   return 1;
 }
 
 /** Advances past the next key, whether or not it was sent. */
-export function passMoving(keys: usize): void {
+export function skipMoving(keys: usize): void {
   Moving.setNext(keys, Key.after(Moving.next(keys)));
 }
 
@@ -294,10 +294,10 @@ export function passMoving(keys: usize): void {
  * @param key the previous result, or 0 to start
  * @returns the next matching key, or 0 at the end
  */
-export function walkMoving(keys: usize, key: usize, fate: u32): usize {
+export function walkMoving(keys: usize, key: usize, status: u32): usize {
   const end = Moving.end(keys);
   let at = key == 0 ? Moving.first(keys) : Key.after(key);
-  while (at < end && Key.fate(at) != fate) at = Key.after(at);
+  while (at < end && Key.status(at) != status) at = Key.after(at);
   if (at >= end) return 0;
   returnName(at);
   return at;
@@ -305,7 +305,7 @@ export function walkMoving(keys: usize, key: usize, fate: u32): usize {
 
 /** Marks a sent key as not accepted by the target, so that it is not deleted. */
 export function keepMoving(key: usize): void {
-  Key.setFate(key, FATE_KEPT);
+  Key.setStatus(key, MIGRATE_KEPT);
 }
 
 /**
@@ -317,13 +317,13 @@ export function dropMoved(keys: usize, answers: i32): i32 {
   let left = answers;
   let count: i32 = 0;
   for (let key = Moving.first(keys); key < end; key = Key.after(key)) {
-    if (Key.fate(key) != FATE_SENT) continue;
+    if (Key.status(key) != MIGRATE_SENT) continue;
     if (left-- == 0) break;
     const slot = slotOf(Key.bytes(key), Key.length(key));
     if (lookup(slot, Key.bytes(key), Key.length(key)) != 0) removeFound(slot);
     else if (!wasDropped(keys, key)) continue; // the key has expired or was evicted
     Events.changed(EVENT_DEL, Key.bytes(key), Key.length(key));
-    Key.setFate(key, MIGRATE_DELETED);
+    Key.setStatus(key, MIGRATE_DELETED);
     count++;
   }
   return count;
@@ -335,5 +335,5 @@ export function dropMoved(keys: usize, answers: i32): i32 {
  */
 function wasDropped(keys: usize, key: usize): bool {
   const first = findMoving(keys, Key.bytes(key), Key.length(key));
-  return first < key && Key.fate(first) == MIGRATE_DELETED;
+  return first < key && Key.status(first) == MIGRATE_DELETED;
 }

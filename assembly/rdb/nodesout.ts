@@ -32,8 +32,8 @@ export abstract class NodesOut {
         Out.byte(RDB_NODE_PACKED);
         isInside = true;
       }
-      if (Node.isPacked(node) && compresses) {
-        if (!writeCompressed(Node.block(node), Node.packedBytes(node), Node.bytes(node))) return false;
+      if (Node.isCompressed(node) && compresses) {
+        if (!writeCompressed(Node.block(node), Node.compressedBytes(node), Node.bytes(node))) return false;
       } else {
         const lp = readNode(node);
         if (lp == 0 || !writeText(lp, Node.bytes(node), enough)) return false;

@@ -1,7 +1,7 @@
 // Writes and validates DUMP payloads, which have the same format as in Redis:
 //
 //   | RDB type u8 | value | RDB version u16 | CRC-64 of all preceding bytes u64 |
-import { REFUSED_OUT_OF_MEMORY, STATE_ANY_CHECKSUM } from "../abi";
+import { REFUSED_OUT_OF_MEMORY, STATE_SKIP_CHECKSUM } from "../abi";
 import { lookupByMode } from "../keyspace/access";
 import { RDB_PAYLOAD_DAMAGED, RDB_PAYLOAD_FOOTER, RDB_PAYLOAD_REJECTED, RDB_VERSION } from "./format";
 import { rdbTypeOf, writeMore, writeValue } from "./value";
@@ -33,6 +33,6 @@ export function rdbCheckPayload(ptr: usize, size: u32, crc: u64): i32 {
   if (size < <u32>RDB_PAYLOAD_FOOTER) return RDB_PAYLOAD_REJECTED;
   const footer = ptr + size - RDB_PAYLOAD_FOOTER;
   if (load<u16>(footer) > <u16>RDB_VERSION) return RDB_PAYLOAD_REJECTED;
-  if (load<u64>(footer, 2) != crc && load<u32>(STATE_ANY_CHECKSUM) == 0) return RDB_PAYLOAD_REJECTED;
+  if (load<u64>(footer, 2) != crc && load<u32>(STATE_SKIP_CHECKSUM) == 0) return RDB_PAYLOAD_REJECTED;
   return ptr == footer ? RDB_PAYLOAD_DAMAGED : load<u8>(ptr);
 }

@@ -26,14 +26,14 @@ const KEPT_ROOM: u32 = 1048576;
  * Maximum LZF expansion ratio: 264 bytes from 3. A larger declared size is rejected before any memory is
  * allocated.
  */
-const BEST_RATIO: u64 = 88;
+const MAX_LZF_RATIO: u64 = 88;
 
 /** Length bytes of a text double that stand for NaN and +infinity. 255 is -infinity. */
 const TEXT_NAN: u32 = 253;
 const TEXT_INFINITY: u32 = 254;
 
 /** Maximum length of a string. A larger declared length is rejected without waiting for the data. */
-const LONGEST: u64 = LARGEST_STRING;
+const MAX_STRING_BYTES: u64 = LARGEST_STRING;
 
 let at: usize = 0;
 let end: usize = 0;
@@ -93,7 +93,7 @@ export abstract class Input {
   }
 }
 
-function damaged(): bool {
+function failCorrupt(): bool {
   isDamaged = true;
   return false;
 }
@@ -102,7 +102,7 @@ function damaged(): bool {
 export function readLength(): bool {
   const first = Input.take(1);
   if (first == 0) return false;
-  if (load<u8>(first) >> 6 == RDB_ENCODED) return damaged();
+  if (load<u8>(first) >> 6 == RDB_ENCODED) return failCorrupt();
   return readLengthFrom(load<u8>(first));
 }
 
@@ -113,7 +113,7 @@ function readLengthFrom(first: u32): bool {
     return true;
   }
   const isWide = first == RDB_LENGTH_64;
-  if (form != RDB_LENGTH_14 && first != RDB_LENGTH_32 && !isWide) return damaged();
+  if (form != RDB_LENGTH_14 && first != RDB_LENGTH_32 && !isWide) return failCorrupt();
   const rest = Input.take(form == RDB_LENGTH_14 ? 1 : isWide ? 8 : 4);
   if (rest == 0) return false;
   if (form == RDB_LENGTH_14) lengthRead = ((first & 63) << 8) | load<u8>(rest);
@@ -127,7 +127,7 @@ function readLengthFrom(first: u32): bool {
  */
 function takeCounted(first: u32): usize {
   if (!readLengthFrom(first)) return 0;
-  if (lengthRead > LONGEST) {
+  if (lengthRead > MAX_STRING_BYTES) {
     isDamaged = true;
     return 0;
   }
@@ -152,7 +152,7 @@ export function readString(which: u32): bool {
 
 function readEncoded(encoding: u32, which: u32): bool {
   if (encoding == RDB_ENCODED_LZF) return readCompressed(which);
-  if (encoding > <u32>RDB_ENCODED_INT32) return damaged();
+  if (encoding > <u32>RDB_ENCODED_INT32) return failCorrupt();
   const ptr = Input.take(1 << encoding);
   if (ptr == 0) return false;
   let value: i64 = load<i8>(ptr);
@@ -181,7 +181,7 @@ function takePacked(): usize {
   const packed = lengthRead;
   if (!readLength()) return 0;
   const size = lengthRead;
-  if (packed == 0 || packed > LONGEST || size > packed * BEST_RATIO || size > LONGEST) {
+  if (packed == 0 || packed > MAX_STRING_BYTES || size > packed * MAX_LZF_RATIO || size > MAX_STRING_BYTES) {
     isDamaged = true;
     return 0;
   }
@@ -221,18 +221,19 @@ function expand(ptr: usize, packed: u32, size: u32, which: u32): bool {
   const block = blockFor(which, size);
   if (block == 0) {
     isOutOfMemory = true;
-    return damaged();
+    return failCorrupt();
   }
   textPtr = block;
   textLength = size;
-  return lzfDecompress(ptr, packed, block, size) || damaged();
+  return lzfDecompress(ptr, packed, block, size) || failCorrupt();
 }
 
 function blockFor(which: u32, size: u32): usize {
   const blockAt = BLOCKS + (which << 2);
-  const had = <usize>load<u32>(blockAt);
-  if (had != 0 && size <= sizeOf(had) && (size > KEPT_ROOM || sizeOf(had) <= KEPT_ROOM)) return had;
-  if (had != 0) free(had);
+  const existing = <usize>load<u32>(blockAt);
+  if (existing != 0 && size <= sizeOf(existing) && (size > KEPT_ROOM || sizeOf(existing) <= KEPT_ROOM))
+    return existing;
+  if (existing != 0) free(existing);
   const fresh = alloc(max(size, 64));
   store<u32>(blockAt, <u32>fresh);
   return fresh;
@@ -259,7 +260,7 @@ export function readTextDouble(): bool {
   }
   const ptr = Input.take(length);
   if (ptr == 0) return false;
-  if (!parseDouble(ptr, length)) return damaged();
+  if (!parseDouble(ptr, length)) return failCorrupt();
   doubleRead = parsedDouble;
   return true;
 }
@@ -272,7 +273,7 @@ export function readTextDouble(): bool {
  */
 export function rdbExpand(ptr: usize, packed: u32, size: u32): i32 {
   Input.begin(ptr, packed);
-  if (<u64>size > <u64>packed * BEST_RATIO) return RDB_PAYLOAD_DAMAGED;
+  if (<u64>size > <u64>packed * MAX_LZF_RATIO) return RDB_PAYLOAD_DAMAGED;
   if (!expand(ptr, packed, size, 0)) return isOutOfMemory ? REFUSED_OUT_OF_MEMORY : RDB_PAYLOAD_DAMAGED;
   store<u32>(STATE_RESULT_PTR, <u32>textPtr);
   store<u32>(STATE_RESULT_LENGTH, textLength);

@@ -38,12 +38,12 @@ const OPTIONS: u32 = 4;
  * Maximum payload size for the fast path, in bytes. Consecutive calls of an engine command are timed
  * together, so a potentially slow call must run in the handler, where it is timed on its own.
  */
-const LONGEST: u32 = 65536;
+const MAX_PAYLOAD_BYTES: u32 = 65536;
 /**
  * Maximum TTL for the fast path, in milliseconds. With a larger TTL, the expiry time may not be exact as a
  * double.
  */
-const FAR: u64 = 1 << 52;
+const MAX_TTL_MS: u64 = 1 << 52;
 /** "ABSTTL" as a little-endian integer, for `Record.word`. */
 const ABSTTL: u64 = 0x4c5454534241;
 
@@ -59,19 +59,19 @@ export function restore(): i32 {
     else if (isWord(i, "ABSTTL")) isAbsolute = true;
     else return LEFT_TO_HANDLER;
   }
-  if (!parse(Args.ptr(TTL), Args.length(TTL)) || <u64>parsed > FAR) return LEFT_TO_HANDLER;
+  if (!parse(Args.ptr(TTL), Args.length(TTL)) || <u64>parsed > MAX_TTL_MS) return LEFT_TO_HANDLER;
   const now = <i64>load<f64>(STATE_NOW_MS);
   const expireAtMs = parsed == 0 || isAbsolute ? parsed : now + parsed;
   if (expireAtMs != 0 && expireAtMs <= now) return LEFT_TO_HANDLER;
   const type = typeOfPayload();
   if (type < 0) return LEFT_TO_HANDLER;
-  const there = find(Args.slot(), Args.ptr(KEY), Args.length(KEY));
-  if (there != 0 && (!replaces || hasExpired(there))) return LEFT_TO_HANDLER;
+  const existing = find(Args.slot(), Args.ptr(KEY), Args.length(KEY));
+  if (existing != 0 && (!replaces || hasExpired(existing))) return LEFT_TO_HANDLER;
   const isRewritten = expireAtMs != 0 && !isAbsolute;
   if (isRewritten && !reserveRecord(count)) return LEFT_TO_HANDLER;
   if (!Reply.reserve(MAX_LINE_BYTES)) return LEFT_TO_HANDLER;
   const isStored =
-    there == 0 && type == RDB_TYPE_STRING ? putString(<f64>expireAtMs) : putValue(type, <f64>expireAtMs);
+    existing == 0 && type == RDB_TYPE_STRING ? putString(<f64>expireAtMs) : putValue(type, <f64>expireAtMs);
   if (!isStored) return LEFT_TO_HANDLER;
   Events.changed(EVENT_RESTORE, Args.ptr(KEY), Args.length(KEY));
   replyOk();
@@ -87,7 +87,7 @@ export function restore(): i32 {
 function typeOfPayload(): i32 {
   const ptr = Args.ptr(PAYLOAD);
   const size = Args.length(PAYLOAD);
-  if (size < <u32>RDB_PAYLOAD_FOOTER || size > LONGEST) return -1;
+  if (size < <u32>RDB_PAYLOAD_FOOTER || size > MAX_PAYLOAD_BYTES) return -1;
   return rdbCheckPayload(ptr, size, crc64(0, ptr, size - RDB_PAYLOAD_CHECKSUM));
 }
 

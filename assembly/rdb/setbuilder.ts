@@ -1,6 +1,14 @@
 // Builds a set from its RDB elements. See builder.ts for the shared state and the error convention.
 import { ENCODING_RECORD, ENCODING_INTSET } from "../abi";
-import { built, fillBuilt, growBuilt, noMemory, nonsense, replaceBuilt, siblingOf } from "./builder";
+import {
+  built,
+  fillBuilt,
+  growBuilt,
+  failOutOfMemory,
+  failCorrupt,
+  replaceBuilt,
+  siblingOf,
+} from "./builder";
 import { Entry } from "../table/entry";
 import { free } from "../heap/heap";
 import {
@@ -12,7 +20,7 @@ import {
   integerIndex,
   isIntset,
 } from "../formats/intset";
-import { SetBuild, addToTable, mostIntegers } from "../set/build";
+import { SetBuild, addToTable, maxIntsetEntries } from "../set/build";
 import { Member } from "../set/member";
 import { buildFrom } from "../set/value";
 import { TABLE_RECORD } from "../table/record";
@@ -23,15 +31,15 @@ export function addToSet(ptr: usize, length: u32): bool {
   if (Entry.encoding(built) == ENCODING_INTSET) {
     const set = Entry.value(built);
     if (Member.isInteger()) {
-      if (findInteger(set, Member.integer())) return nonsense();
-      if (Intset.count(set) < mostIntegers()) return addInteger(Member.integer());
+      if (findInteger(set, Member.integer())) return failCorrupt();
+      if (Intset.count(set) < maxIntsetEntries()) return addInteger(Member.integer());
     }
-    if (!spreadSet()) return false;
+    if (!convertToHashtable()) return false;
     Member.fromText(ptr, length);
   }
   const added = addToTable(Entry.value(built));
   if (added == 1) return true;
-  return added == 0 ? nonsense() : noMemory();
+  return added == 0 ? failCorrupt() : failOutOfMemory();
 }
 
 /** Inserts an integer at the index that `findInteger` has just determined for it. */
@@ -43,16 +51,16 @@ function addInteger(value: i64): bool {
 }
 
 /** Converts the intset to a hashtable. */
-function spreadSet(): bool {
+function convertToHashtable(): bool {
   const fresh = siblingOf(built, ENCODING_RECORD, TABLE_RECORD, TABLE_RECORD);
-  if (fresh == 0) return noMemory();
+  if (fresh == 0) return failOutOfMemory();
   if (buildFrom(Entry.value(built))) {
     SetBuild.moveTo(Entry.value(fresh));
     replaceBuilt(fresh);
     return true;
   }
   free(fresh);
-  return noMemory();
+  return failOutOfMemory();
 }
 
 /**
@@ -61,7 +69,7 @@ function spreadSet(): bool {
  */
 export function takeIntset(set: usize, bytes: u32): bool {
   if (bytes == INTSET_HEAD && Intset.count(set) == 0) return true;
-  if (!isIntset(set, bytes)) return nonsense();
+  if (!isIntset(set, bytes)) return failCorrupt();
   if (!fillBuilt(ENCODING_INTSET, set, bytes)) return false;
-  return Intset.count(Entry.value(built)) <= mostIntegers() || spreadSet();
+  return Intset.count(Entry.value(built)) <= maxIntsetEntries() || convertToHashtable();
 }

@@ -21,12 +21,12 @@ import { alloc, free } from "../heap/heap";
 import { Database } from "../keyspace/database";
 import { dispose } from "../keyspace/lazyfree";
 import { pin, unpin } from "../keyspace/pins";
-import { isSmall } from "../kinds/kind";
+import { isInlineValue } from "../kinds/kind";
 import { Bucket } from "../table/bucket";
 import { Cell, Chain } from "../table/chain";
 import { ENTRIES } from "../table/element";
 import { Entry } from "../table/entry";
-import { firstOfFamily, secondOfFamily } from "../table/families";
+import { firstBucketOfGroup, secondBucketOfGroup } from "../table/families";
 import { frequencyOf } from "../table/frequency";
 import { createItem } from "../table/item";
 import { countMembers, findMember, insertMember, releaseMembers, removeMember } from "../table/members";
@@ -248,14 +248,17 @@ function writeFamily(writer: usize, enough: u32): bool {
   const rank = load<u64>(writer, RANK);
   const start = rank & ~(width - 1);
   const family = reversed(<u32>start);
-  const first = firstOfFamily(record, family);
-  const second = secondOfFamily(record, family);
+  const first = firstBucketOfGroup(record, family);
+  const second = secondBucketOfGroup(record, family);
   // If the table has shrunk, this scan group may contain keys that the scan has already passed.
-  const isMixed = rank != start;
-  let long = longIn(writer, first, isMixed);
-  if (long == 0 && second != 0) long = longIn(writer, second, isMixed);
+  const mayContainPassed = rank != start;
+  let long = findLongEntry(writer, first, mayContainPassed);
+  if (long == 0 && second != 0) long = findLongEntry(writer, second, mayContainPassed);
   if (long != 0) return writeLong(writer, long, enough);
-  if (!writeChain(writer, first, isMixed) || (second != 0 && !writeChain(writer, second, isMixed)))
+  if (
+    !writeChain(writer, first, mayContainPassed) ||
+    (second != 0 && !writeChain(writer, second, mayContainPassed))
+  )
     return false;
   store<u64>(writer, start + width, RANK);
   return true;
@@ -265,27 +268,28 @@ function writeFamily(writer: usize, enough: u32): bool {
  * Returns the first entry in a bucket chain that is unwritten and may be large (a long string or a value that
  * is not stored inline), or 0 if there is none.
  */
-function longIn(writer: usize, first: usize, isMixed: bool): usize {
+function findLongEntry(writer: usize, first: usize, mayContainPassed: bool): usize {
   for (let line = first; line != 0; line = Bucket.next(line)) {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
       const entry = Bucket.entry(line, ctz(taken));
-      if (isSmall(entry) && Entry.valueLength(entry) <= WHOLE_TEXT) continue;
+      if (isInlineValue(entry) && Entry.valueLength(entry) <= WHOLE_TEXT) continue;
       const key = Entry.key(entry);
       const length = Entry.keyLength(entry);
-      if ((!isMixed || !isPassed(writer, key, length)) && !Early.has(writer, key, length)) return entry;
+      if ((!mayContainPassed || !isPassed(writer, key, length)) && !Early.has(writer, key, length))
+        return entry;
     }
   }
   return 0;
 }
 
 /** Writes the unwritten entries of a bucket chain. */
-function writeChain(writer: usize, first: usize, isMixed: bool): bool {
+function writeChain(writer: usize, first: usize, mayContainPassed: bool): bool {
   for (let line = first; line != 0; line = Bucket.next(line)) {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
       const entry = Bucket.entry(line, ctz(taken));
       const key = Entry.key(entry);
       const length = Entry.keyLength(entry);
-      if ((isMixed && isPassed(writer, key, length)) || Early.take(writer, key, length)) continue;
+      if ((mayContainPassed && isPassed(writer, key, length)) || Early.take(writer, key, length)) continue;
       if (!writeEntry(entry)) return false;
     }
   }

@@ -8,8 +8,8 @@
 //   job  | LzfSteps state, 20 bytes | compressed size u32 | 40 unused bytes |
 //        | LZF table, LZF_TABLE bytes | compressed bytes |
 import { alloc, free } from "../heap/heap";
-import { LZF_OPEN, LZF_STEPS, LZF_TABLE, LzfSteps } from "../base/lzf";
-import { Out, isCompressed, reserve, writeCompressedHead, writeLength, writeString } from "./write";
+import { LZF_UNFINISHED, LZF_STEPS, LZF_TABLE, LzfSteps } from "../base/lzf";
+import { Out, shouldCompress, reserve, writeCompressedHead, writeLength, writeString } from "./write";
 
 /**
  * Longest string that is written in one step, in bytes. Also the minimum amount that a step compresses or
@@ -55,11 +55,11 @@ export abstract class LongText {
    * Enables writing in steps, and restores the saved state of an unfinished string (all zeros if there is
    * none).
    */
-  static resume(phaseThen: u32, jobThen: usize, copiedThen: u32): void {
+  static resume(savedPhase: u32, savedJob: usize, savedCopied: u32): void {
     isStepping = true;
-    phase = phaseThen;
-    job = jobThen;
-    copied = copiedThen;
+    phase = savedPhase;
+    job = savedJob;
+    copied = savedCopied;
   }
   /** Disables writing in steps and clears the state. The caller must already have saved or freed the job. */
   static suspend(): void {
@@ -81,7 +81,7 @@ export function writeText(ptr: usize, size: u32, enough: u32): bool {
 }
 
 function beginText(size: u32): bool {
-  if (!isCompressed(size)) return beginCopy(size);
+  if (!shouldCompress(size)) return beginCopy(size);
   const bytes = <u64>HEAD + LZF_TABLE + size;
   job = bytes > LARGEST ? 0 : alloc(<u32>bytes);
   if (job == 0) return false;
@@ -94,7 +94,7 @@ function beginText(size: u32): bool {
 function compressMore(ptr: usize, size: u32, enough: u32): bool {
   const table = job + HEAD;
   const packed = LzfSteps.more(job, ptr, table + LZF_TABLE, table, max(enough, WHOLE_TEXT));
-  if (packed == LZF_OPEN) return true;
+  if (packed == LZF_UNFINISHED) return true;
   if (packed == 0) {
     free(job);
     job = 0;

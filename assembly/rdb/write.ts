@@ -76,7 +76,7 @@ export abstract class Out {
 }
 
 /** Returns true if compression should be attempted for a string of this size. */
-export function isCompressed(size: u32): bool {
+export function shouldCompress(size: u32): bool {
   return compresses && size > <u32>RDB_UNCOMPRESSED_LIMIT && size <= compressUpTo;
 }
 
@@ -193,7 +193,7 @@ export function writeInteger(value: i64): bool {
 export function writeString(ptr: usize, size: u32): bool {
   if (!reserve(HEAD_ROOM + size)) return false;
   if (size <= INTEGER_LIMIT && parse(ptr, size) && writeEncoded(parsed)) return true;
-  if (isCompressed(size) && compress(ptr, size)) return true;
+  if (shouldCompress(size) && compress(ptr, size)) return true;
   writeLength(size);
   memory.copy(block + length, ptr, size);
   length += size;

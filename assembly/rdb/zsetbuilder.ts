@@ -4,7 +4,7 @@
 // converted to a listpack at the end if it is small enough.
 import { ENCODING_LISTPACK, ENCODING_RECORD } from "../abi";
 import { parseDouble } from "../base/double";
-import { built, fillBuilt, noMemory, nonsense, replaceBuilt, siblingOf } from "./builder";
+import { built, fillBuilt, failOutOfMemory, failCorrupt, replaceBuilt, siblingOf } from "./builder";
 import { takeListpack } from "./listpackbuilder";
 import { Entry } from "../table/entry";
 import { Item } from "../table/item";
@@ -25,8 +25,8 @@ const LONGEST_INTEGER: u32 = 20;
 /** Adds a member. A duplicate member or a NaN score means that the input is corrupt. */
 export function addScored(ptr: usize, length: u32, score: f64): bool {
   const record = Entry.value(built);
-  if (score != score || findMember(record, ptr, length) != 0) return nonsense();
-  return addToRecord(record, ptr, length, score) || noMemory();
+  if (score != score || findMember(record, ptr, length) != 0) return failCorrupt();
+  return addToRecord(record, ptr, length, score) || failOutOfMemory();
 }
 
 /**
@@ -36,22 +36,22 @@ export function addScored(ptr: usize, length: u32, score: f64): bool {
 export function takeScoredListpack(lp: usize, bytes: u32): bool {
   if (!takeListpack(lp, bytes, true)) return false;
   const own = Entry.value(built);
-  if (!isInOrder(own)) return nonsense();
-  return fitsPack(Pack.count(own), 0) || spreadScored();
+  if (!isInOrder(own)) return failCorrupt();
+  return fitsPack(Pack.count(own), 0) || convertToTree();
 }
 
 function isInOrder(lp: usize): bool {
   let before: usize = 0;
   for (let at = Listpack.first(lp); !Listpack.isEnd(at); at = Pack.next(at)) {
     readText(Pack.scoreOf(at));
-    if (!parseDouble(elementPtr, elementLength) || (before != 0 && !isBehind(at, before))) return false;
+    if (!parseDouble(elementPtr, elementLength) || (before != 0 && !isAfter(at, before))) return false;
     before = at;
   }
   return true;
 }
 
 /** Returns true if the pair at `at` sorts after the pair at `before`. */
-function isBehind(at: usize, before: usize): bool {
+function isAfter(at: usize, before: usize): bool {
   const score = packedScore(at);
   const other = packedScore(before);
   if (score != other) return score > other;
@@ -63,9 +63,9 @@ function isBehind(at: usize, before: usize): bool {
 }
 
 /** Converts the listpack, which must be sorted and free of duplicates, to a hashtable plus a tree. */
-function spreadScored(): bool {
+function convertToTree(): bool {
   const record = recordFrom(Entry.value(built));
-  if (record == 0) return noMemory();
+  if (record == 0) return failOutOfMemory();
   if (fillBuilt(ENCODING_RECORD, record, ZSET_RECORD)) return true;
   releaseRecord(record);
   return false;
@@ -79,7 +79,7 @@ export function packScored(): bool {
   if (!fitsPack(count, 0) || !fitsPack(count, longestMember(record))) return true;
   const bytes = packedBytes(record);
   const fresh = siblingOf(built, ENCODING_LISTPACK, bytes, bytes);
-  if (fresh == 0) return noMemory();
+  if (fresh == 0) return failOutOfMemory();
   packRecord(record, Entry.value(fresh), bytes);
   releaseRecord(record);
   replaceBuilt(fresh);

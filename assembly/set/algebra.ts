@@ -21,7 +21,7 @@ export const INTO_NOTHING: u32 = 2;
 export let foundMembers: u32 = 0;
 
 /** Sends the current member to the destination `to`. Returns false if out of memory. */
-function pass(to: u32): bool {
+function emitMember(to: u32): bool {
   foundMembers++;
   if (to == INTO_REPLY) return replyMember();
   return to == INTO_NOTHING || SetBuild.add();
@@ -34,7 +34,7 @@ export function intersect(to: u32, limit: u32): bool {
   if (least == 0) return true;
   for (let position = SetWalk.first(least); position != 0; position = SetWalk.next(least, position)) {
     if (!isInAll(least)) continue;
-    if (!pass(to)) return false;
+    if (!emitMember(to)) return false;
     if (foundMembers == limit) break;
   }
   return true;
@@ -75,7 +75,7 @@ export function subtractEach(to: u32): bool {
   const first = Sets.at(0);
   if (first == 0) return true;
   for (let position = SetWalk.first(first); position != 0; position = SetWalk.next(first, position)) {
-    if (!isInOthers() && !pass(to)) return false;
+    if (!isInOthers() && !emitMember(to)) return false;
   }
   return true;
 }

@@ -13,7 +13,7 @@ import { Member, replyMember } from "./member";
 import { TABLE_RECORD, TableRecord } from "../table/record";
 
 /** Hard limit on the size of an intset, regardless of set-max-intset-entries. */
-const MOST_INTEGERS: u32 = 1 << 30;
+const MAX_INTSET_ENTRIES: u32 = 1 << 30;
 const RECORD: usize = memory.data(16);
 
 /** Result of an addition that ran out of memory. The other results are 1 (added) and 0 (already present). */
@@ -40,7 +40,7 @@ export abstract class SetBuild {
     const done = addToTable(RECORD);
     if (done == NO_MEMORY) SetBuild.drop();
     if (done == 1 && isIntegers) {
-      isIntegers = Member.isInteger() && SetBuild.count() <= mostIntegers();
+      isIntegers = Member.isInteger() && SetBuild.count() <= maxIntsetEntries();
       if (isIntegers) width = max(width, intsetWidth(Member.integer()));
     }
     return done != NO_MEMORY;
@@ -79,8 +79,8 @@ export abstract class SetBuild {
 }
 
 /** Returns the maximum number of members of an intset. */
-export function mostIntegers(): u32 {
-  return min(load<u32>(STATE_SET_MAX_INTSET), MOST_INTEGERS);
+export function maxIntsetEntries(): u32 {
+  return min(load<u32>(STATE_SET_MAX_INTSET), MAX_INTSET_ENTRIES);
 }
 
 /**

@@ -3,7 +3,7 @@
 // A selected member is identified by a nonzero token: the item's address in a hashtable, or the index plus 1
 // in an intset. `tokenAt` gives the same token during an iteration, so that an iteration can skip the
 // selected members.
-import { below } from "../base/random";
+import { randomBelow } from "../base/random";
 import { Entry } from "../table/entry";
 import { Intset } from "../formats/intset";
 import { drawMember } from "../table/members";
@@ -14,7 +14,7 @@ import { SetValue } from "./value";
 /** Returns the token of a random member. */
 export function drawToken(set: usize): u32 {
   if (SetValue.isTable(set)) return <u32>drawMember(Entry.value(set));
-  return below(Intset.count(Entry.value(set))) + 1;
+  return randomBelow(Intset.count(Entry.value(set))) + 1;
 }
 
 /** Makes the member identified by `token` the current member (member.ts). */

@@ -38,14 +38,14 @@ import { find, removeFound } from "../keyspace/slottable";
 export function sinter(): i32 {
   const refused = gatherSets(1, Args.count() - 1);
   if (refused < 0) return refused;
-  return finishFound(Reply.written(), INTERSECTION);
+  return replyStreamed(Reply.written(), INTERSECTION);
 }
 
 /** SDIFF key … */
 export function sdiff(): i32 {
   const refused = gatherSets(1, Args.count() - 1);
   if (refused < 0) return refused;
-  return isFirstSmall() ? finishFound(Reply.written(), DIFFERENCE) : replyBuilt(DIFFERENCE);
+  return isFirstSmall() ? replyStreamed(Reply.written(), DIFFERENCE) : replyBuilt(DIFFERENCE);
 }
 
 /** SUNION key … */
@@ -76,7 +76,7 @@ const DIFFERENCE: u32 = 2;
 /**
  * Writes result members directly to the reply, and fills in the reply's header once their number is known.
  */
-function finishFound(start: u32, operation: u32): i32 {
+function replyStreamed(start: u32, operation: u32): i32 {
   const open = openReply();
   let done = open != NOT_OPEN;
   if (done) done = operation == INTERSECTION ? intersect(INTO_REPLY, 0) : subtractEach(INTO_REPLY);
@@ -122,7 +122,7 @@ function storeBuilt(operation: u32, event: u32): i32 {
   Sets.end();
   if (!isBuilt) return REFUSED_OUT_OF_MEMORY;
   const size = SetBuild.count();
-  if (size == 0) return storeNothing();
+  if (size == 0) return storeEmpty();
   const key = Args.ptr(1);
   const length = Args.length(1);
   const entry = SetBuild.finish(key, length, 0);
@@ -143,7 +143,7 @@ function storeBuilt(operation: u32, event: u32): i32 {
  * Deletes the destination because the result is empty. The `del` event fires even if that key has already
  * expired.
  */
-function storeNothing(): i32 {
+function storeEmpty(): i32 {
   const found = find(Args.slot(), Args.ptr(1), Args.length(1));
   if (found != 0) {
     removeFound(Args.slot());

@@ -40,7 +40,7 @@ const DEL: u64 = 0x4c4544;
  * If at least this many members are popped for each one that remains, the remainder is rebuilt as a new set.
  * Redis does the same, and it can change the encoding.
  */
-const FEW_STAY: i64 = 5;
+const REBUILD_RATIO: i64 = 5;
 
 /** SPOP key [count] */
 export function spop(): i32 {
@@ -83,7 +83,7 @@ function popSeveral(set: usize, count: i64): bool {
   if (count >= <i64>all) return popAll(set, all);
   const size = <u32>count;
   const rest = all - size;
-  if (<i64>rest * FEW_STAY > count) return popSome(set, size);
+  if (<i64>rest * REBUILD_RATIO > count) return popSome(set, size);
   return popMost(set, size, rest);
 }
 

@@ -18,7 +18,7 @@ import { SetWalk, replyMembers } from "./walk";
 import { isSet } from "./sets";
 
 /** Minimum number of bytes that a member takes in a reply. */
-const LEAST_REPLY: i64 = 6;
+const MIN_MEMBER_REPLY_BYTES: i64 = 6;
 /** Upper bound on the size of a reply: the 4 GiB of WebAssembly memory. */
 const REPLY_LIMIT: i64 = 1 << 32;
 
@@ -39,7 +39,7 @@ export function srandmember(): i32 {
   } else if (set == 0 || count == 0) {
     replyArray(0);
   } else {
-    done = count < 0 ? replyRepeated(set, -count) : replyDifferent(set, count);
+    done = count < 0 ? replyRepeated(set, -count) : replyDistinct(set, count);
   }
   if (done) return 0;
   Reply.truncate(start);
@@ -48,7 +48,7 @@ export function srandmember(): i32 {
 
 /** Replies with `count` random members, which may repeat. */
 function replyRepeated(set: usize, count: i64): bool {
-  if (count > REPLY_LIMIT / LEAST_REPLY) return false;
+  if (count > REPLY_LIMIT / MIN_MEMBER_REPLY_BYTES) return false;
   replyArray(<u32>count);
   return replyRandom(set, <u32>count);
 }
@@ -62,7 +62,7 @@ function replyRandom(set: usize, count: u32): bool {
 }
 
 /** Replies with `count` distinct members, or with all members if the set has fewer. */
-function replyDifferent(set: usize, count: i64): bool {
+function replyDistinct(set: usize, count: i64): bool {
   const all = SetValue.count(set);
   const size = <u32>min(count, <i64>all);
   replyArray(size);

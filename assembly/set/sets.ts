@@ -15,7 +15,7 @@ import { Events } from "../keyspace/events";
 import { lookupRead, lookupWrite } from "../keyspace/expiry";
 import { canAllocate, roundUp } from "../heap/heap";
 import { itemSize } from "../table/item";
-import { TABLE_SHARE } from "../string/manykeys";
+import { TABLE_OVERHEAD_BYTES } from "../string/manykeys";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replySet } from "../wire/reply";
 import { Member } from "./member";
 import { NO_MEMORY } from "./build";
@@ -77,11 +77,11 @@ function hasRoomForMembers(set: usize): bool {
     const size = roundUp(itemSize(Args.length(i), 0));
     if (size > LARGE) large += size;
     else small += size;
-    small += TABLE_SHARE;
+    small += TABLE_OVERHEAD_BYTES;
   }
   // An intset may grow, or be converted to a hashtable, during the command.
   if (set != 0 && !SetValue.isTable(set)) {
-    small += <f64>SetValue.count(set) * TABLE_SHARE;
+    small += <f64>SetValue.count(set) * TABLE_OVERHEAD_BYTES;
     large += <f64>Entry.valueLength(set) * 4;
   }
   return canAllocate(small, large + <f64>Args.count() * 8);
@@ -138,7 +138,7 @@ export function smove(): i32 {
   }
   // Add to the destination before removing from the source, because only the addition can fail.
   let added: i32 = 1;
-  const wanted = Events.unhearAppearing(); // the `new` event must follow the `srem` event
+  const wanted = Events.suppressCreated(); // the `new` event must follow the `srem` event
   if (to != 0) added = addMember(to);
   else if (createSet(toSlot, Args.ptr(2), Args.length(2)) == 0) added = NO_MEMORY;
   Events.restoreWanted(wanted);

@@ -16,7 +16,7 @@ import {
   removeInteger,
 } from "../formats/intset";
 import { findHashed, removeMember } from "../table/members";
-import { NO_MEMORY, SetBuild, addToTable, mostIntegers } from "./build";
+import { NO_MEMORY, SetBuild, addToTable, maxIntsetEntries } from "./build";
 import { Member } from "./member";
 import { TABLE_RECORD, TableRecord } from "../table/record";
 import { createValue, replaceValue, resizeValue } from "../keyspace/value";
@@ -46,7 +46,7 @@ export function hasMember(entry: usize): bool {
  * key. Returns the entry, or 0 if out of memory.
  */
 export function createSet(slot: u32, key: usize, keyLength: u32): usize {
-  if (Member.isInteger() && mostIntegers() != 0) {
+  if (Member.isInteger() && maxIntsetEntries() != 0) {
     const capacity = Intset.bytes(1, 8);
     const entry = createValue(slot, key, keyLength, TYPE_SET, ENCODING_INTSET, INTSET_HEAD, capacity);
     if (entry == 0) return 0;
@@ -75,7 +75,7 @@ export function addMember(entry: usize): i32 {
   if (Member.isInteger()) {
     const value = Member.integer();
     if (findInteger(set, value)) return 0;
-    if (Intset.count(set) < mostIntegers()) {
+    if (Intset.count(set) < maxIntsetEntries()) {
       const index = integerIndex;
       const longer = resizeValue(entry, bytesWith(set, value));
       if (longer == 0) return NO_MEMORY;

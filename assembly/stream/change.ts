@@ -9,7 +9,7 @@ import {
   REFUSED_ARITY,
   REFUSED_ENTRY_TOO_LONG,
   REFUSED_ID_EXHAUSTED,
-  REFUSED_ID_NOT_BEHIND,
+  REFUSED_ID_NOT_GREATER,
   REFUSED_ID_ZERO,
   REFUSED_NEGATIVE_ADDED,
   REFUSED_NOT_INTEGER,
@@ -25,10 +25,10 @@ import {
   ENCODING_RECORD,
 } from "../abi";
 import { parse, parsed } from "../base/integers";
-import { LONGEST_PACK, appendEntry, resetLastId } from "../entrylog/append";
+import { MAX_PACK_BYTES, appendEntry, resetLastId } from "../entrylog/append";
 import { Found, beginEntries, nextEntry } from "../entrylog/cursor";
 import { isIdBefore } from "../entrylog/idtree";
-import { removeEntry, renewFirst } from "../entrylog/remove";
+import { removeEntry, updateFirstId } from "../entrylog/remove";
 import { STREAM_BYTES, Stream } from "../entrylog/stream";
 import { Events } from "../keyspace/events";
 import { find, removeFound } from "../keyspace/slottable";
@@ -38,7 +38,7 @@ import { Args, isWord } from "../wire/args";
 import { MAX_LINE_BYTES, Reply, replyBulk, replyInteger, replyNull, replyOk } from "../wire/reply";
 import { ID_ROOM, openToWrite, renderId, stream } from "./access";
 import { idMs, idSeq, readId } from "./id";
-import { Trimming, readTrimming, reserveTrimmed, propagateResolved, trim } from "./trimming";
+import { Trimming, readTrimming, reserveResolved, propagateResolved, trim } from "./trimming";
 
 /** The ID of the entry being added. */
 let newMs: u64 = 0;
@@ -69,9 +69,9 @@ export function xadd(): i32 {
   }
   const chosen = chooseId(stream, ms, seq);
   if (chosen < 0) return chosen;
-  if (bytes > LONGEST_PACK) return REFUSED_ENTRY_TOO_LONG;
-  const isRewritten = !isGiven || Trimming.isAbout;
-  if (isRewritten && !reserveTrimmed()) return REFUSED_OUT_OF_MEMORY;
+  if (bytes > MAX_PACK_BYTES) return REFUSED_ENTRY_TOO_LONG;
+  const isRewritten = !isGiven || Trimming.isApproximate;
+  if (isRewritten && !reserveResolved()) return REFUSED_OUT_OF_MEMORY;
   const isNew = stream == 0;
   const to = isNew ? createStream(Args.slot(), Args.ptr(1), Args.length(1)) : stream;
   if (to == 0) return REFUSED_OUT_OF_MEMORY;
@@ -106,10 +106,10 @@ function chooseId(to: usize, ms: u64, seq: u64): i32 {
     newSeq = lastSeq + 1;
     if (newSeq == 0) newMs++;
   } else if (!Trimming.hasSequence && ms == lastMs) {
-    if (lastSeq == u64.MAX_VALUE) return REFUSED_ID_NOT_BEHIND;
+    if (lastSeq == u64.MAX_VALUE) return REFUSED_ID_NOT_GREATER;
     newSeq = lastSeq + 1;
   }
-  return isIdBefore(lastMs, lastSeq, newMs, newSeq) ? 0 : REFUSED_ID_NOT_BEHIND;
+  return isIdBefore(lastMs, lastSeq, newMs, newSeq) ? 0 : REFUSED_ID_NOT_GREATER;
 }
 
 /**
@@ -136,8 +136,8 @@ export function xtrim(): i32 {
   const refused = openToWrite();
   if (refused < 0) return refused;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
-  const isRewritten = Trimming.isAbout;
-  if (isRewritten && !reserveTrimmed()) return REFUSED_OUT_OF_MEMORY;
+  const isRewritten = Trimming.isApproximate;
+  if (isRewritten && !reserveResolved()) return REFUSED_OUT_OF_MEMORY;
   const removed = stream == 0 ? 0 : trim(stream);
   replyInteger(removed);
   if (removed == 0) return 0;
@@ -170,7 +170,7 @@ export function xdel(): i32 {
   }
   replyInteger(removed);
   if (removed == 0) return 0;
-  if (isFirstRemoved || Stream.length(stream) == 0) renewFirst(stream);
+  if (isFirstRemoved || Stream.length(stream) == 0) updateFirstId(stream);
   Events.changed(EVENT_XDEL, Args.ptr(1), Args.length(1));
   return removed;
 }

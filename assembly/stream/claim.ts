@@ -17,7 +17,7 @@ import {
 import { parse, parsed } from "../base/integers";
 import { beginEntries, nextEntry } from "../entrylog/cursor";
 import { acknowledge, deliver, hasRoomForIds } from "../entrylog/groups";
-import { IdCell, findId, isIdBefore, seekBehind, seekId } from "../entrylog/idtree";
+import { IdCell, findId, isIdBefore, seekAfter, seekId } from "../entrylog/idtree";
 import { Name } from "../entrylog/names";
 import { Group, Pending } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
@@ -25,7 +25,7 @@ import { NOT_OPEN, closeReply, closeWithArray, openReply } from "../wire/deferre
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyArray } from "../wire/reply";
 import { ID_ROOM, entryRoom, openToRead, replyEntry, replyId, stream } from "./access";
-import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseNaming } from "./groups";
+import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseWithArguments } from "./groups";
 import { idMs, idSeq, readId, readStart } from "./id";
 import { IdList } from "./noted";
 import { requestedGroup, openGroup, refused } from "./pending";
@@ -49,7 +49,7 @@ const CLAIMED: i32 = 1;
 const CLEARED: i32 = 2;
 
 /** Returns true if the stream has an entry with this ID, and makes it the current entry (`Found`). */
-function isThere(ms: u64, seq: u64): bool {
+function seekEntry(ms: u64, seq: u64): bool {
   beginEntries(stream, ms, seq, ms, seq, false);
   return nextEntry();
 }
@@ -93,16 +93,16 @@ function hasRoomToClaim(): bool {
  * @param minIdleMs the minimum time since the last delivery; 0 means no minimum
  * @param isForced true to claim the ID even if it is not pending (FORCE)
  */
-function claim(group: usize, ms: u64, seq: u64, leastIdle: i64, isForced: bool): i32 {
-  const had = findId(Group.pending(group), ms, seq);
-  if (!isThere(ms, seq)) {
-    if (had == 0) return SKIPPED;
-    propagateClaim(KEY, GROUP, group, had, ms, seq);
+function claim(group: usize, ms: u64, seq: u64, minIdleMs: i64, isForced: bool): i32 {
+  const existing = findId(Group.pending(group), ms, seq);
+  if (!seekEntry(ms, seq)) {
+    if (existing == 0) return SKIPPED;
+    propagateClaim(KEY, GROUP, group, existing, ms, seq);
     assert(acknowledge(group, ms, seq), "a pending ID was not found in the PEL");
     return CLEARED;
   }
-  if (had == 0 && !isForced) return SKIPPED;
-  if (had != 0 && isTooFresh(had, leastIdle)) return SKIPPED;
+  if (existing == 0 && !isForced) return SKIPPED;
+  if (existing != 0 && isTooFresh(existing, minIdleMs)) return SKIPPED;
   if (isIdOnly) replyId(ms, seq);
   else assert(replyEntry(), "out of memory for a reply that was already reserved");
   const consumer = consumerFor(group, CONSUMER, KEY);
@@ -110,7 +110,7 @@ function claim(group: usize, ms: u64, seq: u64, leastIdle: i64, isForced: bool):
   assert(cell != 0, "out of memory adding a pending ID despite the earlier check");
   Pending.setDeliveredAt(cell, deliveredAt);
   // An ID that was not pending starts with a delivery count of 1.
-  if (had == 0) Pending.setDeliveries(cell, 1);
+  if (existing == 0) Pending.setDeliveries(cell, 1);
   if (deliveries >= 0) Pending.setDeliveries(cell, deliveries);
   else if (!isIdOnly) Pending.setDeliveries(cell, Pending.deliveries(cell) + 1);
   propagateClaim(KEY, GROUP, group, cell, ms, seq);
@@ -118,8 +118,8 @@ function claim(group: usize, ms: u64, seq: u64, leastIdle: i64, isForced: bool):
 }
 
 /** Returns true if a pending ID has been idle for less than `minIdleMs`. */
-function isTooFresh(cell: usize, leastIdle: i64): bool {
-  return leastIdle != 0 && nowMs() - Pending.deliveredAt(cell) < leastIdle;
+function isTooFresh(cell: usize, minIdleMs: i64): bool {
+  return minIdleMs != 0 && nowMs() - Pending.deliveredAt(cell) < minIdleMs;
 }
 
 /** The FORCE and LASTID options of XCLAIM. */
@@ -157,7 +157,7 @@ function readOptions(from: u32): i32 {
       lastMs = idMs;
       lastSeq = idSeq;
     } else {
-      return refuseNaming(REFUSED_CLAIM_OPTION, i, 0);
+      return refuseWithArguments(REFUSED_CLAIM_OPTION, i, 0);
     }
   }
   // A missing, negative or future delivery time is replaced by the current time.
@@ -174,7 +174,7 @@ export function xclaim(): i32 {
   const group = openGroup();
   if (group == 0) return refused;
   if (!readNumber(IDLE)) return REFUSED_CLAIM_IDLE;
-  const leastIdle = max(parsed, 0);
+  const minIdleMs = max(parsed, 0);
   let idsEnd: u32 = IDLE + 1;
   while (idsEnd < Args.count() && readId(idsEnd)) idsEnd++;
   const wrong = readOptions(idsEnd);
@@ -182,7 +182,7 @@ export function xclaim(): i32 {
   beginClaims();
   for (let i = IDLE + 1; i < idsEnd; i++) {
     assert(readId(i), "a stream ID that was already validated failed to parse");
-    expectClaim(findId(Group.pending(group), idMs, idSeq), isThere(idMs, idSeq));
+    expectClaim(findId(Group.pending(group), idMs, idSeq), seekEntry(idMs, idSeq));
   }
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
@@ -196,7 +196,7 @@ export function xclaim(): i32 {
   let changes: i32 = 0;
   for (let i = IDLE + 1; i < idsEnd; i++) {
     assert(readId(i), "a stream ID that was already validated failed to parse");
-    const outcome = claim(group, idMs, idSeq, leastIdle, isForced);
+    const outcome = claim(group, idMs, idSeq, minIdleMs, isForced);
     if (outcome == SKIPPED) continue;
     if (outcome == CLAIMED) claimed++;
     changes++;
@@ -214,7 +214,7 @@ export function xclaim(): i32 {
  * XAUTOCLAIM limits: the default COUNT, the number of IDs to examine per unit of COUNT, and the largest valid
  * COUNT.
  */
-const COUNT: i64 = 100;
+const DEFAULT_COUNT: i64 = 100;
 const ATTEMPTS: i64 = 10;
 const MOST: i64 = i64.MAX_VALUE / 16;
 /**
@@ -228,10 +228,10 @@ export function xautoclaim(): i32 {
   // Look up the key before parsing the options, but report a wrong type only after any option errors.
   const wrongType = openToRead(Args.slot(), Args.ptr(KEY), Args.length(KEY));
   if (!readNumber(IDLE)) return REFUSED_AUTOCLAIM_IDLE;
-  const leastIdle = max(parsed, 0);
+  const minIdleMs = max(parsed, 0);
   const wrong = readStart(5);
   if (wrong < 0) return wrong;
-  let count = COUNT;
+  let count = DEFAULT_COUNT;
   isIdOnly = false;
   for (let i: u32 = 6; i < Args.count(); i++) {
     if (i + 1 < Args.count() && isWord(i, "COUNT")) {
@@ -250,14 +250,14 @@ export function xautoclaim(): i32 {
   if (count > MAX_ALLOCATABLE_COUNT) return REFUSED_AUTOCLAIM_MEMORY;
   deliveredAt = nowMs();
   deliveries = -1;
-  return claimFrom(group, idMs, idSeq, leastIdle, count);
+  return claimFrom(group, idMs, idSeq, minIdleMs, count);
 }
 
 /**
  * Claims up to `limit` pending IDs from the start ID onwards. A first pass collects the IDs in `IdList`
  * without changing anything.
  */
-function claimFrom(group: usize, startMs: u64, startSeq: u64, leastIdle: i64, most: i64): i32 {
+function claimFrom(group: usize, startMs: u64, startSeq: u64, minIdleMs: i64, most: i64): i32 {
   const pending = Group.pending(group);
   beginClaims();
   IdList.begin();
@@ -267,12 +267,12 @@ function claimFrom(group: usize, startMs: u64, startSeq: u64, leastIdle: i64, mo
   for (; cell != 0 && attempts > 0 && <i64>IdList.count < most && isCollected; attempts--) {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);
-    const hasEntry = isThere(ms, seq);
-    if (!hasEntry || !isTooFresh(cell, leastIdle)) {
+    const hasEntry = seekEntry(ms, seq);
+    if (!hasEntry || !isTooFresh(cell, minIdleMs)) {
       expectClaim(cell, hasEntry);
       isCollected = IdList.add(ms, seq);
     }
-    cell = seekBehind(pending, ms, seq);
+    cell = seekAfter(pending, ms, seq);
   }
   const nextMs = cell == 0 ? 0 : IdCell.ms(cell);
   const nextSeq = cell == 0 ? 0 : IdCell.seq(cell);

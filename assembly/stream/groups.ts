@@ -7,7 +7,7 @@ import {
   EVENT_XGROUP_DESTROY,
   EVENT_XGROUP_MKSTREAM,
   EVENT_XGROUP_SETID,
-  REFUSED_FORM,
+  REFUSED_SUBCOMMAND_SYNTAX,
   REFUSED_GROUP_EXISTS,
   REFUSED_GROUP_NEEDS_KEY,
   REFUSED_NEGATIVE_READ,
@@ -48,7 +48,7 @@ export function nowMs(): i64 {
 }
 
 /** Returns the error `code`, and passes the host the indexes of two arguments to quote in the error text. */
-export function refuseNaming(code: i32, first: u32, second: u32): i32 {
+export function refuseWithArguments(code: i32, first: u32, second: u32): i32 {
   store<u32>(STATE_RESULT_PTR, first);
   store<u32>(STATE_RESULT_LENGTH, second);
   return code;
@@ -96,7 +96,7 @@ function readOptions(isCreate: bool): i32 {
       if (parsed < UNKNOWN) return REFUSED_NEGATIVE_READ;
       entriesRead = parsed;
     } else {
-      return REFUSED_FORM;
+      return REFUSED_SUBCOMMAND_SYNTAX;
     }
   }
   return 0;
@@ -141,7 +141,7 @@ export function xgroupcreate(): i32 {
   if (refused < 0) return refused;
   refused = openGroups(hasMkStream);
   if (refused < 0) return refused;
-  if (Args.count() > 8) return REFUSED_FORM;
+  if (Args.count() > 8) return REFUSED_SUBCOMMAND_SYNTAX;
   refused = readPosition(false);
   if (refused < 0) return refused;
   const isNew = stream == 0;
@@ -166,8 +166,8 @@ export function xgroupsetid(): i32 {
   refused = openGroups(false);
   if (refused < 0) return refused;
   const group = groupNamed();
-  if (group == 0) return refuseNaming(REFUSED_NO_GROUP_OF_KEY, 3, 2);
-  if (Args.count() != 5 && Args.count() != 7) return REFUSED_FORM;
+  if (group == 0) return refuseWithArguments(REFUSED_NO_GROUP_OF_KEY, 3, 2);
+  if (Args.count() != 5 && Args.count() != 7) return REFUSED_SUBCOMMAND_SYNTAX;
   refused = readPosition(true);
   if (refused < 0) return refused;
   Group.setLast(group, groupMs, groupSeq);
@@ -196,11 +196,11 @@ export function xgroupcreateconsumer(): i32 {
   const refused = openGroups(false);
   if (refused < 0) return refused;
   const group = groupNamed();
-  if (group == 0) return refuseNaming(REFUSED_NO_GROUP_OF_KEY, 3, 2);
-  const isThere = findConsumer(group, Args.ptr(4), Args.length(4)) != 0;
-  if (!isThere && consumerFor(group, 4, 2) == 0) return REFUSED_OUT_OF_MEMORY;
-  replyInteger(u32(!isThere));
-  return i32(!isThere);
+  if (group == 0) return refuseWithArguments(REFUSED_NO_GROUP_OF_KEY, 3, 2);
+  const exists = findConsumer(group, Args.ptr(4), Args.length(4)) != 0;
+  if (!exists && consumerFor(group, 4, 2) == 0) return REFUSED_OUT_OF_MEMORY;
+  replyInteger(u32(!exists));
+  return i32(!exists);
 }
 
 /** XGROUP DELCONSUMER key group consumer */
@@ -208,7 +208,7 @@ export function xgroupdelconsumer(): i32 {
   const refused = openGroups(false);
   if (refused < 0) return refused;
   const group = groupNamed();
-  if (group == 0) return refuseNaming(REFUSED_NO_GROUP_OF_KEY, 3, 2);
+  if (group == 0) return refuseWithArguments(REFUSED_NO_GROUP_OF_KEY, 3, 2);
   const consumer = findConsumer(group, Args.ptr(4), Args.length(4));
   if (consumer == 0) {
     replyInteger(0);

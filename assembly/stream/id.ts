@@ -12,7 +12,7 @@ export let idSeq: u64 = 0;
 export let hasSequence: bool = true;
 
 /** Maximum length of an ID in bytes. */
-const LONGEST: u32 = 127;
+const MAX_ID_LENGTH: u32 = 127;
 const MINUS: u8 = 0x2d;
 const PLUS: u8 = 0x2b;
 const STAR: u8 = 0x2a;
@@ -50,7 +50,7 @@ function textEnd(ptr: usize, length: u32): u32 {
 }
 
 function read(ptr: usize, all: u32, missing: u64, allowsMinMax: bool, allowsStar: bool): bool {
-  if (all > LONGEST) return false;
+  if (all > MAX_ID_LENGTH) return false;
   const length = textEnd(ptr, all);
   hasSequence = true;
   if (length == 1 && (load<u8>(ptr) == MINUS || load<u8>(ptr) == PLUS)) {
@@ -115,14 +115,14 @@ export function toPreviousId(): bool {
 /** Parses the start of a range. A leading `(` makes it exclusive. Returns 0 or a REFUSED_ code. */
 export function readStart(argument: u32): i32 {
   if (!isOpen(argument)) return readBound(argument, 0);
-  if (!readBehindBracket(argument, 0)) return REFUSED_STREAM_ID;
+  if (!readExclusiveBound(argument, 0)) return REFUSED_STREAM_ID;
   return toNextId() ? 0 : REFUSED_START_ID;
 }
 
 /** Like `readStart`, for the end of a range. A missing sequence is the greatest possible one. */
 export function readEnd(argument: u32): i32 {
   if (!isOpen(argument)) return readBound(argument, u64.MAX_VALUE);
-  if (!readBehindBracket(argument, u64.MAX_VALUE)) return REFUSED_STREAM_ID;
+  if (!readExclusiveBound(argument, u64.MAX_VALUE)) return REFUSED_STREAM_ID;
   return toPreviousId() ? 0 : REFUSED_END_ID;
 }
 
@@ -134,6 +134,6 @@ function readBound(argument: u32, missing: u64): i32 {
   return read(Args.ptr(argument), Args.length(argument), missing, true, false) ? 0 : REFUSED_STREAM_ID;
 }
 
-function readBehindBracket(argument: u32, missing: u64): bool {
+function readExclusiveBound(argument: u32, missing: u64): bool {
   return read(Args.ptr(argument) + 1, Args.length(argument) - 1, missing, false, false);
 }

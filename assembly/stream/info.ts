@@ -1,6 +1,6 @@
 // XINFO STREAM, XINFO GROUPS and XINFO CONSUMERS.
 import {
-  REFUSED_FORM,
+  REFUSED_SUBCOMMAND_SYNTAX,
   REFUSED_NOT_INTEGER,
   REFUSED_NO_GROUP_OF_KEY,
   REFUSED_NO_SUCH_KEY,
@@ -9,8 +9,8 @@ import {
 import { parse, parsed } from "../base/integers";
 import { beginAll, beginEntries, nextEntry } from "../entrylog/cursor";
 import { findGroup } from "../entrylog/groups";
-import { IdCell, IdTree, endCell, findId, nextCell, seekBehind } from "../entrylog/idtree";
-import { UNKNOWN, knowsLag, lag } from "../entrylog/lag";
+import { IdCell, IdTree, endCell, findId, nextCell, seekAfter } from "../entrylog/idtree";
+import { UNKNOWN, computeLag, lag } from "../entrylog/lag";
 import { Name, Names } from "../entrylog/names";
 import { Consumer, Group, Pending, Stream } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
@@ -25,7 +25,7 @@ import {
   replyNull,
 } from "../wire/reply";
 import { ID_ROOM, openToRead, replyEntries, replyEntry, replyId, stream } from "./access";
-import { nowMs, refuseNaming } from "./groups";
+import { nowMs, refuseWithArguments } from "./groups";
 
 /** Reply bytes to reserve for one field name. The names are literals of at most 32 characters. */
 const NAME_ROOM: u32 = MAX_LINE_BYTES + 32;
@@ -52,7 +52,7 @@ export function xinfostream(): i32 {
   const written = Reply.written();
   if (!Reply.reserve(FIXED_ROOM)) return REFUSED_OUT_OF_MEMORY;
   replyMap(10);
-  replyFacts();
+  replyCommonFields();
   replyName("groups");
   replyInteger(Names.count(Stream.groups(stream)));
   replyName("first-entry");
@@ -70,17 +70,17 @@ const SHOWN: i64 = 10;
 /** XINFO STREAM key FULL [COUNT count] */
 function replyAll(): i32 {
   const count = Args.count();
-  if ((count != 4 && count != 6) || !isWord(3, "FULL")) return REFUSED_FORM;
+  if ((count != 4 && count != 6) || !isWord(3, "FULL")) return REFUSED_SUBCOMMAND_SYNTAX;
   let most = SHOWN;
   if (count == 6) {
-    if (!isWord(4, "COUNT")) return REFUSED_FORM;
+    if (!isWord(4, "COUNT")) return REFUSED_SUBCOMMAND_SYNTAX;
     if (!parse(Args.ptr(5), Args.length(5))) return REFUSED_NOT_INTEGER;
     if (parsed >= 0) most = parsed;
   }
   const written = Reply.written();
   if (Reply.reserve(FIXED_ROOM)) {
     replyMap(9);
-    replyFacts();
+    replyCommonFields();
     replyName("entries");
     if (replyFirst(most) && replyAllGroups(most)) return 0;
   }
@@ -160,7 +160,7 @@ function replyPending(pending: usize, own: usize, most: u64): bool {
     replyInteger(Pending.deliveredAt(shown));
     replyInteger(Pending.deliveries(shown));
     count++;
-    cell = own == 0 ? nextCell(pending) : seekBehind(own, ms, seq);
+    cell = own == 0 ? nextCell(pending) : seekAfter(own, ms, seq);
   }
   closeWithArray(start, count);
   return true;
@@ -177,7 +177,7 @@ function replyPosition(group: usize): void {
   if (Group.read(group) == UNKNOWN) replyNull();
   else replyInteger(Group.read(group));
   replyName("lag");
-  if (knowsLag(stream, group)) replyInteger(lag);
+  if (computeLag(stream, group)) replyInteger(lag);
   else replyNull();
 }
 
@@ -214,7 +214,7 @@ export function xinfoconsumers(): i32 {
   if (refused < 0) return refused;
   if (stream == 0) return REFUSED_NO_SUCH_KEY;
   const group = findGroup(stream, Args.ptr(3), Args.length(3));
-  if (group == 0) return refuseNaming(REFUSED_NO_GROUP_OF_KEY, 3, 2);
+  if (group == 0) return refuseWithArguments(REFUSED_NO_GROUP_OF_KEY, 3, 2);
   const consumers = Group.consumers(group);
   const written = Reply.written();
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
@@ -240,7 +240,7 @@ export function xinfoconsumers(): i32 {
  * Writes the seven fields that both forms of XINFO STREAM start with. The caller must have reserved
  * FIXED_ROOM bytes.
  */
-function replyFacts(): void {
+function replyCommonFields(): void {
   const index = Stream.index(stream);
   replyName("length");
   replyInteger(Stream.length(stream));

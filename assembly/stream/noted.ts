@@ -4,11 +4,11 @@ import { alloc, free, resize, sizeOf } from "../heap/heap";
 
 const PAIR: u32 = 16;
 /** Capacity of the static initial buffer, in IDs. */
-const FEW: u32 = 64;
-const FEW_PAIRS: usize = memory.data(1024, 8);
+const STATIC_CAPACITY: u32 = 64;
+const STATIC_BUFFER: usize = memory.data(1024, 8);
 
-let row: usize = FEW_PAIRS;
-let capacity: u32 = FEW;
+let buffer: usize = STATIC_BUFFER;
+let capacity: u32 = STATIC_CAPACITY;
 
 export abstract class IdList {
   static count: u32 = 0;
@@ -25,33 +25,33 @@ export abstract class IdList {
   }
 
   @inline static set(index: u32, ms: u64, seq: u64): void {
-    const at = row + index * PAIR;
+    const at = buffer + index * PAIR;
     store<u64>(at, ms);
     store<u64>(at, seq, 8);
   }
 
   @inline static ms(index: u32): u64 {
-    return load<u64>(row + index * PAIR);
+    return load<u64>(buffer + index * PAIR);
   }
 
   @inline static seq(index: u32): u64 {
-    return load<u64>(row + index * PAIR, 8);
+    return load<u64>(buffer + index * PAIR, 8);
   }
 
   static end(): void {
-    if (row != FEW_PAIRS) free(row);
-    row = FEW_PAIRS;
-    capacity = FEW;
+    if (buffer != STATIC_BUFFER) free(buffer);
+    buffer = STATIC_BUFFER;
+    capacity = STATIC_CAPACITY;
   }
 }
 
 function grow(): bool {
   const bytes = IdList.count * PAIR;
-  const isFirst = row == FEW_PAIRS;
-  const moved = isFirst ? alloc(bytes * 4) : resize(row, bytes, bytes * 2);
+  const isFirst = buffer == STATIC_BUFFER;
+  const moved = isFirst ? alloc(bytes * 4) : resize(buffer, bytes, bytes * 2);
   if (moved == 0) return false;
-  if (isFirst) memory.copy(moved, FEW_PAIRS, bytes);
-  row = moved;
+  if (isFirst) memory.copy(moved, STATIC_BUFFER, bytes);
+  buffer = moved;
   capacity = sizeOf(moved) / PAIR;
   return true;
 }

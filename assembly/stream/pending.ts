@@ -2,7 +2,7 @@
 import { REFUSED_NOT_INTEGER, REFUSED_NO_GROUP, REFUSED_OUT_OF_MEMORY, REFUSED_SYNTAX } from "../abi";
 import { parse, parsed } from "../base/integers";
 import { findConsumer, findGroup } from "../entrylog/groups";
-import { IdCell, IdTree, endCell, findId, nextCell, seekBehind, seekId } from "../entrylog/idtree";
+import { IdCell, IdTree, endCell, findId, nextCell, seekAfter, seekId } from "../entrylog/idtree";
 import { Name, Names } from "../entrylog/names";
 import { Consumer, Group, Pending } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
@@ -18,7 +18,7 @@ import {
   replyNullArray,
 } from "../wire/reply";
 import { ID_ROOM, openToRead, replyId, stream } from "./access";
-import { nowMs, refuseNaming } from "./groups";
+import { nowMs, refuseWithArguments } from "./groups";
 import { idMs, idSeq, readEnd, readStart } from "./id";
 
 /**
@@ -37,7 +37,7 @@ export let refused: i32 = 0;
  */
 export function requestedGroup(): usize {
   const group: usize = stream == 0 ? 0 : findGroup(stream, Args.ptr(2), Args.length(2));
-  if (group == 0) refused = refuseNaming(REFUSED_NO_GROUP, 1, 2);
+  if (group == 0) refused = refuseWithArguments(REFUSED_NO_GROUP, 1, 2);
   return group;
 }
 
@@ -54,11 +54,11 @@ export function xpending(): i32 {
     return group == 0 ? refused : replySummary(group);
   }
   if (count < 6 || count > 9) return REFUSED_SYNTAX;
-  let leastIdle: i64 = 0;
+  let minIdleMs: i64 = 0;
   let at: u32 = 3;
   if (isWord(3, "IDLE")) {
     if (!parse(Args.ptr(4), Args.length(4))) return REFUSED_NOT_INTEGER;
-    leastIdle = parsed;
+    minIdleMs = parsed;
     if (count < 8) return REFUSED_SYNTAX;
     at = 5;
   }
@@ -78,7 +78,7 @@ export function xpending(): i32 {
     }
     own = Consumer.pending(consumer);
   }
-  return replyRange(group, own, most, leastIdle);
+  return replyRange(group, own, most, minIdleMs);
 }
 
 function readRange(at: u32): i32 {
@@ -149,7 +149,7 @@ function replyConsumers(consumers: usize): u32 {
  * Replies with the extended form: each pending ID in the range, with its consumer, idle time and delivery
  * count.
  */
-function replyRange(group: usize, own: usize, most: u64, leastIdle: i64): i32 {
+function replyRange(group: usize, own: usize, most: u64, minIdleMs: i64): i32 {
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
   const pending = Group.pending(group);
@@ -161,7 +161,7 @@ function replyRange(group: usize, own: usize, most: u64, leastIdle: i64): i32 {
     const seq = IdCell.seq(cell);
     const shown = own == 0 ? cell : findId(pending, ms, seq);
     const idle = nowMs() - Pending.deliveredAt(shown);
-    if (leastIdle == 0 || idle >= leastIdle) {
+    if (minIdleMs == 0 || idle >= minIdleMs) {
       const consumer = Pending.consumer(shown);
       if (!Reply.reserve(4 * MAX_LINE_BYTES + ID_ROOM + Name.length(consumer))) {
         Reply.truncate(start);
@@ -174,7 +174,7 @@ function replyRange(group: usize, own: usize, most: u64, leastIdle: i64): i32 {
       replyInteger(Pending.deliveries(shown));
       count++;
     }
-    cell = own == 0 ? nextCell(pending) : seekBehind(own, ms, seq);
+    cell = own == 0 ? nextCell(pending) : seekAfter(own, ms, seq);
   }
   closeWithArray(start, count);
   return 0;

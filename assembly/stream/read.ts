@@ -47,7 +47,7 @@ export abstract class Reading {
 }
 
 /** Parses the options into `ReadOptions`. Returns 0 or a REFUSED_ code. */
-export function readReading(isGroup: bool): i32 {
+export function parseReadOptions(isGroup: bool): i32 {
   Reading.count = 0;
   Reading.isBlocking = false;
   Reading.groupAt = 0;
@@ -84,7 +84,7 @@ export function readReading(isGroup: bool): i32 {
 }
 
 /** Returns true if an argument consists of exactly the character `char`. */
-export function isSign(argument: u32, char: u8): bool {
+export function isSingleChar(argument: u32, char: u8): bool {
   return Args.length(argument) == 1 && load<u8>(Args.ptr(argument)) == char;
 }
 
@@ -104,15 +104,15 @@ export function reopenKey(index: u32): void {
 
 /** XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...] */
 export function xread(): i32 {
-  let refused = readReading(false);
+  let refused = parseReadOptions(false);
   if (refused < 0) return refused;
   const keys = Reading.keys;
   for (let i: u32 = 0; i < keys; i++) {
     refused = openKey(i);
     if (refused < 0) return refused;
     const idAt = Reading.keysAt + keys + i;
-    if (isSign(idAt, DOLLAR)) continue;
-    if (isSign(idAt, GREATER)) return REFUSED_READ_NEW;
+    if (isSingleChar(idAt, DOLLAR)) continue;
+    if (isSingleChar(idAt, GREATER)) return REFUSED_READ_NEW;
     if (!readId(idAt)) return REFUSED_STREAM_ID;
   }
   const start = openReply();
@@ -121,9 +121,9 @@ export function xread(): i32 {
   for (let i: u32 = 0; i < keys; i++) {
     const idAt = Reading.keysAt + keys + i;
     assert(openKey(i) == 0);
-    if (stream == 0 || isSign(idAt, DOLLAR)) continue;
+    if (stream == 0 || isSingleChar(idAt, DOLLAR)) continue;
     assert(readId(idAt), "a stream ID that was already validated failed to parse");
-    if (!hasBehind(stream, idMs, idSeq)) continue;
+    if (!hasEntryAfter(stream, idMs, idSeq)) continue;
     served++;
     assert(toNextId(), "an ID with entries after it cannot be the greatest ID");
     if (replyStream(Reading.keysAt + i, Reading.count)) continue;
@@ -153,7 +153,7 @@ let wasBlocked: bool = false;
  * Returns true if the stream has an entry after the given ID. For a client that was blocked, an entry that
  * has since been deleted also counts.
  */
-export function hasBehind(subject: usize, ms: u64, seq: u64): bool {
+export function hasEntryAfter(subject: usize, ms: u64, seq: u64): bool {
   if (wasBlocked) return isIdBefore(ms, seq, Stream.lastMs(subject), Stream.lastSeq(subject));
   if (Stream.length(subject) == 0 || !isIdBefore(ms, seq, Stream.lastMs(subject), Stream.lastSeq(subject)))
     return false;

@@ -18,8 +18,8 @@ import {
 import { slotOf } from "../base/crc16";
 import { Found, beginEntries, nextEntry } from "../entrylog/cursor";
 import { deliver, findConsumer, findGroup, hasRoomForIds } from "../entrylog/groups";
-import { IdCell, endCell, findId, isIdBefore, seekBehind, seekId } from "../entrylog/idtree";
-import { UNKNOWN, estimateRead, hasGapBehind } from "../entrylog/lag";
+import { IdCell, endCell, findId, isIdBefore, seekAfter, seekId } from "../entrylog/idtree";
+import { UNKNOWN, estimateRead, hasGapFrom } from "../entrylog/lag";
 import { Consumer, Group, Pending, Stream } from "../entrylog/stream";
 import { lookup } from "../keyspace/expiry";
 import { Args } from "../wire/args";
@@ -27,11 +27,20 @@ import { NOT_OPEN, closeWithArray, openReply } from "../wire/deferred";
 import { Record } from "../wire/record";
 import { MAX_LINE_BYTES, Reply, replyArray, replyNullArray } from "../wire/reply";
 import { ID_ROOM, open, replyEntry, replyId, stream } from "./access";
-import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseNaming } from "./groups";
+import { beginConsumers, consumerFor, consumersCreated, nowMs, refuseWithArguments } from "./groups";
 import { idMs, idSeq, readId, toNextId } from "./id";
 import { IdList } from "./noted";
 import { reservePropagation, propagateClaim, propagateCreateConsumer, propagateSetId } from "./propagate";
-import { Reading, closeStreams, hasBehind, isSign, openKey, readReading, reopenKey, replyKey } from "./read";
+import {
+  Reading,
+  closeStreams,
+  hasEntryAfter,
+  isSingleChar,
+  openKey,
+  parseReadOptions,
+  reopenKey,
+  replyKey,
+} from "./read";
 
 const DOLLAR: u8 = 0x24;
 const GREATER: u8 = 0x3e;
@@ -41,7 +50,7 @@ let wasBlocked: bool = false;
 
 /** XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...] */
 export function xreadgroup(): i32 {
-  let refused = readReading(true);
+  let refused = parseReadOptions(true);
   if (refused < 0) return refused;
   if (Reading.groupAt == 0) return REFUSED_GROUP_MISSING;
   for (let i: u32 = 0; i < Reading.keys; i++) {
@@ -53,7 +62,7 @@ export function xreadgroup(): i32 {
   Record.begin();
   IdList.begin();
   request++;
-  amidst = 0;
+  unorderedCount = 0;
   served = 0;
   delivered = 0;
   beginConsumers();
@@ -96,11 +105,13 @@ function checkKey(index: u32): i32 {
   if (refused < 0) return refused;
   const keyAt = Reading.keysAt + index;
   if (stream == 0 || requestedGroup() == 0) {
-    return wasBlocked ? REFUSED_GROUP_GONE : refuseNaming(REFUSED_NO_GROUP_TO_READ, keyAt, Reading.groupAt);
+    return wasBlocked
+      ? REFUSED_GROUP_GONE
+      : refuseWithArguments(REFUSED_NO_GROUP_TO_READ, keyAt, Reading.groupAt);
   }
   const idAt = keyAt + Reading.keys;
-  if (isSign(idAt, DOLLAR)) return REFUSED_GROUP_LAST;
-  return isSign(idAt, GREATER) || readId(idAt) ? 0 : REFUSED_STREAM_ID;
+  if (isSingleChar(idAt, DOLLAR)) return REFUSED_GROUP_LAST;
+  return isSingleChar(idAt, GREATER) || readId(idAt) ? 0 : REFUSED_STREAM_ID;
 }
 
 /** Flag in the ID count of a header pair: the IDs were already pending. */
@@ -117,7 +128,7 @@ function replyFor(index: u32): bool {
     reopenKey(index);
   }
   Group.setRequest(group, request);
-  const isNew = isSign(idAt, GREATER) || isLastOfAll(idAt);
+  const isNew = isSingleChar(idAt, GREATER) || isMaxId(idAt);
   if (isNew && !hasMore(group)) return true;
   const head = IdList.count;
   if (!IdList.add(index, 0) || !replyKey(keyAt)) return false;
@@ -133,7 +144,7 @@ function replyFor(index: u32): bool {
 }
 
 /** Returns true for the greatest possible ID, which is equivalent to `>`, as in Redis. */
-function isLastOfAll(idAt: u32): bool {
+function isMaxId(idAt: u32): bool {
   return readId(idAt) && idMs == u64.MAX_VALUE && idSeq == u64.MAX_VALUE;
 }
 
@@ -141,7 +152,7 @@ function hasMore(group: usize): bool {
   const ms = Group.lastMs(group);
   const seq = Group.lastSeq(group);
   if (wasBlocked) return isIdBefore(ms, seq, Stream.lastMs(stream), Stream.lastSeq(stream));
-  return hasBehind(stream, ms, seq);
+  return hasEntryAfter(stream, ms, seq);
 }
 
 /** Returns true if COUNT IDs have been collected since list index `head`. */
@@ -159,7 +170,8 @@ function replyNew(group: usize): bool {
   beginEntries(stream, ms, seq, u64.MAX_VALUE, u64.MAX_VALUE, false);
   while (!isEnough(head) && nextEntry()) if (!IdList.add(Found.ms, Found.seq) || !replyEntry()) return false;
   const count = IdList.count - head;
-  if (count != 0 && last != 0 && !IdCell.isBefore(last, IdList.ms(head), IdList.seq(head))) amidst += count;
+  if (count != 0 && last != 0 && !IdCell.isBefore(last, IdList.ms(head), IdList.seq(head)))
+    unorderedCount += count;
   return true;
 }
 
@@ -167,7 +179,7 @@ function replyNew(group: usize): bool {
  * Number of collected IDs that may have to be inserted between existing pending IDs instead of appended,
  * which needs more memory.
  */
-let amidst: u32 = 0;
+let unorderedCount: u32 = 0;
 
 /**
  * Replies with the consumer's pending entries after the most recently parsed ID. A deleted entry has null in
@@ -193,7 +205,7 @@ function replyPending(group: usize): bool {
       replyId(ms, seq);
       replyNullArray();
     }
-    cell = seekBehind(own, ms, seq);
+    cell = seekAfter(own, ms, seq);
   }
   return true;
 }
@@ -204,7 +216,7 @@ function deliverCollected(): bool {
   if (!hasRoomToDeliver()) return false;
   for (let at: u32 = 0; at < IdList.count;) at = deliverKey(at);
   IdList.begin();
-  amidst = 0;
+  unorderedCount = 0;
   delivered = served;
   deliveredEnd = Reply.written();
   return true;
@@ -221,7 +233,7 @@ function hasRoomToDeliver(): bool {
   const count = IdList.count + served;
   return (
     reservePropagation(longest, Args.length(Reading.groupAt), nameLength, count) &&
-    hasRoomForIds(count, amidst, nameLength)
+    hasRoomForIds(count, unorderedCount, nameLength)
   );
 }
 
@@ -247,7 +259,7 @@ function deliverKey(head: u32): u32 {
       deliverAgain(group, ms, seq);
       continue;
     }
-    moveOn(group, ms, seq);
+    advanceGroup(group, ms, seq);
     if (Reading.acknowledges) continue;
     const cell = deliver(group, consumer, ms, seq);
     assert(cell != 0, "out of memory adding a pending ID despite the earlier check");
@@ -269,9 +281,9 @@ function deliverAgain(group: usize, ms: u64, seq: u64): void {
 }
 
 /** Advances the group's last delivered ID and its entries-read counter to a newly delivered entry. */
-function moveOn(group: usize, ms: u64, seq: u64): void {
+function advanceGroup(group: usize, ms: u64, seq: u64): void {
   if (!isIdBefore(Group.lastMs(group), Group.lastSeq(group), ms, seq)) return;
-  if (Group.read(group) != UNKNOWN && !hasGapBehind(stream, ms, seq))
+  if (Group.read(group) != UNKNOWN && !hasGapFrom(stream, ms, seq))
     Group.setRead(group, Group.read(group) + 1);
   else if (Stream.added(stream) != 0) Group.setRead(group, estimateRead(stream, ms, seq));
   Group.setLast(group, ms, seq);

@@ -15,7 +15,7 @@ import {
   STATE_STREAM_MAX_ENTRIES,
 } from "../abi";
 import { parse, parsed } from "../base/integers";
-import { Found, beginAll, nextEntry, showDeleted } from "../entrylog/cursor";
+import { Found, beginAll, nextEntry, includeDeleted } from "../entrylog/cursor";
 import { trimToId, trimToLength } from "../entrylog/remove";
 import { Stream } from "../entrylog/stream";
 import { Args, isWord } from "../wire/args";
@@ -32,7 +32,7 @@ const BY_ID: u32 = 2;
  * DEFAULT_LIMIT applies if that setting is 0.
  */
 const PACKS: u64 = 100;
-const LIMIT: u64 = 10000;
+const DEFAULT_LIMIT: u64 = 10000;
 const MOST: u64 = 1000000;
 
 const TILDE: u8 = 0x7e;
@@ -45,7 +45,7 @@ export abstract class Trimming {
   static strategy: u32 = 0;
   /** Argument index of the threshold. If `isApproximate` is true, the previous argument is `~`. */
   static argument: u32 = 0;
-  static isAbout: bool = false;
+  static isApproximate: bool = false;
   static limit: i64 = 0;
   static length: i64 = 0;
   static ms: u64 = 0;
@@ -72,7 +72,7 @@ function isChar(argument: u32, char: u8): bool {
  */
 export function readTrimming(isAdd: bool): i32 {
   Trimming.strategy = NONE;
-  Trimming.isAbout = false;
+  Trimming.isApproximate = false;
   Trimming.limit = 0;
   Trimming.hasNoMkStream = false;
   Trimming.hasId = false;
@@ -86,9 +86,9 @@ export function readTrimming(isAdd: bool): i32 {
     const byLength = more != 0 && isWord(i, "MAXLEN");
     if (byLength || (more != 0 && isWord(i, "MINID"))) {
       if (Trimming.strategy != NONE) return REFUSED_TWO_STRATEGIES;
-      Trimming.isAbout = more >= 2 && isChar(i + 1, TILDE);
-      i += Trimming.isAbout || (more >= 2 && isChar(i + 1, EQUALS)) ? 2 : 1;
-      const refused = byLength ? readLength(i) : readLeast(i);
+      Trimming.isApproximate = more >= 2 && isChar(i + 1, TILDE);
+      i += Trimming.isApproximate || (more >= 2 && isChar(i + 1, EQUALS)) ? 2 : 1;
+      const refused = byLength ? readLength(i) : readMinId(i);
       if (refused < 0) return refused;
       Trimming.strategy = byLength ? BY_LENGTH : BY_ID;
       Trimming.argument = i;
@@ -119,7 +119,7 @@ function readLength(argument: u32): i32 {
   return parsed < 0 ? REFUSED_TRIM_LENGTH : 0;
 }
 
-function readLeast(argument: u32): i32 {
+function readMinId(argument: u32): i32 {
   if (!readId(argument)) return REFUSED_STREAM_ID;
   Trimming.ms = idMs;
   Trimming.seq = idSeq;
@@ -135,25 +135,25 @@ function settleLimit(isAdd: bool, hasLimit: bool): i32 {
   if (load<u32>(STATE_KEEP_EXPIRED) == EXPIRED_ALIVE) {
     Trimming.limit = 0;
   } else if (hasLimit) {
-    if (!Trimming.isAbout) return REFUSED_LIMIT_EXACT;
-  } else if (Trimming.isAbout) {
+    if (!Trimming.isApproximate) return REFUSED_LIMIT_EXACT;
+  } else if (Trimming.isApproximate) {
     const limit = PACKS * load<u32>(STATE_STREAM_MAX_ENTRIES);
-    Trimming.limit = limit == 0 ? LIMIT : min(limit, MOST);
+    Trimming.limit = limit == 0 ? DEFAULT_LIMIT : min(limit, MOST);
   }
   return 0;
 }
 
 /** Trims a stream according to the parsed options. Returns the number of entries removed. */
 export function trim(stream: usize): u64 {
-  const isAbout = Trimming.isAbout;
+  const isApproximate = Trimming.isApproximate;
   const limit = <u64>Trimming.limit;
-  if (Trimming.strategy == BY_LENGTH) return trimToLength(stream, <u64>Trimming.length, isAbout, limit);
-  if (Trimming.strategy == BY_ID) return trimToId(stream, Trimming.ms, Trimming.seq, isAbout, limit);
+  if (Trimming.strategy == BY_LENGTH) return trimToLength(stream, <u64>Trimming.length, isApproximate, limit);
+  if (Trimming.strategy == BY_ID) return trimToId(stream, Trimming.ms, Trimming.seq, isApproximate, limit);
   return 0;
 }
 
 /** Reserves space for `propagateResolved`. Returns false if out of memory. */
-export function reserveTrimmed(): bool {
+export function reserveResolved(): bool {
   const count = Args.count();
   let length: u64 = 2 * ID_TEXT + <u64>(count + 1) * RECORD_HEAD;
   for (let i: u32 = 0; i < count; i++) length += Args.length(i);
@@ -170,8 +170,8 @@ export function propagateResolved(stream: usize, idAt: u32, id: usize, idLength:
   const count = Args.count();
   Record.request(count);
   for (let i: u32 = 0; i < count; i++) {
-    if (Trimming.isAbout && i == Trimming.argument - 1) Record.text("=");
-    else if (Trimming.isAbout && i == Trimming.argument) appendExactThreshold(stream);
+    if (Trimming.isApproximate && i == Trimming.argument - 1) Record.text("=");
+    else if (Trimming.isApproximate && i == Trimming.argument) appendExactThreshold(stream);
     else if (idAt != 0 && i == idAt) Record.bytes(id, idLength);
     else Record.bytes(Args.ptr(i), Args.length(i));
   }
@@ -181,8 +181,8 @@ export function propagateResolved(stream: usize, idAt: u32, id: usize, idLength:
 function appendExactThreshold(stream: usize): void {
   if (Trimming.strategy == BY_LENGTH) return Record.integer(Stream.length(stream));
   beginAll(stream);
-  showDeleted();
-  const isThere = nextEntry();
-  const ms = isThere ? Found.ms : u64.MAX_VALUE;
-  Record.bytes(TEXT, renderId(ms, isThere ? Found.seq : u64.MAX_VALUE, TEXT));
+  includeDeleted();
+  const hasEntry = nextEntry();
+  const ms = hasEntry ? Found.ms : u64.MAX_VALUE;
+  Record.bytes(TEXT, renderId(ms, hasEntry ? Found.seq : u64.MAX_VALUE, TEXT));
 }

@@ -6,14 +6,14 @@ import { slotOf } from "../base/crc16";
 import { Database, slotForInsert } from "../keyspace/database";
 import { Entry, entrySize, isString, stringLength } from "../table/entry";
 import { Events } from "../keyspace/events";
-import { lookupCounted, lookupDoomed, lookupRead, lookupWrite } from "../keyspace/expiry";
+import { lookupCounted, lookupForDelete, lookupRead, lookupWrite } from "../keyspace/expiry";
 import { canAllocate, roundUp } from "../heap/heap";
 import { MAX_LINE_BYTES, Reply, replyArray, replyInteger, replyNull, replyOk } from "../wire/reply";
 import { replyString, storeArg } from "./strings";
 import { removeFound } from "../keyspace/slottable";
 
 /** Bytes to allow per new key in addition to its entry, for an overflow bucket line and for table growth. */
-export const TABLE_SHARE: f64 = 256;
+export const TABLE_OVERHEAD_BYTES: f64 = 256;
 const LARGE: u32 = 32768;
 
 /** MGET key … */
@@ -23,12 +23,12 @@ export function mget(): i32 {
   replyArray(Args.count() - 1);
   for (let i: u32 = 1; i < Args.count(); i++) {
     const entry = lookupRead(slotOf(Args.ptr(i), Args.length(i)), Args.ptr(i), Args.length(i));
-    const isShown = entry != 0 && isString(entry);
-    if (!Reply.reserve((isShown ? stringLength(entry) : 0) + MAX_LINE_BYTES)) {
+    const hasString = entry != 0 && isString(entry);
+    if (!Reply.reserve((hasString ? stringLength(entry) : 0) + MAX_LINE_BYTES)) {
       Reply.truncate(start);
       return REFUSED_OUT_OF_MEMORY;
     }
-    if (isShown) assert(replyString(entry) == 0);
+    if (hasString) assert(replyString(entry) == 0);
     else replyNull();
   }
   return 0;
@@ -63,7 +63,7 @@ export function del(): i32 {
   let deleted: i32 = 0;
   for (let i: u32 = 1; i < Args.count(); i++) {
     const slot = i == 1 ? Args.slot() : slotOf(Args.ptr(i), Args.length(i));
-    if (lookupDoomed(slot, Args.ptr(i), Args.length(i)) == 0) continue;
+    if (lookupForDelete(slot, Args.ptr(i), Args.length(i)) == 0) continue;
     removeFound(slot);
     Events.changed(EVENT_DEL, Args.ptr(i), Args.length(i));
     deleted++;
@@ -92,7 +92,7 @@ export function touch(): i32 {
     const slot = i == 1 ? Args.slot() : slotOf(Args.ptr(i), Args.length(i));
     const entry = lookupCounted(slot, Args.ptr(i), Args.length(i));
     if (entry == 0) continue;
-    Entry.use(entry);
+    Entry.recordAccess(entry);
     found++;
   }
   replyInteger(found);
@@ -112,7 +112,7 @@ function checkPairs(): i32 {
     const size = roundUp(entrySize(Args.length(i), Args.length(i + 1), false));
     if (size > LARGE) large += size;
     else small += size;
-    small += TABLE_SHARE;
+    small += TABLE_OVERHEAD_BYTES;
   }
   // Allocate the database's slot directory now if it has none, because the directory needs contiguous pages.
   if (slotForInsert(Database.selected(), Args.slot()) == 0) return REFUSED_OUT_OF_MEMORY;

@@ -31,13 +31,13 @@ export function append(): i32 {
     return 1;
   }
   if (!isString(entry)) return REFUSED_WRONG_TYPE;
-  const had = stringLength(entry);
-  if (<u64>had + <u64>length > load<u32>(STATE_STRING_MAX)) return REFUSED_STRING_TOO_LONG;
-  const longer = extendString(slot, entry, had + length);
+  const oldLength = stringLength(entry);
+  if (<u64>oldLength + <u64>length > load<u32>(STATE_STRING_MAX)) return REFUSED_STRING_TOO_LONG;
+  const longer = extendString(slot, entry, oldLength + length);
   if (longer == 0) return REFUSED_OUT_OF_MEMORY;
-  memory.copy(Entry.value(longer) + had, Args.ptr(2), length);
+  memory.copy(Entry.value(longer) + oldLength, Args.ptr(2), length);
   Events.changed(EVENT_APPEND, Args.ptr(1), Args.length(1));
-  replyInteger(had + length);
+  replyInteger(oldLength + length);
   return 1;
 }
 

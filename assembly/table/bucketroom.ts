@@ -9,7 +9,7 @@ import { TableRecord } from "./record";
 const BLOCK_BUCKETS: u32 = 512;
 
 /** Allocates the first bucket of an empty table. Returns false if out of memory. */
-export function firstBucket(record: usize): bool {
+export function createFirstBucket(record: usize): bool {
   const root = alloc(LINE);
   if (root == 0) return false;
   Bucket.clear(root);

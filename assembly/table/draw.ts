@@ -2,7 +2,7 @@
 // accepted with probability n/32, which compensates for unequal bucket sizes.
 import { BUCKET_ENTRIES, Bucket, bucketAt } from "./bucket";
 import { Cell, chainLength } from "./chain";
-import { below } from "../base/random";
+import { randomBelow } from "../base/random";
 import { TableRecord } from "./record";
 
 const SAMPLE_RANGE: u32 = 32;
@@ -14,11 +14,11 @@ export let drawnBucket: usize = 0;
 export function draw(record: usize): usize {
   const buckets = TableRecord.buckets(record);
   for (;;) {
-    const first = bucketAt(record, below(buckets));
-    let position = below(SAMPLE_RANGE);
+    const first = bucketAt(record, randomBelow(buckets));
+    let position = randomBelow(SAMPLE_RANGE);
     // A bucket with more than 32 elements is always accepted; pick among all of its elements.
     const length = chainLength(first);
-    if (length > SAMPLE_RANGE) position = below(length);
+    if (length > SAMPLE_RANGE) position = randomBelow(length);
     if (position >= length) continue;
     drawnBucket = first;
     let line = first;

@@ -12,7 +12,7 @@
 // (keyspace/lazyfree.ts) frees an entry together with that structure.
 import { ENCODING_INT, STATE_ACCESS_CLOCK, STATE_LFU, STATE_NO_TOUCH, TYPE_STRING } from "../abi";
 import { Bytes, equal } from "../base/bytes";
-import { usedAfter } from "./frequency";
+import { clockAfterAccess } from "./frequency";
 import { alloc, sizeOf } from "../heap/heap";
 import { render, width } from "../base/integers";
 
@@ -85,15 +85,15 @@ export abstract class Entry {
   }
   /** Records an access, unless the client has enabled CLIENT NO-TOUCH. */
   @inline static touch(entry: usize): void {
-    if (load<u32>(STATE_NO_TOUCH) == 0) Entry.use(entry);
+    if (load<u32>(STATE_NO_TOUCH) == 0) Entry.recordAccess(entry);
   }
   /** Records an access: updates the LRU time or the LFU counter. */
-  @inline static use(entry: usize): void {
+  @inline static recordAccess(entry: usize): void {
     if (load<u32>(STATE_LFU) == 0) Entry.stamp(entry);
-    else Entry.setClock(entry, usedAfter(Entry.clock(entry)));
+    else Entry.setClock(entry, clockAfterAccess(Entry.clock(entry)));
   }
   /** Under an LFU policy, copies the access frequency from the entry that this entry replaces. */
-  @inline static inherit(entry: usize, from: usize): void {
+  @inline static inheritFrequency(entry: usize, from: usize): void {
     if (load<u32>(STATE_LFU) != 0) Entry.setClock(entry, Entry.clock(from));
   }
   @inline static hasKey(entry: usize, key: usize, length: u32): bool {

@@ -11,10 +11,10 @@ import { bucketAt } from "./bucket";
 import { TableRecord } from "./record";
 
 /** Returns the next scan group, or 0 after the last one. The table must have at least one bucket. */
-export function nextFamily(record: usize, family: u32): u32 {
+export function nextScanGroup(record: usize, group: u32): u32 {
   const high: u32 = 0x80000000 >> clz(TableRecord.buckets(record));
   let bit = high >> 1;
-  let next = family & (high - 1);
+  let next = group & (high - 1);
   // Increment the group number with its bits reversed.
   while ((next & bit) != 0) {
     next ^= bit;
@@ -24,15 +24,15 @@ export function nextFamily(record: usize, family: u32): u32 {
 }
 
 /** Returns the first bucket of a scan group. */
-export function firstOfFamily(record: usize, family: u32): usize {
+export function firstBucketOfGroup(record: usize, group: u32): usize {
   const high: u32 = 0x80000000 >> clz(TableRecord.buckets(record));
-  return bucketAt(record, family & (high - 1));
+  return bucketAt(record, group & (high - 1));
 }
 
 /** Returns the second bucket of a scan group, or 0 if the group has only one. */
-export function secondOfFamily(record: usize, family: u32): usize {
+export function secondBucketOfGroup(record: usize, group: u32): usize {
   const buckets = TableRecord.buckets(record);
   const high: u32 = 0x80000000 >> clz(buckets);
-  const index = (family & (high - 1)) + high;
+  const index = (group & (high - 1)) + high;
   return index < buckets ? bucketAt(record, index) : 0;
 }

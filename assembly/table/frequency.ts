@@ -5,15 +5,15 @@
 // The counter is logarithmic: the higher it is, the less likely an access is to increment it. It decays by
 // one every `lfu-decay-time` minutes. New keys start above zero, so that they are not evicted first.
 import {
-  LFU_FIRST,
+  LFU_INITIAL,
   LFU_LIMIT,
   STATE_ACCESS_CLOCK,
   STATE_LFU_DECAY_MINUTES,
   STATE_LFU_LOG_FACTOR,
 } from "../abi";
-import { below } from "../base/random";
+import { randomBelow } from "../base/random";
 
-const CHANCES: u32 = 1 << 24;
+const RANDOM_RANGE: u32 = 1 << 24;
 
 /** Returns the LFU counter of an access clock, after applying decay up to the current time. */
 export function frequencyOf(clock: u32): u32 {
@@ -27,12 +27,12 @@ export function frequencyOf(clock: u32): u32 {
 }
 
 /** Returns the new access clock for a key that is accessed now. */
-export function usedAfter(clock: u32): u32 {
+export function clockAfterAccess(clock: u32): u32 {
   let count = frequencyOf(clock);
   if (count < <u32>LFU_LIMIT) {
-    const above = <f64>(count - min(count, <u32>LFU_FIRST));
+    const above = <f64>(count - min(count, <u32>LFU_INITIAL));
     const odds = above * <f64>load<u32>(STATE_LFU_LOG_FACTOR) + 1;
-    if (<f64>below(CHANCES) * odds < <f64>CHANCES) count++;
+    if (<f64>randomBelow(RANDOM_RANGE) * odds < <f64>RANDOM_RANGE) count++;
   }
   return (load<u32>(STATE_ACCESS_CLOCK) & 0xffff00) | count;
 }

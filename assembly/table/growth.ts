@@ -84,7 +84,7 @@ function grow(record: usize, isItem: bool): void {
 }
 
 /** `touchElements` stores its result here, so that the compiler does not remove the reads. */
-const TOUCHED: usize = memory.data(8);
+const SINK: usize = memory.data(8);
 
 /** Prefetches a chain's elements by reading one word of each, so that their cache misses overlap. */
 function touchElements(first: usize): void {
@@ -94,7 +94,7 @@ function touchElements(first: usize): void {
       seen ^= load<u32>(Bucket.entry(line, ctz(taken)));
     }
   }
-  store<u32>(TOUCHED, seen);
+  store<u32>(SINK, seen);
 }
 
 /** Merges the last bucket into the bucket it was split from. If memory is full, the table stays unchanged. */

@@ -5,7 +5,7 @@
 // member. Key lookups do not affect this state, because the keyspace saves its own. The header moves whenever
 // its entry moves, but must not move between a lookup and the operation that follows it.
 import { Bucket, bucketOf } from "./bucket";
-import { firstBucket } from "./bucketroom";
+import { createFirstBucket } from "./bucketroom";
 import { Cell, Chain, appendToChain, takeFromChain } from "./chain";
 import { draw, drawnBucket } from "./draw";
 import { ITEMS } from "./element";
@@ -22,7 +22,7 @@ const BIG_TABLE: u32 = 16384;
  * Number of lookups in such tables (wraps around). The prefetcher uses it to decide whether to prefetch
  * members.
  */
-export let bigTablesMet: u32 = 0;
+export let bigTableLookups: u32 = 0;
 
 /** Hash of the member that `findMember` last searched for. */
 let memberHash: u64 = 0;
@@ -50,7 +50,7 @@ export function findMember(record: usize, member: usize, length: u32): usize {
 export function findHashed(record: usize, hash: u64, member: usize, length: u32): usize {
   memberHash = hash;
   if (TableRecord.buckets(record) == 0) return 0;
-  if (isBigTable(record)) bigTablesMet++;
+  if (isBigTable(record)) bigTableLookups++;
   memberCell = Chain.find(record, hash, member, length, ITEMS);
   return memberCell == 0 ? 0 : Cell.element(memberCell);
 }
@@ -60,7 +60,7 @@ export function findHashed(record: usize, hash: u64, member: usize, length: u32)
  * memory.
  */
 export function insertMember(record: usize, item: usize): bool {
-  if (TableRecord.buckets(record) == 0 && !firstBucket(record)) return false;
+  if (TableRecord.buckets(record) == 0 && !createFirstBucket(record)) return false;
   const bucket = bucketOf(record, memberHash);
   if (appendToChain(bucket, item, Bucket.tagOf(memberHash), 0) == 0) return false;
   TableRecord.setCount(record, TableRecord.count(record) + 1);

@@ -48,14 +48,14 @@ function bucketFrom(record: usize, index: u32): u64 {
 }
 
 /** `touch` stores its result here, so that the compiler does not remove the reads. */
-const TOUCHED: usize = memory.data(8);
+const SINK: usize = memory.data(8);
 
 /** Prefetches the items of a bucket line by reading one word of each, so that their cache misses overlap. */
 function touch(line: usize): void {
   let seen: u32 = 0;
   for (let i: u32 = 0; i < BUCKET_ENTRIES && load<u8>(line + i, TAGS) != 0; i++)
     seen ^= load<u32>(Bucket.entry(line, i));
-  store<u32>(TOUCHED, seen);
+  store<u32>(SINK, seen);
 }
 
 /**

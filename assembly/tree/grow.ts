@@ -5,10 +5,10 @@
 // starts a new leaf, so sorted insertions leave the leaves completely full.
 import { free } from "../heap/heap";
 import { INNER_CHILDREN, Inner, LEAF_CELLS, Leaf, Tree, cellsBelow, createInner, createLeaf } from "./node";
-import { Path, countAlong, foundCell, foundLeaf, updateFirstCell } from "./search";
+import { Path, adjustPathCounts, foundCell, foundLeaf, updateFirstCell } from "./search";
 
 /** Two leaves with more cells than this are split into three, because they would soon be full again. */
-const SHARED: u32 = 2 * LEAF_CELLS - 8;
+const MAX_REDISTRIBUTED_CELLS: u32 = 2 * LEAF_CELLS - 8;
 /** Scratch arrays for the scores and items of two leaves plus the new cell. */
 const SCORES: usize = memory.data(1000);
 const ITEMS: usize = memory.data(500);
@@ -50,7 +50,7 @@ function addAtEnd(tree: usize, isLast: bool, score: f64, item: usize): bool {
   linkAfter(leaf, isLast ? foundLeaf : 0, isLast ? 0 : foundLeaf);
   const index = height == 0 ? 0 : Path.index(height - 1);
   if (!isLast && height > 0) updateFirstCell(height - 1, score, item);
-  if (height > 0) countAlong(height - 1, 1);
+  if (height > 0) adjustPathCounts(height - 1, 1);
   addChild(tree, height, isLast ? index + 1 : index, leaf, 1, score, item);
   return true;
 }
@@ -66,7 +66,7 @@ function spread(tree: usize, first: u32, left: usize, right: usize, score: f64, 
   const leftCount = Leaf.count(left);
   const total = leftCount + (right == 0 ? 0 : Leaf.count(right)) + 1;
   let fresh: usize = 0;
-  if (right == 0 || total > SHARED) {
+  if (right == 0 || total > MAX_REDISTRIBUTED_CELLS) {
     fresh = createLeaf();
     if (fresh == 0) return false;
     if (!makeSpares(height)) {
@@ -77,7 +77,7 @@ function spread(tree: usize, first: u32, left: usize, right: usize, score: f64, 
   gather(left, right, score, item);
   const last = right == 0 ? left : right;
   if (fresh != 0) linkAfter(fresh, last, Leaf.next(last));
-  if (height > 0) countAlong(height - 1, 1);
+  if (height > 0) adjustPathCounts(height - 1, 1);
   const leaves: u32 = 1 + u32(right != 0) + u32(fresh != 0);
   let from: u32 = 0;
   for (let i: u32 = 0; i < leaves; i++) {
@@ -86,7 +86,7 @@ function spread(tree: usize, first: u32, left: usize, right: usize, score: f64, 
     fillLeaf(leaf, from, count);
     from += count;
     // A new leaf is always last; `addChild` below adds it to the parent.
-    if (leaf != fresh && height > 0) describe(Path.node(height - 1), first + i, leaf);
+    if (leaf != fresh && height > 0) updateChildInfo(Path.node(height - 1), first + i, leaf);
   }
   if (first == 0 && height > 0) updateFirstCell(height - 1, Leaf.score(left, 0), Leaf.item(left, 0));
   if (fresh == 0) return true;
@@ -103,7 +103,7 @@ function spread(tree: usize, first: u32, left: usize, right: usize, score: f64, 
 }
 
 /** Updates the cell count and the first cell that a parent stores for a leaf. */
-function describe(parent: usize, index: u32, leaf: usize): void {
+function updateChildInfo(parent: usize, index: u32, leaf: usize): void {
   Inner.setCells(parent, index, Leaf.count(leaf));
   Inner.setFirst(parent, index, Leaf.score(leaf, 0), Leaf.item(leaf, 0));
 }

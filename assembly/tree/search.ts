@@ -138,7 +138,7 @@ export function seekRank(tree: usize, rank: u32): void {
 }
 
 /** Adds `n` (which may be negative) to the subtree counts in the top `levels` levels of the saved path. */
-export function countAlong(levels: u32, n: i32): void {
+export function adjustPathCounts(levels: u32, n: i32): void {
   for (let level: u32 = 0; level < levels; level++) {
     const node = Path.node(level);
     const index = Path.index(level);

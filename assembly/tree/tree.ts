@@ -10,7 +10,7 @@
 import { Item } from "../table/item";
 import { growLeaf } from "./grow";
 import { Inner, LEAF_CELLS, Leaf, Tree, createLeaf } from "./node";
-import { countAlong, foundCell, foundLeaf, searchMember, seekRank, updateFirstCell } from "./search";
+import { adjustPathCounts, foundCell, foundLeaf, searchMember, seekRank, updateFirstCell } from "./search";
 import { shrinkLeaf } from "./shrink";
 import { free, sizeOf } from "../heap/heap";
 
@@ -39,7 +39,7 @@ export function insertCell(tree: usize, score: f64, item: usize): bool {
   Leaf.put(foundLeaf, foundCell, score, item);
   Leaf.setCount(foundLeaf, count + 1);
   const height = Tree.height(tree);
-  countAlong(height, 1);
+  adjustPathCounts(height, 1);
   if (foundCell == 0) updateFirstCell(height, score, item);
   return true;
 }
@@ -63,9 +63,9 @@ export function moveCell(tree: usize, from: f64, to: f64, item: usize): bool {
   searchMember(tree, from, Item.key(item), Item.keyLength(item), true);
   const leaf = foundLeaf;
   const index = foundCell - 1;
-  const staysBehind = index > 0 && Leaf.score(leaf, index - 1) < to;
-  const staysBefore = index + 1 < Leaf.count(leaf) && to < Leaf.score(leaf, index + 1);
-  if (staysBehind && staysBefore) {
+  const staysAfterPrevious = index > 0 && Leaf.score(leaf, index - 1) < to;
+  const staysBeforeNext = index + 1 < Leaf.count(leaf) && to < Leaf.score(leaf, index + 1);
+  if (staysAfterPrevious && staysBeforeNext) {
     Leaf.put(leaf, index, to, item);
     return true;
   }
@@ -79,7 +79,7 @@ function removeAtPath(tree: usize, leaf: usize, index: u32): void {
   const count = Leaf.count(leaf) - 1;
   Leaf.move(leaf, index, leaf, index + 1, count - index);
   Leaf.setCount(leaf, count);
-  countAlong(height, -1);
+  adjustPathCounts(height, -1);
   if (count != 0 && index == 0) updateFirstCell(height, Leaf.score(leaf, 0), Leaf.item(leaf, 0));
   if (count <= LEAF_CELLS / 2) shrinkLeaf(tree, leaf);
 }

@@ -43,8 +43,10 @@ export function reserveReply(length: u32): bool {
   if (length <= capacity - written) return true;
   const need = <u64>written + <u64>length;
   if (need > 0xf0000000) return false;
-  const ahead = <u32>max(max(need, min(<u64>capacity * 2, <u64>capacity + 16777216)), <u64>INITIAL_CAPACITY);
-  return moveArena(written, ahead) || moveArena(written, <u32>need);
+  const preferredSize = <u32>(
+    max(max(need, min(<u64>capacity * 2, <u64>capacity + 16777216)), <u64>INITIAL_CAPACITY)
+  );
+  return moveArena(written, preferredSize) || moveArena(written, <u32>need);
 }
 
 /**

@@ -2,7 +2,7 @@
 // `Result`. Members are collected in a hashtable first, and sorted by score at the end.
 import { Item } from "../table/item";
 import { Member } from "../set/member";
-import { addSought, dropSought, seekResult, sortResult } from "./result";
+import { addUnsorted, removeUnsorted, seekResult, sortResult } from "./result";
 import { Result } from "./result";
 import {
   Sources,
@@ -41,7 +41,7 @@ export function unite(aggregate: u32): bool {
       const score = orZero(currentScore * weight);
       const item = seekMember();
       if (item != 0) Item.setScore(item, combine(Item.score(item), score, aggregate));
-      else if (!addSought(Member.ptr(), Member.length(), score)) return false;
+      else if (!addUnsorted(Member.ptr(), Member.length(), score)) return false;
     }
   }
   return sortResult();
@@ -60,7 +60,7 @@ export function intersect(aggregate: u32): bool {
     }
     if (i != Sources.count()) continue;
     assert(seekMember() == 0);
-    if (!addSought(Member.ptr(), Member.length(), score)) return false;
+    if (!addUnsorted(Member.ptr(), Member.length(), score)) return false;
   }
   return sortResult();
 }
@@ -93,7 +93,7 @@ function subtractEach(): bool {
     while (i < Sources.count() && !findInSource(i)) i++;
     if (i != Sources.count()) continue;
     assert(seekMember() == 0);
-    if (!addSought(Member.ptr(), Member.length(), currentScore)) return false;
+    if (!addUnsorted(Member.ptr(), Member.length(), currentScore)) return false;
   }
   return true;
 }
@@ -101,11 +101,11 @@ function subtractEach(): bool {
 function subtractAll(): bool {
   for (let hasNext = firstSourceMember(0); hasNext; hasNext = nextSourceMember()) {
     assert(seekMember() == 0);
-    if (!addSought(Member.ptr(), Member.length(), currentScore)) return false;
+    if (!addUnsorted(Member.ptr(), Member.length(), currentScore)) return false;
   }
   for (let i: u32 = 1; i < Sources.count() && Result.count() != 0; i++) {
     for (let hasNext = firstSourceMember(i); hasNext; hasNext = nextSourceMember()) {
-      if (seekMember() != 0) dropSought();
+      if (seekMember() != 0) removeUnsorted();
     }
   }
   return true;

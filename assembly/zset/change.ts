@@ -32,8 +32,8 @@ const PACK_LIMIT: u32 = 1 << 30;
  */
 const SHARE: u32 = 64;
 /** Upper bound on the bytes of new tree nodes that one insertion may need. */
-const NODES: u32 = 8192;
-const ALL_AT_ONCE: u32 = 1024;
+const TREE_GROWTH_BYTES: u32 = 8192;
+const RELEASE_BUDGET: u32 = 1024;
 
 /** Scratch space for a record under construction, until it is copied into an entry. */
 const FRESH: usize = memory.data(24);
@@ -53,8 +53,12 @@ export function memberCost(length: u32): f64 {
  * reallocating or converting a listpack.
  */
 export function changeCost(entry: usize): f64 {
-  if (entry == 0 || Entry.encoding(entry) != ENCODING_LISTPACK) return <f64>NODES;
-  return <f64>NODES + <f64>Entry.valueLength(entry) * 2 + <f64>Pack.count(Entry.value(entry)) * <f64>SHARE;
+  if (entry == 0 || Entry.encoding(entry) != ENCODING_LISTPACK) return <f64>TREE_GROWTH_BYTES;
+  return (
+    <f64>TREE_GROWTH_BYTES +
+    <f64>Entry.valueLength(entry) * 2 +
+    <f64>Pack.count(Entry.value(entry)) * <f64>SHARE
+  );
 }
 
 /**
@@ -120,13 +124,13 @@ export function changeScore(entry: usize, member: usize, length: u32, score: f64
   const offset = foundPosition - Entry.value(entry);
   const bytes =
     Listpack.bytes(Entry.value(entry)) - pairBytes(foundPosition) + pairSize(member, length, score);
-  const had = Entry.valueLength(entry);
-  const roomy = bytes > had ? resizeValue(entry, bytes) : entry;
-  if (roomy == 0) return 0;
-  const lp = Entry.value(roomy);
+  const oldBytes = Entry.valueLength(entry);
+  const resized = bytes > oldBytes ? resizeValue(entry, bytes) : entry;
+  if (resized == 0) return 0;
+  const lp = Entry.value(resized);
   removePairs(lp, lp + offset, 1);
   insertPair(lp, member, length, score);
-  return bytes < had ? resizeValue(roomy, bytes) : roomy;
+  return bytes < oldBytes ? resizeValue(resized, bytes) : resized;
 }
 
 /** Removes the member that `findScore` has just found. */
@@ -182,8 +186,8 @@ export function addToRecord(record: usize, member: usize, length: u32, score: f6
 
 /** Frees a record's tree, hashtable and items. */
 export function releaseRecord(record: usize): void {
-  while (!releaseTree(Zset.tree(record), ALL_AT_ONCE)) {}
-  while (!releaseMembers(record, ALL_AT_ONCE)) {}
+  while (!releaseTree(Zset.tree(record), RELEASE_BUDGET)) {}
+  while (!releaseMembers(record, RELEASE_BUDGET)) {}
 }
 
 /** Converts a listpack to a hashtable plus a tree. Returns 0 if out of memory; nothing is changed then. */

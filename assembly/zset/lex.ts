@@ -45,7 +45,7 @@ function isLexBound(index: u32): bool {
  */
 export function lexRanks(isReverse: bool, skipped: i64): void {
   setRanks(0, 0);
-  if (isEmptyRange() || !isReached()) return;
+  if (isEmptyRange() || !overlapsRange()) return;
   if (Zset.isPacked()) {
     if (isReverse) walkBackward(skipped);
     else walkForward(skipped);
@@ -86,7 +86,7 @@ function isEmptyRange(): bool {
  * Returns true if the range overlaps the sorted set: the last member is not below it and the first member is
  * not above it.
  */
-function isReached(): bool {
+function overlapsRange(): bool {
   const count = Zset.count();
   if (count == 0) return false;
   goTo(count - 1);

@@ -133,13 +133,13 @@ function readOptions(first: u32): i32 {
   withScores = false;
   aggregate = AGGREGATE_SUM;
   limit = 0;
-  const isWeighed = operation != DIFFERENCE && !isCounted;
+  const allowsWeights = operation != DIFFERENCE && !isCounted;
   for (let i = first; i < Args.count(); i++) {
     const behind = Args.count() - i - 1;
-    if (isWeighed && behind >= Sources.count() && isWord(i, "WEIGHTS")) {
+    if (allowsWeights && behind >= Sources.count() && isWord(i, "WEIGHTS")) {
       if (!readWeights(i + 1)) return REFUSED_WEIGHT;
       i += Sources.count();
-    } else if (isWeighed && behind >= 1 && isWord(i, "AGGREGATE")) {
+    } else if (allowsWeights && behind >= 1 && isWord(i, "AGGREGATE")) {
       if (!readAggregate(++i)) return REFUSED_SYNTAX;
     } else if (!isStored && !isCounted && isWord(i, "WITHSCORES")) {
       withScores = true;

@@ -9,7 +9,7 @@ import {
   REFUSED_WRONG_TYPE,
 } from "../abi";
 import { Args, isWord } from "../wire/args";
-import { below } from "../base/random";
+import { randomBelow } from "../base/random";
 import { lookupRead } from "../keyspace/expiry";
 import { parse, parsed } from "../base/integers";
 import { MAX_LINE_BYTES, Reply, replyArray, replyNull } from "../wire/reply";
@@ -18,7 +18,7 @@ import { Zset, nextCell, seekCell } from "./zset";
 import { pairsAreNested, replyCell, replyCells } from "./reply";
 
 /** Minimum number of bytes that a member takes in a reply, and an upper bound on the size of a reply. */
-const LEAST_REPLY: i64 = 6;
+const MIN_MEMBER_REPLY_BYTES: i64 = 6;
 const REPLY_LIMIT: i64 = 1 << 32;
 
 let withScores: bool = false;
@@ -41,7 +41,7 @@ function replyOne(): i32 {
   }
   if (!Zset.is(zset)) return REFUSED_WRONG_TYPE;
   Zset.open(zset);
-  seekCell(below(Zset.count()));
+  seekCell(randomBelow(Zset.count()));
   return replyCell(false, false) ? 0 : REFUSED_OUT_OF_MEMORY;
 }
 
@@ -74,10 +74,10 @@ function replyHead(count: u32): void {
 }
 
 function replyRepeated(all: u32, count: i64): bool {
-  if (count > REPLY_LIMIT / LEAST_REPLY) return false;
+  if (count > REPLY_LIMIT / MIN_MEMBER_REPLY_BYTES) return false;
   replyHead(<u32>count);
   for (let left = count; left > 0; left--) {
-    seekCell(below(all));
+    seekCell(randomBelow(all));
     if (!replyCell(withScores, isNested)) return false;
   }
   return true;
@@ -96,7 +96,7 @@ function replyDistinct(all: u32, size: u32): bool {
 function sampleInOrder(all: u32, size: u32): bool {
   seekCell(0);
   for (let left = all, need = size; need > 0; left--) {
-    if (below(left) < need) {
+    if (randomBelow(left) < need) {
       need--;
       if (!replyCell(withScores, isNested)) return false;
     }
@@ -113,7 +113,7 @@ function sampleByRejection(all: u32, size: u32): bool {
   if (!Sample.begin(size)) return false;
   let isDone = true;
   for (let need = size; need > 0 && isDone;) {
-    const rank = below(all);
+    const rank = randomBelow(all);
     // Make the rank look like the addresses that `Sample` usually stores: nonzero and a multiple of 8.
     if (!Sample.add((rank + 1) << 3)) continue;
     need--;

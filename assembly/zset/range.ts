@@ -153,10 +153,10 @@ function begin(by: u32, isBackwards: bool): void {
  * @param allowsKind true if BYSCORE, BYLEX and REV are allowed
  * @param allowsScores true if WITHSCORES is allowed
  */
-function readOptions(first: u32, isAny: bool, isShown: bool): i32 {
+function readOptions(first: u32, allowsKind: bool, allowsScores: bool): i32 {
   let isChosen = false;
   for (let i = first; i < Args.count(); i++) {
-    if (isShown && isWord(i, "WITHSCORES")) {
+    if (allowsScores && isWord(i, "WITHSCORES")) {
       withScores = true;
     } else if (i + 2 < Args.count() && isWord(i, "LIMIT")) {
       if (!parse(Args.ptr(i + 1), Args.length(i + 1))) return REFUSED_NOT_INTEGER;
@@ -164,12 +164,12 @@ function readOptions(first: u32, isAny: bool, isShown: bool): i32 {
       if (!parse(Args.ptr(i + 2), Args.length(i + 2))) return REFUSED_NOT_INTEGER;
       limit = parsed;
       i += 2;
-    } else if (isAny && !isReverse && isWord(i, "REV")) {
+    } else if (allowsKind && !isReverse && isWord(i, "REV")) {
       isReverse = true;
-    } else if (isAny && !isChosen && isWord(i, "BYLEX")) {
+    } else if (allowsKind && !isChosen && isWord(i, "BYLEX")) {
       kind = BY_LEX;
       isChosen = true;
-    } else if (isAny && !isChosen && isWord(i, "BYSCORE")) {
+    } else if (allowsKind && !isChosen && isWord(i, "BYSCORE")) {
       kind = BY_SCORE;
       isChosen = true;
     } else {

@@ -71,7 +71,7 @@ export function seekResult(hash: u64, member: usize, length: u32): usize {
  * Adds a member to the hashtable only; `sortResult` adds it to the tree later. Must directly follow a failed
  * `seekResult` for it. Returns false if out of memory.
  */
-export function addSought(member: usize, length: u32, score: f64): bool {
+export function addUnsorted(member: usize, length: u32, score: f64): bool {
   const item = createItem(member, length, SCORE_BYTES);
   if (item == 0) return false;
   Item.setScore(item, score);
@@ -81,7 +81,7 @@ export function addSought(member: usize, length: u32, score: f64): bool {
 }
 
 /** Removes the member that `seekResult` has just found. Allowed only before `sortResult`. */
-export function dropSought(): void {
+export function removeUnsorted(): void {
   free(removeMember(RECORD));
 }
 

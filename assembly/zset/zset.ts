@@ -84,12 +84,12 @@ export function rankOfFound(member: usize, length: u32): u32 {
 }
 
 /** Returns the number of members with a score below `score`, or at most `score` if `isInclusive`. */
-export function rankOfScore(score: f64, isPast: bool): u32 {
-  if (!isPacked) return searchScore(Zset.tree(value), score, isPast);
+export function rankOfScore(score: f64, isInclusive: bool): u32 {
+  if (!isPacked) return searchScore(Zset.tree(value), score, isInclusive);
   let rank: u32 = 0;
   for (let at = Listpack.first(value); !Listpack.isEnd(at); at = Pack.next(at)) {
     const other = packedScore(at);
-    if (isPast ? other > score : other >= score) break;
+    if (isInclusive ? other > score : other >= score) break;
     rank++;
   }
   return rank;
@@ -99,12 +99,12 @@ export function rankOfScore(score: f64, isPast: bool): u32 {
  * Returns the number of members that sort bytewise before `member`, or not after it if `isInclusive`. Assumes
  * that all scores are equal.
  */
-export function rankOfLex(member: usize, length: u32, isPast: bool): u32 {
-  if (!isPacked) return searchLex(Zset.tree(value), member, length, isPast);
+export function rankOfLex(member: usize, length: u32, isInclusive: bool): u32 {
+  if (!isPacked) return searchLex(Zset.tree(value), member, length, isInclusive);
   let rank: u32 = 0;
   for (let at = Listpack.first(value); !Listpack.isEnd(at); at = Pack.next(at)) {
     const order = comparePacked(at, member, length);
-    if (isPast ? order > 0 : order >= 0) break;
+    if (isInclusive ? order > 0 : order >= 0) break;
     rank++;
   }
   return rank;

@@ -162,13 +162,13 @@ function putPair(options: u32, i: u32): i32 {
 function changePair(options: u32, member: usize, length: u32, given: f64): i32 {
   isProcessed = (options & NX) == 0;
   if (!isProcessed) return NOTHING;
-  const had = foundScore;
-  const score = (options & INCR) != 0 ? had + given : given;
+  const oldScore = foundScore;
+  const score = (options & INCR) != 0 ? oldScore + given : given;
   if (score != score) return REFUSED_SCORE_NAN;
-  isProcessed = ((options & GT) == 0 || score > had) && ((options & LT) == 0 || score < had);
+  isProcessed = ((options & GT) == 0 || score > oldScore) && ((options & LT) == 0 || score < oldScore);
   if (!isProcessed) return NOTHING;
   newScore = score;
-  if (score == had) return NOTHING;
+  if (score == oldScore) return NOTHING;
   const done = changeScore(zset, member, length, score);
   if (done == 0) return REFUSED_OUT_OF_MEMORY;
   zset = done;

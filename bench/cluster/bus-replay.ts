@@ -59,7 +59,7 @@ class Carrier {
 
   constructor(private readonly isCompact: boolean) {}
 
-  carry(messages: readonly SentMessage[]): Cost {
+  replay(messages: readonly SentMessage[]): Cost {
     let bytes = 0;
     const startUs = processorUs();
     for (const one of messages) {
@@ -98,9 +98,9 @@ class Carrier {
 /** Returns the cost of each phase. The first phase also runs once beforehand, to reach a steady state. */
 function costs({ before, stretches }: Order, isCompact: boolean): readonly Cost[] {
   const carrier = new Carrier(isCompact);
-  if (isCompact) carrier.carry(before);
-  carrier.carry(stretches[0]!.messages);
-  return stretches.map(({ messages }) => carrier.carry(messages));
+  if (isCompact) carrier.replay(before);
+  carrier.replay(stretches[0]!.messages);
+  return stretches.map(({ messages }) => carrier.replay(messages));
 }
 
 process.once("message", (order: Order) => {

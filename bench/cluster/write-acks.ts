@@ -49,12 +49,14 @@ async function replicated(scope: Scope): Promise<Target> {
   const master = await ourTarget(scope);
   const flags = { "repl-diskless-sync-delay": 0 };
   const replica = await startSlotmesh(scope, flags);
-  const [above, below] = await Promise.all([master.port, replica.port].map((port) => Client.open(port)));
-  await above!.ok("CLUSTER", "MEET", "127.0.0.1", replica.port);
+  const [masterClient, replicaClient] = await Promise.all(
+    [master.port, replica.port].map((port) => Client.open(port)),
+  );
+  await masterClient!.ok("CLUSTER", "MEET", "127.0.0.1", replica.port);
   await untilAgreed([master.port, replica.port]);
-  await below!.ok("CLUSTER", "REPLICATE", await above!.text("CLUSTER", "MYID"));
+  await replicaClient!.ok("CLUSTER", "REPLICATE", await masterClient!.text("CLUSTER", "MYID"));
   await untilReplicating([replica.port]);
-  for (const client of [above!, below!]) client.close();
+  for (const client of [masterClient!, replicaClient!]) client.close();
   return master;
 }
 

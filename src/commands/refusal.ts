@@ -3,7 +3,7 @@
 // client's arguments.
 import {
   REFUSED_ARITY,
-  REFUSED_FORM,
+  REFUSED_SUBCOMMAND_SYNTAX,
   REFUSED_GEO_CENTRE,
   REFUSED_GEO_COORDINATES_AT,
   REFUSED_GEO_SHAPE,
@@ -64,7 +64,7 @@ export function engineRefusal(
   args: Args,
 ): ReplyError {
   if (code === REFUSED_ARITY) return wrongArity(table, id);
-  if (code === REFUSED_FORM)
+  if (code === REFUSED_SUBCOMMAND_SYNTAX)
     return wrongForm(table.rows[id]!.container!.fullName.toUpperCase(), args.latin1(1));
   if (code === REFUSED_NO_INPUT_KEYS) return noInputKeys(table.rows[id]!.fullName);
   if (code === REFUSED_GEO_CENTRE) return noCentre(quoted(args.bytes(0), QUOTED_LIMIT));

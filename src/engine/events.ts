@@ -86,4 +86,4 @@ export const EVENT_NAMES: ReadonlyMap<number, string> = new Map([
 
 /** Returns true if the event means that its key was modified. */
 export const isChange = (kind: number): boolean =>
-  kind >= abi.CLASS_CHANGES && (kind & abi.EVENTS_NOTIFIED) === 0;
+  kind >= abi.CLASS_CHANGES && (kind & abi.EVENT_NOTIFY_ONLY) === 0;

@@ -5,7 +5,13 @@
 // JavaScript buffer, which is copied into scratch space. A returned Slice points into linear memory and is
 // valid only until the next keyspace change, so reply with it or copy it immediately.
 import * as abi from "../../assembly/abi.ts";
-import { EXPIRED_ALIVE, HOW_PEEK, HOW_COUNTED, HOW_READ, HOW_TRACELESS } from "../../assembly/abi.ts";
+import {
+  EXPIRED_ALIVE,
+  LOOKUP_PEEK,
+  LOOKUP_COUNTED,
+  LOOKUP_READ,
+  LOOKUP_NO_TOUCH,
+} from "../../assembly/abi.ts";
 import type { Slice } from "../resp/reply.ts";
 import { Elements, elementSize } from "./elements.ts";
 import type { Memory } from "./memory.ts";
@@ -22,8 +28,8 @@ import {
 } from "./shapes.ts";
 import { type Bytes, Scratch } from "./scratch.ts";
 
-export { HOW_PEEK, HOW_COUNTED, HOW_READ, HOW_TRACELESS };
-export type How = typeof HOW_PEEK | typeof HOW_TRACELESS | typeof HOW_COUNTED | typeof HOW_READ;
+export { LOOKUP_PEEK, LOOKUP_COUNTED, LOOKUP_READ, LOOKUP_NO_TOUCH };
+export type How = typeof LOOKUP_PEEK | typeof LOOKUP_NO_TOUCH | typeof LOOKUP_COUNTED | typeof LOOKUP_READ;
 
 export type TypeName = "none" | "string" | "list" | "set" | "zset" | "hash" | "stream";
 export type TypeCode = 0 | 1 | 2 | 3 | 4 | 5 | 6;
@@ -80,17 +86,17 @@ export class Keys {
   }
 
   /** Returns the key's TYPE_ constant, or TYPE_NONE if the key does not exist. */
-  type(key: Bytes, how: How = HOW_TRACELESS): TypeCode {
+  type(key: Bytes, how: How = LOOKUP_NO_TOUCH): TypeCode {
     const { ptr, length } = this.#keys.bring(key);
     return this.memory.wasm.typeOf(ptr, length, how) as TypeCode;
   }
 
-  has(key: Bytes, how: How = HOW_TRACELESS): boolean {
+  has(key: Bytes, how: How = LOOKUP_NO_TOUCH): boolean {
     return this.type(key, how) !== abi.TYPE_NONE;
   }
 
   /** Like `has`, in the given database. */
-  hasIn(database: number, key: Bytes, how: How = HOW_TRACELESS): boolean {
+  hasIn(database: number, key: Bytes, how: How = LOOKUP_NO_TOUCH): boolean {
     const selected = this.memory.database;
     this.memory.database = database;
     try {
@@ -116,7 +122,7 @@ export class Keys {
   }
 
   /** Returns a string value, or undefined if the key does not exist. Throws WRONG_TYPE. */
-  string(key: Bytes, how: How = HOW_READ): Slice | undefined {
+  string(key: Bytes, how: How = LOOKUP_READ): Slice | undefined {
     const { ptr, length } = this.#keys.bring(key);
     const found = orThrow(this.memory.wasm.stringOf(ptr, length, how));
     return found === 0 ? undefined : this.memory.result();
@@ -233,7 +239,7 @@ export class Keys {
    * Returns the expiry time in Unix milliseconds, 0 if the key has no expiry, or undefined if it does not
    * exist.
    */
-  expireAtMs(key: Bytes, how: How = HOW_TRACELESS): number | undefined {
+  expireAtMs(key: Bytes, how: How = LOOKUP_NO_TOUCH): number | undefined {
     const { ptr, length } = this.#keys.bring(key);
     const atMs = this.memory.wasm.expireAtOf(ptr, length, how);
     return atMs === -1 ? undefined : atMs;
@@ -251,7 +257,7 @@ export class Keys {
   /** Removes the expiry. Returns true if the key had one. Throws OUT_OF_MEMORY. */
   persist(key: Bytes): boolean {
     const { ptr, length } = this.#keys.bring(key);
-    if (this.memory.wasm.expireAtOf(ptr, length, HOW_TRACELESS) <= 0) return false;
+    if (this.memory.wasm.expireAtOf(ptr, length, LOOKUP_NO_TOUCH) <= 0) return false;
     return orThrow(this.memory.wasm.setExpiry(ptr, length, 0)) !== 0;
   }
 
@@ -322,9 +328,9 @@ export class Keys {
   }
 
   /** Returns the name that OBJECT ENCODING reports, or undefined if the key does not exist. */
-  encoding(key: Bytes, how: How = HOW_COUNTED): string | undefined {
+  encoding(key: Bytes, how: How = LOOKUP_COUNTED): string | undefined {
     const { ptr, length } = this.#keys.bring(key);
-    const shape = this.memory.wasm.shapeOf(ptr, length, how);
+    const shape = this.memory.wasm.typeAndEncodingOf(ptr, length, how);
     return shape === 0 ? undefined : encodingOf(shape);
   }
 
@@ -332,7 +338,7 @@ export class Keys {
    * Returns the key's 24-bit access clock, or undefined if the key does not exist. It contains the time of
    * the last access in seconds, or the LFU data under an LFU policy.
    */
-  accessClock(key: Bytes, how: How = HOW_COUNTED): number | undefined {
+  accessClock(key: Bytes, how: How = LOOKUP_COUNTED): number | undefined {
     const { ptr, length } = this.#keys.bring(key);
     const clock = this.memory.wasm.clockOf(ptr, length, how);
     return clock === -1 ? undefined : clock;
@@ -342,7 +348,7 @@ export class Keys {
    * Returns the seconds since the last access, or undefined if the key does not exist. Not meaningful under
    * an LFU policy.
    */
-  idleSeconds(key: Bytes, how: How = HOW_COUNTED): number | undefined {
+  idleSeconds(key: Bytes, how: How = LOOKUP_COUNTED): number | undefined {
     const clock = this.accessClock(key, how);
     return clock === undefined ? undefined : (this.memory.getU32(abi.STATE_ACCESS_CLOCK) - clock) & 0xffffff;
   }
@@ -406,7 +412,7 @@ export class Keys {
 
   /** Returns true if the database contains the key, even if it has expired. */
   isStored(database: number, key: Bytes): boolean {
-    return this.asStored(() => this.hasIn(database, key, HOW_PEEK));
+    return this.asStored(() => this.hasIn(database, key, LOOKUP_PEEK));
   }
 
   /** Returns a uniformly random key, or undefined if the database is empty. */

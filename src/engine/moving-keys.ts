@@ -2,7 +2,7 @@
 // assembly/rdb/movingkeys.ts). The owner must call `close` to free the block.
 import {
   MIGRATE_DELETED,
-  FATE_SENT,
+  MIGRATE_SENT,
   MOVING_ALL,
   MOVING_LONG,
   STATE_RESULT_NUMBER,
@@ -83,8 +83,8 @@ export class MovingKeys {
   }
 
   /** Advances past the `next` key. */
-  pass(): void {
-    this.memory.wasm.passMoving(this.block);
+  skipNext(): void {
+    this.memory.wasm.skipMoving(this.block);
   }
 
   /**
@@ -93,7 +93,7 @@ export class MovingKeys {
    */
   keepUnless(acknowledged: readonly boolean[]): void {
     let sent = 0;
-    this.#each(FATE_SENT, (key) => {
+    this.#each(MIGRATE_SENT, (key) => {
       if (acknowledged[sent++] !== true) this.memory.wasm.keepMoving(key);
     });
   }
@@ -113,7 +113,7 @@ export class MovingKeys {
 
   /** Returns copies of the keys that were sent but not deleted. */
   sent(): readonly Uint8Array[] {
-    return this.#copies(FATE_SENT);
+    return this.#copies(MIGRATE_SENT);
   }
 
   close(): void {

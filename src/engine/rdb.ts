@@ -2,7 +2,7 @@
 // and snapshots.
 import {
   REFUSED_OUT_OF_MEMORY,
-  STATE_ANY_CHECKSUM,
+  STATE_SKIP_CHECKSUM,
   STATE_RESULT_NUMBER,
   LARGEST_STRING,
 } from "../../assembly/abi.ts";
@@ -42,11 +42,11 @@ export class Rdb {
 
   /** True if the checksums of DUMP payloads and RDB files are not verified. */
   get skipsChecksums(): boolean {
-    return this.memory.getU32(STATE_ANY_CHECKSUM) !== 0;
+    return this.memory.getU32(STATE_SKIP_CHECKSUM) !== 0;
   }
 
   set skipsChecksums(isSo: boolean) {
-    this.memory.setU32(STATE_ANY_CHECKSUM, isSo ? 1 : 0);
+    this.memory.setU32(STATE_SKIP_CHECKSUM, isSo ? 1 : 0);
   }
 
   /** Updates the CRC-64 `start` with `bytes`, which may be in linear memory or in a JavaScript buffer. */

@@ -48,7 +48,7 @@ export interface ListNode {
 }
 
 export function heapShape(memory: Memory): HeapShape {
-  memory.wasm.heapShape();
+  memory.wasm.heapStats();
   const [largePages = 0, large = 0, freePages = 0, runs = 0, ...rest] = words(memory);
   const classes = Array.from({ length: rest.length / 4 }, (_, i) => {
     const [bytes = 0, pages = 0, blocks = 0, capacity = 0] = rest.slice(i * 4, i * 4 + 4);
@@ -62,7 +62,7 @@ export function heapShape(memory: Memory): HeapShape {
 }
 
 export function databaseShape(memory: Memory, database: number): TableShape {
-  memory.wasm.databaseShape(database);
+  memory.wasm.databaseTableStats(database);
   return tableShape(memory);
 }
 
@@ -71,7 +71,7 @@ export function databaseShape(memory: Memory, database: number): TableShape {
  * slice of linear memory.
  */
 export function valueShape(memory: Memory, key: { ptr: number; length: number }): TableShape | undefined {
-  return memory.wasm.valueShape(key.ptr, key.length) === 0 ? undefined : tableShape(memory);
+  return memory.wasm.valueTableStats(key.ptr, key.length) === 0 ? undefined : tableShape(memory);
 }
 
 /**

@@ -211,10 +211,10 @@ export function userDirectory(): string {
   const path = join(tmpdir(), `slotmesh-${user}`);
   return attempt(path, () => {
     mkdirSync(path, { recursive: true, mode: 0o700 });
-    const there = lstatSync(path); // another user may have created it, possibly as a symbolic link
+    const stats = lstatSync(path); // another user may have created it, possibly as a symbolic link
     // Windows reports no owner or mode, and gives each user a temporary directory.
-    const isPrivate = process.platform === "win32" || (there.uid === user && (there.mode & 0o77) === 0);
-    if (!there.isDirectory() || !isPrivate)
+    const isPrivate = process.platform === "win32" || (stats.uid === user && (stats.mode & 0o77) === 0);
+    if (!stats.isDirectory() || !isPrivate)
       throw new DiskError(path, "Not a private directory of the current user");
     return path;
   });
@@ -287,8 +287,8 @@ export function isExecutable(path: string): boolean {
  */
 export function refuseSpecialFile(path: string): void {
   attempt(path, () => {
-    const there = statSync(path, { throwIfNoEntry: false });
-    if (there === undefined || there.isFile() || there.isDirectory()) return;
+    const stats = statSync(path, { throwIfNoEntry: false });
+    if (stats === undefined || stats.isFile() || stats.isDirectory()) return;
     throw new DiskError(path, "Not a regular file");
   });
 }
@@ -314,9 +314,9 @@ export function refusePipe(path: string): void {
 /** Removes a Unix socket file if it exists. Throws DiskError if the path is not a socket. */
 export function removeSocket(path: string): void {
   attempt(path, () => {
-    const there = lstatSync(path, { throwIfNoEntry: false });
-    if (there === undefined) return;
-    if (!there.isSocket()) throw new DiskError(path, "The path exists and is not a socket");
+    const stats = lstatSync(path, { throwIfNoEntry: false });
+    if (stats === undefined) return;
+    if (!stats.isSocket()) throw new DiskError(path, "The path exists and is not a socket");
     rmSync(path);
   });
 }

@@ -18,11 +18,11 @@ export function expand(path: string): readonly string[] {
       SPECIAL.test(part) ? namesIn(folder).filter(matcherOf(part)) : [part];
     found = found.flatMap((folder) => names(folder).map((name) => `${folder}${name}${end}`));
   }
-  return found.filter(isThere).toSorted();
+  return found.filter(pathExists).toSorted();
 }
 
 /** Returns true if the path exists. A dangling symbolic link counts, so that opening it reports the error. */
-function isThere(path: string): boolean {
+function pathExists(path: string): boolean {
   try {
     lstatSync(path);
     return true;

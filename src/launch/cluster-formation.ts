@@ -41,7 +41,7 @@ export class ClusterFormation implements Formation {
     const { masters, replicas, ports } = this.plan;
     const { view, elsewhere, created } = await join(links, { masters, replicas, timeoutMs });
     const here = view.nodes.filter((node) => !elsewhere.includes(node));
-    const away = elsewhere.filter(isAway).map(({ ip, port }) => `${ip}:${port}`);
+    const unreachable = elsewhere.filter(isAway).map(({ ip, port }) => `${ip}:${port}`);
     return {
       headline: created ? "created a new cluster:" : "restarted the existing cluster:",
       rows: [
@@ -49,9 +49,9 @@ export class ClusterFormation implements Formation {
         ...elsewhere.map((node) => rowOf(node.port, [node], view)),
       ],
       summary:
-        away.length === 0
+        unreachable.length === 0
           ? "all 16384 slots served"
-          : `without ${away.join(", ")} (unreachable; must be started separately)`,
+          : `without ${unreachable.join(", ")} (unreachable; must be started separately)`,
       next: `-c -p ${ports[0]}`,
     };
   }

@@ -304,16 +304,17 @@ function checkNodeReady(
   if (problem !== undefined) return problem;
   if (signatureOf(view) !== signatureOf(first))
     return `${who} disagrees with the others about roles or slots`;
-  const away = new Set(nodes.filter((node) => !ids.has(node.id) && isAway(node)).map(({ id }) => id));
-  if (away.size === 0 && !info.includes("cluster_state:ok")) return `${who} reports cluster_state:fail`;
-  const replicas = nodes.filter(({ id, masterId }) => masterId !== undefined && !away.has(id));
+  const unreachable = new Set(nodes.filter((node) => !ids.has(node.id) && isAway(node)).map(({ id }) => id));
+  if (unreachable.size === 0 && !info.includes("cluster_state:ok"))
+    return `${who} reports cluster_state:fail`;
+  const replicas = nodes.filter(({ id, masterId }) => masterId !== undefined && !unreachable.has(id));
   if (myself.masterId === undefined) {
     const wanted = replicas.filter(({ masterId }) => masterId === myself.id).length;
     const online = replication.match(/^slave\d+:.*state=online/gm)?.length ?? 0;
     if (online < wanted) return `${who} has ${online} of ${wanted} replicas online`;
-  } else if (!away.has(myself.masterId) && !replication.includes("master_link_status:up")) {
+  } else if (!unreachable.has(myself.masterId) && !replication.includes("master_link_status:up")) {
     return `${who} is not in sync with its master`;
   }
-  const unlisted = replicas.find(({ id, masterId }) => !away.has(masterId!) && !slots.includes(id));
+  const unlisted = replicas.find(({ id, masterId }) => !unreachable.has(masterId!) && !slots.includes(id));
   return unlisted && `${who} does not list port ${unlisted.port} in CLUSTER SLOTS`;
 }

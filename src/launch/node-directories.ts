@@ -27,10 +27,10 @@ export function makeNodeDirectories(dir: string, count: number): readonly string
  */
 export function makeNodeConfiguration(dir: string, shared: string | undefined): string {
   const path = `${dir}/redis.conf`;
-  const isThere = exists(path);
-  const before = isThere ? readByteText(path) : "";
+  const fileExists = exists(path);
+  const before = fileExists ? readByteText(path) : "";
   const own = before.startsWith("include ") ? before.slice(before.indexOf("\n") + 1) : before;
   const updated = shared === undefined ? own : `include ${quote(fromUnicode(shared))}\n${own}`;
-  if (updated !== before || !isThere) replaceFile(path, bytesOf(updated));
+  if (updated !== before || !fileExists) replaceFile(path, bytesOf(updated));
   return path;
 }

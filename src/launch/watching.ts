@@ -48,13 +48,13 @@ async function missing(
   others: number,
 ): Promise<string | undefined> {
   const master = await instance(link, "MASTER", name);
-  const fit = (await replicasOf(link, name)).filter(
+  const healthy = (await replicasOf(link, name)).filter(
     (replica) => replica.get("flags") === "slave" && replica.get("master-link-status") === "ok",
   ).length;
   const met = Number(master.get("num-other-sentinels"));
   const at = `sentinel ${link.target.port}`;
   if (master.get("flags") !== "master") return `${at} sees ${name} as ${master.get("flags")}`;
-  if (fit < replicas) return `${at} sees ${fit} of ${replicas} replicas of ${name} as healthy`;
+  if (healthy < replicas) return `${at} sees ${healthy} of ${replicas} replicas of ${name} as healthy`;
   if (met < others) return `${at} knows ${met} of ${others} other sentinels`;
   return undefined;
 }

@@ -22,7 +22,7 @@ const ARRAY = 42;
 const ZERO = 48;
 /** Maximum length of an annotation line, in bytes. */
 const LINE_LIMIT = 1024;
-const LONGEST = 2 ** 32;
+const MAX_NUMBER = 2 ** 32;
 
 /** What the scanner expects next. `end` is the CRLF after an argument. */
 type ScanState = "request" | "annotation" | "count" | "length" | "argument" | "end";
@@ -148,7 +148,7 @@ export class AofScanner {
     const digit = byte - ZERO;
     if (!(digit >= 0 && digit <= 9)) throw this.#error("expected a digit in a count or length");
     this.#number = Math.max(this.#number, 0) * 10 + digit;
-    if (this.#number > LONGEST) throw this.#error("count or length is too large");
+    if (this.#number > MAX_NUMBER) throw this.#error("count or length is too large");
     return false;
   }
 

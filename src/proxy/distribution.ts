@@ -157,9 +157,9 @@ export class Distribution {
   #setPoints(found: readonly Point[]): void {
     this.#points = Uint32Array.from(found, ({ at }) => at);
     this.#owners = Uint32Array.from(found, ({ owner }) => owner);
-    for (let part = 0, next = 0; part < CIRCLE_PARTS; part++) {
-      while (next < found.length && found[next]!.at >>> this.#partShift < part) next++;
-      this.#firstPoints[part] = next;
+    for (let bucket = 0, next = 0; bucket < CIRCLE_PARTS; bucket++) {
+      while (next < found.length && found[next]!.at >>> this.#partShift < bucket) next++;
+      this.#firstPoints[bucket] = next;
     }
   }
 }

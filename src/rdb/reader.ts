@@ -160,7 +160,7 @@ const LONG_TEXT = 262_144;
  */
 const BUFFER_SLACK_BYTES = 1 << 20;
 /** The buffer for a large record grows to at most this multiple of the bytes received so far. */
-const AHEAD = 16;
+const MAX_GROWTH_FACTOR = 16;
 const NOTHING = new Uint8Array(0);
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -272,7 +272,7 @@ export class RdbReader {
       const capacity =
         length < BUFFER_SLACK_BYTES
           ? length * 2
-          : Math.min(this.#needed + BUFFER_SLACK_BYTES, length * AHEAD);
+          : Math.min(this.#needed + BUFFER_SLACK_BYTES, length * MAX_GROWTH_FACTOR);
       const larger = new Uint8Array(Math.max(length, capacity));
       larger.set(this.#kept.subarray(0, this.#keptLength));
       this.#kept = larger;

@@ -178,7 +178,7 @@ export class CommitTracker {
    * Marks an offset range as containing no writes (PING, for example), so it counts as committed without
    * acknowledgements.
    */
-  pass(from: number, to: number): void {
+  skipNonWrites(from: number, to: number): void {
     if (from >= this.#idle.from && from <= this.#idle.to) this.#idle.to = Math.max(this.#idle.to, to);
     else this.#idle = { from, to };
     this.#passIdle();

@@ -124,7 +124,7 @@ export class Decoder {
   }
 
   /** Discards the current request. Decoding continues with a new request. */
-  forget(): void {
+  reset(): void {
     this.#remaining = 0;
     this.#saved = undefined;
     this.#savedCount = 0;

@@ -74,7 +74,7 @@ export function monitor(step: StepContext, name: string, host: string, port: str
 }
 
 /** SENTINEL REMOVE. */
-export function forget(step: StepContext, master: Master): void {
+export function stopMonitoring(step: StepContext, master: Master): void {
   step.emitInstanceEvent("warning", "-monitor", master);
   removeMaster(step, master);
   step.save();

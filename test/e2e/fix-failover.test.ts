@@ -118,7 +118,7 @@ async function endOf(
   const scene = new Scene(stage, slot, tag);
   await scene.fill(source.name);
   await scene.open(source.name, target.name);
-  await scene.carry(source.name, target.name, Scene.SAMPLES.slice(0, 5));
+  await scene.moveKeys(source.name, target.name, Scene.SAMPLES.slice(0, 5));
   for (const node of [source, target]) expect(await node.client.ask("WAIT", 1, 5000)).toBe(1);
   const former = await takeOver(stage, end, how);
   if (stage !== stages[0] && !subjectIsRedis()) await untilOk(stage.running.map(({ port }) => port)); // no node waits for the fix

@@ -295,9 +295,13 @@ export class AckedStreams extends Replication {
     if (this.sim.random() < 0.01) data.save();
     const master = this.sim.nodes.find((other) => other.running && other.id === node.following);
     if (node.following === undefined) this.#announceInSync(node, data);
-    else if (master === undefined || !this.net.reach(node, master) || data.source?.link.isOpen === false)
+    else if (
+      master === undefined ||
+      !this.net.areConnected(node, master) ||
+      data.source?.link.isOpen === false
+    )
       this.unlink(node);
-    if (master !== undefined && data.source === undefined && this.net.reach(node, master))
+    if (master !== undefined && data.source === undefined && this.net.areConnected(node, master))
       this.#sendPsync(node, master);
     const masterLinkUp = node.fullSync === "complete";
     if (masterLinkUp) node.masterSeenAtMs = this.sim.nowMs;
@@ -352,7 +356,8 @@ export class AckedStreams extends Replication {
     const { incarnation } = master;
     this.sim.later(this.net.delay(), () => {
       if (!link.isOpen) return;
-      const isThere = master.awake && master.incarnation === incarnation && this.net.reach(node, master);
+      const isThere =
+        master.awake && master.incarnation === incarnation && this.net.areConnected(node, master);
       const { state } = master.machine;
       if (!isThere || !isMaster(state.myself) || state.recovery !== undefined) {
         link.isOpen = false;

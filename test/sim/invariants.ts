@@ -194,10 +194,10 @@ export class Invariants {
     if (claim === "" || this.allowsTwins) return;
     for (const other of this.world.nodes) {
       if (other === node || !other.running) continue;
-      const { myself: twin, slots: others } = other.machine.state;
-      if (isReplica(twin) || twin.configEpoch !== myself.configEpoch) continue;
+      const { myself: peer, slots: others } = other.machine.state;
+      if (isReplica(peer) || peer.configEpoch !== myself.configEpoch) continue;
       for (const slot of slotsIn(slotRanges(myself.slots)))
-        if (hasSlot(twin.slots, slot) && !slots.leaving.has(slot) && !others.leaving.has(slot))
+        if (hasSlot(peer.slots, slot) && !slots.leaving.has(slot) && !others.leaving.has(slot))
           this.world.fail(
             `${node.name} and ${other.name} both serve slot ${slot} at epoch ${myself.configEpoch}`,
           );

@@ -65,7 +65,7 @@ function* send(
 ): Script<readonly (string | undefined)[] | undefined> {
   const { source, target, slot, replace } = migration;
   const versions = keys.map((key) => source.keys.get(slot, key)!);
-  if (!world.wires.reach(source, target)) {
+  if (!world.wires.areConnected(source, target)) {
     yield TIMEOUT_MS;
     return undefined;
   }

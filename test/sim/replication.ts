@@ -114,7 +114,7 @@ export class Replication {
    */
   report(node: SimNode, nodeNowMs: number): ReplicationFacts {
     const master = this.#masterOf(node);
-    const connected = master !== undefined && this.wires.reach(node, master);
+    const connected = master !== undefined && this.wires.areConnected(node, master);
     if (!connected || (node.missed && !node.stuck)) {
       if (node.fullSync !== "none") this.unlink(node);
     }
@@ -149,7 +149,7 @@ export class Replication {
     node.fullSync = "underway";
     this.world.later(this.wires.delay(), () => {
       if (node.session !== session || !node.running) return;
-      if (!master.awake || master.incarnation !== incarnation || !this.wires.reach(node, master))
+      if (!master.awake || master.incarnation !== incarnation || !this.wires.areConnected(node, master))
         return this.unlink(node);
       const keys = master.keys.copy();
       const staged = master.staged.copy();
@@ -179,7 +179,7 @@ export class Replication {
     const { offset } = node;
     for (const replica of this.#replicasOf(node)) {
       if (replica.stuck) replica.missed = true;
-      else if (replica.fullSync === "none" || !this.wires.reach(node, replica)) this.unlink(replica);
+      else if (replica.fullSync === "none" || !this.wires.areConnected(node, replica)) this.unlink(replica);
       else {
         this.#ship(replica, () => {
           replica.offset = offset;

@@ -54,14 +54,14 @@ test("a shard recovers when its new master restarts after only one replica has s
 
 test.each(["restarts immediately", "stays down"])(
   "the only replica takes over right after a full sync when its master crashes and %s",
-  (fate) => {
+  (outcome) => {
     const shards = settled(1, 3);
     const { world, streams } = shards;
     const replica = world.node("r0");
     streams.overrun(replica);
     world.runUntil(() => replica.fullSync === "complete", 3000);
     world.crash("m0"); // before it has announced the in-sync replicas again
-    if (fate === "restarts immediately") world.restart("m0");
+    if (outcome === "restarts immediately") world.restart("m0");
     world.runUntil(() => isMaster(replica.machine.state.myself), 5000);
     expect(streams.forgone).toBe(0);
   },

@@ -37,7 +37,7 @@ export class SimConnection implements BusConnection {
   }
 
   send(bytes: Uint8Array): void {
-    this.wires.carry(this, bytes);
+    this.wires.transmit(this, bytes);
   }
 
   close(): void {
@@ -101,7 +101,7 @@ export class Wires {
   }
 
   /** Returns true if neither direction between the nodes is blocked. */
-  reach(a: SimNode, b: SimNode): boolean {
+  areConnected(a: SimNode, b: SimNode): boolean {
     return this.reaches(a, b) && this.reaches(b, a);
   }
 
@@ -142,7 +142,7 @@ export class Wires {
     node.connections.clear();
   }
 
-  carry(from: SimConnection, bytes: Uint8Array): void {
+  transmit(from: SimConnection, bytes: Uint8Array): void {
     if (from.isClosed) return;
     this.speaks(from.node);
     this.sentMessages++;
@@ -195,7 +195,7 @@ export class Wires {
     const { world } = this;
     const peer = world.nodes.find((other) => other.ip === ip && other.port + 10_000 === port);
     const { incarnation } = node;
-    if (peer === undefined || !this.reach(node, peer))
+    if (peer === undefined || !this.areConnected(node, peer))
       return this.#later({ node, incarnation }, CONNECT_MS, () => done(undefined));
     world.later(this.delay() + this.delay(), () => {
       if (!node.running || node.incarnation !== incarnation) return;

@@ -142,7 +142,7 @@ export class Client {
   }
 
   /** Discards the replies that have arrived but have not been read. */
-  forget(): void {
+  discardReplies(): void {
     this.#replies = [];
   }
 

@@ -97,8 +97,8 @@ export async function killUnderLoad(scope: Scope, options: KillOptions): Promise
     const client = await server.connect();
     for (const writer of writers) await writer.check(client, durableUntilMs);
     if (round === rounds) break;
-    const leastMs = policy === "everysec" && random.chance(0.3) ? LONG_MS : 0;
-    const killedAtMs = await killWhileWriting(server, writers, random, leastMs, disk);
+    const minDurationMs = policy === "everysec" && random.chance(0.3) ? LONG_MS : 0;
+    const killedAtMs = await killWhileWriting(server, writers, random, minDurationMs, disk);
     await disk?.restart();
     durableUntilMs = policy === "everysec" ? killedAtMs - PUT_OFF_MS : Infinity;
   }
@@ -112,7 +112,7 @@ async function killWhileWriting(
   server: Server,
   writers: readonly Writer[],
   random: Random,
-  leastMs: number,
+  minDurationMs: number,
   disk: FragileDisk | undefined,
 ): Promise<number> {
   const beganAtMs = performance.now();
@@ -130,7 +130,7 @@ async function killWhileWriting(
   });
   const wanted = before + random.between(100, 1000);
   await eventually(() => writers.reduce((sum, { acknowledged }) => sum + acknowledged, 0) >= wanted, 20_000);
-  await eventually(() => performance.now() >= beganAtMs + leastMs, 20_000);
+  await eventually(() => performance.now() >= beganAtMs + minDurationMs, 20_000);
   if (random.chance(0.5)) await (await server.connect()).reply("BGREWRITEAOF");
   if (random.chance(0.5)) await Bun.sleep(random.below(20));
   const killedAtMs = performance.now();

@@ -15,7 +15,7 @@ import {
 } from "../../entrylog/entrypack";
 import { addConsumer, addGroup, findConsumer, findGroup } from "../../entrylog/groups";
 import { estimateRead } from "../../entrylog/lag";
-import { renewFirst } from "../../entrylog/remove";
+import { updateFirstId } from "../../entrylog/remove";
 import { Consumer, Group, Pending, Stream } from "../../entrylog/stream";
 import { isListpack } from "../../formats/listpackcheck";
 import { free } from "../../heap/heap";
@@ -96,19 +96,19 @@ export function isStreamWhole(state: usize): bool {
   return LoadState.part(state) == DONE;
 }
 
-function damaged(): bool {
+function failCorrupt(): bool {
   Input.refuse(false);
   return false;
 }
 
-function noMemory(): bool {
+function failOutOfMemory(): bool {
   Input.refuse(true);
   return false;
 }
 
 /** Reads a count into `lengthRead`. A count that does not fit in 32 bits is corrupt. */
 function readCount(): bool {
-  return readLength() && (lengthRead <= <u64>u32.MAX_VALUE || damaged());
+  return readLength() && (lengthRead <= <u64>u32.MAX_VALUE || failCorrupt());
 }
 
 /** The ID that `readRawId` or `readLongId` read last. */
@@ -145,13 +145,13 @@ export function readStreamPart(state: usize, type: u32, isKept: bool): bool {
       LoadState.setPart(state, lengthRead == 0 ? HEAD : PACK);
       return true;
     case PACK:
-      return readPack(stream, isKept) && passOne(state, HEAD);
+      return readPack(stream, isKept) && countDown(state, HEAD);
     case HEAD:
       return readHead(state, stream, type, isKept);
     case GROUP:
       return readGroup(state, stream, type, isKept);
     case PENDING:
-      return readPending(state, isKept) && passOne(state, CONSUMERS);
+      return readPending(state, isKept) && countDown(state, CONSUMERS);
     case CONSUMERS:
       if (!readCount()) return false;
       LoadState.setConsumers(state, <u32>lengthRead);
@@ -168,7 +168,7 @@ export function readStreamPart(state: usize, type: u32, isKept: bool): bool {
 }
 
 /** Counts one repeated part as read. After the last one, continues with the part `next`. */
-function passOne(state: usize, next: u32): bool {
+function countDown(state: usize, next: u32): bool {
   const left = LoadState.left(state) - 1;
   LoadState.setLeft(state, left);
   if (left == 0) LoadState.setPart(state, next);
@@ -177,34 +177,34 @@ function passOne(state: usize, next: u32): bool {
 
 function readPack(stream: usize, isKept: bool): bool {
   if (!readString(0)) return false;
-  if (textLength != 16) return damaged();
+  if (textLength != 16) return failCorrupt();
   ms = bswap(load<u64>(textPtr));
   seq = bswap(load<u64>(textPtr, 8));
   if (!readString(1)) return false;
-  if (!isListpack(textPtr, textLength) || !isEntryPack(textPtr, ms, seq)) return damaged();
+  if (!isListpack(textPtr, textLength) || !isEntryPack(textPtr, ms, seq)) return failCorrupt();
   const live = <u32>EntryPack.live(textPtr);
   Stream.setLength(stream, Stream.length(stream) + live);
   if (!isKept) return true;
   const index = Stream.index(stream);
-  if (findId(index, ms, seq) != 0) return damaged();
+  if (findId(index, ms, seq) != 0) return failCorrupt();
   const lp = copyPack(textPtr, 0);
-  if (lp == 0) return noMemory();
+  if (lp == 0) return failOutOfMemory();
   const cell = insertId(index, ms, seq);
   if (cell == 0) {
     free(lp);
-    return noMemory();
+    return failOutOfMemory();
   }
   store<u32>(cell, <u32>lp, 16);
   addWeight(index, live);
-  const isBehind =
+  const isAfter =
     IdTree.count(index) == 1 ||
     isIdBefore(Stream.lastMs(stream), Stream.lastSeq(stream), packFirstMs, packFirstSeq);
-  if (!isPackOrdered || !isBehind) Stream.setMixed(stream);
+  if (!isPackOrdered || !isAfter) Stream.setUnordered(stream);
   Stream.setLast(stream, packLastMs, packLastSeq);
   return true;
 }
 
-const FACTS: usize = memory.data(64);
+const METADATA: usize = memory.data(64);
 
 function readHead(state: usize, stream: usize, type: u32, isKept: bool): bool {
   // The fields are the length and last ID, followed in newer formats by the first ID, the greatest deleted ID
@@ -212,25 +212,25 @@ function readHead(state: usize, stream: usize, type: u32, isKept: bool): bool {
   const facts = type == RDB_TYPE_STREAM ? 3 : 8;
   for (let i = 0; i < facts; i++) {
     if (!readLength()) return false;
-    store<u64>(FACTS + (i << 3), lengthRead);
+    store<u64>(METADATA + (i << 3), lengthRead);
   }
   if (!readCount()) return false;
-  const length = load<u64>(FACTS);
-  if (length != Stream.length(stream)) return damaged();
+  const length = load<u64>(METADATA);
+  if (length != Stream.length(stream)) return failCorrupt();
   LoadState.setGroups(state, <u32>lengthRead);
   LoadState.setPart(state, lengthRead == 0 ? DONE : GROUP);
   if (!isKept) return true;
-  const lastMs = load<u64>(FACTS, 8);
-  const lastSeq = load<u64>(FACTS, 16);
-  if (isIdBefore(lastMs, lastSeq, Stream.lastMs(stream), Stream.lastSeq(stream))) Stream.setMixed(stream);
+  const lastMs = load<u64>(METADATA, 8);
+  const lastSeq = load<u64>(METADATA, 16);
+  if (isIdBefore(lastMs, lastSeq, Stream.lastMs(stream), Stream.lastSeq(stream))) Stream.setUnordered(stream);
   Stream.setLast(stream, lastMs, lastSeq);
   if (type == RDB_TYPE_STREAM) {
     Stream.setAdded(stream, length);
-    renewFirst(stream);
+    updateFirstId(stream);
   } else {
-    Stream.setFirst(stream, load<u64>(FACTS, 24), load<u64>(FACTS, 32));
-    Stream.setDeleted(stream, load<u64>(FACTS, 40), load<u64>(FACTS, 48));
-    Stream.setAdded(stream, load<u64>(FACTS, 56));
+    Stream.setFirst(stream, load<u64>(METADATA, 24), load<u64>(METADATA, 32));
+    Stream.setDeleted(stream, load<u64>(METADATA, 40), load<u64>(METADATA, 48));
+    Stream.setAdded(stream, load<u64>(METADATA, 56));
   }
   return true;
 }
@@ -246,9 +246,9 @@ function readGroup(state: usize, stream: usize, type: u32, isKept: bool): bool {
   }
   if (!readCount()) return false;
   if (isKept) {
-    if (findGroup(stream, textPtr, textLength) != 0) return damaged();
+    if (findGroup(stream, textPtr, textLength) != 0) return failCorrupt();
     const group = addGroup(stream, textPtr, textLength, ms, seq, read);
-    if (group == 0) return noMemory();
+    if (group == 0) return failOutOfMemory();
     LoadState.setGroup(state, group);
   }
   LoadState.setLeft(state, lengthRead);
@@ -259,27 +259,27 @@ function readGroup(state: usize, stream: usize, type: u32, isKept: bool): bool {
 
 function readPending(state: usize, isKept: bool): bool {
   if (!readRawId()) return false;
-  const moment = Input.take(8);
-  if (moment == 0 || !readLength()) return false;
+  const timeAt = Input.take(8);
+  if (timeAt == 0 || !readLength()) return false;
   if (!isKept) return true;
   const pending = Group.pending(LoadState.group(state));
-  if (findId(pending, ms, seq) != 0) return damaged();
+  if (findId(pending, ms, seq) != 0) return failCorrupt();
   const cell = insertId(pending, ms, seq);
-  if (cell == 0) return noMemory();
-  Pending.setDeliveredAt(cell, load<i64>(moment));
+  if (cell == 0) return failOutOfMemory();
+  Pending.setDeliveredAt(cell, load<i64>(timeAt));
   Pending.setDeliveries(cell, lengthRead);
   return true;
 }
 
 function readConsumer(state: usize, type: u32, isKept: bool): bool {
   if (!readString(0)) return false;
-  const moment = Input.take(type == RDB_TYPE_STREAM_3 ? 16 : 8);
-  if (moment == 0 || !readCount()) return false;
+  const timeAt = Input.take(type == RDB_TYPE_STREAM_3 ? 16 : 8);
+  if (timeAt == 0 || !readCount()) return false;
   if (isKept) {
     const group = LoadState.group(state);
-    if (findConsumer(group, textPtr, textLength) != 0) return damaged();
-    const consumer = addConsumer(group, textPtr, textLength, load<i64>(moment));
-    if (consumer == 0) return noMemory();
+    if (findConsumer(group, textPtr, textLength) != 0) return failCorrupt();
+    const consumer = addConsumer(group, textPtr, textLength, load<i64>(timeAt));
+    if (consumer == 0) return failOutOfMemory();
     LoadState.setConsumer(state, consumer);
   }
   LoadState.setLeft(state, lengthRead);
@@ -291,13 +291,13 @@ function readConsumer(state: usize, type: u32, isKept: bool): bool {
 function readConsumerPending(state: usize, isKept: bool): bool {
   if (!readRawId()) return false;
   const unowned = LoadState.unowned(state);
-  if (unowned == 0) return damaged();
+  if (unowned == 0) return failCorrupt();
   if (isKept) {
     const cell = findId(Group.pending(LoadState.group(state)), ms, seq);
-    if (cell == 0 || Pending.consumer(cell) != 0) return damaged();
+    if (cell == 0 || Pending.consumer(cell) != 0) return failCorrupt();
     const consumer = LoadState.consumer(state);
     Pending.setConsumer(cell, consumer);
-    if (insertId(Consumer.pending(consumer), ms, seq) == 0) return noMemory();
+    if (insertId(Consumer.pending(consumer), ms, seq) == 0) return failOutOfMemory();
   }
   LoadState.setUnowned(state, unowned - 1);
   return true;
@@ -313,7 +313,7 @@ function endConsumer(state: usize): bool {
 
 function endGroup(state: usize): bool {
   // Every pending ID of the group must belong to a consumer.
-  if (LoadState.unowned(state) != 0) return damaged();
+  if (LoadState.unowned(state) != 0) return failCorrupt();
   const left = LoadState.groups(state) - 1;
   LoadState.setGroups(state, left);
   LoadState.setPart(state, left == 0 ? DONE : GROUP);

@@ -10,7 +10,7 @@
 //   consumer:  name, seen time i64, pending count, then for each: | raw ID |
 //
 // Master IDs and raw IDs are 16 bytes, big-endian. All other IDs are written as two RDB lengths.
-import { IdCell, IdTree, endCell, findId, nextCell, seekBehind, seekId } from "../../entrylog/idtree";
+import { IdCell, IdTree, endCell, findId, nextCell, seekAfter, seekId } from "../../entrylog/idtree";
 import { Name, Names } from "../../entrylog/names";
 import { Consumer, Group, Pending, Stream } from "../../entrylog/stream";
 import { Listpack } from "../../formats/listpack";
@@ -114,13 +114,13 @@ function currentConsumer(): usize {
   return Names.at(Group.consumers(currentGroup()), consumer);
 }
 
-function spellId(): void {
+function encodeId(): void {
   store<u64>(ID, bswap(ms));
   store<u64>(ID, bswap(seq), 8);
 }
 
 function writePackId(): bool {
-  spellId();
+  encodeId();
   if (!writeString(ID, 16)) return false;
   phase = PACK;
   return true;
@@ -131,7 +131,7 @@ function writePack(enough: u32): bool {
   const lp = <usize>load<u32>(findId(index, ms, seq), 16);
   if (!writeText(lp, Listpack.bytes(lp), enough)) return false;
   if (LongText.isOpen()) return true;
-  const next = seekBehind(index, ms, seq);
+  const next = seekAfter(index, ms, seq);
   if (next == 0) return endPacks();
   goTo(next);
   phase = PACK_ID;
@@ -174,7 +174,7 @@ function writePending(): bool {
   if (!reserve(HEAD_ROOM)) return false;
   const pending = Group.pending(currentGroup());
   const cell = seekId(pending, ms, seq);
-  spellId();
+  encodeId();
   Out.bytes(ID, 16);
   Out.u64(Pending.deliveredAt(cell));
   writeLong(Pending.deliveries(cell));
@@ -214,7 +214,7 @@ function writeConsumerPending(): bool {
   if (!reserve(HEAD_ROOM)) return false;
   const own = Consumer.pending(currentConsumer());
   seekId(own, ms, seq);
-  spellId();
+  encodeId();
   Out.bytes(ID, 16);
   const next = nextCell(own);
   if (next == 0) endConsumer();

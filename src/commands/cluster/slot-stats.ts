@@ -35,7 +35,11 @@ export interface SlotStats {
    * `answer` is called asynchronously.
    * @param answer receives the number of bytes per slot
    */
-  weigh(client: Client, slots: readonly number[], answer: (reply: Reply, bytes: SlotBytes) => void): void;
+  measureMemory(
+    client: Client,
+    slots: readonly number[],
+    answer: (reply: Reply, bytes: SlotBytes) => void,
+  ): void;
 }
 
 export type SlotBytes = ReadonlyMap<number, number>;
@@ -66,7 +70,7 @@ export function slotStats(ctx: Context, args: Args, reply: Reply): void {
       inOrder(slots, order, (slot) => stats.figure(metric, slot)),
       reply,
     );
-  stats.weigh(ctx.client, slots, (later, bytes) =>
+  stats.measureMemory(ctx.client, slots, (later, bytes) =>
     write(
       stats,
       inOrder(slots, order, (slot) => bytes.get(slot)!),
@@ -79,7 +83,7 @@ export function slotStats(ctx: Context, args: Args, reply: Reply): void {
 function replyWithStats(ctx: Context, slots: readonly number[], reply: Reply): void {
   const { slotStats: stats } = ctx.server;
   if (!stats.has("memory-bytes")) return write(stats, slots, NO_BYTES, reply);
-  stats.weigh(ctx.client, slots, (later, bytes) => write(stats, slots, bytes, later));
+  stats.measureMemory(ctx.client, slots, (later, bytes) => write(stats, slots, bytes, later));
 }
 
 function write(stats: SlotStats, slots: readonly number[], bytes: SlotBytes, reply: Reply): void {

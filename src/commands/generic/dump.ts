@@ -3,7 +3,7 @@
 import { EVENT_DEL, EVENT_RESTORE } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
 import { engine } from "../../engine/exports.ts";
-import { HOW_READ, type Keys } from "../../engine/keys.ts";
+import { LOOKUP_READ, type Keys } from "../../engine/keys.ts";
 import type { SteppedRestore } from "../../engine/stepped-restore.ts";
 import {
   BUSY_KEY,
@@ -44,7 +44,7 @@ interface Options {
 }
 
 export function dump(ctx: Context, args: Args, reply: Reply): void {
-  const payload = ctx.rdb.dump(args.at(1), HOW_READ);
+  const payload = ctx.rdb.dump(args.at(1), LOOKUP_READ);
   if (payload === undefined) reply.null();
   else reply.bulk(payload);
 }

@@ -7,7 +7,7 @@ import {
   EVENT_RENAME_TO,
 } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
-import { HOW_READ } from "../../engine/keys.ts";
+import { LOOKUP_READ } from "../../engine/keys.ts";
 import {
   COPY_IN_CLUSTER,
   DATABASE_OUT_OF_RANGE,
@@ -83,7 +83,7 @@ export function copy(ctx: Context, args: Args, reply: Reply): void {
   if (target === here && isSame(args, 1, 2)) throw SAME_OBJECT;
   const from = args.at(1);
   const to = args.at(2);
-  if (!ctx.keys.has(from, HOW_READ)) return reply.integer(0);
+  if (!ctx.keys.has(from, LOOKUP_READ)) return reply.integer(0);
   if (!replace && ctx.keys.hasIn(target, to)) return reply.integer(0);
   ctx.keys.copy(from, target, to);
   ctx.notify(EVENT_COPY_TO, to, target);

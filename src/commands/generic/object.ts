@@ -1,7 +1,7 @@
 // The OBJECT subcommands, which show a value's encoding and access statistics. They do not update the key's
 // LRU or LFU data.
 import type { Args } from "../../engine/args.ts";
-import { HOW_TRACELESS } from "../../engine/keys.ts";
+import { LOOKUP_NO_TOUCH } from "../../engine/keys.ts";
 import { FREQUENCY_NOT_TRACKED, IDLE_TIME_NOT_TRACKED } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
@@ -55,7 +55,7 @@ const isLruOrLfu = (policy: string): boolean => policy.endsWith("-lru") || polic
 function isShared(ctx: Context, key: Slice): boolean {
   const { config } = ctx.server.admin;
   if (config.text("maxmemory") !== "0" && isLruOrLfu(config.text("maxmemory-policy"))) return false;
-  const value = ctx.keys.string(key, HOW_TRACELESS);
+  const value = ctx.keys.string(key, LOOKUP_NO_TOUCH);
   return value !== undefined && value.length <= SHARED_DIGITS && ctx.keys.linear[value.ptr] !== MINUS;
 }
 

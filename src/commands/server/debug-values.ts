@@ -1,7 +1,7 @@
 // The DEBUG subcommands that show how keys and values are stored: OBJECT, SDSLEN, LISTPACK, QUICKLIST,
 // HTSTATS and HTSTATS-KEY.
 import type { Args } from "../../engine/args.ts";
-import { HOW_TRACELESS } from "../../engine/keys.ts";
+import { LOOKUP_NO_TOUCH } from "../../engine/keys.ts";
 import type { TableShape } from "../../engine/shapes.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import {
@@ -25,12 +25,12 @@ export function object(ctx: Context, args: Args, reply: Reply): void {
 
 function describe(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
-  const encoding = ctx.keys.encoding(key, HOW_TRACELESS);
-  const clock = ctx.keys.accessClock(key, HOW_TRACELESS);
-  const idle = ctx.keys.idleSeconds(key, HOW_TRACELESS);
+  const encoding = ctx.keys.encoding(key, LOOKUP_NO_TOUCH);
+  const clock = ctx.keys.accessClock(key, LOOKUP_NO_TOUCH);
+  const idle = ctx.keys.idleSeconds(key, LOOKUP_NO_TOUCH);
   if (encoding === undefined || clock === undefined || idle === undefined) throw NO_SUCH_KEY;
   // The length of the DUMP payload without its type, version and checksum (11 bytes).
-  const length = (ctx.rdb.dump(key, HOW_TRACELESS)?.length ?? 11) - 11;
+  const length = (ctx.rdb.dump(key, LOOKUP_NO_TOUCH)?.length ?? 11) - 11;
   reply.simple(
     `Value at:0x${key.ptr.toString(16).padStart(12, "0")} refcount:${referencesOf(ctx, key, encoding)} encoding:${encoding} ` +
       `serializedlength:${length} lru:${clock} lru_seconds_idle:${idle}${describeNodes(ctx, key)}`,
@@ -46,7 +46,7 @@ export function sdslen(ctx: Context, args: Args, reply: Reply): void {
   if (spareBytes === undefined) throw NO_BYTES;
   reply.simple(
     `key_sds_len:${key.length}, key_sds_avail:0, key_zmalloc: ${key.length}, ` +
-      `val_sds_len:${ctx.keys.string(key, HOW_TRACELESS)!.length}, val_sds_avail:${spareBytes}, val_zmalloc: ${total - key.length}`,
+      `val_sds_len:${ctx.keys.string(key, LOOKUP_NO_TOUCH)!.length}, val_sds_avail:${spareBytes}, val_zmalloc: ${total - key.length}`,
   );
 }
 
@@ -76,7 +76,7 @@ function hundredths(value: number): string {
 /** DEBUG LISTPACK. Redis prints the details to its standard output; slotmesh sends them to the client. */
 export function listpack(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
-  const encoding = ctx.keys.encoding(key, HOW_TRACELESS);
+  const encoding = ctx.keys.encoding(key, LOOKUP_NO_TOUCH);
   if (encoding === undefined) throw NO_SUCH_KEY;
   if (encoding !== "listpack") throw NO_LISTPACK;
   const elements = ctx.keys.packedElements(key);

@@ -5,7 +5,7 @@
 //   prefix*suffix->field   a field of the hash at that key
 //   #                      the element itself (GET)
 import { TYPE_HASH, TYPE_STRING } from "../../../assembly/abi.ts";
-import { HOW_READ, HOW_TRACELESS } from "../../engine/keys.ts";
+import { LOOKUP_READ, LOOKUP_NO_TOUCH } from "../../engine/keys.ts";
 import { joinBytes } from "../../resp/copies.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
@@ -44,7 +44,7 @@ export function lookUp(ctx: Context, pattern: SortPattern, element: Slice): Slic
   if (pattern === "nothing") return undefined;
   const { prefix, suffix, field } = pattern;
   const key = joinBytes([prefix, ctx.keys.bytesOf(element), suffix]);
-  const type = ctx.keys.type(key, HOW_READ);
+  const type = ctx.keys.type(key, LOOKUP_READ);
   if (field !== undefined) return type === TYPE_HASH ? ctx.keys.field(key, field) : undefined;
-  return type === TYPE_STRING ? ctx.keys.string(key, HOW_TRACELESS) : undefined;
+  return type === TYPE_STRING ? ctx.keys.string(key, LOOKUP_NO_TOUCH) : undefined;
 }

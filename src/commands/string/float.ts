@@ -1,7 +1,7 @@
 // INCRBYFLOAT. It adds in 80-bit floating point and formats the result as Redis does.
 import { EVENT_INCRBYFLOAT } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
-import { HOW_TRACELESS } from "../../engine/keys.ts";
+import { LOOKUP_NO_TOUCH } from "../../engine/keys.ts";
 import { NOT_FINITE, NOT_FLOAT } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
@@ -11,7 +11,7 @@ const encoder = new TextEncoder();
 
 export function incrbyfloat(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(1);
-  const old = ctx.keys.string(key, HOW_TRACELESS);
+  const old = ctx.keys.string(key, LOOKUP_NO_TOUCH);
   const value = old === undefined ? ZERO : parseLongDouble(latin1(ctx.keys.bytesOf(old)));
   const increment = value && parseLongDouble(args.latin1(2));
   if (value === undefined || increment === undefined) throw NOT_FLOAT;

@@ -2,7 +2,7 @@
 // strings. The algorithm is in lcs.ts.
 import { STRING_LIMIT, TYPE_NONE, TYPE_STRING } from "../../../assembly/abi.ts";
 import type { Args } from "../../engine/args.ts";
-import { HOW_READ, HOW_TRACELESS } from "../../engine/keys.ts";
+import { LOOKUP_READ, LOOKUP_NO_TOUCH } from "../../engine/keys.ts";
 import { LCS_AMBIGUOUS, LCS_NOT_STRINGS, LCS_TOO_LARGE, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
@@ -38,13 +38,13 @@ function readOptions(args: Args): LcsOptions {
  * empty string.
  */
 function stringAt(ctx: Context, args: Args, index: number): Uint8Array {
-  const value = ctx.keys.string(args.at(index), HOW_TRACELESS);
+  const value = ctx.keys.string(args.at(index), LOOKUP_NO_TOUCH);
   return value === undefined ? new Uint8Array(0) : ctx.keys.bytesOf(value);
 }
 
 export function lcs(ctx: Context, args: Args, reply: Reply): void {
   // Both keys count as accessed, even if the command fails.
-  const types = [ctx.keys.type(args.at(1), HOW_READ), ctx.keys.type(args.at(2), HOW_READ)];
+  const types = [ctx.keys.type(args.at(1), LOOKUP_READ), ctx.keys.type(args.at(2), LOOKUP_READ)];
   if (types.some((type) => type !== TYPE_NONE && type !== TYPE_STRING)) throw LCS_NOT_STRINGS;
   const options = readOptions(args);
   const longest = Math.min(STRING_LIMIT, ctx.keys.longestString);

@@ -41,7 +41,7 @@ const HEAD_BYTES = 24;
  * Maximum record size in bytes, including the header. For larger appends, syncing the main file is cheaper
  * than writing the data twice.
  */
-const LONGEST = 32_768;
+const MAX_RECORD_BYTES = 32_768;
 /** Linux generates a UUID at every boot. */
 const BOOT_ID_PATH = "/proc/sys/kernel/random/boot_id";
 const UUID = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
@@ -75,7 +75,7 @@ export class SyncJournal {
   #preparing = 0;
   #isUsable = true;
   #isClosed = false;
-  readonly #record = Buffer.alloc(LONGEST);
+  readonly #record = Buffer.alloc(MAX_RECORD_BYTES);
   readonly #checksum = checksumOfRuntime();
   #number = 0;
   /** Offset of the next record. */
@@ -141,7 +141,7 @@ export class SyncJournal {
    */
   write(grown: number, from: number, to: number, settled: number): boolean {
     const length = HEAD_BYTES + to - from;
-    if (this.#preparing > 0 || !this.#isUsable || length > LONGEST) return false;
+    if (this.#preparing > 0 || !this.#isUsable || length > MAX_RECORD_BYTES) return false;
     if (this.#end <= settled) this.#at = FIRST_AT;
     if (this.#at + length > SIZE) return false;
     const record = this.#record;
@@ -280,8 +280,9 @@ function restore(path: string, records: readonly Written[]): void {
 function belongs(file: number, from: number, bytes: Uint8Array): boolean {
   if (from > fstatSync(file).size) return false;
   const buffer = Buffer.alloc(bytes.length);
-  const there = buffer.subarray(0, readSync(file, buffer, 0, buffer.length, from));
+  const existing = buffer.subarray(0, readSync(file, buffer, 0, buffer.length, from));
   return (
-    there.equals(bytes.subarray(0, there.length)) || there.every((byte, i) => byte === 0 || byte === bytes[i])
+    existing.equals(bytes.subarray(0, existing.length)) ||
+    existing.every((byte, i) => byte === 0 || byte === bytes[i])
   );
 }

@@ -197,7 +197,7 @@ export class LiveCluster {
     const views = await Promise.all(
       Array.from(living.values(), async (line) => {
         try {
-          return await (await this.reach(line)).fetchView();
+          return await (await this.connectTo(line)).fetchView();
         } catch (error) {
           const isLoading = error instanceof NodeReplyError && error.reply.startsWith("LOADING ");
           if (!isLoading || everybody) throw error;
@@ -216,7 +216,7 @@ export class LiveCluster {
    * Returns a connection to a node, opening one if necessary. Tries the node's IP address, then its announced
    * hostname, and checks the node ID, because a different node may be listening at either address.
    */
-  async reach(line: NodeLine): Promise<LiveNode> {
+  async connectTo(line: NodeLine): Promise<LiveNode> {
     const known = this.#nodes.get(line.id);
     if (known !== undefined && !known.isClosed) return known;
     const { port, id } = line;

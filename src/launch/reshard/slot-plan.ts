@@ -85,8 +85,8 @@ function partiesOf(masters: readonly Master[], loads: Float64Array): Party[] {
     ({ master, excess }: Party): boolean => master.may !== "give" || excess > 0,
     ({ master, excess }: Party): boolean => master.may !== "take" || excess <= 0,
   ]) {
-    const fitting = parties.filter(isFit).map(({ master }) => master);
-    if (fitting.length < parties.length) return partiesOf(fitting, loads);
+    const eligible = parties.filter(isFit).map(({ master }) => master);
+    if (eligible.length < parties.length) return partiesOf(eligible, loads);
   }
   return parties;
 }

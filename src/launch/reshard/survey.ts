@@ -45,7 +45,7 @@ export async function surveyCluster(cluster: LiveCluster, by: Measure, dialogue:
     masters.map(async ({ id, slots }) => {
       const node = cluster.node(id);
       await countKeys(node, slots, keys);
-      if (by !== "slots") await weigh(node, slots, by, keys, loads);
+      if (by !== "slots") await computeLoads(node, slots, by, keys, loads);
     }),
   );
   return { nodes, masters, keys, loads, nameOf };
@@ -121,7 +121,7 @@ async function countKeys(node: LiveNode, slots: readonly SlotRange[], keys: Floa
  * Computes the load of each of the node's slots. Every slot counts one extra key, because an empty slot will
  * receive keys eventually.
  */
-async function weigh(
+async function computeLoads(
   node: LiveNode,
   slots: readonly SlotRange[],
   by: "keys" | "memory",

@@ -64,7 +64,7 @@ export class Observer {
     const { myself, nodes } = this.#view;
     for (const line of [myself, ...nodes.filter(({ id }) => id !== myself.id)]) {
       try {
-        const node = await this.cluster.reach(line);
+        const node = await this.cluster.connectTo(line);
         this.#view = await node.fetchView();
         return node;
       } catch {
@@ -75,7 +75,7 @@ export class Observer {
   }
 
   async #vitalsOf(line: NodeLine): Promise<Vitals> {
-    const node = await this.cluster.reach(line);
+    const node = await this.cluster.connectTo(line);
     const [nodes, info] = await Promise.all([node.text("CLUSTER", "NODES"), node.text("INFO")]);
     const fields = new Map(
       Array.from(info.matchAll(/^(\w+):(.*?)\r?$/gm), ([, name, value]) => [name, value]),

@@ -151,11 +151,11 @@ export interface LuaApi {
   luaL_checktype(L: Pointer, argument: number, type: number): void;
   luaL_checkany(L: Pointer, argument: number): void;
   luaL_checknumber(L: Pointer, argument: number): number;
-  luaL_optnumber(L: Pointer, argument: number, otherwise: number): number;
+  luaL_optnumber(L: Pointer, argument: number, fallback: number): number;
   luaL_checkinteger(L: Pointer, argument: number): number;
-  luaL_optinteger(L: Pointer, argument: number, otherwise: number): number;
+  luaL_optinteger(L: Pointer, argument: number, fallback: number): number;
   luaL_checklstring(L: Pointer, argument: number, length: Pointer): Pointer;
-  luaL_optlstring(L: Pointer, argument: number, otherwise: Pointer, length: Pointer): Pointer;
+  luaL_optlstring(L: Pointer, argument: number, fallback: Pointer, length: Pointer): Pointer;
   /** Pushes a field of the value's metatable. Returns 0 and pushes nothing if the field does not exist. */
   luaL_getmetafield(L: Pointer, index: number, name: Pointer): number;
   lua_gc(L: Pointer, what: number, data: number): number;

@@ -17,7 +17,7 @@ import { numberText } from "./number-text.ts";
  */
 const SLOTS_PER_VALUE = 5;
 /** With fewer values than this on the Lua stack, the stack limit cannot be reached and needs no check. */
-const FEW = 4000;
+const SAFE_STACK_DEPTH = 4000;
 /** Minimum memory used by one element of a Lua table. */
 const ELEMENT_BYTES = 16;
 
@@ -100,7 +100,8 @@ export class Results {
   #writeElement(L: Pointer, n: number): void {
     const values = this.#values;
     const value = values.element(values.content(values.top(L)), n);
-    if (values.type(value) !== LUA_TTABLE && values.argumentCount(L) < FEW) return this.#writePlain(L, value);
+    if (values.type(value) !== LUA_TTABLE && values.argumentCount(L) < SAFE_STACK_DEPTH)
+      return this.#writePlain(L, value);
     this.lua.api.lua_rawgeti(L, -1, n);
     this.#write(L);
   }

@@ -135,7 +135,7 @@ export function monitor(sentinel: SentinelFace, args: Args, reply: Reply): void 
 
 export function remove(sentinel: SentinelFace, args: Args, reply: Reply): void {
   const found = masterAt(sentinel, args);
-  sentinel.runRequest((step) => requests.forget(step, found));
+  sentinel.runRequest((step) => requests.stopMonitoring(step, found));
   confirm(sentinel, reply);
 }
 

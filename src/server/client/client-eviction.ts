@@ -29,7 +29,7 @@ export class ClientEviction {
   /** To be called now and then. */
   evictIfNeeded(clients: Iterable<ClientConnection>): void {
     if (this.#limitBytes === Infinity) return;
-    const counted = [...clients].filter(({ isCounted }) => isCounted);
+    const counted = [...clients].filter(({ isMemoryCounted }) => isMemoryCounted);
     const bytesByClient = new Map(counted.map((client) => [client, client.memoryBytes]));
     let total = counted.reduce((sum, client) => sum + bytesByClient.get(client)!, 0);
     if (total <= this.#limitBytes) return;

@@ -212,13 +212,13 @@ export class ClientConnection implements Client, ConnectionUser {
   }
 
   /** What it takes counts for `maxmemory-clients`: replicas and our master have limits of their own. */
-  get isCounted(): boolean {
+  get isMemoryCounted(): boolean {
     const { kind } = this;
     return kind === "normal" || kind === "pubsub";
   }
 
   get isEvictable(): boolean {
-    return !this.isSpared && this.isCounted;
+    return !this.isSpared && this.isMemoryCounted;
   }
 
   get subscriptions(): ClientSubscriptions | undefined {
@@ -380,7 +380,7 @@ export class ClientConnection implements Client, ConnectionUser {
         encodeRequest(Array.from({ length: args.count }, (_, index) => args.bytes(index))),
       );
     }
-    decoder.forget();
+    decoder.reset();
   }
 
   /** The request at hand is answered later: all that came after it waits until `resume`. To be called while it runs. */
@@ -390,7 +390,7 @@ export class ClientConnection implements Client, ConnectionUser {
     this.#isBlocked = true;
     this.#blockedBytes = argumentBytesAt(this.host.requests);
     this.#bufferedInput.putBack(this.host.requests.bytes.slice(decoder.at, input.end));
-    decoder.forget();
+    decoder.reset();
   }
 
   /** As `block`, with the request at hand put aside as well, where it lies, for `runDetached`. Undefined = no memory. */

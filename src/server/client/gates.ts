@@ -182,7 +182,7 @@ export class Gates {
   }
 
   /** Makes room in memory, and checks what comes after routing. @param shut gates the request needs that are closed */
-  pass(
+  checkAfterRouting(
     shut: number,
     id: number,
     client: ClientConnection,

@@ -2,7 +2,7 @@
 // that chunk put back: many requests that wait, one after the other, do not have what is behind them moved each time.
 
 /** Places of chunks that were taken, from which on they are given back once they are half of all. */
-const MANY = 64;
+const COMPACT_THRESHOLD = 64;
 
 export class BufferedChunks {
   #chunks: Uint8Array[] = [];
@@ -35,7 +35,7 @@ export class BufferedChunks {
     this.#chunks[this.#next++] = EMPTY;
     this.byteCount -= chunk.length;
     if (this.#next === this.#chunks.length) this.clear();
-    else if (this.#next >= MANY && this.#next * 2 >= this.#chunks.length) {
+    else if (this.#next >= COMPACT_THRESHOLD && this.#next * 2 >= this.#chunks.length) {
       this.#chunks.splice(0, this.#next);
       this.#next = 0;
     }

@@ -154,8 +154,8 @@ export class Input {
       // big bulk there is soon room for all, because what has come may have to be copied each time.
       const needed = bufferedLength + length;
       const doubled = Math.max(BLOCK_BYTES, needed * 2);
-      const ahead = needed < MUCH ? doubled : needed * 32;
-      let capacity = decoder.wanted > needed ? Math.min(ahead, decoder.wanted) : doubled;
+      const maxGrowth = needed < MUCH ? doubled : needed * 32;
+      let capacity = decoder.wanted > needed ? Math.min(maxGrowth, decoder.wanted) : doubled;
       if (this.#extend(bufferedLength, capacity)) return true;
       target = memory.wasm.alloc(capacity) >>> 0;
       if (target === 0) {

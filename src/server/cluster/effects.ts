@@ -63,7 +63,7 @@ export class ClusterEffects {
         disownedKeys.add(effect.slots);
         return this.#wakeLater();
       case "replicateFrom":
-        slotDeletions.forget();
+        slotDeletions.cancel();
         return void replication.replicateFrom(effect.ip, effect.port, effect.sharesHistory);
       case "promote":
         replication.promote();

@@ -56,7 +56,7 @@ export class SlotMemory {
 
   constructor(private readonly parts: SlotMemoryParts) {}
 
-  weigh(...[client, slots, answer]: Parameters<SlotStats["weigh"]>): void {
+  weigh(...[client, slots, answer]: Parameters<SlotStats["measureMemory"]>): void {
     const { cron, keys, reply, blockedClients } = this.parts;
     const sum = new Sum(keys, slots);
     const keyCount = slots.reduce((count, slot) => count + keys.countInSlot(slot, 0), 0);

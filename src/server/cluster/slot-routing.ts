@@ -9,7 +9,7 @@ import {
 } from "../../cluster/route.ts";
 import { flagBit } from "../../commands/flags.ts";
 import type { CommandTable } from "../../commands/table.ts";
-import { HOW_PEEK, type Keys } from "../../engine/keys.ts";
+import { LOOKUP_PEEK, type Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { ClientConnection } from "../client/client.ts";
@@ -63,7 +63,7 @@ export class SlotRouting implements SlotAuthority {
       countKeys: () => {
         let present = 0;
         let missing = 0;
-        eachKey((key) => (keys.has(key, HOW_PEEK) ? present++ : missing++));
+        eachKey((key) => (keys.has(key, LOOKUP_PEEK) ? present++ : missing++));
         return { present, missing };
       },
     });

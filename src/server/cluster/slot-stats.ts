@@ -51,7 +51,7 @@ export class NodeSlotStats implements SlotStats {
     return this.#counters?.get(slot, METRIC_SOURCES[metric][1]) ?? 0;
   }
 
-  weigh(...args: Parameters<SlotStats["weigh"]>): void {
+  measureMemory(...args: Parameters<SlotStats["measureMemory"]>): void {
     this.#memory.weigh(...args);
   }
 

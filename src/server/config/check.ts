@@ -16,7 +16,7 @@ import type { Name } from "./directives.ts";
 import { FatalConfigError, type Line, shown } from "./lines.ts";
 import { NOT_A_SENTINEL } from "./parse.ts";
 import { renameCommands } from "./renamed-commands.ts";
-import { AROUND, configure, type Mode, type Sources } from "./start.ts";
+import { SYSTEM_SOURCES, configure, type Mode, type Sources } from "./start.ts";
 import { StartError } from "./start-error.ts";
 
 interface Entry {
@@ -47,7 +47,10 @@ interface Verdict {
 export async function checkConfig(args: readonly string[]): Promise<Verdict> {
   if (/\.ya?ml$/i.test(args[0] ?? "")) return await checkProxy(args);
   let input: string | undefined;
-  const sources = { ...AROUND, readStandardInput: () => (input ??= AROUND.readStandardInput()) };
+  const sources = {
+    ...SYSTEM_SOURCES,
+    readStandardInput: () => (input ??= SYSTEM_SOURCES.readStandardInput()),
+  };
   const asServer = await find(args, sources, "server");
   const hasSentinelLines = asServer.errors.some(({ reason }) => reason === NOT_A_SENTINEL);
   const findings = hasSentinelLines ? await find(args, sources, "sentinel") : asServer;

@@ -49,12 +49,12 @@ export function applyLines(
   lines: readonly Line[],
   files: Files,
   reader = STARTING,
-  within: readonly string[] = [],
+  includeStack: readonly string[] = [],
 ): void {
   for (const line of lines) {
     const [name = ""] = line.words;
     try {
-      if (name.toLowerCase() === "include") include(config, line, files, reader, within);
+      if (name.toLowerCase() === "include") include(config, line, files, reader, includeStack);
       else if (name.toLowerCase() === "user") declareUser(config, line, reader);
       else applyLine(config, line, reader);
     } catch (error) {
@@ -106,15 +106,21 @@ function declareUser(config: Config, line: Line, reader: Reader): void {
   reader.passedOver?.({ ...line, text: "user default" }, "only requirepass controls access");
 }
 
-function include(config: Config, line: Line, files: Files, reader: Reader, within: readonly string[]): void {
+function include(
+  config: Config,
+  line: Line,
+  files: Files,
+  reader: Reader,
+  includeStack: readonly string[],
+): void {
   const [, word, ...rest] = line.words;
   if (word === undefined || rest.length > 0) throw FatalConfigError.at(line, "wrong number of arguments");
   const refusal = (reason: string): FatalConfigError => FatalConfigError.at(line, reason);
   for (const path of filesNamed(inside(config, toUnicode(word)), files)) {
-    if (within.includes(path) || within.length >= DEEPEST_INCLUDE)
+    if (includeStack.includes(path) || includeStack.length >= DEEPEST_INCLUDE)
       throw refusal(`include cycle, or more than ${DEEPEST_INCLUDE} levels of includes`);
     const inner = readFileLines(readFile(files, path, refusal), path, reader.refuse, true);
-    applyLines(config, inner, files, reader, [...within, path]);
+    applyLines(config, inner, files, reader, [...includeStack, path]);
   }
   reader.obeyed?.(line, undefined);
 }

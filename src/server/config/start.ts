@@ -13,7 +13,7 @@ export interface Sources extends Files {
 }
 
 /** The disk and standard input as they are. */
-export const AROUND: Sources = { read: readByteText, expand, readStandardInput, absolute };
+export const SYSTEM_SOURCES: Sources = { read: readByteText, expand, readStandardInput, absolute };
 
 export type Mode = "server" | "sentinel";
 
@@ -24,7 +24,7 @@ export type Mode = "server" | "sentinel";
  */
 export function configure(
   args: readonly string[],
-  sources: Sources = AROUND,
+  sources: Sources = SYSTEM_SOURCES,
   mode: Mode = "server",
   reader: Reader = { refuse: throwConfigError },
   program?: string,

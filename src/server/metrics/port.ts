@@ -16,7 +16,7 @@ import { expose, type Sample } from "./exposition.ts";
 /** Whoever asks for nothing for so long is sent away. */
 const SILENCE_MS = 5000;
 /** The first line of a request is no longer than this. */
-const LONGEST = 8192;
+const MAX_REQUEST_LINE_BYTES = 8192;
 
 export class MetricsPort {
   readonly #ports: Ports;
@@ -53,7 +53,7 @@ export class MetricsPort {
       received: (chunk) => {
         if (isAnswered) return;
         input += byteText(chunk);
-        if (input.includes("\n") || input.length >= LONGEST) answer();
+        if (input.includes("\n") || input.length >= MAX_REQUEST_LINE_BYTES) answer();
       },
       ended: answer, // a half-closed client still reads
       closed: () => silence.stop(),

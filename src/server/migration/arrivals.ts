@@ -193,8 +193,8 @@ export class ImportStaging {
   }
 
   /** This node is to be a replica: its master decides what becomes of the keys. */
-  forget(): void {
-    this.#deletions.forget();
+  cancelDeletions(): void {
+    this.#deletions.cancel();
   }
 }
 

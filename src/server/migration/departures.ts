@@ -88,7 +88,7 @@ export class ExportTracker {
   }
 
   /** Our master's copy takes the place of our data, and says anew which slots are leaving. */
-  forget(): void {
+  reset(): void {
     this.#targets.clear();
   }
 

@@ -87,7 +87,7 @@ export class Packing {
     }
     if (dump.state === "open") return false;
     if (dump.state === "complete") this.#carry(dump.length);
-    this.request.keys.pass();
+    this.request.keys.skipNext();
     this.#pieces = [];
     this.close();
     return true;

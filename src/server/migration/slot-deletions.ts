@@ -63,7 +63,7 @@ export class SlotDeletions {
   }
 
   /** This node is to be a replica: its master decides what becomes of the keys. */
-  forget(): void {
+  cancel(): void {
     this.#slots.clear();
     this.#unpropagated = [];
   }

@@ -135,7 +135,7 @@ export class Admin implements Administration {
     stats.reset(memory.usedBytes);
     keys.forgetLookups();
     keys.forgetReleased();
-    this.node.cron.defrag.forget();
+    this.node.cron.defrag.resetStatistics();
     changes.expiredKeys = 0;
     changes.evictedKeys = 0;
     eviction.exceededMs = 0;

@@ -1,5 +1,5 @@
 // What DEBUG does to a node beyond its keyspace.
-import { STATE_LIST_LARGE } from "../../../assembly/abi.ts";
+import { STATE_LIST_PACKED_THRESHOLD } from "../../../assembly/abi.ts";
 import type { Debugging } from "../../commands/administration.ts";
 import type { Client } from "../../commands/context.ts";
 import { blockMs, soon } from "../../io/clock.ts";
@@ -23,7 +23,7 @@ export class NodeDebugging implements Debugging {
     this.isCronPaused = false;
     this.delayAppends(0);
     this.measureReplies();
-    memory.setU32(STATE_LIST_LARGE, 0);
+    memory.setU32(STATE_LIST_PACKED_THRESHOLD, 0);
     rdb.skipsChecksums = false;
     scripting.allowsAll = false;
     cluster?.dropMessages(-1);
@@ -64,7 +64,7 @@ export class NodeDebugging implements Debugging {
   separate(text: string): boolean {
     const bytes = parseMemory(text);
     if (bytes === undefined || bytes > MOST_LARGE) return false;
-    this.node.memory.setU32(STATE_LIST_LARGE, Number(bytes));
+    this.node.memory.setU32(STATE_LIST_PACKED_THRESHOLD, Number(bytes));
     return true;
   }
 

@@ -11,7 +11,7 @@ export type PausePurpose = "operator" | "failover" | "script" | "shutdown" | "ao
 export type PauseReach = "all" | "write";
 
 interface Pause {
-  readonly reach: PauseReach;
+  readonly mode: PauseReach;
   readonly untilMs: number;
   readonly timer: Timer;
 }
@@ -43,12 +43,12 @@ export class Pauses {
   }
 
   /** Holds requests until then; a pause never makes one of its purpose that lasts already shorter or weaker. */
-  begin(purpose: PausePurpose, reach: PauseReach, untilMs: number): void {
+  begin(purpose: PausePurpose, mode: PauseReach, untilMs: number): void {
     const before = this.#active.get(purpose);
     before?.timer.stop();
     const latestMs = Math.max(untilMs, before?.untilMs ?? 0);
     this.#active.set(purpose, {
-      reach: before?.reach === "all" ? "all" : reach,
+      mode: before?.mode === "all" ? "all" : mode,
       untilMs: latestMs,
       timer: after(Math.max(0, latestMs - nowMs()), () => this.end(purpose)),
     });
@@ -72,7 +72,7 @@ export class Pauses {
   }
 
   #setGates(): void {
-    const reaches = new Set([...this.#active.values()].map((pause) => pause.reach));
+    const reaches = new Set([...this.#active.values()].map((pause) => pause.mode));
     const { gates, memory, replication } = this.parts;
     gates.set(NEEDS_UNPAUSED, reaches.has("all"));
     gates.set(NEEDS_WRITES_UNPAUSED, reaches.has("write"));

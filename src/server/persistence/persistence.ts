@@ -1,7 +1,7 @@
 // The data on disk: dump.rdb, written at once (SAVE, the end of the node), or little by little between requests
 // (BGSAVE, save points), and read at the start. A file is complete before it takes the old one's place.
 import type { Persistence, ReloadRequest } from "../../commands/administration.ts";
-import { HOW_PEEK } from "../../engine/keys.ts";
+import { LOOKUP_PEEK } from "../../engine/keys.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { absolute, checkDirectoryAccess, DiskError, exists, removeLater } from "../../io/disk.ts";
 import { keyText, RdbError, type RdbKey } from "../../rdb/reader.ts";
@@ -319,7 +319,7 @@ export class NodePersistence implements Persistence {
     const validation = {
       notice: () => {},
       keeps: ({ database, key }: RdbKey): boolean => {
-        if (adds && host.keys.hasIn(database, key, HOW_PEEK))
+        if (adds && host.keys.hasIn(database, key, LOOKUP_PEEK))
           throw new RdbError(`key ${keyText(key)} already exists`);
         return false;
       },

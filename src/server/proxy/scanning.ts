@@ -105,8 +105,8 @@ function listMoved(client: ProxyClient, args: Args, slots: SlotHistory<Shard>, s
   const sendReply = (reply: Uint8Array): void => deliverReply(pendingReply, reply);
   void movedKeys(client, slots, stop, count)
     .then(async ({ keys, next }) => {
-      const fitting = keys.filter((key) => glob === undefined || glob.matches(bytesOf(key)));
-      const chosen = type === undefined ? fitting : await ofType(client, type, fitting);
+      const matching = keys.filter((key) => glob === undefined || glob.matches(bytesOf(key)));
+      const chosen = type === undefined ? matching : await ofType(client, type, matching);
       sendReply(client.pool.written(2, (reply) => writeKeys(reply, next, chosen)));
     })
     .catch((error: unknown) => {

@@ -81,7 +81,7 @@ export class ReplicationMaster {
     const { backlog } = this.host;
     const { end } = backlog;
     backlog.appendBare(parts);
-    this.acks.pass(end);
+    this.acks.exempt(end);
   }
 
   /** Replicas that asked for the data, in the order they came. */

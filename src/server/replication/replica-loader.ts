@@ -140,7 +140,7 @@ export class ReplicaLoader {
 
   #replace(): void {
     this.#hasReplaced = true;
-    this.host.exportTracker.forget();
+    this.host.exportTracker.reset();
     this.listener.replacing();
   }
 

@@ -354,7 +354,7 @@ export class ReplicationReplica {
         )
           this.forgetHistory();
         backlog.restart(offset);
-        this.#synced.forget();
+        this.#synced.reset();
         this.host.databases.settled();
         this.host.persistence.persistFullSync(!hasData);
         this.feed({ type: "loaded" });

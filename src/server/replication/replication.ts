@@ -191,7 +191,7 @@ export class NodeReplication implements Replication {
   replicateFrom(host: string, port: number, sharesHistory?: boolean): boolean {
     const { master } = this.replica.machine;
     if (master?.host === host && master.port === port) return false;
-    this.host.importStaging.forget();
+    this.host.importStaging.cancelDeletions();
     this.replica.follow(host, port, sharesHistory);
     this.host.config.recordMaster({ host, port });
     this.master.dropReplicas("this node now replicates a different master");

@@ -32,7 +32,7 @@ export class SyncedOffset {
   }
 
   /** The offsets are those of another history now. */
-  forget(): void {
+  reset(): void {
     this.#offset = 0;
     this.#syncStart = undefined;
   }

@@ -125,7 +125,7 @@ export class WriteAcks implements OutputBuffer {
       if (changes.isInsideUnit) return; // some of it may not be in the log yet
       this.#lastWrite = { count: changes.loggedWrites, logEnd: backlog.end };
     }
-    this.#writes.pass(this.#lastWrite.logEnd, backlog.end);
+    this.#writes.skipNonWrites(this.#lastWrite.logEnd, backlog.end);
   }
 
   /** The batch at hand has ended by then, and all that it wrote is logged. */
@@ -149,8 +149,8 @@ export class WriteAcks implements OutputBuffer {
   // --- Replicas ------------------------------------------------------------------------------------------------
 
   /** The stream has something else than a write from there to its end. */
-  pass(from: number): void {
-    if (this.#requiredAcks > 0) this.#writes.pass(from, this.host.backlog.end);
+  exempt(from: number): void {
+    if (this.#requiredAcks > 0) this.#writes.skipNonWrites(from, this.host.backlog.end);
   }
 
   /** A replica has more. */

@@ -161,7 +161,7 @@ export class Dispatcher {
     }
     const shut = needs & (client.closedGates | gates.closed);
     if (shut !== 0 && !client.isMaster) {
-      const verdict = gates.pass(shut, id, client);
+      const verdict = gates.checkAfterRouting(shut, id, client);
       if (verdict === POSTPONE) return client.postpone(this.parts.args);
       if (verdict === LATER) return;
       if (verdict !== undefined) return this.#requestErrors.reject(client, id, verdict);

@@ -63,7 +63,7 @@ export class ExecutionFrame {
   begin(): void {
     if (this.#depth++ > 0) return;
     this.#readClock();
-    this.parts.pushes.gather();
+    this.parts.pushes.beginBatch();
   }
 
   #readClock(): void {

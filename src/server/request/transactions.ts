@@ -102,9 +102,9 @@ export class NodeTransactions implements Transactions {
 
   /** Gates a request needs open beyond its own because a transaction was begun. */
   needs(transaction: Transaction, id: number): number {
-    const part = this.#part[id];
-    if (part === EXECUTES) return transaction.needs;
-    return part === ENDS ? 0 : NEEDS_MEMORY; // what waits takes memory, whatever it will do
+    const role = this.#part[id];
+    if (role === EXECUTES) return transaction.needs;
+    return role === ENDS ? 0 : NEEDS_MEMORY; // what waits takes memory, whatever it will do
   }
 
   /** Why a request cannot be part of a transaction, or the transaction cannot run here. */

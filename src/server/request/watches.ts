@@ -1,6 +1,6 @@
 // Keys that clients WATCH. A change of one, by anybody, makes the EXEC of whoever watches it a failure; what only looks
 // like a change does not: a key that had expired before it was watched may be deleted.
-import { HOW_PEEK, type Keys } from "../../engine/keys.ts";
+import { LOOKUP_PEEK, type Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import type { Slice } from "../../resp/reply.ts";
@@ -49,7 +49,7 @@ export class Watches implements KeyListener {
     const clientWatches = this.#byClient.get(client.id) ?? [];
     const others = this.#byKey.get(qualifiedKey) ?? [];
     if (others.some((watch) => watch.client === client)) return;
-    const existed = this.keys.hasIn(database, bytes, HOW_PEEK);
+    const existed = this.keys.hasIn(database, bytes, LOOKUP_PEEK);
     const hadExpired = !existed && this.keys.isStored(database, bytes);
     const watch = { client, database, key: bytes, qualifiedKey, existed, hadExpired };
     others.push(watch);
@@ -101,7 +101,7 @@ export class Watches implements KeyListener {
       const { database } = watches[0]!;
       if (database !== a && database !== b) continue;
       const other = database === a ? b : a;
-      this.#spoil(watches, (watch) => this.#exists(watch) || this.keys.hasIn(other, watch.key, HOW_PEEK));
+      this.#spoil(watches, (watch) => this.#exists(watch) || this.keys.hasIn(other, watch.key, LOOKUP_PEEK));
     }
   }
 
@@ -111,7 +111,7 @@ export class Watches implements KeyListener {
   }
 
   #exists({ database, key }: Watch): boolean {
-    return this.keys.hasIn(database, key, HOW_PEEK);
+    return this.keys.hasIn(database, key, LOOKUP_PEEK);
   }
 
   /** @param differs whether what happened made a difference to a key that was not there */

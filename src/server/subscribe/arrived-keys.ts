@@ -1,7 +1,7 @@
 // Keys that have arrived with their slots, for clients that cache keys: they may have been answered before that there was none, and no
 // request says that there is one now. What they cache is gone through, not the millions that may have come, unless somebody is told of
 // all keys with a prefix.
-import { HOW_PEEK } from "../../engine/keys.ts";
+import { LOOKUP_PEEK } from "../../engine/keys.ts";
 import { SlotSet } from "../../cluster/bus/slot-map.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { SlotKeys, type SlotKeysParts } from "../cluster/slot-keys.ts";
@@ -50,7 +50,7 @@ export class ImportInvalidations {
         return false;
       }
       const key = bytesOf(next.value);
-      if (this.#slots.has(keys.slotOf(key)) && keys.hasIn(0, key, HOW_PEEK))
+      if (this.#slots.has(keys.slotOf(key)) && keys.hasIn(0, key, LOOKUP_PEEK))
         tracking.changed(0, next.value, 0);
     }
     return true;

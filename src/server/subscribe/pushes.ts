@@ -45,7 +45,7 @@ export class Pushes {
   constructor(private readonly replies: ReplyArena) {}
 
   /** Requests are about to be run. */
-  gather(): void {
+  beginBatch(): void {
     this.#isGathering = true;
   }
 

@@ -58,7 +58,7 @@ export class Defrag {
     return hasMore && this.#dueUs > 0;
   }
 
-  forget(): void {
+  resetStatistics(): void {
     this.movedBlocks = 0;
     this.totalMs = 0;
   }

@@ -6,7 +6,7 @@ import {
   EVICT_NONE,
   EVICT_RANDOM,
   EVICT_TTL,
-  LFU_FIRST,
+  LFU_INITIAL,
   STATE_ACCESS_CLOCK,
   STATE_LFU,
   STATE_LFU_DECAY_MINUTES,
@@ -85,7 +85,7 @@ export class Eviction {
     const { memory, keys } = this.parts;
     const seconds = Math.floor(memory.nowMs / 1000);
     const clock = keys.countsUses
-      ? ((Math.floor(seconds / 60) & 0xffff) << 8) | LFU_FIRST
+      ? ((Math.floor(seconds / 60) & 0xffff) << 8) | LFU_INITIAL
       : seconds & 0xffffff;
     memory.setU32(STATE_ACCESS_CLOCK, clock);
   }

@@ -50,7 +50,7 @@ export class Party {
   /** Sends requests in one write and waits for a reply to each: within MULTI, where an ECHO would be queued. */
   async ask(name: string, ...requests: readonly Words[]): Promise<void> {
     const client = this.#client(name);
-    client.forget();
+    client.discardReplies();
     await client.pipeline(this.#named(requests));
   }
 

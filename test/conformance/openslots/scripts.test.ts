@@ -9,7 +9,7 @@ const READ = "redis.pcall('mget', unpack(KEYS))";
 const USE = "redis.pcall(unpack(ARGV))";
 const VALUES = {
   read: `return ${READ}`,
-  use: `return ${USE}`,
+  recordAccess: `return ${USE}`,
   held: `#!lua\nreturn ${USE}`,
   writes: "return {redis.call('set', KEYS[1], 'by a script'), redis.pcall('get', ARGV[1])}",
   library: `#!lua name=open

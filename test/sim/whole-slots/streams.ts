@@ -36,13 +36,13 @@ export class StreamEnd<T> {
   }
 
   send(item: T): void {
-    if (!this.isClosed) this.streams.carry(this, item);
+    if (!this.isClosed) this.streams.transmit(this, item);
   }
 
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    this.streams.carry(this, undefined);
+    this.streams.transmit(this, undefined);
   }
 }
 
@@ -70,7 +70,7 @@ export class Streams<T> {
     const report = (end: StreamEnd<T> | undefined): void => {
       if (node.incarnation === incarnation) this.world.dispatch(node, () => done(end));
     };
-    if (peer === undefined || !this.wires.reach(node, peer))
+    if (peer === undefined || !this.wires.areConnected(node, peer))
       return this.world.later(timeoutMs, () => report(undefined));
     this.world.later(this.wires.delay() + this.wires.delay(), () => {
       if (!peer.running || !node.running || node.incarnation !== incarnation) return report(undefined);
@@ -83,7 +83,7 @@ export class Streams<T> {
     });
   }
 
-  carry(from: StreamEnd<T>, item: T | undefined): void {
+  transmit(from: StreamEnd<T>, item: T | undefined): void {
     const last = from.sent.at(-1)?.atMs ?? 0;
     const atMs = Math.max(last, this.world.nowMs + this.wires.delay());
     from.sent.push({ item, atMs });

@@ -44,7 +44,7 @@ const pause =
   };
 
 /** Returns a fault that blocks traffic between two nodes in both directions, for a random time. */
-const part =
+const disconnect =
   (a: string, b: string): Strike =>
   (world, random) => {
     world.cut(a, b);
@@ -94,7 +94,7 @@ export const STRIKES: Readonly<Record<string, Strike>> = {
       ["m1", "m2"],
       ["r0", "m1"],
       ["r1", "m0"],
-    ].map(([a = "", b = ""]) => [`${a} and ${b} cannot reach each other`, part(a, b)]),
+    ].map(([a = "", b = ""]) => [`${a} and ${b} cannot reach each other`, disconnect(a, b)]),
   ),
   "m0 and m1 are isolated together": cutOff("m0", "m1"),
   "m0 crashes briefly and m1 is isolated": (world, random) => {

@@ -45,10 +45,10 @@ export async function runDeadNodeCase(stage: Stage): Promise<DeadNodeResult> {
   const outgoing = scene((slot) => slot >= 16_380);
   await incoming.fill("A");
   await incoming.open("A", DEAD);
-  await incoming.carry("A", DEAD, MOVED);
+  await incoming.moveKeys("A", DEAD, MOVED);
   await outgoing.fill(DEAD);
   await outgoing.open(DEAD, "B");
-  await outgoing.carry(DEAD, "B", MOVED);
+  await outgoing.moveKeys(DEAD, "B", MOVED);
 
   const dead = stage.node(DEAD);
   await dead.kill();

@@ -59,7 +59,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
-      await scene.carry("A", "B", PART);
+      await scene.moveKeys("A", "B", PART);
       await scene.stable("A");
     },
     mixed: true,
@@ -83,7 +83,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
-      await scene.carry("A", "B", PART);
+      await scene.moveKeys("A", "B", PART);
       await scene.stable("B");
     },
     outcome: "fixed",
@@ -93,7 +93,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
-      await scene.carry("A", "B");
+      await scene.moveKeys("A", "B");
       await scene.stable("B");
     },
     outcome: "fixed",
@@ -117,7 +117,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
-      await scene.carry("A", "B", PART);
+      await scene.moveKeys("A", "B", PART);
     },
     mixed: true,
     outcome: "fixed",
@@ -127,7 +127,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
-      await scene.carry("A", "B");
+      await scene.moveKeys("A", "B");
     },
     outcome: "fixed",
   },
@@ -136,7 +136,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await fillBig(scene);
       await scene.open("A", "B");
-      await scene.carry("A", "B", ["list", "hash"]);
+      await scene.moveKeys("A", "B", ["list", "hash"]);
     },
     mixed: true,
     outcome: "fixed",
@@ -148,7 +148,7 @@ export const KINDS: readonly HalfDone[] = [
       await settleEpochs(scene);
       await scene.fill("A");
       await scene.open("A", "B");
-      await scene.carry("A", "B");
+      await scene.moveKeys("A", "B");
       await scene.set("B", "NODE", "B");
       await scene.untilOwner("B");
     },
@@ -162,7 +162,7 @@ export const KINDS: readonly HalfDone[] = [
       await settleEpochs(scene);
       await scene.fill("A");
       await scene.open("A", "B");
-      await scene.carry("A", "B", PART);
+      await scene.moveKeys("A", "B", PART);
       await scene.set("B", "NODE", "B");
       // All nodes accept the new owner. A redis-server source then deletes its keys of the slot, while
       // slotmesh leaves the slot open.
@@ -187,7 +187,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
-      await scene.carry("A", "B");
+      await scene.moveKeys("A", "B");
       await scene.set("A", "NODE", "B");
     },
     outcome: "fixed",
@@ -242,7 +242,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.fill("A");
       await scene.open("A", "B");
       await scene.set("C", "IMPORTING", "A");
-      await scene.carry("A", "B", PART);
+      await scene.moveKeys("A", "B", PART);
     },
     outcome: "fixed",
   },
@@ -252,8 +252,8 @@ export const KINDS: readonly HalfDone[] = [
       await scene.fill("A");
       await scene.open("A", "B");
       await scene.set("C", "IMPORTING", "A");
-      await scene.carry("A", "B", PART.slice(0, 2));
-      await scene.carry("A", "C", PART.slice(2, 3));
+      await scene.moveKeys("A", "B", PART.slice(0, 2));
+      await scene.moveKeys("A", "C", PART.slice(2, 3));
     },
     outcome: "fixed",
   },
@@ -263,7 +263,7 @@ export const KINDS: readonly HalfDone[] = [
       await scene.fill("A");
       await scene.set("A", "MIGRATING", "B");
       await scene.set("C", "IMPORTING", "A");
-      await scene.carry("A", "C", PART);
+      await scene.moveKeys("A", "C", PART);
     },
     outcome: "fixed",
   },
@@ -283,8 +283,8 @@ export const KINDS: readonly HalfDone[] = [
       await scene.fill("A");
       await scene.set("B", "IMPORTING", "A");
       await scene.set("C", "IMPORTING", "A");
-      await scene.carry("A", "B", PART.slice(0, 2));
-      await scene.carry("A", "C", PART.slice(2, 3));
+      await scene.moveKeys("A", "B", PART.slice(0, 2));
+      await scene.moveKeys("A", "C", PART.slice(2, 3));
     },
     outcome: "fixed",
   },
@@ -361,7 +361,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.set("B", "IMPORTING", "A");
-      await scene.carry("A", "B");
+      await scene.moveKeys("A", "B");
       await scene.stable("B");
       await unassign(scene);
     },
@@ -372,7 +372,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.set("B", "IMPORTING", "A");
-      await scene.carry("A", "B", PART.slice(0, 3));
+      await scene.moveKeys("A", "B", PART.slice(0, 3));
       await scene.stable("B");
       await unassign(scene);
     },
@@ -393,7 +393,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
-      await scene.carry("A", "B", PART);
+      await scene.moveKeys("A", "B", PART);
       await unassign(scene);
     },
     outcome: "fixed",
@@ -457,7 +457,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "D");
-      await scene.carry("A", "D", REST);
+      await scene.moveKeys("A", "D", REST);
       await scene.forget("A", "D");
     },
     undo: (scene) => scene.meet("A", "D"),
@@ -468,7 +468,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "D");
-      await scene.carry("A", "D", PART);
+      await scene.moveKeys("A", "D", PART);
       await scene.forget("D", "A");
     },
     undo: (scene) => scene.meet("D", "A"),
@@ -480,7 +480,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
-      await scene.carry("A", "B", PART);
+      await scene.moveKeys("A", "B", PART);
       await scene.restart("A");
     },
     long: true,
@@ -491,7 +491,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
-      await scene.carry("A", "B", PART);
+      await scene.moveKeys("A", "B", PART);
       await scene.restart("B");
     },
     outcome: "fixed",
@@ -501,7 +501,7 @@ export const KINDS: readonly HalfDone[] = [
     make: async (scene) => {
       await scene.fill("A");
       await scene.open("A", "B");
-      await scene.carry("A", "B", REST);
+      await scene.moveKeys("A", "B", REST);
       await scene.stable("A");
       await scene.stable("B");
       await scene.restart("B");
@@ -545,7 +545,7 @@ async function fillAndMovePart(scene: Scene): Promise<void> {
   await settleEpochs(scene);
   await scene.fill("A");
   await scene.open("A", "B");
-  await scene.carry("A", "B", PART);
+  await scene.moveKeys("A", "B", PART);
 }
 
 /**

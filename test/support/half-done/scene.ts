@@ -74,7 +74,7 @@ export class Scene {
    * Moves keys like MIGRATE: restores them on the target, then deletes them on the source. The target must be
    * importing the slot.
    */
-  async carry(from: string, to: string, suffixes: readonly string[] = Scene.SAMPLES): Promise<void> {
+  async moveKeys(from: string, to: string, suffixes: readonly string[] = Scene.SAMPLES): Promise<void> {
     await this.copy(from, to, suffixes);
     for (const suffix of suffixes) await this.runAsking(from, ["DEL", this.key(suffix)]);
   }

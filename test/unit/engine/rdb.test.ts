@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { LARGEST_STRING } from "../../../assembly/abi.ts";
-import { HOW_TRACELESS, Keys } from "../../../src/engine/keys.ts";
+import { LOOKUP_NO_TOUCH, Keys } from "../../../src/engine/keys.ts";
 import { Memory } from "../../../src/engine/memory.ts";
 import { Rdb } from "../../../src/engine/rdb.ts";
 import { ReplyError } from "../../../src/resp/errors.ts";
@@ -35,7 +35,7 @@ class Bench {
   dump(value: Uint8Array): Uint8Array {
     const key = this.slice(bytes("key"));
     this.keys.setString(key, value);
-    const dumped = this.memory.copy(this.rdb.dump(key, HOW_TRACELESS) as Slice);
+    const dumped = this.memory.copy(this.rdb.dump(key, LOOKUP_NO_TOUCH) as Slice);
     this.free(key);
     return dumped;
   }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import * as abi from "../../../assembly/abi.ts";
-import { HOW_TRACELESS } from "../../../src/engine/keys.ts";
+import { LOOKUP_NO_TOUCH } from "../../../src/engine/keys.ts";
 import type { SteppedDump } from "../../../src/engine/stepped-dump.ts";
 import type { Slice } from "../../../src/resp/reply.ts";
 import { BigValues, DATABASE, textOf, WHOLE } from "../../support/big-values.ts";
@@ -27,7 +27,7 @@ class Bench extends BigValues {
   /** What DUMP answers. */
   whole(key: string): Uint8Array {
     const slice = this.slice(key);
-    const payload = this.memory.copy(this.rdb.dump(slice, HOW_TRACELESS)!);
+    const payload = this.memory.copy(this.rdb.dump(slice, LOOKUP_NO_TOUCH)!);
     this.memory.free(slice.ptr);
     return payload;
   }

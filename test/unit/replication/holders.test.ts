@@ -157,10 +157,10 @@ test("PINGs need not be held", () => {
   const a = replica("a", 50);
   master.choose(1, [a]);
   master.heldTo([a]);
-  master.writes.pass(60, 70);
+  master.writes.skipNonWrites(60, 70);
   expect(master.writes.committedOffset).toBe(50);
   a.ackOffset = 60;
   expect(master.heldTo([a])).toBe(70);
-  master.writes.pass(70, 80);
+  master.writes.skipNonWrites(70, 80);
   expect(master.writes.committedOffset).toBe(80);
 });

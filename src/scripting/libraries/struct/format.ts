@@ -93,11 +93,11 @@ export class Format {
   }
 
   /** Parses an optional numeric suffix. Returns `fallback` if there is none. */
-  #number(otherwise: number): number {
+  #number(fallback: number): number {
     let number = -1;
     for (; ; this.#at++) {
       const digit = this.lua.bytes[this.#at]! - 0x30;
-      if (digit < 0 || digit > 9) return number < 0 ? otherwise : number;
+      if (digit < 0 || digit > 9) return number < 0 ? fallback : number;
       number = Math.max(number, 0) * 10 + digit;
       if (number > MAX_INT) throw new LuaError("integral size overflow");
     }

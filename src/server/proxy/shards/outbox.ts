@@ -37,7 +37,7 @@ export class Outbox {
   constructor(
     private readonly connection: Connection,
     private readonly expectsMore: () => boolean,
-    private readonly mostBytes = LONG_BYTES,
+    private readonly maxBytes = LONG_BYTES,
   ) {}
 
   /** Takes the bytes in [from, to); they may be used again when this returns. */
@@ -71,10 +71,10 @@ export class Outbox {
   }
 
   #ensureCapacity(length: number): void {
-    if (this.#end + length > this.mostBytes) this.flush();
+    if (this.#end + length > this.maxBytes) this.flush();
     const needed = this.#end + length;
     if (needed <= this.#bytes.length) return;
-    const roomier = new Uint8Array(Math.min(this.mostBytes, needed * 2));
+    const roomier = new Uint8Array(Math.min(this.maxBytes, needed * 2));
     roomier.set(this.#bytes.subarray(0, this.#end));
     this.#bytes = roomier;
   }

@@ -71,17 +71,19 @@ class Both {
     const key = memory.alloc(1);
     memory.bytes[key] = 107;
     const counted = [abi.STATE_HITS, abi.STATE_MISSES].map((at) => memory.getF64(at));
-    const found = memory.wasm.shapeOf(key, 1, abi.HOW_PEEK);
+    const found = memory.wasm.typeAndEncodingOf(key, 1, abi.LOOKUP_PEEK);
     const state = {
       counted,
       found,
       size: side.keys.size(),
-      clock: memory.wasm.clockOf(key, 1, abi.HOW_TRACELESS),
-      expiry: memory.wasm.expireAtOf(key, 1, abi.HOW_PEEK),
+      clock: memory.wasm.clockOf(key, 1, abi.LOOKUP_NO_TOUCH),
+      expiry: memory.wasm.expireAtOf(key, 1, abi.LOOKUP_PEEK),
       value:
         found === 0
           ? ""
-          : Buffer.from(memory.copy(side.rdb.dump({ ptr: key, length: 1 }, abi.HOW_PEEK)!)).toString("hex"),
+          : Buffer.from(memory.copy(side.rdb.dump({ ptr: key, length: 1 }, abi.LOOKUP_PEEK)!)).toString(
+              "hex",
+            ),
     };
     memory.free(key);
     return state;
@@ -331,7 +333,7 @@ describe("the engine's RESTORE and the handler's", () => {
       memory.setU32(abi.STATE_LFU, 1);
       memory.setU32(abi.STATE_LFU_LOG_FACTOR, 10);
       memory.setU32(abi.STATE_LFU_DECAY_MINUTES, 1);
-      memory.setU32(abi.STATE_ACCESS_CLOCK, (500 << 8) | abi.LFU_FIRST);
+      memory.setU32(abi.STATE_ACCESS_CLOCK, (500 << 8) | abi.LFU_INITIAL);
     });
     for (const value of [stringPayload("text"), payload(listForms(["a"])[0]!)]) {
       both.restore(value);

@@ -168,7 +168,7 @@ test("one that comes back deletes what a snapshot still held of them", () => {
 test("a node that is to be a replica leaves them to its master", () => {
   const { node, slot } = filled();
   node.exportTracker.onSlotsLost([slot]);
-  node.slotDeletions.forget();
+  node.slotDeletions.cancel();
   expect(node.slotDeletions.step()).toBe(false);
   expect(leftOf(node)).toBe(MANY);
 });

@@ -2,7 +2,7 @@
 // that are killed, leave or do not read, keys that expire at any moment. By seed.
 import { expect, test } from "bun:test";
 import { STATE_KEEP_EXPIRED } from "../../../../assembly/abi.ts";
-import { HOW_TRACELESS } from "../../../../src/engine/keys.ts";
+import { LOOKUP_NO_TOUCH } from "../../../../src/engine/keys.ts";
 import type { Node } from "../../../../src/server/node/node.ts";
 import { fileScope } from "../../../support/cleanup.ts";
 import { bareNode, Peer } from "../../../support/node.ts";
@@ -60,7 +60,7 @@ function contents(node: Node): string[] {
     memory.database = database;
     for (let n = 0; n < KEYS; n++) {
       const key = Buffer.from(`k${n}`);
-      const value = keys.string(key, HOW_TRACELESS);
+      const value = keys.string(key, LOOKUP_NO_TOUCH);
       if (value === undefined) continue;
       const text = Buffer.from(memory.copy(value)).toString("latin1");
       found.push(`${database} k${n} ${keys.expireAtMs(key)} ${text}`);

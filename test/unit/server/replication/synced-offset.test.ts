@@ -25,6 +25,6 @@ test("under writes without end a replica has on disk what it had applied when th
   aof.syncedTo = 90;
   expect(synced.value).toBe(1300);
   applied(7, 95);
-  synced.forget();
+  synced.reset();
   expect(synced.value).toBe(0);
 });

@@ -91,7 +91,7 @@ test("everybody gets everything in order, in one write for a batch that is not h
     const others = Array.from({ length: 5 }, () => new Recipient());
     const wanted = others.map(() => "");
     for (let batch = 0; batch < 20; batch++) {
-      pushes.gather();
+      pushes.beginBatch();
       const isHuge = random.below(5) === 0;
       for (let n = random.below(30); n > 0; n--) {
         pushes.begin(runner.connection, replies.length);
