@@ -18,7 +18,7 @@ const IDLE_MS = 4000;
 /** Time allowed for the source to delete the migrated keys. */
 const DELETION_MS = 1000;
 /** Random text for field values. Repetitive values would compress to almost nothing in the snapshot. */
-const NOISE = Buffer.from(crypto.getRandomValues(new Uint8Array(49_152)))
+const RANDOM_TEXT = Buffer.from(crypto.getRandomValues(new Uint8Array(49_152)))
   .toString("base64")
   .repeat(8);
 /** Size of one field, name plus value, in the two variants of the benchmark. */
@@ -98,8 +98,8 @@ async function moves(fieldBytes: number, bytes: number, rounds: number): Promise
     const prober = await Prober.start(scope, ends);
     const found: Move[] = [];
     for (let move = 0; move < 2 * rounds; move++) {
-      const isBack = move % 2 === 1;
-      const order = isBack ? [1, 0] : [0, 1];
+      const isReturnTrip = move % 2 === 1;
+      const order = isReturnTrip ? [1, 0] : [0, 1];
       const [from, to] = order.map((i) => ends[i]!);
       await prober.waits();
       await Bun.sleep(IDLE_MS);
@@ -134,12 +134,12 @@ async function expectFields(port: number, key: string, count: number): Promise<v
 }
 
 function* fields(key: string, count: number, bytes: number): Generator<readonly string[]> {
-  const many = Math.max(1, Math.floor(16_384 / bytes));
-  for (let i = 0; i < count; i += many) {
-    const pairs = Array.from({ length: Math.min(many, count - i) }, (_, j) => {
+  const fieldsPerRequest = Math.max(1, Math.floor(16_384 / bytes));
+  for (let i = 0; i < count; i += fieldsPerRequest) {
+    const pairs = Array.from({ length: Math.min(fieldsPerRequest, count - i) }, (_, j) => {
       const field = `field:${String(i + j).padStart(9, "0")}`;
       const from = ((i + j) * 7919) % 65_536;
-      return [field, NOISE.slice(from, from + bytes - field.length)];
+      return [field, RANDOM_TEXT.slice(from, from + bytes - field.length)];
     });
     yield ["HSET", key, ...pairs.flat()];
   }

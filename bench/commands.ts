@@ -42,7 +42,7 @@ function builtInCase(tests: string): Case {
   };
 }
 
-function read(
+function readCase(
   name: string,
   load: readonly string[],
   requests: number,
@@ -93,14 +93,14 @@ const CASES: readonly Case[] = [
   // The built-in MSET test uses keys from different slots, which cluster mode rejects.
   { ...builtInCase("mset"), loads: [["MSET", ...Array.from({ length: 10 }, () => ["{k}:__rand_int__", "xxx"]).flat()]] },
   ...[100, 300, 500, 600].map((count) =>
-    read(`LRANGE_${count}`, ["LRANGE", "list", "0", String(count - 1)], 10_000, pushes),
+    readCase(`LRANGE_${count}`, ["LRANGE", "list", "0", String(count - 1)], 10_000, pushes),
   ),
-  read("ZRANGEBYSCORE of 10", ["ZRANGEBYSCORE", "zset", "__rand_int__", "+inf", "LIMIT", "0", "10"], 100_000, scores),
-  read("ZRANK", ["ZRANK", "zset", "member:__rand_int__"], 100_000, scores),
-  read("ZREVRANGE of 10", ["ZREVRANGE", "zset", "500000", "500009"], 100_000, scores),
-  read("HGETALL of 50", ["HGETALL", "hash"], 30_000, fields),
-  read("SINTER 2 x 10 000", ["SINTER", "{s}a", "{s}b"], 200, sets),
-  read("SMEMBERS of 1000", ["SMEMBERS", "{s}c"], 3_000, sets),
+  readCase("ZRANGEBYSCORE of 10", ["ZRANGEBYSCORE", "zset", "__rand_int__", "+inf", "LIMIT", "0", "10"], 100_000, scores),
+  readCase("ZRANK", ["ZRANK", "zset", "member:__rand_int__"], 100_000, scores),
+  readCase("ZREVRANGE of 10", ["ZREVRANGE", "zset", "500000", "500009"], 100_000, scores),
+  readCase("HGETALL of 50", ["HGETALL", "hash"], 30_000, fields),
+  readCase("SINTER 2 x 10 000", ["SINTER", "{s}a", "{s}b"], 200, sets),
+  readCase("SMEMBERS of 1000", ["SMEMBERS", "{s}c"], 3_000, sets),
 ]; // prettier-ignore
 
 const BITS_BYTES = 1_048_576;
@@ -123,15 +123,15 @@ function* hyperLogLogs(): Generator<Argument[]> {
  * effect.
  */
 const BIT_CASES: readonly Case[] = [
-  read("BITCOUNT of 1 MB", ["BITCOUNT", "{b}a"], 4_000, bitmaps),
-  read("BITOP AND 2 x 1 MB", ["BITOP", "AND", "{b}to", "{b}a", "{b}b"], 5_000, bitmaps),
-  read("BITOP XOR 2 x 1 MB", ["BITOP", "XOR", "{b}to", "{b}a", "{b}b"], 5_000, bitmaps),
-  read("BITOP NOT 1 MB", ["BITOP", "NOT", "{b}to", "{b}a"], 5_000, bitmaps),
-  read("PFCOUNT of 2 dense", ["PFCOUNT", "{p}a", "{p}b"], 20_000, hyperLogLogs),
-  read("PFCOUNT of 2 sparse", ["PFCOUNT", "{p}c", "{p}d"], 20_000, hyperLogLogs),
-  read("PFMERGE of 2 dense", ["PFMERGE", "{p}to", "{p}a", "{p}b"], 20_000, hyperLogLogs),
-  read("PFMERGE of 2 sparse", ["PFMERGE", "{p}few", "{p}c", "{p}d"], 5_000, hyperLogLogs),
-  read("PFADD of one element", ["PFADD", "{p}a", "element:__rand_int__"], 100_000, hyperLogLogs),
+  readCase("BITCOUNT of 1 MB", ["BITCOUNT", "{b}a"], 4_000, bitmaps),
+  readCase("BITOP AND 2 x 1 MB", ["BITOP", "AND", "{b}to", "{b}a", "{b}b"], 5_000, bitmaps),
+  readCase("BITOP XOR 2 x 1 MB", ["BITOP", "XOR", "{b}to", "{b}a", "{b}b"], 5_000, bitmaps),
+  readCase("BITOP NOT 1 MB", ["BITOP", "NOT", "{b}to", "{b}a"], 5_000, bitmaps),
+  readCase("PFCOUNT of 2 dense", ["PFCOUNT", "{p}a", "{p}b"], 20_000, hyperLogLogs),
+  readCase("PFCOUNT of 2 sparse", ["PFCOUNT", "{p}c", "{p}d"], 20_000, hyperLogLogs),
+  readCase("PFMERGE of 2 dense", ["PFMERGE", "{p}to", "{p}a", "{p}b"], 20_000, hyperLogLogs),
+  readCase("PFMERGE of 2 sparse", ["PFMERGE", "{p}few", "{p}c", "{p}d"], 5_000, hyperLogLogs),
+  readCase("PFADD of one element", ["PFADD", "{p}a", "element:__rand_int__"], 100_000, hyperLogLogs),
 ];
 
 interface Row {
@@ -164,7 +164,7 @@ async function runCase(
   found: Case,
   targets: readonly Target[],
   rounds: number,
-  less: number,
+  divisor: number,
   rows: Map<string, Row>,
 ): Promise<void> {
   for (const { port } of targets) {
@@ -177,7 +177,7 @@ async function runCase(
         if (found.data === undefined)
           await feed(target.port, [["FLUSHALL"], ...(found.before ? [found.before] : [])]);
         for (const [i, test] of found.tests.entries()) {
-          const args = argsOf(found, found.loads[i]!, pipeline, less);
+          const args = argsOf(found, found.loads[i]!, pipeline, divisor);
           const { rate, processorUs } = await measure(target, args, test);
           const label = found.data === undefined ? test.toUpperCase() : found.name;
           const name = `${label} pipeline ${pipeline}`;
@@ -192,8 +192,8 @@ async function runCase(
   }
 }
 
-function argsOf(found: Case, load: readonly string[], pipeline: number, less: number): string[] {
-  const requests = Math.ceil((found.requests * (pipeline === 1 ? 1 : 5)) / less);
+function argsOf(found: Case, load: readonly string[], pipeline: number, divisor: number): string[] {
+  const requests = Math.ceil((found.requests * (pipeline === 1 ? 1 : 5)) / divisor);
   const settings = { P: pipeline, n: requests, r: found.usesRequestRange === true ? requests : RANGE, c: 50 };
   const words = Object.entries(settings).flatMap(([flag, value]) => [`-${flag}`, String(value)]);
   return ["redis-benchmark", ...words, "--csv", ...load];

@@ -1,8 +1,8 @@
 // `bun bench compare BEFORE AFTER`: compares two result files written by `--json`.
 import { readFileSync } from "node:fs";
-import { compact, ratio, type Findings, type Surroundings, type Table } from "./report.ts";
+import { compact, ratio, type Findings, type Environment, type Table } from "./report.ts";
 
-export interface Saved extends Surroundings {
+export interface Saved extends Environment {
   readonly results: Readonly<Record<string, Findings>>;
 }
 

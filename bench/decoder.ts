@@ -11,7 +11,7 @@ const DOLLAR = 36;
 /**
  * Copies the bytes into memory laid out like the server's request arena: the input, then the argument table.
  */
-function lay(bytes: Buffer): RequestMemory {
+function createRequestMemory(bytes: Buffer): RequestMemory {
   const argv = Math.ceil(bytes.length / 8) * 2;
   const buffer = new ArrayBuffer(argv * 4 + ARGUMENTS * 8);
   const memory = {
@@ -65,7 +65,7 @@ export async function run(options: Options): Promise<Findings> {
   const all: Findings[] = [];
   for (const [name, make] of kinds) {
     const bytes = Buffer.concat(Array.from({ length: REQUESTS }, (_, i) => make(i)));
-    const memory = lay(bytes);
+    const memory = createRequestMemory(bytes);
     const decoder = new Decoder();
     if (decodeAll(decoder, memory, bytes.length) !== REQUESTS) throw new Error("the decoder lost requests");
     const contenders = [

@@ -40,7 +40,7 @@ function* touched(keys: number): Generator<readonly Argument[]> {
   }
 }
 
-async function worstOf(
+async function measureWorstLatencies(
   target: Target,
   client: Client,
   elements: number,
@@ -97,7 +97,7 @@ export async function run(options: Options): Promise<Findings> {
       const target = await start(scope);
       const client = await Client.open(target.port);
       try {
-        columns.push(await worstOf(target, client, elements, options));
+        columns.push(await measureWorstLatencies(target, client, elements, options));
       } finally {
         client.close();
       }

@@ -23,7 +23,7 @@ function each(make: (i: number) => readonly Argument[]): Requests {
 }
 
 /** Returns 16 pseudo-random hexadecimal digits, which compress poorly. */
-const scattered = (i: number): string => Bun.hash(String(i)).toString(16).padStart(16, "0");
+const randomHex = (i: number): string => Bun.hash(String(i)).toString(16).padStart(16, "0");
 
 const smallHash = (i: number): Argument[] => [
   "HSET",
@@ -39,7 +39,7 @@ const SHAPES: readonly Shape[] = [
   { name: "set of 1 M", elements: 1e6, requests: each((i) => ["SADD", "s", `member:${padded(i, 9)}`]) },
   { name: "sorted set of 1 M", elements: 1e6, requests: each((i) => ["ZADD", "z", (i * 7919) % 1e6, `member:${padded(i, 9)}`]) },
   { name: "list of 1 M", elements: 1e6, requests: each((i) => ["RPUSH", "l", `element:${padded(i, 8)}`]) },
-  { name: "list of 1 M, without a pattern", elements: 1e6, requests: each((i) => ["RPUSH", "l", scattered(i)]) },
+  { name: "list of 1 M, without a pattern", elements: 1e6, requests: each((i) => ["RPUSH", "l", randomHex(i)]) },
   { name: "stream of 1 M", elements: 1e6, requests: each((i) => ["XADD", "x", "*", "field", `value:${padded(i, 10)}`]) },
   { name: "100 000 hashes of 10 fields", elements: 1e5, requests: each(smallHash) },
 ]; // prettier-ignore

@@ -35,7 +35,7 @@ function* sets(from: number, to: number, policy: Policy): Generator<readonly Arg
 }
 
 /** Accesses each hot key. TOUCH counts as an access, unlike EXISTS, and has a one-line reply. */
-function* uses(keys: number): Generator<readonly Argument[]> {
+function* touchHotKeys(keys: number): Generator<readonly Argument[]> {
   for (let i = 0; i < keys; i += HOT) yield ["TOUCH", keyOf(i)];
 }
 
@@ -57,7 +57,7 @@ async function keptBy(target: Target, policy: Policy, keys: number): Promise<Kep
     for (let round = 0; round < ROUNDS; round++) {
       await Bun.sleep(REST_MS);
       for (let again = 0; again < (policy.endsWith("lfu") ? 20 : 1); again++)
-        await feed(target.port, uses(keys));
+        await feed(target.port, touchHotKeys(keys));
     }
     const used = await infoField(target.port, "memory", "used_memory");
     const before = await infoField(target.port, "stats", "evicted_keys");

@@ -26,9 +26,9 @@ interface Found {
 
 async function measure(target: Target, keys: number, spanMs: number): Promise<Found> {
   const random = new Random(1);
-  const deaths = Float64Array.from({ length: keys }, () => random.unit() * spanMs);
+  const expiriesMs = Float64Array.from({ length: keys }, () => random.unit() * spanMs);
   function* writes(firstMs: number): Generator<readonly Argument[]> {
-    for (const [i, afterMs] of deaths.entries())
+    for (const [i, afterMs] of expiriesMs.entries())
       yield ["SET", `key:${i}`, VALUE, "PXAT", Math.floor(firstMs + afterMs)];
   }
   // The first pass measures how long writing takes, so that the second pass can set TTLs that expire only
@@ -38,7 +38,7 @@ async function measure(target: Target, keys: number, spanMs: number): Promise<Fo
   const firstMs = Date.now() + 2 * (Date.now() - startMs) + 1000;
   await feed(target.port, writes(firstMs));
   if (Date.now() > firstMs) throw new Error("keys expired before all keys were written");
-  deaths.sort();
+  expiriesMs.sort();
   let share = 0;
   const waits = await waitsDuring(target.port, async () => {
     let alive = keys;
@@ -46,7 +46,7 @@ async function measure(target: Target, keys: number, spanMs: number): Promise<Fo
       await Bun.sleep(POLL_MS);
       const keyCount = await countKeys(target.port);
       const now = Date.now();
-      alive = deaths.length - deaths.findIndex((afterMs) => firstMs + afterMs > now);
+      alive = expiriesMs.length - expiriesMs.findIndex((afterMs) => firstMs + afterMs > now);
       if (alive <= keys) share = Math.max(share, (keyCount - alive) / keyCount);
     }
   });

@@ -15,7 +15,7 @@ import { parseArgs } from "node:util";
 import { type Case, CASES, HEADLINE, selectCases } from "./cases.ts";
 import { compareRuns, readSaved } from "./compare.ts";
 import { duration, withProgress } from "./progress.ts";
-import { type Findings, type Options, printSurroundings, printTable, surroundings } from "./report.ts";
+import { type Findings, type Options, printEnvironment, printTable, describeEnvironment } from "./report.ts";
 
 const LATEST = fileURLToPath(new URL("../.bench/latest.json", import.meta.url));
 
@@ -41,8 +41,8 @@ function compare([before, after, ...more]: readonly string[]): void {
 /** Runs benchmarks, prints their tables and saves their figures. Returns false if one failed or none ran. */
 async function measure(names: readonly string[], options: Options, file: string): Promise<boolean> {
   const selected = selectCases(names);
-  const around = surroundings();
-  printSurroundings(around);
+  const around = describeEnvironment();
+  printEnvironment(around);
   if (names.length === 0)
     console.log("This is the headline comparison. `bun bench --list` shows all benchmarks.");
   const results: Record<string, Findings> = {};

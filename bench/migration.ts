@@ -25,7 +25,7 @@ const ELEMENTS = 1_000_000;
 const QUICK = 20;
 
 const MOVERS = [
-  { name: "redis-server, redis-cli", start: startRedis, move: byKeys },
+  { name: "redis-server, redis-cli", start: startRedis, move: migrateKeyByKey },
   { name: "slotmesh, MIGRATESLOTS", start: startSlotmesh, move: migrateAtomically },
 ] as const;
 type Mover = (typeof MOVERS)[number];
@@ -34,7 +34,7 @@ type Mover = (typeof MOVERS)[number];
  * Migrates key by key, with redis-cli's default pipeline of 10. Returns no pause times, because redis-cli
  * does not report any.
  */
-async function byKeys(masters: Masters, slots: number, sources = 3): Promise<readonly number[]> {
+async function migrateKeyByKey(masters: Masters, slots: number, sources = 3): Promise<readonly number[]> {
   await masters.move(slots, 10, sources);
   return [];
 }

@@ -18,7 +18,7 @@ interface Ping {
 }
 
 class Probe {
-  readonly #underWay: Ping[] = [];
+  readonly #inFlight: Ping[] = [];
   #waits: { readonly ms: number; readonly workMs: number }[] = [];
   readonly #socket;
 
@@ -31,13 +31,13 @@ class Probe {
   }
 
   sendPing(): void {
-    this.#underWay.push({ sentMs: performance.now(), workedMs: this.#workedMs() });
+    this.#inFlight.push({ sentMs: performance.now(), workedMs: this.#workedMs() });
     this.#socket.write("PING\r\n");
   }
 
   #onReplies(count: number): void {
     const [nowMs, nowWorkedMs] = [performance.now(), this.#workedMs()];
-    for (const ping of this.#underWay.splice(0, count))
+    for (const ping of this.#inFlight.splice(0, count))
       this.#waits.push({ ms: nowMs - ping.sentMs, workMs: nowWorkedMs - ping.workedMs });
   }
 

@@ -15,7 +15,7 @@ const ELEMENTS = 5;
 const RANGE = 20;
 /** Fraction of the string writes that set a TTL. TTLs are at most `LIFE_MS`. */
 const EXPIRING = 0.2;
-const LIFE_MS = 120_000;
+const MAX_TTL_MS = 120_000;
 
 type Kind = "string" | "list" | "hash" | "set" | "zset";
 /** Indexed by key number, so that a key always has the same type. */
@@ -45,7 +45,7 @@ export function write(i: number, random: Random, expiring = EXPIRING): readonly 
         "SET",
         key,
         `value ${i}`.padEnd(32, "v"),
-        ...(random.chance(expiring) ? ["PX", life(random)] : []),
+        ...(random.chance(expiring) ? ["PX", randomTtlMs(random)] : []),
       ];
     case "list":
       return ["RPUSH", key, ...numbers(random).map((n) => `element:${n}`)];
@@ -58,7 +58,7 @@ export function write(i: number, random: Random, expiring = EXPIRING): readonly 
   }
 }
 
-const life = (random: Random): number => random.between(1000, LIFE_MS);
+const randomTtlMs = (random: Random): number => random.between(1000, MAX_TTL_MS);
 
 function read(i: number, random: Random): readonly Argument[] {
   const key = keyOf(i);
@@ -81,7 +81,7 @@ function randomRequest(random: Random, keys: number): readonly Argument[] {
   return random.weighted([
     [50, () => read(i, random)],
     [35, () => write(i, random)],
-    [10, () => ["PEXPIRE", keyOf(i), life(random)]],
+    [10, () => ["PEXPIRE", keyOf(i), randomTtlMs(random)]],
     [5, () => ["UNLINK", keyOf(i)]],
   ]);
 }

@@ -1,10 +1,10 @@
 // Benchmark: the cost of RDB and AOF persistence, compared with redis-server.
 import type { Findings, Options } from "./report.ts";
-import { appending } from "./persistence/appending.ts";
-import { dumps } from "./persistence/dumps.ts";
+import { measureAof } from "./persistence/appending.ts";
+import { measureRdb } from "./persistence/dumps.ts";
 
 export async function run(options: Options): Promise<Findings> {
-  const found = [await dumps(options), await appending(options)];
+  const found = [await measureRdb(options), await measureAof(options)];
   return {
     tables: found.flatMap(({ tables }) => tables),
     figures: Object.assign({}, ...found.map(({ figures }) => figures)) as Findings["figures"],

@@ -125,7 +125,7 @@ class Writer {
  * the proxy, and the worst latency and the number of errors on the other shard.
  */
 async function failOver(): Promise<{
-  backMs: number;
+  recoveryMs: number;
   otherMs: number;
   directMs: number;
   otherFailed: number;
@@ -150,18 +150,20 @@ async function failOver(): Promise<{
     }
     const listener = await sentinels[0]!.connect();
     await listener.ask("SUBSCRIBE", "+switch-master");
-    const [hit, spared] = await Promise.all(keys.map(async (key) => new Writer(await proxy.connect(), key)));
+    const [affected, unaffected] = await Promise.all(
+      keys.map(async (key) => new Writer(await proxy.connect(), key)),
+    );
     const control = new Writer(await other![0]!.connect(), keys[1]!);
     await Bun.sleep(500);
-    spared!.longestMs = control.longestMs = 0; // discard the warm-up latencies
+    unaffected!.longestMs = control.longestMs = 0; // discard the warm-up latencies
     process.kill(pair![0]!.child.pid, "SIGKILL");
     await listener.read();
     const switchedMs = performance.now();
-    while (hit!.lastMs < switchedMs) await Bun.sleep(1);
-    const backMs = hit!.lastMs - switchedMs;
-    await Promise.all([hit!.stop(), spared!.stop(), control.stop()]);
-    const { longestMs, failed } = spared!;
-    return { backMs, otherMs: longestMs, directMs: control.longestMs, otherFailed: failed };
+    while (affected!.lastMs < switchedMs) await Bun.sleep(1);
+    const recoveryMs = affected!.lastMs - switchedMs;
+    await Promise.all([affected!.stop(), unaffected!.stop(), control.stop()]);
+    const { longestMs, failed } = unaffected!;
+    return { recoveryMs, otherMs: longestMs, directMs: control.longestMs, otherFailed: failed };
   } finally {
     await scope.close();
   }
@@ -170,7 +172,7 @@ async function failOver(): Promise<{
 async function measureFailovers(count: number): Promise<{ table: Table; figures: Record<string, number> }> {
   const runs: Awaited<ReturnType<typeof failOver>>[] = [];
   for (let i = 0; i < count; i++) runs.push(await failOver());
-  const backMs = runs.map((each) => each.backMs);
+  const recoveryMs = runs.map((each) => each.recoveryMs);
   const otherMs = runs.map((each) => each.otherMs);
   const directMs = runs.map((each) => each.directMs);
   const failed = runs.reduce((sum, { otherFailed }) => sum + otherFailed, 0);
@@ -180,13 +182,17 @@ async function measureFailovers(count: number): Promise<{ table: Table; figures:
     note: `${count} times; sentinels with down-after-milliseconds 1000, redis-servers, one client writing to each shard every millisecond`,
     columns: ["", "median ms", "longest ms"],
     rows: [
-      ["from +switch-master to the next write", formatMs(median(backMs)), formatMs(Math.max(...backMs))],
+      [
+        "from +switch-master to the next write",
+        formatMs(median(recoveryMs)),
+        formatMs(Math.max(...recoveryMs)),
+      ],
       ["slowest write to another shard", formatMs(median(otherMs)), formatMs(Math.max(...otherMs))],
       ["slowest direct write to that shard", formatMs(median(directMs)), formatMs(Math.max(...directMs))],
       [`writes to another shard that failed: ${failed}`, "", ""],
     ],
   };
-  return { table, figures: { "ms from +switch-master to the next write": median(backMs) } };
+  return { table, figures: { "ms from +switch-master to the next write": median(recoveryMs) } };
 }
 
 function present(cells: readonly (readonly (readonly Measured[])[])[], rounds: number): Findings {

@@ -13,14 +13,14 @@ const KEYS = 5_000_000;
 const KEPT = 10;
 /** Maximum time to wait for resident memory to stop falling. */
 const PATIENCE_MS = 120_000;
-const STILL_BYTES = 4 * 2 ** 20;
+const TOLERANCE_BYTES = 4 * 2 ** 20;
 
 /**
  * Returns a request that writes a key of a random type.
  * @param lengthFactor factor applied to the maximum value length
  */
-function write(key: string, random: Random, stretch: number): readonly Argument[] {
-  const text = (most: number): string => "v".repeat(random.between(8, Math.floor(most * stretch)));
+function write(key: string, random: Random, lengthFactor: number): readonly Argument[] {
+  const text = (most: number): string => "v".repeat(random.between(8, Math.floor(most * lengthFactor)));
   const kind = random.below(20);
   if (kind < 14) return ["SET", `s${key}`, text(100)];
   const parts = Array.from({ length: random.between(1, 8) }, () => text(20));
@@ -29,9 +29,14 @@ function write(key: string, random: Random, stretch: number): readonly Argument[
   return ["ZADD", `z${key}`, ...parts.flatMap((part, i) => [i, part + String(i)])];
 }
 
-function* writes(name: string, keys: number, seed: number, stretch: number): Generator<readonly Argument[]> {
+function* writes(
+  name: string,
+  keys: number,
+  seed: number,
+  lengthFactor: number,
+): Generator<readonly Argument[]> {
   const random = new Random(seed);
-  for (let i = 0; i < keys; i++) yield write(`${name}${i}`, random, stretch);
+  for (let i = 0; i < keys; i++) yield write(`${name}${i}`, random, lengthFactor);
 }
 
 /** Yields DEL for a random 90% of the keys that `writes` creates with the same arguments. */
@@ -39,12 +44,12 @@ function* deletions(
   name: string,
   keys: number,
   seed: number,
-  stretch: number,
+  lengthFactor: number,
 ): Generator<readonly Argument[]> {
   const random = new Random(seed);
   const selector = new Random(seed + 1);
   for (let i = 0; i < keys; i++) {
-    const key = write(`${name}${i}`, random, stretch)[1]!;
+    const key = write(`${name}${i}`, random, lengthFactor)[1]!;
     if (selector.below(KEPT) !== 0) yield ["DEL", key];
   }
 }
@@ -57,7 +62,7 @@ async function settledBytes(target: Target): Promise<number> {
     async () => {
       await Bun.sleep(250);
       const now = residentBytes(target.pid);
-      if (now < least - STILL_BYTES) {
+      if (now < least - TOLERANCE_BYTES) {
         least = now;
         sinceMs = performance.now();
       }

@@ -36,14 +36,14 @@ export function chosen<Row extends { readonly name: string }>(
   return rows.filter(({ name }) => name.toLowerCase().includes(only.toLowerCase()));
 }
 
-export interface Surroundings {
+export interface Environment {
   readonly machine: string;
   readonly versions: Readonly<Record<string, string>>;
   readonly commandLine: string;
   readonly date: string;
 }
 
-export function surroundings(): Surroundings {
+export function describeEnvironment(): Environment {
   const [cpu] = cpus();
   const memoryGib = (totalmem() / 2 ** 30).toFixed(0);
   const { version } = JSON.parse(readFileSync(new URL("../package.json", import.meta.url), "utf8")) as {
@@ -62,7 +62,7 @@ function redisVersion(): string {
   return /v=(\S+)/.exec(execFileSync("redis-server", ["--version"]).toString())?.[1] ?? "unknown";
 }
 
-export function printSurroundings({ machine, versions, commandLine, date }: Surroundings): void {
+export function printEnvironment({ machine, versions, commandLine, date }: Environment): void {
   const named = Object.entries(versions).map(([name, version]) => `${name} ${version}`);
   console.log(`${commandLine}\n${machine}\n${named.join(", ")}, ${date}`);
 }

@@ -168,14 +168,14 @@ const VALUES: readonly Value[] = [
   { name: "sorted set", requests: each((key, i) => ["ZADD", key, i, elementOf(i)]) },
 ];
 
-interface Holdup {
+interface Stall {
   readonly seconds: number;
   readonly sourceMs: number;
   readonly targetMs: number;
 }
 
 /** Migrates one large value. Returns the duration and the worst PING latency on the source and the target. */
-async function moveValue(start: Start, value: Value, elements: number): Promise<Holdup> {
+async function moveValue(start: Start, value: Value, elements: number): Promise<Stall> {
   const scope = new Scope();
   try {
     const masters = await Masters.start(scope, start);
@@ -206,11 +206,11 @@ async function moveValue(start: Start, value: Value, elements: number): Promise<
 async function hugeValues(elements: number, rounds: number, figures: Record<string, number>): Promise<Table> {
   const rows: string[][] = [];
   for (const value of VALUES) {
-    const found: Holdup[][] = [[], []];
+    const found: Stall[][] = [[], []];
     for (let round = 0; round < rounds; round++)
       for (const [i, [, start]] of KINDS.entries()) found[i]!.push(await moveValue(start, value, elements));
     for (const [i, [name]] of KINDS.entries()) {
-      const worst = (read: (holdup: Holdup) => number): number => Math.max(...found[i]!.map(read));
+      const worst = (read: (stall: Stall) => number): number => Math.max(...found[i]!.map(read));
       const [sourceMs, targetMs] = [worst(({ sourceMs: ms }) => ms), worst(({ targetMs: ms }) => ms)];
       figures[`${value.name}, ${name}: longest ms at the source`] = sourceMs;
       figures[`${value.name}, ${name}: longest ms at the target`] = targetMs;

@@ -93,7 +93,7 @@ async function ready({ rounds }: Options, figures: Record<string, number>): Prom
     const servers: number[] = [];
     const clusters: { readonly first: number; readonly later: number }[] = [];
     for (let round = 0; round < rounds; round++) {
-      servers.push(await spent(start));
+      servers.push(await measureStartMs(start));
       const runtime = RUNTIMES.find((each) => each === name);
       if (runtime === undefined) continue;
       const [first, ...later] = (await manyClusters(runtime, CLUSTERS)).map(({ readyMs }) => readyMs);
@@ -115,7 +115,7 @@ async function ready({ rounds }: Options, figures: Record<string, number>): Prom
   };
 }
 
-async function spent(start: (scope: Scope) => Promise<unknown>): Promise<number> {
+async function measureStartMs(start: (scope: Scope) => Promise<unknown>): Promise<number> {
   const scope = new Scope();
   try {
     const startedAtMs = performance.now();

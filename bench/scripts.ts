@@ -26,7 +26,7 @@ interface Case {
    * Runs the case and returns the figures for each of its table rows.
    * @param divisor divisor for the amount of work
    */
-  readonly run: (target: Target, less: number) => Promise<readonly Figures[]>;
+  readonly run: (target: Target, divisor: number) => Promise<readonly Figures[]>;
   /** Row name suffixes, for a case with several rows. */
   readonly parts?: readonly string[];
 }
@@ -36,9 +36,9 @@ interface Case {
  * @param clients number of redis-benchmark connections
  */
 function script(name: string, code: string, requests: number, clients: number, pipeline = 1): Case {
-  const benchmark: Case["run"] = async (target, less) => {
+  const benchmark: Case["run"] = async (target, divisor) => {
     const sha = await load(target, code);
-    const settings = { P: pipeline, n: Math.ceil(requests / less), r: KEYS, c: clients };
+    const settings = { P: pipeline, n: Math.ceil(requests / divisor), r: KEYS, c: clients };
     const words = Object.entries(settings).flatMap(([flag, value]) => [`-${flag}`, String(value)]);
     const args = ["redis-benchmark", ...words, "--csv", "EVALSHA", sha, "1", "key:__rand_int__"];
     return [await measure(target, args, "EVALSHA")];
@@ -74,8 +74,8 @@ const JOBS = 5000;
 const CONCURRENCY = 100;
 
 /** Adds the jobs to a BullMQ queue and then processes them. The queue and the worker run in this process. */
-async function runQueue({ port, pid }: Target, less: number): Promise<readonly Figures[]> {
-  const jobs = Math.ceil(JOBS / less);
+async function runQueue({ port, pid }: Target, divisor: number): Promise<readonly Figures[]> {
+  const jobs = Math.ceil(JOBS / divisor);
   await feed(port, [["FLUSHALL"]]);
   const options = { connection: { host: "127.0.0.1", port }, prefix: "{bench}" };
   const queue = new Queue("jobs", options);
@@ -112,14 +112,14 @@ export async function run(options: Options): Promise<Findings> {
   try {
     const targets = [await redisTarget(scope), await ourTarget(scope)];
     const rows = new Map<string, Figures[][]>();
-    const less = options.isQuick ? 20 : 1;
+    const divisor = options.isQuick ? 20 : 1;
     const warmRuns = options.isQuick ? 1 : WARM_RUNS;
     for (const found of chosen(CASES, options)) {
       for (const target of targets) await fill(target, KEYS);
       // The servers alternate, so that background noise affects both equally.
       for (let round = 0; round < warmRuns + options.rounds; round++) {
         for (const [i, target] of targets.entries()) {
-          for (const [part, figures] of (await found.run(target, less)).entries()) {
+          for (const [part, figures] of (await found.run(target, divisor)).entries()) {
             const name = [found.name, ...(found.parts ?? []).slice(part, part + 1)].join(" ");
             if (!rows.has(name))
               rows.set(

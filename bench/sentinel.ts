@@ -6,7 +6,7 @@ import { type Findings, median, type Options, ratio } from "./report.ts";
 
 const DOWN_AFTER_MS = 1000;
 /** Number of failovers for each of the `--rounds`. */
-const ROUNDS_TIMES = 7;
+const FAILOVERS_PER_ROUND = 7;
 /** The combinations of sentinel and monitored server to measure. */
 const SETS: readonly (readonly [name: string, sentinels: Implementation, servers: Implementation])[] = [
   ["redis-sentinel over redis-server", "redis", "redis"],
@@ -47,7 +47,7 @@ async function failOver(
 
 export async function run({ isQuick, rounds }: Options): Promise<Findings> {
   const times = SETS.map(() => ({ first: [] as number[], last: [] as number[] }));
-  const count = isQuick ? 1 : Math.max(20, rounds * ROUNDS_TIMES);
+  const count = isQuick ? 1 : Math.max(20, rounds * FAILOVERS_PER_ROUND);
   for (let round = 0; round < count; round++) {
     for (const [i, [, sentinels, servers]] of SETS.entries()) {
       const [first, last] = await failOver(sentinels, servers);

@@ -17,7 +17,7 @@ export interface SentMessage {
 }
 
 /** The messages sent during one phase of the simulation. */
-export interface Stretch {
+export interface Phase {
   readonly name: string;
   readonly messages: readonly SentMessage[];
 }
@@ -27,10 +27,10 @@ export interface Cost {
   readonly us: number;
 }
 
-export interface Order {
+export interface ReplayJob {
   /** Messages that fill the compact format's per-link state before the first phase. They are not measured. */
   readonly before: readonly SentMessage[];
-  readonly stretches: readonly Stretch[];
+  readonly phases: readonly Phase[];
   readonly runs: number;
 }
 
@@ -51,7 +51,7 @@ function processorUs(): number {
 }
 
 /** Encodes and decodes messages in one format. Per-link codec state persists from one phase to the next. */
-class Carrier {
+class Replayer {
   readonly #sentProfiles = new Profiles();
   readonly #receivedProfiles = new Profiles();
   readonly #links = new Map<number, LinkCodec>();
@@ -96,13 +96,13 @@ class Carrier {
 }
 
 /** Returns the cost of each phase. The first phase also runs once beforehand, to reach a steady state. */
-function costs({ before, stretches }: Order, isCompact: boolean): readonly Cost[] {
-  const carrier = new Carrier(isCompact);
-  if (isCompact) carrier.replay(before);
-  carrier.replay(stretches[0]!.messages);
-  return stretches.map(({ messages }) => carrier.replay(messages));
+function costs({ before, phases }: ReplayJob, isCompact: boolean): readonly Cost[] {
+  const replayer = new Replayer(isCompact);
+  if (isCompact) replayer.replay(before);
+  replayer.replay(phases[0]!.messages);
+  return phases.map(({ messages }) => replayer.replay(messages));
 }
 
-process.once("message", (order: Order) => {
-  process.send!(Array.from({ length: order.runs }, (): Costs => [costs(order, false), costs(order, true)]));
+process.once("message", (job: ReplayJob) => {
+  process.send!(Array.from({ length: job.runs }, (): Costs => [costs(job, false), costs(job, true)]));
 });

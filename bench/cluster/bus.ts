@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 import type { GossipEntry, Header, NodeId } from "../../src/cluster/bus/message.ts";
 import { isInHandshake } from "../../src/cluster/node.ts";
 import { DEFAULT_OPTIONS } from "../../src/cluster/options.ts";
-import type { Costs, Order, SentMessage, Stretch } from "./bus-replay.ts";
-import { acquainted, type Node, sizesOr } from "./large-cluster.ts";
+import type { Costs, ReplayJob, SentMessage, Phase } from "./bus-replay.ts";
+import { createConverged, type Node, sizesOr } from "./large-cluster.ts";
 import { compact, type Findings, median, type Options, type Table, times } from "../report.ts";
 
 const SIZES = [6, 100, 300];
@@ -18,8 +18,8 @@ const SECONDS = 20;
 const repeatsFor = (size: number): number => Math.ceil(5000 / Math.max(size, 100));
 
 /** Records the first node's messages in three phases: idle, a node joins, a master fails. */
-function record(size: number, seconds: number): Omit<Order, "runs"> {
-  const cluster = acquainted(size, NODE_TIMEOUT_MS);
+function record(size: number, seconds: number): Omit<ReplayJob, "runs"> {
+  const cluster = createConverged(size, NODE_TIMEOUT_MS);
   const [speaker, victim] = cluster.nodes as [Node, Node];
   const { state } = speaker.machine;
   const everybody = new Map<NodeId, GossipEntry>();
@@ -32,35 +32,35 @@ function record(size: number, seconds: number): Omit<Order, "runs"> {
     header = message.header;
     if ("gossip" in message.body) for (const entry of message.body.gossip) everybody.set(entry.id, entry);
   };
-  const stretch = (name: string): Stretch => {
+  const recordPhase = (name: string): Phase => {
     messages = [];
     cluster.run(seconds * 1000);
     return { name, messages };
   };
   const links = [...speaker.ends.keys()];
-  const idle = stretch("idle");
+  const idle = recordPhase("idle");
   // Model long-lived links, which have already carried a gossip entry for every node.
   const body = { type: "pong", gossip: [...everybody.values()], extensions: {} } as const;
   const before = links.map((link) => ({ link, message: { header: header!, body }, inRedisFormat: false }));
   const { ip } = cluster.start();
   const { port, busPort } = DEFAULT_OPTIONS;
   cluster.ask(speaker, { type: "meet", ip, port, busPort });
-  const joining = stretch("one joins");
+  const joining = recordPhase("one joins");
   cluster.kill(victim);
-  return { before, stretches: [idle, joining, stretch("a master fails")] };
+  return { before, phases: [idle, joining, recordPhase("a master fails")] };
 }
 
 /**
  * Replays the messages in a child process, so that the simulated cluster's heap does not affect the timing.
  */
-async function replay(order: Order): Promise<readonly Costs[]> {
+async function replay(job: ReplayJob): Promise<readonly Costs[]> {
   const { promise, resolve, reject } = Promise.withResolvers<readonly Costs[]>();
   const replayer = Bun.spawn([process.execPath, fileURLToPath(new URL("bus-replay.ts", import.meta.url))], {
     serialization: "advanced",
     ipc: (message) => resolve(message as readonly Costs[]),
     onExit: (_, code) => reject(new Error(`the replay process exited with code ${code}`)),
   });
-  replayer.send(order);
+  replayer.send(job);
   try {
     return await promise;
   } finally {
@@ -76,7 +76,7 @@ export async function run({ isQuick, rounds }: Options): Promise<Findings> {
     const recorded = record(size, seconds);
     const runs = await replay({ ...recorded, runs: rounds * repeatsFor(size) });
     const perSecond = (value: number): number => value / seconds;
-    const rows = recorded.stretches.map(({ name, messages }, i) => {
+    const rows = recorded.phases.map(({ name, messages }, i) => {
       const [redis, ours] = ([0, 1] as const).map((format) => ({
         bytes: perSecond(runs[0]![format][i]!.bytes),
         us: perSecond(median(runs.map((each) => each[format][i]!.us))),

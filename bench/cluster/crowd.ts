@@ -11,12 +11,12 @@ const SIZES = [60, 100];
 const HOST = fileURLToPath(new URL("crowd-host.ts", import.meta.url));
 const PATIENCE_MS = 60_000;
 /** Length of each of the two CPU measurements. The first includes the initial gossip and JIT compilation. */
-const STRETCH_MS = 60_000;
+const PERIOD_MS = 60_000;
 
 const COLUMNS = ["ready, ms", "open files", "% of a core at first", "% of a core at rest"] as const;
 
 /** Starts a cluster of `size` nodes and returns one figure for each of `COLUMNS`. */
-async function measure(size: number, stretchMs: number): Promise<readonly number[]> {
+async function measure(size: number, periodMs: number): Promise<readonly number[]> {
   const scope = new Scope();
   try {
     const host = spawn(scope, [process.execPath, HOST, String(size / 2)]);
@@ -25,8 +25,8 @@ async function measure(size: number, stretchMs: number): Promise<readonly number
     const files = readdirSync(`/proc/${host.pid}/fd`).length;
     const percentOfCore = async (): Promise<number> => {
       const beforeMs = processorMs(host.pid);
-      await Bun.sleep(stretchMs);
-      return (100 * (processorMs(host.pid) - beforeMs)) / stretchMs;
+      await Bun.sleep(periodMs);
+      return (100 * (processorMs(host.pid) - beforeMs)) / periodMs;
     };
     return [Number(ready.exec(host.output)![1]), files, await percentOfCore(), await percentOfCore()];
   } finally {
@@ -35,17 +35,17 @@ async function measure(size: number, stretchMs: number): Promise<readonly number
 }
 
 export async function run({ isQuick, rounds }: Options): Promise<Findings> {
-  const stretchMs = isQuick ? STRETCH_MS / 20 : STRETCH_MS;
+  const periodMs = isQuick ? PERIOD_MS / 20 : PERIOD_MS;
   const figures: Record<string, number> = {};
   const rows: string[][] = [];
   for (const size of isQuick ? SIZES.slice(0, 1) : SIZES) {
     const runs: (readonly number[])[] = [];
-    for (let round = 0; round < rounds; round++) runs.push(await measure(size, stretchMs));
+    for (let round = 0; round < rounds; round++) runs.push(await measure(size, periodMs));
     const medians = COLUMNS.map((_, i) => median(runs.map((each) => each[i]!)));
     for (const [i, column] of COLUMNS.entries()) figures[`crowd.${size}: ${column}`] = medians[i]!;
     rows.push([String(size), ...medians.map((value) => value.toFixed(value < 100 ? 1 : 0))]);
   }
-  const note = `half masters and half replicas, medians of ${rounds} processes; CPU usage in the first ${stretchMs / 1000} s and in the next period of the same length`;
+  const note = `half masters and half replicas, medians of ${rounds} processes; CPU usage in the first ${periodMs / 1000} s and in the next period of the same length`;
   return {
     tables: [{ title: "many nodes in one process", note, columns: ["nodes", ...COLUMNS], rows }],
     figures,

@@ -44,7 +44,7 @@ interface End {
    * True until an outbound link has offered the compact format. Like the real codec, it does so in its first
    * heartbeat.
    */
-  owesOffer: boolean;
+  needsOffer: boolean;
   /** Messages sent at the same virtual time, delivered as one event. A master failure causes large bursts. */
   batch: { readonly atMs: number; readonly messages: BusMessage[] } | undefined;
 }
@@ -122,7 +122,7 @@ export class LargeCluster {
   }
 
   /** Total bytes sent by the first node. Other nodes are not measured. */
-  get bytesOfOne(): number {
+  get firstNodeSentBytes(): number {
     return this.#meter.bytes;
   }
 
@@ -241,8 +241,8 @@ export class LargeCluster {
     const peer = end?.peer;
     if (end === undefined || peer === undefined) return;
     const { header, body } = message;
-    const isOffer = end.owesOffer && "gossip" in body;
-    if (isOffer) end.owesOffer = false;
+    const isOffer = end.needsOffer && "gossip" in body;
+    if (isOffer) end.needsOffer = false;
     node.listener?.(link, message, isOffer);
     const delivered: BusMessage = isOffer
       ? { header, body: { ...body, extensions: { ...body.extensions, readsCompact: true } } }
@@ -259,7 +259,7 @@ export class LargeCluster {
   }
 
   #connect(node: Node, link: LinkId, ip: string): void {
-    const here: End = { node, link, peer: undefined, owesOffer: true, batch: undefined };
+    const here: End = { node, link, peer: undefined, needsOffer: true, batch: undefined };
     node.ends.set(link, here);
     const isBooting = this.nowMs === 0;
     this.#later(isBooting ? this.#random.unit() * BOOT_MS : 2 * DELAY_MS, () => {
@@ -273,7 +273,7 @@ export class LargeCluster {
         node: peer,
         link: --peer.lastInbound,
         peer: here,
-        owesOffer: false,
+        needsOffer: false,
         batch: undefined,
       };
       here.peer = there;
@@ -312,7 +312,7 @@ export function createUnjoined(count: number, nodeTimeoutMs: number): LargeClust
 }
 
 /** Creates a cluster that has already converged: half masters, half replicas. */
-export function acquainted(count: number, nodeTimeoutMs: number): LargeCluster {
+export function createConverged(count: number, nodeTimeoutMs: number): LargeCluster {
   const masters = count / 2;
   const idOf = (index: number): string => (index + 1).toString(16).padStart(40, "0");
   const slotAt = (index: number): number => Math.round((index * SLOT_COUNT) / masters);

@@ -12,7 +12,7 @@ const NODE_TIMEOUT_MS = 15_000;
 const IDLE_MS = 10_000;
 const LONGEST_MS = 300_000;
 /** Percentage of the masters killed in each successive round. SLOTMESH_STRIKES overrides the list. */
-const STRIKES = (process.env["SLOTMESH_STRIKES"] ?? "1,10,33").split(",").map(Number);
+const KILL_PERCENTAGES = (process.env["SLOTMESH_STRIKES"] ?? "1,10,33").split(",").map(Number);
 
 const seconds = (ms: number): string => (ms / 1000).toFixed(1);
 
@@ -26,9 +26,9 @@ function strike(cluster: LargeCluster, count: number): { detected: number; recov
   const victims = masters.filter(({ machine }) => followed.has(machine.state.myself.id)).slice(-count);
   const ids = victims.map(({ machine }) => machine.state.myself.id);
   for (const node of victims) cluster.kill(node);
-  const witnesses = cluster.running;
+  const survivors = cluster.running;
   const isKnown = (): boolean =>
-    witnesses.every(({ machine: { state } }) => ids.every((id) => hasFailed(state.nodes.get(id)!)));
+    survivors.every(({ machine: { state } }) => ids.every((id) => hasFailed(state.nodes.get(id)!)));
   const detected = cluster.runUntil(isKnown, LONGEST_MS);
   return { detected, recovered: detected + cluster.runUntil(() => cluster.isConverged(), LONGEST_MS) };
 }
@@ -40,22 +40,22 @@ export async function run({ isQuick }: Options): Promise<Findings> {
     cluster.run(200);
     cluster.meet();
     const agreed = cluster.runUntil(() => cluster.isConverged(), LONGEST_MS);
-    const joinBytes = cluster.bytesOfOne;
+    const joinBytes = cluster.firstNodeSentBytes;
     for (const [i, node] of cluster.nodes.slice(size / 2).entries())
       cluster.ask(node, { type: "replicate", node: cluster.nodes[i]!.machine.state.myself.id });
     cluster.run(NODE_TIMEOUT_MS);
-    const before = cluster.bytesOfOne;
+    const before = cluster.firstNodeSentBytes;
     cluster.run(IDLE_MS);
-    const perSecond = (cluster.bytesOfOne - before) / (IDLE_MS / 1000);
+    const perSecond = (cluster.firstNodeSentBytes - before) / (IDLE_MS / 1000);
     Object.assign(figures, { [`large.${size}.agreed`]: agreed, [`large.${size}.bytes`]: perSecond });
-    const strikes = STRIKES.map((percent) => {
+    const recoveries = KILL_PERCENTAGES.map((percent) => {
       const count = Math.round((percent * size) / 200);
       if (count === 0) return "-";
       const { detected, recovered } = strike(cluster, count);
       figures[`large.${size}.recovered.${percent}`] = recovered;
       return `${seconds(detected)} / ${seconds(recovered)}`;
     });
-    return [String(size), seconds(agreed), compact(joinBytes), compact(perSecond)].concat(strikes);
+    return [String(size), seconds(agreed), compact(joinBytes), compact(perSecond)].concat(recoveries);
   });
   const title = "large clusters, half masters and half replicas, node timeout 15 s";
   const note =
@@ -65,7 +65,7 @@ export async function run({ isQuick }: Options): Promise<Findings> {
     "convergence after MEET, s",
     "bytes per node to converge",
     "idle bytes/s per node",
-    ...STRIKES.map((percent) => `${percent} % die`),
+    ...KILL_PERCENTAGES.map((percent) => `${percent} % die`),
   ];
   return { tables: [{ title, note, columns, rows }], figures };
 }

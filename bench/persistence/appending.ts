@@ -18,7 +18,7 @@ interface Cell {
   readonly processorUs: number[];
 }
 
-export async function appending({ isQuick, rounds }: Options): Promise<Findings> {
+export async function measureAof({ isQuick, rounds }: Options): Promise<Findings> {
   const share = isQuick ? 0.05 : 1;
   const figures: Record<string, number> = {};
   const rows: string[][] = [];

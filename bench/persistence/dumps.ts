@@ -190,14 +190,14 @@ async function loadWhileProbed(
   return { loadP999Ms: p999Ms, askedLoadSeconds: loadSecondsOf(child) };
 }
 
-export async function dumps({ isQuick, rounds }: Options): Promise<Findings> {
+export async function measureRdb({ isQuick, rounds }: Options): Promise<Findings> {
   const keys = isQuick ? KEYS / 100 : KEYS;
   const found: Costs[][] = SUBJECTS.map(() => []);
   for (let round = 0; round < rounds; round++)
     for (const [i, subject] of SUBJECTS.entries()) found[i]!.push(await costsOf(subject, keys));
-  const middle = (i: number, field: keyof Costs): number => median(found[i]!.map((costs) => costs[field]));
+  const medianOf = (i: number, field: keyof Costs): number => median(found[i]!.map((costs) => costs[field]));
   const row = (name: string, field: keyof Costs, digits: number, unit = 1): (string | number)[] => {
-    const [theirs, ours] = [middle(0, field) / unit, middle(1, field) / unit];
+    const [theirs, ours] = [medianOf(0, field) / unit, medianOf(1, field) / unit];
     return [name, theirs.toFixed(digits), ours.toFixed(digits), ratio(ours, theirs)];
   };
   const slowdown = (i: number): number => {
@@ -227,8 +227,8 @@ export async function dumps({ isQuick, rounds }: Options): Promise<Findings> {
       },
     ],
     figures: {
-      "loading: speed ratio": middle(0, "loadSeconds") / middle(1, "loadSeconds"),
-      "saving: speed ratio": middle(0, "saveSeconds") / middle(1, "saveSeconds"),
+      "loading: speed ratio": medianOf(0, "loadSeconds") / medianOf(1, "loadSeconds"),
+      "saving: speed ratio": medianOf(0, "saveSeconds") / medianOf(1, "saveSeconds"),
       "saving: p99.9 of PING beside that before": slowdown(1),
     },
   };

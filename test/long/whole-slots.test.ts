@@ -2,7 +2,7 @@
 // SLOTMESH_SEED runs from it on, SLOTMESH_RUNS says how many.
 import { expect, test } from "bun:test";
 import { survive } from "../sim/whole-slots/chaos.ts";
-import { PHASES, strike, STRIKES } from "../sim/whole-slots/strikes.ts";
+import { PHASES, strike, FAULTS } from "../sim/whole-slots/strikes.ts";
 import { pickSeed } from "../support/random.ts";
 
 const FIRST = pickSeed();
@@ -19,7 +19,7 @@ test(
   HOUR_MS,
 );
 
-test.each(Object.entries(STRIKES))(
+test.each(Object.entries(FAULTS))(
   "%s, in the middle of a move",
   (_, misfortune) => {
     for (const phase of PHASES)

@@ -40,12 +40,15 @@ function misfortune(world: World, random: Random, operators: Operators): void {
     [1, () => () => world.jumpClock(name, random.between(-20_000, 20_000))],
     [2, () => () => world.fillDisk(name)],
     [2, () => () => world.freeDisk(name)],
-    [operators === "none" ? 0 : 4, () => () => order(world, random, world.node(name), operators)],
+    [
+      operators === "none" ? 0 : 4,
+      () => () => sendOperatorCommand(world, random, world.node(name), operators),
+    ],
   ])();
 }
 
 /** Sends a random operator command to a node. */
-function order(world: World, random: Random, node: SimNode, operators: Operators): void {
+function sendOperatorCommand(world: World, random: Random, node: SimNode, operators: Operators): void {
   if (!node.awake) return;
   const target = random.pick(world.nodes);
   random.weighted<() => void>([

@@ -6,7 +6,7 @@
 // wins, even if its data is older.
 import { isMaster } from "../../src/cluster/node.ts";
 import type { SimNode } from "./sim-node.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { WorldContext } from "./surroundings.ts";
 
 interface Contest {
   readonly masters: Set<SimNode>;
@@ -24,7 +24,7 @@ export const claims = ({ machine: { state } }: SimNode, slot: number): boolean =
 export class ForcedClaims {
   readonly #contests = new Map<number, Contest>();
 
-  constructor(private readonly world: Surroundings) {}
+  constructor(private readonly world: WorldContext) {}
 
   /**
    * Records that an operator gave a master a slot or a new epoch. The last step of a migration starts no

@@ -10,7 +10,7 @@ import { hasSlot, slotRanges, slotsIn } from "../../src/cluster/bus/slot-bitmap.
 import { firstDueAtMs } from "../../src/cluster/tick.ts";
 import { plainRequest } from "./requests.ts";
 import type { SimNode } from "./sim-node.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { WorldContext } from "./surroundings.ts";
 
 /**
  * Returns whether the message carries a vote for another node or for its sender. Undefined if it carries no
@@ -47,7 +47,7 @@ export class Invariants {
   readonly #votes = new Map<string, "other" | "self">();
   readonly #winners = new Map<number, NodeId>();
 
-  constructor(private readonly world: Surroundings) {}
+  constructor(private readonly world: WorldContext) {}
 
   /**
    * Checks the messages of a node's last step just before they are sent. Their votes and epochs must be on

@@ -9,7 +9,7 @@ import type { ClusterRequest } from "../../src/cluster/requests/request.ts";
 import { claims, ForcedClaims } from "./forced-claims.ts";
 import type { Version } from "./keys.ts";
 import type { SimNode } from "./sim-node.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { WorldContext } from "./surroundings.ts";
 
 /** A key's version at the end of a run. Undefined means that the key is absent. */
 type FinalVersion = Version | undefined;
@@ -29,7 +29,7 @@ export class Ledger {
 
   readonly forcedClaims: ForcedClaims;
 
-  constructor(private readonly world: Surroundings) {
+  constructor(private readonly world: WorldContext) {
     this.forcedClaims = new ForcedClaims(world);
   }
 

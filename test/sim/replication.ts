@@ -5,7 +5,7 @@ import type { NodeId } from "../../src/cluster/bus/message.ts";
 import type { ReplicationFacts } from "../../src/cluster/state.ts";
 import type { Version } from "./keys.ts";
 import type { SimNode } from "./sim-node.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { WorldContext } from "./surroundings.ts";
 import type { Wires } from "./wires.ts";
 
 /** A write to one key. An undefined `version` deletes the key. */
@@ -32,7 +32,7 @@ export interface MigrationRecord {
 
 export class Replication {
   constructor(
-    private readonly world: Surroundings,
+    private readonly world: WorldContext,
     private readonly wires: Wires,
     /** Called for each write on a master, but not for replicated writes. */
     private readonly wrote: (node: SimNode, change: Change) => void,

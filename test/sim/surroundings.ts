@@ -3,7 +3,7 @@
 import type { ClusterEvent } from "../../src/cluster/events.ts";
 import type { SimNode } from "./sim-node.ts";
 
-export interface Surroundings {
+export interface WorldContext {
   readonly nodes: readonly SimNode[];
   /** Virtual time since the start of the simulation. */
   readonly nowMs: number;

@@ -6,7 +6,7 @@ import { Random } from "../support/random.ts";
 import { load, SimClient } from "./client.ts";
 import { moveAround, survive } from "./whole-slots/chaos.ts";
 import { rest } from "./whole-slots/rest.ts";
-import { startMigration, PHASES, SLOTS, strike, STRIKES, worldOf } from "./whole-slots/strikes.ts";
+import { startMigration, PHASES, SLOTS, strike, FAULTS, worldOf } from "./whole-slots/strikes.ts";
 import type { World } from "./world.ts";
 
 // Simulations are CPU-bound and can be slow on a busy machine.
@@ -159,7 +159,7 @@ test("a replica that is elected while its master takes slots gets a higher epoch
 });
 
 describe("a migration from m0 to m1 ends consistently when", () => {
-  const misfortunes = Object.entries(STRIKES).map(([name, misfortune], n) => [name, n, misfortune] as const);
+  const misfortunes = Object.entries(FAULTS).map(([name, misfortune], n) => [name, n, misfortune] as const);
   test.each(misfortunes)("%s", (_, n, misfortune) => {
     for (const phase of [PHASES[n % 7]!, "taken"] as const) strike(n, phase, misfortune);
   });

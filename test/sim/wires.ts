@@ -5,7 +5,7 @@
 // close. Data in flight is lost only if the connection breaks or the sender loses power.
 import type { BusConnection, BusConnectionUser, Transport } from "../../src/cluster/bus/transport.ts";
 import type { SimNode } from "./sim-node.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { WorldContext } from "./surroundings.ts";
 
 /** Time until a connection attempt to an unreachable address fails. */
 const CONNECT_MS = 1000;
@@ -62,7 +62,7 @@ export class Wires {
 
   /** @param onSend called just before a node sends data */
   constructor(
-    private readonly world: Surroundings,
+    private readonly world: WorldContext,
     private readonly delayMs: readonly [number, number],
     private readonly speaks: (node: SimNode) => void,
   ) {}

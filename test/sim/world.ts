@@ -28,7 +28,7 @@ import { Ledger } from "./ledger.ts";
 import { Replication } from "./replication.ts";
 import type { Script } from "./script.ts";
 import { SimNode } from "./sim-node.ts";
-import type { Surroundings } from "./surroundings.ts";
+import type { WorldContext } from "./surroundings.ts";
 import type { Sent } from "./whole-slots/messages.ts";
 import { NodeMoves } from "./whole-slots/node-moves.ts";
 import { Streams } from "./whole-slots/streams.ts";
@@ -94,7 +94,7 @@ export interface Conflict {
   readonly nodes: readonly SimNode[];
 }
 
-export class World implements Surroundings {
+export class World implements WorldContext {
   nowMs = 0;
   readonly nodes: SimNode[] = [];
   readonly random: () => number;

@@ -2,7 +2,7 @@
 // order and without gaps. Items sent during a partition or just before a close arrive later, and a paused
 // node receives them when it resumes. Only a broken or silently dropped connection loses items.
 import type { SimNode } from "../sim-node.ts";
-import type { Surroundings } from "../surroundings.ts";
+import type { WorldContext } from "../surroundings.ts";
 import type { Wires } from "../wires.ts";
 
 /** Retransmission interval during a partition. */
@@ -51,7 +51,7 @@ export class Streams<T> {
   readonly #dead = new Set<StreamEnd<T>>();
 
   constructor(
-    private readonly world: Surroundings,
+    private readonly world: WorldContext,
     private readonly wires: Wires,
     private readonly accept: (end: StreamEnd<T>) => void,
   ) {}

@@ -74,7 +74,7 @@ const fullDisk =
 const SHORT: readonly [number, number] = [10, 900];
 const LONG: readonly [number, number] = [2100, 9000];
 
-export const STRIKES: Readonly<Record<string, Strike>> = {
+export const FAULTS: Readonly<Record<string, Strike>> = {
   "no fault is injected": () => {},
   ...Object.fromEntries(
     ["m0", "m1", "r0", "r1", "m2"].flatMap((name) => [
