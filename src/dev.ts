@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 /** Debounce delay. An editor saves in several steps, and git changes many files at once. */
-const QUIET_MS = 200;
+const DEBOUNCE_MS = 200;
 /** Time allowed for the node to save its data and exit. */
 const GRACE_MS = 15_000;
 
@@ -31,9 +31,9 @@ async function end(): Promise<void> {
   if (node.exitCode !== null || node.signalCode !== null) return;
   const ended = once(node, "exit");
   node.kill();
-  const insist = setTimeout(() => node.kill("SIGKILL"), GRACE_MS);
+  const killTimer = setTimeout(() => node.kill("SIGKILL"), GRACE_MS);
   await ended;
-  clearTimeout(insist);
+  clearTimeout(killTimer);
 }
 
 async function restart(): Promise<void> {
@@ -47,7 +47,7 @@ for (const folder of ["src", "assembly"]) {
   watch(`${root}${folder}`, { recursive: true }, (_, file) => {
     if (file?.endsWith(".ts") !== true) return;
     clearTimeout(timer);
-    timer = setTimeout(() => (restarted = restarted.then(restart)), QUIET_MS);
+    timer = setTimeout(() => (restarted = restarted.then(restart)), DEBOUNCE_MS);
   });
 }
 

@@ -18,7 +18,7 @@ import { configureOrLogError, logAndRethrow } from "./server/node/startup-errors
 import { VERSION } from "./server/node/version.ts";
 
 /** Matches the program name `redis-server` or `redis-sentinel`, with or without a directory. */
-const PROGRAM_OF_REDIS = /(?:^|\/)redis-(server|sentinel)$/;
+const REDIS_PROGRAM_NAME = /(?:^|\/)redis-(server|sentinel)$/;
 
 /** In a daemon, the configuration text that the parent process passed to it. Otherwise undefined. */
 const daemonConfig = takeDaemonConfig();
@@ -28,7 +28,7 @@ const isDaemon = daemonConfig !== undefined;
 async function main(args: readonly string[]): Promise<void> {
   if (lacksPackages()) exit(await setUpAndRerun(args.map(toUnicode)));
   const [command = "", ...rest] = args;
-  const [, program] = PROGRAM_OF_REDIS.exec(command) ?? [];
+  const [, program] = REDIS_PROGRAM_NAME.exec(command) ?? [];
   if (program !== undefined)
     return await serve(command, rest, program === "sentinel" ? "sentinel" : "server", command);
   if (command === "server" || command === "sentinel") return await serve(command, rest, command);
@@ -91,4 +91,4 @@ function describeStartFailure(error: unknown): string {
 }
 
 const [called = "", ...rest] = commandLine();
-void main(PROGRAM_OF_REDIS.test(called) && !isDaemon ? [called, ...rest] : rest);
+void main(REDIS_PROGRAM_NAME.test(called) && !isDaemon ? [called, ...rest] : rest);

@@ -61,15 +61,15 @@ async function fillForm(
     for (let i = 0; i < count; i++) {
       // Half of the keys have a hash tag, which puts one key of every form in the same slot.
       const key = i % 2 === 0 ? `{user:${i}}:${name}` : `${name}:${i}`;
-      await insist(client.ask(...command(key)), key);
-      if (i % 3 === 0) await insist(client.ask("PEXPIRE", key, EXPIRY_MS + i * 1000), key);
+      await throwOnError(client.ask(...command(key)), key);
+      if (i % 3 === 0) await throwOnError(client.ask("PEXPIRE", key, EXPIRY_MS + i * 1000), key);
     }
   } finally {
     await client.close();
   }
 }
 
-async function insist(asked: Promise<Plain>, key: string): Promise<void> {
+async function throwOnError(asked: Promise<Plain>, key: string): Promise<void> {
   const reply = await asked;
   if (typeof reply === "string" && reply.startsWith("-")) throw new Error(`${key}: ${reply}`);
 }

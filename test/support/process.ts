@@ -101,9 +101,9 @@ export class Child {
   async stop(signal: NodeJS.Signals = "SIGTERM"): Promise<ExitResult> {
     this.kill(signal);
     this.kill("SIGCONT"); // a suspended process would not handle the signal
-    const insist = setTimeout(() => this.kill("SIGKILL"), GRACE_MS);
+    const killTimer = setTimeout(() => this.kill("SIGKILL"), GRACE_MS);
     const ended = await this.exited;
-    clearTimeout(insist);
+    clearTimeout(killTimer);
     return ended;
   }
 

@@ -59,12 +59,12 @@ export class Scene {
   }
 
   async run(at: string, ...commands: readonly (readonly Argument[])[]): Promise<void> {
-    await insist(this.stage.node(at).client, commands);
+    await runOrThrow(this.stage.node(at).client, commands);
   }
 
   /** Like `run`, but sends ASKING before each command, so that an importing node accepts it. */
   async runAsking(at: string, ...commands: readonly (readonly Argument[])[]): Promise<void> {
-    await insist(
+    await runOrThrow(
       this.stage.node(at).client,
       commands.flatMap((command) => [["ASKING"], command]),
     );
@@ -89,7 +89,7 @@ export class Scene {
       if (dumped?.kind !== "bulk" || left?.kind !== "integer")
         throw new Error(`${key} does not exist on ${from}`);
       const ttl = Math.max(0, Number(left.text));
-      await insist(target, [["RESTORE-ASKING", key, ttl, dumped.bytes, "REPLACE"]]);
+      await runOrThrow(target, [["RESTORE-ASKING", key, ttl, dumped.bytes, "REPLACE"]]);
     }
   }
 
@@ -193,7 +193,7 @@ async function isReplica({ client }: StageNode): Promise<boolean> {
 }
 
 /** Sends commands in one pipeline. Throws on an error reply. */
-async function insist(client: Client, commands: readonly (readonly Argument[])[]): Promise<void> {
+async function runOrThrow(client: Client, commands: readonly (readonly Argument[])[]): Promise<void> {
   const replies = await client.pipeline(commands);
   for (const [i, { value }] of replies.entries()) {
     if (value.kind === "error") throw new Error(`${commands[i]!.slice(0, 2).join(" ")}: ${value.text}`);
