@@ -20,7 +20,8 @@ const TOLERANCE_BYTES = 4 * 2 ** 20;
  * @param lengthFactor factor applied to the maximum value length
  */
 function write(key: string, random: Random, lengthFactor: number): readonly Argument[] {
-  const text = (most: number): string => "v".repeat(random.between(8, Math.floor(most * lengthFactor)));
+  const text = (maxLength: number): string =>
+    "v".repeat(random.between(8, Math.floor(maxLength * lengthFactor)));
   const kind = random.below(20);
   if (kind < 14) return ["SET", `s${key}`, text(100)];
   const parts = Array.from({ length: random.between(1, 8) }, () => text(20));
@@ -56,14 +57,14 @@ function* deletions(
 
 /** Waits until resident memory has not fallen for 5 seconds and returns it in bytes. */
 async function settledBytes(target: Target): Promise<number> {
-  let least = Infinity;
+  let minBytes = Infinity;
   let sinceMs = performance.now();
   await eventually(
     async () => {
       await Bun.sleep(250);
       const now = residentBytes(target.pid);
-      if (now < least - TOLERANCE_BYTES) {
-        least = now;
+      if (now < minBytes - TOLERANCE_BYTES) {
+        minBytes = now;
         sinceMs = performance.now();
       }
       return performance.now() - sinceMs > 5000;

@@ -167,16 +167,16 @@ let newValue: i64 = 0;
 function computeNewValue(old: i64): bool {
   const base = operation == SET ? 0 : old;
   newValue = base + amount;
-  const most: i64 = ((<i64>1) << (width - u32(isSigned))) - 1;
-  const least: i64 = isSigned ? -most - 1 : 0;
+  const maxValue: i64 = ((<i64>1) << (width - u32(isSigned))) - 1;
+  const minValue: i64 = isSigned ? -maxValue - 1 : 0;
   // The sum may overflow 64 bits, but the unsigned distance from `base` to either limit cannot, so compare
   // with that distance.
   const isAbove =
-    amount > 0 ? <u64>amount > <u64>(most - base) : operation == SET && isNegativeOverflow(most);
-  const isBelow = !isAbove && amount < 0 && <u64>-amount > <u64>(base - least);
+    amount > 0 ? <u64>amount > <u64>(maxValue - base) : operation == SET && isNegativeOverflow(maxValue);
+  const isBelow = !isAbove && amount < 0 && <u64>-amount > <u64>(base - minValue);
   if (!isAbove && !isBelow) return true;
   if (overflow == WRAP) newValue = truncateToField(newValue);
-  else newValue = isAbove ? most : least;
+  else newValue = isAbove ? maxValue : minValue;
   return overflow != FAIL;
 }
 
@@ -185,8 +185,8 @@ function computeNewValue(old: i64): bool {
  * applies to any negative value in an unsigned field, and in a signed field to values so low that `maxValue -
  * amount` overflows an i64.
  */
-function isNegativeOverflow(most: i64): bool {
-  return amount < 0 && (!isSigned || (width < 64 && most - amount < 0));
+function isNegativeOverflow(maxValue: i64): bool {
+  return amount < 0 && (!isSigned || (width < 64 && maxValue - amount < 0));
 }
 
 /** Truncates a value to the current field's width, and sign-extends it if the field is signed. */

@@ -112,8 +112,8 @@ function countSelected(bytes: usize): i64 {
   const from = bytes + <usize>(first >> 3);
   const to = bytes + <usize>(last >> 3);
   const before = (<u32>load<u8>(from)) & ~(0xff >> ((<u32>first) & 7));
-  const behind = (<u32>load<u8>(to)) & (0x7f >> ((<u32>last) & 7));
-  return <i64>countBits(from, <u32>(to - from) + 1) - popcnt(before) - popcnt(behind);
+  const after = (<u32>load<u8>(to)) & (0x7f >> ((<u32>last) & 7));
+  return <i64>countBits(from, <u32>(to - from) + 1) - popcnt(before) - popcnt(after);
 }
 
 /** Counts the set bits. Uses the scalar 64-bit popcount instruction, which is faster here than SIMD. */

@@ -63,8 +63,8 @@ function isFull(lp: usize, bytes: u32): bool {
   const setting = load<u32>(STATE_STREAM_MAX_BYTES);
   const maxBytes = setting == 0 ? MAX_PACK_BYTES : min<u64>(setting, MAX_PACK_BYTES);
   if (<u64>Listpack.bytes(lp) + bytes >= maxBytes) return true;
-  const most = load<u32>(STATE_STREAM_MAX_ENTRIES);
-  return most != 0 && EntryPack.live(lp) + EntryPack.deleted(lp) >= <i64>most;
+  const maxEntries = load<u32>(STATE_STREAM_MAX_ENTRIES);
+  return maxEntries != 0 && EntryPack.live(lp) + EntryPack.deleted(lp) >= <i64>maxEntries;
 }
 
 /** Returns an upper bound on the size of an argument when encoded as a listpack element. */

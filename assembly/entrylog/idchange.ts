@@ -201,8 +201,8 @@ function mergeWithNext(node: usize, index: u32, size: u32, isLeaf: bool): bool {
   const right = IdNode.child(node, index + 1);
   const count = IdNode.count(left);
   const more = IdNode.count(right);
-  const most = maxCells(size);
-  if (count + more > most - (most >> 2)) return false;
+  const capacity = maxCells(size);
+  if (count + more > capacity - (capacity >> 2)) return false;
   const cell = IdNode.cell(node, index, INNER_CELL);
   const next = IdNode.cell(node, index + 1, INNER_CELL);
   const to = IdNode.cell(left, count, size);

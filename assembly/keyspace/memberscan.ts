@@ -49,7 +49,7 @@ let pattern: usize = 0;
 let patternLength: u32 = 0;
 let count: i64 = 0;
 let met: i64 = 0;
-let shown: u32 = 0;
+let replyCount: u32 = 0;
 let isComplete: bool = true;
 
 export abstract class Scan {
@@ -68,7 +68,7 @@ export abstract class Scan {
   static show(ptr: usize, length: u32): bool {
     if (!Reply.reserve(length + MAX_LINE_BYTES)) return false;
     replyBulk(ptr, length);
-    shown++;
+    replyCount++;
     return true;
   }
   /** Discards the partial reply and returns the out-of-memory code for the command to return. */
@@ -87,7 +87,7 @@ export function beginScan(type: u32): i32 {
   if (refused < 0) return refused;
   start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
-  shown = 0;
+  replyCount = 0;
   met = 0;
   return entry == 0 ? endScan(0) : 0;
 }
@@ -98,7 +98,7 @@ export function endScan(next: u32): i32 {
   Reply.truncate(start);
   replyArray(2);
   replyBulkInteger(next);
-  replyArray(shown);
+  replyArray(replyCount);
   closeReply(start, end);
   return 0;
 }

@@ -122,12 +122,12 @@ function replyIndex(): i32 {
 
 function replyIndexes(): i32 {
   // For a rank equal to the minimum i64, Redis ignores COUNT and returns all matches.
-  const most = matchCount == 0 || rank == i64.MIN_VALUE ? <i64>u32.MAX_VALUE : matchCount;
+  const limit = matchCount == 0 || rank == i64.MIN_VALUE ? <i64>u32.MAX_VALUE : matchCount;
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
   let count: u32 = 0;
   Search.begin();
-  while (<i64>count < most) {
+  while (<i64>count < limit) {
     const index = Search.next();
     if (index == -1) break;
     if (index < 0 || !Reply.reserve(MAX_LINE_BYTES)) {

@@ -144,7 +144,7 @@ function insertAtPivot(ptr: usize, length: u32, after: bool): bool {
 export function lrem(): i32 {
   if (!parse(Args.ptr(2), Args.length(2))) return REFUSED_NOT_INTEGER;
   const fromFront = parsed >= 0;
-  const most = fromFront ? parsed : 0 - parsed;
+  const limit = fromFront ? parsed : 0 - parsed;
   if (!Reply.reserve(MAX_LINE_BYTES)) return REFUSED_OUT_OF_MEMORY;
   const found = openToWrite();
   if (found < 0) return found;
@@ -156,7 +156,7 @@ export function lrem(): i32 {
   const removed = removeEqual(
     Args.ptr(3),
     Args.length(3),
-    most <= 0 ? u32.MAX_VALUE : <u32>min(most, <i64>u32.MAX_VALUE),
+    limit <= 0 ? u32.MAX_VALUE : <u32>min(limit, <i64>u32.MAX_VALUE),
     fromFront,
   );
   if (removed > 0) {
@@ -170,14 +170,14 @@ export function lrem(): i32 {
 /**
  * Removes up to `limit` elements equal to the given bytes, starting from one end. Returns the number removed.
  */
-function removeEqual(ptr: usize, length: u32, most: u32, fromFront: bool): u32 {
+function removeEqual(ptr: usize, length: u32, limit: u32, fromFront: bool): u32 {
   setSearchText(ptr, length);
   let removed: u32 = 0;
-  for (let chunk = Chunk.first(fromFront); chunk != 0 && removed < most;) {
+  for (let chunk = Chunk.first(fromFront); chunk != 0 && removed < limit;) {
     const next = Chunk.next(chunk, fromFront);
     removed += fromFront
-      ? removeForward(chunk, ptr, length, most - removed)
-      : removeBackward(chunk, ptr, length, most - removed);
+      ? removeForward(chunk, ptr, length, limit - removed)
+      : removeBackward(chunk, ptr, length, limit - removed);
     chunk = next;
   }
   return removed;
@@ -187,14 +187,14 @@ function removeEqual(ptr: usize, length: u32, most: u32, fromFront: bool): u32 {
  * Like `removeEqual`, within one chunk. A compressed node is recompressed afterwards, so that memory use
  * stays bounded during the scan.
  */
-function removeForward(chunk: usize, ptr: usize, length: u32, most: u32): u32 {
+function removeForward(chunk: usize, ptr: usize, length: u32, limit: u32): u32 {
   const wasPacked = !isInline(chunk) && Node.isCompressed(chunk);
   let lp = Chunk.read(chunk);
   assert(lp != 0, "out of memory reading a list node despite the earlier check");
   let offset = <u32>(Listpack.first(lp) - lp);
   let left = Chunk.count(chunk);
   let removed: u32 = 0;
-  while (left > 0 && removed < most) {
+  while (left > 0 && removed < limit) {
     const bytes = elementBytes(lp + offset);
     left--;
     if (!elementIs(lp + offset, ptr, length)) {
@@ -209,14 +209,14 @@ function removeForward(chunk: usize, ptr: usize, length: u32, most: u32): u32 {
   return removed;
 }
 
-function removeBackward(chunk: usize, ptr: usize, length: u32, most: u32): u32 {
+function removeBackward(chunk: usize, ptr: usize, length: u32, limit: u32): u32 {
   const wasPacked = !isInline(chunk) && Node.isCompressed(chunk);
   let lp = Chunk.read(chunk);
   assert(lp != 0, "out of memory reading a list node despite the earlier check");
   let offset = <u32>(Listpack.end(lp) - lp);
   let left = Chunk.count(chunk);
   let removed: u32 = 0;
-  while (left > 0 && removed < most) {
+  while (left > 0 && removed < limit) {
     const bytes = offset - <u32>(Listpack.previous(lp + offset) - lp);
     offset -= bytes;
     left--;
@@ -254,11 +254,11 @@ export function ltrim(): i32 {
     const count = List.count();
     const kept = Range.clamp(start, stop, count);
     const before = kept == 0 ? count : rangeStart;
-    const behind = kept == 0 ? 0 : count - rangeStart - kept;
-    if (!prepareRemoval(0, before) || !prepareRemoval(count - behind, behind)) return REFUSED_OUT_OF_MEMORY;
-    removeElements(count - behind, behind);
+    const after = kept == 0 ? 0 : count - rangeStart - kept;
+    if (!prepareRemoval(0, before) || !prepareRemoval(count - after, after)) return REFUSED_OUT_OF_MEMORY;
+    removeElements(count - after, after);
     removeElements(0, before);
-    removed = before + behind;
+    removed = before + after;
     Events.changed(EVENT_LTRIM, Args.ptr(1), Args.length(1));
     removeIfEmpty(Args.slot(), Args.ptr(1), Args.length(1));
   }

@@ -60,7 +60,14 @@ export function rdbCount(ptr: usize, length: u32): u32 {
  * element is incomplete, with the minimum number of missing bytes in STATE_RESULT_NUMBER; or
  * RDB_PAYLOAD_DAMAGED or REFUSED_OUT_OF_MEMORY
  */
-export function rdbAdditions(type: u32, key: usize, keyLength: u32, ptr: usize, length: u32, most: u32): i32 {
+export function rdbAdditions(
+  type: u32,
+  key: usize,
+  keyLength: u32,
+  ptr: usize,
+  length: u32,
+  limit: u32,
+): i32 {
   Record.begin();
   if (!Record.reserve(3 * RECORD_HEAD + keyLength)) return REFUSED_OUT_OF_MEMORY;
   // The argument count is known only at the end, so leave space for the array header.
@@ -71,7 +78,7 @@ export function rdbAdditions(type: u32, key: usize, keyLength: u32, ptr: usize, 
   Input.begin(ptr, length);
   let read: i32 = 0;
   let taken = ptr;
-  while (<u32>read < most && load<u32>(STATE_RECORD_LENGTH) < MAX_COMMAND_BYTES && addElement(type)) {
+  while (<u32>read < limit && load<u32>(STATE_RECORD_LENGTH) < MAX_COMMAND_BYTES && addElement(type)) {
     taken = Input.at();
     read++;
   }

@@ -154,7 +154,7 @@ function typeOf(type: u32): u32 {
  */
 export function rdbOpen(type: u32, key: usize, keyLength: u32, expireAtMs: f64, isKept: bool): i32 {
   const valueType = typeOf(type);
-  if (valueType == 0) return isForeign(type) ? RDB_PAYLOAD_OTHER_TYPE : RDB_PAYLOAD_DAMAGED;
+  if (valueType == 0) return isModuleType(type) ? RDB_PAYLOAD_OTHER_TYPE : RDB_PAYLOAD_DAMAGED;
   const entry = newBuilt(valueType, key, keyLength, expireAtMs);
   if (entry == 0) return REFUSED_OUT_OF_MEMORY;
   const value = alloc(VALUE_BYTES);
@@ -172,7 +172,7 @@ export function rdbOpen(type: u32, key: usize, keyLength: u32, expireAtMs: f64, 
 }
 
 /** Returns true for the RDB types of module values, which are valid in Redis 7.0 but not supported here. */
-function isForeign(type: u32): bool {
+function isModuleType(type: u32): bool {
   return type == 6 || type == 7;
 }
 
@@ -253,10 +253,10 @@ function finishValue(value: usize): i32 {
   if (!Value.isKept(value)) return RDB_VALUE_WHOLE;
   resumeBuild(Value.built(value));
   if (isBuiltEmpty()) return RDB_VALUE_EMPTY;
-  const isSettled = convertBuilt();
-  if (isSettled) trimBuilt();
+  const isConverted = convertBuilt();
+  if (isConverted) trimBuilt();
   Value.setBuilt(value, built);
-  return isSettled ? RDB_VALUE_WHOLE : buildError;
+  return isConverted ? RDB_VALUE_WHOLE : buildError;
 }
 
 /**

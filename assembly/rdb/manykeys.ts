@@ -38,11 +38,11 @@ function loadKey(from: usize, length: u32, liveFromMs: f64): usize {
   let expireAtMs: f64 = 0;
   if (type == RDB_EXPIRE_MS) {
     const expiryAt = Input.take(8);
-    const behind: usize = expiryAt == 0 ? 0 : Input.take(1);
-    if (behind == 0) return 0;
+    const typeAt: usize = expiryAt == 0 ? 0 : Input.take(1);
+    if (typeAt == 0) return 0;
     expireAtMs = <f64>load<i64>(expiryAt);
     if (expireAtMs <= 0 || expireAtMs < liveFromMs) return 0;
-    type = load<u8>(behind);
+    type = load<u8>(typeAt);
   }
   if (type >= <u32>RDB_SLOT_INFO || !readString(0)) return 0;
   const key = textPtr;

@@ -30,10 +30,10 @@ function emitMember(to: u32): bool {
 /** Emits the members that all sets contain, up to `limit`. Returns false if out of memory. */
 export function intersect(to: u32, limit: u32): bool {
   foundMembers = 0;
-  const least = Sets.smallest();
-  if (least == 0) return true;
-  for (let position = SetWalk.first(least); position != 0; position = SetWalk.next(least, position)) {
-    if (!isInAll(least)) continue;
+  const smallest = Sets.smallest();
+  if (smallest == 0) return true;
+  for (let position = SetWalk.first(smallest); position != 0; position = SetWalk.next(smallest, position)) {
+    if (!isInAll(smallest)) continue;
     if (!emitMember(to)) return false;
     if (foundMembers == limit) break;
   }

@@ -43,11 +43,11 @@ export abstract class Sets {
   }
   /** Returns the input with the fewest members, or 0 if any key is missing. */
   static smallest(): usize {
-    let least: u32 = 0;
+    let smallestIndex: u32 = 0;
     for (let i: u32 = 1; i < count; i++) {
-      if (Sets.size(i) < Sets.size(least)) least = i;
+      if (Sets.size(i) < Sets.size(smallestIndex)) smallestIndex = i;
     }
-    return Sets.at(least);
+    return Sets.at(smallestIndex);
   }
 }
 

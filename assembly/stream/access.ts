@@ -95,9 +95,9 @@ export function replyEntry(): bool {
  * @param limit the maximum number of entries; 0 means no limit
  * @returns the number of entries written, or u32.MAX_VALUE if out of memory (the reply may then be partial)
  */
-export function replyEntries(most: u64): u32 {
+export function replyEntries(limit: u64): u32 {
   let count: u32 = 0;
-  while ((most == 0 || <u64>count < most) && nextEntry()) {
+  while ((limit == 0 || <u64>count < limit) && nextEntry()) {
     if (!replyEntry()) return u32.MAX_VALUE;
     count++;
   }

@@ -257,14 +257,14 @@ export function xautoclaim(): i32 {
  * Claims up to `limit` pending IDs from the start ID onwards. A first pass collects the IDs in `IdList`
  * without changing anything.
  */
-function claimFrom(group: usize, startMs: u64, startSeq: u64, minIdleMs: i64, most: i64): i32 {
+function claimFrom(group: usize, startMs: u64, startSeq: u64, minIdleMs: i64, limit: i64): i32 {
   const pending = Group.pending(group);
   beginClaims();
   IdList.begin();
-  let attempts = most * ATTEMPTS;
+  let attempts = limit * ATTEMPTS;
   let isCollected = true;
   let cell = seekId(pending, startMs, startSeq);
-  for (; cell != 0 && attempts > 0 && <i64>IdList.count < most && isCollected; attempts--) {
+  for (; cell != 0 && attempts > 0 && <i64>IdList.count < limit && isCollected; attempts--) {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);
     const hasEntry = seekEntry(ms, seq);

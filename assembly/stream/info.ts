@@ -71,44 +71,44 @@ const SHOWN: i64 = 10;
 function replyAll(): i32 {
   const count = Args.count();
   if ((count != 4 && count != 6) || !isWord(3, "FULL")) return REFUSED_SUBCOMMAND_SYNTAX;
-  let most = SHOWN;
+  let limit = SHOWN;
   if (count == 6) {
     if (!isWord(4, "COUNT")) return REFUSED_SUBCOMMAND_SYNTAX;
     if (!parse(Args.ptr(5), Args.length(5))) return REFUSED_NOT_INTEGER;
-    if (parsed >= 0) most = parsed;
+    if (parsed >= 0) limit = parsed;
   }
   const written = Reply.written();
   if (Reply.reserve(FIXED_ROOM)) {
     replyMap(9);
     replyCommonFields();
     replyName("entries");
-    if (replyFirst(most) && replyAllGroups(most)) return 0;
+    if (replyFirst(limit) && replyAllGroups(limit)) return 0;
   }
   Reply.truncate(written);
   return REFUSED_OUT_OF_MEMORY;
 }
 
-function replyFirst(most: u64): bool {
+function replyFirst(limit: u64): bool {
   const start = openReply();
   if (start == NOT_OPEN) return false;
   beginAll(stream);
-  const count = replyEntries(most);
+  const count = replyEntries(limit);
   if (count == u32.MAX_VALUE) return false;
   closeWithArray(start, count);
   return true;
 }
 
-function replyAllGroups(most: u64): bool {
+function replyAllGroups(limit: u64): bool {
   const groups = Stream.groups(stream);
   if (!Reply.reserve(NAME_ROOM + MAX_LINE_BYTES)) return false;
   replyName("groups");
   replyArray(Names.count(groups));
   for (let i: u32 = 0; i < Names.count(groups); i++)
-    if (!replyWholeGroup(Names.at(groups, i), most)) return false;
+    if (!replyWholeGroup(Names.at(groups, i), limit)) return false;
   return true;
 }
 
-function replyWholeGroup(group: usize, most: u64): bool {
+function replyWholeGroup(group: usize, limit: u64): bool {
   const pending = Group.pending(group);
   const consumers = Group.consumers(group);
   if (!Reply.reserve(GROUP_ROOM + Name.length(group))) return false;
@@ -119,7 +119,7 @@ function replyWholeGroup(group: usize, most: u64): bool {
   replyName("pel-count");
   replyInteger(IdTree.count(pending));
   replyName("pending");
-  if (!replyPending(pending, 0, most) || !Reply.reserve(NAME_ROOM + MAX_LINE_BYTES)) return false;
+  if (!replyPending(pending, 0, limit) || !Reply.reserve(NAME_ROOM + MAX_LINE_BYTES)) return false;
   replyName("consumers");
   replyArray(Names.count(consumers));
   for (let i: u32 = 0; i < Names.count(consumers); i++) {
@@ -133,7 +133,7 @@ function replyWholeGroup(group: usize, most: u64): bool {
     replyName("pel-count");
     replyInteger(IdTree.count(Consumer.pending(consumer)));
     replyName("pending");
-    if (!replyPending(pending, Consumer.pending(consumer), most)) return false;
+    if (!replyPending(pending, Consumer.pending(consumer), limit)) return false;
   }
   return true;
 }
@@ -142,23 +142,23 @@ function replyWholeGroup(group: usize, most: u64): bool {
  * Replies with the pending entries of a group, or of one consumer if `own`, that consumer's tree of pending
  * IDs, is not 0.
  */
-function replyPending(pending: usize, own: usize, most: u64): bool {
+function replyPending(pending: usize, own: usize, limit: u64): bool {
   const start = openReply();
   if (start == NOT_OPEN) return false;
   const tree = own == 0 ? pending : own;
   let count: u32 = 0;
   let cell = endCell(tree, true);
-  while (cell != 0 && (most == 0 || <u64>count < most)) {
+  while (cell != 0 && (limit == 0 || <u64>count < limit)) {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);
-    const shown = own == 0 ? cell : findId(pending, ms, seq);
-    const consumer = Pending.consumer(shown);
+    const groupCell = own == 0 ? cell : findId(pending, ms, seq);
+    const consumer = Pending.consumer(groupCell);
     if (!Reply.reserve(4 * MAX_LINE_BYTES + ID_ROOM + Name.length(consumer))) return false;
     replyArray(own == 0 ? 4 : 3);
     replyId(ms, seq);
     if (own == 0) replyBulk(Name.ptr(consumer), Name.length(consumer));
-    replyInteger(Pending.deliveredAt(shown));
-    replyInteger(Pending.deliveries(shown));
+    replyInteger(Pending.deliveredAt(groupCell));
+    replyInteger(Pending.deliveries(groupCell));
     count++;
     cell = own == 0 ? nextCell(pending) : seekAfter(own, ms, seq);
   }

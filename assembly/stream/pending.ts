@@ -63,7 +63,7 @@ export function xpending(): i32 {
     at = 5;
   }
   if (!parse(Args.ptr(at + 2), Args.length(at + 2))) return REFUSED_NOT_INTEGER;
-  const most = <u64>max(parsed, 0);
+  const limit = <u64>max(parsed, 0);
   const wrong = readRange(at);
   if (wrong < 0) return wrong;
   const group = openGroup();
@@ -78,7 +78,7 @@ export function xpending(): i32 {
     }
     own = Consumer.pending(consumer);
   }
-  return replyRange(group, own, most, minIdleMs);
+  return replyRange(group, own, limit, minIdleMs);
 }
 
 function readRange(at: u32): i32 {
@@ -149,14 +149,14 @@ function replyConsumers(consumers: usize): u32 {
  * Replies with the extended form: each pending ID in the range, with its consumer, idle time and delivery
  * count.
  */
-function replyRange(group: usize, own: usize, most: u64, minIdleMs: i64): i32 {
+function replyRange(group: usize, own: usize, limit: u64, minIdleMs: i64): i32 {
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
   const pending = Group.pending(group);
   const tree = own == 0 ? pending : own;
   let count: u32 = 0;
   let cell = seekId(tree, startMs, startSeq);
-  while (cell != 0 && <u64>count < most && IdCell.isUpTo(cell, endMs, endSeq)) {
+  while (cell != 0 && <u64>count < limit && IdCell.isUpTo(cell, endMs, endSeq)) {
     const ms = IdCell.ms(cell);
     const seq = IdCell.seq(cell);
     const shown = own == 0 ? cell : findId(pending, ms, seq);

@@ -53,11 +53,11 @@ function range(startAt: u32, endAt: u32, isBackward: bool): i32 {
   return 0;
 }
 
-function replyRange(startMs: u64, startSeq: u64, endMs: u64, endSeq: u64, isBackward: bool, most: u64): i32 {
+function replyRange(startMs: u64, startSeq: u64, endMs: u64, endSeq: u64, isBackward: bool, limit: u64): i32 {
   const start = openReply();
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
   beginEntries(stream, startMs, startSeq, endMs, endSeq, isBackward);
-  const count = replyEntries(most);
+  const count = replyEntries(limit);
   if (count == u32.MAX_VALUE) {
     Reply.truncate(start);
     return REFUSED_OUT_OF_MEMORY;

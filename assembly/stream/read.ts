@@ -165,12 +165,12 @@ export function hasEntryAfter(subject: usize, ms: u64, seq: u64): bool {
  * Replies with a key and the entries of the current stream, starting at the most recently parsed ID. Returns
  * false if out of memory, possibly after a partial reply.
  */
-function replyStream(keyAt: u32, most: u64): bool {
+function replyStream(keyAt: u32, limit: u64): bool {
   if (!replyKey(keyAt)) return false;
   const start = openReply();
   if (start == NOT_OPEN) return false;
   beginEntries(stream, idMs, idSeq, u64.MAX_VALUE, u64.MAX_VALUE, false);
-  const count = replyEntries(most);
+  const count = replyEntries(limit);
   if (count == u32.MAX_VALUE) return false;
   closeWithArray(start, count);
   return true;

@@ -135,15 +135,15 @@ function readOptions(first: u32): i32 {
   limit = 0;
   const allowsWeights = operation != DIFFERENCE && !isCounted;
   for (let i = first; i < Args.count(); i++) {
-    const behind = Args.count() - i - 1;
-    if (allowsWeights && behind >= Sources.count() && isWord(i, "WEIGHTS")) {
+    const remaining = Args.count() - i - 1;
+    if (allowsWeights && remaining >= Sources.count() && isWord(i, "WEIGHTS")) {
       if (!readWeights(i + 1)) return REFUSED_WEIGHT;
       i += Sources.count();
-    } else if (allowsWeights && behind >= 1 && isWord(i, "AGGREGATE")) {
+    } else if (allowsWeights && remaining >= 1 && isWord(i, "AGGREGATE")) {
       if (!readAggregate(++i)) return REFUSED_SYNTAX;
     } else if (!isStored && !isCounted && isWord(i, "WITHSCORES")) {
       withScores = true;
-    } else if (isCounted && behind >= 1 && isWord(i, "LIMIT")) {
+    } else if (isCounted && remaining >= 1 && isWord(i, "LIMIT")) {
       i++;
       if (!parse(Args.ptr(i), Args.length(i)) || parsed < 0) return REFUSED_NEGATIVE_LIMIT;
       limit = parsed;

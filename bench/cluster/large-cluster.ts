@@ -112,7 +112,7 @@ export class LargeCluster {
     const node = new Node(machine, ip);
     this.nodes.push(node);
     this.#byIp.set(ip, node);
-    this.#carryOut(node, machine.start(nowMs));
+    this.#execute(node, machine.start(nowMs));
     this.#tick(node, random.unit() * TICK_MS);
     return node;
   }
@@ -129,7 +129,7 @@ export class LargeCluster {
   ask(node: Node, request: ClusterRequest): void {
     const { answer, effects } = node.machine.ask(request, START_MS + this.nowMs);
     if ("error" in answer) throw new Error(answer.error);
-    this.#carryOut(node, effects);
+    this.#execute(node, effects);
     this.#drain(node);
   }
 
@@ -209,11 +209,11 @@ export class LargeCluster {
     if (node.isBusy) return;
     node.isBusy = true;
     for (let event = node.waiting.shift(); event !== undefined; event = node.waiting.shift())
-      this.#carryOut(node, node.machine.step(event, START_MS + this.nowMs));
+      this.#execute(node, node.machine.step(event, START_MS + this.nowMs));
     node.isBusy = false;
   }
 
-  #carryOut(node: Node, effects: readonly ClusterEffect[]): void {
+  #execute(node: Node, effects: readonly ClusterEffect[]): void {
     for (const effect of effects) {
       if (effect.type === "send") this.#send(node, effect.link, effect.message);
       else if (effect.type === "connect") this.#connect(node, effect.link, effect.ip);

@@ -128,10 +128,10 @@ function* rewritten(random: Random, keys: number): Generator<readonly Argument[]
 
 /** Runs `work`. Returns its result and the peak memory of the process and its children, in bytes. */
 async function peakDuring<T>(pid: number, work: () => Promise<T>): Promise<readonly [T, number]> {
-  let most = memoryOf(pid);
-  const sampler = setInterval(() => (most = Math.max(most, memoryOf(pid))), SAMPLE_MS);
+  let peak = memoryOf(pid);
+  const sampler = setInterval(() => (peak = Math.max(peak, memoryOf(pid))), SAMPLE_MS);
   try {
-    return [await work(), most];
+    return [await work(), peak];
   } finally {
     clearInterval(sampler);
   }

@@ -27,7 +27,7 @@ import {
 import {
   bitmapsEqual,
   countSlots,
-  forEachSlotBeyond,
+  forEachSlotNotIn,
   isSubset,
   slotRanges,
   slotsIn,
@@ -63,15 +63,15 @@ export function applyClaims(step: StepContext, sender: ClusterNode, header: Head
   applyRole(step, sender, header);
   if (isPromotedReplica) noteMemberRole(step, sender);
   replicateFromGrandmaster(step, isPromotedReplica);
-  const seat = state.mastersSeat(sender);
-  if (seat !== undefined && !hasSlots(seat, header.slots)) {
+  const shardMaster = state.shardMasterOf(sender);
+  if (shardMaster !== undefined && !hasSlots(shardMaster, header.slots)) {
     if (isMaster(sender)) applyClaim(step, sender, header.configEpoch, header.slots, isPromotedReplica);
-    correct(step, sender, header);
+    correctStaleClaim(step, sender, header);
   }
   followSuccessor(step);
   if (!isMaster(sender)) return;
   checkClaims(step, sender, header);
-  settleCollision(step, sender, header.configEpoch);
+  resolveEpochCollision(step, sender, header.configEpoch);
 }
 
 /**
@@ -116,50 +116,50 @@ export function applyClaim(
   const { state, keyspace } = step;
   const { myself, slots } = state;
   if (claimant === myself) return;
-  const mySeat = state.mastersSeat(myself);
+  const myShardMaster = state.shardMasterOf(myself);
   const withKeys: number[] = [];
   const transferred: number[] = [];
   const lost: number[] = [];
   let changed = false;
   slots.confirmAll(claimant, claimed);
-  forEachSlotBeyond(claimed, claimant.slots, (slot) => {
+  forEachSlotNotIn(claimed, claimant.slots, (slot) => {
     const isImported = slots.importing.has(slot);
     if (isImported && !replacesSource(step, slot, claimed)) return;
     const owner = slots.owner(slot);
     const isExpected = slots.leaving.get(slot) === claimant.id && state.isUnclaimed(slot);
     // A promoted replica wins a tie with its old master, which took the same epoch without a vote and failed before announcing it.
-    const winsTie = isPromotedReplica && owner === mySeat && owner?.configEpoch === configEpoch;
+    const winsTie = isPromotedReplica && owner === myShardMaster && owner?.configEpoch === configEpoch;
     const isOutranked = owner !== undefined && owner.configEpoch >= configEpoch && !winsTie;
     if (isOutranked && !slots.isDisowned(slot) && !isExpected) return;
     slots.migrating.delete(slot);
     if (slots.leaving.delete(slot)) transferred.push(slot);
     else if (owner === myself && keyspace.countKeysInSlot(slot) > 0) withKeys.push(slot);
-    if (owner !== undefined && owner === mySeat) lost.push(slot);
+    if (owner !== undefined && owner === myShardMaster) lost.push(slot);
     slots.assign(slot, claimant);
-    if (claimant === mySeat) slots.unmarkDeparted(slot);
+    if (claimant === myShardMaster) slots.unmarkDeparted(slot);
     if (isImported || hasUnownedKeys(step, slot, owner)) openImport(step, slot, claimant.id);
     changed = true;
   });
   // Mark the slots that the claimant owns but no longer claims. Ignore packets with an outdated configEpoch.
   if (configEpoch >= claimant.configEpoch)
-    forEachSlotBeyond(claimant.slots, claimed, (slot) => {
+    forEachSlotNotIn(claimant.slots, claimed, (slot) => {
       if (!slots.isDisowned(slot)) step.saveSoon();
       slots.disown(slot);
     });
   if (changed) {
     // Other shards' slots can be learned again after a crash, but the loss of this shard's slots must be
     // saved first. Slots lost in an atomic migration are already saved as `leaving`.
-    if (lost.length > transferred.length) step.saveBriefly();
+    if (lost.length > transferred.length) step.saveWithoutFsync();
     else step.saveSoon();
     step.markTopologyChanged();
   }
-  if (mySeat === undefined || lost.length === 0) return;
+  if (myShardMaster === undefined || lost.length === 0) return;
   const isWholeClaim = countSlots(claimed) === lost.length;
-  settleLoss(step, {
+  handleSlotLoss(step, {
     claimant,
     isPromotedReplica,
     isWholeClaim,
-    isLast: mySeat.slotCount === 0,
+    isLast: myShardMaster.slotCount === 0,
     lost,
     withKeys,
     transferred,
@@ -185,7 +185,7 @@ interface Loss {
  * Decides what happens to the keys in lost slots, and which master this node replicates once the last slot is
  * lost.
  */
-function settleLoss(step: StepContext, loss: Loss): void {
+function handleSlotLoss(step: StepContext, loss: Loss): void {
   const { state } = step;
   const { myself } = state;
   const { claimant, isPromotedReplica, isWholeClaim, isLast, lost, transferred, withKeys } = loss;
@@ -193,11 +193,11 @@ function settleLoss(step: StepContext, loss: Loss): void {
   // replica never learned about.
   const isReplaced = isPromotedReplica || (isLast && isWholeClaim);
   if (isPromotedReplica && isMaster(myself)) noteReplaced(step);
-  const wasAway = isMaster(myself) ? !state.current : !state.replication.masterLinkUp;
+  const wasAway = isMaster(myself) ? !state.isCurrent : !state.replication.masterLinkUp;
   const isMigration = transferred.length === lost.length && !isPromotedReplica;
   if (isPromotedReplica || (wasAway && !isMigration) || isBeingReplaced(state))
     noteTakenSlots(step, claimant, lost.length);
-  const isUpToDate = state.current && !isReplaced && state.replacedTicks === 0;
+  const isUpToDate = state.isCurrent && !isReplaced && state.replacedTicks === 0;
   const kept = withKeys.filter((slot) => isUpToDate || keepsKeys(step, slot));
   const mustStay = kept.length > 0 || (isUpToDate && hasImportedKeys(step));
   if (isLast && !mustStay) {
@@ -210,7 +210,7 @@ function settleLoss(step: StepContext, loss: Loss): void {
       becomeReplicaOf(step, claimant);
     }
   }
-  if (isMaster(myself)) settleLost(step, claimant, withKeys, new Set(kept));
+  if (isMaster(myself)) handleLostKeys(step, claimant, withKeys, new Set(kept));
   markDeparted(step, lost);
   if (isMaster(myself) && transferred.length > 0) {
     step.do({ type: "disownSlotKeys", slots: transferred });
@@ -255,7 +255,7 @@ export function hasImportedKeys({ state, keyspace }: StepContext): boolean {
  * slots to importing (redis-server deletes them). A node that was offline or cut off has outdated keys, and
  * deletes them after a short delay.
  */
-function settleLost(
+function handleLostKeys(
   step: StepContext,
   claimant: ClusterNode,
   withKeys: readonly number[],
@@ -276,11 +276,11 @@ function settleLost(
  * If the sender claims a slot with an outdated configEpoch, sends it an UPDATE about the owner of the first
  * such slot.
  */
-function correct(step: StepContext, sender: ClusterNode, header: Header): void {
+function correctStaleClaim(step: StepContext, sender: ClusterNode, header: Header): void {
   const { state } = step;
   if (sender.link === undefined || !sender.linkUp) return;
   const { link } = sender;
-  forEachSlotBeyond(header.slots, sender.slots, (slot) => {
+  forEachSlotNotIn(header.slots, sender.slots, (slot) => {
     const owner = state.slots.owner(slot);
     if (owner === undefined || owner.configEpoch <= header.configEpoch) return true;
     if (state.slots.isDisowned(slot)) return true;
@@ -315,7 +315,7 @@ export function handleUpdate(step: StepContext, body: Extract<BusMessage["body"]
  * vote is needed, because neither claims the other's slots. The result is the same whichever master detects
  * the collision first.
  */
-function settleCollision(step: StepContext, sender: ClusterNode, senderEpoch: number): void {
+function resolveEpochCollision(step: StepContext, sender: ClusterNode, senderEpoch: number): void {
   const { state } = step;
   const { myself } = state;
   if (!isMaster(myself) || senderEpoch !== myself.configEpoch || sender.id <= myself.id) return;
@@ -338,7 +338,9 @@ function settleCollision(step: StepContext, sender: ClusterNode, senderEpoch: nu
  */
 export function mayBeReplaced(state: Readonly<ClusterState>): boolean {
   return (
-    !state.current && state.myself.slotCount > 0 && state.peers().some((node) => state.isReplicaInShard(node))
+    !state.isCurrent &&
+    state.myself.slotCount > 0 &&
+    state.peers().some((node) => state.isReplicaInShard(node))
   );
 }
 

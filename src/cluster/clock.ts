@@ -13,35 +13,35 @@ const GAP_COUNTS_MS = 100;
 export class SteadyClock {
   #lastMs: number;
   #shiftMs = 0;
-  #sleptMs = 0;
+  #stalledMs = 0;
 
   constructor(nowMs: number) {
     this.#lastMs = nowMs;
   }
 
   /** Advances the clock to the given wall-clock time and returns the steady time. */
-  advance(outerMs: number, nodeTimeoutMs: number): number {
-    const gapMs = outerMs + this.#shiftMs - this.#lastMs;
+  advance(wallMs: number, nodeTimeoutMs: number): number {
+    const gapMs = wallMs + this.#shiftMs - this.#lastMs;
     const isTooLong = gapMs > Math.min(LONG_GAP_MS, Math.max(SHORT_GAP_MS, nodeTimeoutMs / 2));
     if (gapMs < 0) this.#shiftMs -= gapMs;
     else if (isTooLong) this.#shiftMs -= gapMs - GAP_COUNTS_MS;
-    this.#sleptMs = isTooLong ? gapMs : 0;
-    this.#lastMs = outerMs + this.#shiftMs;
+    this.#stalledMs = isTooLong ? gapMs : 0;
+    this.#lastMs = wallMs + this.#shiftMs;
     return this.#lastMs;
   }
 
   /** Length of the gap that the last `advance` skipped; 0 = none. */
-  get sleptMs(): number {
-    return this.#sleptMs;
+  get stalledMs(): number {
+    return this.#stalledMs;
   }
 
   /** Converts wall-clock time to steady time. */
-  inner(outerMs: number): number {
-    return outerMs + this.#shiftMs;
+  fromWall(wallMs: number): number {
+    return wallMs + this.#shiftMs;
   }
 
   /** Converts steady time to wall-clock time. */
-  outer(innerMs: number): number {
-    return innerMs - this.#shiftMs;
+  toWall(steadyMs: number): number {
+    return steadyMs - this.#shiftMs;
   }
 }

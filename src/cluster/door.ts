@@ -8,7 +8,7 @@ import type { ClusterState } from "./state.ts";
  * Maximum distance by which a received epoch may exceed currentEpoch. A failover or collision adds only 1, so
  * a larger jump is invalid, and accepting it could exhaust the range of epochs.
  */
-export const EPOCH_LEAP = 2 ** 32;
+export const MAX_EPOCH_JUMP = 2 ** 32;
 /** The largest epoch that a JavaScript number represents exactly. No node goes beyond it. */
 const LAST_EPOCH = Number.MAX_SAFE_INTEGER;
 
@@ -16,19 +16,19 @@ const LAST_EPOCH = Number.MAX_SAFE_INTEGER;
 export const hasNextEpoch = (epoch: number): boolean => epoch < LAST_EPOCH;
 
 /** Returns the greatest epoch that is accepted from another node. */
-export const highestBelieved = ({ currentEpoch }: Readonly<ClusterState>): number =>
-  Math.min(currentEpoch + EPOCH_LEAP, LAST_EPOCH);
+export const maxAcceptedEpoch = ({ currentEpoch }: Readonly<ClusterState>): number =>
+  Math.min(currentEpoch + MAX_EPOCH_JUMP, LAST_EPOCH);
 
 /** Returns the reason to reject a packet, or undefined if it is valid. */
 export function validatePacket(
   state: Readonly<ClusterState>,
   { header, body }: BusMessage,
 ): string | undefined {
-  const highest = highestBelieved(state);
+  const highest = maxAcceptedEpoch(state);
   const epochs = [header.currentEpoch, header.configEpoch, body.type === "update" ? body.configEpoch : 0];
-  const absurd = epochs.find((epoch) => epoch > highest);
-  if (absurd !== undefined)
-    return `epoch ${absurd} is too far ahead of the current epoch ${state.currentEpoch}`;
+  const invalidEpoch = epochs.find((epoch) => epoch > highest);
+  if (invalidEpoch !== undefined)
+    return `epoch ${invalidEpoch} is too far ahead of the current epoch ${state.currentEpoch}`;
   if (header.port === 0 || header.busPort === 0) return "the sender's port or bus port is 0";
   if (!isAddress(header.ip)) return "invalid sender address";
   if ("extensions" in body && !isHostname(body.extensions.hostname ?? "")) return "invalid sender hostname";

@@ -1,6 +1,6 @@
 // The inputs (events) and outputs (effects) of the cluster state machine. machine.ts describes when to send
 // and execute them.
-import type { Mark } from "./bus/interest.ts";
+import type { SubscriptionKey } from "./bus/interest.ts";
 import type { BusMessage, LinkId, NodeId } from "./bus/message.ts";
 import type { ClusterOptions } from "./options.ts";
 import type { ReplicationFacts } from "./state.ts";
@@ -40,7 +40,7 @@ export type ClusterEvent =
   /** nodes.conf was saved after an earlier failure. */
   | { readonly type: "saved" }
   /** A channel or pattern got its first local subscriber. */
-  | { readonly type: "subscribed"; readonly mark: Mark }
+  | { readonly type: "subscribed"; readonly key: SubscriptionKey }
   /** The replication status changed. Changes to the offset alone are sent at most every 100 ms. */
   | { readonly type: "replication"; readonly facts: ReplicationFacts }
   /** The replication stream has imported keys into these slots; `facts` include those keys. */

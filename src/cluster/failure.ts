@@ -5,7 +5,7 @@
 // is that most voters agree about the failure when a replica requests their votes. Safety comes from votes
 // and epochs.
 import { FLAG_FAIL, FLAG_PFAIL, type NodeId } from "./bus/message.ts";
-import { cancelDelayedFail, spreadFail } from "./gossip/fail-broadcast.ts";
+import { cancelDelayedFail, broadcastFail } from "./gossip/fail-broadcast.ts";
 import {
   addFlags,
   dropFlags,
@@ -28,7 +28,7 @@ const WINDOW_IN_TIMEOUTS = 2;
  * Time needed to read the messages that queued up during a process stall. In this period a replica ignores
  * FAIL messages about its master. It still detects a real failure, slightly later.
  */
-const OLD_NEWS_MS = 1000;
+const STALE_MESSAGES_MS = 1000;
 
 function windowMs(step: StepContext): number {
   return step.state.options.nodeTimeoutMs * WINDOW_IN_TIMEOUTS;
@@ -98,11 +98,11 @@ function suspect(step: StepContext, node: ClusterNode): void {
   step.log("debug", `*** NODE ${node.id} possibly failing`);
   step.markTopologyChanged();
   step.pending.announce = true; // send the failure report now instead of with the next heartbeat
-  failIfAgreed(step, node);
+  markFailedOnQuorum(step, node);
 }
 
 /** Changes PFAIL to FAIL if enough masters report the failure, and arranges the FAIL broadcast. */
-export function failIfAgreed(step: StepContext, node: ClusterNode): void {
+export function markFailedOnQuorum(step: StepContext, node: ClusterNode): void {
   const { state } = step;
   if (!isSuspected(node) || hasFailed(node)) return;
   const needed = quorum(step) - (isMaster(state.myself) ? 1 : 0);
@@ -110,7 +110,7 @@ export function failIfAgreed(step: StepContext, node: ClusterNode): void {
   if ((node.reports?.size ?? 0) < needed || countFailureReports(step, node) < needed) return;
   step.log("notice", `Marking node ${node.id} as failing (quorum reached).`);
   markFailed(step, node);
-  spreadFail(step, node);
+  broadcastFail(step, node);
 }
 
 /** Handles a FAIL message. */
@@ -122,8 +122,8 @@ export function handleFail(step: StepContext, sender: ClusterNode, failing: Node
   // stalled or be cut off.
   if (sender.masterId === failing && wasSeenRecently(step, node)) return;
   // After a stall, a replica reads old messages. Its master may have recovered long ago.
-  const isOldNews = step.nowMs - step.state.wokeAtMs < OLD_NEWS_MS;
-  if (isOldNews && step.state.masterOf(step.state.myself) === node) return;
+  const mayBeStale = step.nowMs - step.state.resumedAtMs < STALE_MESSAGES_MS;
+  if (mayBeStale && step.state.masterOf(step.state.myself) === node) return;
   step.log("notice", `FAIL message received from ${sender.id} about ${failing}`);
   markFailed(step, node);
 }
@@ -148,7 +148,7 @@ function markFailed(step: StepContext, node: ClusterNode): void {
 }
 
 /** Called when a node replies to a PING. Clears PFAIL, or clears FAIL if that is allowed. */
-export function trustAgain(step: StepContext, node: ClusterNode): void {
+export function clearFailureIfNeeded(step: StepContext, node: ClusterNode): void {
   if (isSuspected(node)) {
     dropFlags(node, FLAG_PFAIL);
     step.saveSoon();

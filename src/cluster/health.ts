@@ -32,13 +32,13 @@ export class Health {
    * or its host was suspended). A master may have been replaced meanwhile, so it waits for its peers as after
    * a restart. It also reconnects all links, because the data buffered in them is outdated.
    */
-  wake(step: StepContext): void {
+  onResume(step: StepContext): void {
     const { state } = step;
-    state.wokeAtMs = step.nowMs;
+    state.resumedAtMs = step.nowMs;
     if (!isMaster(state.myself) || state.myself.slotCount === 0 || state.nodes.size === 1) return;
     this.startedAtMs = step.nowMs;
     this.#isWaitingForPeers = true;
-    state.current = false;
+    state.isCurrent = false;
     step.pending.health = true;
     for (const node of state.peers()) {
       step.dropLink(node);
@@ -54,7 +54,7 @@ export class Health {
     const { state, nowMs } = step;
     const reachable = countMasters(step);
     if (this.#waitForPeers(step) || state.recovery !== undefined || isAwaitingCandidates(state)) {
-      state.current = false;
+      state.isCurrent = false;
       if (state.ok) {
         state.ok = false;
         step.pending.routes = true;
@@ -71,7 +71,7 @@ export class Health {
     const ok = hasQuorum && (!state.options.requireFullCoverage || isCovered(step));
     const rejoinMs = Math.min(REJOIN_MAX_MS, Math.max(REJOIN_MIN_MS, state.options.nodeTimeoutMs));
     const isBack = nowMs - this.#minorityAtMs >= rejoinMs;
-    state.current = hasQuorum && isBack;
+    state.isCurrent = hasQuorum && isBack;
     if (ok === state.ok) return !ok;
     if (ok && isMaster(state.myself) && !isBack) return true;
     state.ok = ok;
@@ -88,12 +88,12 @@ export class Health {
   #waitForPeers(step: StepContext): boolean {
     if (!this.#isWaitingForPeers) return false;
     const { state, nowMs } = step;
-    let allSpoke = true;
+    let allReplied = true;
     for (const node of state.peers()) {
-      if (node.pongReceivedAtMs < this.startedAtMs && !hasFailed(node)) allSpoke = false;
+      if (node.pongReceivedAtMs < this.startedAtMs && !hasFailed(node)) allReplied = false;
     }
     this.#isWaitingForPeers =
-      isMaster(state.myself) && !allSpoke && nowMs - this.startedAtMs < RESTART_DELAY_MS;
+      isMaster(state.myself) && !allReplied && nowMs - this.startedAtMs < RESTART_DELAY_MS;
     return this.#isWaitingForPeers;
   }
 }

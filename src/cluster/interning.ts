@@ -6,7 +6,7 @@
  * Twice the number of ids and addresses in the largest cluster (see state.ts). If a peer sends more, the
  * table is cleared.
  */
-const MOST_TEXTS = 16_384;
+const MAX_STRINGS = 16_384;
 
 const texts = new Map<string, string>();
 
@@ -17,7 +17,7 @@ const texts = new Map<string, string>();
 export function intern(text: string): string {
   const known = texts.get(text);
   if (known !== undefined) return known;
-  if (texts.size === MOST_TEXTS) texts.clear();
+  if (texts.size === MAX_STRINGS) texts.clear();
   texts.set(text, text);
   return text;
 }

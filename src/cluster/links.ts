@@ -27,7 +27,7 @@ export function connectOrWait(step: StepContext, node: ClusterNode): void {
 }
 
 /** Sends the first PING or MEET when an outbound link comes up. */
-export function greet(step: StepContext, id: number, localIp: string): void {
+export function onLinkUp(step: StepContext, id: number, localIp: string): void {
   const { state } = step;
   const link = state.links.get(id);
   const node = link?.node;
@@ -49,18 +49,18 @@ const STABLE_LINK_MS = 1000;
  * Handles a closed link. A link that was stable is reopened immediately, to find out quickly whether the node
  * is still up.
  */
-export function loseLink(step: StepContext, id: number, isRefused = false): void {
+export function onLinkLost(step: StepContext, id: number, isRefused = false): void {
   const { state } = step;
   const link = state.links.get(id);
   state.links.delete(id);
   const node = link?.node;
   if (link === undefined || node === undefined) return;
   if (node.link === id) {
-    const hasLasted = node.linkUp && step.nowMs - node.linkCreatedAtMs >= STABLE_LINK_MS;
+    const wasStable = node.linkUp && step.nowMs - node.linkCreatedAtMs >= STABLE_LINK_MS;
     state.unlink(node);
     if (isInHandshake(node)) return;
     if (node.pingSentAtMs === 0) node.pingSentAtMs = step.nowMs;
-    if (hasLasted) step.openLink(node);
+    if (wasStable) step.openLink(node);
     if (isRefused) suspectIfDead(step, node);
   } else if (link.isShareable) {
     // The peer closed its link in favor of this node's. Its packets there are older but may have been read
@@ -104,8 +104,8 @@ export function useInbound(step: StepContext, node: ClusterNode, link: Link): vo
   // Skip the PING if the peer has just sent a packet and is known from nodes.conf. With a new peer, both
   // sides need the gossip.
   const isRemembered = node.knownSinceMs === 0;
-  const hasSpoken = node.pingSentAtMs === 0 && link.lastReceivedAtMs === step.nowMs;
-  if (!isRemembered || !hasSpoken) ping(step, node);
+  const hasJustReceived = node.pingSentAtMs === 0 && link.lastReceivedAtMs === step.nowMs;
+  if (!isRemembered || !hasJustReceived) ping(step, node);
 }
 
 /** Returns the sender's announced address. Without an announced IP, uses the link's remote IP. */

@@ -40,8 +40,8 @@ import { Health } from "./health.ts";
 import { endRecovery, mustRecover } from "./failover/heirs/recovery.ts";
 import { clearSiblingStatuses } from "./failover/heirs/standing.ts";
 import { answerCandidates, unfence, restoreFence } from "./failover/heirs/withholding.ts";
-import { connectOrWait, greet, loseLink } from "./links.ts";
-import { ageManual, catchUp, pingSuccessor } from "./failover/manual-failover.ts";
+import { connectOrWait, onLinkUp, onLinkLost } from "./links.ts";
+import { ageManual, checkCaughtUp, pingSuccessor } from "./failover/manual-failover.ts";
 import {
   FLAG_FAIL,
   FLAG_HANDSHAKE,
@@ -63,9 +63,9 @@ import { slotsIn } from "./bus/slot-bitmap.ts";
 import { isAlone, settleSlotsWithKeys, settleWhenDue } from "./solo.ts";
 import { noteReplicatedImports, noteResync, suspectDepartedKeys, verifyDepartures } from "./stale-keys.ts";
 import { ClusterState, randomId, type ReplicationFacts } from "./state.ts";
-import { ageShardChange, recallSuccessor } from "./failover/successor.ts";
+import { ageShardChange, restoreSuccessor } from "./failover/successor.ts";
 import { tick } from "./tick.ts";
-import { StepContext, UNASKED_PER_TICK } from "./turn.ts";
+import { StepContext, UNSOLICITED_PONGS_PER_TICK } from "./turn.ts";
 
 export interface ClusterMachine {
   /** The current state, read by CLUSTER replies and by routing. */
@@ -103,9 +103,9 @@ export function createMachine(
  * and undo it. That PONG may also be the packet that first makes this node known to the peer. Peers that
  * share one link need no repeat.
  */
-const ECHO_TICKS = 2;
+const REPEAT_TICKS = 2;
 
-const MOST_COMPLAINTS = 100;
+const MAX_LOGGED_WARNINGS = 100;
 
 /**
  * Number of ticks within which nodes that start together, and have never been connected, are expected to
@@ -125,14 +125,14 @@ class Machine implements ClusterMachine {
    * The effects and rollback of the last step, if it requested a synchronous save. Used if that save fails.
    */
   #unsaved:
-    { readonly effects: readonly ClusterEffect[]; readonly venture: StepContext["venture"] } | undefined;
+    { readonly effects: readonly ClusterEffect[]; readonly venture: StepContext["rollback"] } | undefined;
   /**
    * The tick at which the last announcement is repeated, or a delayed announcement is first sent; 0 = none is
    * due.
    */
-  #echoAtTick = 0;
+  #repeatAtTick = 0;
   /** Warnings already logged about rejected links. */
-  readonly #complaints = new Set<string>();
+  readonly #loggedWarnings = new Set<string>();
   /** True if nothing may be announced before `#repeatAtTick` (see `becomeReplicaOf`). */
   #isAnnouncementDelayed = false;
 
@@ -144,7 +144,7 @@ class Machine implements ClusterMachine {
     nowMs: number,
   ) {
     const self = saved.nodes.find((node) => (node.flags & FLAG_MYSELF) !== 0);
-    this.state = recall(saved, self, random, options, nowMs);
+    this.state = restoreState(saved, self, random, options, nowMs);
     this.#clock = new SteadyClock(nowMs);
     this.#step = new StepContext(this.state, keyspace, this.#clock);
     const wasServing = isMaster(this.state.myself) && this.state.myself.slotCount > 0;
@@ -201,7 +201,7 @@ class Machine implements ClusterMachine {
     switch (event.type) {
       case "tick":
         if (event.facts !== undefined) this.#onReplication(event.facts);
-        step.allowance = UNASKED_PER_TICK;
+        step.pongBudget = UNSOLICITED_PONGS_PER_TICK;
         if (this.#healthPending) step.pending.health = true;
         step.isStarting &&= this.#ticks < START_TICKS;
         tick(step, ++this.#ticks);
@@ -209,11 +209,11 @@ class Machine implements ClusterMachine {
         verifyDepartures(step);
         return ageShardChange(step);
       case "linked":
-        return greet(step, event.link, event.localIp);
+        return onLinkUp(step, event.link, event.localIp);
       case "accepted":
         return this.#accept(event.link, event.localIp, event.remoteIp);
       case "unlinked":
-        return loseLink(step, event.link, event.isRefused);
+        return onLinkLost(step, event.link, event.isRefused);
       case "partialData": {
         const link = state.links.get(event.link);
         if (link?.node === undefined) return; // only a complete message keeps an unknown peer's link alive
@@ -241,7 +241,7 @@ class Machine implements ClusterMachine {
         state.saveError = undefined;
         return step.log("notice", "The cluster configuration file can be saved again.");
       case "subscribed":
-        return addSubscription(step, event.mark);
+        return addSubscription(step, event.key);
       case "replication":
         return this.#onReplication(event.facts);
       case "imported":
@@ -265,9 +265,9 @@ class Machine implements ClusterMachine {
     if (isReplica(state.myself) && hasData !== state.replication.offset > 0) step.pending.announce = true;
     if (facts.masterLinkUp && !state.replication.masterLinkUp) noteResync(step);
     const masterLastSeenAtMs =
-      facts.masterLastSeenAtMs === 0 ? 0 : this.#clock.inner(facts.masterLastSeenAtMs);
+      facts.masterLastSeenAtMs === 0 ? 0 : this.#clock.fromWall(facts.masterLastSeenAtMs);
     state.replication = { ...facts, masterLastSeenAtMs };
-    catchUp(step);
+    checkCaughtUp(step);
     answerCandidates(step);
     if (facts.writesPaused) pingSuccessor(step);
   }
@@ -280,7 +280,7 @@ class Machine implements ClusterMachine {
     const { state } = this;
     if (state.isLoading) {
       state.isLoading = false;
-      this.#health.wake(step);
+      this.#health.onResume(step);
       if (state.unsettledSinceMs !== undefined) state.unsettledSinceMs = step.nowMs;
     }
     suspectDepartedKeys(step);
@@ -312,9 +312,9 @@ class Machine implements ClusterMachine {
     step.effects.push(...(last?.effects.slice(0, last.venture?.effectsBefore) ?? []));
     step.saveSoon();
     if (state.saveError === undefined) {
-      const meanwhile =
+      const consequence =
         "until it can be saved, this node does not vote and rejects changes to the cluster configuration";
-      step.log("warning", `Cannot save the cluster configuration file: ${reason}; ${meanwhile}.`);
+      step.log("warning", `Cannot save the cluster configuration file: ${reason}; ${consequence}.`);
     }
     state.saveError = reason;
   }
@@ -325,39 +325,39 @@ class Machine implements ClusterMachine {
     this.state.malformed++;
     const { node, remoteIp } = link;
     const peer = node === undefined ? remoteIp : `${node.ip}:${node.port}`;
-    this.#complain(`Closing cluster bus link with ${peer}: ${reason}`);
-    loseLink(this.#step, id);
+    this.#warnOnce(`Closing cluster bus link with ${peer}: ${reason}`);
+    onLinkLost(this.#step, id);
     this.#step.do({ type: "disconnect", link: id });
   }
 
   /** Logs each distinct warning once, because a rejected peer reconnects ten times per second. */
-  #complain(text: string): void {
-    if (this.#complaints.has(text)) return;
-    if (this.#complaints.size === MOST_COMPLAINTS) this.#complaints.clear();
-    this.#complaints.add(text);
+  #warnOnce(text: string): void {
+    if (this.#loggedWarnings.has(text)) return;
+    if (this.#loggedWarnings.size === MAX_LOGGED_WARNINGS) this.#loggedWarnings.clear();
+    this.#loggedWarnings.add(text);
     this.#step.log("warning", text);
   }
 
   // --- End of a step: pending work becomes effects ---------------------------------------------------------
 
-  #run(outerMs: number, work: () => void): readonly ClusterEffect[] {
+  #run(wallMs: number, work: () => void): readonly ClusterEffect[] {
     const step = this.#step;
-    step.nowMs = this.#clock.advance(outerMs, this.state.options.nodeTimeoutMs);
+    step.nowMs = this.#clock.advance(wallMs, this.state.options.nodeTimeoutMs);
     step.effects = [];
-    step.venture = undefined;
-    if (this.#clock.sleptMs > this.state.options.nodeTimeoutMs) this.#health.wake(step);
-    if (this.#clock.sleptMs > 0) {
+    step.rollback = undefined;
+    if (this.#clock.stalledMs > this.state.options.nodeTimeoutMs) this.#health.onResume(step);
+    if (this.#clock.stalledMs > 0) {
       clearSiblingStatuses(step);
       this.state.reservations.clear(); // the clock skipped the stall, so they may have expired
       this.state.delayedFails.clear(); // the failed nodes may have recovered during the stall
-      ageElection(step, this.#clock.sleptMs);
-      ageManual(step, this.#clock.sleptMs);
+      ageElection(step, this.#clock.stalledMs);
+      ageManual(step, this.#clock.stalledMs);
     }
     this.#refreshOffset();
     work();
     settleWhenDue(step);
     this.#updateHealth();
-    this.#speak();
+    this.#announce();
     this.#updateRoutes();
     return this.#save();
   }
@@ -380,24 +380,24 @@ class Machine implements ClusterMachine {
    * Sends pending announcements and news. An announcement includes the news, so this sends at most one PONG
    * per peer.
    */
-  #speak(): void {
+  #announce(): void {
     const step = this.#step;
     const { pending } = step;
-    if (step.allowance <= 0) return;
+    if (step.pongBudget <= 0) return;
     if (pending.announceLater) {
       pending.announceLater = false;
       this.#isAnnouncementDelayed = true;
-      this.#echoAtTick = this.#ticks + ECHO_TICKS;
+      this.#repeatAtTick = this.#ticks + REPEAT_TICKS;
     }
     if (pending.announce && !this.#isAnnouncementDelayed) {
       pending.announce = false;
-      this.#echoAtTick = this.#ticks + ECHO_TICKS;
+      this.#repeatAtTick = this.#ticks + REPEAT_TICKS;
       broadcastPong(step);
-    } else if (this.#echoAtTick !== 0 && this.#ticks >= this.#echoAtTick) {
+    } else if (this.#repeatAtTick !== 0 && this.#ticks >= this.#repeatAtTick) {
       pending.announce = false;
       broadcastPong(step, this.#isAnnouncementDelayed ? undefined : withTwoLinks(this.state));
       this.#isAnnouncementDelayed = false;
-      this.#echoAtTick = 0;
+      this.#repeatAtTick = 0;
     } else if (pending.news) sendNews(step);
     pending.news = false;
   }
@@ -411,11 +411,11 @@ class Machine implements ClusterMachine {
   }
 
   #save(): readonly ClusterEffect[] {
-    const { pending, effects, venture } = this.#step;
+    const { pending, effects, rollback } = this.#step;
     const { save } = pending;
     pending.save = "no";
     const sync = save === "sync" || save === "brief";
-    this.#unsaved = sync ? { effects, venture } : undefined;
+    this.#unsaved = sync ? { effects, venture: rollback } : undefined;
     if (save === "no") return effects;
     return [
       save === "brief" ? { type: "persist", sync, brief: true } : { type: "persist", sync },
@@ -429,7 +429,7 @@ const withTwoLinks = (state: ClusterState): ClusterNode[] =>
 
 // --- Restoring state from nodes.conf -----------------------------------------------------------------------
 
-function recall(
+function restoreState(
   saved: NodesConf,
   self: SavedNode | undefined,
   random: Random,
@@ -438,7 +438,7 @@ function recall(
 ): ClusterState {
   const id = self?.id ?? randomId(random);
   const state = new ClusterState(id, options, random, nowMs);
-  for (const node of saved.nodes) recallNode(state, node, node === self, nowMs);
+  for (const node of saved.nodes) restoreNode(state, node, node === self, nowMs);
   for (const node of saved.nodes) {
     const master = node.masterId === null ? undefined : state.nodes.get(node.masterId);
     if (master !== undefined) addFlags(master, FLAG_MIGRATE_TO);
@@ -457,14 +457,14 @@ function recall(
   for (const { start, end } of saved.disowned ?? [])
     for (let slot = start; slot <= end; slot++) state.slots.disown(slot);
   for (const slot of slotsIn(saved.departed ?? [])) state.slots.departed.add(slot);
-  if (saved.successor !== undefined) state.shardChange = recallSuccessor(saved.successor, nowMs);
+  if (saved.successor !== undefined) state.shardChange = restoreSuccessor(saved.successor, nowMs);
   state.lastVoteEpoch = saved.lastVoteEpoch;
   state.currentEpoch = saved.currentEpoch;
   for (const node of saved.nodes) state.currentEpoch = Math.max(state.currentEpoch, node.configEpoch);
   return state;
 }
 
-function recallNode(state: ClusterState, saved: SavedNode, isSelf: boolean, nowMs: number): void {
+function restoreNode(state: ClusterState, saved: SavedNode, isSelf: boolean, nowMs: number): void {
   if ((saved.flags & FLAG_HANDSHAKE) !== 0) return;
   const node = isSelf ? state.myself : state.addNode(saved.id, 0, nowMs);
   node.flags = isSelf ? FLAG_MYSELF | (saved.flags & ~FLAG_FAIL) : saved.flags;

@@ -18,21 +18,21 @@ export class NodeMap extends Map<NodeId, ClusterNode> {
   }
 
   override set(id: NodeId, node: ClusterNode): this {
-    this.#forgetLists();
+    this.#invalidateLists();
     return super.set(id, node);
   }
 
   override delete(id: NodeId): boolean {
-    this.#forgetLists();
+    this.#invalidateLists();
     return super.delete(id);
   }
 
   override clear(): void {
-    this.#forgetLists();
+    this.#invalidateLists();
     super.clear();
   }
 
-  #forgetLists(): void {
+  #invalidateLists(): void {
     this.#all = undefined;
     this.#peers = undefined;
   }

@@ -19,7 +19,7 @@ import { emptyBitmap } from "./bus/slot-bitmap.ts";
  * The replica of a failed master that this node voted for. For two node timeouts, this node denies votes to
  * its siblings.
  */
-export interface Favourite {
+export interface PreferredCandidate {
   readonly id: NodeId;
   /** When this node first voted for a replica of that master. */
   readonly sinceMs: number;
@@ -75,11 +75,11 @@ export interface ClusterNode {
    */
   candidateDeferredAtMs: number;
   /** The replica of this master that the local node voted for. */
-  votedFor: Favourite | undefined;
+  votedFor: PreferredCandidate | undefined;
   /** Transfers of this node's slots that the local node has voted for (see requests/reservations.ts). */
-  takers: readonly Taker[];
+  pendingTransfers: readonly PendingTransfer[];
   /** The last epoch in which the node declared that it has every acknowledged write. */
-  vouchedEpoch: number;
+  inSyncEpoch: number;
   replicationOffset: number;
   replicationOffsetAtMs: number;
   /** Failure reports: the masters that report the node as failing, with the time of their last report. */
@@ -93,9 +93,9 @@ export interface ClusterNode {
   /** The link that the node uses to send to the local node, once a packet has arrived on it. */
   inbound: LinkId | undefined;
   /** True if the next heartbeat to the node must list the forgotten nodes, because it may still know them. */
-  isToForget: boolean;
+  needsForgottenList: boolean;
   /** The last gossip entry built for the node. */
-  gossiped: GossipEntry | undefined;
+  cachedGossip: GossipEntry | undefined;
   /**
    * Ids of nodes to include in the next gossip to this node, as soon as its link is up (see
    * gossip/heartbeats.ts).
@@ -103,7 +103,7 @@ export interface ClusterNode {
   pendingNews: Set<NodeId> | undefined;
 }
 
-export interface Taker {
+export interface PendingTransfer {
   readonly id: NodeId;
   /** The epoch that the target has reserved for the transfer. */
   readonly epoch: number;
@@ -118,7 +118,7 @@ export interface NodeAddress {
 }
 
 const NO_SLOTS = emptyBitmap();
-const NOBODY: readonly Taker[] = [];
+const NO_TRANSFERS: readonly PendingTransfer[] = [];
 
 /**
  * Creates a node record. A 1000-node cluster has a million records in total, so rarely used collections are
@@ -157,16 +157,16 @@ export function createNode(id: NodeId, ordinal: number, flags: number, nowMs: nu
     votedAtMs: 0,
     candidateDeferredAtMs: 0,
     votedFor: undefined,
-    takers: NOBODY,
-    vouchedEpoch: 0,
+    pendingTransfers: NO_TRANSFERS,
+    inSyncEpoch: 0,
     replicationOffset: 0,
     replicationOffsetAtMs: 0,
     reports: undefined,
     linkCreatedAtMs: 0,
     earlierLink: undefined,
     inbound: undefined,
-    isToForget: false,
-    gossiped: undefined,
+    needsForgottenList: false,
+    cachedGossip: undefined,
   };
 }
 

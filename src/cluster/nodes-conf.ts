@@ -242,7 +242,8 @@ export function parseNodesConf(text: string): NodesConf {
   if (nodes.length === 0)
     return { nodes, currentEpoch: currentEpoch ?? 0, lastVoteEpoch: lastVoteEpoch ?? 0, leaving };
   validateNodes(nodes, text);
-  if (currentEpoch === undefined || lastVoteEpoch === undefined || !text.endsWith("\n")) throw cutOff(text);
+  if (currentEpoch === undefined || lastVoteEpoch === undefined || !text.endsWith("\n"))
+    throw truncatedError(text);
   return {
     nodes,
     currentEpoch,
@@ -271,7 +272,7 @@ function readLeaving(line: number, text: string): ReadonlyMap<number, NodeId> {
  * Returns the error for a file that does not end with a complete `vars` line. Such a file was truncated, and
  * may have lost votes or slots.
  */
-function cutOff(text: string): NodesConfError {
+function truncatedError(text: string): NodesConfError {
   const last = text.trimEnd().split("\n").length;
   return new NodesConfError(
     last,

@@ -2,7 +2,7 @@
 // are in the modules that it calls.
 import { byteText } from "../resp/byte-text.ts";
 import { handleAuthAck, handleAuthRequest, handleElectionDenied } from "./failover/election.ts";
-import { handleFail, trustAgain } from "./failure.ts";
+import { handleFail, clearFailureIfNeeded } from "./failure.ts";
 import { applyClaims, applyHeader, handleUpdate, updateAddress } from "./claims.ts";
 import { recordResponder, ping, sendHeartbeat } from "./gossip/heartbeats.ts";
 import { admitPeer, completeHandshake, confirmJoin } from "./gossip/handshake.ts";
@@ -14,7 +14,7 @@ import {
   handleTakeOver,
   handleStatusReply,
 } from "./failover/heirs/standing.ts";
-import { release } from "./failover/heirs/withholding.ts";
+import { releaseFence } from "./failover/heirs/withholding.ts";
 import { claimInbound } from "./links.ts";
 import { handleManualStart, handlePausedMaster } from "./failover/manual-failover.ts";
 import { type Body, type BusMessage, type Header, type InterestBody, type LinkId } from "./bus/message.ts";
@@ -139,11 +139,11 @@ function handleModuleMessage(
     case KINDS.statusReply:
       return handleStatusReply(step, sender, text);
     case KINDS.withdraw:
-      return release(step, sender.id);
-    case KINDS.inquire:
+      return releaseFence(step, sender.id);
+    case KINDS.outcomeRequest:
       return handleOutcomeRequest(step, sender, text);
-    case KINDS.vouch:
-      sender.vouchedEpoch = header.currentEpoch;
+    case KINDS.inSync:
+      sender.inSyncEpoch = header.currentEpoch;
       return;
     case KINDS.takeOver:
       return handleTakeOver(step, sender, text);
@@ -151,7 +151,7 @@ function handleModuleMessage(
       return handleReserve(step, sender, header, text);
     case KINDS.grant:
       return handleGrant(step, sender, Number(text));
-    case KINDS.forgo:
+    case KINDS.cancelReservation:
       return handleCancellation(step, sender, Number(text));
     case KINDS.deny:
       handleElectionDenied(step, sender, Number(text));
@@ -176,7 +176,7 @@ function handleHeartbeat(
   if (sender.link === link.id && isAnswer) {
     sender.pongReceivedAtMs = step.nowMs;
     sender.pingSentAtMs = 0;
-    trustAgain(step, sender);
+    clearFailureIfNeeded(step, sender);
     recordResponder(step, sender);
   }
   applyClaims(step, sender, header);
@@ -242,7 +242,7 @@ function identify(
   if (!hasNoAddress(node))
     step.log("debug", `PONG contains mismatching sender ID at ${node.ip}:${node.port}`);
   step.dropLink(node);
-  state.loseAddress(node);
+  state.clearAddress(node);
   step.saveSoon();
   step.markTopologyChanged();
   return undefined;

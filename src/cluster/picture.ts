@@ -11,19 +11,20 @@ import type { ClusterState } from "./state.ts";
  * executed
  */
 export function takeCheckpoint(state: ClusterState): () => void {
-  const { currentEpoch, lastVoteEpoch, ok, current, size, solo, unsettledSinceMs, election, manual } = state;
-  const { epochSetAside, replacedTicks, askedSiblingsAtMs, fence, recovery, peersDueAtMs } = state;
+  const { currentEpoch, lastVoteEpoch, ok, isCurrent, size, solo, unsettledSinceMs, election, manual } =
+    state;
+  const { transferEpoch, replacedTicks, askedSiblingsAtMs, fence, recovery, peersDueAtMs } = state;
   const plain = {
     currentEpoch,
     lastVoteEpoch,
-    epochSetAside,
+    epochSetAside: transferEpoch,
     replacedTicks,
     askedSiblingsAtMs,
     withholding: fence,
     recovery,
     peersDueAtMs,
     ok,
-    current,
+    current: isCurrent,
     size,
     solo,
     unsettledSinceMs,
@@ -33,15 +34,15 @@ export function takeCheckpoint(state: ClusterState): () => void {
   };
   const { links, blacklist, sent, claimedForKeys, lostSlots, reservations } = state;
   const restoreMaps = [
-    rememberMap(links),
-    rememberMap(blacklist),
-    rememberMap(sent),
-    rememberMap(claimedForKeys),
-    rememberMap(lostSlots),
-    rememberMap(reservations),
+    checkpointMap(links),
+    checkpointMap(blacklist),
+    checkpointMap(sent),
+    checkpointMap(claimedForKeys),
+    checkpointMap(lostSlots),
+    checkpointMap(reservations),
   ];
-  const nodes = [...state.nodes.values()].map(rememberNode);
-  const restoreSlots = state.slots.remember();
+  const nodes = [...state.nodes.values()].map(checkpointNode);
+  const restoreSlots = state.slots.checkpoint();
   return () => {
     Object.assign(state, plain);
     for (const restore of restoreMaps) restore();
@@ -66,27 +67,27 @@ export function takeSlotCheckpoint(state: ClusterState, slot: number): () => voi
   const source = slots.importing.get(slot);
   const isDeparted = slots.departed.has(slot);
   const unverified = slots.unverified.get(slot);
-  const restoreSent = rememberMap(state.sent);
+  const restoreSent = checkpointMap(state.sent);
   return () => {
     Object.assign(state, { ok, size });
     if (owner === undefined) slots.unassign(slot);
     else slots.assign(slot, owner);
     if (isDisowned) slots.disown(slot);
-    putBack(slots.migrating, slot, target);
-    putBack(slots.importing, slot, source);
+    restoreEntry(slots.migrating, slot, target);
+    restoreEntry(slots.importing, slot, source);
     if (isDeparted) slots.departed.add(slot);
     else slots.departed.delete(slot);
-    putBack(slots.unverified, slot, unverified);
+    restoreEntry(slots.unverified, slot, unverified);
     restoreSent();
   };
 }
 
-function putBack<K, V>(map: Map<K, V>, key: K, value: V | undefined): void {
+function restoreEntry<K, V>(map: Map<K, V>, key: K, value: V | undefined): void {
   if (value === undefined) map.delete(key);
   else map.set(key, value);
 }
 
-function rememberMap<K, V>(map: Map<K, V>): () => void {
+function checkpointMap<K, V>(map: Map<K, V>): () => void {
   const entries = [...map];
   return () => {
     map.clear();
@@ -98,7 +99,7 @@ function rememberMap<K, V>(map: Map<K, V>): () => void {
  * Takes a checkpoint of one node. The failure reports are not copied, because they remain valid whether or
  * not the save succeeds.
  */
-function rememberNode(node: ClusterNode): () => ClusterNode {
+function checkpointNode(node: ClusterNode): () => ClusterNode {
   shareSlots(node);
   const copy = { ...node, untold: node.pendingNews && new Set(node.pendingNews) };
   return () => Object.assign(node, copy);

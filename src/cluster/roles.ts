@@ -1,7 +1,7 @@
 // Changes this node's own role: becoming a replica, switching to another master, and promotion to master.
 import { forEachSlot, slotRanges, slotsIn } from "./bus/slot-bitmap.ts";
 import { withdraw } from "./failover/heirs/standing.ts";
-import { releaseWinner } from "./failover/heirs/withholding.ts";
+import { releaseFenceForWinner } from "./failover/heirs/withholding.ts";
 import { endManual } from "./failover/manual-failover.ts";
 import { type ClusterNode, hasFailed, isMaster } from "./node.ts";
 import { markDeparted, suspectDepartedKeys } from "./stale-keys.ts";
@@ -20,12 +20,12 @@ export function becomeReplicaOf(step: StepContext, master: ClusterNode, isPromot
   const { state } = step;
   endManual(step); // resumes writes if this master was paused for a manual failover
   withdraw(step);
-  releaseWinner(step, master.id);
+  releaseFenceForWinner(step, master.id);
   state.recovery = undefined;
   state.election = { phase: "idle" }; // any votes were for replacing the previous master
   state.askedSiblingsAtMs = 0;
-  const seat = state.mastersSeat(state.myself);
-  const formerSlots = seat === undefined ? [] : slotsIn(slotRanges(seat.slots));
+  const shardMaster = state.shardMasterOf(state.myself);
+  const formerSlots = shardMaster === undefined ? [] : slotsIn(slotRanges(shardMaster.slots));
   // The keys that this node imported stay in its data until a full sync replaces them.
   for (const slot of state.slots.importing.keys()) state.slots.replicatedImports.add(slot);
   state.turnIntoReplica(state.myself, master.id);
@@ -72,7 +72,7 @@ export function becomeMaster(step: StepContext): void {
   if (!state.turnIntoMaster(state.myself)) return;
   step.replicationTarget = undefined;
   state.shardChange = undefined;
-  releaseWinner(step, state.myself.id);
+  releaseFenceForWinner(step, state.myself.id);
   step.do({ type: "promote" });
   step.saveNow();
   step.markTopologyChanged();

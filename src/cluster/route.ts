@@ -4,7 +4,7 @@
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import type { SlotBitmap } from "./bus/message.ts";
 import { isMaster, isReplica, type ClusterNode } from "./node.ts";
-import { emptyBitmap, forEachSlotBeyond, hasSlot } from "./bus/slot-bitmap.ts";
+import { emptyBitmap, forEachSlotNotIn, hasSlot } from "./bus/slot-bitmap.ts";
 import type { ClusterState } from "./state.ts";
 
 /** The part of the cluster state that routing reads. */
@@ -61,9 +61,9 @@ export type Verdict =
   | { readonly type: "postponed" };
 
 /** A verdict that can be acted on immediately. */
-export type Settled = Exclude<Verdict, { type: "postponed" }>;
+export type FinalVerdict = Exclude<Verdict, { type: "postponed" }>;
 
-const HERE: Settled = { type: "here" };
+const HERE: FinalVerdict = { type: "here" };
 
 export function route(state: RoutingState, request: RouteRequest): Verdict {
   const { slot } = request;
@@ -73,7 +73,7 @@ export function route(state: RoutingState, request: RouteRequest): Verdict {
   if (request.crossSlot) return { type: "crossSlot" };
   const down = reasonDown(state, request);
   if (down !== undefined) return down;
-  return routeOpen(state, owner, request) ?? routeSettled(state, owner, request);
+  return routeOpen(state, owner, request) ?? routeStable(state, owner, request);
 }
 
 function reasonDown(state: RoutingState, request: RouteRequest): Verdict | undefined {
@@ -124,7 +124,7 @@ export function servesAsking({ ok, slots, myself }: RoutingState, slot: number):
   return owner !== undefined && owner !== myself;
 }
 
-function routeSettled(state: RoutingState, owner: ClusterNode, request: RouteRequest): Verdict {
+function routeStable(state: RoutingState, owner: ClusterNode, request: RouteRequest): Verdict {
   if (owner === state.myself) return HERE;
   const mayRead = (request.readonly || request.shardPubsub) && !request.write;
   return mayRead && isReplicaOf(state, owner) ? HERE : redirect(state, "moved", request.slot, owner);
@@ -151,7 +151,10 @@ export interface BlockedRequest {
  * Routes a blocked client after a topology change. The client stays blocked as long as its key can still
  * appear on this node.
  */
-export function routeBlocked(state: ClusterState, { slot, crossSlot, mayRead }: BlockedRequest): Settled {
+export function routeBlocked(
+  state: ClusterState,
+  { slot, crossSlot, mayRead }: BlockedRequest,
+): FinalVerdict {
   if (state.solo) return HERE;
   if (crossSlot) return { type: "crossSlot" };
   if (!state.ok) return { type: "down" };
@@ -161,7 +164,7 @@ export function routeBlocked(state: ClusterState, { slot, crossSlot, mayRead }: 
   return mayRead && isReplicaOf(state, owner) ? HERE : redirect(state, "moved", slot, owner);
 }
 
-function redirect(state: RoutingState, type: "moved" | "ask", slot: number, node: ClusterNode): Settled {
+function redirect(state: RoutingState, type: "moved" | "ask", slot: number, node: ClusterNode): FinalVerdict {
   return { type, slot, host: preferredEndpoint(state, node) ?? "", port: node.port };
 }
 
@@ -189,7 +192,7 @@ const REFUSALS = {
 } as const;
 
 /** Returns the error reply for a verdict, or undefined if the request runs locally. */
-export function refusalText(verdict: Settled): string | undefined {
+export function refusalText(verdict: FinalVerdict): string | undefined {
   switch (verdict.type) {
     case "here":
       return undefined;
@@ -217,8 +220,8 @@ export class RouteTable {
     const { serveHere } = this;
     const served = servedSlots(state);
     for (const slot of this.#open) serveHere[slot] = hasSlot(this.#served, slot) ? 1 : 0;
-    forEachSlotBeyond(this.#served, served, (slot) => void (serveHere[slot] = 0));
-    forEachSlotBeyond(served, this.#served, (slot) => void (serveHere[slot] = 1));
+    forEachSlotNotIn(this.#served, served, (slot) => void (serveHere[slot] = 0));
+    forEachSlotNotIn(served, this.#served, (slot) => void (serveHere[slot] = 1));
     this.#served.set(served);
     this.#open = state.solo ? [] : [...state.slots.migrating.keys()];
     for (const slot of this.#open) serveHere[slot] = 0;

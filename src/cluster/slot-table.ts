@@ -7,7 +7,7 @@ import {
   addSlot,
   emptyBitmap,
   forEachSlot,
-  forEachSlotBeyond,
+  forEachSlotNotIn,
   hasSlot,
   removeShared,
   removeSlot,
@@ -81,12 +81,12 @@ export class SlotTable {
     return this.#free.pop() ?? Math.max(1, this.#byOrdinal.length);
   }
 
-  enroll(node: ClusterNode): void {
+  register(node: ClusterNode): void {
     this.#byOrdinal[node.ordinal] = node;
   }
 
   /** Unassigns all slots of a node and frees its ordinal. */
-  dismiss(node: ClusterNode): void {
+  unregister(node: ClusterNode): void {
     this.clear(node);
     this.#byOrdinal[node.ordinal] = undefined;
     this.#free.push(node.ordinal);
@@ -160,7 +160,7 @@ export class SlotTable {
   /** Returns a new bitmap with the node's slots, excluding disowned slots. */
   claimedBy(node: ClusterNode): SlotBitmap {
     const claimed = emptyBitmap();
-    forEachSlotBeyond(node.slots, this.#disowned, (slot) => addSlot(claimed, slot));
+    forEachSlotNotIn(node.slots, this.#disowned, (slot) => addSlot(claimed, slot));
     return claimed;
   }
 
@@ -211,7 +211,7 @@ export class SlotTable {
    * Returns a function that restores the table to its current state. The caller must restore the nodes' own
    * bitmaps.
    */
-  remember(): () => void {
+  checkpoint(): () => void {
     const owners = this.#owners.slice();
     const byOrdinal = [...this.#byOrdinal];
     const free = [...this.#free];

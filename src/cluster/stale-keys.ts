@@ -26,9 +26,9 @@ const UNKNOWN_OFFSET = Infinity;
 /** Records that these slots left this node's shard. Call it after the slot table and this node's role are updated. */
 export function markDeparted({ state }: StepContext, departed: Iterable<number>): void {
   const { myself, slots } = state;
-  const seat = state.mastersSeat(myself);
+  const shardMaster = state.shardMasterOf(myself);
   for (const slot of departed) {
-    if (seat !== undefined && slots.owner(slot) === seat) continue;
+    if (shardMaster !== undefined && slots.owner(slot) === shardMaster) continue;
     if (slots.importing.has(slot) || slots.replicatedImports.has(slot)) continue;
     slots.departed.add(slot);
     if (isReplica(myself)) slots.unverified.set(slot, UNKNOWN_OFFSET);
@@ -53,14 +53,14 @@ export function openImport(step: StepContext, slot: number, source: NodeId): voi
   // With the AOF enabled, fsync first: if the departed mark survived a power failure, newly imported keys
   // would be deleted as stale.
   if (step.keyspace.isDurable?.() === true) step.saveNow();
-  else step.saveBriefly();
+  else step.saveWithoutFsync();
 }
 
 /** Replica: records that the replication stream has imported keys into these slots. */
 export function noteReplicatedImports(step: StepContext, imported: readonly number[]): void {
   const { myself, replication, slots } = step.state;
   for (const slot of imported) {
-    if (slots.unmarkDeparted(slot)) step.saveBriefly();
+    if (slots.unmarkDeparted(slot)) step.saveWithoutFsync();
     if (isReplica(myself)) slots.replicatedImports.add(slot);
   }
   slots.lastImportOffset = replication.offset;

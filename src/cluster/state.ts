@@ -29,7 +29,7 @@ import type { ReplicaStatuses } from "./failover/heirs/recovery.ts";
 import { NodeMap } from "./node-map.ts";
 import type { Reservation } from "./requests/reservations.ts";
 import type { ClusterOptions, Random } from "./options.ts";
-import type { AdvertisedInterest, Wanted } from "./bus/publications.ts";
+import type { AdvertisedInterest, PeerInterest } from "./bus/publications.ts";
 import { SlotTable } from "./slot-table.ts";
 import type { ShardChange } from "./failover/successor.ts";
 
@@ -40,7 +40,7 @@ export const BLACKLIST_MS = 60_000;
  * Limit on known nodes, so that a peer's gossip cannot grow the table without bound. The largest clusters
  * have about 1000 nodes.
  */
-const MOST_NODES = 4096;
+const MAX_NODES = 4096;
 
 /** A cluster bus connection, outbound or inbound. */
 export interface Link {
@@ -69,7 +69,7 @@ export interface Link {
    * The peer's Pub/Sub subscriptions, and the subscriptions that this node has advertised to the peer (see
    * bus/pubsub.ts).
    */
-  wanted?: Wanted;
+  peerInterest?: PeerInterest;
   advertised?: AdvertisedInterest;
 }
 
@@ -151,10 +151,10 @@ export type Election =
       readonly endAtMs: number;
       readonly askedAtMs: number;
       /** When to retry in a new epoch; Infinity while this epoch can still be won. */
-      readonly againAtMs: number;
+      readonly retryAtMs: number;
     }
   /** The last attempt failed. The next attempt may start at `untilMs`. */
-  | { readonly phase: "resting"; readonly untilMs: number };
+  | { readonly phase: "backoff"; readonly untilMs: number };
 
 /** State of a CLUSTER FAILOVER, on the master or on the replica. */
 export type ManualFailover =
@@ -170,7 +170,7 @@ export type ManualFailover =
       readonly phase: "ready";
       readonly endAtMs: number;
       /** True if this replica has all of the master's data that still exists. */
-      readonly hasAll: boolean;
+      readonly hasAllData: boolean;
       /**
        * The replicas that are still in sync, as reported by a restarted master (see
        * failover/write-acks/recovery.ts).
@@ -223,7 +223,7 @@ export class ClusterState {
    * True if this node has been reaching a majority of the masters for the rejoin delay, so its view and its
    * data are up to date.
    */
-  current = false;
+  isCurrent = false;
   /** Number of masters that own at least one slot. */
   size = 0;
   /** True in solo mode, in which a node without peers serves every key (see solo.ts). */
@@ -234,7 +234,7 @@ export class ClusterState {
    */
   isLoading = false;
   /** When this process last resumed after a stall longer than the node timeout, or finished a long load. */
-  wokeAtMs = -Infinity;
+  resumedAtMs = -Infinity;
   /** When solo mode ended; undefined once the slots that contain keys are settled (see solo.ts). */
   unsettledSinceMs: number | undefined;
   /**
@@ -265,7 +265,7 @@ export class ClusterState {
    * The lowest epoch that a migration target has reserved to take slots from this node (see
    * requests/ownership-transfer.ts).
    */
-  epochSetAside = Infinity;
+  transferEpoch = Infinity;
   /**
    * Sequence numbers of local Pub/Sub subscriptions: the latest, and the latest that all publishing peers
    * know about.
@@ -304,7 +304,7 @@ export class ClusterState {
 
   addNode(id: NodeId, flags: number, nowMs: number): ClusterNode {
     const node = createNode(id, this.slots.takeOrdinal(), flags, nowMs);
-    this.slots.enroll(node);
+    this.slots.register(node);
     this.nodes.set(node.id, node);
     this.peersDueAtMs = 0;
     return node;
@@ -315,7 +315,7 @@ export class ClusterState {
    * closes its links.
    */
   removeNode(node: ClusterNode): void {
-    this.slots.dismiss(node);
+    this.slots.unregister(node);
     this.nodes.delete(node.id);
     this.replacedBy.delete(node.id);
     this.expectedPeers.delete(node.id);
@@ -340,7 +340,7 @@ export class ClusterState {
    * claim would lose against this node's.
    */
   isUnclaimed(slot: number): boolean {
-    return this.slots.leaving.has(slot) && this.myself.configEpoch >= this.epochSetAside;
+    return this.slots.leaving.has(slot) && this.myself.configEpoch >= this.transferEpoch;
   }
 
   /** Returns the master of a replica, if it is known. */
@@ -349,7 +349,7 @@ export class ClusterState {
   }
 
   /** Returns the master of the node's shard: the node itself, or the master that it replicates. */
-  mastersSeat(node: ClusterNode): ClusterNode | undefined {
+  shardMasterOf(node: ClusterNode): ClusterNode | undefined {
     return isMaster(node) ? node : this.masterOf(node);
   }
 
@@ -421,7 +421,7 @@ export class ClusterState {
    */
   forget(id: NodeId, nowMs: number, forMs = BLACKLIST_MS): void {
     this.blacklist.set(id, nowMs + forMs);
-    for (const node of this.peers()) node.isToForget = true;
+    for (const node of this.peers()) node.needsForgottenList = true;
   }
 
   /** Returns the blacklisted nodes with their remaining time. */
@@ -457,7 +457,7 @@ export class ClusterState {
 
   /** True if the limit on known nodes has not been reached. */
   get canAddNode(): boolean {
-    return this.nodes.size < MOST_NODES;
+    return this.nodes.size < MAX_NODES;
   }
 
   handshakeInProgress(ip: string, busPort: number): boolean {
@@ -475,7 +475,7 @@ export class ClusterState {
   }
 
   /** Marks a node NOADDR, because a different node replies at its address. */
-  loseAddress(node: ClusterNode): void {
+  clearAddress(node: ClusterNode): void {
     addFlags(node, FLAG_NOADDR);
     node.ip = "";
     node.port = 0;
@@ -497,7 +497,7 @@ export class ClusterState {
   configure(options: ClusterOptions): void {
     const { myself } = this;
     if (options.announceIp !== "") myself.ip = options.announceIp;
-    else if (this.options.announceIp !== "") myself.ip = reachedAt(this.links.values());
+    else if (this.options.announceIp !== "") myself.ip = inboundLocalIp(this.links.values());
     this.options = options;
     this.peersDueAtMs = 0;
     myself.port = options.announcePort || options.port;
@@ -513,7 +513,7 @@ export class ClusterState {
  * Returns the local IP address that peers have connected to. If there is none, returns "" and the next PING
  * supplies it.
  */
-function reachedAt(links: Iterable<Link>): string {
+function inboundLocalIp(links: Iterable<Link>): string {
   for (const link of links) if (link.inbound && link.localIp !== "") return link.localIp;
   return "";
 }
@@ -528,5 +528,5 @@ export function randomId(random: Random): NodeId {
  * Returns true if the node is a redis-server: it has its own connection to this node and has not offered
  * compact frames on it.
  */
-export const isForeign = ({ links }: ClusterState, { link, inbound }: ClusterNode): boolean =>
+export const isRedisServer = ({ links }: ClusterState, { link, inbound }: ClusterNode): boolean =>
   inbound !== undefined && inbound !== link && links.get(inbound)?.isShareable !== true;

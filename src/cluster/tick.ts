@@ -1,12 +1,12 @@
 // The cluster's periodic work, like Redis's clusterCron. Runs ten times per second: reconnects links, sends
 // PINGs and detects timeouts.
-import { owesOffset } from "./failover/election.ts";
+import { needsFreshOffset } from "./failover/election.ts";
 import { suspectIfSilent } from "./failure.ts";
 import { sendDelayedFails } from "./gossip/fail-broadcast.ts";
-import { repeatMeet, tendHandshake } from "./gossip/handshake.ts";
+import { repeatMeet, checkHandshake } from "./gossip/handshake.ts";
 import { hasNews, ping, sendNews } from "./gossip/heartbeats.ts";
 import { recover } from "./failover/heirs/recovery.ts";
-import { inquire } from "./failover/heirs/withholding.ts";
+import { pollCandidates } from "./failover/heirs/withholding.ts";
 import { connectOrWait } from "./links.ts";
 import { deleteLostKeys } from "./lost-slots.ts";
 import { driveManual, pingSuccessor } from "./failover/manual-failover.ts";
@@ -14,7 +14,7 @@ import { hasNoAddress, isInHandshake, isReplica, isSuspectedOrFailed, type Clust
 import { expireLeases } from "./bus/publications.ts";
 import { moveToOrphan } from "./failover/replica-migration.ts";
 import { replicateFromMaster, replicateFromGrandmaster } from "./roles.ts";
-import { type ClusterState, isForeign } from "./state.ts";
+import { type ClusterState, isRedisServer } from "./state.ts";
 import type { StepContext } from "./turn.ts";
 
 const SILENCE_MIN_MS = 10_000;
@@ -25,13 +25,13 @@ const PING_CANDIDATES = 5;
 
 export function tick(step: StepContext, tickNumber: number): void {
   const isSecondOver = tickNumber % TICKS_PER_SECOND === 0;
-  if (isSecondOver || step.nowMs >= step.state.peersDueAtMs) tendPeers(step, isSecondOver);
+  if (isSecondOver || step.nowMs >= step.state.peersDueAtMs) checkPeers(step, isSecondOver);
   sendDelayedFails(step);
   expireLeases(step);
   if (step.state.isLoading) return;
   pingSuccessor(step);
   driveManual(step);
-  inquire(step);
+  pollCandidates(step);
   recover(step);
   if (isReplica(step.state.myself)) {
     replicateFromGrandmaster(step);
@@ -45,14 +45,14 @@ export function tick(step: StepContext, tickNumber: number): void {
  * Checks every node. In a large cluster this is most of the cost of a tick, so most ticks skip it unless a
  * node is due.
  */
-function tendPeers(step: StepContext, isSecondOver: boolean): void {
+function checkPeers(step: StepContext, isSecondOver: boolean): void {
   const { state } = step;
-  tendLinks(step);
+  checkLinks(step);
   if (isSecondOver) {
     closeSilent(step);
     pingRandom(step);
   }
-  for (const node of state.peers()) (hasNoAddress(node) ? tendAddressless : tendNode)(step, node);
+  for (const node of state.peers()) (hasNoAddress(node) ? checkAddressless : checkNode)(step, node);
   sendNews(step);
   state.peersDueAtMs = firstDueAtMs(state, step.nowMs);
 }
@@ -68,18 +68,18 @@ export function firstDueAtMs(state: Readonly<ClusterState>, nowMs: number): numb
   let oldestMs = nowMs;
   for (const node of state.nodes.all) {
     if (node === state.myself) continue;
-    const isSettled = node.linkUp && !isInHandshake(node) && !node.isJoinPending;
-    if (!isSettled || hasNews(node)) return 0;
+    const isEstablished = node.linkUp && !isInHandshake(node) && !node.isJoinPending;
+    if (!isEstablished || hasNews(node)) return 0;
     oldestMs = Math.min(oldestMs, node.pingSentAtMs || node.pongReceivedAtMs);
   }
   return oldestMs + state.options.nodeTimeoutMs / 2;
 }
 
 /** Retries or expires handshakes, and opens missing links. */
-function tendLinks(step: StepContext): void {
+function checkLinks(step: StepContext): void {
   const { state } = step;
   for (const node of state.nodes.all) {
-    if (isInHandshake(node)) tendHandshake(step, node);
+    if (isInHandshake(node)) checkHandshake(step, node);
     else if (node.link === undefined && node !== state.myself) connectOrWait(step, node);
   }
 }
@@ -119,13 +119,14 @@ function pingRandom(step: StepContext): void {
  *    link may be broken. The PING stays outstanding.
  * 3. If the peer stays silent, marks it PFAIL.
  */
-function tendNode(step: StepContext, node: ClusterNode): void {
+function checkNode(step: StepContext, node: ClusterNode): void {
   const { nowMs } = step;
   const { nodeTimeoutMs } = step.state.options;
   const halfMs = nodeTimeoutMs / 2;
   if (node.isJoinPending) repeatMeet(step, node);
   if (node.pingSentAtMs === 0) {
-    if (node.linkUp && (nowMs - node.pongReceivedAtMs > halfMs || owesOffset(step, node))) ping(step, node);
+    if (node.linkUp && (nowMs - node.pongReceivedAtMs > halfMs || needsFreshOffset(step, node)))
+      ping(step, node);
     return;
   }
   const isLate = nowMs - node.pingSentAtMs > halfMs && nowMs - node.linkCreatedAtMs > nodeTimeoutMs;
@@ -142,9 +143,9 @@ function tendNode(step: StepContext, node: ClusterNode): void {
  * unless the cluster includes a redis-server. In that case its replica may have synced from the other node,
  * and must not be promoted.
  */
-function tendAddressless(step: StepContext, node: ClusterNode): void {
+function checkAddressless(step: StepContext, node: ClusterNode): void {
   const { state, nowMs } = step;
-  if (isSuspectedOrFailed(node) || state.peers().some((peer) => isForeign(state, peer))) return;
+  if (isSuspectedOrFailed(node) || state.peers().some((peer) => isRedisServer(state, peer))) return;
   node.pingSentAtMs ||= nowMs;
   suspectIfSilent(step, node);
 }

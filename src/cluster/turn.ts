@@ -30,7 +30,7 @@ interface PendingWork {
 }
 
 /** Undoes the changes that a step made after its checkpoint. Used when nodes.conf cannot be saved. */
-interface Venture {
+interface Rollback {
   /** Number of effects that the step emitted before the checkpoint. */
   readonly effectsBefore: number;
   /** What the checkpoint covers: the whole state, or one slot. */
@@ -42,9 +42,9 @@ interface Venture {
  * Joins and changes are announced immediately. This rate limit keeps the announcements from flooding a large
  * cluster.
  */
-export const UNASKED_PER_TICK = 256;
+export const UNSOLICITED_PONGS_PER_TICK = 256;
 
-export type HeaderMarks = Partial<Pick<Header, "forceAck">>;
+export type HeaderOptions = Partial<Pick<Header, "forceAck">>;
 
 export class StepContext {
   nowMs = 0;
@@ -59,13 +59,13 @@ export class StepContext {
     news: false,
   };
   /** Number of unsolicited PONGs that may still be sent before the next tick. */
-  allowance = UNASKED_PER_TICK;
+  pongBudget = UNSOLICITED_PONGS_PER_TICK;
   /** Target of the last `replicateFrom` effect. The effect is emitted again only if the target changes. */
   replicationTarget: string | undefined;
   /** Cached list of the PFAIL nodes to include in gossip; undefined = must be recomputed. */
   suspects: readonly ClusterNode[] | undefined;
   /** Set once the current step has taken a checkpoint. */
-  venture: Venture | undefined;
+  rollback: Rollback | undefined;
   /**
    * True during the first few ticks. Known nodes may be starting too (see links.ts), and this node has no
    * fresh gossip about them.
@@ -96,7 +96,7 @@ export class StepContext {
    * Saves nodes.conf before this step's effects run, without waiting for fsync. The change survives a process
    * crash but not a power failure. Use it for changes that the cluster can agree on again if they are lost.
    */
-  saveBriefly(): void {
+  saveWithoutFsync(): void {
     if (this.pending.save !== "sync") this.pending.save = "brief";
   }
 
@@ -120,8 +120,8 @@ export class StepContext {
 
   /** Takes a checkpoint. If this step's save fails, all later changes are rolled back together. */
   checkpoint(): void {
-    if (this.venture?.scope === "everything") return;
-    this.#remember("everything", takeCheckpoint(this.state));
+    if (this.rollback?.scope === "everything") return;
+    this.#addRollback("everything", takeCheckpoint(this.state));
   }
 
   /**
@@ -129,21 +129,21 @@ export class StepContext {
    * anything else.
    */
   checkpointSlot(slot: number): void {
-    this.#remember("slot", takeSlotCheckpoint(this.state, slot));
+    this.#addRollback("slot", takeSlotCheckpoint(this.state, slot));
   }
 
-  #remember(scope: "everything" | "slot", putBack: () => void): void {
-    const { replicationTarget, venture } = this;
+  #addRollback(scope: "everything" | "slot", restore: () => void): void {
+    const { replicationTarget, rollback } = this;
     const { announce } = this.pending;
     const undo = (): void => {
-      putBack();
-      venture?.undo();
+      restore();
+      rollback?.undo();
       this.replicationTarget = replicationTarget;
       this.pending.announce = announce;
       this.markTopologyChanged();
       this.saveSoon();
     };
-    this.venture = { effectsBefore: venture?.effectsBefore ?? this.effects.length, scope, undo };
+    this.rollback = { effectsBefore: rollback?.effectsBefore ?? this.effects.length, scope, undo };
   }
 
   /** Records that a node's slots, role or flags changed. */
@@ -153,8 +153,8 @@ export class StepContext {
     this.pending.routes = true;
   }
 
-  send(link: LinkId, body: Body, marks: HeaderMarks = {}): void {
-    this.sendMessage(link, { header: this.header(marks), body });
+  send(link: LinkId, body: Body, headerOptions: HeaderOptions = {}): void {
+    this.sendMessage(link, { header: this.header(headerOptions), body });
   }
 
   sendMessage(link: LinkId, message: BusMessage): void {
@@ -165,23 +165,23 @@ export class StepContext {
   }
 
   /** Sends a message to every peer whose link is up. */
-  broadcast(body: Body, marks: HeaderMarks = {}): void {
-    const message: BusMessage = { header: this.header(marks), body };
+  broadcast(body: Body, headerOptions: HeaderOptions = {}): void {
+    const message: BusMessage = { header: this.header(headerOptions), body };
     for (const node of this.state.peers()) {
       if (node.link !== undefined && node.linkUp) this.sendMessage(node.link, message);
     }
   }
 
-  header(marks: HeaderMarks = {}): Header {
+  header(headerOptions: HeaderOptions = {}): Header {
     const { state } = this;
     const { myself, options } = state;
-    const seat = state.mastersSeat(myself) ?? myself;
+    const shardMaster = state.shardMasterOf(myself) ?? myself;
     return {
       sender: myself.id,
       master: myself.masterId,
-      slots: this.#claimed(seat),
+      slots: this.#claimedSlots(shardMaster),
       currentEpoch: state.currentEpoch,
-      configEpoch: seat.configEpoch,
+      configEpoch: shardMaster.configEpoch,
       offset: state.replication.offset,
       ip: options.announceIp,
       port: myself.port,
@@ -190,15 +190,15 @@ export class StepContext {
       flags: myself.flags,
       clusterOk: state.ok,
       paused: isOffsetFinal(state),
-      forceAck: marks.forceAck ?? false,
+      forceAck: headerOptions.forceAck ?? false,
     };
   }
 
-  #claimed(seat: ClusterNode): Uint8Array {
+  #claimedSlots(shardMaster: ClusterNode): Uint8Array {
     const { state } = this;
     const { leaving } = state.slots;
-    if (leaving.size === 0) return shareSlots(seat);
-    const bitmap = seat.slots.slice();
+    if (leaving.size === 0) return shareSlots(shardMaster);
+    const bitmap = shardMaster.slots.slice();
     for (const slot of leaving.keys()) if (state.isUnclaimed(slot)) removeSlot(bitmap, slot);
     return bitmap;
   }

@@ -222,8 +222,8 @@ function leadingInteger(text: string): bigint {
   const digits = /^[\t-\r ]*([+-]?\d+)/.exec(text)?.[1];
   if (digits === undefined) return 0n;
   const value = BigInt(digits.replace("+", ""));
-  const [least, most] = [-(2n ** 63n), 2n ** 63n - 1n];
-  return value < least ? least : value > most ? most : value;
+  const [min, max] = [-(2n ** 63n), 2n ** 63n - 1n];
+  return value < min ? min : value > max ? max : value;
 }
 
 /** Truncates a 64-bit integer to 32 bits, as Redis does when it stores the value in an int. */

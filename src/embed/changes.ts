@@ -1,6 +1,6 @@
 // Implements `cluster.events()`: polls the state of each embedded node and reports the differences between
 // consecutive topology snapshots.
-import { emptyBitmap, forEachSlotBeyond, hasSlot, rangesOf } from "../cluster/bus/slot-bitmap.ts";
+import { emptyBitmap, forEachSlotNotIn, hasSlot, rangesOf } from "../cluster/bus/slot-bitmap.ts";
 import type { SlotBitmap } from "../cluster/bus/message.ts";
 import { every, pause } from "../io/clock.ts";
 import { shareSlots } from "../cluster/slot-table.ts";
@@ -47,7 +47,7 @@ function* gainsOf(
   now: TopologySnapshot,
 ): Generator<ClusterEvent> {
   const gained = new Map<ClusterMember | undefined, number[]>();
-  forEachSlotBeyond(now.get(to)!.slots, before.get(to)?.slots ?? emptyBitmap(), (slot) => {
+  forEachSlotNotIn(now.get(to)!.slots, before.get(to)?.slots ?? emptyBitmap(), (slot) => {
     const [from] = [...before].find(([, { slots }]) => hasSlot(slots, slot)) ?? [];
     const slots = gained.get(from);
     if (slots === undefined) gained.set(from, [slot]);

@@ -45,10 +45,10 @@ export class Conditions {
   #createOkCheck(): () => Lack {
     let written: ReadonlyMap<NodeId, number> | undefined;
     return () => {
-      const lack = this.#disagreement();
-      if (lack === undefined) written ??= this.#offsets();
+      const unmet = this.#disagreement();
+      if (unmet === undefined) written ??= this.#offsets();
       else written = undefined;
-      return lack ?? this.#laggard(written!);
+      return unmet ?? this.#laggard(written!);
     };
   }
 
@@ -100,8 +100,8 @@ export class Conditions {
     const stopped = this.nodes().filter((node) => !running.includes(node));
     const ids = new Set(stopped.map(({ cluster }) => cluster.id));
     for (const node of running) {
-      const lack = lackOf(node, ids);
-      if (lack !== undefined) return lack;
+      const unmet = lackOf(node, ids);
+      if (unmet !== undefined) return unmet;
       const other = running.find((each) => !agree(each, node));
       if (other !== undefined)
         return `port ${other.port} has an outdated view of the role or slots of port ${node.port}`;

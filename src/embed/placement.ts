@@ -20,7 +20,7 @@ export function masterOfSlot(slot: number, nodes: readonly EmbeddedNode[]): Clus
   for (const { cluster, isRunning } of nodes) {
     if (!isRunning) continue;
     const { state } = cluster;
-    const master = state.mastersSeat(state.myself);
+    const master = state.shardMasterOf(state.myself);
     if (master === undefined || state.slots.owner(slot) !== master) continue;
     if (found === undefined || master.configEpoch > found.configEpoch) found = master;
   }

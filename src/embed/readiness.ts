@@ -29,10 +29,10 @@ export async function untilNothingLacks(
   failure: string,
 ): Promise<void> {
   const deadlineMs = processMs() + timeoutMs;
-  let lack: Lack = "the first check did not finish";
-  const late = (): Error => new Error(`${failure}: ${lack}`);
+  let unmet: Lack = "the first check did not finish";
+  const late = (): Error => new Error(`${failure}: ${unmet}`);
   const poll = async (): Promise<void> => {
-    while ((lack = await check()) !== undefined) {
+    while ((unmet = await check()) !== undefined) {
       if (processMs() >= deadlineMs) throw late();
       await pause(POLL_MS);
     }
@@ -57,14 +57,14 @@ export async function untilHealthy(nodes: readonly EmbeddedNode[], timeoutMs: nu
     await untilNothingLacks(() => lackOf(node), deadlineMs - processMs(), "the cluster is not ready");
 }
 
-const NOBODY: ReadonlySet<NodeId> = new Set();
+const NO_NODES: ReadonlySet<NodeId> = new Set();
 
 /**
  * Checks that a node is in the `ok` state, is connected to all other nodes, and sees every replica as synced.
  * Returns the first unmet condition. Throws an Error if the node is not running.
  * @param stopped IDs of stopped nodes; they need not be reachable, but must not own slots
  */
-export function lackOf({ running, port }: EmbeddedNode, stopped = NOBODY): Lack {
+export function lackOf({ running, port }: EmbeddedNode, stopped = NO_NODES): Lack {
   const { state } = running.cluster!;
   const { myself, replication } = state;
   if (!state.ok) return `port ${port} reports cluster_state:fail`;

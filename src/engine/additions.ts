@@ -52,14 +52,14 @@ export class Additions {
         taken = memory.wasm.rdbCount(ptr + key.length, piece.length) >>> 0;
         this.#left = memory.getF64(STATE_RESULT_NUMBER);
       } else {
-        const most = Math.min(this.#left, MOST);
+        const maxCount = Math.min(this.#left, MOST);
         const read = memory.wasm.rdbAdditions(
           this.type,
           ptr,
           key.length,
           ptr + key.length,
           piece.length,
-          most,
+          maxCount,
         );
         if (read === REFUSED_OUT_OF_MEMORY) throw OUT_OF_MEMORY;
         if (read < 0) this.refuse();

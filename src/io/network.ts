@@ -203,8 +203,8 @@ class Way implements SocketUser, OutputBuffer {
     this.#later(() => this.connection.onEnd());
   }
 
-  wasClosed(): void {
-    this.#later(() => this.connection.wasClosed());
+  onClose(): void {
+    this.#later(() => this.connection.onClose());
   }
 
   close(): void {

@@ -76,7 +76,7 @@ export interface SocketUser {
   wasReceived(chunk: Uint8Array): void;
   wasDrained(): void;
   onEnd(): void;
-  wasClosed(): void;
+  onClose(): void;
   /** Called on a socket error. */
   close(): void;
 }
@@ -256,7 +256,7 @@ export class Connection implements Outlet, Resource, SocketUser {
     if (this.#closed) return;
     writeBatch.flush();
     this.socket.end();
-    this.wasClosed();
+    this.onClose();
   }
 
   /**
@@ -380,7 +380,7 @@ export class Connection implements Outlet, Resource, SocketUser {
     if (this.#hasWrittenAll && this.queuedBytes === 0) this.#shutdown();
   }
 
-  wasClosed(): void {
+  onClose(): void {
     if (this.#wasOpen()) this.#user?.closed();
   }
 
@@ -404,7 +404,7 @@ export class Connection implements Outlet, Resource, SocketUser {
     if (this.#peerEnded && !isSending) {
       // No more input can arrive, so closing cannot discard output that the kernel has yet to deliver.
       this.socket.end();
-      return this.wasClosed();
+      return this.onClose();
     }
     this.socket.shutdown();
     if (this.#closed) return;
@@ -470,8 +470,8 @@ export function listen(host: string, port: number, options?: ListenOptions): Pro
  * Like `listen`, on a Unix socket. The socket file is created, and removed when the listener stops.
  * @param displayPath the path that connections report
  */
-export function listenAt(path: string, shown: string, options?: ListenOptions): Promise<Listener> {
-  return listenBy((own) => transport.listenAt(path, undefined, own, options), shown);
+export function listenAt(path: string, displayPath: string, options?: ListenOptions): Promise<Listener> {
+  return listenBy((own) => transport.listenAt(path, undefined, own, options), displayPath);
 }
 
 /** Resolves to true if a server accepts connections on the Unix socket. */
@@ -640,7 +640,7 @@ function handle<U extends SocketUser, T>(
 const received = (user: SocketUser, chunk: Uint8Array): void => user.wasReceived(chunk);
 const drained = (user: SocketUser): void => user.wasDrained();
 const ended = (user: SocketUser): void => user.onEnd();
-const closed = (user: SocketUser): void => user.wasClosed();
+const closed = (user: SocketUser): void => user.onClose();
 const closing = (user: SocketUser): void => user.close();
 
 const events: Omit<Events, "open"> = {

@@ -38,6 +38,11 @@ export function tableOf({ ready, plan, dir, tookMs, pidOf }: Announcement): stri
 }
 
 export function jsonOf({ ready, plan: { host }, dir, pidOf }: Announcement): string {
-  const nodes = ready.rows.map(({ port, role, facts }) => ({ port, pid: pidOf(port), role, ...facts }));
+  const nodes = ready.rows.map(({ port, role, jsonFields }) => ({
+    port,
+    pid: pidOf(port),
+    role,
+    ...jsonFields,
+  }));
   return `${JSON.stringify({ host, dir, nodes })}\n`;
 }

@@ -70,12 +70,12 @@ export class ClusterFormation implements Formation {
 
 function rowOf(port: number, among: readonly NodeLine[], { nodes }: NodeView): ReadyNode {
   const line = among.find((node) => node.port === port);
-  if (line === undefined) return { port, role: "-", serves: "removed from the cluster", facts: {} };
+  if (line === undefined) return { port, role: "-", serves: "removed from the cluster", jsonFields: {} };
   const { masterId, slots } = line;
   if (masterId !== undefined) {
     const replicaOf = nodes.find(({ id }) => id === masterId)?.port ?? masterId;
-    return { port, role: "replica", serves: `replica of ${replicaOf}`, facts: { replicaOf } };
+    return { port, role: "replica", serves: `replica of ${replicaOf}`, jsonFields: { replicaOf } };
   }
-  const facts = { slots: slots.map(({ start, end }) => [start, end]) };
-  return { port, role: "master", serves: `slots ${slots.map(rangeText).join(" ")}`, facts };
+  const jsonFields = { slots: slots.map(({ start, end }) => [start, end]) };
+  return { port, role: "master", serves: `slots ${slots.map(rangeText).join(" ")}`, jsonFields };
 }

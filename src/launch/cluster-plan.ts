@@ -168,12 +168,12 @@ function unknown(arg: string): StartError {
   return new StartError(`${arg} is neither a flag of slotmesh cluster nor a directive${hint}; ${SEE}`);
 }
 
-function count(own: ReadonlyMap<Own, string>, flag: Own, initial: number, least: number): number {
+function count(own: ReadonlyMap<Own, string>, flag: Own, initial: number, min: number): number {
   const text = own.get(flag);
   if (text === undefined) return initial;
   const value = /^\d{1,5}$/.test(text) ? Number(text) : -1;
-  if (value < least || value > 65535) {
-    throw new StartError(`--${flag} must be a number from ${least} to 65535, not '${text}'; ${SEE}`);
+  if (value < min || value > 65535) {
+    throw new StartError(`--${flag} must be a number from ${min} to 65535, not '${text}'; ${SEE}`);
   }
   return value;
 }

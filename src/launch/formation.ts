@@ -19,7 +19,7 @@ export interface ReadyNode {
   readonly role: "master" | "replica" | "sentinel" | "-";
   readonly serves: string;
   /** Additional fields for the `--json` output. */
-  readonly facts: Readonly<Record<string, unknown>>;
+  readonly jsonFields: Readonly<Record<string, unknown>>;
 }
 
 export interface Ready {

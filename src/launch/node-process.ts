@@ -72,8 +72,8 @@ export async function runNode(
     exit(0);
   };
   installSignalHandlers(node, () => removePidFile());
-  onParentMessage((news) => void onNetworkFault(node, news as NetworkNews));
-  for (const news of initialMessages()) await onNetworkFault(node, news as NetworkNews);
+  onParentMessage((message) => void onNetworkFault(node, message as NetworkNews));
+  for (const message of initialMessages()) await onNetworkFault(node, message as NetworkNews);
   try {
     await node.start(() => {
       if (startedDaemon !== undefined && config.isDefault("pidfile"))
@@ -89,11 +89,11 @@ export async function runNode(
   if (canBeRenamed && config.flag("set-proc-title"))
     config.watch("proc-title-template", () => rename(toUnicode(titleOf(config))));
   notifyReady(node, manager);
-  after(GREETING_MS, () => greet(node));
+  after(GREETING_MS, () => logBanner(node));
 }
 
-async function onNetworkFault(node: Node, news: NetworkNews): Promise<void> {
-  (await import("./chaos/node-network.ts")).breakNetwork(node, news);
+async function onNetworkFault(node: Node, message: NetworkNews): Promise<void> {
+  (await import("./chaos/node-network.ts")).breakNetwork(node, message);
 }
 
 async function makeNode(config: Config, engine: EngineBuild): Promise<Node> {
@@ -197,7 +197,7 @@ function writePidFile(node: Node): () => void {
   };
 }
 
-function greet(node: Node): void {
+function logBanner(node: Node): void {
   const { port, busPort } = node;
   const { mode } = node.config;
   const role = { standalone: "cluster mode off", sentinel: "sentinel", cluster: `bus port ${busPort}` }[mode];

@@ -4,14 +4,14 @@ export class Restarts {
 
   /** @param maxRestarts the number of restarts allowed within `withinMs` */
   constructor(
-    private readonly most: number,
+    private readonly maxRestarts: number,
     private readonly withinMs: number,
   ) {}
 
   /** Records a restart and returns true, or returns false if the limit has been reached. */
   tryRestart(nowMs: number): boolean {
     this.#startedAtMs = this.#startedAtMs.filter((atMs) => nowMs - atMs < this.withinMs);
-    if (this.#startedAtMs.length >= this.most) return false;
+    if (this.#startedAtMs.length >= this.maxRestarts) return false;
     this.#startedAtMs.push(nowMs);
     return true;
   }

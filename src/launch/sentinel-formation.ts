@@ -76,19 +76,19 @@ export class SentinelFormation implements Formation {
       if (found === undefined) throw new StartError(`no sentinel knows the server on port ${port}`);
       const { master } = found;
       return master === port
-        ? { port, role: "master", serves: `${name}`, facts: { name } }
+        ? { port, role: "master", serves: `${name}`, jsonFields: { name } }
         : {
             port,
             role: "replica",
             serves: `${name}, replica of ${master}`,
-            facts: { name, replicaOf: master },
+            jsonFields: { name, replicaOf: master },
           };
     });
     const watchers = this.plan.sentinelPorts.map((port): ReadyNode => ({
       port,
       role: "sentinel",
       serves: `monitors ${names.join(", ")}`,
-      facts: { watches: names },
+      jsonFields: { watches: names },
     }));
     return {
       headline: "masters and replicas monitored by sentinels:",

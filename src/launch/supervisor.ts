@@ -134,7 +134,7 @@ class Supervisor implements Supervised {
   /** Opens the control socket. A failure is only reported, because the cluster works without it. */
   async #openControlSocket(): Promise<Listener | undefined> {
     try {
-      return await listenForControl(this.plan.ports[0]!, (words) => this.#faults.carryOut(words));
+      return await listenForControl(this.plan.ports[0]!, (words) => this.#faults.execute(words));
     } catch (error) {
       printError(`slotmesh chaos is unavailable for this cluster: ${pathAndReasonOf(error)}\n`);
       return undefined;
@@ -260,7 +260,7 @@ class Supervisor implements Supervised {
     if (this.#isStopping) return;
     const { port, logPath } = node;
     try {
-      node.child = startChild(node.command, logPath, undefined, this.#faults.network.news);
+      node.child = startChild(node.command, logPath, undefined, this.#faults.network.activeFaultMessages);
     } catch (error) {
       node.state = "ended";
       const reason = `${logPath}: ${reasonOf(error)}`;

@@ -46,8 +46,8 @@ async function isTakenOver(
 
 async function forceTakeover(port: number, others: readonly LinkTarget[]): Promise<void> {
   const offsets = await Promise.all(others.map((target) => tryQuery(target, (link) => offsetOf(link, port))));
-  const most = Math.max(...offsets.map((offset) => offset ?? -1));
-  const chosen = others[offsets.indexOf(most)];
+  const maxOffset = Math.max(...offsets.map((offset) => offset ?? -1));
+  const chosen = others[offsets.indexOf(maxOffset)];
   if (chosen !== undefined) await tryQuery(chosen, (link) => link.ask("CLUSTER", "FAILOVER", "TAKEOVER"));
 }
 

@@ -15,7 +15,7 @@
 //
 // After TAKE, only the target knows whether it took ownership. The source therefore repeats an OUTCOME
 // request until the target replies or the cluster state shows the result.
-import type { Fate } from "../cluster/requests/handover.ts";
+import type { TransferStatus } from "../cluster/requests/handover.ts";
 
 export type ExportPhase =
   | "connecting"
@@ -44,7 +44,7 @@ export type ExportEvent =
   /** The cluster state machine has reclaimed the slots after a `release` with `isInDoubt`. */
   | { readonly type: "released" }
   /** `fate` is what the cluster state shows about the paused slots. */
-  | { readonly type: "tick"; readonly fate: Fate }
+  | { readonly type: "tick"; readonly fate: TransferStatus }
   /** The migration has failed or was cancelled. */
   | { readonly type: "stop"; readonly as: "failed" | "cancelled"; readonly reason: string };
 
@@ -66,7 +66,7 @@ export type ExportEffect =
    * Resume serving the slots. With `isInDoubt` this needs a new epoch (and so votes and a writable disk), and
    * a `released` event reports success.
    */
-  | { readonly type: "release"; readonly isDoubtful: boolean }
+  | { readonly type: "release"; readonly isInDoubt: boolean }
   /**
    * Assign the slots to the target, unless a claim with a higher epoch exists. The server must send a `tick`
    * immediately afterwards.
@@ -237,7 +237,7 @@ export class SlotExport {
     this.#fail(foreign ?? `Target replied: ${reason}`);
   }
 
-  #tick(fate: Fate): void {
+  #tick(fate: TransferStatus): void {
     const silentMs = this.#nowMs - this.#receivedAtMs;
     if (!this.#isDoubtful) {
       if (silentMs > SILENCE_MS) this.#fail("timed out waiting for the target to reply");
@@ -247,7 +247,7 @@ export class SlotExport {
     if (fate === "moot") return this.#end("failed", "this node is no longer a master");
     // A FAIL flag alone is not enough: the target may have been partitioned from the other nodes and be
     // reachable again.
-    if (fate === "abandoned" && this.#isUnreachable) return this.#do({ type: "release", isDoubtful: true });
+    if (fate === "abandoned" && this.#isUnreachable) return this.#do({ type: "release", isInDoubt: true });
     if (this.#hasLink && silentMs > DOUBT_MS) {
       this.#lose();
       this.#do({ type: "disconnect" });
@@ -282,7 +282,7 @@ export class SlotExport {
    */
   #resume(): void {
     this.phase = "following";
-    this.#do({ type: "release", isDoubtful: false });
+    this.#do({ type: "release", isInDoubt: false });
     this.#mark();
   }
 
@@ -297,7 +297,7 @@ export class SlotExport {
     this.message = message;
     // The release has no effect if the cluster state machine has already transferred or reclaimed the slots.
     if (as !== "done" && (phase === "holding" || phase === "taking" || phase === "doubting"))
-      this.#do({ type: "release", isDoubtful: false });
+      this.#do({ type: "release", isInDoubt: false });
     this.#do({ type: "disconnect" });
     this.#do({ type: "ended" });
   }

@@ -98,7 +98,7 @@ interface Former {
   readonly until: number;
 }
 
-const NOBODY: InSyncReplicas = { requiredAcks: 0, epoch: 0, sessions: new Map() };
+const EMPTY_SET: InSyncReplicas = { requiredAcks: 0, epoch: 0, sessions: new Map() };
 
 /** Master-side state: the current in-sync replica set and the committed offset. */
 export class CommitTracker {
@@ -106,7 +106,7 @@ export class CommitTracker {
   committedOffset = 0;
   /** The most recent offset range that contains no writes. */
   #idle = { from: 0, to: 0 };
-  #inSyncReplicas = NOBODY;
+  #inSyncReplicas = EMPTY_SET;
   #former: Former[] = [];
   /** Replicas that a control record has listed since they connected. */
   readonly #named = new WeakSet<ConnectedReplica>();
@@ -127,7 +127,7 @@ export class CommitTracker {
    * @param inSyncReplicas the set that the old master announced last
    */
   onPromoted(inSyncReplicas: InSyncReplicas | undefined, offset: number): void {
-    this.#inSyncReplicas = inSyncReplicas ?? NOBODY;
+    this.#inSyncReplicas = inSyncReplicas ?? EMPTY_SET;
     this.#former = [];
     // The old master and this node both have everything up to `offset`, which is enough when `requiredAcks`
     // is 1.

@@ -39,9 +39,9 @@ export function encodeRequest(parts: readonly Part[]): Uint8Array {
 export function encodeAround(
   before: readonly Part[],
   length: number,
-  behind: readonly Part[],
+  after: readonly Part[],
 ): { head: Uint8Array; tail: Uint8Array } {
-  const [first, last] = [before.map(bodyOf), behind.map(bodyOf)];
+  const [first, last] = [before.map(bodyOf), after.map(bodyOf)];
   const count = first.length + 1 + last.length;
   const start = new Uint8Array(headLength(count) + sizeOf(first) + headLength(length));
   head(start, put(start, head(start, 0, ARRAY, count), first), BULK, length);

@@ -13,7 +13,7 @@ export type MasterOption =
       readonly name: string;
       readonly type: "number";
       readonly field: Fields<MasterSettings, number>;
-      readonly least: number;
+      readonly min: number;
       /**
        * True if the option is accepted only by SENTINEL SET and has no directive of its own in the
        * configuration file.
@@ -28,15 +28,15 @@ export type MasterOption =
 
 /** Per-master options, in the order in which they are written to the configuration file. */
 export const MASTER_OPTIONS: readonly MasterOption[] = [
-  { name: "down-after-milliseconds", type: "number", field: "downAfterMs", least: 1 },
-  { name: "failover-timeout", type: "number", field: "failoverTimeoutMs", least: 1 },
-  { name: "parallel-syncs", type: "number", field: "parallelSyncs", least: 1 },
+  { name: "down-after-milliseconds", type: "number", field: "downAfterMs", min: 1 },
+  { name: "failover-timeout", type: "number", field: "failoverTimeoutMs", min: 1 },
+  { name: "parallel-syncs", type: "number", field: "parallelSyncs", min: 1 },
   { name: "notification-script", type: "script", field: "notificationScript" },
   { name: "client-reconfig-script", type: "script", field: "reconfigScript" },
   { name: "auth-pass", type: "credential", field: "password" },
   { name: "auth-user", type: "credential", field: "user" },
-  { name: "master-reboot-down-after-period", type: "number", field: "rebootDownAfterMs", least: 0 },
-  { name: "quorum", type: "number", field: "quorum", least: 1, isUnwritten: true },
+  { name: "master-reboot-down-after-period", type: "number", field: "rebootDownAfterMs", min: 0 },
+  { name: "quorum", type: "number", field: "quorum", min: 1, isUnwritten: true },
   { name: "rename-command", type: "renaming" },
 ];
 
@@ -109,7 +109,7 @@ export function setMasterOption(
   switch (option.type) {
     case "number": {
       const number = numberOf(value);
-      if (number === undefined || number < option.least) return 0;
+      if (number === undefined || number < option.min) return 0;
       settings[option.field] = number;
       return undefined;
     }

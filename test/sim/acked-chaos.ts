@@ -120,7 +120,7 @@ export function survive(seed: number): void {
   world.runUntil("agreed", SETTLE_MS);
   for (const slot of SLOTS) {
     untilWritten(shards, slot, SETTLE_MS);
-    const lack = streams.lackOf(world.ledger.ownerOf(slot)!, slot);
-    if (lack !== undefined) world.fail(lack);
+    const problem = streams.lackOf(world.ledger.ownerOf(slot)!, slot);
+    if (problem !== undefined) world.fail(problem);
   }
 }

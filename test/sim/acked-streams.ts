@@ -252,8 +252,8 @@ export class AckedStreams extends Replication {
     data.holders = undefined;
     const { slots, myself } = node.machine.state;
     for (const slot of this.acknowledged.keys()) {
-      const lack = slots.owner(slot) === myself ? this.lackOf(node, slot) : undefined;
-      if (lack !== undefined) this.sim.fail(`${lack} but was promoted`);
+      const problem = slots.owner(slot) === myself ? this.lackOf(node, slot) : undefined;
+      if (problem !== undefined) this.sim.fail(`${problem} but was promoted`);
     }
   }
 

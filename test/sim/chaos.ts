@@ -76,12 +76,12 @@ function killMasters(world: World, random: Random): void {
   const owners = world.nodes.filter(
     ({ machine: { state } }) => isMaster(state.myself) && state.myself.slotCount > 0,
   );
-  const most = Math.ceil(owners.length / 2) - 1;
+  const maxKills = Math.ceil(owners.length / 2) - 1;
   const hasConnectedReplica = (master: SimNode): boolean =>
     world.nodes.some(
       ({ following, machine }) => following === master.id && machine.state.replication.masterLinkUp,
     );
-  for (const master of random.shuffle(owners).filter(hasConnectedReplica).slice(0, most))
+  for (const master of random.shuffle(owners).filter(hasConnectedReplica).slice(0, maxKills))
     world.crash(master.name);
 }
 

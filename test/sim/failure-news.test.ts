@@ -1,7 +1,7 @@
 // Simulation tests of FAIL propagation: every node that needs to know of a failure learns of it, even after a
 // partition, and the number of FAIL messages stays bounded.
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { FIRST_RANKS } from "../../src/cluster/gossip/fail-broadcast.ts";
+import { IMMEDIATE_RANKS } from "../../src/cluster/gossip/fail-broadcast.ts";
 import { hasFailed, isMaster } from "../../src/cluster/node.ts";
 import type { SimNode } from "./sim-node.ts";
 import { World } from "./world.ts";
@@ -27,7 +27,7 @@ test("only a few nodes broadcast each failure", () => {
   const forEachFailure = (sent("fail") - sent("authRequest")) / dead.length;
   const others = living.length - 1;
   // The first few nodes by rank broadcast to all nodes. The others notify only the failed master's replica.
-  expect(forEachFailure).toBeWithin(others, FIRST_RANKS * others + living.length);
+  expect(forEachFailure).toBeWithin(others, IMMEDIATE_RANKS * others + living.length);
 });
 
 test("a replica takes over although it still reaches its master and misses every FAIL broadcast", () => {
@@ -40,7 +40,7 @@ test("a replica takes over although it still reaches its master and misses every
     world.run(2000);
     for (const { name } of world.nodes) if (name !== "m9" && name !== "r9") separate("m9", name);
     // These nodes' IDs come right after m9's, so they have the first ranks and broadcast the FAIL.
-    for (let i = 0; i < FIRST_RANKS; i++) separate("r9", `r${i}`);
+    for (let i = 0; i < IMMEDIATE_RANKS; i++) separate("r9", `r${i}`);
     world.runUntil(() => isMaster(world.node("r9").machine.state.myself), 2 * TIMEOUT_MS);
   }
 });

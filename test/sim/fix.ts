@@ -239,8 +239,8 @@ function* cover(world: World, seen: readonly Seen[], slot: number): Script {
   const mastersWithKeys: Seen[] = [];
   for (const one of seen) if ((yield* count(world, one, slot)) > 0) mastersWithKeys.push(one);
   if (mastersWithKeys.length < 2) {
-    const [taker = seen[Math.floor(world.random() * seen.length)]!] = mastersWithKeys;
-    return yield* setOwner(world, taker, slot, false);
+    const [newOwner = seen[Math.floor(world.random() * seen.length)]!] = mastersWithKeys;
+    return yield* setOwner(world, newOwner, slot, false);
   }
   const owner = yield* withMostKeys(world, mastersWithKeys, slot);
   yield* setOwner(world, owner, slot, true);

@@ -60,7 +60,7 @@ export class ForcedClaims {
 
   /** Marks the node as stale if its cluster view is not up to date. Called after each step of a node. */
   noteStep(node: SimNode): void {
-    if (node.machine.state.current) return;
+    if (node.machine.state.isCurrent) return;
     for (const { stale } of this.#contests.values()) stale.add(node);
   }
 
@@ -96,7 +96,7 @@ export class ForcedClaims {
     this.#contests.set(slot, contest);
     for (const node of parties) {
       contest.masters.add(node);
-      if (!node.awake || !node.machine.state.current) contest.stale.add(node);
+      if (!node.awake || !node.machine.state.isCurrent) contest.stale.add(node);
     }
   }
 

@@ -54,7 +54,7 @@ export class Invariants {
    * disk by now.
    */
   speaks(node: SimNode): void {
-    for (const message of node.speaking.splice(0)) {
+    for (const message of node.outgoing.splice(0)) {
       this.#checkVote(node, message);
       this.#checkEpochSaved(node, message);
     }

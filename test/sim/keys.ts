@@ -62,8 +62,8 @@ export class SimKeys {
   }
 
   /** Returns a slot's keys, up to the given limit. */
-  in(slot: number, most = Infinity): string[] {
-    return [...(this.#slots.get(slot)?.keys() ?? [])].slice(0, most);
+  in(slot: number, limit = Infinity): string[] {
+    return [...(this.#slots.get(slot)?.keys() ?? [])].slice(0, limit);
   }
 
   *entries(): Generator<{ readonly slot: number; readonly key: string; readonly version: Version }> {

@@ -23,14 +23,14 @@ describe("two slotmesh nodes share one connection", () => {
     const world = new World({ seed: 1, masters: 12, joined: false, compact: true });
     world.run(150);
     world.meetAll();
-    let most = 0;
+    let maxConnections = 0;
     world.runUntil(() => {
-      most = Math.max(most, connectionCount(world));
+      maxConnections = Math.max(maxConnections, connectionCount(world));
       return world.disagreement() === undefined && isLinked(world);
     }, 1000);
     world.run(1000);
     expect(connectionCount(world)).toBe((12 * 11) / 2);
-    expect(most).toBeLessThan(((12 * 11) / 2) * 1.1);
+    expect(maxConnections).toBeLessThan(((12 * 11) / 2) * 1.1);
   });
 
   test("after simultaneous connects and after many broken connections", () => {
@@ -100,7 +100,7 @@ test("a node that supports only Redis's format has two connections per peer, wha
     const world = new World({ seed, masters: 3, delayMs: [1, 20], compact: true });
     world.run(1000);
     for (const speaksCompact of [false, true]) {
-      world.node("m1").speaksCompact = speaksCompact;
+      world.node("m1").supportsCompact = speaksCompact;
       world.crash("m1");
       world.run(200);
       world.restart("m1");

@@ -2,16 +2,16 @@
 // them.
 import {
   type Interest,
-  interestIn,
-  type Mark,
-  markOfChannel,
-  markOfPattern,
+  buildInterest,
+  type SubscriptionKey,
+  channelKey,
+  patternKey,
 } from "../../src/cluster/bus/interest.ts";
 import { bytesOf, byteText } from "../../src/resp/byte-text.ts";
 
 /** Returns the bus subscription key for a name. A name that ends in `*` is a pattern. */
-export const markOf = (name: string): Mark =>
-  name.endsWith("*") ? markOfPattern(bytesOf(name)) : markOfChannel(bytesOf(name), false);
+export const markOf = (name: string): SubscriptionKey =>
+  name.endsWith("*") ? patternKey(bytesOf(name)) : channelKey(bytesOf(name), false);
 
 export class Listener {
   readonly #names = new Set<string>();
@@ -34,7 +34,7 @@ export class Listener {
   }
 
   get interest(): Interest | undefined {
-    this.#interest ??= interestIn(this.#names.size, Array.from(this.#names, markOf));
+    this.#interest ??= buildInterest(this.#names.size, Array.from(this.#names, markOf));
     return this.#interest;
   }
 

@@ -19,7 +19,7 @@ function publish(world: World, from: string, channel: string, payload: string): 
  */
 function subscribe(world: World, at: string, name: string, confirmed: () => void): void {
   const node = world.node(at);
-  if (node.listener.add(name)) world.feed(node, { type: "subscribed", mark: markOf(name) });
+  if (node.listener.add(name)) world.feed(node, { type: "subscribed", key: markOf(name) });
   const number = node.machine.state.lastSubscription;
   const poll = (): void => {
     if (node.machine.state.knownSubscription >= number) confirmed();

@@ -17,8 +17,8 @@ export function* reshard(world: World, random: Random, slots: readonly number[])
     // Skip entry nodes that would mislead fix. A node that was reset is a one-node cluster, so fix would
     // assign it every slot. A node with a stale view may still see a promoted replica as a replica, so fix
     // would not notice that this master is down.
-    const { current, nodes } = entry.machine.state;
-    if (!entry.awake || !current || nodes.size < world.nodes.length / 2) continue;
+    const { isCurrent, nodes } = entry.machine.state;
+    if (!entry.awake || !isCurrent || nodes.size < world.nodes.length / 2) continue;
     if (random.chance(0.15)) {
       yield* attempt(fix(world, entry));
       continue;

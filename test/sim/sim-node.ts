@@ -20,7 +20,7 @@ export class SimNode {
   /** Cache of the parsed `syncedDisk`. */
   parsed: { readonly text: string; readonly conf: NodesConf } | undefined;
   /** The messages of the last step, until the invariants have checked them. */
-  readonly speaking: BusMessage[] = [];
+  readonly outgoing: BusMessage[] = [];
   /** The currentEpoch after the last step. A restart resets it. */
   epochSeen = 0;
   /** Summary of the node's epoch and slots at the last check. The invariants use it to detect changes. */
@@ -33,7 +33,7 @@ export class SimNode {
   /** Maximum random delay added to each incoming bus message and each tick. */
   lagMs = 0;
   /** False to support only Redis's bus format, like a redis-server. A change applies at the next start. */
-  speaksCompact = true;
+  supportsCompact = true;
   /** The dataset. It survives a crash, as if every write were durable immediately. */
   readonly keys = new SimKeys();
   /** The staging database: keys of atomic slot imports in progress, invisible to clients. */

@@ -17,7 +17,7 @@ export class WatchedMachine implements ClusterMachine {
    */
   constructor(
     private readonly machine: ClusterMachine,
-    private readonly speaking: BusMessage[],
+    private readonly outgoing: BusMessage[],
     private readonly onMessage: (message: BusMessage, deferredCollisions: boolean) => void,
   ) {
     this.state = machine.state;
@@ -48,8 +48,8 @@ export class WatchedMachine implements ClusterMachine {
   }
 
   #watch(effects: readonly ClusterEffect[]): readonly ClusterEffect[] {
-    this.speaking.length = 0;
-    for (const effect of effects) if (effect.type === "send") this.speaking.push(effect.message);
+    this.outgoing.length = 0;
+    for (const effect of effects) if (effect.type === "send") this.outgoing.push(effect.message);
     return effects;
   }
 }

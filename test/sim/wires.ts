@@ -81,8 +81,8 @@ export class Wires {
 
   /** Returns a random one-way delay in milliseconds. */
   delay(): number {
-    const [least, most] = this.delayMs;
-    return least + this.world.random() * (most - least);
+    const [min, max] = this.delayMs;
+    return min + this.world.random() * (max - min);
   }
 
   cut(from: string, to: string): void {

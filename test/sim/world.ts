@@ -19,7 +19,7 @@ import { bitmapsEqual } from "../../src/cluster/bus/slot-bitmap.ts";
 import { isReplica, type ClusterNode } from "../../src/cluster/node.ts";
 import { formatNodesConf, parseNodesConf, type NodesConf } from "../../src/cluster/nodes-conf.ts";
 import { DEFAULT_OPTIONS, type ClusterOptions } from "../../src/cluster/options.ts";
-import { unsaved, type Answer, type ClusterRequest } from "../../src/cluster/requests/request.ts";
+import { saveFailedError, type Answer, type ClusterRequest } from "../../src/cluster/requests/request.ts";
 import { NOTHING_REPLICATED } from "../../src/cluster/state.ts";
 import { Random } from "../support/random.ts";
 import { EventQueue } from "./event-queue.ts";
@@ -259,7 +259,7 @@ export class World implements WorldContext {
     this.#note(name, `runs ${describe(request)}: ${"error" in answer ? answer.error : "OK"}`);
     const saveError = node.bus.perform(effects);
     this.invariants.stepped(node);
-    return saveError === undefined ? answer : unsaved(saveError);
+    return saveError === undefined ? answer : saveFailedError(saveError);
   }
 
   /** Sends CLUSTER MEET to node `name`, with the address of node `to`. */
@@ -403,7 +403,7 @@ export class World implements WorldContext {
   #addNode(name: string): void {
     const n = this.nodes.length + 1;
     const node = new SimNode(name, `10.0.${n >> 8}.${n & 255}`, 7000 + n);
-    node.speaksCompact = this.config.compact ?? (this.config.seed + this.nodes.length) % 4 !== 0;
+    node.supportsCompact = this.config.compact ?? (this.config.seed + this.nodes.length) % 4 !== 0;
     this.nodes.push(node);
   }
 
@@ -433,15 +433,15 @@ export class World implements WorldContext {
     const random = seeded(Math.floor(this.random() * 2 ** 32));
     const nowMs = this.clockOf(node);
     const machine = createMachine(saved, random, this.#options(node), view, nowMs);
-    node.machine = new WatchedMachine(machine, node.speaking, (message, deferredCollisions) =>
+    node.machine = new WatchedMachine(machine, node.outgoing, (message, deferredCollisions) =>
       this.invariants.onMessage(node, message, deferredCollisions),
     );
     node.epochSeen = 0;
     const handlers: BusHandlers = {
       save: (when) => this.#save(node, when),
-      carryOut: (effect) => this.#carryOut(node, effect),
+      execute: (effect) => this.#execute(node, effect),
     };
-    node.bus = new ClusterBus(node.machine, this.wires.transportOf(node), handlers, node.speaksCompact);
+    node.bus = new ClusterBus(node.machine, this.wires.transportOf(node), handlers, node.supportsCompact);
     node.bus.perform(node.machine.start(nowMs));
     this.invariants.stepped(node);
     this.#tick(node, node.incarnation, this.random() * TICK_MS);
@@ -509,7 +509,7 @@ export class World implements WorldContext {
     return undefined;
   }
 
-  #carryOut(node: SimNode, effect: NodeEffect): void {
+  #execute(node: SimNode, effect: NodeEffect): void {
     switch (effect.type) {
       case "replicateFrom":
         this.ledger.onReplicate(node);

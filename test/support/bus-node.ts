@@ -16,7 +16,7 @@ export class BusNode {
     const saved = { nodes: [], currentEpoch: 0, lastVoteEpoch: 0, leaving: new Map() };
     const all = { ...DEFAULT_OPTIONS, ...options };
     this.machine = createMachine(saved, Math.random, all, keyspace, Date.now());
-    this.#bus = new ClusterBus(this.machine, sockets, { save: () => undefined, carryOut: () => {} });
+    this.#bus = new ClusterBus(this.machine, sockets, { save: () => undefined, execute: () => {} });
     this.#port = new BusPort(this.#bus);
   }
 

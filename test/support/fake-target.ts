@@ -29,16 +29,16 @@ export class FakeTarget {
 
   private constructor(
     private readonly respond: Responder,
-    private readonly greet: (socket: Socket) => void,
+    private readonly onConnect: (socket: Socket) => void,
   ) {}
 
   /** Starts the server on a free port. `onConnect` is called for each new connection. */
   static async start(
     scope: Scope,
     respond: Responder = () => undefined,
-    greet: (socket: Socket) => void = () => {},
+    onConnect: (socket: Socket) => void = () => {},
   ): Promise<FakeTarget> {
-    const target = new FakeTarget(respond, greet);
+    const target = new FakeTarget(respond, onConnect);
     const server = createServer((socket) => target.#accept(socket));
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     target.port = (server.address() as AddressInfo).port;
@@ -72,7 +72,7 @@ export class FakeTarget {
   #accept(socket: Socket): void {
     const connection = this.sockets.push(socket) - 1;
     socket.on("error", () => {}); // always followed by close
-    this.greet(socket);
+    this.onConnect(socket);
     let input = Buffer.alloc(0);
     socket.on("data", (chunk: Buffer) => {
       input = Buffer.concat([input, chunk]); // quadratic, but large requests are rare in these tests

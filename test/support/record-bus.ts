@@ -44,7 +44,7 @@ const handlers = {
   },
 };
 
-function passOn(port: number, busPort: number): Bun.TCPSocketListener<Way> {
+function startRelay(port: number, busPort: number): Bun.TCPSocketListener<Way> {
   const way = (to?: Bun.Socket<Way>): Way => ({ to, pending: Buffer.alloc(0), waiting: [] });
   return Bun.listen<Way>({
     hostname: "127.0.0.1",
@@ -81,7 +81,7 @@ async function record(scope: Scope): Promise<void> {
       "repl-ping-replica-period": 1,
       ...(i % 2 === 0 ? { "cluster-announce-hostname": `node-${i}.example.com` } : {}),
     });
-    const listener = passOn(bus, server.port + 10_000);
+    const listener = startRelay(bus, server.port + 10_000);
     scope.defer(() => listener.stop(true));
     servers.push(server);
     buses.push(bus);

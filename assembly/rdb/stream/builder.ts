@@ -209,8 +209,8 @@ const METADATA: usize = memory.data(64);
 function readHead(state: usize, stream: usize, type: u32, isKept: bool): bool {
   // The fields are the length and last ID, followed in newer formats by the first ID, the greatest deleted ID
   // and entries added. An ID is two fields.
-  const facts = type == RDB_TYPE_STREAM ? 3 : 8;
-  for (let i = 0; i < facts; i++) {
+  const fieldCount = type == RDB_TYPE_STREAM ? 3 : 8;
+  for (let i = 0; i < fieldCount; i++) {
     if (!readLength()) return false;
     store<u64>(METADATA + (i << 3), lengthRead);
   }

@@ -2,7 +2,7 @@
 // resulting effects in order. Effects on the rest of the node (replication, keyspace, clients) are passed to
 // `BusHandlers`.
 import type { ClusterEffect, ClusterEvent } from "../events.ts";
-import { isAboutInterest } from "./compact/frame.ts";
+import { isInterestMessage } from "./compact/frame.ts";
 import { FRAME_LIMIT, type FrameDecoder, UNKNOWN_PEER_FRAME_LIMIT } from "./frames.ts";
 import { LinkCodec, SharedCodec } from "./link-codec.ts";
 import type { ClusterMachine } from "../machine.ts";
@@ -18,10 +18,10 @@ export const TICK_MS = 100;
  * Pub/Sub frames are batched per link up to this size. A larger batch is flushed, and checked against the
  * send limit, immediately.
  */
-const GATHERED_BYTES = 65_536;
+const MAX_BATCH_BYTES = 65_536;
 
-const concernsPublications = ({ body }: BusMessage): boolean =>
-  body.type === "publish" || body.type === "publishShard" || isAboutInterest(body);
+const isPubSubMessage = ({ body }: BusMessage): boolean =>
+  body.type === "publish" || body.type === "publishShard" || isInterestMessage(body);
 
 /** The effects that the bus passes on to the rest of the node. */
 export type NodeEffect = Exclude<ClusterEffect, { type: "persist" | "send" | "connect" | "disconnect" }>;
@@ -33,7 +33,7 @@ export interface BusHandlers {
    * @returns the error, or undefined if the save succeeded or was deferred
    */
   save(when: "now" | "briefly" | "soon"): string | undefined;
-  carryOut(effect: NodeEffect): void;
+  execute(effect: NodeEffect): void;
 }
 
 /** One cluster bus connection with its codec and its batch of outgoing frames. */
@@ -70,7 +70,7 @@ class BusLink implements BusConnectionUser {
       const next = codec.next();
       if (next === undefined) break;
       if ("malformed" in next) return this.refused(next.malformed);
-      if (next.body.type !== bus.dropped) bus.feed({ type: "received", link, message: next });
+      if (next.body.type !== bus.droppedType) bus.feed({ type: "received", link, message: next });
       count++;
     }
     if (count === 0) bus.feed({ type: "partialData", link });
@@ -82,7 +82,7 @@ class BusLink implements BusConnectionUser {
   }
 
   closed(): void {
-    this.bus.wasClosed(this);
+    this.bus.onClosed(this);
   }
 }
 
@@ -92,7 +92,7 @@ export class ClusterBus {
   /** Number of links closed for exceeding the send limit. */
   linksOverLimit = 0;
   /** Incoming messages of this type are dropped (DEBUG DROP-CLUSTER-PACKET-FILTER). */
-  dropped: BodyType | undefined;
+  droppedType: BodyType | undefined;
 
   readonly codec: SharedCodec;
   #isStopped = false;
@@ -105,16 +105,16 @@ export class ClusterBus {
   #feeding = false;
   #lastInbound = 0;
   /** Links with batched frames. */
-  #speaking: BusLink[] = [];
+  #linksToFlush: BusLink[] = [];
 
   /** @param supportsCompact false to use only Redis's packet format */
   constructor(
     readonly machine: ClusterMachine,
     private readonly transport: Transport,
     private readonly handlers: BusHandlers,
-    speaksCompact = true,
+    supportsCompact = true,
   ) {
-    this.codec = new SharedCodec(speaksCompact);
+    this.codec = new SharedCodec(supportsCompact);
   }
 
   /**
@@ -160,13 +160,13 @@ export class ClusterBus {
    * @returns the error if nodes.conf could not be saved, in which case the effects were not executed
    */
   perform(effects: readonly ClusterEffect[]): string | undefined {
-    if (this.#feeding) return this.#carryOut(effects);
+    if (this.#feeding) return this.#execute(effects);
     this.#feeding = true;
     let saveError: string | undefined;
     try {
-      saveError = this.#carryOut(effects);
+      saveError = this.#execute(effects);
       for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift()) {
-        this.#carryOut(this.machine.step(next, this.transport.nowMs()));
+        this.#execute(this.machine.step(next, this.transport.nowMs()));
       }
     } finally {
       this.#feeding = false;
@@ -178,14 +178,14 @@ export class ClusterBus {
    * Executes effects in order. If the save fails, executes the effects of the `saveFailed` event instead and
    * returns the error.
    */
-  #carryOut(effects: readonly ClusterEffect[]): string | undefined {
+  #execute(effects: readonly ClusterEffect[]): string | undefined {
     for (const effect of effects) {
       switch (effect.type) {
         case "persist": {
           const when = effect.sync ? (effect.brief === true ? "briefly" : "now") : "soon";
           const reason = this.handlers.save(when);
           if (reason === undefined) break;
-          this.#carryOut(
+          this.#execute(
             this.machine.step({ type: "saveFailed", reason, ofStep: true }, this.transport.nowMs()),
           );
           return reason;
@@ -200,7 +200,7 @@ export class ClusterBus {
           this.#disconnect(effect.link, effect.isReplaced);
           break;
         default:
-          this.handlers.carryOut(effect);
+          this.handlers.execute(effect);
       }
     }
     return undefined;
@@ -239,10 +239,10 @@ export class ClusterBus {
   onData(link: BusLink): void {
     if (!this.#unknownPeers.has(link)) return;
     if (this.machine.state.links.get(link.id)?.node !== undefined) this.#unknownPeers.delete(link);
-    else if (this.#unknownPeers.isGreedy(link)) link.connection.close();
+    else if (this.#unknownPeers.isOverLimit(link)) link.connection.close();
   }
 
-  wasClosed(link: BusLink): void {
+  onClosed(link: BusLink): void {
     this.#unknownPeers.delete(link);
     if (!this.#links.delete(link.id)) return;
     this.feed({ type: "unlinked", link: link.id });
@@ -302,17 +302,17 @@ export class ClusterBus {
     if (link === undefined) return;
     const frame = link.codec.encode(message, this.leadsToKnown(id));
     if (frame.length === 0) return;
-    const isFirst = this.#speaking.length === 0;
-    if (link.unsent.push(frame) === 1) this.#speaking.push(link);
+    const isFirst = this.#linksToFlush.length === 0;
+    if (link.unsent.push(frame) === 1) this.#linksToFlush.push(link);
     link.unsentBytes += frame.length;
-    if (!concernsPublications(message) || link.unsentBytes > GATHERED_BYTES) this.#flush();
+    if (!isPubSubMessage(message) || link.unsentBytes > MAX_BATCH_BYTES) this.#flush();
     else if (isFirst) this.transport.soon(this.#flush);
   }
 
   readonly #flush = (): void => {
-    const speaking = this.#speaking;
-    this.#speaking = [];
-    for (const link of speaking) {
+    const links = this.#linksToFlush;
+    this.#linksToFlush = [];
+    for (const link of links) {
       link.unsentBytes = 0;
       for (const frame of link.unsent.splice(0)) link.connection.send(frame);
       this.#closeIfOverfull(link);
@@ -332,7 +332,7 @@ export class ClusterBus {
     if (this.sendLimitBytes === 0 || link.connection.queuedBytes <= this.sendLimitBytes) return;
     this.linksOverLimit++;
     const text = `Freeing cluster link (${link.connection.queuedBytes} bytes queued) due to exceeding send buffer memory limit (cluster-link-sendbuf-limit).`;
-    this.handlers.carryOut({ type: "log", level: "warning", text });
+    this.handlers.execute({ type: "log", level: "warning", text });
     link.connection.close();
   }
 }

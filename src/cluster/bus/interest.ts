@@ -6,8 +6,8 @@ import { Buffer } from "node:buffer";
 const [SMALLEST_TABLE, LARGEST_TABLE] = [64, 65_536];
 const BITS_PER_CHANNEL = 16;
 /** With more channels than this, no summary is built and the node receives every message. */
-const MOST_CHANNELS = 16_384;
-const MOST_PREFIXES = 64;
+const MAX_CHANNELS = 16_384;
+const MAX_PREFIXES = 64;
 const PREFIX_BYTES = 64;
 const EVERYTHING = new Uint8Array(0);
 /** The glob characters that end a pattern's literal prefix. */
@@ -21,16 +21,16 @@ export interface Interest {
 }
 
 /** Identifies one subscription: a channel's hash or a pattern's literal prefix. */
-export type Mark = number | Uint8Array;
+export type SubscriptionKey = number | Uint8Array;
 
 /** Returns a channel's hash. A shard channel and a regular channel of the same name hash differently. */
-export function markOfChannel(channel: Uint8Array, isSharded: boolean): number {
+export function channelKey(channel: Uint8Array, isSharded: boolean): number {
   let hash = isSharded ? 0x811c9dc5 : 0x01000193; // FNV-1a
   for (const byte of channel) hash = Math.imul(hash ^ byte, 0x01000193);
   return hash >>> 0;
 }
 
-export function markOfPattern(pattern: Uint8Array): Uint8Array {
+export function patternKey(pattern: Uint8Array): Uint8Array {
   const end = pattern.findIndex((byte) => WILDCARDS.has(byte));
   return pattern.slice(0, Math.min(end < 0 ? pattern.length : end, PREFIX_BYTES));
 }
@@ -40,14 +40,14 @@ export function markOfPattern(pattern: Uint8Array): Uint8Array {
  * @param channelCount how many of the keys are channel hashes
  * @returns undefined if there are too many channels
  */
-export function interestIn(channelCount: number, marks: Iterable<Mark>): Interest | undefined {
-  if (channelCount > MOST_CHANNELS) return undefined;
+export function buildInterest(channelCount: number, keys: Iterable<SubscriptionKey>): Interest | undefined {
+  if (channelCount > MAX_CHANNELS) return undefined;
   let length = SMALLEST_TABLE;
   while (length * 8 < channelCount * BITS_PER_CHANNEL) length *= 2;
   let interest: Interest = { table: new Uint8Array(length), prefixes: [] };
-  for (const mark of marks) {
-    if (typeof mark === "number") setBits(interest.table, mark);
-    else interest = withMark(interest, mark);
+  for (const key of keys) {
+    if (typeof key === "number") setBits(interest.table, key);
+    else interest = withSubscription(interest, key);
   }
   return interest;
 }
@@ -57,14 +57,14 @@ export const isTable = ({ length }: Uint8Array): boolean =>
   length >= SMALLEST_TABLE && length <= LARGEST_TABLE && (length & (length - 1)) === 0;
 
 /** Returns a summary that also covers this subscription. The original is not modified. */
-export function withMark(interest: Interest, mark: Mark): Interest {
-  if (covers(interest, mark)) return interest;
+export function withSubscription(interest: Interest, key: SubscriptionKey): Interest {
+  if (covers(interest, key)) return interest;
   const { table, prefixes } = interest;
-  if (typeof mark !== "number")
-    return { table, prefixes: prefixes.length < MOST_PREFIXES ? [...prefixes, mark] : [EVERYTHING] };
-  const longer = table.slice();
-  setBits(longer, mark);
-  return { table: longer, prefixes };
+  if (typeof key !== "number")
+    return { table, prefixes: prefixes.length < MAX_PREFIXES ? [...prefixes, key] : [EVERYTHING] };
+  const copy = table.slice();
+  setBits(copy, key);
+  return { table: copy, prefixes };
 }
 
 function setBits(table: Uint8Array, hash: number): void {
@@ -75,10 +75,10 @@ function setBits(table: Uint8Array, hash: number): void {
  * Returns true if the summary may include the key. Pass a channel's name to test it against the pattern
  * prefixes.
  */
-export function covers({ table, prefixes }: Interest, mark: Mark): boolean {
-  if (typeof mark === "number")
-    return bitsOf(table, mark).every((bit) => (table[bit >> 3]! & (1 << (bit & 7))) !== 0);
-  return prefixes.some((prefix) => prefix.every((byte, i) => byte === mark[i]));
+export function covers({ table, prefixes }: Interest, key: SubscriptionKey): boolean {
+  if (typeof key === "number")
+    return bitsOf(table, key).every((bit) => (table[bit >> 3]! & (1 << (bit & 7))) !== 0);
+  return prefixes.some((prefix) => prefix.every((byte, i) => byte === key[i]));
 }
 
 function bitsOf(table: Uint8Array, hash: number): readonly [number, number] {

@@ -3,7 +3,7 @@
 // first heartbeat, which redis-server skips. A peer that supports them accepts by replying in compact frames.
 // Each new link negotiates again, so a node never sends a format that its peer cannot read.
 import { encodeMessage, type Malformed } from "./codec.ts";
-import { isAboutInterest } from "./compact/frame.ts";
+import { isInterestMessage } from "./compact/frame.ts";
 import { Profiles } from "./compact/profiles.ts";
 import { CompactReader } from "./compact/reader.ts";
 import { CompactWriter } from "./compact/writer.ts";
@@ -20,7 +20,7 @@ export class SharedCodec {
   #encoded: { readonly message: BusMessage; readonly frame: Uint8Array } | undefined;
 
   /** @param supportsCompact false to use only Redis's format */
-  constructor(readonly speaksCompact: boolean) {}
+  constructor(readonly supportsCompact: boolean) {}
 
   /** Encodes a message in Redis's format. */
   encode(message: BusMessage): Uint8Array {
@@ -46,7 +46,7 @@ export class LinkCodec {
     if (next === undefined || !("body" in next) || !("gossip" in next.body)) return next;
     const { readsCompact, ...extensions } = next.body.extensions;
     if (readsCompact !== true) return next;
-    this.#peerReads = this.shared.speaksCompact;
+    this.#peerReads = this.shared.supportsCompact;
     return this.#peerReads ? next : { ...next, body: { ...next.body, extensions } }; // strip an offer that this node does not support
   }
 
@@ -61,7 +61,7 @@ export class LinkCodec {
       this.#writer = new CompactWriter(this.shared.sentProfiles);
       this.#expectCompact();
     }
-    if (this.#writer === undefined && isAboutInterest(message.body)) return NOTHING;
+    if (this.#writer === undefined && isInterestMessage(message.body)) return NOTHING;
     return this.#writer?.write(message) ?? this.#offer(message) ?? this.shared.encode(message);
   }
 
@@ -71,7 +71,8 @@ export class LinkCodec {
    */
   #offer(message: BusMessage): Uint8Array | undefined {
     const { header, body } = message;
-    if (!this.isOutbound || !this.shared.speaksCompact || this.frames.compact !== undefined) return undefined;
+    if (!this.isOutbound || !this.shared.supportsCompact || this.frames.compact !== undefined)
+      return undefined;
     if (!("gossip" in body)) return undefined;
     this.#expectCompact();
     return encodeMessage({

@@ -1,6 +1,6 @@
 // Cluster bus message types, independent of any encoding. The state machine uses only these types, and the
 // codecs convert them to and from bytes. Messages are shared between receivers and must not be modified.
-import type { Interest, Mark } from "./interest.ts";
+import type { Interest, SubscriptionKey } from "./interest.ts";
 
 /** 40 lower-case hex digits. */
 export type NodeId = string;
@@ -90,7 +90,7 @@ export type InterestBody =
   | { readonly type: "interestRequest"; readonly askedAtMs: number }
   | { readonly type: "interestReply"; readonly askedAtMs: number; readonly interest: Interest }
   /** Adds one subscription to the last reply. */
-  | { readonly type: "interestAdded"; readonly number: number; readonly mark: Mark }
+  | { readonly type: "interestAdded"; readonly number: number; readonly key: SubscriptionKey }
   | { readonly type: "interestAck"; readonly number: number };
 
 export type Body =

@@ -14,7 +14,7 @@
 // takes one round trip. A stalled peer cannot delay it for long, because leases expire. A lease also ends
 // when its link closes.
 import type { BusMessage, InterestBody } from "./message.ts";
-import { covers, type Interest, type Mark, markOfChannel, withMark } from "./interest.ts";
+import { covers, type Interest, type SubscriptionKey, channelKey, withSubscription } from "./interest.ts";
 import type { Link } from "../state.ts";
 import type { StepContext } from "../turn.ts";
 
@@ -35,7 +35,7 @@ const ASK_BYTES = 4096;
 const PUBLICATION_BYTES = 256;
 
 /** Publisher's state for one link: the last request and the peer's subscription summary. */
-export interface Wanted {
+export interface PeerInterest {
   askedAtMs: number;
   /** Bytes published since the last request. */
   bytes: number;
@@ -68,21 +68,21 @@ export interface Publication {
  */
 export function publish(step: StepContext, { shard, channel, payload }: Publication): void {
   const { state } = step;
-  const seat = state.mastersSeat(state.myself);
-  const hash = markOfChannel(channel, shard);
-  const nowMs = step.clock.outer(step.nowMs); // use wall-clock time, so that leases also expire during a process stall
+  const shardMaster = state.shardMasterOf(state.myself);
+  const hash = channelKey(channel, shard);
+  const nowMs = step.clock.toWall(step.nowMs); // use wall-clock time, so that leases also expire during a process stall
   let message: BusMessage | undefined;
   for (const node of state.peers()) {
     const link = node.linkUp ? state.links.get(node.link!) : undefined;
-    if (link === undefined || (shard && state.mastersSeat(node) !== seat)) continue;
-    const wanted = (link.wanted ??= { askedAtMs: 0, bytes: 0, answer: undefined });
-    wanted.bytes += PUBLICATION_BYTES + payload.length;
-    if (wanted.bytes >= ASK_BYTES && !isWithin(RENEW_MS, wanted.askedAtMs, nowMs)) {
-      wanted.askedAtMs = nowMs;
-      wanted.bytes = 0;
+    if (link === undefined || (shard && state.shardMasterOf(node) !== shardMaster)) continue;
+    const peerInterest = (link.peerInterest ??= { askedAtMs: 0, bytes: 0, answer: undefined });
+    peerInterest.bytes += PUBLICATION_BYTES + payload.length;
+    if (peerInterest.bytes >= ASK_BYTES && !isWithin(RENEW_MS, peerInterest.askedAtMs, nowMs)) {
+      peerInterest.askedAtMs = nowMs;
+      peerInterest.bytes = 0;
       step.send(link.id, { type: "interestRequest", askedAtMs: nowMs });
     }
-    const { answer } = wanted;
+    const { answer } = peerInterest;
     if (answer !== undefined && isWithin(LEASE_MS, answer.askedAtMs, nowMs)) {
       const { interest } = answer;
       if (!covers(interest, hash) && (shard || !covers(interest, channel))) continue;
@@ -108,13 +108,13 @@ const isWithin = (ms: number, fromMs: number, nowMs: number): boolean =>
  * Called when a channel or pattern gets its first local subscriber. Notifies the peers whose summary does not
  * cover it.
  */
-export function addSubscription(step: StepContext, mark: Mark): void {
+export function addSubscription(step: StepContext, key: SubscriptionKey): void {
   const { state } = step;
   const number = ++state.lastSubscription;
   for (const { id, advertised } of state.links.values()) {
-    if (advertised === undefined || covers(advertised.interest, mark)) continue;
+    if (advertised === undefined || covers(advertised.interest, key)) continue;
     advertised.addedNumber = number;
-    step.send(id, { type: "interestAdded", number, mark });
+    step.send(id, { type: "interestAdded", number, key });
   }
   updateKnownSubscription(step);
 }
@@ -149,12 +149,15 @@ export function handleInterest(step: StepContext, link: Link, body: InterestBody
     case "interestRequest":
       return advertiseInterest(step, link, body.askedAtMs);
     case "interestReply":
-      if (link.wanted !== undefined) link.wanted.answer = body;
+      if (link.peerInterest !== undefined) link.peerInterest.answer = body;
       return;
     case "interestAdded": {
-      const { wanted } = link;
-      if (wanted?.answer !== undefined)
-        wanted.answer = { ...wanted.answer, interest: withMark(wanted.answer.interest, body.mark) };
+      const { peerInterest } = link;
+      if (peerInterest?.answer !== undefined)
+        peerInterest.answer = {
+          ...peerInterest.answer,
+          interest: withSubscription(peerInterest.answer.interest, body.key),
+        };
       return step.send(link.id, { type: "interestAck", number: body.number });
     }
     case "interestAck":

@@ -74,7 +74,7 @@ export function forEachSlot(bitmap: SlotBitmap, visit: (slot: number) => boolean
 }
 
 /** Calls `visit` for each slot of the set that is not in `other`, ascending, until it returns false. */
-export function forEachSlotBeyond(
+export function forEachSlotNotIn(
   bitmap: SlotBitmap,
   other: SlotBitmap,
   visit: (slot: number) => boolean | void,

@@ -26,9 +26,9 @@ export class UnknownPeers<L extends UnknownPeerLink> {
    * @param limit maximum number of links
    * @returns the oldest links over the limit, which the caller must close
    */
-  add(link: L, most: number): readonly L[] {
+  add(link: L, limit: number): readonly L[] {
     this.#links.add(link);
-    return [...this.#links].slice(0, Math.max(0, this.#links.size - most));
+    return [...this.#links].slice(0, Math.max(0, this.#links.size - limit));
   }
 
   has(link: L): boolean {
@@ -41,7 +41,7 @@ export class UnknownPeers<L extends UnknownPeerLink> {
   }
 
   /** Returns true if the link belongs to an unknown peer and exceeds the buffer limit. */
-  isGreedy(link: L): boolean {
+  isOverLimit(link: L): boolean {
     const { frames, connection } = link;
     return (
       this.#links.has(link) && Math.max(frames.pendingBytes, connection.queuedBytes) > MAX_BUFFERED_BYTES

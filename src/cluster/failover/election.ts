@@ -20,14 +20,14 @@ import {
   isReplica,
   isSuspectedOrFailed,
   type ClusterNode,
-  type Favourite,
-  type Taker,
+  type PreferredCandidate,
+  type PendingTransfer,
 } from "../node.ts";
 import { electionMs } from "../options.ts";
 import { becomeMaster } from "../roles.ts";
 import { forEachSlot } from "../bus/slot-bitmap.ts";
 import { settleAfterPromotion } from "../stale-keys.ts";
-import { type ClusterState, isForeign } from "../state.ts";
+import { type ClusterState, isRedisServer } from "../state.ts";
 import type { StepContext } from "../turn.ts";
 
 /**
@@ -40,13 +40,13 @@ const RANK_DELAY_MS = 1000;
 const STAGGER_MAX_MS = 500;
 const STAGGER_TIMEOUT_DIVISOR = 30;
 /** Maximum random delay before retrying in a new epoch after a split vote. */
-const MOST_BACKOFF_MS = 300;
+const MAX_BACKOFF_MS = 300;
 /**
  * Maximum time for which a vote for a slot transfer blocks elections in the source's shard. Shorter than the
  * manual failover timeout, so a blocked manual failover can still complete.
  */
 const TRANSFER_WINDOW_MS = 4000;
-const SPREAD_MS = 1000;
+const PROPAGATION_MS = 1000;
 
 // --- The candidate --------------------------------------------------------------------------------------------
 
@@ -62,17 +62,17 @@ export function driveElection(step: StepContext): void {
     return;
   }
   const { election } = state;
-  const reason = reasonToStay(step, manual);
+  const reason = reasonNotToRun(step, manual);
   if (reason !== undefined) {
-    const isNews = election.phase !== "idle" || election.reason !== reason;
-    if (isNews) step.log("warning", `Currently unable to failover: ${reason}.`);
+    const isNewReason = election.phase !== "idle" || election.reason !== reason;
+    if (isNewReason) step.log("warning", `Currently unable to failover: ${reason}.`);
     state.election = { phase: "idle", reason };
     return;
   }
   switch (election.phase) {
     case "idle":
       return scheduleElection(step, master, manual);
-    case "resting":
+    case "backoff":
       if (step.nowMs >= election.untilMs || manual) scheduleElection(step, master, manual);
       return;
     case "delayed": {
@@ -85,11 +85,11 @@ export function driveElection(step: StepContext): void {
     case "voting":
       // Retry in a new epoch if the master's configEpoch has reached this one (it imported slots meanwhile),
       // or if the vote was split.
-      if (master.configEpoch >= election.epoch || step.nowMs >= election.againAtMs) {
+      if (master.configEpoch >= election.epoch || step.nowMs >= election.retryAtMs) {
         if (hasEveryWrite(step)) requestVotes(step, master, manual);
       } else if (step.nowMs > election.endAtMs) {
         step.log("notice", `Failover attempt expired for epoch ${election.epoch}.`);
-        state.election = { phase: "resting", untilMs: election.endAtMs + restMs(step, master) };
+        state.election = { phase: "backoff", untilMs: election.endAtMs + retryDelayMs(step, master) };
       } else if (step.nowMs - election.askedAtMs < ASK_EVERY_MS) return;
       // Retry if another node has won this epoch or a later epoch has started. Its voters can vote again in
       // the next epoch.
@@ -97,7 +97,7 @@ export function driveElection(step: StepContext): void {
         if (hasEveryWrite(step)) requestVotes(step, master, manual);
       } else if (
         state.currentEpoch === election.epoch &&
-        election.againAtMs === Infinity && // this epoch can still be won
+        election.retryAtMs === Infinity && // this epoch can still be won
         step.nowMs < election.endAtMs - ASK_EVERY_MS // a later vote could arrive after the deadline and bind the voter for nothing
       ) {
         state.election = { ...election, askedAtMs: step.nowMs };
@@ -114,21 +114,21 @@ export function driveElection(step: StepContext): void {
  * vote for the first candidate to ask. Simultaneous requests would split the vote again, so the best-ranked
  * candidate gets a head start and jitter separates the others.
  */
-function restMs(step: StepContext, master: ClusterNode): number {
+function retryDelayMs(step: StepContext, master: ClusterNode): number {
   const jitter = step.state.random();
-  return step.state.options.nodeTimeoutMs * (delayOf(step, master) === 0 ? jitter / 4 : 0.5 + jitter);
+  return step.state.options.nodeTimeoutMs * (electionDelayMs(step, master) === 0 ? jitter / 4 : 0.5 + jitter);
 }
 
 /** Returns true if the cluster has moved past this epoch, so that it is better to retry in a new one. */
 const isPast = (step: StepContext, epoch: number): boolean =>
-  step.state.currentEpoch > epoch && !hasForeignVoter(step);
+  step.state.currentEpoch > epoch && !hasRedisVoter(step);
 
 /**
  * Returns true if a voter is a redis-server. After one vote, it would not vote for this shard again soon,
  * even in a new epoch.
  */
-const hasForeignVoter = (step: StepContext): boolean =>
-  votersOf(step).some((node) => isForeign(step.state, node));
+const hasRedisVoter = (step: StepContext): boolean =>
+  votersOf(step).some((node) => isRedisServer(step.state, node));
 
 /** Returns true if a known node has this epoch as its configEpoch. */
 function isTaken({ nodes }: ClusterState, epoch: number): boolean {
@@ -144,12 +144,12 @@ function isTaken({ nodes }: ClusterState, epoch: number): boolean {
  * 4. Its data is too old: the link to the master was down for too long before the failure, or was never up
  *    (automatic failover only).
  */
-function reasonToStay(step: StepContext, manual: boolean): string | undefined {
+function reasonNotToRun(step: StepContext, manual: boolean): string | undefined {
   const { options, replication, saveError } = step.state;
-  const lack = hasAll(step) ? undefined : missingWritesReason(step);
+  const dataLossRisk = hasAllData(step) ? undefined : missingWritesReason(step);
   if (saveError !== undefined || !hasNextEpoch(step.state.currentEpoch))
     return "a new epoch cannot be saved to the cluster configuration file";
-  if (lack !== undefined) return lack;
+  if (dataLossRisk !== undefined) return dataLossRisk;
   if (manual) return undefined;
   if (options.noFailover) return "cluster-replica-no-failover is enabled";
   if (options.validityFactor === 0) return undefined;
@@ -164,13 +164,13 @@ function reasonToStay(step: StepContext, manual: boolean): string | undefined {
  * Returns true if a manual failover has established that this replica has all the data, and no full sync is
  * replacing that data.
  */
-const hasAll = ({ state: { manual, replication } }: StepContext): boolean =>
-  manual.phase === "ready" && manual.hasAll && replication.isLoadingFullSync !== true;
+const hasAllData = ({ state: { manual, replication } }: StepContext): boolean =>
+  manual.phase === "ready" && manual.hasAllData && replication.isLoadingFullSync !== true;
 
 function scheduleElection(step: StepContext, master: ClusterNode, manual: boolean): void {
   const { state, nowMs } = step;
   startDelay(step, master);
-  const delayMs = manual ? 0 : Math.ceil(delayOf(step, master));
+  const delayMs = manual ? 0 : Math.ceil(electionDelayMs(step, master));
   step.log("notice", `Start of election delayed for ${delayMs} milliseconds.`);
   // Send this replica's offset to its siblings, so that they can compute their rank.
   broadcastPong(step, state.replicasOf(master));
@@ -200,7 +200,7 @@ function mastersAhead(state: ClusterState, master: ClusterNode): number {
  * 3. One stagger step for each other failed master with a smaller id. A voter has one vote per epoch, so two
  *    candidates in the same epoch would split the votes.
  */
-function delayOf({ state }: StepContext, master: ClusterNode): number {
+function electionDelayMs({ state }: StepContext, master: ClusterNode): number {
   const { myself, options, replication } = state;
   const lacksData = hasNeverSynced(state);
   let rank = 0;
@@ -222,7 +222,7 @@ function delayOf({ state }: StepContext, master: ClusterNode): number {
  * Returns true if the node is a sibling that has not reported its offset since the master had been silent for
  * half the node timeout. The offsets decide the order of candidates if the master fails.
  */
-export function owesOffset({ state, nowMs }: StepContext, node: ClusterNode): boolean {
+export function needsFreshOffset({ state, nowMs }: StepContext, node: ClusterNode): boolean {
   if (node.masterId === null || node.masterId !== state.myself.masterId) return false; // called for every peer, so check this first
   const master = state.masterOf(node);
   if (master === undefined || master.pingSentAtMs === 0) return false;
@@ -233,7 +233,7 @@ export function owesOffset({ state, nowMs }: StepContext, node: ClusterNode): bo
 function requestVotesWhenDue(step: StepContext, master: ClusterNode, sinceMs: number, manual: boolean): void {
   if (votersOf(step).length < votesNeeded(step)) return; // too few reachable voters to win
   if (!hasEveryWrite(step)) return; // waiting for the siblings' statuses
-  if (manual || step.nowMs - sinceMs >= delayOf(step, master)) requestVotes(step, master, manual);
+  if (manual || step.nowMs - sinceMs >= electionDelayMs(step, master)) requestVotes(step, master, manual);
 }
 
 function requestVotes(step: StepContext, master: ClusterNode, manual: boolean): void {
@@ -249,7 +249,7 @@ function requestVotes(step: StepContext, master: ClusterNode, manual: boolean): 
     denials: new Set(),
     endAtMs,
     askedAtMs: nowMs,
-    againAtMs: Infinity,
+    retryAtMs: Infinity,
   };
   step.log("notice", `Starting a failover election for epoch ${state.currentEpoch}.`);
   askVoters(step, master, manual, votes);
@@ -296,7 +296,7 @@ function askVoters(
     if (link === undefined || votes.has(id)) continue;
     // Send FAIL first on the same link, so that the voter knows of the failure before it sees the request.
     if (hasFailed(master)) step.send(link, { type: "fail", node: master.id });
-    if (step.state.options.writeAcks > 0) sendToPeer(step, voter, "vouch");
+    if (step.state.options.writeAcks > 0) sendToPeer(step, voter, "inSync");
     step.send(link, { type: "authRequest" }, { forceAck: manual });
   }
 }
@@ -305,9 +305,9 @@ function askVoters(
  * Subtracts a process stall, which the steady clock skips, from the election's remaining time. Votes sent
  * during the stall may be outdated, because the master may have recovered since.
  */
-export function ageElection({ state }: StepContext, sleptMs: number): void {
+export function ageElection({ state }: StepContext, stalledMs: number): void {
   const { election } = state;
-  if (election.phase === "voting") state.election = { ...election, endAtMs: election.endAtMs - sleptMs };
+  if (election.phase === "voting") state.election = { ...election, endAtMs: election.endAtMs - stalledMs };
 }
 
 /**
@@ -335,14 +335,14 @@ export function handleElectionDenied(step: StepContext, sender: ClusterNode, epo
   if (election.votes.has(sender.id)) return; // the denial answers a repeated request
   // A second denial means that a full retry interval has passed. Stop waiting for voters that have not
   // replied.
-  if (election.denials.has(sender.id) && !hasForeignVoter(step))
+  if (election.denials.has(sender.id) && !hasRedisVoter(step))
     for (const { id } of votersOf(step)) if (!election.votes.has(id)) election.denials.add(id);
   election.denials.add(sender.id);
   const master = state.masterOf(state.myself);
   if (master === undefined || canStillWin(step, election.denials)) return;
   // Stagger the siblings again, because each voter keeps preferring the candidate that it voted for.
-  const waitMs = hasFailed(master) ? delayOf(step, master) : backoffMs(step);
-  state.election = { ...election, againAtMs: step.nowMs + waitMs };
+  const waitMs = hasFailed(master) ? electionDelayMs(step, master) : backoffMs(step);
+  state.election = { ...election, retryAtMs: step.nowMs + waitMs };
 }
 
 export const canStillWin = (step: StepContext, denials: ReadonlySet<NodeId>): boolean =>
@@ -350,7 +350,7 @@ export const canStillWin = (step: StepContext, denials: ReadonlySet<NodeId>): bo
   votesNeeded(step);
 
 /** Returns a random delay, so that two candidates that split the vote do not retry at the same time. */
-export const backoffMs = ({ state }: StepContext): number => state.random() * MOST_BACKOFF_MS;
+export const backoffMs = ({ state }: StepContext): number => state.random() * MAX_BACKOFF_MS;
 
 /**
  * Promotes this replica and takes over its master's slots, under an epoch that it won or chose without a vote
@@ -385,14 +385,15 @@ export function handleAuthRequest(step: StepContext, sender: ClusterNode, header
   if (refusal !== undefined) {
     step.log("warning", `Failover auth denied to ${sender.id} for epoch ${header.currentEpoch}: ${refusal}`);
     recordDeferredCandidate(step, sender);
-    return denySpent(step, sender, header);
+    return denyIfEpochSpent(step, sender, header);
   }
   if (sender.link === undefined || !sender.linkUp) return; // do not spend a vote that cannot be sent
   step.beginDurableChange();
   const master = state.masterOf(sender);
   if (master !== undefined) {
     master.votedAtMs = step.nowMs;
-    if (favourite(step, master) === undefined) master.votedFor = { id: sender.id, sinceMs: step.nowMs };
+    if (preferredCandidate(step, master) === undefined)
+      master.votedFor = { id: sender.id, sinceMs: step.nowMs };
   }
   state.lastVoteEpoch = state.currentEpoch;
   step.log("notice", `Failover auth granted to ${sender.id} for epoch ${state.currentEpoch}`);
@@ -420,15 +421,15 @@ function reasonToRefuse(step: StepContext, sender: ClusterNode, header: Header):
   if (header.currentEpoch <= master.configEpoch)
     return "its master's configEpoch has already reached this epoch";
   // 7. With cluster-write-acks, the candidate must have every acknowledged write.
-  if (state.options.writeAcks > 0 && sender.vouchedEpoch !== header.currentEpoch)
+  if (state.options.writeAcks > 0 && sender.inSyncEpoch !== header.currentEpoch)
     return "it has not confirmed that it has every acknowledged write (cluster-write-acks)";
   // 8. No other node may be taking slots from the master in an atomic migration.
-  if (master.takers.some((taker) => isTransferPending(step, taker)))
+  if (master.pendingTransfers.some((transfer) => isTransferPending(step, transfer)))
     return "slots of its master are being transferred to another node";
   // 9. A winner needs time to announce itself before a sibling gets a vote for the same slots.
-  const chosen = favourite(step, master);
+  const chosen = preferredCandidate(step, master);
   if (chosen === undefined) return undefined;
-  master.votedFor = reconsider(step, chosen, sender);
+  master.votedFor = updatePreference(step, chosen, sender);
   return chosen.id === sender.id && chosen.nextCandidate === undefined
     ? undefined
     : "can't vote about this master again so soon";
@@ -470,9 +471,12 @@ function shouldDeferOwnReplica({ state, nowMs }: StepContext): boolean {
  * Returns the replica of this master that this node voted for recently. That replica may get another vote in
  * a later epoch. Its siblings must wait for two node timeouts.
  */
-function favourite({ state, nowMs }: StepContext, { votedFor }: ClusterNode): Favourite | undefined {
-  const isLately = votedFor !== undefined && nowMs - votedFor.sinceMs < state.options.nodeTimeoutMs * 2;
-  return isLately ? votedFor : undefined;
+function preferredCandidate(
+  { state, nowMs }: StepContext,
+  { votedFor }: ClusterNode,
+): PreferredCandidate | undefined {
+  const isRecent = votedFor !== undefined && nowMs - votedFor.sinceMs < state.options.nodeTimeoutMs * 2;
+  return isRecent ? votedFor : undefined;
 }
 
 /**
@@ -480,7 +484,11 @@ function favourite({ state, nowMs }: StepContext, { votedFor }: ClusterNode): Fa
  * sibling, none would win. So when the preferred candidate asks again without having won, the preference
  * passes to the best-ranked sibling that outranks it and was denied meanwhile.
  */
-function reconsider(step: StepContext, chosen: Favourite, candidate: ClusterNode): Favourite {
+function updatePreference(
+  step: StepContext,
+  chosen: PreferredCandidate,
+  candidate: ClusterNode,
+): PreferredCandidate {
   const { id, sinceMs, nextCandidate = id } = chosen;
   if (id === candidate.id) return { id: nextCandidate, sinceMs };
   const first = step.state.nodes.get(nextCandidate);
@@ -495,12 +503,12 @@ const goesBefore = (one: ClusterNode, other: ClusterNode): boolean =>
 /** Records this node's vote for node `id` to take slots from `sourceNode`. */
 export function recordPendingTransfer(
   step: StepContext,
-  giver: ClusterNode,
+  sourceNode: ClusterNode,
   id: NodeId,
   epoch: number,
 ): void {
-  const others = giver.takers.filter((taker) => isTransferPending(step, taker));
-  giver.takers = [...others, { id, epoch, votedAtMs: step.nowMs }];
+  const others = sourceNode.pendingTransfers.filter((transfer) => isTransferPending(step, transfer));
+  sourceNode.pendingTransfers = [...others, { id, epoch, votedAtMs: step.nowMs }];
 }
 
 /**
@@ -508,7 +516,10 @@ export function recordPendingTransfer(
  * this node knowing. A promoted replica of the source would claim the same slots. Once the target's
  * configEpoch reaches the reserved epoch, its slots are known.
  */
-function isTransferPending({ state, nowMs }: StepContext, { id, epoch, votedAtMs }: Taker): boolean {
+function isTransferPending(
+  { state, nowMs }: StepContext,
+  { id, epoch, votedAtMs }: PendingTransfer,
+): boolean {
   const configEpoch = state.nodes.get(id)?.configEpoch ?? 0;
   return configEpoch < epoch && nowMs - votedAtMs < transferWindowMs(state);
 }
@@ -524,16 +535,16 @@ const transferWindowMs = ({ options }: ClusterState): number =>
  * Returns how long a reserved epoch may be used. The rest of the transfer window is left for the new claim to
  * propagate.
  */
-export function usableMs(state: ClusterState): number {
+export function reservationLifetimeMs(state: ClusterState): number {
   const wholeMs = transferWindowMs(state);
-  return Math.max(wholeMs / 2, wholeMs - SPREAD_MS);
+  return Math.max(wholeMs / 2, wholeMs - PROPAGATION_MS);
 }
 
 /**
  * Sends `deny` if this node can no longer vote in the requested epoch, so that the sender does not wait for
  * the vote.
  */
-export function denySpent(step: StepContext, sender: ClusterNode, { currentEpoch }: Header): void {
+export function denyIfEpochSpent(step: StepContext, sender: ClusterNode, { currentEpoch }: Header): void {
   if (currentEpoch <= step.state.lastVoteEpoch || currentEpoch < step.state.currentEpoch)
     sendToPeer(step, sender, "deny", String(currentEpoch));
 }

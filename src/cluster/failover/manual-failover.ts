@@ -45,7 +45,7 @@ export function startForced(step: StepContext, inSyncReplicas?: readonly NodeId[
   step.state.manual = {
     phase: "ready",
     endAtMs: step.nowMs + MANUAL_LIMIT_MS,
-    hasAll: inSyncReplicas !== undefined,
+    hasAllData: inSyncReplicas !== undefined,
     inSyncReplicas,
   };
 }
@@ -67,7 +67,7 @@ export function handleManualStart(step: StepContext, sender: ClusterNode): void 
   if (isKnown && manual.endAtMs - nowMs >= ASK_EVERY_MS / 2) return; // a repeated request
   endManual(step);
   state.manual = { phase: "yielding", replica: sender.id, endAtMs: nowMs + MANUAL_LIMIT_MS };
-  step.do({ type: "pauseWrites", untilMs: step.clock.outer(nowMs + PAUSE_MS) });
+  step.do({ type: "pauseWrites", untilMs: step.clock.toWall(nowMs + PAUSE_MS) });
   step.log("notice", `Manual failover requested by replica ${sender.id}.`);
 }
 
@@ -101,19 +101,19 @@ export function handlePausedMaster(step: StepContext, sender: ClusterNode, heade
   if (state.masterOf(state.myself) !== sender) return;
   state.manual = { phase: "catchingUp", offset: header.offset, endAtMs: manual.endAtMs };
   step.log("notice", `Received replication offset for paused master manual failover: ${header.offset}`);
-  catchUp(step);
+  checkCaughtUp(step);
 }
 
 /**
  * Replica: allows the election once it has reached the master's final offset. Offsets are comparable only
  * while the link is up, which shows that both nodes share a replication history.
  */
-export function catchUp(step: StepContext): void {
+export function checkCaughtUp(step: StepContext): void {
   const { state } = step;
   const { manual } = state;
   const { masterLinkUp, offset } = state.replication;
   if (manual.phase !== "catchingUp" || !masterLinkUp || offset !== manual.offset) return;
-  state.manual = { phase: "ready", endAtMs: manual.endAtMs, hasAll: true };
+  state.manual = { phase: "ready", endAtMs: manual.endAtMs, hasAllData: true };
   step.log("notice", "All master replication stream processed, manual failover can start.");
 }
 
@@ -137,11 +137,11 @@ function expireManual(step: StepContext): void {
  * master kept running and may have resumed writes. A stalled master keeps waiting instead, because it may
  * have been replaced.
  */
-export function ageManual(step: StepContext, sleptMs: number): void {
+export function ageManual(step: StepContext, stalledMs: number): void {
   const { state } = step;
   const { manual } = state;
   if (manual.phase === "idle" || manual.phase === "yielding") return;
-  state.manual = { ...manual, endAtMs: manual.endAtMs - sleptMs };
+  state.manual = { ...manual, endAtMs: manual.endAtMs - stalledMs };
   expireManual(step);
   if (!mayElectManually(state)) state.election = { phase: "idle" }; // discard the votes of the expired failover
 }

@@ -33,7 +33,7 @@ const changeOf = ({ state, nowMs }: StepContext): ShardChange =>
   state.shardChange ?? { sinceMs: nowMs, members: [], takers: new Map() };
 
 /** Restores the promoted replica that nodes.conf names. */
-export function recallSuccessor(id: NodeId, nowMs: number): ShardChange {
+export function restoreSuccessor(id: NodeId, nowMs: number): ShardChange {
   return { sinceMs: nowMs - COMPLETE_DATA_MS, members: [id], takers: new Map([[id, 1]]) };
 }
 
@@ -70,7 +70,7 @@ export function noteTakenSlots(step: StepContext, taker: ClusterNode, count: num
   const takers = new Map(change.takers).set(taker.id, (change.takers.get(taker.id) ?? 0) + count);
   state.shardChange = { ...change, takers, sinceMs: isFirst ? nowMs : change.sinceMs };
   // Other masters may own the remaining slots. Ping them instead of waiting for their next heartbeats.
-  const hasSlotsLeft = (state.mastersSeat(state.myself)?.slotCount ?? 0) > 0;
+  const hasSlotsLeft = (state.shardMasterOf(state.myself)?.slotCount ?? 0) > 0;
   if (isFirst && hasSlotsLeft) for (const node of state.peers()) ping(step, node);
 }
 
@@ -96,7 +96,7 @@ export function followSuccessor(step: StepContext): void {
   const isPromoted = successor !== undefined && change.members.includes(successor.id);
   if (!isPromoted && change.pending.replicas.length > 0 && nowMs < change.pending.untilMs) return;
   state.shardChange = undefined;
-  if ((state.mastersSeat(state.myself)?.slotCount ?? 0) > 0) return; // the shard's master was assigned slots meanwhile
+  if ((state.shardMasterOf(state.myself)?.slotCount ?? 0) > 0) return; // the shard's master was assigned slots meanwhile
   const master = successor ?? largestTaker(state, change);
   if (master === undefined) return;
   const tookNothingElse = master.slotCount <= (change.takers.get(master.id) ?? 0);
@@ -142,7 +142,7 @@ export function ageShardChange(step: StepContext): void {
   followSuccessor(step);
   const change = state.shardChange;
   if (change === undefined || change.pending !== undefined) return;
-  const isServing = isMaster(state.myself) ? state.current : state.replication.masterLinkUp;
+  const isServing = isMaster(state.myself) ? state.isCurrent : state.replication.masterLinkUp;
   if (!isServing || nowMs - change.sinceMs <= 2 * state.options.nodeTimeoutMs) return;
   state.shardChange = undefined;
   step.saveSoon();

@@ -14,19 +14,19 @@ import { addNews } from "./heartbeats.ts";
  * Number of nodes that broadcast immediately. Several are needed, because some may not reach the quorum or
  * all peers.
  */
-export const FIRST_RANKS = 8;
+export const IMMEDIATE_RANKS = 8;
 /**
  * Ranks up to 16 wait this long, up to 32 twice as long, up to 64 three times as long, and so on: 0.7 s for
  * rank 1000.
  */
 const WAIT_STEP_MS = 100;
 /** Time after which all broadcasts of a failure are assumed to have arrived. */
-const SPREAD_MS = 1000;
+const PROPAGATION_MS = 1000;
 
 /** Broadcasts FAIL for a node, immediately or after a delay that depends on this node's rank. */
-export function spreadFail(step: StepContext, node: ClusterNode): void {
+export function broadcastFail(step: StepContext, node: ClusterNode): void {
   const fail = { type: "fail", node: node.id } as const;
-  const steps = Math.ceil(Math.log2(rankFor(step, node.id) / FIRST_RANKS));
+  const steps = Math.ceil(Math.log2(rankFor(step, node.id) / IMMEDIATE_RANKS));
   if (steps <= 0) return step.broadcast(fail);
   step.state.delayedFails.set(node.id, step.nowMs + steps * WAIT_STEP_MS);
   // Notify the failed node's replicas now, because another node's broadcast may not reach them. If they can
@@ -64,7 +64,7 @@ export function sendDelayedFails(step: StepContext): void {
  */
 export function confirmSuspicion(step: StepContext, peer: ClusterNode, node: ClusterNode): void {
   const { state, nowMs } = step;
-  const isOldFailure = hasFailed(node) && nowMs - node.failedAtMs >= SPREAD_MS;
+  const isOldFailure = hasFailed(node) && nowMs - node.failedAtMs >= PROPAGATION_MS;
   if (isOldFailure && node.pingSentAtMs !== 0 && isMaster(state.myself)) addNews(step, peer, node);
 }
 

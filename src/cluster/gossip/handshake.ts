@@ -19,7 +19,7 @@ import { addressKey, type ClusterNode, dropFlags, isMaster, type NodeAddress, se
 import { endSolo } from "../solo.ts";
 import type { Link } from "../state.ts";
 import type { StepContext } from "../turn.ts";
-import { FORGET_SPREADS_MS } from "./hearsay.ts";
+import { FORGET_PROPAGATION_MS } from "./hearsay.ts";
 import { broadcastPong, introduce, ping } from "./heartbeats.ts";
 
 const MIN_TIMEOUT_MS = 1000;
@@ -36,7 +36,7 @@ const timeoutMs = ({ state }: StepContext): number => Math.max(state.options.nod
  * Handles CLUSTER MEET. A handshake in progress with the same address is not restarted.
  * @returns false if the limit on known nodes has been reached
  */
-export function introduceOurselves(step: StepContext, ip: string, port: number, busPort: number): boolean {
+export function startMeet(step: StepContext, ip: string, port: number, busPort: number): boolean {
   return startHandshake(step, { ip, port, otherPort: 0, busPort }, FLAG_MEET);
 }
 
@@ -48,7 +48,7 @@ export function admitPeer(step: StepContext, link: Link, header: Header, type: "
   const { state } = step;
   const address = senderAddress(link, header);
   // The address entry is used once. From then on the peer is recognized by its id.
-  if (type === "meet" || state.expectedPeers.delete(addressKey(address))) remember(step, header.sender);
+  if (type === "meet" || state.expectedPeers.delete(addressKey(address))) expectPeer(step, header.sender);
   else if (!state.expectedPeers.has(header.sender)) return true;
   if (state.handshakeCount >= MAX_HANDSHAKES) return false;
   endSolo(step);
@@ -56,7 +56,7 @@ export function admitPeer(step: StepContext, link: Link, header: Header, type: "
   return true;
 }
 
-function remember({ state: { expectedPeers } }: StepContext, idOrAddress: string): void {
+function expectPeer({ state: { expectedPeers } }: StepContext, idOrAddress: string): void {
   expectedPeers.add(idOrAddress);
   if (expectedPeers.size > MAX_EXPECTED_PEERS) expectedPeers.delete(expectedPeers.values().next().value!);
 }
@@ -76,7 +76,7 @@ function startHandshake(step: StepContext, address: NodeAddress, flags: number):
  * Called at each tick for a node in handshake: expires the handshake, or retries it on a new link. The oldest link stays open
  * during retries, because a slow peer replies there first.
  */
-export function tendHandshake(step: StepContext, node: ClusterNode): void {
+export function checkHandshake(step: StepContext, node: ClusterNode): void {
   const { state, nowMs } = step;
   const ageMs = nowMs - node.createdAtMs;
   if (ageMs > timeoutMs(step)) {
@@ -86,7 +86,7 @@ export function tendHandshake(step: StepContext, node: ClusterNode): void {
       `Cluster bus handshake timeout: no reply from ${address} after ${Math.round(ageMs)} ms.`,
     );
     step.removeNode(node);
-    if ((node.flags & FLAG_MEET) !== 0) remember(step, addressKey(node));
+    if ((node.flags & FLAG_MEET) !== 0) expectPeer(step, addressKey(node));
     return;
   }
   const retryAfterMs = Math.max(FIRST_RETRY_MS, node.linkCreatedAtMs - node.createdAtMs);
@@ -118,7 +118,7 @@ export function completeHandshake(
   } else step.dropEarlierLink(node);
   state.endHandshake(node, header.sender, (header.flags & FLAG_REPLICA) === 0 ? FLAG_MASTER : FLAG_REPLICA);
   if (!isMaster(node) && header.master !== null) node.masterId = header.master;
-  node.knownSinceMs = nowMs + FORGET_SPREADS_MS; // met directly, not through gossip
+  node.knownSinceMs = nowMs + FORGET_PROPAGATION_MS; // met directly, not through gossip
   node.metAtMs = nowMs;
   node.isJoinPending = true;
   confirmJoin(node, link, type);
@@ -129,7 +129,7 @@ export function completeHandshake(
   introduce(step, node);
   broadcastPong(step, [node]); // the second packet on this link, which confirms the join to the peer
   // After a crash, gossip restores every peer but the first.
-  if (state.peerCount === 1) step.saveBriefly();
+  if (state.peerCount === 1) step.saveWithoutFsync();
   else step.saveSoon();
   step.markTopologyChanged();
 }

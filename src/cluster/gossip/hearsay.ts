@@ -15,7 +15,7 @@ import {
   addFailureReport,
   countFailureReports,
   dropFailureReport,
-  failIfAgreed,
+  markFailedOnQuorum,
   suspectIfSilent,
 } from "../failure.ts";
 import { connectOrWait } from "../links.ts";
@@ -33,12 +33,12 @@ import { BLACKLIST_MS } from "../state.ts";
 import type { StepContext } from "../turn.ts";
 
 /** Number of peers to which a node learned through gossip is forwarded. */
-const RUMOUR_FANOUT = 8;
+const NEWS_FANOUT = 8;
 /**
  * Time allowed for a CLUSTER FORGET to propagate. A node learned within this time after the FORGET is assumed
  * to come from outdated gossip.
  */
-export const FORGET_SPREADS_MS = 2000;
+export const FORGET_PROPAGATION_MS = 2000;
 /** A gossiped timestamp may be this far ahead of the local clock. */
 const CLOCK_SLACK_MS = 500;
 
@@ -47,7 +47,7 @@ export function applyGossip(step: StepContext, sender: ClusterNode, gossip: read
   for (const entry of gossip) {
     sender.pendingNews?.delete(entry.id);
     const node = step.state.nodes.get(entry.id);
-    if (node === undefined) learnOf(step, sender, entry);
+    if (node === undefined) addGossipedNode(step, sender, entry);
     else if (node !== step.state.myself) updateKnownNode(step, sender, node, entry);
   }
 }
@@ -63,7 +63,7 @@ function updateKnownNode(
   if (reportsFailing) {
     if (isMaster(sender)) addFailureReport(step, node, sender);
     suspectIfSilent(step, node); // check the local timeout now instead of at the next tick
-    failIfAgreed(step, node);
+    markFailedOnQuorum(step, node);
     if (!hasFailed(entry)) confirmSuspicion(step, sender, node);
   } else if (isMaster(sender)) dropFailureReport(step, node, sender);
   // Adopt the gossiped PONG time, which saves a PING, if the node has no failure reports and no PING is
@@ -81,7 +81,7 @@ function updateKnownNode(
     !reportsFailing &&
     (entry.flags & FLAG_NOADDR) === 0 &&
     moved &&
-    isReachable(entry)
+    hasUsableAddress(entry)
   ) {
     step.dropLink(node);
     setAddress(node, entry);
@@ -96,22 +96,22 @@ function updateKnownNode(
  * Returns true if the entry has a valid address. The sender may be relaying an address that it never
  * validated.
  */
-function isReachable({ ip, port, busPort }: GossipEntry): boolean {
+function hasUsableAddress({ ip, port, busPort }: GossipEntry): boolean {
   return ip !== "" && isAddress(ip) && port !== 0 && busPort !== 0;
 }
 
 /** Adds an unknown node from a gossip entry. No handshake is needed, because the sender is trusted. */
-function learnOf(step: StepContext, sender: ClusterNode, entry: GossipEntry): void {
+function addGossipedNode(step: StepContext, sender: ClusterNode, entry: GossipEntry): void {
   const { state, nowMs } = step;
-  if ((entry.flags & FLAG_NOADDR) !== 0 || !isReachable(entry) || !state.canAddNode) return;
+  if ((entry.flags & FLAG_NOADDR) !== 0 || !hasUsableAddress(entry) || !state.canAddNode) return;
   if (state.isBlacklisted(entry.id, nowMs)) {
-    sender.isToForget = true;
+    sender.needsForgottenList = true;
     return;
   }
   const role = (entry.flags & FLAG_REPLICA) !== 0 ? FLAG_REPLICA : FLAG_MASTER;
   const node = state.addNode(entry.id, role, nowMs);
   setAddress(node, entry);
-  passOn(step, node, sender);
+  forwardNews(step, node, sender);
   step.saveSoon();
   step.markTopologyChanged();
   connectOrWait(step, node);
@@ -131,7 +131,7 @@ function applyForgotten(step: StepContext, { id, forSec }: Forgotten): void {
   if (node.slotCount > 0 && !hasFailed(node)) return;
   const forMs = Math.min(forSec * 1000, BLACKLIST_MS);
   const forgottenAtMs = nowMs + forMs - BLACKLIST_MS;
-  if (node.knownSinceMs > forgottenAtMs + FORGET_SPREADS_MS) return;
+  if (node.knownSinceMs > forgottenAtMs + FORGET_PROPAGATION_MS) return;
   step.log("notice", `Removing node ${id}: CLUSTER FORGET was run on another node.`);
   step.removeNode(node);
   state.forget(id, nowMs, forMs);
@@ -150,10 +150,10 @@ export function applyExtensions(step: StepContext, sender: ClusterNode, extensio
   step.markTopologyChanged();
 }
 
-function passOn(step: StepContext, newcomer: ClusterNode, sender: ClusterNode): void {
+function forwardNews(step: StepContext, newcomer: ClusterNode, sender: ClusterNode): void {
   const peers = step.state.peers();
   const start = Math.floor(step.state.random() * peers.length);
-  let left = RUMOUR_FANOUT;
+  let left = NEWS_FANOUT;
   for (let i = 0; i < peers.length && left > 0; i++) {
     const node = peers[(start + i) % peers.length]!;
     if (node === newcomer || node === sender) continue;

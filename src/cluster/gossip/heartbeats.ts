@@ -33,10 +33,10 @@ export function sendHeartbeat(
   header = step.header(),
 ): void {
   const receiver = to === undefined || isInHandshake(to) ? undefined : to;
-  const gossip = selectGossip(step, receiver, isToWelcome(step, link, type, receiver) ? WELCOME_ENTRIES : 0);
+  const gossip = selectGossip(step, receiver, takeWelcome(step, link, type, receiver) ? WELCOME_ENTRIES : 0);
   const { hostname } = step.state.options;
-  const forgotten = receiver?.isToForget ? step.state.forgotten(step.nowMs) : [];
-  if (receiver !== undefined) receiver.isToForget = false;
+  const forgotten = receiver?.needsForgottenList ? step.state.forgotten(step.nowMs) : [];
+  if (receiver !== undefined) receiver.needsForgottenList = false;
   const extensions: Extensions = {
     ...(hostname === "" ? {} : { hostname }),
     ...(forgotten.length === 0 ? {} : { forgotten }),
@@ -62,7 +62,7 @@ export function ping(step: StepContext, node: ClusterNode, type: "ping" | "meet"
  * An unknown peer always gets them, and a new node once per link. Nodes loaded from nodes.conf are not new. A
  * PING to a known node never carries them, because the first PING on a link uses Redis's larger format.
  */
-function isToWelcome(step: StepContext, link: Link, type: string, to: ClusterNode | undefined): boolean {
+function takeWelcome(step: StepContext, link: Link, type: string, to: ClusterNode | undefined): boolean {
   if (to === undefined) return true;
   const isNewcomer = to.knownSinceMs !== 0 && step.nowMs - to.createdAtMs < NEWCOMER_MS;
   if (type === "ping" || link.isWelcomed || !isNewcomer) return false;
@@ -124,7 +124,7 @@ function isGossipable(node: ClusterNode): boolean {
  * joins a large cluster sends dozens of entries to each of hundreds of peers.
  */
 function toEntry(node: ClusterNode): GossipEntry {
-  const { id, ip, port, otherPort, busPort, gossiped: last } = node;
+  const { id, ip, port, otherPort, busPort, cachedGossip: last } = node;
   const flags = node.flags & ~FLAG_MEET;
   const pingSentAtSec = Math.floor(node.pingSentAtMs / 1000);
   const pongReceivedAtSec = Math.floor(node.pongReceivedAtMs / 1000);
@@ -140,7 +140,7 @@ function toEntry(node: ClusterNode): GossipEntry {
     last.id === id
   )
     return last;
-  return (node.gossiped = { id, pingSentAtSec, pongReceivedAtSec, ip, port, otherPort, busPort, flags });
+  return (node.cachedGossip = { id, pingSentAtSec, pongReceivedAtSec, ip, port, otherPort, busPort, flags });
 }
 
 /** Sends an unsolicited PONG with this node's current state to the given nodes. Default: all peers. */
@@ -151,7 +151,7 @@ export function broadcastPong(step: StepContext, among?: Iterable<ClusterNode>):
     if (link === undefined || !node.linkUp || node === step.state.myself) continue;
     header ??= step.header();
     sendHeartbeat(step, link, "pong", node, header);
-    step.allowance--;
+    step.pongBudget--;
   }
 }
 
@@ -186,8 +186,8 @@ export function introduce(step: StepContext, newcomer: ClusterNode): void {
  * tick.
  */
 export function sendNews(step: StepContext): void {
-  const eager: ClusterNode[] = [];
+  const recipients: ClusterNode[] = [];
   for (const node of step.state.peers())
-    if (hasNews(node) && node.linkUp && eager.length < step.allowance) eager.push(node);
-  broadcastPong(step, eager);
+    if (hasNews(node) && node.linkUp && recipients.length < step.pongBudget) recipients.push(node);
+  broadcastPong(step, recipients);
 }

@@ -6,12 +6,20 @@ import { hasImportedKeys } from "../claims.ts";
 import { takeOver, driveElection } from "../failover/election.ts";
 import { hasNextEpoch } from "../door.ts";
 import { giveSlots, freezeSlots, releaseSlots, takeSlots } from "./handover.ts";
-import { introduceOurselves } from "../gossip/handshake.ts";
+import { startMeet } from "../gossip/handshake.ts";
 import { endManual, hasNeverSynced, startForced, startManual } from "../failover/manual-failover.ts";
 import { hasFailed, isMaster, isReplica, type ClusterNode } from "../node.ts";
-import { chosenTwice, OK, refuse, shown, unsaved, type Answer, type ClusterRequest } from "./request.ts";
+import {
+  duplicateSlot,
+  OK,
+  refuse,
+  truncateAtNul,
+  saveFailedError,
+  type Answer,
+  type ClusterRequest,
+} from "./request.ts";
 import { publish } from "../bus/publications.ts";
-import { forgoEpoch, greatestEpoch, reserveEpoch } from "./reservations.ts";
+import { cancelReservations, greatestEpoch, reserveEpoch } from "./reservations.ts";
 import { becomeMaster, becomeReplicaOf } from "../roles.ts";
 import { endSolo, isAlone } from "../solo.ts";
 import { markDeparted, openImport } from "../stale-keys.ts";
@@ -29,11 +37,11 @@ export function answerRequest(step: StepContext, request: ClusterRequest): Answe
   // outcome is final either way.
   if (request.type === "giveSlots") return giveSlots(step, request);
   if (request.type === "reserveEpoch") return reserveEpoch(step, request.slots, request.from);
-  if (request.type === "forgoEpoch") return forgoEpoch(step, request.slots, request.from);
-  if (request.type === "releaseSlots" && !request.isDoubtful) return releaseSlots(step, request);
+  if (request.type === "cancelReservations") return cancelReservations(step, request.slots, request.from);
+  if (request.type === "releaseSlots" && !request.isInDoubt) return releaseSlots(step, request);
   // An error reply must mean that nothing changed, so take a checkpoint to roll back to if the save fails.
   const { saveError } = step.state;
-  if (saveError !== undefined) return unsaved(saveError);
+  if (saveError !== undefined) return saveFailedError(saveError);
   if (request.type !== "setSlot" || step.state.solo) step.checkpoint();
   else if (request.to !== "unreadable") step.checkpointSlot(request.slot);
   return answerChange(step, request);
@@ -43,7 +51,7 @@ function answerChange(
   step: StepContext,
   request: Exclude<
     ClusterRequest,
-    { type: "publish" | "meet" | "giveSlots" | "reserveEpoch" | "forgoEpoch" }
+    { type: "publish" | "meet" | "giveSlots" | "reserveEpoch" | "cancelReservations" }
   >,
 ): Answer {
   switch (request.type) {
@@ -85,7 +93,7 @@ function answerChange(
  * --cluster fix` updates one node after another, and an immediate announcement would make the nodes not yet
  * updated delete their keys in the slot.
  */
-function changed(step: StepContext): void {
+function saveChange(step: StepContext): void {
   step.saveNow();
   step.markTopologyChanged();
 }
@@ -95,13 +103,13 @@ function changed(step: StepContext): void {
  * reply would let a heartbeat reach the next node before the tool's next command. The cluster converges again
  * if a power failure loses the change.
  */
-function changedSlots(step: StepContext): void {
-  step.saveBriefly();
+function saveSlotChange(step: StepContext): void {
+  step.saveWithoutFsync();
   step.markTopologyChanged();
 }
 
 function meet(step: StepContext, { ip, port, busPort }: Request<"meet">): Answer {
-  if (!introduceOurselves(step, ip, port, busPort)) return refuse("Too many known nodes");
+  if (!startMeet(step, ip, port, busPort)) return refuse("Too many known nodes");
   endSolo(step);
   return OK;
 }
@@ -112,7 +120,7 @@ function forget(step: StepContext, id: string): Answer {
   // FORGET propagates over the bus, so it may arrive before the command from a tool that runs it on every
   // node.
   if (node === undefined && state.isBlacklisted(id, step.nowMs)) return OK;
-  if (node === undefined) return refuse(`Unknown node ${shown(id)}`);
+  if (node === undefined) return refuse(`Unknown node ${truncateAtNul(id)}`);
   if (node === state.myself) return refuse("I tried hard but I can't forget myself...");
   if (isReplica(state.myself) && state.masterOf(state.myself) === node)
     return refuse("Can't forget my master!");
@@ -127,7 +135,7 @@ function replicate(step: StepContext, id: string): Answer {
   const { state, keyspace } = step;
   const { myself } = state;
   const node = state.nodes.get(id);
-  if (node === undefined) return refuse(`Unknown node ${shown(id)}`);
+  if (node === undefined) return refuse(`Unknown node ${truncateAtNul(id)}`);
   if (node === myself) return refuse("Can't replicate myself");
   if (isReplica(node)) return refuse("I can only replicate a master, not a replica.");
   if (isMaster(myself) && (myself.slotCount > 0 || !keyspace.isEmpty())) {
@@ -177,7 +185,7 @@ function reset(step: StepContext, hard: boolean): Answer {
     step.log("notice", `Node hard reset, now I'm ${myself.id}`);
     state.solo = isAlone(state);
   }
-  changed(step);
+  saveChange(step);
   return OK;
 }
 
@@ -190,7 +198,7 @@ function changeSlots(step: StepContext, request: Request<"addSlots" | "delSlots"
       const isOwned = state.slots.owner(slot) !== undefined;
       if (adding && isOwned) return refuse(`Slot ${slot} is already busy`);
       if (!adding && !isOwned) return refuse(`Slot ${slot} is already unassigned`);
-      if (isChosen[slot] === 1) return chosenTwice(slot);
+      if (isChosen[slot] === 1) return duplicateSlot(slot);
       isChosen[slot] = 1;
     }
   }
@@ -205,14 +213,14 @@ function changeSlots(step: StepContext, request: Request<"addSlots" | "delSlots"
     if (adding) state.slots.assign(slot, state.myself);
   }
   if (adding) endSolo(step);
-  changedSlots(step);
+  saveSlotChange(step);
   return OK;
 }
 
 function flushSlots(step: StepContext): Answer {
   if (!step.keyspace.isEmpty()) return refuse("DB must be empty to perform CLUSTER FLUSHSLOTS.");
   step.state.slots.clear(step.state.myself);
-  changed(step);
+  saveChange(step);
   return OK;
 }
 
@@ -230,7 +238,7 @@ function bumpWithoutConsensus(step: StepContext): boolean {
   state.currentEpoch = greatest + 1;
   myself.configEpoch = state.currentEpoch;
   step.log("warning", `New configEpoch set to ${myself.configEpoch}`);
-  changed(step);
+  saveChange(step);
   return true;
 }
 
@@ -250,7 +258,7 @@ function setConfigEpoch(step: StepContext, epoch: number): Answer {
   state.currentEpoch = Math.max(state.currentEpoch, epoch);
   step.log("warning", `configEpoch set to ${epoch} via CLUSTER SET-CONFIG-EPOCH`);
   endSolo(step);
-  changed(step);
+  saveChange(step);
   return OK;
 }
 
@@ -280,7 +288,7 @@ function setSlot(step: StepContext, request: Request<"setSlot">): Answer {
       request satisfies never;
   }
   endSolo(step);
-  changedSlots(step); // a new epoch or role, if any, has already requested an fsync
+  saveSlotChange(step); // a new epoch or role, if any, has already requested an fsync
   return OK;
 }
 
@@ -295,7 +303,7 @@ function openSlot(
   if (to === "migrating" && !isOurs) return refuse(`I'm not the owner of hash slot ${slot}`);
   if (to === "importing" && isOurs) return refuse(`I'm already the owner of hash slot ${slot}`);
   const node = nodes.get(id);
-  if (node === undefined) return refuse(`I don't know about node ${shown(id)}`);
+  if (node === undefined) return refuse(`I don't know about node ${truncateAtNul(id)}`);
   if (isReplica(node)) return refuse("Target node is not a master");
   if (to === "migrating") slots.migrating.set(slot, id);
   else openImport(step, slot, id);
@@ -307,7 +315,7 @@ function closeSlot(step: StepContext, slot: number, id: string): Answer | undefi
   const { state, keyspace } = step;
   const { slots, myself } = state;
   const node = state.nodes.get(id);
-  if (node === undefined) return refuse(`Unknown node ${shown(id)}`);
+  if (node === undefined) return refuse(`Unknown node ${truncateAtNul(id)}`);
   if (isReplica(node)) return refuse("Target node is not a master");
   const wasOurs = slots.owner(slot) === myself;
   const keys = keyspace.countKeysInSlot(slot);

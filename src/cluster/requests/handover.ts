@@ -18,9 +18,9 @@
 import type { NodeId } from "../bus/message.ts";
 import { addSlot } from "../bus/slot-bitmap.ts";
 import { applyClaim } from "../claims.ts";
-import { highestBelieved } from "../door.ts";
+import { maxAcceptedEpoch } from "../door.ts";
 import { hasFailed, isMaster, isReplica } from "../node.ts";
-import { OK, refuse, shown, type Answer, type ClusterRequest, type Refusal } from "./request.ts";
+import { OK, refuse, truncateAtNul, type Answer, type ClusterRequest, type Refusal } from "./request.ts";
 import { isReserved, reserveEpoch } from "./reservations.ts";
 import type { ClusterState } from "../state.ts";
 import type { StepContext } from "../turn.ts";
@@ -31,7 +31,7 @@ type Request<T extends ClusterRequest["type"]> = ClusterRequest & { readonly typ
 const CUT_OFF = "The node is cut off from the cluster";
 
 const FAILOVER = "A failover is in progress";
-const ABSURD_EPOCH = "The epoch is too far ahead of this node's current epoch";
+const INVALID_EPOCH = "The epoch is too far ahead of this node's current epoch";
 /** The reserved epoch is no longer usable. The target must reserve another. */
 const SPENT: Refusal = { error: "EPOCH" };
 
@@ -43,7 +43,7 @@ export function checkCanExport(
 ): Refusal | undefined {
   const { nodes, myself, manual } = state;
   const node = nodes.get(id);
-  if (node === undefined) return refuse(`Unknown node ${shown(id)}`);
+  if (node === undefined) return refuse(`Unknown node ${truncateAtNul(id)}`);
   if (node === myself) return refuse("Target node is this node itself");
   if (isReplica(node)) return refuse("Target node is not a master");
   if (hasFailed(node)) return refuse("Target node has failed");
@@ -73,15 +73,15 @@ export function freezeSlots(step: StepContext, { slots, node, epoch }: Request<"
   const { state } = step;
   const refusal = (epoch === undefined ? checkCanFreeze : checkCanExport)(state, slots, node);
   if (refusal !== undefined) return refusal;
-  if (state.slots.leaving.size === 0) state.epochSetAside = Infinity;
+  if (state.slots.leaving.size === 0) state.transferEpoch = Infinity;
   if (epoch !== undefined) {
-    if (!state.current) return refuse(CUT_OFF);
-    if (epoch > highestBelieved(state)) return refuse(ABSURD_EPOCH);
+    if (!state.isCurrent) return refuse(CUT_OFF);
+    if (epoch > maxAcceptedEpoch(state)) return refuse(INVALID_EPOCH);
     state.currentEpoch = Math.max(state.currentEpoch, epoch);
-    state.epochSetAside = Math.min(state.epochSetAside, epoch);
+    state.transferEpoch = Math.min(state.transferEpoch, epoch);
   }
   for (const slot of slots) state.slots.leaving.set(slot, node);
-  step.saveBriefly(); // a source that is killed and restarts must not serve the slots either
+  step.saveWithoutFsync(); // a source that is killed and restarts must not serve the slots either
   step.markTopologyChanged();
   return OK;
 }
@@ -90,13 +90,13 @@ export function freezeSlots(step: StepContext, { slots, node, epoch }: Request<"
  * Source: keeps the slots and serves them again.
  * @param request `isInDoubt` is true if the target may have taken the slots before it failed
  */
-export function releaseSlots(step: StepContext, { slots, isDoubtful }: Request<"releaseSlots">): Answer {
+export function releaseSlots(step: StepContext, { slots, isInDoubt }: Request<"releaseSlots">): Answer {
   const { state } = step;
   const { leaving } = state.slots;
   const kept = slots.filter((slot) => leaving.has(slot));
   const [first] = kept;
   if (first === undefined) return OK;
-  if (isDoubtful) {
+  if (isInDoubt) {
     const reserved = reserveEpoch(step, kept, leaving.get(first)!);
     if ("error" in reserved) return reserved;
     step.beginDurableChange();
@@ -110,16 +110,16 @@ export function releaseSlots(step: StepContext, { slots, isDoubtful }: Request<"
 
 /** Returns the error that prevents importing these slots from `source`, or undefined if there is none. */
 export function checkCanImport(
-  { nodes, slots, myself, manual, isLoading, current }: Readonly<ClusterState>,
+  { nodes, slots, myself, manual, isLoading, isCurrent }: Readonly<ClusterState>,
   moved: readonly number[],
   source: NodeId,
 ): Refusal | undefined {
-  const giver = nodes.get(source);
+  const sourceNode = nodes.get(source);
   if (!isMaster(myself)) return refuse("Target node is not a master");
   if (isLoading) return refuse("Target node is loading its data");
-  if (!current) return refuse(CUT_OFF);
+  if (!isCurrent) return refuse(CUT_OFF);
   if (manual.phase !== "idle") return refuse(FAILOVER);
-  if (giver !== undefined && hasFailed(giver)) return refuse("Source node has failed"); // its replica will take over the slots
+  if (sourceNode !== undefined && hasFailed(sourceNode)) return refuse("Source node has failed"); // its replica will take over the slots
   for (const slot of moved) {
     if (slots.owner(slot)?.id !== source)
       return refuse(`Slot ${slot} is not owned by the source node, according to the target node`);
@@ -152,7 +152,7 @@ export function giveSlots(step: StepContext, { slots, node: id, epoch }: Request
   const node = state.nodes.get(id);
   const given = slots.filter((slot) => state.slots.leaving.get(slot) === id);
   if (node === undefined || given.length === 0) return OK; // the target's claim has already arrived over the bus
-  if (epoch > highestBelieved(state)) return refuse(ABSURD_EPOCH);
+  if (epoch > maxAcceptedEpoch(state)) return refuse(INVALID_EPOCH);
   // Add only the transferred slots. The target announces its own epoch and other slots, some of which it may
   // be exporting right now.
   const claimed = state.slots.claimedBy(node);
@@ -174,12 +174,12 @@ export function outcomeOf(
   const { myself, slots } = state;
   const owners = new Set(moved.map((slot) => slots.owner(slot)));
   if (owners.size === 1 && owners.has(myself)) return `TAKEN ${myself.configEpoch}`;
-  const isSources = [...owners].some((owner) => owner === undefined || owner.id === source);
-  return isSources ? "NEVER" : undefined;
+  const isStillAtSource = [...owners].some((owner) => owner === undefined || owner.id === source);
+  return isStillAtSource ? "NEVER" : undefined;
 }
 
 /** The status of slots that the source has frozen, according to this node's view of the cluster. */
-export type Fate =
+export type TransferStatus =
   /** Another node owns the slots. */
   | "given"
   /** The target is alive and must be asked. */
@@ -191,11 +191,11 @@ export type Fate =
   /** This node is no longer the master of the slots, so there is nothing for it to decide. */
   | "moot";
 
-export function fateOf(
-  { nodes, slots, myself, current }: Readonly<ClusterState>,
+export function transferStatusOf(
+  { nodes, slots, myself, isCurrent }: Readonly<ClusterState>,
   moved: readonly number[],
   id: NodeId,
-): Fate {
+): TransferStatus {
   const target = nodes.get(id);
   if (!moved.some((slot) => slots.leaving.has(slot))) {
     const owner = slots.owner(moved[0] ?? 0);
@@ -203,7 +203,7 @@ export function fateOf(
     return "moot";
   }
   if (target !== undefined && !hasFailed(target)) return "open";
-  return current ? "abandoned" : "unknown";
+  return isCurrent ? "abandoned" : "unknown";
 }
 
 /** Makes a reserved epoch this node's configEpoch and announces it immediately. */

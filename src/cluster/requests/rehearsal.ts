@@ -14,7 +14,7 @@ type TakeSlots = Extract<ClusterRequest, { type: "takeSlots" }>;
 /**
  * Runs the requests in order on a copy of the state and returns their replies. The real state is not changed.
  */
-export function rehearse(
+export function dryRun(
   state: Readonly<ClusterState>,
   requests: readonly ClusterRequest[],
   nowMs: number,
@@ -35,7 +35,7 @@ function grant(
   { slots, source, epoch }: TakeSlots,
   askedAtMs: number,
 ): void {
-  const nobody = new Set<string>();
-  const votes = { votes: nobody, denials: nobody, askedAtMs, againAtMs: 0, isGranted: true };
+  const noNodes = new Set<string>();
+  const votes = { votes: noNodes, denials: noNodes, askedAtMs, retryAtMs: 0, isGranted: true };
   reservations.set(epoch, { slots: bitmapOf(slots), from: source, ...votes });
 }

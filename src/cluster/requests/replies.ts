@@ -6,7 +6,7 @@ import { describeNode } from "../nodes-conf.ts";
 import type { BodyType, LinkId, NodeId } from "../bus/message.ts";
 import { countFailureReportsOf } from "../failure.ts";
 import { hasFailed, isInHandshake, isMaster, isReplica, isSuspected, type ClusterNode } from "../node.ts";
-import { refuse, shown, type Refusal } from "./request.ts";
+import { refuse, truncateAtNul, type Refusal } from "./request.ts";
 import { preferredEndpoint } from "../route.ts";
 import { slotRanges, type SlotRange } from "../bus/slot-bitmap.ts";
 import type { ClusterState, MessageCounts } from "../state.ts";
@@ -36,7 +36,7 @@ export const describeInfo = (state: State, linksOverLimit: number): string =>
   renderFields(clusterInfoFields(state, linksOverLimit));
 
 export function clusterInfoFields(state: State, linksOverLimit: number): readonly Field[] {
-  const seat = state.mastersSeat(state.myself) ?? state.myself;
+  const shardMaster = state.shardMasterOf(state.myself) ?? state.myself;
   const counts = countSlots(state);
   return [
     ["cluster_state", state.ok || state.solo ? "ok" : "fail"],
@@ -47,7 +47,7 @@ export function clusterInfoFields(state: State, linksOverLimit: number): readonl
     ["cluster_known_nodes", state.nodes.size],
     ["cluster_size", state.size],
     ["cluster_current_epoch", state.currentEpoch],
-    ["cluster_my_epoch", seat.configEpoch],
+    ["cluster_my_epoch", shardMaster.configEpoch],
     ...messageLines(state.sent, "sent"),
     ...messageLines(state.received, "received"),
     ["total_cluster_links_buffer_limit_exceeded", linksOverLimit],
@@ -108,7 +108,7 @@ export function listSlots(state: State): SlotEntry[] {
 
 /** Returns the slots from `start` to `end`, inclusive, that this node's shard serves. */
 export function shardSlots(state: State, start: number, end: number): number[] {
-  const master = state.mastersSeat(state.myself);
+  const master = state.shardMasterOf(state.myself);
   const slots: number[] = [];
   for (let slot = start; slot <= end; slot++)
     if (state.solo || (master !== undefined && state.slots.owner(slot) === master)) slots.push(slot);
@@ -211,13 +211,13 @@ export function listLinks(state: State): LinkEntry[] {
 /** Returns the CLUSTER REPLICAS reply: one CLUSTER NODES line per replica. */
 export function listReplicas(state: State, id: string): string[] | Refusal {
   const node = state.nodes.get(id);
-  if (node === undefined) return refuse(`Unknown node ${shown(id)}`);
+  if (node === undefined) return refuse(`Unknown node ${truncateAtNul(id)}`);
   if (isReplica(node)) return refuse("The specified node is not a master");
   return state.replicasOf(node).map((replica) => describeNode(state, replica));
 }
 
 export function countReports(state: State, id: string, nowMs: number): number | Refusal {
   const node = state.nodes.get(id);
-  if (node === undefined) return refuse(`Unknown node ${shown(id)}`);
+  if (node === undefined) return refuse(`Unknown node ${truncateAtNul(id)}`);
   return countFailureReportsOf(node, state.options.nodeTimeoutMs, nowMs);
 }

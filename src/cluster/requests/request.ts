@@ -2,7 +2,7 @@
 // CLUSTER subcommands that change the cluster.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import * as errors from "../../resp/errors.ts";
-import { EPOCH_LEAP } from "../door.ts";
+import { MAX_EPOCH_JUMP } from "../door.ts";
 import { isIpAddress } from "../ip-address.ts";
 import type { NodeId } from "../bus/message.ts";
 import { BUS_OFFSET } from "../options.ts";
@@ -39,7 +39,7 @@ export type ClusterRequest =
    */
   | { readonly type: "reserveEpoch"; readonly slots: readonly number[]; readonly from: NodeId }
   /** Cancels the reservations for these slots. */
-  | { readonly type: "forgoEpoch"; readonly slots: readonly number[]; readonly from: NodeId }
+  | { readonly type: "cancelReservations"; readonly slots: readonly number[]; readonly from: NodeId }
   | {
       readonly type: "freezeSlots";
       readonly slots: readonly number[];
@@ -50,7 +50,7 @@ export type ClusterRequest =
        */
       readonly epoch?: number;
     }
-  | { readonly type: "releaseSlots"; readonly slots: readonly number[]; readonly isDoubtful: boolean }
+  | { readonly type: "releaseSlots"; readonly slots: readonly number[]; readonly isInDoubt: boolean }
   | {
       readonly type: "takeSlots";
       readonly slots: readonly number[];
@@ -85,12 +85,12 @@ export function refuse(text: string): Refusal {
 }
 
 /** Returns the error for a change that was rejected or rolled back because nodes.conf could not be saved. */
-export function unsaved(reason: string): Refusal {
+export function saveFailedError(reason: string): Refusal {
   return refuse(`error saving the cluster node config: ${reason}`);
 }
 
 /** Truncates an argument at its first NUL for use in an error, as redis-server's C string formatting does. */
-export function shown(word: string | undefined): string {
+export function truncateAtNul(word: string | undefined): string {
   return (word ?? "").split("\0", 1)[0]!;
 }
 
@@ -99,7 +99,7 @@ const NOT_INTEGER: Refusal = { error: errors.NOT_INTEGER.message };
 export const BAD_SLOT: Refusal = refuse("Invalid or out of range slot");
 export const startAfterEnd = ({ start, end }: SlotRange): Refusal =>
   refuse(`start slot number ${start} is greater than end slot number ${end}`);
-export const chosenTwice = (slot: number): Refusal => refuse(`Slot ${slot} specified multiple times`);
+export const duplicateSlot = (slot: number): Refusal => refuse(`Slot ${slot} specified multiple times`);
 
 export const wrongArgumentCount = (subcommand: string): Refusal => ({
   error: errors.wrongArgumentCount(`cluster|${subcommand}`).message,
@@ -109,7 +109,7 @@ const wrongForm = (subcommand: string): Refusal => ({
 });
 
 /** Maximum argument counts of the subcommands for which the command table has only a minimum. */
-const MOST_ARGS: ReadonlyMap<string, number> = new Map([
+const MAX_ARGS: ReadonlyMap<string, number> = new Map([
   ["meet", 3],
   ["reset", 1],
   ["failover", 1],
@@ -124,7 +124,7 @@ const MOST_ARGS: ReadonlyMap<string, number> = new Map([
  */
 export function parseRequest(typed: string, args: readonly string[]): ClusterRequest | Refusal | undefined {
   const subcommand = typed.toLowerCase();
-  if (args.length > (MOST_ARGS.get(subcommand) ?? Infinity)) return wrongForm(typed);
+  if (args.length > (MAX_ARGS.get(subcommand) ?? Infinity)) return wrongForm(typed);
   switch (subcommand) {
     case "meet":
       return parseMeet(args);
@@ -176,11 +176,11 @@ export function parseSlot(text: string): number | undefined {
 function parseMeet(args: readonly string[]): ClusterRequest | Refusal {
   const [ip = "", portText = "", busText] = args;
   const port = parseInteger(portText);
-  if (port === undefined) return refuse(`Invalid TCP base port specified: ${shown(portText)}`);
+  if (port === undefined) return refuse(`Invalid TCP base port specified: ${truncateAtNul(portText)}`);
   const busPort = busText === undefined ? port + BUS_OFFSET : parseInteger(busText);
-  if (busPort === undefined) return refuse(`Invalid TCP bus port specified: ${shown(busText)}`);
+  if (busPort === undefined) return refuse(`Invalid TCP bus port specified: ${truncateAtNul(busText)}`);
   if (!isIpAddress(ip) || !isPort(port) || !isPort(busPort)) {
-    return refuse(`Invalid node address specified: ${shown(ip)}:${shown(portText)}`);
+    return refuse(`Invalid node address specified: ${truncateAtNul(ip)}:${truncateAtNul(portText)}`);
   }
   return { type: "meet", ip, port, busPort };
 }
@@ -221,7 +221,8 @@ function parseRanges(type: "addSlots" | "delSlots", args: readonly string[]): Cl
 function parseEpoch(text: string): ClusterRequest | Refusal {
   const epoch = parseInteger(text);
   if (epoch === undefined) return NOT_INTEGER;
-  if (epoch < 0 || epoch > EPOCH_LEAP) return refuse(`Invalid config epoch specified: ${shown(text)}`);
+  if (epoch < 0 || epoch > MAX_EPOCH_JUMP)
+    return refuse(`Invalid config epoch specified: ${truncateAtNul(text)}`);
   return { type: "setConfigEpoch", epoch };
 }
 

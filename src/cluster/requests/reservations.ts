@@ -19,19 +19,19 @@ import { hasNextEpoch } from "../door.ts";
 import {
   backoffMs,
   canStillWin,
-  denySpent,
+  denyIfEpochSpent,
   isVoter,
   recordPendingTransfer,
   reasonNotToVote,
-  usableMs,
+  reservationLifetimeMs,
   votersOf,
   votesNeeded,
 } from "../failover/election.ts";
 import { quorum } from "../failure.ts";
 import { sendToPeer } from "../failover/heirs/messages.ts";
-import { hasFailed, isMaster, type ClusterNode, type Taker } from "../node.ts";
+import { hasFailed, isMaster, type ClusterNode, type PendingTransfer } from "../node.ts";
 import { OK, refuse, type Answer } from "./request.ts";
-import { type ClusterState, isForeign } from "../state.ts";
+import { type ClusterState, isRedisServer } from "../state.ts";
 import type { StepContext } from "../turn.ts";
 
 /** An epoch that this node has requested, and may use once a majority has voted for it. */
@@ -44,7 +44,7 @@ export interface Reservation {
   readonly denials: Set<NodeId>;
   readonly askedAtMs: number;
   /** When to retry in a new epoch. */
-  againAtMs: number;
+  retryAtMs: number;
   isGranted: boolean;
 }
 
@@ -81,16 +81,16 @@ export function reserveEpoch(step: StepContext, moved: readonly number[], from: 
   const { myself, reservations } = state;
   const slots = bitmapOf(moved);
   const source = state.nodes.get(from);
-  const least = Math.max(myself.configEpoch, source?.configEpoch ?? 0);
-  const limitMs = usableMs(state);
+  const minEpoch = Math.max(myself.configEpoch, source?.configEpoch ?? 0);
+  const limitMs = reservationLifetimeMs(state);
   let isAsked = false;
-  for (const [epoch, { from: giver, slots: others, isGranted, askedAtMs, againAtMs }] of reservations) {
+  for (const [epoch, { from: sourceNode, slots: others, isGranted, askedAtMs, retryAtMs }] of reservations) {
     const ageMs = nowMs - askedAtMs;
     if (epoch <= myself.configEpoch || ageMs > limitMs) reservations.delete(epoch);
-    else if (epoch > least && giver === from && bitmapsEqual(others, slots)) {
+    else if (epoch > minEpoch && sourceNode === from && bitmapsEqual(others, slots)) {
       // Leave the rest of the lifetime for the source to freeze the slots and complete the transfer.
       if (isGranted && ageMs < limitMs * USABLE_FRACTION) return { status: String(epoch) };
-      if (!isGranted && nowMs < againAtMs) isAsked = true;
+      if (!isGranted && nowMs < retryAtMs) isAsked = true;
     }
   }
   if (isAsked) return WAITING;
@@ -108,27 +108,27 @@ export function reserveEpoch(step: StepContext, moved: readonly number[], from: 
     if (source !== undefined) recordPendingTransfer(step, source, myself.id, epoch);
   }
   const isGranted = votes.size >= votesNeeded(step) || !canBeElected(step);
-  const againAtMs = nowMs + limitMs * RETRY_FRACTION;
+  const retryAtMs = nowMs + limitMs * RETRY_FRACTION;
   const denials = new Set<NodeId>();
-  reservations.set(epoch, { slots, from, votes, denials, askedAtMs: nowMs, againAtMs, isGranted });
+  reservations.set(epoch, { slots, from, votes, denials, askedAtMs: nowMs, retryAtMs, isGranted });
   if (isGranted) return { status: String(epoch) };
   for (const voter of votersOf(step)) sendToPeer(step, voter, "reserve", `${from}${byteText(slots)}`);
   return WAITING;
 }
 
 /** Cancels the reservations for these slots, so that replicas of their owner can be elected again. */
-export function forgoEpoch(step: StepContext, moved: readonly number[], from: NodeId): Answer {
+export function cancelReservations(step: StepContext, moved: readonly number[], from: NodeId): Answer {
   const slots = bitmapOf(moved);
-  for (const [epoch, { from: giver, slots: others }] of step.state.reservations)
-    if (giver === from && bitmapsEqual(others, slots)) forgo(step, epoch);
+  for (const [epoch, { from: sourceNode, slots: others }] of step.state.reservations)
+    if (sourceNode === from && bitmapsEqual(others, slots)) cancelReservation(step, epoch);
   return OK;
 }
 
-function forgo(step: StepContext, epoch: number): void {
+function cancelReservation(step: StepContext, epoch: number): void {
   const { reservations, myself } = step.state;
   reservations.delete(epoch);
   handleCancellation(step, myself, epoch);
-  for (const voter of votersOf(step)) sendToPeer(step, voter, "forgo", String(epoch));
+  for (const voter of votersOf(step)) sendToPeer(step, voter, "cancelReservation", String(epoch));
 }
 
 /**
@@ -152,23 +152,23 @@ export function yieldToCandidate(step: StepContext, sender: ClusterNode): void {
   if (master === undefined || !hasFailed(master)) return;
   master.candidateAskedAtMs = step.nowMs;
   for (const [epoch, { from, isGranted }] of step.state.reservations)
-    if (from === master.id && !isGranted) forgo(step, epoch);
+    if (from === master.id && !isGranted) cancelReservation(step, epoch);
 }
 
 /** Returns true if the slotmesh masters that have not failed can form a majority. */
 function canBeElected(step: StepContext): boolean {
   const { state } = step;
-  let mute = 0;
+  let unableToVote = 0;
   for (const node of state.nodes.values())
-    if (isVoter(node) && (hasFailed(node) || isForeign(state, node))) mute++;
-  return state.size - mute >= quorum(step);
+    if (isVoter(node) && (hasFailed(node) || isRedisServer(state, node))) unableToVote++;
+  return state.size - unableToVote >= quorum(step);
 }
 
 /** Returns true if the epoch has been granted and is still usable. */
 export function isReserved({ state, nowMs }: StepContext, epoch: number): boolean {
   const reservation = state.reservations.get(epoch);
   if (reservation?.isGranted !== true || epoch <= state.myself.configEpoch) return false;
-  return nowMs - reservation.askedAtMs < usableMs(state);
+  return nowMs - reservation.askedAtMs < reservationLifetimeMs(state);
 }
 
 export function handleGrant(step: StepContext, sender: ClusterNode, epoch: number): void {
@@ -185,24 +185,24 @@ export function handleReservationDenied(step: StepContext, sender: ClusterNode, 
   if (reservation === undefined || reservation.isGranted) return;
   if (reservation.votes.has(sender.id)) return; // the denial answers a repeated request
   reservation.denials.add(sender.id);
-  if (!canStillWin(step, reservation.denials)) reservation.againAtMs = step.nowMs + backoffMs(step);
+  if (!canStillWin(step, reservation.denials)) reservation.retryAtMs = step.nowMs + backoffMs(step);
 }
 
 // --- The voter --------------------------------------------------------------------------------------------------
 
-export function handleReserve(step: StepContext, sender: ClusterNode, header: Header, wanted: string): void {
+export function handleReserve(step: StepContext, sender: ClusterNode, header: Header, payload: string): void {
   const { state } = step;
-  if (!isVoter(state.myself) || wanted.length !== ID_LENGTH + BITMAP_BYTES) return;
-  const refusal = reasonToRefuse(step, sender, header, wanted);
+  if (!isVoter(state.myself) || payload.length !== ID_LENGTH + BITMAP_BYTES) return;
+  const refusal = reasonToRefuse(step, sender, header, payload);
   const epoch = header.currentEpoch;
   if (refusal !== undefined) {
     step.log("verbose", `Epoch ${epoch} denied to ${sender.id}: ${refusal}`);
-    return denySpent(step, sender, header);
+    return denyIfEpochSpent(step, sender, header);
   }
   if (!sender.linkUp) return; // do not spend a vote that cannot be sent
   step.beginDurableChange();
   state.lastVoteEpoch = epoch;
-  const from = state.nodes.get(wanted.slice(0, ID_LENGTH));
+  const from = state.nodes.get(payload.slice(0, ID_LENGTH));
   if (from !== undefined) recordPendingTransfer(step, from, sender.id, epoch);
   sendToPeer(step, sender, "grant", String(epoch));
 }
@@ -212,18 +212,18 @@ function reasonToRefuse(
   step: StepContext,
   sender: ClusterNode,
   header: Header,
-  wanted: string,
+  payload: string,
 ): string | undefined {
   const { state } = step;
   if (!isMaster(sender)) return "it is a replica";
   const reason = reasonNotToVote(step, header, false);
   if (reason !== undefined) return reason;
-  const from = state.nodes.get(wanted.slice(0, ID_LENGTH));
+  const from = state.nodes.get(payload.slice(0, ID_LENGTH));
   // A replica that this node voted for may have replaced the sender or the source without their knowing.
   if ([sender, from].some((node) => node !== undefined && mayBeReplaced(step, node)))
     return "a promoted replica may own the slots";
   let refusal: string | undefined;
-  forEachSlot(bytesOf(wanted.slice(ID_LENGTH)), (slot) => {
+  forEachSlot(bytesOf(payload.slice(ID_LENGTH)), (slot) => {
     const owner = state.slots.owner(slot);
     if (owner === undefined || owner === sender || owner === from) return true;
     refusal = `slot ${slot} is owned by ${owner.id}`;
@@ -245,7 +245,7 @@ function mayBeReplaced({ state, nowMs }: StepContext, { votedAtMs, slotCount }: 
  * shard.
  */
 export function handleCancellation({ state }: StepContext, { id }: ClusterNode, epoch: number): void {
-  const isOther = (taker: Taker): boolean => taker.id !== id || taker.epoch !== epoch;
+  const isOther = (taker: PendingTransfer): boolean => taker.id !== id || taker.epoch !== epoch;
   for (const node of state.nodes.values())
-    if (!node.takers.every(isOther)) node.takers = node.takers.filter(isOther);
+    if (!node.pendingTransfers.every(isOther)) node.pendingTransfers = node.pendingTransfers.filter(isOther);
 }

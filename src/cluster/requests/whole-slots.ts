@@ -7,12 +7,12 @@ import { type ClusterNode, isMaster } from "../node.ts";
 import type { ClusterState } from "../state.ts";
 import {
   BAD_SLOT,
-  chosenTwice,
+  duplicateSlot,
   parseInteger,
   parseSlot,
   type Refusal,
   refuse,
-  shown,
+  truncateAtNul,
   startAfterEnd,
   SYNTAX,
   wrongArgumentCount,
@@ -58,8 +58,8 @@ export function parseMigrateSlots(
     if (firstShared(chosen, ranges) !== undefined) return refuse("Slot ranges in migrations overlap");
     const node = args[end + 1];
     if (!isKeyword(args[end], "node") || node === undefined) return SYNTAX;
-    if (node.length !== ID_LENGTH) return refuse(`Invalid node name: ${shown(node)}`);
-    if (!nodes.has(node)) return refuse(`Unknown node name: ${shown(node)}`);
+    if (node.length !== ID_LENGTH) return refuse(`Invalid node name: ${truncateAtNul(node)}`);
+    if (!nodes.has(node)) return refuse(`Unknown node name: ${truncateAtNul(node)}`);
     if (node === myself.id) return refuse("Target node can not be this node.");
     addRanges(chosen, ranges);
     moves.push({ ranges, node });
@@ -68,7 +68,7 @@ export function parseMigrateSlots(
   return moves;
 }
 
-interface RangesOfOne {
+interface OwnedRanges {
   readonly ranges: readonly SlotRange[];
   readonly owner: ClusterNode;
   /** Index of the first argument after the ranges. */
@@ -76,7 +76,7 @@ interface RangesOfOne {
 }
 
 /** Parses start and end slot pairs, and stops at the first start argument that is not an integer. */
-function readRanges(args: readonly string[], from: number, { slots }: State): RangesOfOne | Refusal {
+function readRanges(args: readonly string[], from: number, { slots }: State): OwnedRanges | Refusal {
   const ranges: SlotRange[] = [];
   const chosen = emptyBitmap();
   let owner: ClusterNode | undefined;
@@ -126,7 +126,7 @@ export function parseImport(
     const range = { start: numbers[i]!, end: numbers[i + 1]! };
     if (range.start > range.end) return startAfterEnd(range);
     const again = firstShared(chosen, [range]);
-    if (again !== undefined) return chosenTwice(again);
+    if (again !== undefined) return duplicateSlot(again);
     addRanges(chosen, [range]);
   }
   if (!isMaster(myself)) return refuse("slot migration not allowed on replica.");

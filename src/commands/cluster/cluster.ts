@@ -14,7 +14,7 @@ const HOST_NAME = /^(?=.*[a-z])[a-z0-9._-]{1,255}$/i;
 
 /** Handles any CLUSTER subcommand that changes cluster state. */
 export function act(ctx: Context, args: Args, reply: Reply): void {
-  carryOut(clusterOf(ctx), args.latin1(1), textsFrom(args, 2), reply);
+  execute(clusterOf(ctx), args.latin1(1), textsFrom(args, 2), reply);
 }
 
 /**
@@ -26,11 +26,11 @@ export function meet(ctx: Context, args: Args, reply: Reply): void {
   const [host = "", ...ports] = textsFrom(args, 2);
   if (!HOST_NAME.test(host) || ctx.client.cannotBlock) return act(ctx, args, reply);
   ctx.server.admin.resolveHost(ctx.client, host, (later, ip = host) =>
-    carryOut(cluster, "meet", [ip, ...ports], later),
+    execute(cluster, "meet", [ip, ...ports], later),
   );
 }
 
-function carryOut(cluster: ClusterFace, subcommand: string, words: readonly string[], reply: Reply): void {
+function execute(cluster: ClusterFace, subcommand: string, words: readonly string[], reply: Reply): void {
   const request = parseRequest(subcommand, words);
   if (request === undefined) throw new Error(`CLUSTER ${subcommand} has no request parser`);
   const answer = isRefusal(request) ? request : cluster.ask(request);

@@ -95,11 +95,11 @@ function checkOverlaps(prefixes: readonly string[], existing: readonly string[])
 const overlap = (a: string, b: string): boolean => a.startsWith(b) || b.startsWith(a);
 
 /** Truncates the prefix at the first NUL byte, as Redis's error messages do. */
-const shown = (prefix: string): string => prefix.split("\0", 1)[0]!;
+const truncateAtNul = (prefix: string): string => prefix.split("\0", 1)[0]!;
 
 function overlapping(prefix: string, what: string, other: string): ReplyError {
   return new ReplyError(
-    `ERR Prefix '${shown(prefix)}' overlaps with ${what} '${shown(other)}'. ` +
+    `ERR Prefix '${truncateAtNul(prefix)}' overlaps with ${what} '${truncateAtNul(other)}'. ` +
       "Prefixes for a single client must not overlap.",
   );
 }

@@ -32,7 +32,7 @@ type Run = (ctx: Context, args: Args, reply: Reply) => void;
  * The subcommands by name, with their minimum and maximum argument counts (including DEBUG and the
  * subcommand).
  */
-const SUBCOMMANDS: Readonly<Record<string, readonly [least: number, most: number, run: Run]>> = {
+const SUBCOMMANDS: Readonly<Record<string, readonly [min: number, max: number, run: Run]>> = {
   "aof-flush-sleep": [3, 3, delayAppending],
   assert: [2, 2, (ctx) => ctx.server.admin.debugging.fault(FAULT_UNREACHABLE)],
   "change-repl-id": [2, 2, changeReplicationId],

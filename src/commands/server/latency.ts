@@ -109,7 +109,7 @@ export function graph(ctx: Context, args: Args, reply: Reply): void {
 }
 
 function age(seconds: number): string {
-  const [unit, length] = UNITS.find(([, least]) => seconds >= least) ?? ["s", 1];
+  const [unit, length] = UNITS.find(([, unitSeconds]) => seconds >= unitSeconds) ?? ["s", 1];
   return `${Math.max(0, Math.floor(seconds / length))}${unit}`;
 }
 

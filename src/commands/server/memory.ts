@@ -26,10 +26,10 @@ export function usage(ctx: Context, args: Args, reply: Reply): void {
 }
 
 export function stats(ctx: Context, _args: Args, reply: Reply): void {
-  const facts = ctx.server.admin.memoryFacts();
+  const memory = ctx.server.admin.memoryFacts();
   const databases = databasesInUse(ctx);
   const keys = databases.reduce((sum, { size }) => sum + size, 0);
-  const [first, last] = [buffersIn(facts), totalsOf(facts, keys)];
+  const [first, last] = [buffersIn(memory), totalsOf(memory, keys)];
   reply.map(first.length + databases.length + last.length);
   for (const figure of first) writeFigure(reply, figure);
   for (const { index } of databases) {
@@ -62,23 +62,23 @@ function databasesInUse(ctx: Context): { index: number; size: number }[] {
   return all.map((index) => ({ index, size: ctx.keys.size(index) })).filter(({ size }) => size > 0);
 }
 
-function buffersIn(facts: MemoryFacts): readonly Figure[] {
+function buffersIn(memory: MemoryFacts): readonly Figure[] {
   return [
-    ["peak.allocated", Math.max(facts.peak, facts.used)],
-    ["total.allocated", facts.used],
-    ["startup.allocated", facts.startup],
-    ["replication.backlog", facts.backlog],
-    ["clients.slaves", facts.replicaBuffers],
-    ["clients.normal", facts.clientBuffers],
-    ["cluster.links", facts.clusterLinks],
+    ["peak.allocated", Math.max(memory.peak, memory.used)],
+    ["total.allocated", memory.used],
+    ["startup.allocated", memory.startup],
+    ["replication.backlog", memory.backlog],
+    ["clients.slaves", memory.replicaBuffers],
+    ["clients.normal", memory.clientBuffers],
+    ["cluster.links", memory.clusterLinks],
     ["aof.buffer", 0],
     ["lua.caches", 0],
     ["functions.caches", 0],
   ];
 }
 
-function totalsOf(facts: MemoryFacts, keys: number): readonly Figure[] {
-  const { used, startup, overhead, engineActive, engineResident, engineUsed, resident } = facts;
+function totalsOf(memory: MemoryFacts, keys: number): readonly Figure[] {
+  const { used, startup, overhead, engineActive, engineResident, engineUsed, resident } = memory;
   const divide = (part: number, whole: number): number => (whole === 0 ? 0 : part / whole);
   const dataset = Math.max(0, used - overhead);
   return [
@@ -87,7 +87,7 @@ function totalsOf(facts: MemoryFacts, keys: number): readonly Figure[] {
     ["keys.bytes-per-key", keys === 0 ? 0 : Math.floor(Math.max(0, used - startup) / keys)],
     ["dataset.bytes", dataset],
     ["dataset.percentage", divide(dataset, used - startup) * 100, "share"],
-    ["peak.percentage", divide(used, Math.max(facts.peak, used)) * 100, "share"],
+    ["peak.percentage", divide(used, Math.max(memory.peak, used)) * 100, "share"],
     ["allocator.allocated", engineUsed],
     ["allocator.active", engineActive],
     ["allocator.resident", engineResident],
@@ -116,8 +116,8 @@ export function doctor(ctx: Context, _args: Args, reply: Reply): void {
   reply.verbatim("txt", text === "" ? "No memory problem was found.\n" : text);
 }
 
-function* ofEngine(facts: MemoryFacts): Iterable<string> {
-  const { engineUsed, engineResident, engineReserved, machine, peak, resident, used } = facts;
+function* ofEngine(memory: MemoryFacts): Iterable<string> {
+  const { engineUsed, engineResident, engineReserved, machine, peak, resident, used } = memory;
   if (engineResident > 64 * MEGABYTE && engineResident > engineUsed * 1.5) {
     yield `${megabytes(engineResident - engineUsed)} of the engine's memory is unused because keys were deleted. New keys will reuse ` +
       "it. MEMORY PURGE returns it to the operating system, and activedefrag does so incrementally.";

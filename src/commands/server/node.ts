@@ -76,11 +76,11 @@ const LOLWUT_SIZES = new Map([
 
 export function lolwut(ctx: Context, args: Args, reply: Reply): void {
   const version = args.count > 2 && args.is(1, "VERSION") ? Number(integerAt(args, 2)) : 0;
-  const most = LOLWUT_SIZES.get(version) ?? 0;
-  const sizes = Array.from({ length: Math.min(most, args.count - 3) }, (_, i) =>
+  const maxArguments = LOLWUT_SIZES.get(version) ?? 0;
+  const sizes = Array.from({ length: Math.min(maxArguments, args.count - 3) }, (_, i) =>
     Number(integerAt(args, 3 + i)),
   );
-  const image = drawMesh(ctx.nowMs, version, sizes[0], sizes[most - 1]);
+  const image = drawMesh(ctx.nowMs, version, sizes[0], sizes[maxArguments - 1]);
   reply.verbatim("txt", `${image}\nslotmesh ver. ${ctx.server.admin.version}\n`);
 }
 

@@ -18,10 +18,10 @@ const TIPS = "_o#";
  */
 export function sparkline(columns: readonly Column[], width: number): string {
   const values = columns.map(({ value }) => value);
-  const least = Math.min(...values);
-  const range = Math.max(...values) - least || 1;
+  const min = Math.min(...values);
+  const range = Math.max(...values) - min || 1;
   const steps = ROWS * TIPS.length;
-  const heights = values.map((value) => Math.min(steps - 1, Math.trunc(((value - least) * steps) / range)));
+  const heights = values.map((value) => Math.min(steps - 1, Math.trunc(((value - min) * steps) / range)));
   const parts: string[] = [];
   for (let at = 0; at < columns.length; at += width) {
     parts.push(draw(heights.slice(at, at + width), columns.slice(at, at + width)));

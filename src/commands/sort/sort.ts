@@ -27,14 +27,14 @@ export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean):
       ? inGivenOrder(elements, isBackwards)
       : inOrder(ctx, how, elements).subarray(from, from + wanted);
     if (request.store === undefined) write(ctx, request, elements, order, reply);
-    else store(ctx, request.store, shown(ctx, request, elements, order), reply);
+    else store(ctx, request.store, outputValues(ctx, request, elements, order), reply);
   });
 }
 
 /**
  * Yields the output values: each element, or the results of its GET patterns (undefined for a missing value).
  */
-function* shown(
+function* outputValues(
   ctx: Context,
   { gets }: SortRequest,
   elements: Elements,
@@ -55,7 +55,7 @@ function write(
   reply: Reply,
 ): void {
   reply.array(order.length * Math.max(request.gets.length, 1));
-  for (const value of shown(ctx, request, elements, order)) {
+  for (const value of outputValues(ctx, request, elements, order)) {
     if (value === undefined) reply.null();
     else reply.bulk(value);
   }

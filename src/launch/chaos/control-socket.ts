@@ -51,12 +51,12 @@ async function openListener(port: number): Promise<Listener> {
  */
 export async function listenForControl(
   port: number,
-  carryOut: (words: readonly string[]) => Promise<string>,
+  execute: (words: readonly string[]) => Promise<string>,
 ): Promise<Listener> {
   const listener = await openListener(port);
   const serve = async (connection: Connection, request: ReplyValue): Promise<void> => {
     const words = Array.isArray(request) ? request.map(String) : [String(request)];
-    const line = await carryOut(words).then(
+    const line = await execute(words).then(
       (text) => `+${text}`,
       (error: unknown) => `-ERR ${reasonOf(error).replace(/^ERR /, "")}`, // the error may be a node's own reply
     );

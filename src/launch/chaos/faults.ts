@@ -60,11 +60,11 @@ export class Faults {
    * Executes a control request and returns a one-line result. Rejects with an Error if the request is invalid
    * or fails.
    */
-  carryOut(words: readonly string[]): Promise<string> {
-    return this.#requests.run(() => this.#carryOut(words));
+  execute(words: readonly string[]): Promise<string> {
+    return this.#requests.run(() => this.#execute(words));
   }
 
-  async #carryOut([fault = "", ...args]: readonly string[]): Promise<string> {
+  async #execute([fault = "", ...args]: readonly string[]): Promise<string> {
     switch (fault) {
       case "shape": {
         const { nodes, nodeTimeoutMs } = this.cluster;

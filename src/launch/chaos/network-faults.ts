@@ -45,7 +45,7 @@ export class NetworkFaults {
   }
 
   /** The messages that give a newly started process the current faults. */
-  get news(): readonly NetworkNews[] {
+  get activeFaultMessages(): readonly NetworkNews[] {
     return this.#faults.map((fault) => this.#newsOf(fault));
   }
 

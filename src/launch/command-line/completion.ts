@@ -39,8 +39,8 @@ function choose(written: (offer: Offer) => string): string {
       branch(`'${name} ${name} '*`, Object.entries(command.words ?? {})),
     ];
   });
-  const takers = commandEntries.filter(([, { takesDirectives }]) => takesDirectives);
-  const isTaker = takers.map(([name]) => `'${name} '*' -'*`).join("|");
+  const directiveCommands = commandEntries.filter(([, { takesDirectives }]) => takesDirectives);
+  const isTaker = directiveCommands.map(([name]) => `'${name} '*' -'*`).join("|");
   const more = directives.map((offer) => inQuotes(written(offer))).join(" ");
   return `  case "$line" in
 ${branch("' '*", commands)}${branches.join("")}  esac
@@ -90,12 +90,14 @@ function fish(): string {
       return line(after([name]), value === undefined ? `-l ${flag}` : `-l ${flag} ${values}`, about);
     }),
   ];
-  const takers = commandEntries.filter(([, { takesDirectives }]) => takesDirectives).map(([name]) => name);
+  const directiveCommands = commandEntries
+    .filter(([, { takesDirectives }]) => takesDirectives)
+    .map(([name]) => name);
   return [
     "# slotmesh completion fish | source\n",
     ...commands.map(([name, about]) => line("__fish_use_subcommand", `-x -a ${name}`, about)),
     ...commandEntries.flatMap(ownOf),
-    ...directives.map(([flag, about]) => line(after(takers), `-l ${flag.slice(2)} -r`, about)),
+    ...directives.map(([flag, about]) => line(after(directiveCommands), `-l ${flag.slice(2)} -r`, about)),
   ].join("");
 }
 

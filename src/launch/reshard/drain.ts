@@ -41,14 +41,14 @@ export async function drain(cluster: LiveCluster, options: Options, dialogue: Di
   if (!(await dialogue.agreesTo(plan.filter(Boolean).join("\n"), question))) return;
 
   const givers = moves.areNone ? [] : [line, ...replicas].map(({ id }) => cluster.node(id));
-  const release = await disableReplicaMigration(givers);
-  dialogue.cleanUp = release;
+  const restore = await disableReplicaMigration(givers);
+  dialogue.cleanUp = restore;
   try {
     await moves.run();
     dialogue.whenInterrupted = undefined; // after a partial FORGET, gossip would soon add the node back
     await removeNode(cluster, line.id, others, newMasters);
   } finally {
-    await release();
+    await restore();
   }
   dialogue.printLine(`${name} has no slots and was removed from the cluster: it can be stopped.`);
 }

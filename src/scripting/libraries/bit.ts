@@ -13,10 +13,10 @@ export function bitFunctions(lua: Lua, values: Values): Record<string, HostFunct
   const { api } = lua;
 
   function bits(L: Pointer, index: number): number {
-    const isPlain =
+    const isNumber =
       index <= values.argumentCount(L) && values.type(values.argument(L, index)) === LUA_TNUMBER;
     DOUBLE[0] =
-      (isPlain ? values.number(values.argument(L, index)) : api.luaL_checknumber(L, index)) + TO_LOW_BITS;
+      (isNumber ? values.number(values.argument(L, index)) : api.luaL_checknumber(L, index)) + TO_LOW_BITS;
     return BITS[0]!;
   }
 
@@ -59,10 +59,10 @@ export function bitFunctions(lua: Lua, values: Values): Record<string, HostFunct
     bswap: one((a) => (a << 24) | ((a & 0xff00) << 8) | ((a >>> 8) & 0xff00) | (a >>> 24)),
     tohex(L) {
       const value = bits(L, 1);
-      const wanted = values.argumentCount(L) < 2 ? 8 : bits(L, 2);
+      const width = values.argumentCount(L) < 2 ? 8 : bits(L, 2);
       const digits = (value >>> 0).toString(16).padStart(8, "0");
-      const text = digits.slice(8 - Math.min(Math.abs(wanted), 8));
-      lua.pushText(L, wanted < 0 ? text.toUpperCase() : text);
+      const text = digits.slice(8 - Math.min(Math.abs(width), 8));
+      lua.pushText(L, width < 0 ? text.toUpperCase() : text);
       return 1;
     },
   };

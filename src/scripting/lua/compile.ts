@@ -103,8 +103,8 @@ function patchFunction(body: Uint8Array, index: number): Uint8Array {
  */
 function applyPatch(body: Uint8Array, { from, to }: Patch): Uint8Array {
   const code = Buffer.from(body);
-  const wanted = Uint8Array.from(from);
-  const at = code.indexOf(wanted);
-  if (at < 0 || code.lastIndexOf(wanted) !== at) throw new Error("unsupported build of the Lua interpreter");
+  const pattern = Uint8Array.from(from);
+  const at = code.indexOf(pattern);
+  if (at < 0 || code.lastIndexOf(pattern) !== at) throw new Error("unsupported build of the Lua interpreter");
   return Buffer.concat([body.subarray(0, at), Uint8Array.from(to), body.subarray(at + from.length)]);
 }

@@ -62,11 +62,11 @@ export function importsOf(world: World): Imports {
     },
     emscripten_resize_heap(requested: number): number {
       const { memory } = world.instance().api;
-      const wanted = requested >>> 0;
+      const requestedBytes = requested >>> 0;
       const limit = world.limitBytes();
-      if (wanted > limit) return failGrowth();
+      if (requestedBytes > limit) return failGrowth();
       const currentBytes = memory.buffer.byteLength;
-      const next = Math.min(limit, Math.max(wanted, currentBytes + (currentBytes >>> 2)));
+      const next = Math.min(limit, Math.max(requestedBytes, currentBytes + (currentBytes >>> 2)));
       try {
         memory.grow(Math.ceil((next - currentBytes) / PAGE));
       } catch {

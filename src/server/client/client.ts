@@ -409,7 +409,7 @@ export class ClientConnection implements Client, ConnectionUser {
     run();
     if (this.isPostponedOrBlocked || this.isFinishing) return;
     this.isPostponedOrBlocked = true;
-    this.release();
+    this.processBufferedInput();
   }
 
   /** It has been answered; what came after it is about to run. */
@@ -420,7 +420,7 @@ export class ClientConnection implements Client, ConnectionUser {
   resume(): void {
     this.#isBlocked = false;
     this.#isUnblocked = false;
-    this.release();
+    this.processBufferedInput();
   }
 
   /** Its request has begun to run, and is answered later. */
@@ -439,7 +439,7 @@ export class ClientConnection implements Client, ConnectionUser {
   }
 
   /** Goes on with what was put aside, unless it waits for an answer. */
-  release(): void {
+  processBufferedInput(): void {
     if (!this.isPostponedOrBlocked || this.#isBlocked) return;
     this.isPostponedOrBlocked = false;
     while (!this.isPostponedOrBlocked && !this.isFinishing) {

@@ -129,7 +129,7 @@ export class Clients {
 
   /** Requests that were held try again. */
   releaseAll(): void {
-    for (const client of this.#all.values()) client.release();
+    for (const client of this.#all.values()) client.processBufferedInput();
   }
 
   /** Replies of all clients wait there from now on; what waits elsewhere is to be written first. */

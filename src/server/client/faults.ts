@@ -92,7 +92,7 @@ export class RequestFaults {
   #release(client: ClientConnection): void {
     this.#postponed.get(client)?.stop();
     this.#postponed.set(client, undefined);
-    client.release();
+    client.processBufferedInput();
     if (!client.isPostponedOrBlocked) this.#postponed.delete(client); // it was refused, or the client has left
     this.#setGate();
   }

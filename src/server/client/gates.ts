@@ -120,7 +120,7 @@ export class Gates {
 
   constructor(
     private readonly table: CommandTable,
-    private readonly facts: GateFacts,
+    private readonly context: GateFacts,
   ) {
     this.needs = Uint32Array.from(
       table.rows,
@@ -153,14 +153,14 @@ export class Gates {
 
   /** Works out anew which gates are closed. To be called when one of the facts behind them changes. */
   refresh(): void {
-    const { facts } = this;
-    this.set(NEEDS_ASSENT, facts.debugAllowed !== "yes");
-    this.set(NEEDS_MEMORY | NEEDS_EVICTION, facts.memoryCeiling > 0);
-    this.set(NEEDS_WRITABLE, facts.isReadOnlyReplica || facts.hasTooFewReplicas);
-    this.set(NEEDS_FRESH, facts.isStale);
-    this.set(NEEDS_ACKS, facts.areKeysUnavailable);
-    this.set(NEEDS_LOADED, facts.isLoading);
-    this.set(NEEDS_DISK, facts.diskRefusal !== undefined);
+    const { context } = this;
+    this.set(NEEDS_ASSENT, context.debugAllowed !== "yes");
+    this.set(NEEDS_MEMORY | NEEDS_EVICTION, context.memoryCeiling > 0);
+    this.set(NEEDS_WRITABLE, context.isReadOnlyReplica || context.hasTooFewReplicas);
+    this.set(NEEDS_FRESH, context.isStale);
+    this.set(NEEDS_ACKS, context.areKeysUnavailable);
+    this.set(NEEDS_LOADED, context.isLoading);
+    this.set(NEEDS_DISK, context.diskRefusal !== undefined);
   }
 
   /** Checks that come before routing. */
@@ -176,9 +176,9 @@ export class Gates {
   notice(shut: number, id: number, client: ClientConnection): void {
     // Any other client has waited for it.
     if ((shut & NEEDS_SNAPSHOT) !== 0 && (client.isMaster || client.isInScript))
-      this.facts.prepareSnapshot(id);
-    if ((shut & NEEDS_TRACKING) !== 0) this.facts.limitTracking();
-    if ((shut & NEEDS_ACKS & client.closedGates) !== 0) this.facts.awaitReplicas(client);
+      this.context.prepareSnapshot(id);
+    if ((shut & NEEDS_TRACKING) !== 0) this.context.limitTracking();
+    if ((shut & NEEDS_ACKS & client.closedGates) !== 0) this.context.awaitReplicas(client);
   }
 
   /** Makes room in memory, and checks what comes after routing. @param shut gates the request needs that are closed */
@@ -187,60 +187,61 @@ export class Gates {
     id: number,
     client: ClientConnection,
   ): ReplyError | typeof POSTPONE | typeof LATER | undefined {
-    const { facts } = this;
-    const { busy } = facts;
+    const { context } = this;
+    const { busy } = context;
     if (busy !== undefined) return (this.table.flags[id]! & flagBit.allow_busy) === 0 ? busy : undefined;
     if (
       (shut & NEEDS_EVICTION) !== 0 &&
-      facts.memoryCeiling > 0 &&
-      !facts.freeMemory(client) &&
+      context.memoryCeiling > 0 &&
+      !context.freeMemory(client) &&
       (shut & NEEDS_MEMORY) !== 0
     )
       return OUT_OF_MEMORY;
     if ((shut & NEEDS_DISK) !== 0) {
-      const refusal = facts.diskRefusal;
+      const refusal = context.diskRefusal;
       if (refusal !== undefined) return refusal;
     }
     if ((shut & NEEDS_WRITABLE) !== 0) {
-      if (!facts.isReadOnlyReplica && facts.hasTooFewReplicas) return NO_REPLICAS;
-      if (facts.isReadOnlyReplica) return READ_ONLY_REPLICA;
+      if (!context.isReadOnlyReplica && context.hasTooFewReplicas) return NO_REPLICAS;
+      if (context.isReadOnlyReplica) return READ_ONLY_REPLICA;
     }
-    if ((shut & NEEDS_ACKS) !== 0 && facts.areKeysUnavailable) return NO_REPLICAS;
+    if ((shut & NEEDS_ACKS) !== 0 && context.areKeysUnavailable) return NO_REPLICAS;
     if ((shut & NEEDS_UNSUBSCRIBED) !== 0 && client.protocol === 2) {
       return onlyWhileSubscribed(this.table.rows[id]!.fullName);
     }
     if (this.seesStale(shut)) return MASTER_DOWN;
-    if ((shut & NEEDS_LOADED) !== 0 && facts.isLoading) return LOADING;
+    if ((shut & NEEDS_LOADED) !== 0 && context.isLoading) return LOADING;
     if ((shut & (NEEDS_UNPAUSED | NEEDS_WRITES_UNPAUSED)) !== 0) return POSTPONE;
-    if ((shut & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && facts.postponeForKeysInFlight(id, client)) return POSTPONE;
-    const fault = (shut & NEEDS_NO_FAULT) === 0 ? undefined : facts.meetFault(id, client);
+    if ((shut & NEEDS_KEYS_NOT_IN_FLIGHT) !== 0 && context.postponeForKeysInFlight(id, client))
+      return POSTPONE;
+    const fault = (shut & NEEDS_NO_FAULT) === 0 ? undefined : context.meetFault(id, client);
     if (fault !== undefined) return fault;
-    if ((shut & NEEDS_STEPS) !== 0 && facts.prepares(client)) return LATER;
-    return (shut & NEEDS_SNAPSHOT) !== 0 && facts.postponeForSnapshot(id, client) ? POSTPONE : undefined;
+    if ((shut & NEEDS_STEPS) !== 0 && context.prepares(client)) return LATER;
+    return (shut & NEEDS_SNAPSHOT) !== 0 && context.postponeForSnapshot(id, client) ? POSTPONE : undefined;
   }
 
   /** Whether there is no room below maxmemory. */
   lacksMemory(client: ClientConnection): boolean {
-    const { facts } = this;
-    return (this.closed & NEEDS_MEMORY) !== 0 && facts.memoryCeiling > 0 && !facts.freeMemory(client);
+    const { context } = this;
+    return (this.closed & NEEDS_MEMORY) !== 0 && context.memoryCeiling > 0 && !context.freeMemory(client);
   }
 
   /** As `pass`, for a command of a script that has not written yet. The command cannot wait. */
   passInScript(shut: number): ReplyError | undefined {
-    const { facts } = this;
-    if ((shut & NEEDS_WRITABLE) !== 0 && facts.isReadOnlyReplica) return READ_ONLY_REPLICA;
-    if ((shut & NEEDS_DISK) !== 0 && facts.diskRefusal !== undefined) return facts.diskRefusal;
-    if ((shut & NEEDS_WRITABLE) !== 0 && facts.hasTooFewReplicas) return NO_REPLICAS;
-    return (shut & NEEDS_ACKS) !== 0 && facts.areKeysUnavailable ? NO_REPLICAS : undefined;
+    const { context } = this;
+    if ((shut & NEEDS_WRITABLE) !== 0 && context.isReadOnlyReplica) return READ_ONLY_REPLICA;
+    if ((shut & NEEDS_DISK) !== 0 && context.diskRefusal !== undefined) return context.diskRefusal;
+    if ((shut & NEEDS_WRITABLE) !== 0 && context.hasTooFewReplicas) return NO_REPLICAS;
+    return (shut & NEEDS_ACKS) !== 0 && context.areKeysUnavailable ? NO_REPLICAS : undefined;
   }
 
   /** Whether a request would see what is old, and must not. @param shut gates it needs that are closed */
   seesStale(shut: number): boolean {
-    return (shut & NEEDS_FRESH) !== 0 && this.facts.isStale;
+    return (shut & NEEDS_FRESH) !== 0 && this.context.isStale;
   }
 
   #assents(client: ClientConnection): boolean {
-    const { debugAllowed } = this.facts;
+    const { debugAllowed } = this.context;
     if (debugAllowed === "yes") return true;
     return debugAllowed === "local" && isLocal(client.connection);
   }

@@ -13,12 +13,12 @@ export class PostponedClients {
    * Their requests try again; those that still have to wait are held anew. Not within the request that may be running:
    * those released share its arenas.
    */
-  release(): void {
+  retryAll(): void {
     if (this.#clients.size === 0) return;
     soon(() => {
       const clients = this.#clients;
       this.#clients = new Set();
-      for (const client of clients) client.release();
+      for (const client of clients) client.processBufferedInput();
     });
   }
 }

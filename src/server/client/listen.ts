@@ -40,12 +40,12 @@ export async function listenOnAll(
  */
 export async function listenOnPath(
   path: string,
-  shown: string,
+  displayPath: string,
   mode: number,
   options: ListenOptions = {},
 ): Promise<Listener> {
   const domain = FaultDomain.current; // the caller's, which has ended when the first wait is over
-  const open = (): Promise<Listener> => listenAt(path, shown, options);
+  const open = (): Promise<Listener> => listenAt(path, displayPath, options);
   try {
     // To ask loads a part of the runtime, which takes longer than all the rest.
     if (exists(path) && (await isServed(path))) throw new Error("the socket is in use by another process");

@@ -17,8 +17,10 @@ export class OutputLimits {
   constructor(config: Config) {
     config.watch("client-output-buffer-limit", (limits) => {
       this.#limits = limits;
-      const least = Math.min(...[limits.normal, limits.pubsub].map(({ hardBytes }) => hardBytes || Infinity));
-      this.leastBytes = least + FREE_BYTES;
+      const minHardBytes = Math.min(
+        ...[limits.normal, limits.pubsub].map(({ hardBytes }) => hardBytes || Infinity),
+      );
+      this.leastBytes = minHardBytes + FREE_BYTES;
     });
   }
 

@@ -1,14 +1,14 @@
 // The node's part in the cluster: the machine, its bus, nodes.conf, and what the machine decides about requests.
 import { createMachine, type ClusterMachine } from "../../cluster/machine.ts";
-import type { Mark } from "../../cluster/bus/interest.ts";
+import type { SubscriptionKey } from "../../cluster/bus/interest.ts";
 import { TYPES } from "../../cluster/bus/layout.ts";
 import { FLAG_MYSELF, type LinkId, type NodeId, type SlotBitmap } from "../../cluster/bus/message.ts";
 import { addSlot } from "../../cluster/bus/slot-bitmap.ts";
 import { isBarredFromFailover, isMaster } from "../../cluster/node.ts";
 import { formatNodesConf, NodesConfError, parseNodesConf, type NodesConf } from "../../cluster/nodes-conf.ts";
 import type { ClusterOptions, KeyspaceView } from "../../cluster/options.ts";
-import { rehearse } from "../../cluster/requests/rehearsal.ts";
-import { unsaved, type Answer, type ClusterRequest } from "../../cluster/requests/request.ts";
+import { dryRun } from "../../cluster/requests/rehearsal.ts";
+import { saveFailedError, type Answer, type ClusterRequest } from "../../cluster/requests/request.ts";
 import { refusalText, routeBlocked, type BlockedRequest } from "../../cluster/route.ts";
 import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";
 import type { ClusterFace } from "../../commands/context.ts";
@@ -100,7 +100,7 @@ export class Cluster implements ClusterFace {
     this.#effects = new ClusterEffects(parts, () => this.reportReplication());
     if (this.#lock?.isExclusive === false) {
       const text = `${runtimeName} cannot lock ${this.#path} on this system: make sure that no other node uses the file`;
-      this.#effects.carryOut({ type: "log", level: "warning", text });
+      this.#effects.execute({ type: "log", level: "warning", text });
     }
     const keyspace: KeyspaceView = {
       countKeysInSlot: (slot) => keys.countInSlot(slot, 0),
@@ -117,7 +117,7 @@ export class Cluster implements ClusterFace {
     this.#bus = new ClusterBus(this.#machine, transport, {
       save: (when) =>
         when === "soon" ? this.#saveSoon() : this.#save(when === "briefly" && !this.#syncsEveryWrite),
-      carryOut: (effect) => this.#effects.carryOut(effect),
+      execute: (effect) => this.#effects.execute(effect),
     });
     this.#busPort = new BusPort(this.#bus, transport);
     config.watch("cluster-bus-secret", (secrets) => {
@@ -194,7 +194,7 @@ export class Cluster implements ClusterFace {
     const owner = state.slots.owner(slot);
     if (owner === undefined) return "nobody";
     if (owner === state.myself) return "self";
-    return owner === state.mastersSeat(state.myself) ? "master" : "other";
+    return owner === state.shardMasterOf(state.myself) ? "master" : "other";
   }
 
   #replicationFacts(): ReplicationFacts {
@@ -235,7 +235,7 @@ export class Cluster implements ClusterFace {
     this.#busPort.stop();
     const reason = this.#saveIsDue || this.#file.isBehind ? this.#save() : undefined;
     const text = `At shutdown, can't update cluster config file: ${reason}`;
-    if (reason !== undefined) this.#effects.carryOut({ type: "log", level: "warning", text });
+    if (reason !== undefined) this.#effects.execute({ type: "log", level: "warning", text });
     this.#file.close();
     this.#lock?.release();
   }
@@ -248,12 +248,12 @@ export class Cluster implements ClusterFace {
       this.parts.frame.run(() => this.parts.slotDeletions.finish());
     const { answer, effects } = this.#machine.ask(request, nowMs());
     const error = this.#bus.perform(effects);
-    return error === undefined ? answer : unsaved(error);
+    return error === undefined ? answer : saveFailedError(error);
   }
 
   /** Gets ready for requests that clients will have to wait for. */
   rehearse(requests: readonly ClusterRequest[]): void {
-    rehearse(this.state, requests, nowMs());
+    dryRun(this.state, requests, nowMs());
     try {
       this.#file.prepare();
     } catch (error) {
@@ -294,7 +294,7 @@ export class Cluster implements ClusterFace {
   }
 
   dropMessages(type: number): void {
-    this.#bus.dropped = TYPES[type];
+    this.#bus.droppedType = TYPES[type];
   }
 
   get linksOverLimit(): number {
@@ -302,8 +302,8 @@ export class Cluster implements ClusterFace {
   }
 
   /** A client has subscribed to something that nobody here was subscribed to. */
-  subscribed(mark: Mark): void {
-    this.#bus.feed({ type: "subscribed", mark });
+  subscribed(key: SubscriptionKey): void {
+    this.#bus.feed({ type: "subscribed", key });
   }
 
   /** Why a client that waits for a key waits for nothing. */

@@ -47,7 +47,7 @@ export class ClusterEffects {
     private readonly reportReplication: () => void,
   ) {}
 
-  carryOut(effect: NodeEffect): void {
+  execute(effect: NodeEffect): void {
     const { blocking, cluster, cron, databases, frame, log, pauses, pubsub } = this.parts;
     const { exportTracker, disownedKeys, replication, slotDeletions, slotMigrations, slotStats } = this.parts;
     switch (effect.type) {

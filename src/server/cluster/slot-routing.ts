@@ -77,7 +77,7 @@ export class SlotRouting implements SlotAuthority {
 
   /** Slots have other owners, or are served again: routes the waiting requests again. */
   routesChanged(): void {
-    this.#postponed.release();
+    this.#postponed.retryAll();
   }
 }
 

@@ -13,7 +13,7 @@ import { toUnicode } from "../../resp/byte-text.ts";
 import type { Config } from "./config.ts";
 import { ABOUT } from "./about.ts";
 import type { Name } from "./directives.ts";
-import { FatalConfigError, type Line, shown } from "./lines.ts";
+import { FatalConfigError, type Line, printable } from "./lines.ts";
 import { NOT_A_SENTINEL } from "./parse.ts";
 import { renameCommands } from "./renamed-commands.ts";
 import { SYSTEM_SOURCES, configure, type Mode, type Sources } from "./start.ts";
@@ -112,11 +112,11 @@ async function examine(
   const config = configure(args, sources, mode, {
     refuse,
     obeyed(line, name) {
-      if (name === undefined) set.set(line.text, { text: shown(line.text), place: placeOf(line) });
+      if (name === undefined) set.set(line.text, { text: printable(line.text), place: placeOf(line) });
       else lines.set(name, line);
     },
     passedOver: (line, note) =>
-      void passedOver.set(line.text, { text: shown(line.text), place: placeOf(line), note }),
+      void passedOver.set(line.text, { text: printable(line.text), place: placeOf(line), note }),
   });
   if (config.isSentinel) findings.subject = "sentinel";
   const moot = config.moot();
@@ -143,7 +143,7 @@ const placeOf = ({ place, where }: Omit<Line, "words">): string => place ?? wher
 function textOf(config: Config, name: Name): string {
   const text = config.text(name);
   const isHidden = config.isSecret(name) && text !== "";
-  return `${name} ${isHidden ? "(secret)" : text === "" ? '""' : shown(text)}`;
+  return `${name} ${isHidden ? "(secret)" : text === "" ? '""' : printable(text)}`;
 }
 
 /** As a reader goes through the files. */
@@ -179,5 +179,5 @@ function table(title: string, entries: readonly Entry[]): readonly string[] {
 
 function describeError({ reason, line }: FatalConfigError): string {
   if (line === undefined) return `  ${reason}`;
-  return `  ${placeOf(line)}: ${shown(line.text)}\n      ${reason}`;
+  return `  ${placeOf(line)}: ${printable(line.text)}\n      ${reason}`;
 }

@@ -3,7 +3,7 @@
 // Start-up, CONFIG GET/SET/REWRITE and the typed accessors all derive from it. Defaults are Redis 7.0.15's but for:
 // `bind` (loopback, as in Redis's sample redis.conf; Redis's built-in default is all interfaces), `cluster-enabled` (this
 // is a cluster database), `activedefrag` (on) and `active-defrag-ignore-bytes` (lower, so that unused memory is freed).
-import { MOST_SECRETS } from "../../cluster/bus/signed/connection.ts";
+import { MAX_SECRETS } from "../../cluster/bus/signed/connection.ts";
 import { ADDRESS_LENGTH, hasAddressCharacters } from "../../cluster/door.ts";
 import { MEMORY_CEILING } from "../../engine/memory.ts";
 import { canBeRenamed } from "../../io/process.ts";
@@ -307,7 +307,7 @@ const cluster = {
   "cluster-fast-fail": no(),
   /** Ours: nodes speak to those alone that know it too; while it is being changed, it and the one before. */
   "cluster-bus-secret": row(
-    list(MOST_SECRETS, "at most two secrets are allowed: the new one and the old one"),
+    list(MAX_SECRETS, "at most two secrets are allowed: the new one and the old one"),
     "",
   ),
   /** Valkey 9's. */

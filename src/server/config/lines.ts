@@ -41,7 +41,11 @@ export class FatalConfigError extends Error {
     lookalike = describeLookalike(line.text),
   ): FatalConfigError {
     const reason = lookalike === undefined ? cause : `${cause.replace(/[.?]$/, "")}. ${lookalike}`;
-    return new FatalConfigError(`Reading ${line.where}\n>>> '${shown(line.text)}'\n${reason}`, reason, line);
+    return new FatalConfigError(
+      `Reading ${line.where}\n>>> '${printable(line.text)}'\n${reason}`,
+      reason,
+      line,
+    );
   }
 }
 
@@ -53,7 +57,7 @@ export const throwConfigError: ConfigErrorHandler = (error) => {
 };
 
 /** A line as a terminal may be given it: what would steer it is escaped, and it is no longer than needed to find it. */
-export function shown(text: string): string {
+export function printable(text: string): string {
   const whole = toUnicode(text);
   const start = whole.length > SHOWN ? `${whole.slice(0, SHOWN)}...` : whole;
   // oxlint-disable-next-line no-control-regex

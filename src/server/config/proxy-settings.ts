@@ -264,10 +264,10 @@ class PoolReader {
     return this.fail(this.#nodes.get(name) ?? this.pair.key, reason);
   }
 
-  #number(name: keyof Values, least = 0): number {
+  #number(name: keyof Values, min = 0): number {
     const value = this.#values[name];
-    if (typeof value === "number" && Number.isSafeInteger(value) && value >= least) return value;
-    return this.#refuse(name, `'${name}' must be an integer of at least ${least}, not '${value}'`);
+    if (typeof value === "number" && Number.isSafeInteger(value) && value >= min) return value;
+    return this.#refuse(name, `'${name}' must be an integer of at least ${min}, not '${value}'`);
   }
 
   #memory(name: keyof Values): number {

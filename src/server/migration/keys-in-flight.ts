@@ -35,7 +35,7 @@ export class KeysInFlight {
     this.#moving.delete(keys);
     this.gates.set(NEEDS_KEYS_NOT_IN_FLIGHT, !this.isEmpty);
     if (this.isEmpty) this.isDraining = false;
-    this.#postponed.release();
+    this.#postponed.retryAll();
   }
 
   has(key: Bytes): boolean {

@@ -339,8 +339,8 @@ export class NodeSlotMigrations implements SlotMigrations {
     const job = this.#jobOf(party);
     this.#finishedJobs.push(job);
     this.#report(job, party.move.slots.length);
-    const most = this.parts.config.number("cluster-slot-migration-log-max-len");
-    this.#finishedJobs.splice(0, Math.max(0, this.#finishedJobs.length - most));
+    const maxLength = this.parts.config.number("cluster-slot-migration-log-max-len");
+    this.#finishedJobs.splice(0, Math.max(0, this.#finishedJobs.length - maxLength));
   }
 
   #report({ id, operation, source, target, phase, message }: SlotMigrationJob, slotCount: number): void {

@@ -2,7 +2,7 @@
 // out as a snapshot of these slots, and everything that happens to them from its cut on follows.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { rangeWords, type SlotRange } from "../../cluster/bus/slot-bitmap.ts";
-import { fateOf, checkCanExport } from "../../cluster/requests/handover.ts";
+import { transferStatusOf, checkCanExport } from "../../cluster/requests/handover.ts";
 import type { Refusal } from "../../cluster/requests/request.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { monotonicMs, monotonicUs, nowMs, soon } from "../../io/clock.ts";
@@ -88,7 +88,7 @@ export class SlotSource {
     private readonly parts: SlotSourceParts,
     private readonly cluster: Cluster,
     readonly move: ExportSpec,
-    private readonly changed: () => void,
+    private readonly onPhaseChanged: () => void,
     phase?: ExportPhase,
   ) {
     const { id, ranges, slots } = move;
@@ -110,7 +110,7 @@ export class SlotSource {
   }
 
   begin(): void {
-    this.#carryOut(this.machine.begin());
+    this.#applyEffects(this.machine.begin());
   }
 
   /** Calls it off; without effect once the target may have the slots. */
@@ -127,7 +127,7 @@ export class SlotSource {
       const { hardBytes } = this.parts.config.value("client-output-buffer-limit").replica;
       if (hardBytes > 0 && this.backlogBytes > hardBytes) return this.stop("failed", TOO_SLOW);
     }
-    this.#feed({ type: "tick", fate: fateOf(state, slots, target) });
+    this.#feed({ type: "tick", fate: transferStatusOf(state, slots, target) });
   }
 
   /** The cluster machine does not let the slots go. */
@@ -148,13 +148,13 @@ export class SlotSource {
     this.#isFeeding = true;
     const { phase } = this.machine;
     for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift())
-      this.#carryOut(this.machine.step(next, monotonicMs()));
+      this.#applyEffects(this.machine.step(next, monotonicMs()));
     this.#isFeeding = false;
     if (this.machine.phase !== phase) this.times.updatedAtMs = nowMs();
-    this.changed();
+    this.onPhaseChanged();
   }
 
-  #carryOut(effects: readonly ExportEffect[]): void {
+  #applyEffects(effects: readonly ExportEffect[]): void {
     for (const effect of effects) {
       switch (effect.type) {
         case "connect":
@@ -181,7 +181,7 @@ export class SlotSource {
           this.#pauseSlots(effect.epoch);
           break;
         case "release":
-          this.#release(effect.isDoubtful);
+          this.#release(effect.isInDoubt);
           break;
         case "give":
           this.cluster.ask({
@@ -272,11 +272,11 @@ export class SlotSource {
     this.#feed({ type: "held" });
   }
 
-  #release(isDoubtful: boolean): void {
+  #release(isInDoubt: boolean): void {
     const { slots } = this.move;
-    const result = this.cluster.ask({ type: "releaseSlots", slots, isDoubtful });
+    const result = this.cluster.ask({ type: "releaseSlots", slots, isInDoubt });
     // Otherwise it is tried again.
-    if (isDoubtful && !("error" in result)) this.#feed({ type: "released" });
+    if (isInDoubt && !("error" in result)) this.#feed({ type: "released" });
   }
 
   /** There is something to be written or sent. */

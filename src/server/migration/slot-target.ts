@@ -51,7 +51,7 @@ export class SlotTarget {
     private readonly cluster: Cluster,
     readonly move: ImportSpec,
     private readonly connection: Connection,
-    private readonly changed: () => void,
+    private readonly onPhaseChanged: () => void,
   ) {
     const { importStaging, clients } = parts;
     // A source may be heard dead and replaced after half the node timeout at the earliest.
@@ -132,12 +132,12 @@ export class SlotTarget {
 
   #feed(event: ImportEvent): void {
     const { phase } = this.machine;
-    this.#carryOut(this.machine.step(event, monotonicMs()));
+    this.#applyEffects(this.machine.step(event, monotonicMs()));
     if (this.machine.phase !== phase) this.times.updatedAtMs = nowMs();
-    this.changed();
+    this.onPhaseChanged();
   }
 
-  #carryOut(effects: readonly ImportEffect[]): void {
+  #applyEffects(effects: readonly ImportEffect[]): void {
     const { importStaging, replication } = this.parts;
     const { slots, source } = this.move;
     for (const effect of effects) {
@@ -168,7 +168,7 @@ export class SlotTarget {
         case "discard":
           this.#loader.abandon();
           importStaging.discard(slots);
-          this.cluster.ask({ type: "forgoEpoch", slots, from: source });
+          this.cluster.ask({ type: "cancelReservations", slots, from: source });
           break;
         case "ended":
           this.client.end();

@@ -168,7 +168,7 @@ export class Snapshots {
   }
 
   #release(): void {
-    this.#postponed.release();
+    this.#postponed.retryAll();
     // Not within the step of the snapshot that called: who is served now writes keys.
     soon(() => this.parts.frame.run(() => this.parts.blocking.landed()));
   }

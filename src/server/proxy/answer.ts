@@ -55,7 +55,7 @@ export class PendingReply implements ReplyReceiver {
   }
 
   /** Its turn has come: what was kept goes out. */
-  release(): void {
+  flushBuffered(): void {
     for (const bytes of this.#buffered ?? []) this.client.send(bytes, 0, bytes.length);
     this.#forget();
   }

@@ -494,7 +494,7 @@ export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
     const pendingReplies = this.#pendingReplies;
     while (pendingReplies.first?.isComplete === true) {
       pendingReplies.shift();
-      pendingReplies.first?.release();
+      pendingReplies.first?.flushBuffered();
     }
     if (this.#pushes.length > 0) this.releasePushes();
     if (this.#isEnding && pendingReplies.count === 0 && !this.#isRunning) return this.#end();

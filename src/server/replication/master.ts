@@ -288,7 +288,7 @@ export class ReplicationMaster {
       this.host.log.notice(`Connection with replica ${link.ip}:${link.port} lost.`);
     }
     this.#fullSyncs.leave(link);
-    link.wasClosed(this.host.backlog);
+    link.onClosed(this.host.backlog);
     this.acks.refresh();
     this.host.gates.refresh(); // min-replicas-to-write
   }

@@ -107,9 +107,9 @@ export class ReplicaLink implements ConnectedReplica {
    * @param allowance about how many bytes
    * @returns how many were sent
    */
-  pump(backlog: Backlog, allowance: number): number {
+  pump(backlog: Backlog, budgetBytes: number): number {
     let sent = 0;
-    while (sent < allowance && this.#buffered === undefined && this.client.connection.queuedBytes === 0) {
+    while (sent < budgetBytes && this.#buffered === undefined && this.client.connection.queuedBytes === 0) {
       const run = this.#next(backlog);
       if (run === undefined || run.length === 0) break;
       this.send(run);
@@ -161,7 +161,7 @@ export class ReplicaLink implements ConnectedReplica {
     this.#ratedBytes = taken;
   }
 
-  wasClosed(backlog: Backlog): void {
+  onClosed(backlog: Backlog): void {
     this.#isClosed = true;
     this.#fullSync = undefined;
     if (this.reader !== undefined) backlog.close(this.reader);

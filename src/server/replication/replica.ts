@@ -243,7 +243,7 @@ export class ReplicationReplica {
     this.#isFeeding = true;
     try {
       for (let next = this.#eventQueue.shift(); next !== undefined; next = this.#eventQueue.shift()) {
-        for (const effect of this.machine.step(next, nowMs())) this.#carryOut(effect);
+        for (const effect of this.machine.step(next, nowMs())) this.#execute(effect);
         if (next.type !== "tick" && next.type !== "acknowledge") this.listener.changed();
       }
     } finally {
@@ -251,7 +251,7 @@ export class ReplicationReplica {
     }
   }
 
-  #carryOut(effect: ReplicaEffect): void {
+  #execute(effect: ReplicaEffect): void {
     switch (effect.type) {
       case "connect":
         return this.#connect(effect.host, effect.port);

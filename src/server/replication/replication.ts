@@ -151,11 +151,11 @@ export class NodeReplication implements Replication {
 
   get hasTooFewReplicas(): boolean {
     const { config } = this.host;
-    const least = config.number("min-replicas-to-write");
+    const minReplicas = config.number("min-replicas-to-write");
     if (this.isReplicating) return false;
     if (this.master.acks.hasTooFewReplicas) return true;
-    if (least === 0 || config.number("min-replicas-max-lag") === 0) return false;
-    return this.master.goodCount < least;
+    if (minReplicas === 0 || config.number("min-replicas-max-lag") === 0) return false;
+    return this.master.goodCount < minReplicas;
   }
 
   /** When the link to our master was last alive; 0 = never, or nothing is left of what came then. */

@@ -80,7 +80,7 @@ export class ExecutionFrame {
     if (--this.#depth > 0) return;
     const { pushes, tracking } = this.parts;
     if (tracking.isOn) tracking.flush();
-    pushes.release();
+    pushes.endBatch();
   }
 
   /** Clients that wait for keys which have come to be get them, unless their time has come since the request that made them began. */

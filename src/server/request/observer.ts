@@ -19,7 +19,7 @@ import { abridged, type Copyable, type Slowlog } from "./slowlog.ts";
 const FINE_US = 1000;
 
 /** Who a script is to the slow log. */
-const NOBODY = ["?:0", ""] as const;
+const SCRIPT_CALLER = ["?:0", ""] as const;
 
 export interface ObserverParts {
   readonly admin: { readonly slowlog: Slowlog };
@@ -61,7 +61,7 @@ export class Observer implements Copyable {
       return;
     }
     if (!admin.slowlog.concerns(us) || (flags & flagBit.skip_slowlog) !== 0) return;
-    const [address, name] = client.isInScript ? NOBODY : [client.address, client.name];
+    const [address, name] = client.isInScript ? SCRIPT_CALLER : [client.address, client.name];
     admin.slowlog.add(this, us, nowMs(), address, name);
   }
 

@@ -62,7 +62,7 @@ export class Sentinel implements SentinelFace {
     if (error !== undefined)
       throw new StartError(`Sentinel config file ${this.#file} is not writable: ${error}`);
     this.parts.log.write("warning", `Sentinel ID is ${this.state.id}`);
-    this.#carryOut(this.#machine.start(nowMs()));
+    this.#execute(this.#machine.start(nowMs()));
     this.#feed({ type: "tick" });
     this.#timer = every(TICK_MS, () => this.#feed({ type: "tick" }));
   }
@@ -75,15 +75,15 @@ export class Sentinel implements SentinelFace {
 
   runRequest<Answer>(decide: (step: StepContext) => Answer): Answer {
     const { answer, effects } = this.#machine.runRequest(decide, nowMs());
-    this.#carryOut(effects);
+    this.#execute(effects);
     return answer;
   }
 
   #feed(event: SentinelEvent): void {
-    this.#carryOut(this.#machine.step(event, nowMs()));
+    this.#execute(this.#machine.step(event, nowMs()));
   }
 
-  #carryOut(effects: readonly SentinelEffect[]): void {
+  #execute(effects: readonly SentinelEffect[]): void {
     let after: SentinelEvent | undefined;
     for (const effect of effects) {
       if (effect.type !== "persist") this.#perform(effect);

@@ -5,10 +5,10 @@
 // subscribe again where the slot is served now. A replica that takes over from its master keeps them.
 import {
   type Interest,
-  interestIn,
-  type Mark,
-  markOfChannel,
-  markOfPattern,
+  buildInterest,
+  type SubscriptionKey,
+  channelKey,
+  patternKey,
 } from "../../cluster/bus/interest.ts";
 import type { Client } from "../../commands/context.ts";
 import { Glob } from "../../commands/glob.ts";
@@ -180,11 +180,11 @@ export class NodePubSub implements PubSub {
 
   /** What clients are subscribed to, for nodes that publish; undefined = too much to tell. */
   get interest(): Interest | undefined {
-    this.#interest ??= interestIn(this.channelCount + this.shardChannelCount, this.#marks());
+    this.#interest ??= buildInterest(this.channelCount + this.shardChannelCount, this.#marks());
     return this.#interest;
   }
 
-  *#marks(): Generator<Mark> {
+  *#marks(): Generator<SubscriptionKey> {
     for (const kind of ["channel", "shard", "pattern"] as const)
       for (const name of this.names(kind)) yield markOf(kind, name);
   }
@@ -301,8 +301,8 @@ export class NodePubSub implements PubSub {
   }
 }
 
-const markOf = (kind: SubscriptionKind, name: string): Mark =>
-  kind === "pattern" ? markOfPattern(bytesOf(name)) : markOfChannel(bytesOf(name), kind === "shard");
+const markOf = (kind: SubscriptionKind, name: string): SubscriptionKey =>
+  kind === "pattern" ? patternKey(bytesOf(name)) : channelKey(bytesOf(name), kind === "shard");
 
 /** Sharded channels are counted by themselves. */
 function confirmation(
@@ -313,6 +313,6 @@ function confirmation(
 ): Uint8Array {
   const count =
     kind === "shard" ? (all?.shard.size ?? 0) : (all?.channel.size ?? 0) + (all?.pattern.size ?? 0);
-  const shown = name === undefined ? (protocol === 3 ? "_\r\n" : "$-1\r\n") : bulk(name);
-  return bytesOf(`${typeByte(protocol)}3\r\n${bulk(verb)}${shown}:${count}\r\n`);
+  const encodedName = name === undefined ? (protocol === 3 ? "_\r\n" : "$-1\r\n") : bulk(name);
+  return bytesOf(`${typeByte(protocol)}3\r\n${bulk(verb)}${encodedName}:${count}\r\n`);
 }

@@ -50,7 +50,7 @@ export class Pushes {
   }
 
   /** They have been run: what has gathered goes out. */
-  release(): void {
+  endBatch(): void {
     this.#isGathering = false;
     this.#flush();
   }

@@ -80,10 +80,10 @@ export class Defrag {
   /** From active-defrag-cycle-min at the lower threshold to -max at the upper. */
   #effort(percent: number, lower: number): number {
     const { config } = this.parts;
-    const least = config.number("active-defrag-cycle-min");
-    const most = Math.max(least, config.number("active-defrag-cycle-max"));
+    const min = config.number("active-defrag-cycle-min");
+    const max = Math.max(min, config.number("active-defrag-cycle-max"));
     const upper = Math.max(config.number("active-defrag-threshold-upper"), lower + 1);
-    return least + (most - least) * Math.min(1, (percent - lower) / (upper - lower));
+    return min + (max - min) * Math.min(1, (percent - lower) / (upper - lower));
   }
 
   #finish(): void {

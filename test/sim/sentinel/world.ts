@@ -299,7 +299,7 @@ export class SentinelWorld {
     sentinel.machine = new SentinelMachine(state, () => random.unit(), this.#clock(sentinel));
     sentinel.isRunning = true;
     const { incarnation } = sentinel;
-    this.#carryOut(sentinel, sentinel.machine.start(this.#clock(sentinel)));
+    this.#execute(sentinel, sentinel.machine.start(this.#clock(sentinel)));
     const tick = (): void => {
       if (!sentinel.isRunning || sentinel.incarnation !== incarnation) return;
       this.feed(sentinel, { type: "tick" });
@@ -309,17 +309,17 @@ export class SentinelWorld {
   }
 
   feed(sentinel: SimSentinel, event: SentinelEvent): void {
-    this.#carryOut(sentinel, sentinel.machine.step(event, this.#clock(sentinel)));
+    this.#execute(sentinel, sentinel.machine.step(event, this.#clock(sentinel)));
   }
 
   /** Runs an external request on a sentinel's state machine, executes the effects and returns the result. */
   ask<Answer>(sentinel: SimSentinel, decide: (step: StepContext) => Answer): Answer {
     const { answer, effects } = sentinel.machine.runRequest(decide, this.#clock(sentinel));
-    this.#carryOut(sentinel, effects);
+    this.#execute(sentinel, effects);
     return answer;
   }
 
-  #carryOut(sentinel: SimSentinel, effects: readonly SentinelEffect[]): void {
+  #execute(sentinel: SimSentinel, effects: readonly SentinelEffect[]): void {
     let after: SentinelEvent | undefined;
     for (const effect of effects) {
       switch (effect.type) {
@@ -377,8 +377,8 @@ export class SentinelWorld {
   }
 
   #delay(): number {
-    const [least, most] = this.options.delayMs ?? [1, 1];
-    return least + this.random.unit() * (most - least);
+    const [min, max] = this.options.delayMs ?? [1, 1];
+    return min + this.random.unit() * (max - min);
   }
 
   #connect(from: SimSentinel, channel: number, port: number): void {

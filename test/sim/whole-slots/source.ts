@@ -1,6 +1,6 @@
 // Drives the production export state machine (`SlotExport`) on the simulated source of an atomic slot
 // migration. This is the simulator's counterpart of src/server/migration/slot-source.ts.
-import { fateOf, checkCanExport } from "../../../src/cluster/requests/handover.ts";
+import { transferStatusOf, checkCanExport } from "../../../src/cluster/requests/handover.ts";
 import { isMaster } from "../../../src/cluster/node.ts";
 import {
   SlotExport,
@@ -55,7 +55,7 @@ export class MoveSource {
   }
 
   begin(): void {
-    this.#carryOut(this.machine.begin());
+    this.#execute(this.machine.begin());
   }
 
   stop(as: "failed" | "cancelled", reason: string): void {
@@ -68,7 +68,7 @@ export class MoveSource {
       const refusal = checkCanExport(state, this.slots, this.target);
       if (refusal !== undefined) return this.stop("failed", refusal.error);
     }
-    this.#feed({ type: "tick", fate: fateOf(state, this.slots, this.target) });
+    this.#feed({ type: "tick", fate: transferStatusOf(state, this.slots, this.target) });
   }
 
   /** Queues a write on this node for the target, if the write is to a migrating slot. */
@@ -84,11 +84,11 @@ export class MoveSource {
     if (this.#isFeeding) return;
     this.#isFeeding = true;
     for (let next = this.#events.shift(); next !== undefined; next = this.#events.shift())
-      this.#carryOut(this.machine.step(next, this.world.nowMs));
+      this.#execute(this.machine.step(next, this.world.nowMs));
     this.#isFeeding = false;
   }
 
-  #carryOut(effects: readonly ExportEffect[]): void {
+  #execute(effects: readonly ExportEffect[]): void {
     const { world, node, slots, target } = this;
     for (const effect of effects) {
       switch (effect.type) {
@@ -121,9 +121,9 @@ export class MoveSource {
           break;
         }
         case "release": {
-          const { isDoubtful } = effect;
-          const answer = world.ask(node.name, { type: "releaseSlots", slots, isDoubtful });
-          if (!isDoubtful || "error" in answer) break;
+          const { isInDoubt } = effect;
+          const answer = world.ask(node.name, { type: "releaseSlots", slots, isInDoubt });
+          if (!isInDoubt || "error" in answer) break;
           world.invariants.onSlotsTaken(node);
           this.#feed({ type: "released" });
           break;

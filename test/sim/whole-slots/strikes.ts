@@ -52,7 +52,7 @@ const disconnect =
     world.later(random.between(50, 8000), () => world.heal());
   };
 
-const cutOff =
+const isolate =
   (...side: readonly string[]): Strike =>
   (world, random) => {
     world.partition(side);
@@ -82,7 +82,7 @@ export const FAULTS: Readonly<Record<string, Strike>> = {
       [`${name} crashes and restarts after the node timeout`, crash(name, LONG)],
       [`${name} is paused briefly`, pause(name, SHORT)],
       [`${name} is paused for longer than the node timeout`, pause(name, LONG)],
-      [`${name} is isolated`, cutOff(name)],
+      [`${name} is isolated`, isolate(name)],
     ]),
   ),
   ...Object.fromEntries(
@@ -96,14 +96,14 @@ export const FAULTS: Readonly<Record<string, Strike>> = {
       ["r1", "m0"],
     ].map(([a = "", b = ""]) => [`${a} and ${b} cannot reach each other`, disconnect(a, b)]),
   ),
-  "m0 and m1 are isolated together": cutOff("m0", "m1"),
+  "m0 and m1 are isolated together": isolate("m0", "m1"),
   "m0 crashes briefly and m1 is isolated": (world, random) => {
     crash("m0", SHORT)(world, random);
-    cutOff("m1")(world, random);
+    isolate("m1")(world, random);
   },
   "m1 crashes briefly and m0 is isolated": (world, random) => {
     crash("m1", SHORT)(world, random);
-    cutOff("m0")(world, random);
+    isolate("m0")(world, random);
   },
   "m0 and m1 crash and restart after the node timeout": (world, random) => {
     crash("m0", LONG)(world, random);

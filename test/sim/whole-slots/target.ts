@@ -41,7 +41,7 @@ export class MoveTarget {
   }
 
   feed(event: ImportEvent): void {
-    this.#carryOut(this.machine.step(event, this.world.nowMs));
+    this.#execute(this.machine.step(event, this.world.nowMs));
   }
 
   #received(item: Sent): void {
@@ -61,7 +61,7 @@ export class MoveTarget {
     else world.fail(`${node.name} received an unexpected ${what} during a migration`);
   }
 
-  #carryOut(effects: readonly ImportEffect[]): void {
+  #execute(effects: readonly ImportEffect[]): void {
     const { world, node, slots, source } = this;
     for (const effect of effects) {
       switch (effect.type) {
@@ -89,7 +89,7 @@ export class MoveTarget {
           break;
         case "discard":
           for (const slot of slots) this.#deleteStaged(slot);
-          world.ask(node.name, { type: "forgoEpoch", slots, from: source });
+          world.ask(node.name, { type: "cancelReservations", slots, from: source });
           break;
         case "ended":
           this.end.close();

@@ -62,7 +62,7 @@ describe("a replica whose master has failed", () => {
     expect(asked!.to).toBe(E);
     tell(node, E, asked!.text, "2 100 1");
     node.live(200, [B]);
-    expect(node.saidOurs("vouch").length).toBeGreaterThan(0);
+    expect(node.saidOurs("inSync").length).toBeGreaterThan(0);
   });
 
   test("asks it again when its master turns out to have been alive for longer", () => {
@@ -74,7 +74,7 @@ describe("a replica whose master has failed", () => {
     node.hear(C, { type: "update", node: B, configEpoch: node.state.currentEpoch, slots });
     node.live(200, [B]);
     expect(node.state.election.phase).toBe("voting");
-    expect(node.saidOurs("vouch")).toEqual([]);
+    expect(node.saidOurs("inSync")).toEqual([]);
   });
 
   test("does not go by what that one said while it slept, and that may hold no more", () => {
@@ -83,6 +83,6 @@ describe("a replica whose master has failed", () => {
     node.nowMs += 60_000;
     tell(node, E, asked!.text, "2 100 1");
     node.live(200, [B]);
-    expect(node.saidOurs("vouch")).toEqual([]);
+    expect(node.saidOurs("inSync")).toEqual([]);
   });
 });

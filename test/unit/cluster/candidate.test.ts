@@ -81,7 +81,7 @@ test.each([
     node.nowMs = voting.endAtMs + 1;
     node.feed({ type: "tick" });
     const resting = node.state.election;
-    if (resting.phase !== "resting") throw new Error(`it is ${resting.phase}`);
+    if (resting.phase !== "backoff") throw new Error(`it is ${resting.phase}`);
     expect(resting.untilMs - voting.endAtMs).toBeWithin(leastMs, mostMs);
   },
 );

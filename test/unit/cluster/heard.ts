@@ -37,7 +37,7 @@ export class Heard extends OneNode {
 
   header(id: string, change: Partial<Header> = {}): Header {
     const node = this.state.nodes.get(id)!;
-    const seat = this.state.mastersSeat(node) ?? node;
+    const seat = this.state.shardMasterOf(node) ?? node;
     return {
       sender: id,
       master: node.masterId,

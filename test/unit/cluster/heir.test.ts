@@ -12,7 +12,7 @@ const SLOT = 5;
 function replaced(heir: boolean, last: number): Heard {
   const node = new Heard(THREE_MASTERS.replace(`slave ${B}`, `slave ${A}`));
   node.live(3000, []);
-  expect(node.state.current).toBe(true);
+  expect(node.state.isCurrent).toBe(true);
   node.keys.set(SLOT, 3);
   const claimant = heir ? D : B;
   const slots = heir ? emptyBitmap() : node.header(B).slots;

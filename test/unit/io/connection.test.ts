@@ -94,7 +94,7 @@ test("nothing more is handed on once its user has closed it, or the peer is gone
   own.connection.wasReceived(bytes);
   const gone = hear(2);
   gone.connection.wasReceived(bytes);
-  gone.connection.wasClosed();
+  gone.connection.onClose();
   const lengths = [own.all().length, gone.all().length];
   expect(lengths[0]).toBe(16_384);
   expect(lengths[1]).toBeLessThan(bytes.length);
@@ -272,7 +272,7 @@ test("who comes to use a connection late is told of what came before, and of its
   expect(heard).toEqual(["10 bytes", "closed"]);
 
   const gone = new Connection(fakeSocket().raw);
-  gone.wasClosed();
+  gone.onClose();
   gone.user = user;
   await eventually(() => heard.length === 3, 5000, "it is told that it is closed already");
   expect(heard.at(-1)).toBe("closed");

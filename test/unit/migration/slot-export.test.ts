@@ -1,6 +1,6 @@
 // The source of slots that move whole: what it makes of a target that does not answer, or not what it was asked.
 import { expect, test } from "bun:test";
-import type { Fate } from "../../../src/cluster/requests/handover.ts";
+import type { TransferStatus } from "../../../src/cluster/requests/handover.ts";
 import { SlotExport, type ExportEffect, type ExportEvent } from "../../../src/migration/slot-export.ts";
 
 const ID = "1".repeat(40);
@@ -23,7 +23,7 @@ class Source {
     return this.step({ type: "answered", line, behindBytes: 0 });
   }
 
-  wait(forMs: number, fate: Fate = "open"): readonly ExportEffect[] {
+  wait(forMs: number, fate: TransferStatus = "open"): readonly ExportEffect[] {
     const effects: ExportEffect[] = [];
     for (const endAtMs = this.nowMs + forMs; this.nowMs < endAtMs;) {
       this.nowMs += 100;
@@ -76,7 +76,7 @@ test("a target that needs another epoch has the slots served until it has one", 
   const source = new Source().tellToTake();
   source.nowMs = 5;
   expect(source.hear("-EPOCH")).toEqual([
-    { type: "release", isDoubtful: false },
+    { type: "release", isInDoubt: false },
     { type: "send", words: ["MARK", 2] },
   ]);
   expect(source.machine.phase).toBe("following");
@@ -99,7 +99,7 @@ test("slots whose fate nobody knows are asked for until the target says it, and 
     expect(source.step({ type: "connected" })).toEqual([
       { type: "send", words: ["OUTCOME", ID, SOURCE, 0, 99] },
     ]);
-    expect(source.hear("+NEVER")).toContainEqual({ type: "release", isDoubtful: false });
+    expect(source.hear("+NEVER")).toContainEqual({ type: "release", isInDoubt: false });
     expect(source.machine.phase).toBe("failed");
   }
 });
@@ -109,7 +109,7 @@ test("slots are taken back from a target that failed as soon as an epoch can be 
   source.step({ type: "closed", reason: "broken" });
   expect(source.wait(100, "abandoned")).toEqual([{ type: "connect" }]);
   source.step({ type: "closed", reason: "refused" });
-  const release = { type: "release", isDoubtful: true } as const;
+  const release = { type: "release", isInDoubt: true } as const;
   expect(source.wait(300, "abandoned")).toEqual([release, release, release]);
   expect(source.machine.phase).toBe("doubting");
   source.step({ type: "released" });
@@ -121,7 +121,7 @@ test("a target that cannot be reached is tried again and again, one connection a
   const tries = source.wait(10_000).map(({ type }) => type);
   expect(tries.length).toBeGreaterThan(10);
   expect(tries).toEqual(tries.map((_, n) => (n % 2 === 0 ? "disconnect" : "connect")));
-  expect(source.wait(100, "abandoned")).toEqual([{ type: "release", isDoubtful: true }]);
+  expect(source.wait(100, "abandoned")).toEqual([{ type: "release", isInDoubt: true }]);
 });
 
 test("a target that is called failed and can be asked is asked", () => {

@@ -24,7 +24,7 @@ const INTEREST_TYPES = [
 /** Message types indexed by type code: Redis's types, then the types that exist only in compact frames. */
 export const COMPACT_TYPES = [...TYPES, ...INTEREST_TYPES] as const satisfies readonly BodyType[];
 
-export const isAboutInterest = (body: Body): body is InterestBody =>
+export const isInterestMessage = (body: Body): body is InterestBody =>
   (INTEREST_TYPES as readonly BodyType[]).includes(body.type);
 
 export const COMPACT_MARK = 0xc6;
@@ -58,20 +58,20 @@ const REFUSED = -128;
  * Payload size of a MessagePack value, indexed by its first byte. A negative entry -n means that an n-byte
  * length follows.
  */
-const BEHIND = new Int8Array(256).fill(REFUSED);
-BEHIND.fill(0, 0x00, 0x80).fill(0, 0xe0); // small integers
-for (let length = 0; length < 32; length++) BEHIND[0xa0 + length] = length; // short strings
-for (const [token, behind] of [
+const PAYLOAD_BYTES = new Int8Array(256).fill(REFUSED);
+PAYLOAD_BYTES.fill(0, 0x00, 0x80).fill(0, 0xe0); // small integers
+for (let length = 0; length < 32; length++) PAYLOAD_BYTES[0xa0 + length] = length; // short strings
+for (const [token, payloadBytes] of [
   [0xc4, -1], [0xc5, -2], [0xc6, -4], // byte strings
   [0xcb, 8], // integers beyond 32 bits
   [0xcc, 1], [0xcd, 2], [0xce, 4], [0xd0, 1], [0xd1, 2], [0xd2, 4], // other integers
   [0xd9, -1], // longer strings
-] as const) BEHIND[token] = behind; // prettier-ignore
+] as const) PAYLOAD_BYTES[token] = payloadBytes; // prettier-ignore
 
 /**
  * Returns true if bytes [from, to) are exactly one MessagePack array of integers, strings and byte strings.
  */
-export function isPlain(bytes: Uint8Array, from: number, to: number): boolean {
+export function isFlatArray(bytes: Uint8Array, from: number, to: number): boolean {
   let at = from;
   const head = bytes[at++] ?? 0;
   let left = head & 15;
@@ -80,9 +80,9 @@ export function isPlain(bytes: Uint8Array, from: number, to: number): boolean {
     at += 2;
   } else if (head >> 4 !== 9) return false;
   for (; left > 0 && at < to; left--) {
-    const behind = BEHIND[bytes[at++] ?? 0]!;
-    if (behind === REFUSED) return false;
-    at += behind >= 0 ? behind : readUint(bytes, at, -behind) - behind;
+    const payloadBytes = PAYLOAD_BYTES[bytes[at++] ?? 0]!;
+    if (payloadBytes === REFUSED) return false;
+    at += payloadBytes >= 0 ? payloadBytes : readUint(bytes, at, -payloadBytes) - payloadBytes;
   }
   return left === 0 && at === to;
 }

@@ -6,15 +6,15 @@
 import type { GossipEntry } from "../message.ts";
 import type { GrowingBytes } from "../../../resp/growing-bytes.ts";
 import { readUint, writeUint } from "./frame.ts";
-import { MOST_PROFILES, type Profile, type Profiles } from "./profiles.ts";
+import { MAX_PROFILES, type Profile, type Profiles } from "./profiles.ts";
 
 /** Set if both timestamps follow in full. */
 const LONG = 128;
 /** Set if the node's profile follows. */
 const NEW = 64;
 /** The low six bits hold the seconds since the previous entry's PONG time, plus this bias. */
-const NEAR_SEC = 32;
-const MOST_ENTRY_BYTES = 128;
+const DELTA_BIAS_SEC = 32;
+const MAX_ENTRY_BYTES = 128;
 
 export class GossipWriter {
   /** The last profile sent on this link, by node number. */
@@ -26,7 +26,7 @@ export class GossipWriter {
   constructor(private readonly profiles: Profiles) {}
 
   write(gossip: readonly GossipEntry[], out: GrowingBytes): void {
-    out.reserve(gossip.length * MOST_ENTRY_BYTES);
+    out.reserve(gossip.length * MAX_ENTRY_BYTES);
     const { bytes } = out;
     const sent = this.#sent;
     let previousPongAtSec = this.#pongAtSec;
@@ -36,8 +36,8 @@ export class GossipWriter {
       const { number } = profile;
       const isNew = sent[number] !== profile;
       const { pingSentAtSec, pongReceivedAtSec } = entry;
-      const sincePong = pongReceivedAtSec - previousPongAtSec + NEAR_SEC;
-      const isLong = pingSentAtSec !== 0 || sincePong < 0 || sincePong >= 2 * NEAR_SEC;
+      const sincePong = pongReceivedAtSec - previousPongAtSec + DELTA_BIAS_SEC;
+      const isLong = pingSentAtSec !== 0 || sincePong < 0 || sincePong >= 2 * DELTA_BIAS_SEC;
       previousPongAtSec = pongReceivedAtSec;
       bytes[at++] = number >> 8;
       bytes[at++] = number;
@@ -77,11 +77,11 @@ export class GossipReader {
     let at = from;
     while (at < to) {
       const number = bytes[at]! * 256 + bytes[at + 1]!;
-      const marks = bytes[at + 2]!;
+      const bits = bytes[at + 2]!;
       at += 3;
-      let pongReceivedAtSec = previousPongAtSec + (marks & (2 * NEAR_SEC - 1)) - NEAR_SEC;
+      let pongReceivedAtSec = previousPongAtSec + (bits & (2 * DELTA_BIAS_SEC - 1)) - DELTA_BIAS_SEC;
       let pingSentAtSec = 0;
-      if ((marks & LONG) !== 0) {
+      if ((bits & LONG) !== 0) {
         pongReceivedAtSec = readUint(bytes, at, 4);
         pingSentAtSec = readUint(bytes, at + 4, 4);
         at += 8;
@@ -89,9 +89,9 @@ export class GossipReader {
       if (pongReceivedAtSec < 0 || pongReceivedAtSec > 0xffff_ffff)
         throw new Error("a gossip timestamp out of range");
       previousPongAtSec = pongReceivedAtSec;
-      if ((marks & NEW) !== 0) {
+      if ((bits & NEW) !== 0) {
         const newProfile = this.profiles.at(bytes, at, to);
-        if (newProfile === undefined || number >= MOST_PROFILES) throw new Error("an invalid node profile");
+        if (newProfile === undefined || number >= MAX_PROFILES) throw new Error("an invalid node profile");
         received[number] = newProfile;
         at += newProfile.packed.length;
       }

@@ -16,12 +16,12 @@ export interface Profile extends Omit<GossipEntry, "pingSentAtSec" | "pongReceiv
   readonly packed: Uint8Array;
 }
 
-type Facts = Omit<Profile, "number" | "packed">;
+type ProfileFields = Omit<Profile, "number" | "packed">;
 
 export const idBytes = (id: NodeId): Uint8Array => plainBytes(Buffer.from(id, "hex"));
 
 /** Twice the limit on known nodes (see ../../state.ts). */
-export const MOST_PROFILES = 8192;
+export const MAX_PROFILES = 8192;
 
 export class Profiles {
   readonly #known = new Map<NodeId, Profile>();
@@ -32,12 +32,12 @@ export class Profiles {
   readonly #byIdEnd = new Map<number, Profile>();
 
   /** Returns the profile with these fields, creating it if needed. */
-  of(entry: Facts): Profile {
+  of(entry: ProfileFields): Profile {
     const known = this.#known.get(entry.id);
     if (known !== undefined && areEqual(known, entry)) return known;
     // When the table is full, reuse the numbers. This is safe, because each link sees a new object and sends
     // it again.
-    if (known === undefined && this.#known.size === MOST_PROFILES) this.#known.clear();
+    if (known === undefined && this.#known.size === MAX_PROFILES) this.#known.clear();
     const { id, ip, port, otherPort, busPort, flags } = entry;
     const number = known?.number ?? this.#known.size;
     const packed = packProfile(entry);
@@ -55,12 +55,12 @@ export class Profiles {
     const known = this.#byIdEnd.get(idEnd(bytes, at));
     if (known !== undefined && at + known.packed.length <= to && startsWith(bytes, at, known.packed))
       return known;
-    const facts = unpackProfile(bytes.subarray(at, to));
-    return facts === undefined ? undefined : this.of(facts);
+    const fields = unpackProfile(bytes.subarray(at, to));
+    return fields === undefined ? undefined : this.of(fields);
   }
 }
 
-function areEqual(a: Facts, b: Facts): boolean {
+function areEqual(a: ProfileFields, b: ProfileFields): boolean {
   return (
     a.flags === b.flags &&
     a.port === b.port &&
@@ -82,7 +82,7 @@ const FIXED_BYTES = ID_BYTES + 9;
 
 const idEnd = (bytes: Uint8Array, at: number): number => readUint(bytes, at + ID_BYTES - 4, 4);
 
-function packProfile({ id, ip, port, otherPort, busPort, flags }: Facts): Uint8Array {
+function packProfile({ id, ip, port, otherPort, busPort, flags }: ProfileFields): Uint8Array {
   const address = bytesOf(ip.slice(0, IP_BYTES - 1));
   const bytes = new Uint8Array(FIXED_BYTES + address.length);
   bytes.set(idBytes(id));
@@ -94,7 +94,7 @@ function packProfile({ id, ip, port, otherPort, busPort, flags }: Facts): Uint8A
 }
 
 /** Decodes the profile at the start of `bytes`. Returns undefined if it is invalid. */
-function unpackProfile(bytes: Uint8Array): Facts | undefined {
+function unpackProfile(bytes: Uint8Array): ProfileFields | undefined {
   const end = FIXED_BYTES + (bytes[FIXED_BYTES - 1] ?? IP_BYTES);
   if (end > bytes.length || end >= FIXED_BYTES + IP_BYTES) return undefined;
   const integer = (index: number): number => readUint(bytes, ID_BYTES + 2 * index, 2);

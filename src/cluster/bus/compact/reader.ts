@@ -3,7 +3,7 @@
 import { Buffer } from "node:buffer";
 import { Unpackr } from "msgpackr/unpack";
 import type { Malformed } from "../codec.ts";
-import { type Interest, isTable, type Mark } from "../interest.ts";
+import { type Interest, isTable, type SubscriptionKey } from "../interest.ts";
 import { intern } from "../../interning.ts";
 import { HOSTNAME_MAX, ID_BYTES, IP_BYTES, TYPES } from "../layout.ts";
 import type { Body, BusMessage, Extensions, Header, NodeId, SlotBitmap } from "../message.ts";
@@ -13,7 +13,7 @@ import {
   CLUSTER_FAILS,
   COMPACT_TYPES,
   FORCE_ACK,
-  isPlain,
+  isFlatArray,
   NEW_EPOCHS,
   NEW_OFFSET,
   NEW_PROFILE,
@@ -41,11 +41,11 @@ class Values {
     return this.#at === this.values.length;
   }
 
-  integer(least: number, most: number): number {
+  integer(min: number, max: number): number {
     const value = this.values[this.#at++];
-    if (Number.isSafeInteger(value) && (value as number) >= least && (value as number) <= most)
+    if (Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max)
       return value as number;
-    throw new Error(`a value that is not an integer from ${least} to ${most}`);
+    throw new Error(`a value that is not an integer from ${min} to ${max}`);
   }
 
   count(): number {
@@ -56,10 +56,10 @@ class Values {
     return this.integer(0, 65_535);
   }
 
-  text(most: number): string {
+  text(max: number): string {
     const value = this.values[this.#at++];
-    if (typeof value === "string" && value.length <= most) return value;
-    throw new Error(`a value that is not a string of at most ${most} characters`);
+    if (typeof value === "string" && value.length <= max) return value;
+    throw new Error(`a value that is not a string of at most ${max} characters`);
   }
 
   /** Returns a view into the link's buffer, which is reused. Copy it to keep it. */
@@ -81,7 +81,7 @@ class Values {
   }
 
   /** Reads a subscription key: a channel hash or a pattern prefix. */
-  mark(): Mark {
+  key(): SubscriptionKey {
     return typeof this.values[this.#at] === "number" ? this.integer(0, 0xffff_ffff) : this.bytes().slice();
   }
 
@@ -104,7 +104,7 @@ class Values {
 export class CompactReader {
   #header: Header | undefined;
   /** The header bits that a frame has if its header is unchanged. */
-  #marks = 0;
+  #bits = 0;
   #extensions: Extensions = { readsCompact: true };
   readonly #gossip: GossipReader;
   #interest: Interest | undefined;
@@ -126,7 +126,7 @@ export class CompactReader {
   read(bytes: Uint8Array, from: number, to: number): BusMessage | Malformed {
     try {
       if (from < to && bytes[from]! < BRIEF_END) return this.#readBrief(bytes, from, to);
-      if (!isPlain(bytes, from, to))
+      if (!isFlatArray(bytes, from, to))
         throw new Error("contents that are not an array of integers and strings");
       const values = new Values(unpackr.unpack(bytes, { start: from, end: to }));
       const type = COMPACT_TYPES[values.integer(0, COMPACT_TYPES.length - 1)]!;
@@ -146,15 +146,15 @@ export class CompactReader {
     const type = TYPES[first >> BRIEF_TYPE_SHIFT];
     if (type !== "ping" && type !== "pong" && type !== "meet")
       throw new Error("a brief heartbeat of an invalid type");
-    const marks = first & ((1 << BRIEF_TYPE_SHIFT) - 1);
-    const hasOffset = (marks & NEW_OFFSET) !== 0;
+    const bits = first & ((1 << BRIEF_TYPE_SHIFT) - 1);
+    const hasOffset = (bits & NEW_OFFSET) !== 0;
     const gossipAt = from + 1 + (hasOffset ? OFFSET_BYTES : 0);
     const old = this.#header;
     if (old === undefined || gossipAt > to) throw new Error("an incomplete header");
-    if (marks !== this.#marks) {
+    if (bits !== this.#bits) {
       const offset = hasOffset ? readUint(bytes, from + 1, OFFSET_BYTES) : old.offset;
       if (!Number.isSafeInteger(offset)) throw new Error("a replication offset out of range");
-      this.#setHeader({ ...old, offset }, marks);
+      this.#setHeader({ ...old, offset }, bits);
     }
     return { header: this.#header!, body: this.#heartbeat(type, bytes, gossipAt, to) };
   }
@@ -164,27 +164,27 @@ export class CompactReader {
     return { type, gossip, extensions: this.#extensions };
   }
 
-  #setHeader(rest: Omit<Header, "clusterOk" | "paused" | "forceAck">, marks: number): Header {
-    this.#marks = marks & (CLUSTER_FAILS | PAUSED | FORCE_ACK);
+  #setHeader(rest: Omit<Header, "clusterOk" | "paused" | "forceAck">, bits: number): Header {
+    this.#bits = bits & (CLUSTER_FAILS | PAUSED | FORCE_ACK);
     const state = {
-      clusterOk: (marks & CLUSTER_FAILS) === 0,
-      paused: (marks & PAUSED) !== 0,
-      forceAck: (marks & FORCE_ACK) !== 0,
+      clusterOk: (bits & CLUSTER_FAILS) === 0,
+      paused: (bits & PAUSED) !== 0,
+      forceAck: (bits & FORCE_ACK) !== 0,
     };
     this.#header = { ...rest, ...state };
     return this.#header;
   }
 
   #readHeader(values: Values): Header {
-    const marks = values.integer(0, 127);
+    const bits = values.integer(0, 127);
     const old = this.#header;
-    if (old !== undefined && marks === this.#marks) return old;
-    const offset = (marks & NEW_OFFSET) === 0 ? old?.offset : values.count();
-    const areEpochsNew = (marks & NEW_EPOCHS) !== 0;
+    if (old !== undefined && bits === this.#bits) return old;
+    const offset = (bits & NEW_OFFSET) === 0 ? old?.offset : values.count();
+    const areEpochsNew = (bits & NEW_EPOCHS) !== 0;
     const currentEpoch = areEpochsNew ? values.count() : old?.currentEpoch;
     const configEpoch = areEpochsNew ? values.count() : old?.configEpoch;
-    const slots = (marks & NEW_SLOTS) === 0 ? old?.slots : values.slots();
-    const profile = (marks & NEW_PROFILE) === 0 ? old : this.#readProfile(values);
+    const slots = (bits & NEW_SLOTS) === 0 ? old?.slots : values.slots();
+    const profile = (bits & NEW_PROFILE) === 0 ? old : this.#readProfile(values);
     if (
       profile === undefined ||
       slots === undefined ||
@@ -195,7 +195,7 @@ export class CompactReader {
       throw new Error("an incomplete header");
     const { sender, master, ip, port, otherPort, busPort, flags } = profile;
     const fields = { slots, currentEpoch, configEpoch, offset };
-    return this.#setHeader({ sender, master, ip, port, otherPort, busPort, flags, ...fields }, marks);
+    return this.#setHeader({ sender, master, ip, port, otherPort, busPort, flags, ...fields }, bits);
   }
 
   #readProfile(
@@ -239,7 +239,7 @@ export class CompactReader {
       case "interestReply":
         return { type, askedAtMs: values.count(), interest: this.#readInterest(values) };
       case "interestAdded":
-        return { type, number: values.count(), mark: values.mark() };
+        return { type, number: values.count(), key: values.key() };
       case "interestAck":
         return { type, number: values.count() };
       case "module":

@@ -35,7 +35,7 @@ function pack(slots: SlotBitmap): Uint8Array {
  * Cache of decoded single-range sets, by their encoding. Nodes that run in one process receive the same sets.
  */
 const runs = new Map<number, SlotBitmap>();
-const MOST_RUNS = 256;
+const MAX_CACHED_RANGES = 256;
 
 /**
  * Decodes a set of slots.
@@ -48,7 +48,7 @@ export function unpackSlots(bytes: Uint8Array): SlotBitmap | undefined {
   if (known !== undefined) return known;
   const slots = unpack(bytes);
   if (slots === undefined) return undefined;
-  if (runs.size === MOST_RUNS) runs.clear();
+  if (runs.size === MAX_CACHED_RANGES) runs.clear();
   runs.set(run, slots);
   return slots;
 }

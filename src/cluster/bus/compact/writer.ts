@@ -59,23 +59,23 @@ export class CompactWriter {
     if (!hasCompactForm(body)) return undefined;
     const hostname = "gossip" in body ? (body.extensions.hostname ?? "") : this.#hostname;
     const previous = this.#header;
-    let news = previous === undefined ? EVERYTHING : changes(previous, header);
-    if (hostname !== this.#hostname) news |= NEW_PROFILE;
+    let changed = previous === undefined ? EVERYTHING : changes(previous, header);
+    if (hostname !== this.#hostname) changed |= NEW_PROFILE;
     this.#header = header;
     this.#hostname = hostname;
     if ("channel" in body) {
-      const isCommon = (news & ~NEW_OFFSET) === 0;
+      const isCommon = (changed & ~NEW_OFFSET) === 0;
       if (isCommon && lastPublication?.message === message) return lastPublication.frame;
       const frame = toFrame([
-        ...headerValues(header, hostname, news | NEW_OFFSET, body),
+        ...headerValues(header, hostname, changed | NEW_OFFSET, body),
         body.channel,
         body.payload,
       ]);
       if (isCommon) lastPublication = { message, frame };
       return frame;
     }
-    if ("gossip" in body && (news & ~NEW_OFFSET) === 0) return this.#writeBrief(header, body, news);
-    const values = headerValues(header, hostname, news, body);
+    if ("gossip" in body && (changed & ~NEW_OFFSET) === 0) return this.#writeBrief(header, body, changed);
+    const values = headerValues(header, hostname, changed, body);
     if ("gossip" in body) {
       scratch.end = 0;
       this.#gossip.write(body.gossip, scratch);
@@ -84,7 +84,7 @@ export class CompactWriter {
     else if (body.type === "update") values.push(idBytes(body.node), body.configEpoch, packSlots(body.slots));
     else if (body.type === "interestRequest") values.push(body.askedAtMs);
     else if (body.type === "interestReply") this.#addInterest(values, body.askedAtMs, body.interest);
-    else if (body.type === "interestAdded") values.push(body.number, body.mark);
+    else if (body.type === "interestAdded") values.push(body.number, body.key);
     else if (body.type === "interestAck") values.push(body.number);
     return toFrame(values);
   }
@@ -98,12 +98,12 @@ export class CompactWriter {
   }
 
   /** Encodes a brief heartbeat, for a header in which at most the offset and the state bits have changed. */
-  #writeBrief(header: Header, { type, gossip }: Heartbeat, news: number): Uint8Array {
+  #writeBrief(header: Header, { type, gossip }: Heartbeat, changed: number): Uint8Array {
     scratch.end = COMPACT_HEAD_BYTES;
-    scratch.bytes[scratch.end++] = (TYPES.indexOf(type) << BRIEF_TYPE_SHIFT) | stateOf(header) | news;
-    if (news !== 0) scratch.end = writeUint(scratch.bytes, scratch.end, OFFSET_BYTES, header.offset);
+    scratch.bytes[scratch.end++] = (TYPES.indexOf(type) << BRIEF_TYPE_SHIFT) | stateOf(header) | changed;
+    if (changed !== 0) scratch.end = writeUint(scratch.bytes, scratch.end, OFFSET_BYTES, header.offset);
     this.#gossip.write(gossip, scratch);
-    return withHead(scratch.bytes.slice(0, scratch.end));
+    return writeFrameHeader(scratch.bytes.slice(0, scratch.end));
   }
 }
 
@@ -120,9 +120,10 @@ function hasCompactForm(body: Body): body is CompactBody {
 /** Returns the NEW_ bits for the parts of the header that differ. */
 function changes(old: Header, header: Header): number {
   if (old === header) return 0;
-  let news = old.offset === header.offset ? 0 : NEW_OFFSET;
-  if (old.currentEpoch !== header.currentEpoch || old.configEpoch !== header.configEpoch) news |= NEW_EPOCHS;
-  if (old.slots !== header.slots && !bitmapsEqual(old.slots, header.slots)) news |= NEW_SLOTS;
+  let changed = old.offset === header.offset ? 0 : NEW_OFFSET;
+  if (old.currentEpoch !== header.currentEpoch || old.configEpoch !== header.configEpoch)
+    changed |= NEW_EPOCHS;
+  if (old.slots !== header.slots && !bitmapsEqual(old.slots, header.slots)) changed |= NEW_SLOTS;
   const isSame =
     old.flags === header.flags &&
     old.master === header.master &&
@@ -131,18 +132,18 @@ function changes(old: Header, header: Header): number {
     old.port === header.port &&
     old.otherPort === header.otherPort &&
     old.busPort === header.busPort;
-  return isSame ? news : news | NEW_PROFILE;
+  return isSame ? changed : changed | NEW_PROFILE;
 }
 
 const stateOf = ({ clusterOk, paused, forceAck }: Header): number =>
   (clusterOk ? 0 : CLUSTER_FAILS) | (paused ? PAUSED : 0) | (forceAck ? FORCE_ACK : 0);
 
-function headerValues(header: Header, hostname: string, news: number, body: CompactBody): Value[] {
-  const values: Value[] = [COMPACT_TYPES.indexOf(body.type), stateOf(header) | news];
-  if ((news & NEW_OFFSET) !== 0) values.push(header.offset);
-  if ((news & NEW_EPOCHS) !== 0) values.push(header.currentEpoch, header.configEpoch);
-  if ((news & NEW_SLOTS) !== 0) values.push(packSlots(header.slots));
-  if ((news & NEW_PROFILE) !== 0) {
+function headerValues(header: Header, hostname: string, changed: number, body: CompactBody): Value[] {
+  const values: Value[] = [COMPACT_TYPES.indexOf(body.type), stateOf(header) | changed];
+  if ((changed & NEW_OFFSET) !== 0) values.push(header.offset);
+  if ((changed & NEW_EPOCHS) !== 0) values.push(header.currentEpoch, header.configEpoch);
+  if ((changed & NEW_SLOTS) !== 0) values.push(packSlots(header.slots));
+  if ((changed & NEW_PROFILE) !== 0) {
     const { sender, master, ip, port, otherPort, busPort, flags } = header;
     values.push(idBytes(sender), master === null ? 0 : idBytes(master), ip.slice(0, IP_BYTES - 1));
     values.push(port, otherPort, busPort, flags, hostname.slice(0, HOSTNAME_MAX));
@@ -151,10 +152,10 @@ function headerValues(header: Header, hostname: string, news: number, body: Comp
 }
 
 const toFrame = (values: readonly Value[]): Uint8Array =>
-  withHead(plainBytes(packr.pack(values, RESERVE_START_SPACE + COMPACT_HEAD_BYTES)));
+  writeFrameHeader(plainBytes(packr.pack(values, RESERVE_START_SPACE + COMPACT_HEAD_BYTES)));
 
 /** Fills in the marker and the length in the space reserved at the start of the frame. */
-function withHead(frame: Uint8Array): Uint8Array {
+function writeFrameHeader(frame: Uint8Array): Uint8Array {
   frame[0] = COMPACT_MARK;
   writeUint(frame, 1, 4, frame.length - COMPACT_HEAD_BYTES);
   return frame;

@@ -30,7 +30,7 @@ export interface Signer {
 /** The first bytes of a signed connection, "SMb1". No unsigned frame starts with them. */
 export const SIGNED_MARK = 0x534d6231;
 /** A node has one secret, or two during a rotation. */
-export const MOST_SECRETS = 2;
+export const MAX_SECRETS = 2;
 
 const MARK_BYTES = 4;
 const NONCE_BYTES = 16;
@@ -177,7 +177,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
     this.#transcript.push(greeting.slice());
     this.#stage = "proof";
     if (this.isInitiator)
-      this.#prove(Array.from({ length: MOST_SECRETS }, (_, i) => this.secrets[i] ?? this.secrets[0]!));
+      this.#prove(Array.from({ length: MAX_SECRETS }, (_, i) => this.secrets[i] ?? this.secrets[0]!));
     else this.#greet();
     return true;
   }
@@ -189,12 +189,12 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
     this.#sendHandshake(proofs);
   }
 
-  #proof(secret: Uint8Array, isOfWhoConnected: boolean): Uint8Array {
-    return this.#derive(secret, PROOF, isOfWhoConnected).subarray(0, SIGNATURE_BYTES);
+  #proof(secret: Uint8Array, isForInitiator: boolean): Uint8Array {
+    return this.#derive(secret, PROOF, isForInitiator).subarray(0, SIGNATURE_BYTES);
   }
 
   #readProof(): boolean {
-    const proofs = this.#pending.take(SIGNATURE_BYTES * (this.isInitiator ? 1 : MOST_SECRETS));
+    const proofs = this.#pending.take(SIGNATURE_BYTES * (this.isInitiator ? 1 : MAX_SECRETS));
     if (proofs === undefined) return false;
     const secret = this.secrets.find((known) => {
       const expected = this.#proof(known, !this.isInitiator);
@@ -237,8 +237,8 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
     return signature.subarray(0, SIGNATURE_BYTES);
   }
 
-  #derive(secret: Uint8Array, use: number, isOfWhoConnected: boolean): Uint8Array {
-    return this.signer.sign(secret, Uint8Array.of(use + Number(isOfWhoConnected)), ...this.#transcript);
+  #derive(secret: Uint8Array, use: number, isForInitiator: boolean): Uint8Array {
+    return this.signer.sign(secret, Uint8Array.of(use + Number(isForInitiator)), ...this.#transcript);
   }
 
   #refuse(reason: string): false {

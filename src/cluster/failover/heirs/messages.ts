@@ -22,7 +22,7 @@ export const KINDS = {
   /** The sender is no longer a candidate. */
   withdraw: 3,
   /** Sent to a voter before a vote request: the candidate has every acknowledged write. */
-  vouch: 4,
+  inSync: 4,
   /**
    * A restarted master asks a replica to take over. Payload: the ids of the remaining in-sync replicas if all
    * replicas have replied, otherwise empty.
@@ -41,9 +41,9 @@ export const KINDS = {
    */
   deny: 8,
   /** The sender no longer needs a reserved epoch. Payload: `epoch`. */
-  forgo: 9,
+  cancelReservation: 9,
   /** Asks a candidate to send `withdraw` if it did not replace the master. Payload: `masterId`. */
-  inquire: 10,
+  outcomeRequest: 10,
 } as const;
 
 export function isSlotmeshMessage({ moduleId }: ModuleMessage): boolean {
@@ -78,11 +78,17 @@ export interface ReplicaStatus {
 export function sendStatus(
   step: StepContext,
   node: ClusterNode,
-  question: string,
+  requestToken: string,
   acked: AckedWrites | undefined,
 ): void {
   const { offset } = step.state.replication;
-  const words = [question, acked?.replId ?? "-", acked?.epoch ?? 0, offset, acked?.isInSync === true ? 1 : 0];
+  const words = [
+    requestToken,
+    acked?.replId ?? "-",
+    acked?.epoch ?? 0,
+    offset,
+    acked?.isInSync === true ? 1 : 0,
+  ];
   sendToPeer(step, node, "statusReply", words.join(" "));
 }
 

@@ -11,7 +11,7 @@
 //    disk.
 import type { NodeId } from "../../bus/message.ts";
 import { isMaster, type ClusterNode } from "../../node.ts";
-import { type ClusterState, isForeign } from "../../state.ts";
+import { type ClusterState, isRedisServer } from "../../state.ts";
 import type { StepContext } from "../../turn.ts";
 import { requestStatus, type ReplicaStatus, sendToPeer, sendStatus } from "./messages.ts";
 
@@ -35,7 +35,7 @@ export function recover(step: StepContext): void {
   if (recovery === undefined) return;
   const replicas = possibleCandidates(state);
   for (const replica of replicas) requestStatus(step, replica); // ask all again, because a replica may have restarted since its reply
-  const silent = replicas.filter((replica) => !recovery.has(replica.id) && !isForeign(state, replica));
+  const silent = replicas.filter((replica) => !recovery.has(replica.id) && !isRedisServer(state, replica));
   const inSyncReplicas = [...recovery].filter(([, { isInSync }]) => isInSync);
   if (inSyncReplicas.length === 0) return silent.length === 0 ? endRecovery(step) : undefined;
   if (silent.some(({ linkUp }) => linkUp)) return; // a connected replica that has not replied may have more data
@@ -52,17 +52,17 @@ const hasMore = (a: ReplicaStatus, b: ReplicaStatus): boolean =>
  * Replica: replies to a recovering master's status request. Sends nothing if the status is not known yet,
  * because the master retries.
  */
-export function answerMaster(step: StepContext, sender: ClusterNode, question: string): void {
+export function answerMaster(step: StepContext, sender: ClusterNode, requestToken: string): void {
   const { state } = step;
   const { acked, isLoadingFullSync, masterLinkUp } = state.replication;
   const master = state.masterOf(state.myself);
   if (master === undefined || isLoadingFullSync === true) return;
-  if (master === sender) return sendStatus(step, sender, question, acked);
+  if (master === sender) return sendStatus(step, sender, requestToken, acked);
   // The sender asks the replicas of every master without slots, because it may have replaced one of them. If
   // this replica's master is simply a new, empty master, reply that there is no data from the sender.
   const mayBeReplaced = !masterLinkUp && acked?.inSyncReplicas.includes(sender.id) === true;
   if (isMaster(master) && master.slotCount === 0 && !mayBeReplaced)
-    sendStatus(step, sender, question, undefined);
+    sendStatus(step, sender, requestToken, undefined);
 }
 
 export function recordRecoveryStatus(step: StepContext, sender: ClusterNode, status: ReplicaStatus): void {

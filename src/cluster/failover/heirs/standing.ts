@@ -33,7 +33,7 @@ import {
   sendToPeer,
 } from "./messages.ts";
 import { answerMaster, recordRecoveryStatus } from "./recovery.ts";
-import { release, competingCandidatesOf, addFence } from "./withholding.ts";
+import { releaseFence, competingCandidatesOf, addFence } from "./withholding.ts";
 
 // --- The candidate --------------------------------------------------------------------------------------------
 
@@ -75,7 +75,10 @@ export function hasEveryWrite(step: StepContext): boolean {
     // A master that has not listed its in-sync replicas yet has accepted no writes, so its stream is the
     // previous one under a new replId. Only that master can confirm this, so equal epochs count only after
     // its recovery has compared the replicas.
-    return status.epoch < acked.epoch || (status.epoch === acked.epoch && chosenAmong(state) !== undefined);
+    return (
+      status.epoch < acked.epoch ||
+      (status.epoch === acked.epoch && replicasComparedByMaster(state) !== undefined)
+    );
   };
   const isEnough =
     acked.isFenced &&
@@ -95,7 +98,7 @@ export function hasEveryWrite(step: StepContext): boolean {
  * Returns the in-sync replicas that a restarted master has compared, none of which has more data than this
  * replica. Undefined if there was no such comparison.
  */
-const chosenAmong = ({ manual }: ClusterState): readonly NodeId[] | undefined =>
+const replicasComparedByMaster = ({ manual }: ClusterState): readonly NodeId[] | undefined =>
   manual.phase === "ready" ? manual.inSyncReplicas : undefined;
 
 /**
@@ -113,7 +116,7 @@ function requiredReplies(
   { inSyncReplicas, requiredAcks }: AckedWrites,
 ): RequiredReplies {
   const isOther = (id: NodeId): boolean => id !== state.myself.id;
-  const compared = chosenAmong(state);
+  const compared = replicasComparedByMaster(state);
   if (compared !== undefined) return { each: compared.filter(isOther), some: [], someCount: 0 };
   const siblings = inSyncReplicas.filter(isOther);
   const someCount =
@@ -132,7 +135,7 @@ export function withdraw(step: StepContext): void {
   const { state } = step;
   if (state.askedSiblingsAtMs === 0) return;
   clearSiblingStatuses(step);
-  release(step, state.myself.id);
+  releaseFence(step, state.myself.id);
   for (const id of state.replication.acked?.inSyncReplicas ?? []) {
     const node = state.nodes.get(id);
     if (node !== undefined && node !== state.myself) sendToPeer(step, node, "withdraw");
@@ -183,12 +186,12 @@ export function handleTakeOver(step: StepContext, sender: ClusterNode, text: str
  * Handles a status request. For a sibling's request, this replica first fences itself, and `answerCandidates`
  * replies once acknowledgements have stopped.
  */
-export function handleStatusRequest(step: StepContext, sender: ClusterNode, question: string): void {
+export function handleStatusRequest(step: StepContext, sender: ClusterNode, requestToken: string): void {
   const { state } = step;
   if (!isReplica(state.myself)) return;
-  if (isMaster(sender)) return answerMaster(step, sender, question);
+  if (isMaster(sender)) return answerMaster(step, sender, requestToken);
   if (sender.masterId !== state.myself.masterId) return;
   if (state.replication.acked?.isInSync !== true || state.saveError !== undefined) return;
   step.beginDurableChange(); // the fence must survive a restart
-  addFence(step, sender.id, question);
+  addFence(step, sender.id, requestToken);
 }

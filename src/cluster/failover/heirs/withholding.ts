@@ -13,15 +13,15 @@ import { ASK_EVERY_MS, sendToPeer, sendStatus } from "./messages.ts";
  * Fences this replica on behalf of a candidate.
  * @param requestToken the token of the candidate's status request, if it needs a reply
  */
-export function addFence(step: StepContext, candidate: NodeId, question?: string): void {
+export function addFence(step: StepContext, candidate: NodeId, requestToken?: string): void {
   const { state, nowMs } = step;
-  const candidates = new Map(state.fence?.candidates).set(candidate, question);
+  const candidates = new Map(state.fence?.candidates).set(candidate, requestToken);
   const first = { inquireAtMs: nowMs + 2 * electionMs(state.options), isOverdue: false };
   state.fence = { ...(state.fence ?? first), candidates };
   step.do({ type: "fenceAcks", on: true });
 }
 
-export function release(step: StepContext, candidate: NodeId): void {
+export function releaseFence(step: StepContext, candidate: NodeId): void {
   const { fence } = step.state;
   if (fence?.candidates.has(candidate) !== true) return;
   const candidates = new Map([...fence.candidates].filter(([id]) => id !== candidate));
@@ -36,17 +36,18 @@ export function release(step: StepContext, candidate: NodeId): void {
 export function answerCandidates(step: StepContext): void {
   const { nodes, replication, saveError, fence } = step.state;
   if (fence === undefined || replication.acked?.isFenced !== true || saveError !== undefined) return;
-  for (const [id, question] of fence.candidates) {
+  for (const [id, requestToken] of fence.candidates) {
     const node = nodes.get(id);
-    if (node !== undefined && question !== undefined) sendStatus(step, node, question, replication.acked);
+    if (node !== undefined && requestToken !== undefined)
+      sendStatus(step, node, requestToken, replication.acked);
   }
   step.state.fence = {
     ...fence,
-    candidates: withoutQuestions([...fence.candidates.keys()]),
+    candidates: withoutRequests([...fence.candidates.keys()]),
   };
 }
 
-const withoutQuestions = (ids: readonly NodeId[]): Fence["candidates"] =>
+const withoutRequests = (ids: readonly NodeId[]): Fence["candidates"] =>
   new Map(ids.map((id) => [id, undefined]));
 
 /** Returns the other candidates for which this node is fenced. */
@@ -56,24 +57,24 @@ export function competingCandidatesOf({ myself, fence }: ClusterState): NodeId[]
 
 /** Restores the fence that was saved in nodes.conf. */
 export function restoreFence({ state }: StepContext, candidateIds: readonly NodeId[]): void {
-  state.fence = { candidates: withoutQuestions(candidateIds), inquireAtMs: 0, isOverdue: false };
+  state.fence = { candidates: withoutRequests(candidateIds), inquireAtMs: 0, isOverdue: false };
 }
 
 /**
  * Called at every tick. Once the candidates' elections must have ended, asks them for the outcome, because a
  * `withdraw` may have been lost.
  */
-export function inquire(step: StepContext): void {
+export function pollCandidates(step: StepContext): void {
   const { state, nowMs } = step;
   const { myself, nodes, fence } = state;
   if (fence === undefined || nowMs <= fence.inquireAtMs) return;
   if (isMaster(myself) && myself.slotCount === 0) return unfence(step); // another candidate has taken the slots
   state.fence = { ...fence, inquireAtMs: nowMs + ASK_EVERY_MS, isOverdue: true };
-  if (state.election.phase === "idle") release(step, myself.id);
+  if (state.election.phase === "idle") releaseFence(step, myself.id);
   for (const id of competingCandidatesOf(state)) {
     const node = nodes.get(id);
     if (node === undefined) {
-      release(step, id);
+      releaseFence(step, id);
       continue;
     }
     if (!fence.isOverdue)
@@ -81,7 +82,7 @@ export function inquire(step: StepContext): void {
         "warning",
         `Replica ${id} may have taken over: no writes are acknowledged until it replies. If it is permanently gone, remove it with CLUSTER FORGET on all nodes.`,
       );
-    sendToPeer(step, node, "inquire", myself.masterId ?? myself.id);
+    sendToPeer(step, node, "outcomeRequest", myself.masterId ?? myself.id);
   }
 }
 
@@ -89,10 +90,10 @@ export function inquire(step: StepContext): void {
  * Called when the shard has a new master, which may be this node. Releases the fence for the winner and for
  * this node. The fence remains for other candidates, which are polled soon.
  */
-export function releaseWinner(step: StepContext, winner: NodeId): void {
+export function releaseFenceForWinner(step: StepContext, winner: NodeId): void {
   const { state, nowMs } = step;
-  release(step, winner);
-  release(step, state.myself.id);
+  releaseFence(step, winner);
+  releaseFence(step, state.myself.id);
   if (state.fence !== undefined) state.fence = { ...state.fence, inquireAtMs: nowMs + ASK_EVERY_MS };
 }
 

@@ -129,8 +129,8 @@ export class JsonDecoder {
     return tokens.next();
   }
 
-  #expected(wanted: string, token: Token): never {
+  #expected(expected: string, token: Token): never {
     const found = token === "T_ERROR" ? this.#tokens.problem : token;
-    throw new LuaError(`Expected ${wanted} but found ${found} at character ${this.#tokens.index + 1}`);
+    throw new LuaError(`Expected ${expected} but found ${found} at character ${this.#tokens.index + 1}`);
   }
 }

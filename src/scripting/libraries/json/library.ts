@@ -69,12 +69,12 @@ export function jsonLibrary(lua: Lua, values: Values, output: Output): (L: Point
   };
 
   /** Sets an integer option unless the argument is nil, then pushes the option's value. */
-  function integer(L: Pointer, argument: number, name: OptionName, least: number, most: number): number {
+  function integer(L: Pointer, argument: number, name: OptionName, min: number, max: number): number {
     if (api.lua_type(L, argument) !== LUA_TNIL) {
       const value = toInt(api.luaL_checknumber(L, argument));
       // cjson always reports argument 1, whichever argument is out of range.
-      if (value < least || value > most)
-        raiseArgumentError(lua, L, 1, `expected integer between ${least} and ${most}`);
+      if (value < min || value > max)
+        raiseArgumentError(lua, L, 1, `expected integer between ${min} and ${max}`);
       setOption(lua, optionsOf(L), name, value);
     }
     api.lua_pushnumber(L, option(lua, optionsOf(L), name));

@@ -68,18 +68,18 @@ export class MsgpackDecoder {
   #store(): void {
     const { api } = this.lua;
     for (; this.#depth > 0; this.#depth--) {
-      const wanted = --this.#wanted[this.#depth]!;
+      const remaining = --this.#wanted[this.#depth]!;
       const index = this.#indexes[this.#depth]!;
       if (index > 0) {
         api.lua_rawseti(this.#L, -2, index);
         this.#indexes[this.#depth] = index + 1;
         // lua-cmsgpack also keeps the index of the next element on the stack.
-        this.#slots -= wanted > 0 ? 1 : 2;
-      } else if (wanted % 2 === 0) {
+        this.#slots -= remaining > 0 ? 1 : 2;
+      } else if (remaining % 2 === 0) {
         api.lua_rawset(this.#L, -3);
         this.#slots -= 2;
       }
-      if (wanted > 0) return;
+      if (remaining > 0) return;
     }
   }
 
@@ -164,10 +164,10 @@ export class MsgpackDecoder {
     return this.#open(2 * length, 0);
   }
 
-  #open(wanted: number, index: number): boolean {
-    if (wanted === 0) return false;
+  #open(remaining: number, index: number): boolean {
+    if (remaining === 0) return false;
     this.#depth++;
-    this.#wanted[this.#depth] = wanted;
+    this.#wanted[this.#depth] = remaining;
     this.#indexes[this.#depth] = index;
     return true;
   }

@@ -112,7 +112,7 @@ export class AofFiles {
    * Tells the files that are there from what they were before and will be later, and from copies of them; undefined = there are
    * none that can be read.
    */
-  get mark(): string | undefined {
+  get fingerprint(): string | undefined {
     try {
       const last = partsOf(this.#read()).at(-1);
       return last && `${Math.floor(changedAtMs(this.#manifestPath))}-${sizeOf(this.pathOf(last))}`;

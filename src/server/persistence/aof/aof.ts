@@ -236,7 +236,7 @@ export class NodeAof implements AppendOnly {
 
   /** Of files that are there, but lack what changes now, since nothing is logged to them. */
   get staleMark(): string | undefined {
-    return this.state === "on" ? undefined : this.#files.mark;
+    return this.state === "on" ? undefined : this.#files.fingerprint;
   }
 
   /**
@@ -245,8 +245,8 @@ export class NodeAof implements AppendOnly {
    */
   openLoad(staleMark?: string): DataLoad | undefined {
     this.#files.open();
-    const { manifest, mark } = this.#files;
-    this.#isStale = mark !== undefined && mark === staleMark;
+    const { manifest, fingerprint } = this.#files;
+    this.#isStale = fingerprint !== undefined && fingerprint === staleMark;
     if (this.#isStale)
       this.host.log.warn(
         "Loading the RDB file instead of the AOF: the RDB file was saved after the AOF was turned off",

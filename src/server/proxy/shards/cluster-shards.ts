@@ -190,8 +190,8 @@ export class ClusterShards implements ShardSet, Redirects {
    */
   #handleSlots(ranges: readonly SlotOwners[], sender: Shard): void {
     const others = ranges.some(({ nodes }) => nodes.some((address) => nameOf(address) !== sender.name));
-    const isDoubtful = !others && this.revision > 0 && this.shards.some((shard) => shard !== sender);
-    this.#isolatedReplyCount = isDoubtful ? this.#isolatedReplyCount + 1 : 0;
+    const isSuspect = !others && this.revision > 0 && this.shards.some((shard) => shard !== sender);
+    this.#isolatedReplyCount = isSuspect ? this.#isolatedReplyCount + 1 : 0;
     if (this.#isolatedReplyCount > this.#nodes.size) this.#isolatedReplyCount = 0;
     if (this.#isolatedReplyCount > 0) return this.#refresh();
     this.#applySlots(ranges);

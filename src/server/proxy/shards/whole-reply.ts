@@ -15,10 +15,10 @@ export const errorText = (reply: Uint8Array): string => byteText(reply, 1, reply
 export const isError = (reply: Uint8Array): boolean => reply[0] === "-".charCodeAt(0);
 
 /** The bulks that an array begins with, as text that stands for bytes. */
-export function bulksOf(reply: Uint8Array, most = Number.POSITIVE_INFINITY): readonly string[] {
+export function bulksOf(reply: Uint8Array, maxCount = Number.POSITIVE_INFINITY): readonly string[] {
   const words: string[] = [];
   let at = reply.indexOf(LF) + 1;
-  while (words.length < most && reply[at] === "$".charCodeAt(0)) {
+  while (words.length < maxCount && reply[at] === "$".charCodeAt(0)) {
     const from = reply.indexOf(LF, at) + 1;
     const to = from + Number(byteText(reply, at + 1, from - 2));
     words.push(byteText(reply, from, to));

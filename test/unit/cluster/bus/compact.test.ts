@@ -4,11 +4,11 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { pack } from "msgpackr/pack";
 import { encodeMessage } from "../../../../src/cluster/bus/codec.ts";
-import { isPlain } from "../../../../src/cluster/bus/compact/frame.ts";
+import { isFlatArray } from "../../../../src/cluster/bus/compact/frame.ts";
 import { packSlots, unpackSlots } from "../../../../src/cluster/bus/compact/slots.ts";
 import { FrameDecoder } from "../../../../src/cluster/bus/frames.ts";
 import { LinkCodec, SharedCodec } from "../../../../src/cluster/bus/link-codec.ts";
-import { interestIn } from "../../../../src/cluster/bus/interest.ts";
+import { buildInterest } from "../../../../src/cluster/bus/interest.ts";
 import type { Body, BusMessage, GossipEntry, Header } from "../../../../src/cluster/bus/message.ts";
 import { addRanges, emptyBitmap } from "../../../../src/cluster/bus/slot-bitmap.ts";
 import { message } from "../../../support/bus-messages.ts";
@@ -101,13 +101,13 @@ test("any messages come back as they were, one after another, both ways", () => 
 });
 
 test("what is said of subscriptions comes back, is told once, and never goes to who does not know it", () => {
-  const interest = interestIn(2, [1, 0xffff_ffff, Buffer.from("news."), Buffer.from("")])!;
+  const interest = buildInterest(2, [1, 0xffff_ffff, Buffer.from("news."), Buffer.from("")])!;
   const bodies: readonly Body[] = [
     { type: "interestRequest", askedAtMs: 1_700_000_000_000 },
     { type: "interestReply", askedAtMs: 1, interest },
     { type: "interestReply", askedAtMs: 2, interest },
-    { type: "interestAdded", number: 3, mark: 0 },
-    { type: "interestAdded", number: 4, mark: Buffer.from("new") },
+    { type: "interestAdded", number: 3, key: 0 },
+    { type: "interestAdded", number: 4, key: Buffer.from("new") },
     { type: "interestAck", number: 4 },
   ];
   const ends = new Ends().greet();
@@ -242,7 +242,7 @@ describe("msgpackr is given nothing but plain arrays", () => {
     ["a number alone", 7],
   ])("%s", (_, value) => {
     const bytes = pack(value);
-    expect(isPlain(bytes, 0, bytes.length)).toBe(false);
+    expect(isFlatArray(bytes, 0, bytes.length)).toBe(false);
   });
 
   test.each([
@@ -254,7 +254,7 @@ describe("msgpackr is given nothing but plain arrays", () => {
     ["bytes beyond the end", [0x91, 0xc6, 0xff, 0xff, 0xff, 0xff, 0x01]],
     ["no bytes at all", []],
   ])("%s", (_, bytes) => {
-    expect(isPlain(Uint8Array.from(bytes), 0, bytes.length)).toBe(false);
+    expect(isFlatArray(Uint8Array.from(bytes), 0, bytes.length)).toBe(false);
   });
 });
 

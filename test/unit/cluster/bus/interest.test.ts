@@ -3,17 +3,17 @@ import { describe, expect, test } from "bun:test";
 import {
   covers,
   type Interest,
-  interestIn,
-  markOfChannel,
-  markOfPattern,
-  withMark,
+  buildInterest,
+  channelKey,
+  patternKey,
+  withSubscription,
 } from "../../../../src/cluster/bus/interest.ts";
 import { Glob } from "../../../../src/commands/glob.ts";
 import { bytesOf } from "../../../../src/resp/byte-text.ts";
 
-const channel = (name: string, isSharded = false): number => markOfChannel(bytesOf(name), isSharded);
+const channel = (name: string, isSharded = false): number => channelKey(bytesOf(name), isSharded);
 const inAll = (count: number): Interest =>
-  interestIn(
+  buildInterest(
     count,
     Array.from({ length: count }, (_, n) => channel(`c:${n}`)),
   )!;
@@ -30,16 +30,16 @@ describe("channels", () => {
   });
 
   test("of which there are more are not told at all", () => {
-    expect(interestIn(16_385, [])).toBeUndefined();
+    expect(buildInterest(16_385, [])).toBeUndefined();
   });
 
   test("that are sharded are others", () => {
-    expect(covers(interestIn(1, [channel("a", true)])!, channel("a"))).toBe(false);
+    expect(covers(buildInterest(1, [channel("a", true)])!, channel("a"))).toBe(false);
   });
 
   test("can be added, and what was told before stays as it was", () => {
     const before = inAll(3);
-    const after = withMark(before, channel("news"));
+    const after = withSubscription(before, channel("news"));
     expect(covers(after, channel("news"))).toBe(true);
     expect(covers(before, channel("news"))).toBe(false);
   });
@@ -49,7 +49,7 @@ describe("patterns", () => {
   test.each(["news.*", "n?ws", "n[ae]ws", String.raw`ne\ws`, "*", "news", "x".repeat(100)])(
     "'%s' covers whatever fits it",
     (pattern) => {
-      const interest = interestIn(0, [markOfPattern(bytesOf(pattern))])!;
+      const interest = buildInterest(0, [patternKey(bytesOf(pattern))])!;
       const glob = new Glob(bytesOf(pattern));
       const names = ["news", "news.today", "naws", "other", "", "x".repeat(100)];
       const fitting = names.filter((name) => glob.matches(bytesOf(name)));
@@ -59,13 +59,13 @@ describe("patterns", () => {
   );
 
   test("leave out what begins otherwise", () => {
-    expect(covers(interestIn(0, [markOfPattern(bytesOf("news.*"))])!, bytesOf("new"))).toBe(false);
+    expect(covers(buildInterest(0, [patternKey(bytesOf("news.*"))])!, bytesOf("new"))).toBe(false);
   });
 
   test("that are too many cover everything", () => {
-    const marks = Array.from({ length: 65 }, (_, n) => markOfPattern(bytesOf(`p${n}.*`)));
-    expect(covers(interestIn(0, marks.slice(1))!, bytesOf("other"))).toBe(false);
-    expect(interestIn(0, marks)!.prefixes).toEqual([new Uint8Array(0)]);
-    expect(covers(interestIn(0, marks)!, bytesOf("other"))).toBe(true);
+    const marks = Array.from({ length: 65 }, (_, n) => patternKey(bytesOf(`p${n}.*`)));
+    expect(covers(buildInterest(0, marks.slice(1))!, bytesOf("other"))).toBe(false);
+    expect(buildInterest(0, marks)!.prefixes).toEqual([new Uint8Array(0)]);
+    expect(covers(buildInterest(0, marks)!, bytesOf("other"))).toBe(true);
   });
 });

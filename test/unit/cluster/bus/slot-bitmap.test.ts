@@ -6,7 +6,7 @@ import {
   countSlots,
   emptyBitmap,
   forEachSlot,
-  forEachSlotBeyond,
+  forEachSlotNotIn,
   hasSlot,
   isSubset,
   removeShared,
@@ -77,7 +77,7 @@ test("two sets are compared as sets are, wherever their bytes lie", () => {
       expect(isSubset(a, b)).toBe(setA.isSubsetOf(setB));
       expect(isSubset(bitmapOf(setA.intersection(setB)), b)).toBe(true);
       const seen: number[] = [];
-      forEachSlotBeyond(a, b, (one) => void seen.push(one));
+      forEachSlotNotIn(a, b, (one) => void seen.push(one));
       expect(seen).toEqual(sorted(setA.difference(setB)));
       const left = emptyBitmap().fill(255);
       removeShared(left, a, b);
@@ -92,13 +92,13 @@ test("two sets are compared as sets are, wherever their bytes lie", () => {
 test("a visit of what one set has beyond another may end early, and may change that other", () => {
   const [whole, part] = [bitmapOf([1, 3, 5, 40, 16_383]), bitmapOf([3])];
   const seen: number[] = [];
-  forEachSlotBeyond(whole, part, (one) => {
+  forEachSlotNotIn(whole, part, (one) => {
     addSlot(part, one);
     seen.push(one);
     return one < 40;
   });
   expect(seen).toEqual([1, 5, 40]);
-  forEachSlotBeyond(whole, part, (one) => void seen.push(one));
+  forEachSlotNotIn(whole, part, (one) => void seen.push(one));
   expect(seen).toEqual([1, 5, 40, 16_383]);
 });
 

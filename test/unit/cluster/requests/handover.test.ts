@@ -1,7 +1,7 @@
 // Slots that change hands whole, as the cluster machines of both ends see it.
 import { expect, test } from "bun:test";
 import { hasSlot } from "../../../../src/cluster/bus/slot-bitmap.ts";
-import { fateOf, outcomeOf } from "../../../../src/cluster/requests/handover.ts";
+import { transferStatusOf, outcomeOf } from "../../../../src/cluster/requests/handover.ts";
 import { formatNodesConf } from "../../../../src/cluster/nodes-conf.ts";
 import type { Answer } from "../../../../src/cluster/requests/request.ts";
 import { Heard, pong } from "../heard.ts";
@@ -30,7 +30,7 @@ test("a source that is killed while it holds slots does not serve them when it c
   const back = start(text);
   expect(held(back)).toEqual(SLOTS.map((slot) => [slot, B]));
   expect(SLOTS.map((slot) => back.machine.serveHere[slot])).toEqual([0, 0, 0]);
-  expect(fateOf(back.state, SLOTS, B)).toBe("open");
+  expect(transferStatusOf(back.state, SLOTS, B)).toBe("open");
 });
 
 test("slots that are held are let go whether that can be saved or not", () => {
@@ -41,7 +41,7 @@ test("slots that are held are let go whether that can be saved or not", () => {
     node.ask(
       end === "giveSlots"
         ? { type: end, slots: SLOTS, node: B, epoch: 4 }
-        : { type: end, slots: SLOTS, isDoubtful: false },
+        : { type: end, slots: SLOTS, isInDoubt: false },
     );
     expect(held(node)).toEqual([]);
     expect(node.state.slots.owner(0)?.id).toBe(end === "giveSlots" ? B : A);

@@ -1,7 +1,7 @@
 // What clients will wait for is gone through beforehand: as it would happen, and without a trace.
 import { expect, test } from "bun:test";
 import { formatNodesConf } from "../../../../src/cluster/nodes-conf.ts";
-import { rehearse } from "../../../../src/cluster/requests/rehearsal.ts";
+import { dryRun } from "../../../../src/cluster/requests/rehearsal.ts";
 import { A, B, OneNode, START_MS, THREE_MASTERS } from "../one-node.ts";
 
 const SLOTS = [0, 1, 5];
@@ -15,8 +15,8 @@ test("both ends of a move are answered as they will be, and nothing has changed"
   const hold = { type: "freezeSlots", slots: SLOTS, node: B, epoch: 4 } as const;
   const give = { type: "giveSlots", slots: SLOTS, node: B, epoch: 4 } as const;
   const take = { type: "takeSlots", slots: SLOTS, source: A, epoch: 4 } as const;
-  expect(rehearse(source.state, [hold, give], START_MS)).toEqual([{ status: "OK" }, { status: "OK" }]);
-  expect(rehearse(target.state, [take], START_MS)).toEqual([{ status: "OK" }]);
+  expect(dryRun(source.state, [hold, give], START_MS)).toEqual([{ status: "OK" }, { status: "OK" }]);
+  expect(dryRun(target.state, [take], START_MS)).toEqual([{ status: "OK" }]);
   expect([source, target].map(({ state }) => formatNodesConf(state as never))).toEqual(before);
   expect([source.ask(hold), source.ask(give)]).toEqual([{ status: "OK" }, { status: "OK" }]);
 });

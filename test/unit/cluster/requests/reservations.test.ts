@@ -85,7 +85,7 @@ test("whoever takes slots back from a master that failed gives way to its replic
   expect(reserve()).toEqual(WAITING);
   expect(node.saidOurs("reserve").length).toBe(1);
   node.hear(D, { type: "authRequest" }, { currentEpoch: 5 });
-  expect(node.saidOurs("forgo")).toEqual([{ to: C, text: "4" }]);
+  expect(node.saidOurs("cancelReservation")).toEqual([{ to: C, text: "4" }]);
   expect(node.state.lastVoteEpoch).toBe(5);
   expect(reserve()).toEqual(WAITING);
   expect(node.saidOurs("reserve")).toEqual([]);
@@ -156,11 +156,11 @@ describe("a master that is asked for its vote", () => {
     ask(B, 4);
     node.ask({ type: "reserveEpoch", slots: [11_000], from: C }); // 5
     expect(votesForReplica(6)).toBe(false);
-    node.hearOurs(B, "forgo", "3");
-    node.ask({ type: "forgoEpoch", slots: [11_000], from: C });
-    expect(node.saidOurs("forgo")).toEqual([B, C].map((to) => ({ to, text: "5" })));
+    node.hearOurs(B, "cancelReservation", "3");
+    node.ask({ type: "cancelReservations", slots: [11_000], from: C });
+    expect(node.saidOurs("cancelReservation")).toEqual([B, C].map((to) => ({ to, text: "5" })));
     expect(votesForReplica(6)).toBe(false);
-    node.hearOurs(B, "forgo", "4");
+    node.hearOurs(B, "cancelReservation", "4");
     expect(votesForReplica(6)).toBe(true);
   });
 

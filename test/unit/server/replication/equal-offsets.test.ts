@@ -13,7 +13,7 @@ test("a master that never had a replica does not pause for a manual failover at 
   expect(new Peer(node).ask("SET", "key", "value")).toBe("+OK\r\n");
   const offsets: number[] = [];
   const effects = new ClusterEffects(node, () => offsets.push(node.replication.offset));
-  effects.carryOut({ type: "pauseWrites", untilMs: Date.now() + 60_000 });
+  effects.execute({ type: "pauseWrites", untilMs: Date.now() + 60_000 });
   expect(offsets).toEqual(["*1\r\n$4\r\nPING\r\n".length]);
 });
 

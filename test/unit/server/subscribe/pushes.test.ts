@@ -106,7 +106,7 @@ test("everybody gets everything in order, in one write for a batch that is not h
         pushes.end();
       }
       const before = others.map(({ writes }) => writes.length);
-      pushes.release();
+      pushes.endBatch();
       for (const [i, other] of others.entries()) {
         if (!isHuge) expect(other.writes.length - before[i]!).toBeLessThanOrEqual(1);
         expect(other.text).toBe(wanted[i]!);
