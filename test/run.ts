@@ -165,9 +165,9 @@ function readCounts(report: string): { passed: number; failed: number; skipped: 
 function readFailures(report: string): string[] {
   const failed =
     /<testcase name="([^"]*)" classname="([^"]*)"[^>]* file="([^"]*)"[^>]*>\s*<failure[^>]*>([^<]*)/g;
-  return Array.from(report.matchAll(failed), ([, name = "", group = "", file = "", how = ""]) => {
+  return Array.from(report.matchAll(failed), ([, name = "", group = "", file = "", message = ""]) => {
     const title = [file, group, name].filter((part) => part !== "").join(" > ");
-    return unescapeXml(`failed: ${title}\n${how.slice(0, FAILURE_LENGTH)}`);
+    return unescapeXml(`failed: ${title}\n${message.slice(0, FAILURE_LENGTH)}`);
   });
 }
 

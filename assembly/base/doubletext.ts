@@ -9,7 +9,7 @@ import { render } from "./integers";
 import { multiply, productHigh } from "./wide";
 
 const DIGITS: i32 = 17;
-const BEYOND: u64 = 100000000000000000;
+const TEN_POW_17: u64 = 100000000000000000;
 const TEN_POW_8: u64 = 100000000;
 const LOG_10_OF_2: f64 = 0.30102999566398119521;
 const SCRATCH: usize = memory.data(24);
@@ -18,7 +18,7 @@ const SCRATCH: usize = memory.data(24);
  * Writes a double as text at `at` and returns the length. Needs up to 24 bytes (-1.2345678901234567e-308).
  */
 export function renderDouble(value: f64, at: usize): u32 {
-  if (abs(value) < <f64>BEYOND && trunc(value) == value) return renderIntegral(value, at);
+  if (abs(value) < <f64>TEN_POW_17 && trunc(value) == value) return renderIntegral(value, at);
   if (abs(value) == Infinity) {
     const isNegative = value < 0;
     if (isNegative) store<u8>(at, 0x2d);
@@ -53,7 +53,7 @@ function renderPositive(value: f64, at: usize): u32 {
   const length = exponent + 64 - <i32>clz(mantissa);
   let first = <i32>floor(<f64>(length - 1) * LOG_10_OF_2);
   let digits = scale(mantissa, exponent, DIGITS - 1 - first);
-  if (digits >= BEYOND) {
+  if (digits >= TEN_POW_17) {
     first++;
     // There are 18 digits: the estimate was too low, or rounding reached a power of ten. Compute them again.
     digits = scale(mantissa, exponent, DIGITS - 1 - first);

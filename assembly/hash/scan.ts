@@ -13,7 +13,7 @@ export function hscan(): i32 {
   if (!isListpack(hash)) return scanTable(Entry.value(hash));
   for (let at = Listpack.first(Entry.value(hash)); !Listpack.isEnd(at); at = skipElements(at, 2)) {
     readField(hash, at);
-    if (!Scan.fits(textPtr, textLength)) continue;
+    if (!Scan.matches(textPtr, textLength)) continue;
     if (!Scan.show(textPtr, textLength)) return Scan.fail();
     readValue(hash, at);
     if (!Scan.show(textPtr, textLength)) return Scan.fail();

@@ -7,7 +7,7 @@
 import { alloc, free } from "./heap";
 
 /** Larger samples fail as out of memory. */
-const MOST: u32 = 1 << 27;
+const MAX_SIZE: u32 = 1 << 27;
 
 let block: usize = 0;
 let table: usize = 0;
@@ -20,7 +20,7 @@ export abstract class Sample {
    * `end`.
    */
   static begin(size: u32): bool {
-    if (size > MOST) return false;
+    if (size > MAX_SIZE) return false;
     const capacity: u32 = 0x80000000 >> (clz(size | 1) - 2);
     block = alloc((size + capacity) << 2);
     if (block == 0) return false;

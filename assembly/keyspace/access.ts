@@ -27,22 +27,22 @@ import { DIGITS, storePlain, storeString } from "./stringvalue";
 import { find, foundHash, insert, removeFound, replaceFound, reshapeFound, unlinkFound } from "./slottable";
 
 /** Returns a key's entry, or 0 if the key does not exist. `mode` is a LOOKUP_ constant from abi.ts. */
-export function lookupByMode(key: usize, length: u32, how: u32): usize {
+export function lookupByMode(key: usize, length: u32, mode: u32): usize {
   const slot = slotOf(key, length);
-  if (how == LOOKUP_READ) return lookupRead(slot, key, length);
-  if (how == LOOKUP_PEEK) return lookupPeek(slot, key, length);
-  return how == LOOKUP_COUNTED ? lookupInspected(slot, key, length) : lookup(slot, key, length);
+  if (mode == LOOKUP_READ) return lookupRead(slot, key, length);
+  if (mode == LOOKUP_PEEK) return lookupPeek(slot, key, length);
+  return mode == LOOKUP_COUNTED ? lookupInspected(slot, key, length) : lookup(slot, key, length);
 }
 
 /** Returns the key's TYPE_ constant, or TYPE_NONE if the key does not exist. */
-export function typeOf(key: usize, length: u32, how: u32): u32 {
-  const entry = lookupByMode(key, length, how);
+export function typeOf(key: usize, length: u32, mode: u32): u32 {
+  const entry = lookupByMode(key, length, mode);
   return entry == 0 ? TYPE_NONE : Entry.type(entry);
 }
 
 /** Returns the key's TYPE_ constant + 8 * its ENCODING_ constant, or 0 if the key does not exist. */
-export function typeAndEncodingOf(key: usize, length: u32, how: u32): u32 {
-  const entry = lookupByMode(key, length, how);
+export function typeAndEncodingOf(key: usize, length: u32, mode: u32): u32 {
+  const entry = lookupByMode(key, length, mode);
   return entry == 0 ? 0 : Entry.type(entry) | (Entry.encoding(entry) << 3);
 }
 
@@ -50,8 +50,8 @@ export function typeAndEncodingOf(key: usize, length: u32, how: u32): u32 {
  * Returns a string value by reference. An integer-encoded value is formatted into a scratch buffer.
  * @returns 1 on success, 0 if the key does not exist, or a REFUSED_ code
  */
-export function stringOf(key: usize, length: u32, how: u32): i32 {
-  const entry = lookupByMode(key, length, how);
+export function stringOf(key: usize, length: u32, mode: u32): i32 {
+  const entry = lookupByMode(key, length, mode);
   if (entry == 0) return 0;
   if (!isString(entry)) return REFUSED_WRONG_TYPE;
   store<u32>(STATE_RESULT_LENGTH, stringLength(entry));
@@ -91,8 +91,8 @@ export function deleteKey(key: usize, length: u32): bool {
 /**
  * Returns the expiry time in Unix milliseconds, 0 if the key has no expiry, or -1 if the key does not exist.
  */
-export function expireAtOf(key: usize, length: u32, how: u32): f64 {
-  const entry = lookupByMode(key, length, how);
+export function expireAtOf(key: usize, length: u32, mode: u32): f64 {
+  const entry = lookupByMode(key, length, mode);
   if (entry == 0) return -1;
   return Entry.expires(entry) ? Entry.expireAt(entry) : 0;
 }
@@ -211,8 +211,8 @@ export function placeAsNew(database: u32, entry: usize): bool {
 }
 
 /** Returns a key's 24-bit access clock (LRU time or LFU counter), or -1 if the key does not exist. */
-export function clockOf(key: usize, length: u32, how: u32): i32 {
-  const entry = lookupByMode(key, length, how);
+export function clockOf(key: usize, length: u32, mode: u32): i32 {
+  const entry = lookupByMode(key, length, mode);
   return entry == 0 ? -1 : <i32>Entry.clock(entry);
 }
 

@@ -13,7 +13,7 @@ import { TableRecord } from "../table/record";
  * Address of the last word of the 32-bit address space. A load at an offset of 8 from here is always out of
  * bounds.
  */
-const BEYOND: usize = 0xfffffffc;
+const LAST_WORD: usize = 0xfffffffc;
 /**
  * Maximum number of lines to follow in a bucket. A longer chain is assumed to be a cycle caused by
  * corruption.
@@ -23,7 +23,7 @@ const MOST_LINES: u32 = 64;
 /** Always traps, with an out-of-bounds read (FAULT_ACCESS) or an `unreachable` instruction. */
 export function fault(kind: u32): u32 {
   if (kind != FAULT_ACCESS) unreachable();
-  return load<u32>(BEYOND, 8);
+  return load<u32>(LAST_WORD, 8);
 }
 
 /**

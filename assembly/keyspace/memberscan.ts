@@ -61,7 +61,7 @@ export abstract class Scan {
     return entry;
   }
   /** Returns true if a member or field matches the MATCH pattern, or if there is no pattern. */
-  @inline static fits(ptr: usize, length: u32): bool {
+  @inline static matches(ptr: usize, length: u32): bool {
     return pattern == 0 || matchesGlob(pattern, patternLength, ptr, length);
   }
   /** Appends one element to the reply. Returns false if out of memory. */
@@ -126,7 +126,7 @@ function appendChain(first: usize, type: u32): void {
     for (let taken = Bucket.taken(line); taken != 0; taken &= taken - 1) {
       met++;
       const item = Bucket.entry(line, ctz(taken));
-      if (Scan.fits(Item.key(item), Item.keyLength(item)) && !appendItem(item, type)) isComplete = false;
+      if (Scan.matches(Item.key(item), Item.keyLength(item)) && !appendItem(item, type)) isComplete = false;
     }
   }
 }

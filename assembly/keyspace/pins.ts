@@ -3,10 +3,10 @@
 //
 //   pin: | entry u32, 0 = unused | deleted u32 |
 
-const MOST: u32 = 16;
+const MAX_PINS: u32 = 16;
 const PIN: u32 = 8;
 const PINS: usize = memory.data(128);
-const END: usize = PINS + MOST * PIN;
+const END: usize = PINS + MAX_PINS * PIN;
 
 /** Number of pins in use. An entry that is pinned twice counts twice. */
 export let pinCount: u32 = 0;

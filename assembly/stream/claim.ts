@@ -216,7 +216,7 @@ export function xclaim(): i32 {
  */
 const DEFAULT_COUNT: i64 = 100;
 const ATTEMPTS: i64 = 10;
-const MOST: i64 = i64.MAX_VALUE / 16;
+const MAX_COUNT: i64 = i64.MAX_VALUE / 16;
 /**
  * Redis allocates 16 bytes per unit of COUNT up front. Above this COUNT that exceeds any address space, so
  * Redis replies with an error.
@@ -236,7 +236,7 @@ export function xautoclaim(): i32 {
   for (let i: u32 = 6; i < Args.count(); i++) {
     if (i + 1 < Args.count() && isWord(i, "COUNT")) {
       i++;
-      if (!readNumber(i) || parsed < 1 || parsed > MOST) return REFUSED_AUTOCLAIM_COUNT;
+      if (!readNumber(i) || parsed < 1 || parsed > MAX_COUNT) return REFUSED_AUTOCLAIM_COUNT;
       count = parsed;
     } else if (isWord(i, "JUSTID")) {
       isIdOnly = true;

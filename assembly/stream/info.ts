@@ -65,13 +65,13 @@ export function xinfostream(): i32 {
 }
 
 /** Default COUNT of the FULL form. It limits the entries, and the pending IDs of each group and consumer. */
-const SHOWN: i64 = 10;
+const DEFAULT_COUNT: i64 = 10;
 
 /** XINFO STREAM key FULL [COUNT count] */
 function replyAll(): i32 {
   const count = Args.count();
   if ((count != 4 && count != 6) || !isWord(3, "FULL")) return REFUSED_SUBCOMMAND_SYNTAX;
-  let limit = SHOWN;
+  let limit = DEFAULT_COUNT;
   if (count == 6) {
     if (!isWord(4, "COUNT")) return REFUSED_SUBCOMMAND_SYNTAX;
     if (!parse(Args.ptr(5), Args.length(5))) return REFUSED_NOT_INTEGER;

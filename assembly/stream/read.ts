@@ -33,7 +33,7 @@ const GREATER: u8 = 0x3e;
 const TEXT: usize = memory.data(48);
 
 /** The parsed options of XREAD or XREADGROUP. */
-export abstract class Reading {
+export abstract class ReadOptions {
   /** Argument index of the first key, and the number of keys. The same number of IDs follows the keys. */
   static keysAt: u32 = 0;
   static keys: u32 = 0;
@@ -43,15 +43,15 @@ export abstract class Reading {
    * Argument index of the group name, which is followed by the consumer name. 0 if there is no GROUP option.
    */
   static groupAt: u32 = 0;
-  static acknowledges: bool = false;
+  static isNoAck: bool = false;
 }
 
 /** Parses the options into `ReadOptions`. Returns 0 or a REFUSED_ code. */
 export function parseReadOptions(isGroup: bool): i32 {
-  Reading.count = 0;
-  Reading.isBlocking = false;
-  Reading.groupAt = 0;
-  Reading.acknowledges = false;
+  ReadOptions.count = 0;
+  ReadOptions.isBlocking = false;
+  ReadOptions.groupAt = 0;
+  ReadOptions.isNoAck = false;
   const count = Args.count();
   for (let i: u32 = 1; i < count; i++) {
     const more = count - 1 - i;
@@ -59,23 +59,23 @@ export function parseReadOptions(isGroup: bool): i32 {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_TIMEOUT;
       if (parsed < 0) return REFUSED_NEGATIVE_TIMEOUT;
-      Reading.isBlocking = true;
+      ReadOptions.isBlocking = true;
     } else if (more != 0 && isWord(i, "COUNT")) {
       i++;
       if (!parse(Args.ptr(i), Args.length(i))) return REFUSED_NOT_INTEGER;
-      Reading.count = <u64>max(parsed, 0);
+      ReadOptions.count = <u64>max(parsed, 0);
     } else if (more != 0 && isWord(i, "STREAMS")) {
       if ((more & 1) != 0) return REFUSED_UNBALANCED_STREAMS;
-      Reading.keysAt = i + 1;
-      Reading.keys = more >> 1;
+      ReadOptions.keysAt = i + 1;
+      ReadOptions.keys = more >> 1;
       return 0;
     } else if (more >= 2 && isWord(i, "GROUP")) {
       if (!isGroup) return REFUSED_READ_GROUP;
-      Reading.groupAt = i + 1;
+      ReadOptions.groupAt = i + 1;
       i += 2;
     } else if (isWord(i, "NOACK")) {
       if (!isGroup) return REFUSED_READ_NOACK;
-      Reading.acknowledges = true;
+      ReadOptions.isNoAck = true;
     } else {
       return REFUSED_SYNTAX;
     }
@@ -90,15 +90,15 @@ export function isSingleChar(argument: u32, char: u8): bool {
 
 /** Opens the stream at the request's key number `index`. Returns 0 or REFUSED_WRONG_TYPE. */
 export function openKey(index: u32): i32 {
-  const ptr = Args.ptr(Reading.keysAt + index);
-  const length = Args.length(Reading.keysAt + index);
+  const ptr = Args.ptr(ReadOptions.keysAt + index);
+  const length = Args.length(ReadOptions.keysAt + index);
   return openToRead(slotOf(ptr, length), ptr, length);
 }
 
 /** Opens the stream at key number `index` again, without counting another keyspace hit. */
 export function reopenKey(index: u32): void {
-  const ptr = Args.ptr(Reading.keysAt + index);
-  const length = Args.length(Reading.keysAt + index);
+  const ptr = Args.ptr(ReadOptions.keysAt + index);
+  const length = Args.length(ReadOptions.keysAt + index);
   assert(open(lookup(slotOf(ptr, length), ptr, length)) == 0);
 }
 
@@ -106,11 +106,11 @@ export function reopenKey(index: u32): void {
 export function xread(): i32 {
   let refused = parseReadOptions(false);
   if (refused < 0) return refused;
-  const keys = Reading.keys;
+  const keys = ReadOptions.keys;
   for (let i: u32 = 0; i < keys; i++) {
     refused = openKey(i);
     if (refused < 0) return refused;
-    const idAt = Reading.keysAt + keys + i;
+    const idAt = ReadOptions.keysAt + keys + i;
     if (isSingleChar(idAt, DOLLAR)) continue;
     if (isSingleChar(idAt, GREATER)) return REFUSED_READ_NEW;
     if (!readId(idAt)) return REFUSED_STREAM_ID;
@@ -119,14 +119,14 @@ export function xread(): i32 {
   if (start == NOT_OPEN) return REFUSED_OUT_OF_MEMORY;
   let served: u32 = 0;
   for (let i: u32 = 0; i < keys; i++) {
-    const idAt = Reading.keysAt + keys + i;
+    const idAt = ReadOptions.keysAt + keys + i;
     assert(openKey(i) == 0);
     if (stream == 0 || isSingleChar(idAt, DOLLAR)) continue;
     assert(readId(idAt), "a stream ID that was already validated failed to parse");
     if (!hasEntryAfter(stream, idMs, idSeq)) continue;
     served++;
     assert(toNextId(), "an ID with entries after it cannot be the greatest ID");
-    if (replyStream(Reading.keysAt + i, Reading.count)) continue;
+    if (replyStream(ReadOptions.keysAt + i, ReadOptions.count)) continue;
     Reply.truncate(start);
     return REFUSED_OUT_OF_MEMORY;
   }
@@ -135,7 +135,7 @@ export function xread(): i32 {
     return 0;
   }
   Reply.truncate(start);
-  if (Reading.isBlocking) return LEFT_TO_HANDLER;
+  if (ReadOptions.isBlocking) return LEFT_TO_HANDLER;
   replyNullArray();
   return 0;
 }

@@ -32,7 +32,7 @@ import { idMs, idSeq, readId, toNextId } from "./id";
 import { IdList } from "./noted";
 import { reservePropagation, propagateClaim, propagateCreateConsumer, propagateSetId } from "./propagate";
 import {
-  Reading,
+  ReadOptions,
   closeStreams,
   hasEntryAfter,
   isSingleChar,
@@ -52,8 +52,8 @@ let wasBlocked: bool = false;
 export function xreadgroup(): i32 {
   let refused = parseReadOptions(true);
   if (refused < 0) return refused;
-  if (Reading.groupAt == 0) return REFUSED_GROUP_MISSING;
-  for (let i: u32 = 0; i < Reading.keys; i++) {
+  if (ReadOptions.groupAt == 0) return REFUSED_GROUP_MISSING;
+  for (let i: u32 = 0; i < ReadOptions.keys; i++) {
     refused = checkKey(i);
     if (refused < 0) return refused;
   }
@@ -67,7 +67,7 @@ export function xreadgroup(): i32 {
   delivered = 0;
   beginConsumers();
   let isReplied = true;
-  for (let i: u32 = 0; i < Reading.keys && isReplied; i++) isReplied = replyFor(i);
+  for (let i: u32 = 0; i < ReadOptions.keys && isReplied; i++) isReplied = replyFor(i);
   isReplied = isReplied && deliverCollected();
   IdList.end();
   if (delivered != 0) {
@@ -77,7 +77,7 @@ export function xreadgroup(): i32 {
   }
   Reply.truncate(start);
   if (!isReplied) return REFUSED_OUT_OF_MEMORY;
-  if (Reading.isBlocking) return LEFT_TO_HANDLER;
+  if (ReadOptions.isBlocking) return LEFT_TO_HANDLER;
   replyNullArray();
   return 0;
 }
@@ -96,20 +96,20 @@ let delivered: u32 = 0;
 let deliveredEnd: u32 = 0;
 
 function requestedGroup(): usize {
-  return findGroup(stream, Args.ptr(Reading.groupAt), Args.length(Reading.groupAt));
+  return findGroup(stream, Args.ptr(ReadOptions.groupAt), Args.length(ReadOptions.groupAt));
 }
 
 /** Validates the key, group and ID at key number `index`. Returns 0 or a REFUSED_ code. */
 function checkKey(index: u32): i32 {
   const refused = openKey(index);
   if (refused < 0) return refused;
-  const keyAt = Reading.keysAt + index;
+  const keyAt = ReadOptions.keysAt + index;
   if (stream == 0 || requestedGroup() == 0) {
     return wasBlocked
       ? REFUSED_GROUP_GONE
-      : refuseWithArguments(REFUSED_NO_GROUP_TO_READ, keyAt, Reading.groupAt);
+      : refuseWithArguments(REFUSED_NO_GROUP_TO_READ, keyAt, ReadOptions.groupAt);
   }
-  const idAt = keyAt + Reading.keys;
+  const idAt = keyAt + ReadOptions.keys;
   if (isSingleChar(idAt, DOLLAR)) return REFUSED_GROUP_LAST;
   return isSingleChar(idAt, GREATER) || readId(idAt) ? 0 : REFUSED_STREAM_ID;
 }
@@ -120,8 +120,8 @@ const PENDING: u64 = 1 << 32;
 /** Writes the reply for key number `index` and collects its IDs. Returns false if out of memory. */
 function replyFor(index: u32): bool {
   assert(openKey(index) == 0);
-  const keyAt = Reading.keysAt + index;
-  const idAt = keyAt + Reading.keys;
+  const keyAt = ReadOptions.keysAt + index;
+  const idAt = keyAt + ReadOptions.keys;
   const group = requestedGroup();
   if (Group.request(group) == request) {
     if (!deliverCollected()) return false;
@@ -157,7 +157,7 @@ function hasMore(group: usize): bool {
 
 /** Returns true if COUNT IDs have been collected since list index `head`. */
 function isEnough(head: u32): bool {
-  return Reading.count != 0 && <u64>(IdList.count - head) >= Reading.count;
+  return ReadOptions.count != 0 && <u64>(IdList.count - head) >= ReadOptions.count;
 }
 
 /** Replies with the entries after the group's last delivered ID. Returns false if out of memory. */
@@ -186,7 +186,7 @@ let unorderedCount: u32 = 0;
  * place of its fields. Returns false if out of memory.
  */
 function replyPending(group: usize): bool {
-  const consumerAt = Reading.groupAt + 1;
+  const consumerAt = ReadOptions.groupAt + 1;
   const consumer = findConsumer(group, Args.ptr(consumerAt), Args.length(consumerAt));
   if (consumer == 0 || !toNextId()) return true;
   const head = IdList.count;
@@ -228,11 +228,11 @@ function deliverCollected(): bool {
  */
 function hasRoomToDeliver(): bool {
   let longest: u32 = 0;
-  for (let i: u32 = 0; i < Reading.keys; i++) longest = max(longest, Args.length(Reading.keysAt + i));
-  const nameLength = Args.length(Reading.groupAt + 1);
+  for (let i: u32 = 0; i < ReadOptions.keys; i++) longest = max(longest, Args.length(ReadOptions.keysAt + i));
+  const nameLength = Args.length(ReadOptions.groupAt + 1);
   const count = IdList.count + served;
   return (
-    reservePropagation(longest, Args.length(Reading.groupAt), nameLength, count) &&
+    reservePropagation(longest, Args.length(ReadOptions.groupAt), nameLength, count) &&
     hasRoomForIds(count, unorderedCount, nameLength)
   );
 }
@@ -242,16 +242,16 @@ function hasRoomToDeliver(): bool {
  * pair.
  */
 function deliverKey(head: u32): u32 {
-  const keyAt = Reading.keysAt + <u32>IdList.ms(head);
+  const keyAt = ReadOptions.keysAt + <u32>IdList.ms(head);
   const isPending = (IdList.seq(head) & PENDING) != 0;
   const end = head + 1 + <u32>IdList.seq(head);
   reopenKey(<u32>IdList.ms(head));
-  const groupAt = Reading.groupAt;
+  const groupAt = ReadOptions.groupAt;
   const group = requestedGroup();
   const isKnown = findConsumer(group, Args.ptr(groupAt + 1), Args.length(groupAt + 1)) != 0;
   const consumer = consumerFor(group, groupAt + 1, keyAt);
   assert(consumer != 0, "out of memory creating a consumer despite the earlier check");
-  if (!isKnown && Reading.acknowledges) propagateCreateConsumer(keyAt, groupAt, groupAt + 1);
+  if (!isKnown && ReadOptions.isNoAck) propagateCreateConsumer(keyAt, groupAt, groupAt + 1);
   for (let i = head + 1; i < end; i++) {
     const ms = IdList.ms(i);
     const seq = IdList.seq(i);
@@ -260,14 +260,14 @@ function deliverKey(head: u32): u32 {
       continue;
     }
     advanceGroup(group, ms, seq);
-    if (Reading.acknowledges) continue;
+    if (ReadOptions.isNoAck) continue;
     const cell = deliver(group, consumer, ms, seq);
     assert(cell != 0, "out of memory adding a pending ID despite the earlier check");
     Pending.setDeliveredAt(cell, nowMs());
     Pending.setDeliveries(cell, 1);
     propagateClaim(keyAt, groupAt, group, cell, ms, seq);
   }
-  if (!isPending && Reading.acknowledges && end != head + 1) propagateSetId(keyAt, groupAt, group);
+  if (!isPending && ReadOptions.isNoAck && end != head + 1) propagateSetId(keyAt, groupAt, group);
   return end;
 }
 

@@ -33,7 +33,7 @@ const BY_ID: u32 = 2;
  */
 const PACKS: u64 = 100;
 const DEFAULT_LIMIT: u64 = 10000;
-const MOST: u64 = 1000000;
+const MAX_LIMIT: u64 = 1000000;
 
 const TILDE: u8 = 0x7e;
 const EQUALS: u8 = 0x3d;
@@ -138,7 +138,7 @@ function settleLimit(isAdd: bool, hasLimit: bool): i32 {
     if (!Trimming.isApproximate) return REFUSED_LIMIT_EXACT;
   } else if (Trimming.isApproximate) {
     const limit = PACKS * load<u32>(STATE_STREAM_MAX_ENTRIES);
-    Trimming.limit = limit == 0 ? DEFAULT_LIMIT : min(limit, MOST);
+    Trimming.limit = limit == 0 ? DEFAULT_LIMIT : min(limit, MAX_LIMIT);
   }
   return 0;
 }

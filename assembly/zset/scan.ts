@@ -14,7 +14,7 @@ export function zscan(): i32 {
   if (Entry.encoding(Scan.entry()) != ENCODING_LISTPACK) return scanTable(value);
   for (let at = Listpack.first(value); !Listpack.isEnd(at); at = Pack.next(at)) {
     readText(at);
-    if (!Scan.fits(elementPtr, elementLength)) continue;
+    if (!Scan.matches(elementPtr, elementLength)) continue;
     if (!Scan.show(elementPtr, elementLength)) return Scan.fail();
     readText(Pack.scoreOf(at));
     if (!Scan.show(elementPtr, elementLength)) return Scan.fail();

@@ -28,7 +28,7 @@ export interface Configuration {
 }
 
 /** The directive-value pairs of a CONFIG SET request, in request order. */
-export type Pairs = readonly (readonly [name: string, text: string])[];
+export type ConfigPairs = readonly (readonly [name: string, text: string])[];
 
 export interface ConfigSetError {
   readonly argument: string;
@@ -75,7 +75,7 @@ export interface LatencyEvents {
 }
 
 /** Size of the Lua script cache. */
-export interface ScriptFacts {
+export interface ScriptStats {
   readonly count: number;
   /** Total length of the scripts' source code. */
   readonly codeBytes: number;
@@ -86,7 +86,7 @@ export interface ScriptFacts {
 /**
  * Memory statistics for INFO and MEMORY. Sizes are in bytes, and no allocation is counted twice in a total.
  */
-export interface MemoryFacts {
+export interface MemoryStats {
   /** Total allocated by the server: keyspace, buffers and replication backlog. */
   readonly used: number;
   readonly peak: number;
@@ -95,9 +95,9 @@ export interface MemoryFacts {
   /** The part of `used` that is not keys or values. */
   readonly overhead: number;
   readonly resident: number;
-  readonly scripts: ScriptFacts;
+  readonly scripts: ScriptStats;
   /** The JavaScript heap: live bytes after the last garbage collection, and its total size. */
-  readonly scriptHeap: { readonly liveBytes: number; readonly totalBytes: number };
+  readonly jsHeap: { readonly liveBytes: number; readonly totalBytes: number };
   /**
    * The next four fields describe the engine's linear memory: allocated blocks, pages that contain blocks,
    * pages backed by physical memory, and the whole address range.
@@ -106,7 +106,7 @@ export interface MemoryFacts {
   readonly engineActive: number;
   readonly engineResident: number;
   readonly engineReserved: number;
-  readonly machine: number;
+  readonly systemMemory: number;
   readonly backlog: number;
   /** Data waiting to be written to the AOF. */
   readonly aofBuffer: number;
@@ -131,9 +131,9 @@ export interface ShutdownRequest {
 /** Options of DEBUG RELOAD. */
 export interface ReloadRequest {
   /** True to delete all keys before loading. Otherwise the file's keys are added to the existing ones. */
-  readonly empties: boolean;
+  readonly flushFirst: boolean;
   /** True if keys from the file may overwrite existing keys. */
-  readonly merges: boolean;
+  readonly overwriteKeys: boolean;
 }
 
 /** RDB persistence. */
@@ -185,7 +185,7 @@ export interface Debugging {
   /** Makes the server sleep for `ms` before each write to the AOF. */
   delayAppends(ms: number): void;
   /** Sets how often each client's peak reply size (`rbp`) is reset. Undefined restores the default. */
-  measureReplies(everyMs?: number): void;
+  setReplyPeakResetInterval(everyMs?: number): void;
   /**
    * Must be called before writing a key that the request does not name, so that running snapshots can save
    * its old state.
@@ -195,7 +195,7 @@ export interface Debugging {
    * Sets the size, such as `1kb`, from which a pushed list element gets its own quicklist node. `0` disables
    * the threshold. Returns false if the text is not a valid size.
    */
-  separate(text: string): boolean;
+  setPackedThreshold(text: string): boolean;
   /** Generates a new replication ID, so that replicas need a full sync when they reconnect. */
   changeReplicationId(): void;
   /** Propagates a command to the replicas without executing it here. */
@@ -229,7 +229,7 @@ export interface Administration {
    * Returns the INFO text for the given lower-case section names. An empty set selects the default sections.
    */
   info(sections: ReadonlySet<string>): string;
-  memoryFacts(): MemoryFacts;
+  memoryStats(): MemoryStats;
   /** Returns the engine's heap statistics by size class. */
   heapShape(): HeapShape;
   /**
@@ -250,7 +250,11 @@ export interface Administration {
    * @param answer writes the reply, either immediately or after the client has waited. It may throw a
    * ReplyError.
    */
-  configure(client: Client, pairs: Pairs, answer: (reply: Reply, refused?: ConfigSetError) => void): void;
+  configure(
+    client: Client,
+    pairs: ConfigPairs,
+    answer: (reply: Reply, refused?: ConfigSetError) => void,
+  ): void;
   /**
    * Rewrites the config file, with every directive including defaults if `isWhole` is true. Returns an error
    * message on failure.

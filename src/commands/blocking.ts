@@ -19,10 +19,10 @@ import type { Client, Context } from "./context.ts";
 import { ceilOfProduct, parseLongDouble } from "./longdouble.ts";
 import type { Handler } from "./row.ts";
 
-const BEYOND = 2n ** 63n;
+const INT64_LIMIT = 2n ** 63n;
 
 /** The condition that a blocked client waits for, and how to serve the client. */
-export interface Want {
+export interface WaitCondition {
   readonly type: TypeCode;
   /**
    * Serves the client from `key`, which contains a value of `type`, and writes the reply. May throw a
@@ -38,25 +38,25 @@ export interface Want {
    * Error that unblocks the client when one of its keys no longer contains a value of `type`. If omitted, the
    * client stays blocked.
    */
-  readonly lost?: ReplyError;
+  readonly errorIfDeleted?: ReplyError;
   /** The destination key, for commands such as BLMOVE. */
   readonly target?: Uint8Array;
 }
 
 export interface Blocking {
   /** Blocks the client until one of the keys can serve it. On timeout the client receives a null reply. */
-  wait(client: Client, keys: readonly Uint8Array[], want: Want, timeoutMs: number): void;
+  wait(client: Client, keys: readonly Uint8Array[], want: WaitCondition, timeoutMs: number): void;
 }
 
 /**
  * Parses a timeout in seconds and returns milliseconds; 0 means no timeout. As in Redis, a value that
  * overflows 64 bits is rejected as negative.
  */
-export function secondsAt(args: Args, index: number): number {
+export function timeoutSecondsAt(args: Args, index: number): number {
   const value = parseLongDouble(args.latin1(index));
   if (value === undefined || value.kind === "nan") throw NOT_A_TIME;
   const ms = value.kind === "finite" ? ceilOfProduct(value, 1000n) : -1n;
-  if (ms < 0n || ms >= BEYOND) throw NEGATIVE_TIMEOUT;
+  if (ms < 0n || ms >= INT64_LIMIT) throw NEGATIVE_TIMEOUT;
   return Number(ms);
 }
 
@@ -64,7 +64,7 @@ export function secondsAt(args: Args, index: number): number {
 export function serveOrBlock(
   ctx: Context,
   keys: readonly Uint8Array[],
-  want: Want,
+  want: WaitCondition,
   timeoutMs: number,
   reply: Reply,
 ): void {
@@ -82,8 +82,8 @@ export function serveOrBlock(
  * Creates the handler for a `B…POP key [key ...] timeout` command, which pops one element and replies with
  * the key and the element.
  */
-export function popper(type: TypeCode, name: string, { command, parts, head }: Pop): Handler {
-  const want: Want = {
+export function blockingPopHandler(type: TypeCode, name: string, { command, parts, head }: Pop): Handler {
+  const want: WaitCondition = {
     type,
     take: (ctx, key, reply) => {
       reply.array(1 + parts);
@@ -93,7 +93,7 @@ export function popper(type: TypeCode, name: string, { command, parts, head }: P
   };
   return (ctx, args, reply) => {
     const last = args.count - 1;
-    const timeoutMs = secondsAt(args, last);
+    const timeoutMs = timeoutSecondsAt(args, last);
     serveOrBlock(ctx, copyArguments(args, 1, last), want, timeoutMs, reply);
   };
 }
@@ -113,17 +113,18 @@ export interface Pop {
  * Creates the handler for a `B…MPOP timeout numkeys key [key ...] where [COUNT count]` command from its
  * non-blocking variant.
  */
-export function manyPopper(
+export function blockingMultiPopHandler(
   type: TypeCode,
   [name, command]: readonly [name: string, command: EngineCommand],
   directions: readonly string[],
 ): Handler {
   return (ctx, args, reply) => {
     const whereAt = findWhereArgument(args, directions);
-    const timeoutMs = secondsAt(args, 1);
+    const timeoutMs = timeoutSecondsAt(args, 1);
     const keys = copyArguments(args, 3, whereAt);
     const how = copyArguments(args, whereAt, args.count);
-    const take: Want["take"] = (context, key) => void context.run(command, [name, "1", key, ...how], 2);
+    const take: WaitCondition["take"] = (context, key) =>
+      void context.run(command, [name, "1", key, ...how], 2);
     serveOrBlock(ctx, keys, { type, take }, timeoutMs, reply);
   };
 }

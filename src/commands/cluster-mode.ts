@@ -8,8 +8,8 @@ export const withClusterModeHint = (message: string): string =>
   `${message.replace(/\.$/, "")}. Cluster mode is slotmesh's default: for a standalone server, set 'cluster-enabled no'`;
 
 /** Returns Redis's error, with the hint if the node has neither been configured for a cluster nor joined one. */
-export function clusterModeError({ admin, bindsKeys }: Server, error: ReplyError): ReplyError {
-  return admin.config.isClusterByDefault && !bindsKeys
+export function clusterModeError({ admin, requiresSameSlot }: Server, error: ReplyError): ReplyError {
+  return admin.config.isClusterByDefault && !requiresSameSlot
     ? new ReplyError(withClusterModeHint(error.message))
     : error;
 }

@@ -22,7 +22,7 @@ import type { Functions } from "./scripting/functions.ts";
 import type { Scripting } from "./scripting/scripting.ts";
 import type { CommandTable } from "./table.ts";
 import type { PubSub, Subscriptions } from "./subscriptions.ts";
-import type { Tracked, Tracking } from "./tracking.ts";
+import type { TrackingState, Tracking } from "./tracking.ts";
 import type { Transactions } from "./transactions/transactions.ts";
 
 export interface Context {
@@ -120,7 +120,7 @@ export interface Client {
   readonly isFinishing: boolean;
   readonly buffers: ClientBuffers;
   /** True if the server is reading from the socket, false while reading is paused. */
-  readonly isRead: boolean;
+  readonly isReading: boolean;
   /** The socket's file descriptor, or -1 if the runtime does not expose it. */
   readonly descriptor: number;
   /** Total memory used by this client, including its queued transaction. */
@@ -143,13 +143,13 @@ export interface Client {
    */
   readonly cannotBlock: boolean;
   /** True after CLIENT NO-EVICT ON. */
-  isSpared: boolean;
+  isNoEvict: boolean;
   /** True if `maxmemory-clients` may evict this client. */
   readonly isEvictable: boolean;
   /** True after CLIENT NO-TOUCH ON: the client's commands do not update the LRU or LFU data of keys. */
-  isTraceless: boolean;
+  isNoTouch: boolean;
   /** The CLIENT TRACKING state, or undefined if tracking is off. */
-  tracking: Tracked | undefined;
+  tracking: TrackingState | undefined;
   /** The Pub/Sub subscriptions, or undefined if there are none. */
   readonly subscriptions: Subscriptions | undefined;
   /** True after MONITOR. */
@@ -176,7 +176,7 @@ export interface Server {
    * True if all keys of a request must be in the same slot, which is the case once the node is part of a
    * cluster.
    */
-  readonly bindsKeys: boolean;
+  readonly requiresSameSlot: boolean;
   /** The number of databases. In cluster mode clients use only database 0. */
   readonly databaseCount: number;
   readonly replication: Replication;
@@ -200,12 +200,12 @@ export interface Server {
    */
   readonly keepsExpired: boolean;
   /** Undefined when cluster mode is off. */
-  readonly cluster: ClusterFace | undefined;
+  readonly cluster: ClusterApi | undefined;
   readonly slotStats: SlotStats;
 }
 
 /** Access to the cluster state and to the operations that change it. */
-export interface ClusterFace {
+export interface ClusterApi {
   readonly state: Readonly<ClusterState>;
   /** Passes a request to the cluster state machine, and executes the resulting effects before returning. */
   ask(request: ClusterRequest): Answer;
@@ -243,7 +243,7 @@ export type Role =
     };
 
 /** A REPLCONF setting that a replica sends before it requests a sync. */
-export type ReplicaFact =
+export type ReplicaSetting =
   | { readonly type: "port"; readonly port: number }
   | { readonly type: "address"; readonly address: string }
   | { readonly type: "capability"; readonly name: string }
@@ -286,7 +286,7 @@ export interface Replication {
   isReplica(client: Client): boolean;
   /** Returns the error message if the client cannot start a sync now, otherwise undefined. */
   refusal(client: Client): string | undefined;
-  learn(client: Client, fact: ReplicaFact): void;
+  applyReplicaSetting(client: Client, fact: ReplicaSetting): void;
   /**
    * Turns the client into a replica and starts its sync. `request` is undefined for SYNC, which gets no
    * status line before the RDB.
@@ -296,12 +296,12 @@ export interface Replication {
    * Handles REPLCONF ACK. `syncedOffset` is the offset that the replica has fsynced, or undefined if it has
    * no AOF or did not report one.
    */
-  acknowledged(client: Client, offset: number, syncedOffset: number | undefined): void;
+  handleAck(client: Client, offset: number, syncedOffset: number | undefined): void;
   /**
    * Handles REPLCONF GETACK by sending the replication offset to the master. Ignored if the client is not the
    * master.
    */
-  acknowledge(client: Client): void;
+  handleGetAck(client: Client): void;
   /**
    * Implements WAIT. Replies with the number of replicas that have acknowledged the client's writes, once
    * that number reaches `count` or the timeout expires.
@@ -312,5 +312,5 @@ export interface Replication {
    * Implements WAITAOF. Like `wait`, but waits until the writes are fsynced to the replicas' AOFs and, if
    * `local` is true, to this server's AOF. Throws a ReplyError if `local` is true and the AOF is disabled.
    */
-  waitForFiles(client: Client, local: boolean, count: number, timeoutMs: number, reply: Reply): void;
+  waitForAof(client: Client, local: boolean, count: number, timeoutMs: number, reply: Reply): void;
 }

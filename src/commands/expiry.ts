@@ -22,32 +22,38 @@ const MIN = -(2n ** 63n);
  * Arguments up to this magnitude need no BigInt: the result is exact in a double even if the unit is seconds
  * (up to the year 36812).
  */
-const NEAR = 2 ** 40;
+const MAX_EXACT_TIME = 2 ** 40;
 /** The latest possible expiry time: the largest double below 2^63. */
-export const LATEST = 2 ** 63 - 1024;
+export const MAX_EXPIRY_MS = 2 ** 63 - 1024;
 
 /**
  * Parses an expiry argument and returns the Unix time in milliseconds, which may be in the past. Times are
  * stored as doubles, so values above 2^53 (the year 287396) are rounded.
  * @param command the command's full name, for the error message
  */
-export function momentOf(args: Args, index: number, unit: TimeUnit, nowMs: number, command: string): number {
+export function expiryAt(args: Args, index: number, unit: TimeUnit, nowMs: number, command: string): number {
   const near = args.number(index);
-  if (near !== undefined && Math.abs(near) <= NEAR) {
+  if (near !== undefined && Math.abs(near) <= MAX_EXACT_TIME) {
     return (unit.isSeconds ? near * 1000 : near) + (unit.isRelative ? nowMs : 0);
   }
   const given = integerAt(args, index);
   if (unit.isSeconds && (given > MAX / 1000n || given < MIN / 1000n)) throw invalidExpireTime(command);
   const wide = (unit.isSeconds ? given * 1000n : given) + (unit.isRelative ? BigInt(nowMs) : 0n);
   if (wide > MAX) throw invalidExpireTime(command);
-  return Math.min(Number(wide), LATEST);
+  return Math.min(Number(wide), MAX_EXPIRY_MS);
 }
 
 /** Like `expiryAt`, but rejects zero and negative arguments, whether relative or absolute. */
-export function futureOf(args: Args, index: number, unit: TimeUnit, nowMs: number, command: string): number {
+export function positiveExpiryAt(
+  args: Args,
+  index: number,
+  unit: TimeUnit,
+  nowMs: number,
+  command: string,
+): number {
   const given = args.number(index) ?? integerAt(args, index);
   if (given <= 0) throw invalidExpireTime(command);
-  return momentOf(args, index, unit, nowMs, command);
+  return expiryAt(args, index, unit, nowMs, command);
 }
 
 /** Returns true if a key with this expiry time must be deleted immediately. */
@@ -56,6 +62,6 @@ export function hasPassed(ctx: Context, atMs: number): boolean {
 }
 
 /** Formats an expiry time for propagation, with all digits and never in exponent notation. */
-export function momentText(atMs: number): string {
+export function formatExpiry(atMs: number): string {
   return Number.isSafeInteger(atMs) ? String(atMs) : BigInt(atMs).toString();
 }

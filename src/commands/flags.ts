@@ -23,9 +23,9 @@ export const printedFlags = [
 ] as const;
 
 /** Internal flags, which Redis 7.0 also omits from COMMAND INFO. */
-const silentFlags = ["may_replicate", "protected"] as const;
+const internalFlags = ["may_replicate", "protected"] as const;
 
-export type Flag = (typeof printedFlags)[number] | (typeof silentFlags)[number];
+export type Flag = (typeof printedFlags)[number] | (typeof internalFlags)[number];
 
 /** The bit for each flag. A command's bits are in `table.flags[id]`. */
 export const flagBit = {

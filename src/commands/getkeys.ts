@@ -252,7 +252,7 @@ export function readWhen(word: string, from: number): KeyFinder {
  * Finds the keys in `STREAMS key [key ...] id [id ...]`. It parses the preceding options, because an option's
  * value could also be "STREAMS".
  */
-export const behindStreams: KeyFinder = (words, found) => {
+export const findStreamKeys: KeyFinder = (words, found) => {
   let at = 1;
   while (!words.is(at, "STREAMS")) {
     if (words.is(at, "GROUP")) at += 3;

@@ -14,7 +14,7 @@ const BACKSLASH = 92;
  * element.
  */
 interface Step {
-  fits: boolean;
+  isMatch: boolean;
   next: number;
 }
 
@@ -32,7 +32,7 @@ export class Glob {
   readonly matchesAll: boolean;
   readonly #pattern: Uint8Array;
   readonly #ignoreCase: boolean;
-  readonly #step: Step = { fits: false, next: 0 };
+  readonly #step: Step = { isMatch: false, next: 0 };
 
   constructor(pattern: Uint8Array, options: { readonly ignoreCase?: boolean } = {}) {
     this.#pattern = pattern;
@@ -62,7 +62,7 @@ export class Glob {
       }
       if (p < pattern.length) {
         this.#element(p, bytes[at] ?? 0);
-        if (step.fits) {
+        if (step.isMatch) {
           p = step.next;
           at++;
           continue;
@@ -83,12 +83,12 @@ export class Glob {
     const head = pattern[p];
     if (head === OPEN) return this.#class(p + 1, byte);
     if (head === QUESTION) {
-      step.fits = true;
+      step.isMatch = true;
       step.next = p + 1;
       return;
     }
     const literal = head === BACKSLASH && p + 1 < pattern.length ? p + 1 : p;
-    step.fits = this.#same(pattern[literal] ?? 0, byte);
+    step.isMatch = this.#same(pattern[literal] ?? 0, byte);
     step.next = literal + 1;
   }
 
@@ -113,7 +113,7 @@ export class Glob {
         at++;
       }
     }
-    this.#step.fits = found !== negated;
+    this.#step.isMatch = found !== negated;
     this.#step.next = Math.min(at + 1, pattern.length);
   }
 

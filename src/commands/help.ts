@@ -2,15 +2,15 @@
 // each subcommand with an indented description.
 import type { Reply } from "../resp/reply.ts";
 
-export type HelpLine = readonly [form: string, description: string];
+export type HelpLine = readonly [usage: string, description: string];
 
 /** Writes the help text, and appends an entry for HELP itself. */
 export function writeHelp(container: string, lines: readonly HelpLine[], reply: Reply): void {
   const own: HelpLine = ["HELP", "Show this help."];
   reply.array(1 + (lines.length + 1) * 2);
   reply.simple(`${container} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`);
-  for (const [form, description] of [...lines, own]) {
-    reply.simple(form);
+  for (const [usage, description] of [...lines, own]) {
+    reply.simple(usage);
     reply.simple(`    ${description}`);
   }
 }

@@ -16,8 +16,8 @@ export type LongDouble =
 
 const PRECISION = 64;
 /** Exponent of the least significant bit in the smallest (subnormal) number and in the largest number. */
-const LEAST_EXPONENT = -16445;
-const GREATEST_EXPONENT = 16320;
+const MIN_EXPONENT = -16445;
+const MAX_EXPONENT = 16320;
 /** Size of Redis's parse buffer. Input of this length or longer is rejected. */
 const TEXT_LIMIT = 5120;
 /** The number of decimal places to print, before trailing zeros are removed. */
@@ -27,7 +27,7 @@ export const ZERO: LongDouble = {
   kind: "finite",
   negative: false,
   significand: 0n,
-  exponent: LEAST_EXPONENT,
+  exponent: MIN_EXPONENT,
 };
 
 const POWERS_OF_TEN = Array.from({ length: 64 }, (_, n) => 10n ** BigInt(n));
@@ -62,14 +62,14 @@ function shiftRounding(value: bigint, bits: number, sticky: boolean): bigint {
  * larger, and `value` must have at least two more bits than the result.
  */
 function nearest(negative: boolean, value: bigint, exponent: number, sticky = false): LongDouble {
-  if (value === 0n) return { kind: "finite", negative, significand: 0n, exponent: LEAST_EXPONENT };
-  let target = Math.max(exponent + bitLength(value) - PRECISION, LEAST_EXPONENT);
+  if (value === 0n) return { kind: "finite", negative, significand: 0n, exponent: MIN_EXPONENT };
+  let target = Math.max(exponent + bitLength(value) - PRECISION, MIN_EXPONENT);
   let significand = shiftRounding(value, target - exponent, sticky);
   if (bitLength(significand) > PRECISION) {
     significand >>= 1n; // rounding carried into a new bit; halving 2^64 is exact
     target++;
   }
-  if (target > GREATEST_EXPONENT) return { kind: "infinite", negative };
+  if (target > MAX_EXPONENT) return { kind: "infinite", negative };
   return { kind: "finite", negative, significand, exponent: target };
 }
 

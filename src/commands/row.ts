@@ -136,7 +136,7 @@ export interface Command {
    * The command deletes any expired keys that it encounters. These deletions are unrelated, so they are
    * propagated separately and not as one transaction.
    */
-  readonly meetsExpired?: true;
+  readonly deletesExpiredKeys?: true;
   /**
    * What the command does inside MULTI instead of being queued: its handler rejects it, it ends the
    * transaction, or it executes the transaction.
@@ -145,9 +145,9 @@ export interface Command {
   /** The command is allowed for a RESP2 client in subscribed mode. */
   readonly whileSubscribed?: true;
   /** The command is allowed in the replication stream although it is not a write. */
-  readonly inStream?: true;
+  readonly allowedInReplicationStream?: true;
   /** The command can be slow, so the server may prepare it incrementally before it runs. */
-  readonly inSteps?: true;
+  readonly isIncremental?: true;
   /**
    * The command runs a script, which may write both declared and undeclared keys. The value specifies the
    * first argument: source code, a SHA-1 digest or a function name.

@@ -59,7 +59,7 @@ export class CommandTable {
    * The name that clients use for each row (for a subcommand, without the container). Undefined if the
    * command is disabled.
    */
-  readonly #calls: readonly (string | undefined)[];
+  readonly #clientNames: readonly (string | undefined)[];
   readonly #byName = new Map<string, Row>();
   /** All lower-case names concatenated, and the offset of each row's name. */
   readonly #names: Uint8Array;
@@ -90,7 +90,7 @@ export class CommandTable {
       for (const command of commands) addRow(rows, command, group, undefined);
     }
     this.rows = rows;
-    this.#calls = rows.map(({ command: { name }, container }) =>
+    this.#clientNames = rows.map(({ command: { name }, container }) =>
       container === undefined && callOf !== undefined ? callOf.get(name) : name,
     );
     this.commands = rows.filter((row) => row.container === undefined && this.isCallable(row));
@@ -108,24 +108,24 @@ export class CommandTable {
     );
     this.finders = rows.map(({ command }) => finderOf(command));
     this.isContainer = Uint8Array.from(rows, (row) => (row.subcommands.length > 0 ? 1 : 0));
-    const names = this.#calls.map((call) => call ?? "");
+    const names = this.#clientNames.map((call) => call ?? "");
     this.#names = bytesOf(names.join(""));
     this.#parent = Int16Array.from(rows, (row) => row.container?.id ?? UNKNOWN);
     this.#folds = this.#names.map((byte) => (byte >= 97 && byte <= 122 ? 32 : 0));
     this.#nameStart = new Uint32Array(rows.length + 1);
     for (const [id, name] of names.entries()) this.#nameStart[id + 1] = this.#nameStart[id]! + name.length;
     this.#index = new Uint16Array(2 ** Math.ceil(Math.log2(rows.length * 4 + 1)));
-    for (const row of rows) if (this.isCallable(row)) this.#enter(row);
+    for (const row of rows) if (this.isCallable(row)) this.#insert(row);
   }
 
   /** Returns a table with the same rows under different names. See the constructor for `callOf`. */
-  calledBy(callOf: ReadonlyMap<string, string>): CommandTable {
+  withNames(callOf: ReadonlyMap<string, string>): CommandTable {
     return new CommandTable(this.families, callOf, this);
   }
 
   /** Returns true unless `rename-command` has disabled the command. */
   isCallable({ id, container }: Row): boolean {
-    return this.#calls[container?.id ?? id] !== undefined;
+    return this.#clientNames[container?.id ?? id] !== undefined;
   }
 
   /**
@@ -183,10 +183,10 @@ export class CommandTable {
     return this.#byName.get(lowerAscii(fullName));
   }
 
-  #enter(row: Row): void {
+  #insert(row: Row): void {
     const { id, container } = row;
-    const call = this.#calls[id]!;
-    const fullCall = container === undefined ? call : `${this.#calls[container.id]}|${call}`;
+    const call = this.#clientNames[id]!;
+    const fullCall = container === undefined ? call : `${this.#clientNames[container.id]}|${call}`;
     if (this.#byName.has(fullCall)) throw new Error(`two rows are named ${fullCall}`);
     this.#byName.set(fullCall, row);
     const { length } = call;

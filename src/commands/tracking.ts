@@ -19,7 +19,7 @@ export interface TrackingRequest {
 }
 
 /** The state of a connection that has tracking enabled. */
-export interface Tracked extends TrackingRequest {
+export interface TrackingState extends TrackingRequest {
   /** True after CLIENT CACHING. It applies to the next command only. */
   hasCaching: boolean;
   /** True if an invalidation could not be delivered because the redirect client has disconnected. */

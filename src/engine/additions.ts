@@ -6,7 +6,7 @@ import type { Memory } from "./memory.ts";
 
 /** Bytes copied into linear memory per step, unless a single element is larger. */
 const WINDOW = 65_536;
-const MOST = 0xffffffff;
+const MAX_U32 = 0xffffffff;
 
 export class Additions {
   /**
@@ -52,7 +52,7 @@ export class Additions {
         taken = memory.wasm.rdbCount(ptr + key.length, piece.length) >>> 0;
         this.#left = memory.getF64(STATE_RESULT_NUMBER);
       } else {
-        const maxCount = Math.min(this.#left, MOST);
+        const maxCount = Math.min(this.#left, MAX_U32);
         const read = memory.wasm.rdbAdditions(
           this.type,
           ptr,

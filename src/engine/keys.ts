@@ -86,21 +86,21 @@ export class Keys {
   }
 
   /** Returns the key's TYPE_ constant, or TYPE_NONE if the key does not exist. */
-  type(key: Bytes, how: How = LOOKUP_NO_TOUCH): TypeCode {
+  type(key: Bytes, mode: How = LOOKUP_NO_TOUCH): TypeCode {
     const { ptr, length } = this.#keys.bring(key);
-    return this.memory.wasm.typeOf(ptr, length, how) as TypeCode;
+    return this.memory.wasm.typeOf(ptr, length, mode) as TypeCode;
   }
 
-  has(key: Bytes, how: How = LOOKUP_NO_TOUCH): boolean {
-    return this.type(key, how) !== abi.TYPE_NONE;
+  has(key: Bytes, mode: How = LOOKUP_NO_TOUCH): boolean {
+    return this.type(key, mode) !== abi.TYPE_NONE;
   }
 
   /** Like `has`, in the given database. */
-  hasIn(database: number, key: Bytes, how: How = LOOKUP_NO_TOUCH): boolean {
+  hasIn(database: number, key: Bytes, mode: How = LOOKUP_NO_TOUCH): boolean {
     const selected = this.memory.database;
     this.memory.database = database;
     try {
-      return this.has(key, how);
+      return this.has(key, mode);
     } finally {
       this.memory.database = selected;
     }
@@ -122,9 +122,9 @@ export class Keys {
   }
 
   /** Returns a string value, or undefined if the key does not exist. Throws WRONG_TYPE. */
-  string(key: Bytes, how: How = LOOKUP_READ): Slice | undefined {
+  string(key: Bytes, mode: How = LOOKUP_READ): Slice | undefined {
     const { ptr, length } = this.#keys.bring(key);
-    const found = orThrow(this.memory.wasm.stringOf(ptr, length, how));
+    const found = orThrow(this.memory.wasm.stringOf(ptr, length, mode));
     return found === 0 ? undefined : this.memory.result();
   }
 
@@ -239,9 +239,9 @@ export class Keys {
    * Returns the expiry time in Unix milliseconds, 0 if the key has no expiry, or undefined if it does not
    * exist.
    */
-  expireAtMs(key: Bytes, how: How = LOOKUP_NO_TOUCH): number | undefined {
+  expireAtMs(key: Bytes, mode: How = LOOKUP_NO_TOUCH): number | undefined {
     const { ptr, length } = this.#keys.bring(key);
-    const atMs = this.memory.wasm.expireAtOf(ptr, length, how);
+    const atMs = this.memory.wasm.expireAtOf(ptr, length, mode);
     return atMs === -1 ? undefined : atMs;
   }
 
@@ -328,9 +328,9 @@ export class Keys {
   }
 
   /** Returns the name that OBJECT ENCODING reports, or undefined if the key does not exist. */
-  encoding(key: Bytes, how: How = LOOKUP_COUNTED): string | undefined {
+  encoding(key: Bytes, mode: How = LOOKUP_COUNTED): string | undefined {
     const { ptr, length } = this.#keys.bring(key);
-    const shape = this.memory.wasm.typeAndEncodingOf(ptr, length, how);
+    const shape = this.memory.wasm.typeAndEncodingOf(ptr, length, mode);
     return shape === 0 ? undefined : encodingOf(shape);
   }
 
@@ -338,9 +338,9 @@ export class Keys {
    * Returns the key's 24-bit access clock, or undefined if the key does not exist. It contains the time of
    * the last access in seconds, or the LFU data under an LFU policy.
    */
-  accessClock(key: Bytes, how: How = LOOKUP_COUNTED): number | undefined {
+  accessClock(key: Bytes, mode: How = LOOKUP_COUNTED): number | undefined {
     const { ptr, length } = this.#keys.bring(key);
-    const clock = this.memory.wasm.clockOf(ptr, length, how);
+    const clock = this.memory.wasm.clockOf(ptr, length, mode);
     return clock === -1 ? undefined : clock;
   }
 
@@ -348,8 +348,8 @@ export class Keys {
    * Returns the seconds since the last access, or undefined if the key does not exist. Not meaningful under
    * an LFU policy.
    */
-  idleSeconds(key: Bytes, how: How = LOOKUP_COUNTED): number | undefined {
-    const clock = this.accessClock(key, how);
+  idleSeconds(key: Bytes, mode: How = LOOKUP_COUNTED): number | undefined {
+    const clock = this.accessClock(key, mode);
     return clock === undefined ? undefined : (this.memory.getU32(abi.STATE_ACCESS_CLOCK) - clock) & 0xffffff;
   }
 

@@ -104,7 +104,7 @@ export function residentBytes(): number {
  * @returns the bytes that were live after the last garbage collection, and the total heap size including
  * garbage
  */
-export function scriptHeap(): { liveBytes: number; totalBytes: number } {
+export function jsHeapUsage(): { liveBytes: number; totalBytes: number } {
   const { heapUsed, heapTotal, external } = process.memoryUsage();
   return { liveBytes: Math.max(0, heapUsed - external), totalBytes: heapTotal };
 }

@@ -101,7 +101,7 @@ export class CommandLink {
 }
 
 /** Retries a request while the node replies with LOADING, until the deadline. */
-export async function onceLoaded<T>(deadlineMs: number, ask: () => Promise<T>): Promise<T> {
+export async function retryWhileLoading<T>(deadlineMs: number, ask: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await ask();

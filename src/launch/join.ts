@@ -12,7 +12,7 @@
 import { SLOT_COUNT } from "../../assembly/abi.ts";
 import { nowMs, pause } from "../io/clock.ts";
 import { ReplyError } from "../resp/errors.ts";
-import { type CommandLink, isLoading, onceLoaded } from "./command-link.ts";
+import { type CommandLink, isLoading, retryWhileLoading } from "./command-link.ts";
 import {
   countSlots,
   checkView,
@@ -80,7 +80,7 @@ export async function untilHealthy(links: readonly CommandLink[], timeoutMs: num
 
 /** Returns the views of all nodes, plus the views and links of the nodes that are still cluster members. */
 async function membersAmong(links: readonly CommandLink[], deadlineMs: number) {
-  const views = await Promise.all(links.map((link) => onceLoaded(deadlineMs, () => viewOf(link))));
+  const views = await Promise.all(links.map((link) => retryWhileLoading(deadlineMs, () => viewOf(link))));
   const members = views.filter((view) => isMember(view, views));
   return { views, members, joined: links.filter((_, i) => members.includes(views[i]!)) };
 }
@@ -191,7 +191,7 @@ async function meetOthers(
   const meetings = links.map(async ({ target: { host, port } }, i) => {
     if (i === from) return;
     const { busPort } = views[i]!.myself;
-    await onceLoaded(deadlineMs, () => links[from]!.ask("CLUSTER", "MEET", host, port, busPort));
+    await retryWhileLoading(deadlineMs, () => links[from]!.ask("CLUSTER", "MEET", host, port, busPort));
   });
   await Promise.all(meetings);
 }

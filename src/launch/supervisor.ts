@@ -31,7 +31,7 @@ import { listen, type Listener } from "../io/sockets.ts";
 import { jsonOf, tableOf } from "./announcement.ts";
 import { ClusterFormation } from "./cluster-formation.ts";
 import { planCluster, type ClusterPlan } from "./cluster-plan.ts";
-import { CommandLink, onceLoaded, type LinkTarget } from "./command-link.ts";
+import { CommandLink, retryWhileLoading, type LinkTarget } from "./command-link.ts";
 import { listenForControl } from "./chaos/control-socket.ts";
 import { CRASH_EXIT_CODE } from "../server/node/crash-report.ts";
 import { describeExit } from "./endings.ts";
@@ -271,7 +271,7 @@ class Supervisor implements Supervised {
     const { child } = node;
     const answered = async (): Promise<void> => {
       const link = await this.connectTo(node);
-      await onceLoaded(nowMs() + this.#readyTimeoutMs(), () => link.ask("PING"));
+      await retryWhileLoading(nowMs() + this.#readyTimeoutMs(), () => link.ask("PING"));
       link.close();
       if (node.child !== child || node.state !== "starting") return;
       node.state = "running";

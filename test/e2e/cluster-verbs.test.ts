@@ -38,7 +38,7 @@ describe("a cluster of three masters and two nodes to spare", () => {
   beforeAll(async () => {
     await twins.both(async (twin) => {
       await Promise.all(ALL.map((name) => twin.start(name, {}, { config: CONFIG })));
-      await twin.learn(ALL);
+      await twin.fetchIds(ALL);
     });
     expect(await twins.same("create @a @b @c --cluster-yes")).toContain("[OK] All 16384 slots covered.");
     await twins.table(MASTERS);

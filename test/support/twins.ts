@@ -49,7 +49,7 @@ export class Twin {
   }
 
   /** Fetches and caches the node IDs. Only CLUSTER RESET HARD changes an ID. */
-  async learn(names: readonly string[]): Promise<void> {
+  async fetchIds(names: readonly string[]): Promise<void> {
     for (const name of names) {
       const client = await this.server(name).connect();
       this.#ids.set(name, await client.text("CLUSTER", "MYID"));

@@ -9,7 +9,7 @@ const UNIT_OPTION = [["7.0.0", "Added the `BYTE|BIT` option."]] as const;
  * Finds the key of BITFIELD. The key is flagged read-only if all operations are well-formed GET or OVERFLOW
  * operations.
  */
-const fieldKey: KeyFinder = (words, found) => {
+const findBitfieldKey: KeyFinder = (words, found) => {
   let at = 2;
   while (at < words.count) {
     const left = words.count - at;
@@ -44,7 +44,7 @@ export const bitmaps = family("bitmap", [
         "This command allows both access and modification of the key",
       ),
     ],
-    findKeys: fieldKey,
+    findKeys: findBitfieldKey,
     since: "3.2.0",
     complexity: "O(1) for each subcommand specified",
     summary: "Reads, sets or increments integer fields at arbitrary bit offsets in a string.",

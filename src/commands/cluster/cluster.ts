@@ -7,13 +7,13 @@ import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { textsFrom } from "../arguments.ts";
 import { clusterOf } from "./info.ts";
-import type { ClusterFace, Context } from "../context.ts";
+import type { ClusterApi, Context } from "../context.ts";
 
 /** Matches a host name. It must contain a letter: anything else is treated as an IP address. */
 const HOST_NAME = /^(?=.*[a-z])[a-z0-9._-]{1,255}$/i;
 
 /** Handles any CLUSTER subcommand that changes cluster state. */
-export function act(ctx: Context, args: Args, reply: Reply): void {
+export function changeCluster(ctx: Context, args: Args, reply: Reply): void {
   execute(clusterOf(ctx), args.latin1(1), textsFrom(args, 2), reply);
 }
 
@@ -24,13 +24,13 @@ export function act(ctx: Context, args: Args, reply: Reply): void {
 export function meet(ctx: Context, args: Args, reply: Reply): void {
   const cluster = clusterOf(ctx);
   const [host = "", ...ports] = textsFrom(args, 2);
-  if (!HOST_NAME.test(host) || ctx.client.cannotBlock) return act(ctx, args, reply);
+  if (!HOST_NAME.test(host) || ctx.client.cannotBlock) return changeCluster(ctx, args, reply);
   ctx.server.admin.resolveHost(ctx.client, host, (later, ip = host) =>
     execute(cluster, "meet", [ip, ...ports], later),
   );
 }
 
-function execute(cluster: ClusterFace, subcommand: string, words: readonly string[], reply: Reply): void {
+function execute(cluster: ClusterApi, subcommand: string, words: readonly string[], reply: Reply): void {
   const request = parseRequest(subcommand, words);
   if (request === undefined) throw new Error(`CLUSTER ${subcommand} has no request parser`);
   const answer = isRefusal(request) ? request : cluster.ask(request);

@@ -16,11 +16,11 @@ import type { Args } from "../../engine/args.ts";
 import { BAD_SLOT, BAD_SLOT_OR_COUNT, CLUSTER_DISABLED, ReplyError } from "../../resp/errors.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
-import type { ClusterFace, Context } from "../context.ts";
+import type { ClusterApi, Context } from "../context.ts";
 import { writeHelp, type HelpLine } from "../help.ts";
 
 /** Returns the node's cluster interface. Throws CLUSTER_DISABLED if cluster mode is off. */
-export function clusterOf(ctx: Context): ClusterFace {
+export function clusterOf(ctx: Context): ClusterApi {
   const { cluster } = ctx.server;
   if (cluster === undefined) throw CLUSTER_DISABLED;
   return cluster;
@@ -82,7 +82,7 @@ export function keysInSlot(ctx: Context, args: Args, reply: Reply): void {
 export function slots(ctx: Context, _args: Args, reply: Reply): void {
   const { state } = clusterOf(ctx);
   const entries = listSlots(state);
-  const ownHost = state.solo ? reachedHost(ctx) : "";
+  const ownHost = state.solo ? localHostOf(ctx) : "";
   reply.array(entries.length);
   for (const entry of entries) {
     reply.array(2 + entry.nodes.length);
@@ -97,7 +97,7 @@ export function slots(ctx: Context, _args: Args, reply: Reply): void {
  * Returns the local address of the client's connection. A node without peers has not learned its own IP
  * address, so it reports this one.
  */
-function reachedHost({ client }: Context): string {
+function localHostOf({ client }: Context): string {
   if (client.isUnixSocket) return "";
   const { localAddress } = client;
   return localAddress.slice(0, localAddress.lastIndexOf(":")).replace(/^\[|\]$/g, "");
@@ -119,7 +119,7 @@ function writeEndpoint({ host, port, id, metadata }: Endpoint, reply: Reply): vo
 export function shards(ctx: Context, _args: Args, reply: Reply): void {
   const { state } = clusterOf(ctx);
   const found = listShards(state);
-  const ownHost = state.solo ? reachedHost(ctx) : "";
+  const ownHost = state.solo ? localHostOf(ctx) : "";
   reply.array(found.length);
   for (const shard of found) {
     reply.map(2);

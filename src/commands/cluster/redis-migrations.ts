@@ -9,7 +9,7 @@ import { clusterOf } from "./info.ts";
 import {
   type PhaseNames,
   type SlotMigrationJob,
-  slotsMoving,
+  migratingSlots,
   slotsText,
   writeFields,
 } from "./slot-migrations.ts";
@@ -24,7 +24,7 @@ export function migration(ctx: Context, args: Args, reply: Reply): void {
 
 function importSlots(ctx: Context, args: Args): void {
   const migrations = ctx.server.slotMigrations;
-  const ranges = parseImport(textsFrom(args, 3), clusterOf(ctx).state, slotsMoving(migrations, "import"));
+  const ranges = parseImport(textsFrom(args, 3), clusterOf(ctx).state, migratingSlots(migrations, "import"));
   if ("error" in ranges) throw new ReplyError(ranges.error);
   if (ctx.client.cannotBlock) throw cannotBlockInExec("CLUSTER MIGRATION IMPORT");
   migrations.import(ctx.client, ranges);

@@ -1,7 +1,7 @@
 // Command table entries for CLUSTER and its subcommands, and for ASKING, READONLY and READWRITE.
 import { family } from "../family.ts";
 import type { Command } from "../row.ts";
-import { act, meet, asking, readOnly, readWrite } from "./cluster.ts";
+import { changeCluster, meet, asking, readOnly, readWrite } from "./cluster.ts";
 import { migration } from "./redis-migrations.ts";
 import { syncSlots } from "./slot-migrations.ts";
 import { cancelSlotMigrations, getSlotMigrations, migrateSlots } from "./valkey-migrations.ts";
@@ -21,15 +21,15 @@ import {
 } from "./info.ts";
 import { slotStats } from "./slot-stats.ts";
 
-const reading = ["stale"] as const;
+const readFlags = ["stale"] as const;
 
-const inspecting = ["admin", "stale"] as const;
+const adminReadFlags = ["admin", "stale"] as const;
 
 const perNode = "O(N) where N is the total number of Cluster nodes";
 
-const changing = ["admin", "stale", "no_async_loading"] as const;
+const adminWriteFlags = ["admin", "stale", "no_async_loading"] as const;
 
-const varying = ["nondeterministic_output"] as const;
+const nondeterministic = ["nondeterministic_output"] as const;
 
 const perSlot = "O(N) where N is the total number of hash slot arguments";
 
@@ -38,90 +38,90 @@ const perRange =
 
 const ranges = "start-slot_end-slot(start-slot:integer end-slot:integer)...";
 
-const acting: readonly Command[] = [
+const mutatingSubcommands: readonly Command[] = [
   {
     name: "addslots",
     arity: -3,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "3.0.0",
     complexity: perSlot,
     summary: "Assigns unassigned slots to this node.",
     syntax: "slot...",
-    run: act,
+    run: changeCluster,
   },
   {
     name: "addslotsrange",
     arity: -4,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "7.0.0",
     complexity: perRange,
     summary: "Assigns ranges of unassigned slots to this node.",
     syntax: ranges,
-    run: act,
+    run: changeCluster,
   },
   {
     name: "bumpepoch",
     arity: 2,
-    flags: changing,
-    tips: varying,
+    flags: adminWriteFlags,
+    tips: nondeterministic,
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Raises the config epoch of this node above all others.",
-    run: act,
+    run: changeCluster,
   },
   {
     name: "delslots",
     arity: -3,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "3.0.0",
     complexity: perSlot,
     summary: "Marks slots as unassigned on this node.",
     syntax: "slot...",
-    run: act,
+    run: changeCluster,
   },
   {
     name: "delslotsrange",
     arity: -4,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "7.0.0",
     complexity: perRange,
     summary: "Marks ranges of slots as unassigned on this node.",
     syntax: ranges,
-    run: act,
+    run: changeCluster,
   },
   {
     name: "failover",
     arity: -2,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Promotes this replica to replace its master.",
     syntax: "[options(FORCE | TAKEOVER)]",
-    run: act,
+    run: changeCluster,
   },
   {
     name: "flushslots",
     arity: 2,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Marks all slots of this node as unassigned.",
-    run: act,
+    run: changeCluster,
   },
   {
     name: "forget",
     arity: 3,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Removes a node from this node's node table.",
     syntax: "node-id",
-    run: act,
+    run: changeCluster,
   },
   {
     name: "meet",
     arity: -4,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Joins this node and another node into one cluster.",
@@ -132,12 +132,12 @@ const acting: readonly Command[] = [
   {
     name: "replicate",
     arity: 3,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Makes this node a replica of a master.",
     syntax: "node-id",
-    run: act,
+    run: changeCluster,
   },
   {
     name: "reset",
@@ -148,45 +148,45 @@ const acting: readonly Command[] = [
       "O(N) where N is the number of known nodes. The command may execute a FLUSHALL as a side effect.",
     summary: "Makes this node forget its cluster.",
     syntax: "[hard_soft(HARD | SOFT)]",
-    run: act,
+    run: changeCluster,
   },
   {
     name: "saveconfig",
     arity: 2,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Writes the cluster configuration of this node to disk.",
-    run: act,
+    run: changeCluster,
   },
   {
     name: "set-config-epoch",
     arity: 3,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Sets the config epoch of a new node.",
     syntax: "config-epoch:integer",
-    run: act,
+    run: changeCluster,
   },
   {
     name: "setslot",
     arity: -4,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Starts or stops a key-by-key migration of a slot, or assigns the slot to a node.",
     syntax: "slot subcommand(IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE)",
-    run: act,
+    run: changeCluster,
   },
 ];
 
 /** Atomic slot migration. MIGRATION is Redis 8.4's subcommand, and the other names are Valkey 9's. */
-const migrating: readonly Command[] = [
+const migrationSubcommands: readonly Command[] = [
   {
     name: "cancelslotmigrations",
     arity: 2,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "9.0.0",
     complexity: "O(N), where N is the number of slot migration operations being cancelled.",
     summary: "Cancels the atomic slot migrations from this node.",
@@ -195,7 +195,7 @@ const migrating: readonly Command[] = [
   {
     name: "getslotmigrations",
     arity: 2,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "9.0.0",
     complexity: "O(N), where N is the number of active slot import and export jobs.",
     summary: "Lists atomic slot migrations in Valkey's format.",
@@ -204,7 +204,7 @@ const migrating: readonly Command[] = [
   {
     name: "migrateslots",
     arity: -4,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "9.0.0",
     complexity:
       "O(N) where N is the total number of the slots between all start slot and end slot arguments.",
@@ -217,7 +217,7 @@ const migrating: readonly Command[] = [
   {
     name: "migration",
     arity: -4,
-    flags: changing,
+    flags: adminWriteFlags,
     since: "8.4.0",
     complexity: perRange,
     summary: "Imports slots atomically into this node, or lists or cancels atomic slot migrations.",
@@ -229,8 +229,8 @@ const migrating: readonly Command[] = [
   {
     name: "syncslots",
     arity: -4,
-    flags: changing,
-    inStream: true,
+    flags: adminWriteFlags,
+    allowedInReplicationStream: true,
     since: "9.0.0",
     complexity: "Depends on subcommand.",
     summary: "Carries internal messages between the source and target of an atomic slot migration.",
@@ -243,8 +243,8 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "count-failure-reports",
     arity: 3,
-    flags: inspecting,
-    tips: varying,
+    flags: adminReadFlags,
+    tips: nondeterministic,
     since: "3.0.0",
     complexity: "O(N) where N is the number of failure reports",
     summary: "Counts the masters that report a node as failing.",
@@ -254,7 +254,7 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "countkeysinslot",
     arity: 3,
-    flags: reading,
+    flags: readFlags,
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Counts this node's keys in a slot.",
@@ -264,8 +264,8 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "getkeysinslot",
     arity: 4,
-    flags: reading,
-    tips: varying,
+    flags: readFlags,
+    tips: nondeterministic,
     since: "3.0.0",
     complexity: "O(log(N)) where N is the number of requested keys",
     summary: "Lists this node's keys in a slot.",
@@ -284,8 +284,8 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "info",
     arity: 2,
-    flags: reading,
-    tips: varying,
+    flags: readFlags,
+    tips: nondeterministic,
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Returns the cluster state and statistics as seen by this node.",
@@ -294,7 +294,7 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "keyslot",
     arity: 3,
-    flags: reading,
+    flags: readFlags,
     since: "3.0.0",
     complexity: "O(N) where N is the number of bytes in the key",
     summary: "Computes the hash slot of a key.",
@@ -304,8 +304,8 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "links",
     arity: 2,
-    flags: reading,
-    tips: varying,
+    flags: readFlags,
+    tips: nondeterministic,
     since: "7.0.0",
     complexity: perNode,
     summary: "Lists the cluster bus links of this node.",
@@ -314,7 +314,7 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "myid",
     arity: 2,
-    flags: reading,
+    flags: readFlags,
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Returns this node's ID.",
@@ -323,8 +323,8 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "nodes",
     arity: 2,
-    flags: reading,
-    tips: varying,
+    flags: readFlags,
+    tips: nondeterministic,
     since: "3.0.0",
     complexity: perNode,
     summary: "Lists all nodes with their state and slots, as text.",
@@ -333,8 +333,8 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "replicas",
     arity: 3,
-    flags: inspecting,
-    tips: varying,
+    flags: adminReadFlags,
+    tips: nondeterministic,
     since: "5.0.0",
     complexity: "O(1)",
     summary: "Lists the replicas of a master.",
@@ -344,8 +344,8 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "shards",
     arity: 2,
-    flags: reading,
-    tips: varying,
+    flags: readFlags,
+    tips: nondeterministic,
     since: "7.0.0",
     complexity: "O(N) where N is the total number of cluster nodes",
     summary: "Lists the shards with their slots and nodes.",
@@ -354,8 +354,8 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "slaves",
     arity: 3,
-    flags: inspecting,
-    tips: varying,
+    flags: adminReadFlags,
+    tips: nondeterministic,
     since: "3.0.0",
     complexity: "O(1)",
     summary: "Lists the replicas of a master.",
@@ -379,8 +379,8 @@ const readOnlySubcommands: readonly Command[] = [
   {
     name: "slots",
     arity: 2,
-    flags: reading,
-    tips: varying,
+    flags: readFlags,
+    tips: nondeterministic,
     since: "3.0.0",
     complexity: perNode,
     summary: "Lists the slot ranges and the nodes that serve them.",
@@ -401,7 +401,7 @@ export const clusterFamily = family("cluster", [
     since: "3.0.0",
     complexity: "Depends on subcommand.",
     summary: "Groups the subcommands that inspect and manage the cluster.",
-    subcommands: [...acting, ...migrating, ...readOnlySubcommands],
+    subcommands: [...mutatingSubcommands, ...migrationSubcommands, ...readOnlySubcommands],
   },
   {
     name: "asking",

@@ -91,7 +91,10 @@ export function syncSlots(ctx: Context, args: Args, reply: Reply): void {
 }
 
 /** Returns the slots of all active exports or imports. */
-export function slotsMoving({ jobs }: SlotMigrations, operation: SlotMigrationJob["operation"]): SlotBitmap {
+export function migratingSlots(
+  { jobs }: SlotMigrations,
+  operation: SlotMigrationJob["operation"],
+): SlotBitmap {
   const moving = emptyBitmap();
   for (const job of jobs) {
     if (job.operation === operation && job.endedAtMs === undefined) addRanges(moving, job.ranges);

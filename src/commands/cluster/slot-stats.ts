@@ -29,7 +29,7 @@ export type SlotMetric = (typeof SLOT_METRICS)[number];
 export interface SlotStats {
   /** Returns true if the metric is enabled. `key-count` is always enabled. */
   has(metric: SlotMetric): boolean;
-  figure(metric: Exclude<SlotMetric, "memory-bytes">, slot: number): number;
+  value(metric: Exclude<SlotMetric, "memory-bytes">, slot: number): number;
   /**
    * Measures the memory usage of each slot, then calls `answer` to write the reply. If there are many keys,
    * `answer` is called asynchronously.
@@ -67,13 +67,13 @@ export function slotStats(ctx: Context, args: Args, reply: Reply): void {
   if (metric !== "memory-bytes")
     return replyWithStats(
       ctx,
-      inOrder(slots, order, (slot) => stats.figure(metric, slot)),
+      sortSlots(slots, order, (slot) => stats.value(metric, slot)),
       reply,
     );
   stats.measureMemory(ctx.client, slots, (later, bytes) =>
     write(
       stats,
-      inOrder(slots, order, (slot) => bytes.get(slot)!),
+      sortSlots(slots, order, (slot) => bytes.get(slot)!),
       bytes,
       later,
     ),
@@ -97,7 +97,7 @@ function write(stats: SlotStats, slots: readonly number[], bytes: SlotBytes, rep
     reply.map(metrics.length);
     for (const metric of metrics) {
       reply.bulk(metric);
-      reply.integer(metric === "memory-bytes" ? bytes.get(slot)! : stats.figure(metric, slot));
+      reply.integer(metric === "memory-bytes" ? bytes.get(slot)! : stats.value(metric, slot));
     }
   }
 }
@@ -145,12 +145,12 @@ function limitAt(args: Args, index: number): number {
  * Sorts the slots by metric value and applies the limit. Ties are ordered by ascending slot number, also with
  * DESC.
  */
-function inOrder(
+function sortSlots(
   slots: readonly number[],
   { limit, isDescending }: Order,
-  figureOf: (slot: number) => number,
+  valueFor: (slot: number) => number,
 ): readonly number[] {
-  const figures = slots.map((slot) => ({ slot, figure: figureOf(slot) }));
-  figures.sort((a, b) => (isDescending ? b.figure - a.figure : a.figure - b.figure) || a.slot - b.slot);
-  return figures.slice(0, limit).map(({ slot }) => slot);
+  const values = slots.map((slot) => ({ slot, value: valueFor(slot) }));
+  values.sort((a, b) => (isDescending ? b.value - a.value : a.value - b.value) || a.slot - b.slot);
+  return values.slice(0, limit).map(({ slot }) => slot);
 }

@@ -10,7 +10,7 @@ import { clusterOf } from "./info.ts";
 import {
   type PhaseNames,
   type SlotMigrationJob,
-  slotsMoving,
+  migratingSlots,
   slotsText,
   writeFields,
 } from "./slot-migrations.ts";
@@ -18,7 +18,7 @@ import {
 export function migrateSlots(ctx: Context, args: Args): void {
   const { state } = clusterOf(ctx);
   const migrations = ctx.server.slotMigrations;
-  const moves = parseMigrateSlots(textsFrom(args, 2), state, slotsMoving(migrations, "export"));
+  const moves = parseMigrateSlots(textsFrom(args, 2), state, migratingSlots(migrations, "export"));
   if ("error" in moves) throw new ReplyError(moves.error);
   if (ctx.client.cannotBlock) throw cannotBlockInExec("CLUSTER MIGRATESLOTS");
   migrations.migrate(ctx.client, moves);

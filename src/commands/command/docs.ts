@@ -88,15 +88,15 @@ function writeSearch(type: string, spec: Readonly<Record<string, string | number
 function writeDocs(row: Row, reply: Reply): void {
   const { command, group, subcommands } = row;
   const { complexity, history, deprecated, system, syntax } = command;
-  const isMarked = deprecated !== undefined || system === true;
-  const fields = [complexity, isMarked || undefined, history, syntax, subcommands.length > 0 || undefined];
+  const hasDocFlags = deprecated !== undefined || system === true;
+  const fields = [complexity, hasDocFlags || undefined, history, syntax, subcommands.length > 0 || undefined];
   const replacement = deprecated === undefined ? 0 : 2;
   reply.map(3 + fields.filter((field) => field !== undefined).length + replacement);
   writeText("summary", command.summary, reply);
   writeText("since", command.since, reply);
   writeText("group", group, reply);
   if (complexity !== undefined) writeText("complexity", complexity, reply);
-  if (isMarked) {
+  if (hasDocFlags) {
     reply.bulk("doc_flags");
     writeStatuses(
       [...(deprecated === undefined ? [] : ["deprecated"]), ...(system ? ["syscmd"] : [])],

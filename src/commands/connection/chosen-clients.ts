@@ -10,7 +10,7 @@ import {
 import type { Reply } from "../../resp/reply.ts";
 import type { ClientKind } from "../context.ts";
 
-export interface Choosable {
+export interface FilterableClient {
   readonly id: number;
   readonly kind: ClientKind;
   readonly address: string;
@@ -21,7 +21,7 @@ export interface Choosable {
   close(reason: string): void;
 }
 
-export interface ChoosableClients<Client extends Choosable> {
+export interface FilterableClients<Client extends FilterableClient> {
   /** Returns all clients in the order in which they connected. */
   all(): Iterable<Client>;
   get(id: number): Client | undefined;
@@ -43,9 +43,9 @@ function kindAt(args: Args, index: number): ClientKind {
 }
 
 /** Returns the clients that match the arguments of CLIENT LIST. Throws a ReplyError for invalid arguments. */
-export function listedClients<Client extends Choosable>(
+export function listedClients<Client extends FilterableClient>(
   args: Args,
-  clients: ChoosableClients<Client>,
+  clients: FilterableClients<Client>,
 ): readonly Client[] {
   if (args.count === 2) return [...clients.all()];
   if (args.count === 4 && args.is(2, "TYPE")) {
@@ -76,21 +76,21 @@ interface KillFilter {
  * Executes CLIENT KILL in its old (`ip:port`) or new (filter) form. `me` is the calling client. May throw a
  * ReplyError.
  */
-export function killClients<Client extends Choosable>(
+export function killClients<Client extends FilterableClient>(
   args: Args,
-  clients: ChoosableClients<Client>,
+  clients: FilterableClients<Client>,
   me: Client,
   reply: Reply,
 ): void {
   const isOldForm = args.count === 3;
   const filter = isOldForm ? { address: args.latin1(2), skipMe: false } : readKillFilter(args);
-  const meant = [...clients.all()].filter((client) => isMeant(filter, client, me));
-  for (const client of meant) {
+  const matching = [...clients.all()].filter((client) => isMeant(filter, client, me));
+  for (const client of matching) {
     if (client === me) client.finish();
     else client.close("killed by CLIENT KILL");
   }
-  if (!isOldForm) return reply.integer(meant.length);
-  if (meant.length === 0) throw NO_SUCH_CLIENT;
+  if (!isOldForm) return reply.integer(matching.length);
+  if (matching.length === 0) throw NO_SUCH_CLIENT;
   reply.ok();
 }
 
@@ -120,7 +120,7 @@ function readKillFilter(args: Args): KillFilter {
   return filter;
 }
 
-function isMeant(filter: KillFilter, client: Choosable, me: Choosable): boolean {
+function isMeant(filter: KillFilter, client: FilterableClient, me: FilterableClient): boolean {
   if (filter.skipMe && client === me) return false;
   if (filter.id !== undefined && filter.id !== BigInt(client.id)) return false;
   if (filter.kind !== undefined && filter.kind !== client.kind) return false;

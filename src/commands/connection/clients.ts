@@ -18,11 +18,11 @@ import { killClients, listedClients } from "./chosen-clients.ts";
  * Returns true if the text is printable ASCII without spaces, so that it cannot break the space-separated
  * CLIENT LIST format.
  */
-const fitsList = (text: Uint8Array): boolean => text.every((byte) => byte >= 33 && byte <= 126);
+const isValidListValue = (text: Uint8Array): boolean => text.every((byte) => byte >= 33 && byte <= 126);
 
 /** Validates and sets a client's name. An empty name clears it. */
-export function nameClient(client: { name: string }, name: Uint8Array): void {
-  if (!fitsList(name)) throw BAD_CLIENT_NAME;
+export function setClientName(client: { name: string }, name: Uint8Array): void {
+  if (!isValidListValue(name)) throw BAD_CLIENT_NAME;
   client.name = String.fromCharCode(...name);
 }
 
@@ -37,7 +37,7 @@ export function setLibraryInfo(client: WithLibrary, args: Args): void {
   const field = args.is(2, "LIB-NAME") ? "libraryName" : args.is(2, "LIB-VER") ? "libraryVersion" : undefined;
   if (field === undefined) throw new ReplyError(`ERR Unrecognized option '${args.latin1(2)}'`);
   const value = args.bytes(3);
-  if (!fitsList(value)) {
+  if (!isValidListValue(value)) {
     throw new ReplyError(`ERR ${args.latin1(2)} cannot contain spaces, newlines or special characters.`);
   }
   client[field] = String.fromCharCode(...value);
@@ -63,7 +63,7 @@ export function setInfo(ctx: Context, args: Args, reply: Reply): void {
 }
 
 export function setName(ctx: Context, args: Args, reply: Reply): void {
-  nameClient(ctx.client, args.bytes(2));
+  setClientName(ctx.client, args.bytes(2));
   reply.ok();
 }
 
@@ -108,7 +108,7 @@ function describe(ctx: Context, client: Client): string {
     ["oll", buffers.queuedBlocks],
     ["omem", buffers.queuedBytes],
     ["tot-mem", client.memoryBytes],
-    ["events", `${client.isRead ? "r" : ""}${buffers.queuedBytes > 0 ? "w" : ""}`],
+    ["events", `${client.isReading ? "r" : ""}${buffers.queuedBytes > 0 ? "w" : ""}`],
     ["cmd", row?.fullName ?? "NULL"],
     ["user", client.kind === "master" ? "(superuser)" : "default"],
     ["redir", client.tracking?.redirect ?? -1],
@@ -133,8 +133,8 @@ function flagsOf(client: Client): string {
   if (client.isFinishing) flags += "c";
   if (client.isUnixSocket) flags += "U";
   if (client.readsReplica) flags += "r";
-  if (client.isSpared) flags += "e";
-  if (client.isTraceless) flags += "T";
+  if (client.isNoEvict) flags += "e";
+  if (client.isNoTouch) flags += "T";
   return flags === "" ? "N" : flags;
 }
 
@@ -163,13 +163,13 @@ export function replyMode(ctx: Context, args: Args, reply: Reply): void {
 
 export function noEvict(ctx: Context, args: Args, reply: Reply): void {
   if (!args.is(2, "ON") && !args.is(2, "OFF")) throw SYNTAX;
-  ctx.client.isSpared = args.is(2, "ON");
+  ctx.client.isNoEvict = args.is(2, "ON");
   reply.ok();
 }
 
 export function noTouch(ctx: Context, args: Args, reply: Reply): void {
   if (!args.is(2, "ON") && !args.is(2, "OFF")) throw SYNTAX;
-  ctx.client.isTraceless = args.is(2, "ON");
+  ctx.client.isNoTouch = args.is(2, "ON");
   reply.ok();
 }
 

@@ -237,7 +237,7 @@ export const connectionFamily = family("connection", [
     complexity: "O(1)",
     syntax: "message",
     summary: "Replies with its argument.",
-    inStream: true,
+    allowedInReplicationStream: true,
     run: echo,
   },
   {
@@ -269,7 +269,7 @@ export const connectionFamily = family("connection", [
     summary: "Replies with PONG, or with the message if one is given.",
     failsOnDiskError: true,
     whileSubscribed: true,
-    inStream: true,
+    allowedInReplicationStream: true,
     run: ping,
   },
   {
@@ -303,7 +303,7 @@ export const connectionFamily = family("connection", [
     complexity: "O(1)",
     syntax: "index:integer",
     summary: "Switches this connection to another database.",
-    inStream: true,
+    allowedInReplicationStream: true,
     run: select,
   },
 ]);

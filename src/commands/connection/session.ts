@@ -16,7 +16,7 @@ import {
 import { REDIS_VERSION } from "../../resp/compatibility.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { intAt } from "../arguments.ts";
-import { nameClient } from "./clients.ts";
+import { setClientName } from "./clients.ts";
 import { clusterModeError } from "../cluster-mode.ts";
 import type { Context } from "../context.ts";
 
@@ -55,13 +55,13 @@ export function auth(ctx: Context, args: Args, reply: Reply): void {
  */
 function authenticate(ctx: Context, user: string, password: Uint8Array): void {
   const wanted = ctx.server.admin.config.text("requirepass");
-  const isRight = wanted === "" || isSame(bytesOf(wanted), password);
+  const isRight = wanted === "" || constantTimeEquals(bytesOf(wanted), password);
   if (user !== "default" || !isRight) throw WRONG_PASSWORD;
   ctx.client.authenticated = true;
 }
 
 /** Compares two passwords in constant time, so that timing does not reveal where they differ. */
-export function isSame(wanted: Uint8Array, given: Uint8Array): boolean {
+export function constantTimeEquals(wanted: Uint8Array, given: Uint8Array): boolean {
   let difference = wanted.length ^ given.length;
   for (let i = 0; i < given.length; i++) difference |= given[i]! ^ wanted[i % wanted.length]!;
   return difference === 0;
@@ -80,7 +80,7 @@ export function hello(ctx: Context, args: Args, reply: Reply): void {
       authenticate(ctx, args.text(i + 1), args.bytes(i + 2));
       i += 2;
     } else if (more >= 1 && args.is(i, "SETNAME")) {
-      nameClient(client, args.bytes(i + 1));
+      setClientName(client, args.bytes(i + 1));
       i += 1;
     } else {
       throw new ReplyError(`ERR Syntax error in HELLO option '${args.latin1(i)}'`);
@@ -121,8 +121,8 @@ export function reset(ctx: Context, _args: Args, reply: Reply): void {
   client.readsReplica = false;
   client.asking = false;
   if (client.replyMode !== "skipping") client.replyMode = "on"; // after CLIENT REPLY SKIP, this reply stays suppressed
-  client.isSpared = false;
-  client.isTraceless = false;
+  client.isNoEvict = false;
+  client.isNoTouch = false;
   client.isMonitor = false;
   ctx.server.tracking.stop(client);
   ctx.server.transactions.discard(client);

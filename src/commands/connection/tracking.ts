@@ -18,7 +18,7 @@ import {
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
-import type { Tracked, TrackingRequest } from "../tracking.ts";
+import type { TrackingState, TrackingRequest } from "../tracking.ts";
 
 /** The options that follow ON or OFF. */
 interface Options {
@@ -33,7 +33,7 @@ interface Options {
 export function tracking(ctx: Context, args: Args, reply: Reply): void {
   const options = readOptions(ctx, args);
   const { client, server } = ctx;
-  if (args.is(2, "ON")) server.tracking.start(client, allowed(options, client.tracking));
+  if (args.is(2, "ON")) server.tracking.start(client, validateOptions(options, client.tracking));
   else if (args.is(2, "OFF")) server.tracking.stop(client);
   else throw SYNTAX;
   reply.ok();
@@ -70,7 +70,7 @@ function readTarget(ctx: Context, args: Args, index: number, before: number): nu
 }
 
 /** Checks that the options are compatible with each other and with the client's current tracking mode. */
-function allowed(options: Options, before: Tracked | undefined): TrackingRequest {
+function validateOptions(options: Options, before: TrackingState | undefined): TrackingRequest {
   const { redirect, bcast, optin, optout, noLoop, prefixes } = options;
   if (!bcast && prefixes.length > 0) throw PREFIX_NEEDS_BCAST;
   if (before !== undefined && (before.scope === "broadcast") !== bcast) throw BCAST_SWITCH;
@@ -118,7 +118,7 @@ export function trackingInfo({ client: { tracking: tracked } }: Context, _args: 
   for (const prefix of prefixes) reply.bulk(Uint8Array.from(prefix, (char) => char.charCodeAt(0)));
 }
 
-function flagsOf(tracked: Tracked | undefined): readonly string[] {
+function flagsOf(tracked: TrackingState | undefined): readonly string[] {
   if (tracked === undefined) return ["off"];
   const { scope, hasCaching, noLoop, isBroken } = tracked;
   const flags = ["on"];

@@ -16,7 +16,7 @@ import {
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
-import { hasPassed, LATEST, momentText } from "../expiry.ts";
+import { hasPassed, MAX_EXPIRY_MS, formatExpiry } from "../expiry.ts";
 import { keyAt } from "../family.ts";
 import type { Command } from "../row.ts";
 
@@ -75,7 +75,7 @@ function restore(ctx: Context, args: Args, reply: Reply): void {
   reply.ok();
   if (expireAtMs === 0 || options.isAbsolute) return ctx.changed();
   const rest = Array.from({ length: args.count - 3 }, (_, i) => args.at(i + 3));
-  ctx.propagate(args.at(0), key, momentText(expireAtMs), ...rest, "ABSTTL");
+  ctx.propagate(args.at(0), key, formatExpiry(expireAtMs), ...rest, "ABSTTL");
 }
 
 /**
@@ -83,7 +83,7 @@ function restore(ctx: Context, args: Args, reply: Reply): void {
  * request is going to be rejected. Called before the payload is decoded incrementally: a TTL counts from the
  * arrival of the request, so that decoding time does not extend the key's life.
  */
-export function expiryBeforehand(args: Args, keys: Keys, nowMs: number): number | undefined {
+export function expiryBeforeDecoding(args: Args, keys: Keys, nowMs: number): number | undefined {
   try {
     const options = readOptions(args);
     if (!options.replace && keys.has(args.at(1))) return undefined;
@@ -128,7 +128,7 @@ function expiryOf(args: Args, isAbsolute: boolean, nowMs: number): number {
   const ttl = integerAt(args, 2);
   if (ttl < 0n) throw INVALID_TTL;
   if (ttl === 0n) return 0;
-  return Math.min(Number(isAbsolute ? ttl : BigInt.asIntN(64, ttl + BigInt(nowMs))), LATEST);
+  return Math.min(Number(isAbsolute ? ttl : BigInt.asIntN(64, ttl + BigInt(nowMs))), MAX_EXPIRY_MS);
 }
 
 export const restoreRow = {
@@ -145,7 +145,7 @@ export const restoreRow = {
   syntax:
     "key ttl:integer serialized-value [REPLACE ^3.0.0] [ABSTTL ^5.0.0] [IDLETIME seconds:integer ^5.0.0] " +
     "[FREQ frequency:integer ^5.0.0]",
-  inSteps: true,
+  isIncremental: true,
   run: restore,
   shortcut: { run: engine.restore },
 } as const satisfies Partial<Command>;

@@ -5,7 +5,7 @@ import type { Args } from "../../engine/args.ts";
 import { EXPIRE_GT_LT, EXPIRE_NX_OTHERS, unsupportedOption } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
-import { EX, EXAT, hasPassed, momentOf, momentText, PX, PXAT, type TimeUnit } from "../expiry.ts";
+import { EX, EXAT, hasPassed, expiryAt, formatExpiry, PX, PXAT, type TimeUnit } from "../expiry.ts";
 
 interface Conditions {
   /** Set the expiry only if the key has none. */
@@ -46,7 +46,7 @@ function allows({ nx, xx, gt, lt }: Conditions, oldMs: number, newMs: number): b
 
 function expireBy(ctx: Context, args: Args, reply: Reply, unit: TimeUnit, command: string): void {
   const conditions = readConditions(args);
-  const atMs = momentOf(args, 2, unit, ctx.nowMs, command);
+  const atMs = expiryAt(args, 2, unit, ctx.nowMs, command);
   const key = args.at(1);
   const oldMs = ctx.keys.expireAtMs(key);
   if (oldMs === undefined || !allows(conditions, oldMs, atMs)) return reply.integer(0);
@@ -61,7 +61,7 @@ function expireBy(ctx: Context, args: Args, reply: Reply, unit: TimeUnit, comman
   ctx.notify(EVENT_EXPIRE, key);
   if (unit === PXAT) return ctx.changed(); // already PEXPIREAT, so propagate it verbatim
   const conditionWords = Array.from({ length: args.count - 3 }, (_, i) => args.at(i + 3));
-  ctx.propagate("PEXPIREAT", key, momentText(atMs), ...conditionWords);
+  ctx.propagate("PEXPIREAT", key, formatExpiry(atMs), ...conditionWords);
 }
 
 export function expire(ctx: Context, args: Args, reply: Reply): void {

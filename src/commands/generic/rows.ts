@@ -245,7 +245,7 @@ export const generic = family("generic", [
     complexity: "O(1)",
     summary: "Returns the name of a random key.",
     tips: ["request_policy:all_shards", "nondeterministic_output"],
-    meetsExpired: true,
+    deletesExpiredKeys: true,
     run: randomkey,
   },
   {
@@ -284,7 +284,7 @@ export const generic = family("generic", [
     syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type ^6.0.0]",
     tips: ["nondeterministic_output", "request_policy:special"],
     history: [["6.0.0", "Added the `TYPE` subcommand."]],
-    meetsExpired: true,
+    deletesExpiredKeys: true,
     run: scan,
   },
   {

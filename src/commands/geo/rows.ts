@@ -6,12 +6,12 @@ import type { KeyFinder } from "../getkeys.ts";
 import type { KeySpec } from "../row.ts";
 
 const UNIT = "unit(M | KM | FT | MI)";
-const SHOWN = "[WITHCOORD] [WITHDIST] [WITHHASH]";
+const WITH_OPTIONS = "[WITHCOORD] [WITHDIST] [WITHHASH]";
 const ORDER = "[order(ASC | DESC)]";
 const SHAPE = `from(FROMMEMBER member | FROMLONLAT longitude_latitude(longitude:double latitude:double)) by(circle(BYRADIUS radius:double ${UNIT}) | box(BYBOX width:double height:double ${UNIT})) ${ORDER} [count(COUNT count [ANY])]`;
-const STORED = "[STORE key] [STOREDIST key]";
-const AROUND_POINT = `key longitude:double latitude:double radius:double ${UNIT} ${SHOWN} [count(COUNT count [ANY ^6.2.0])] ${ORDER}`;
-const AROUND_MEMBER = `key member radius:double ${UNIT} ${SHOWN} [count(COUNT count [ANY])] ${ORDER}`;
+const STORE_OPTIONS = "[STORE key] [STOREDIST key]";
+const AROUND_POINT = `key longitude:double latitude:double radius:double ${UNIT} ${WITH_OPTIONS} [count(COUNT count [ANY ^6.2.0])] ${ORDER}`;
+const AROUND_MEMBER = `key member radius:double ${UNIT} ${WITH_OPTIONS} [count(COUNT count [ANY])] ${ORDER}`;
 
 const UPPER_UNITS = ["7.0.0", "Added support for uppercase unit names."] as const;
 const ANY_OPTION = ["6.2.0", "Added the `ANY` option for `COUNT`."] as const;
@@ -35,7 +35,7 @@ const storedKeys = (from: number): readonly KeySpec[] => [
  * Finds the source key and the key of the last STORE or STOREDIST option. Options start at argument 5 at the
  * earliest.
  */
-const keyAndStored: KeyFinder = (words, found) => {
+const findSourceAndStoreKeys: KeyFinder = (words, found) => {
   let stored = 0;
   for (let at = 5; at + 1 < words.count; at++)
     if (words.is(at, "STORE") || words.is(at, "STOREDIST")) stored = ++at;
@@ -97,11 +97,11 @@ export const geospatial = family("geo", [
     arity: -6,
     flags: ["write", "denyoom"],
     keys: storedKeys(6),
-    findKeys: keyAndStored,
+    findKeys: findSourceAndStoreKeys,
     since: "3.2.0",
     complexity: RADIUS_COMPLEXITY,
     summary: "Returns or stores the members within a radius of a point.",
-    syntax: `${AROUND_POINT} ${STORED}`,
+    syntax: `${AROUND_POINT} ${STORE_OPTIONS}`,
     history: [ANY_OPTION, UPPER_UNITS],
     deprecated: {
       since: "6.2.0",
@@ -127,11 +127,11 @@ export const geospatial = family("geo", [
     arity: -5,
     flags: ["write", "denyoom"],
     keys: storedKeys(5),
-    findKeys: keyAndStored,
+    findKeys: findSourceAndStoreKeys,
     since: "3.2.0",
     complexity: RADIUS_COMPLEXITY,
     summary: "Returns or stores the members within a radius of another member.",
-    syntax: `${AROUND_MEMBER} ${STORED}`,
+    syntax: `${AROUND_MEMBER} ${STORE_OPTIONS}`,
     history: [UPPER_UNITS],
     deprecated: {
       since: "6.2.0",
@@ -162,7 +162,7 @@ export const geospatial = family("geo", [
     since: "6.2.0",
     complexity: SEARCH_COMPLEXITY,
     summary: "Returns the members within a circle or a box.",
-    syntax: `key ${SHAPE} ${SHOWN}`,
+    syntax: `key ${SHAPE} ${WITH_OPTIONS}`,
     history: [UPPER_UNITS],
     run: engine.geosearch,
   },

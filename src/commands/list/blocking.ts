@@ -6,13 +6,13 @@ import { engine } from "../../engine/exports.ts";
 import type { Word } from "../../engine/inner.ts";
 import { SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { secondsAt, serveOrBlock, type Want, copyArguments } from "../blocking.ts";
+import { timeoutSecondsAt, serveOrBlock, type WaitCondition, copyArguments } from "../blocking.ts";
 import type { Context } from "../context.ts";
 
 /** BLMOVE source destination LEFT|RIGHT LEFT|RIGHT timeout */
 export function blmove(ctx: Context, args: Args, reply: Reply): void {
   for (const at of [3, 4]) if (!args.is(at, "LEFT") && !args.is(at, "RIGHT")) throw SYNTAX;
-  const timeoutMs = secondsAt(args, 5);
+  const timeoutMs = timeoutSecondsAt(args, 5);
   const [source, target, ...ends] = copyArguments(args, 1, 5) as [Uint8Array, Uint8Array, ...Uint8Array[]];
   // If the client has to block, Redis propagates the directions in lower case. Do the same.
   const waits = ctx.keys.type(source) === TYPE_NONE;
@@ -22,7 +22,7 @@ export function blmove(ctx: Context, args: Args, reply: Reply): void {
 
 /** BRPOPLPUSH source destination timeout */
 export function brpoplpush(ctx: Context, args: Args, reply: Reply): void {
-  const timeoutMs = secondsAt(args, 3);
+  const timeoutMs = timeoutSecondsAt(args, 3);
   const [source, target] = copyArguments(args, 1, 3) as [Uint8Array, Uint8Array];
   move(ctx, source, target, ["RPOPLPUSH", source, target], timeoutMs, reply);
 }
@@ -36,7 +36,11 @@ function move(
   reply: Reply,
 ): void {
   const command = words.length === 3 ? engine.rpoplpush : engine.lmove;
-  const want: Want = { type: TYPE_LIST, take: (context) => void context.run(command, words), target };
+  const want: WaitCondition = {
+    type: TYPE_LIST,
+    take: (context) => void context.run(command, words),
+    target,
+  };
   if (ctx.keys.type(source) === TYPE_NONE && ctx.client.cannotBlock) return reply.null();
   serveOrBlock(ctx, [source], want, timeoutMs, reply);
 }

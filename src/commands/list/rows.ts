@@ -2,7 +2,7 @@
 // WebAssembly module).
 import { TYPE_LIST } from "../../../assembly/abi.ts";
 import { engine } from "../../engine/exports.ts";
-import { manyPopper, popper } from "../blocking.ts";
+import { blockingMultiPopHandler, blockingPopHandler } from "../blocking.ts";
 import { family, keyAt, keysCounted, keysFrom } from "../family.ts";
 import { blmove, brpoplpush } from "./blocking.ts";
 
@@ -220,9 +220,9 @@ export const lists = family("list", [
   },
 ]);
 
-const blpop = popper(TYPE_LIST, "LPOP", { command: engine.lpop, parts: 1, head: 0 });
+const blpop = blockingPopHandler(TYPE_LIST, "LPOP", { command: engine.lpop, parts: 1, head: 0 });
 
-const brpop = popper(TYPE_LIST, "RPOP", { command: engine.rpop, parts: 1, head: 0 });
+const brpop = blockingPopHandler(TYPE_LIST, "RPOP", { command: engine.rpop, parts: 1, head: 0 });
 
 const FRACTION = ["6.0.0", "`timeout` is interpreted as a double instead of an integer."] as const;
 
@@ -247,7 +247,7 @@ export const blockingLists = family("list", [
     complexity: "O(N+M) where N is the number of provided keys and M is the number of elements returned.",
     syntax: "timeout:double numkeys key... where(LEFT | RIGHT) [COUNT count]",
     summary: "Pops elements from the first non-empty list of several, blocking while all are empty.",
-    run: manyPopper(TYPE_LIST, ["LMPOP", engine.lmpop], ["LEFT", "RIGHT"]),
+    run: blockingMultiPopHandler(TYPE_LIST, ["LMPOP", engine.lmpop], ["LEFT", "RIGHT"]),
   },
   {
     name: "blpop",

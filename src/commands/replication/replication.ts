@@ -21,7 +21,7 @@ import {
 import type { Reply } from "../../resp/reply.ts";
 import { integerAt, timeoutAt } from "../arguments.ts";
 import { clusterModeError } from "../cluster-mode.ts";
-import type { Context, FailoverRequest, ReplicaFact } from "../context.ts";
+import type { Context, FailoverRequest, ReplicaSetting } from "../context.ts";
 
 /** Size of Redis's host name buffer, including the terminating NUL. */
 const ADDRESS_LIMIT = 256;
@@ -35,16 +35,16 @@ export function replconf(ctx: Context, args: Args, reply: Reply): void {
     if (args.is(i, "ACK")) {
       const offset = args.number(i + 1);
       const syncedOffset = i + 3 < args.count && args.is(i + 2, "FACK") ? args.number(i + 3) : undefined;
-      if (offset !== undefined) replication.acknowledged(ctx.client, offset, syncedOffset);
+      if (offset !== undefined) replication.handleAck(ctx.client, offset, syncedOffset);
       return; // REPLCONF ACK has no reply
     }
-    if (args.is(i, "GETACK")) return replication.acknowledge(ctx.client);
-    replication.learn(ctx.client, factAt(args, i));
+    if (args.is(i, "GETACK")) return replication.handleGetAck(ctx.client);
+    replication.applyReplicaSetting(ctx.client, settingAt(args, i));
   }
   reply.ok();
 }
 
-function factAt(args: Args, index: number): ReplicaFact {
+function settingAt(args: Args, index: number): ReplicaSetting {
   const value = index + 1;
   if (args.is(index, "LISTENING-PORT")) {
     const port = numberAt(args, value);
@@ -190,5 +190,5 @@ export function waitaof(ctx: Context, args: Args, reply: Reply): void {
   if (count === undefined || count < 0n) throw NOT_POSITIVE;
   const timeoutMs = timeoutAt(args, 3);
   if (replication.role.name === "slave") throw WAITAOF_ON_REPLICA;
-  replication.waitForFiles(ctx.client, local === 1n, Number(count), timeoutMs, reply);
+  replication.waitForAof(ctx.client, local === 1n, Number(count), timeoutMs, reply);
 }

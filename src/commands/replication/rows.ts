@@ -20,7 +20,7 @@ export const replicationFamily = family("server", [
     complexity: "O(1)",
     summary: "Exchanges internal replication settings and acknowledgements between a replica and its master.",
     system: true,
-    inStream: true,
+    allowedInReplicationStream: true,
     run: replconf,
   },
   {

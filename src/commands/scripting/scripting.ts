@@ -68,8 +68,8 @@ export function exists({ server }: Context, args: Args, reply: Reply): void {
 }
 
 export function flush({ server }: Context, args: Args, reply: Reply): void {
-  const isForm = args.count === 2 || (args.count === 3 && (args.is(2, "ASYNC") || args.is(2, "SYNC")));
-  if (!isForm) throw SCRIPT_FLUSH_MODE;
+  const isValid = args.count === 2 || (args.count === 3 && (args.is(2, "ASYNC") || args.is(2, "SYNC")));
+  if (!isValid) throw SCRIPT_FLUSH_MODE;
   server.scripting.flush();
   reply.ok();
 }

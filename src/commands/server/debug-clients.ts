@@ -39,7 +39,7 @@ export function clientEviction(ctx: Context, _args: Args, reply: Reply): void {
 export function replyBuffer(ctx: Context, args: Args, reply: Reply): void {
   if (!args.is(2, "PEAK-RESET-TIME")) throw wrongForm("DEBUG", args.latin1(1));
   const { debugging } = ctx.server.admin;
-  if (args.is(3, "RESET")) debugging.measureReplies();
-  else debugging.measureReplies(args.is(3, "NEVER") ? Infinity : Number(integerAt(args, 3)));
+  if (args.is(3, "RESET")) debugging.setReplyPeakResetInterval();
+  else debugging.setReplyPeakResetInterval(args.is(3, "NEVER") ? Infinity : Number(integerAt(args, 3)));
   reply.ok();
 }

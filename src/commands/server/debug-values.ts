@@ -68,9 +68,9 @@ function describeNodes(ctx: Context, key: Slice): string {
 
 /** Formats like C's `%.2f`, which rounds an exact tie such as 2.625 to even. `toFixed` would round it up. */
 function hundredths(value: number): string {
-  const isMiddle = Math.abs((value * 8) % 2) === 1;
+  const isTie = Math.abs((value * 8) % 2) === 1;
   const below = Math.floor(value * 100);
-  return (isMiddle && below % 2 === 0 ? below / 100 : value).toFixed(2);
+  return (isTie && below % 2 === 0 ? below / 100 : value).toFixed(2);
 }
 
 /** DEBUG LISTPACK. Redis prints the details to its standard output; slotmesh sends them to the client. */

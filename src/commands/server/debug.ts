@@ -47,16 +47,16 @@ const SUBCOMMANDS: Readonly<Record<string, readonly [min: number, max: number, r
   htstats: [3, 3, databaseTable],
   "htstats-key": [3, 3, valueTable],
   listpack: [3, 3, listpack],
-  loadaof: [2, 2, onceLoaded(loadAppendOnly)],
+  loadaof: [2, 2, unlessLoading(loadAppendOnly)],
   log: [3, 3, log],
   object: [3, 3, object],
   panic: [2, Infinity, (ctx) => ctx.server.admin.debugging.fault(FAULT_UNREACHABLE)],
   "pause-cron": [3, 3, pauseCron],
-  populate: [3, 5, onceLoaded(populate)],
+  populate: [3, 5, unlessLoading(populate)],
   protocol: [3, 3, (_ctx, args, reply) => writeSample(args.latin1(2).toLowerCase(), reply)],
   quicklist: [3, 4, quicklist],
-  "quicklist-packed-threshold": [3, 3, separate],
-  reload: [2, Infinity, onceLoaded(reload)],
+  "quicklist-packed-threshold": [3, 3, setPackedThreshold],
+  reload: [2, Infinity, unlessLoading(reload)],
   replicate: [3, Infinity, replicate],
   replybuffer: [4, 4, replyBuffer],
   reserve: [3, 3, reserve],
@@ -66,7 +66,7 @@ const SUBCOMMANDS: Readonly<Record<string, readonly [min: number, max: number, r
   "set-disable-deny-scripts": [3, 3, allowInScripts],
   "set-skip-checksum-validation": [3, 3, skipChecksums],
   sleep: [3, 3, sleep],
-  "stringmatch-test": [2, 2, matchAnything],
+  "stringmatch-test": [2, 2, stringMatchTest],
 };
 
 export function debug(ctx: Context, args: Args, reply: Reply): void {
@@ -81,7 +81,7 @@ export function debug(ctx: Context, args: Args, reply: Reply): void {
  * Wraps a subcommand that saves or replaces the dataset, so that it is rejected during loading. Keys that are
  * not loaded yet would be lost.
  */
-function onceLoaded(run: Run): Run {
+function unlessLoading(run: Run): Run {
   return (ctx, args, reply) => {
     if (ctx.server.admin.debugging.isLoading) throw LOADING;
     run(ctx, args, reply);
@@ -138,7 +138,7 @@ const MATCHES = 100_000;
  * DEBUG STRINGMATCH-TEST: matches random glob patterns against random strings. The test passes if every match
  * terminates.
  */
-function matchAnything(ctx: Context, _args: Args, reply: Reply): void {
+function stringMatchTest(ctx: Context, _args: Args, reply: Reply): void {
   let state = ctx.nowMs;
   const next = (below: number): number => {
     state = Math.imul(state, 1_664_525) + 1_013_904_223;
@@ -204,12 +204,12 @@ function loadAppendOnly(ctx: Context): void {
 function reload(ctx: Context, args: Args, reply: Reply): void {
   const words = new Set(Array.from({ length: args.count - 2 }, (_, i) => args.text(i + 2).toUpperCase()));
   const saves = !words.delete("NOSAVE");
-  const empties = !words.delete("NOFLUSH");
-  const merges = words.delete("MERGE");
+  const flushFirst = !words.delete("NOFLUSH");
+  const overwriteKeys = words.delete("MERGE");
   if (words.size > 0) throw RELOAD_OPTIONS;
   const { persistence } = ctx.server.admin;
   if (saves && !persistence.save(false)) throw SAVE_FAILED;
-  if (!persistence.reload({ empties, merges })) throw RELOAD_FAILED;
+  if (!persistence.reload({ flushFirst, overwriteKeys })) throw RELOAD_FAILED;
   reply.ok();
 }
 
@@ -243,8 +243,8 @@ function reserve(ctx: Context, args: Args, reply: Reply): void {
   reply.ok();
 }
 
-function separate(ctx: Context, args: Args, reply: Reply): void {
-  if (!ctx.server.admin.debugging.separate(args.latin1(2)))
+function setPackedThreshold(ctx: Context, args: Args, reply: Reply): void {
+  if (!ctx.server.admin.debugging.setPackedThreshold(args.latin1(2)))
     throw new ReplyError("ERR argument must be a memory value bigger than 1 and smaller than 4gb");
   reply.ok();
 }

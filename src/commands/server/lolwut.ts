@@ -1,8 +1,8 @@
 // Draws the ASCII art for LOLWUT: a mesh of characters chosen by a CRC16 shift register. The same seed always
 // produces the same image.
 
-const MOST = 1000;
-const WEAVES = ["/\\", "+x", "<>", "|-", "o."] as const;
+const MAX_SIZE = 1000;
+const CHARACTER_PAIRS = ["/\\", "+x", "<>", "|-", "o."] as const;
 
 /**
  * Returns the image as lines of text.
@@ -11,8 +11,8 @@ const WEAVES = ["/\\", "+x", "<>", "|-", "o."] as const;
  * @param columns the width; both `columns` and `rows` are clamped to between 1 and 1000
  */
 export function drawMesh(seed: number, version: number, columns = 48, rows = 12): string {
-  const weave = WEAVES[Math.abs(version) % WEAVES.length] ?? WEAVES[0];
-  const [width, height] = [columns, rows].map((size) => Math.min(Math.max(size, 1), MOST)) as [
+  const pair = CHARACTER_PAIRS[Math.abs(version) % CHARACTER_PAIRS.length] ?? CHARACTER_PAIRS[0];
+  const [width, height] = [columns, rows].map((size) => Math.min(Math.max(size, 1), MAX_SIZE)) as [
     number,
     number,
   ];
@@ -22,7 +22,7 @@ export function drawMesh(seed: number, version: number, columns = 48, rows = 12)
     let line = "";
     for (let x = 0; x < width; x++) {
       state = (state << 1) ^ ((state & 0x8000) === 0 ? 0 : 0x11021);
-      line += weave[(state >> 7) & 1];
+      line += pair[(state >> 7) & 1];
     }
     lines.push(line);
   }

@@ -2,7 +2,7 @@
 import type { Args } from "../../engine/args.ts";
 import { NOT_PURGED, SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { MemoryFacts } from "../administration.ts";
+import type { MemoryStats } from "../administration.ts";
 import { integerAt } from "../arguments.ts";
 import type { Context } from "../context.ts";
 import { writeHelp } from "../help.ts";
@@ -10,10 +10,10 @@ import { writeHelp } from "../help.ts";
 /** The number of blocks that MEMORY PURGE frees per engine call. */
 const PURGE_BLOCKS = 100_000;
 /** Default number of elements that MEMORY USAGE samples in a large value. */
-const USUAL_SAMPLES = 5;
+const DEFAULT_SAMPLES = 5;
 
 export function usage(ctx: Context, args: Args, reply: Reply): void {
-  let samples = USUAL_SAMPLES;
+  let samples = DEFAULT_SAMPLES;
   for (let i = 3; i < args.count; i += 2) {
     if (!args.is(i, "SAMPLES") || i + 1 >= args.count) throw SYNTAX;
     const given = integerAt(args, i + 1);
@@ -26,12 +26,12 @@ export function usage(ctx: Context, args: Args, reply: Reply): void {
 }
 
 export function stats(ctx: Context, _args: Args, reply: Reply): void {
-  const memory = ctx.server.admin.memoryFacts();
+  const memory = ctx.server.admin.memoryStats();
   const databases = databasesInUse(ctx);
   const keys = databases.reduce((sum, { size }) => sum + size, 0);
   const [first, last] = [buffersIn(memory), totalsOf(memory, keys)];
   reply.map(first.length + databases.length + last.length);
-  for (const figure of first) writeFigure(reply, figure);
+  for (const field of first) writeField(reply, field);
   for (const { index } of databases) {
     // Hash tables and expiry times are stored together with the keys and values, so their overhead is not
     // reported per database.
@@ -42,16 +42,16 @@ export function stats(ctx: Context, _args: Args, reply: Reply): void {
       "overhead.hashtable.expires",
       "overhead.hashtable.slot-to-keys",
     ]) {
-      writeFigure(reply, [name, 0]);
+      writeField(reply, [name, 0]);
     }
   }
-  for (const figure of last) writeFigure(reply, figure);
+  for (const field of last) writeField(reply, field);
 }
 
 /** One field of MEMORY STATS: an integer, or a ratio or percentage if it has a `kind`. */
-type Figure = readonly [name: string, value: number, kind?: "share"];
+type StatField = readonly [name: string, value: number, kind?: "share"];
 
-function writeFigure(reply: Reply, [name, value, kind]: Figure): void {
+function writeField(reply: Reply, [name, value, kind]: StatField): void {
   reply.bulk(name);
   if (kind === "share") reply.double(String(value));
   else reply.integer(value);
@@ -62,7 +62,7 @@ function databasesInUse(ctx: Context): { index: number; size: number }[] {
   return all.map((index) => ({ index, size: ctx.keys.size(index) })).filter(({ size }) => size > 0);
 }
 
-function buffersIn(memory: MemoryFacts): readonly Figure[] {
+function buffersIn(memory: MemoryStats): readonly StatField[] {
   return [
     ["peak.allocated", Math.max(memory.peak, memory.used)],
     ["total.allocated", memory.used],
@@ -77,7 +77,7 @@ function buffersIn(memory: MemoryFacts): readonly Figure[] {
   ];
 }
 
-function totalsOf(memory: MemoryFacts, keys: number): readonly Figure[] {
+function totalsOf(memory: MemoryStats, keys: number): readonly StatField[] {
   const { used, startup, overhead, engineActive, engineResident, engineUsed, resident } = memory;
   const divide = (part: number, whole: number): number => (whole === 0 ? 0 : part / whole);
   const dataset = Math.max(0, used - overhead);
@@ -104,20 +104,20 @@ function totalsOf(memory: MemoryFacts, keys: number): readonly Figure[] {
 
 const MEGABYTE = 2 ** 20;
 /** Average buffer sizes in bytes, per client and per replica, above which MEMORY DOCTOR reports a problem. */
-const MANY_PER_CLIENT = 200 * 1024;
-const MANY_PER_REPLICA = 10 * MEGABYTE;
+const HIGH_CLIENT_BUFFER_BYTES = 200 * 1024;
+const HIGH_REPLICA_BUFFER_BYTES = 10 * MEGABYTE;
 
 const megabytes = (bytes: number): string => `${(bytes / MEGABYTE).toFixed(1)} MB`;
 
 /** MEMORY DOCTOR: reports memory problems and suggests remedies. */
 export function doctor(ctx: Context, _args: Args, reply: Reply): void {
-  const findings = [...ofEngine(ctx.server.admin.memoryFacts()), ...ofClients(ctx)];
+  const findings = [...engineFindings(ctx.server.admin.memoryStats()), ...clientFindings(ctx)];
   const text = findings.map((finding) => `* ${finding}\n`).join("");
   reply.verbatim("txt", text === "" ? "No memory problem was found.\n" : text);
 }
 
-function* ofEngine(memory: MemoryFacts): Iterable<string> {
-  const { engineUsed, engineResident, engineReserved, machine, peak, resident, used } = memory;
+function* engineFindings(memory: MemoryStats): Iterable<string> {
+  const { engineUsed, engineResident, engineReserved, systemMemory, peak, resident, used } = memory;
   if (engineResident > 64 * MEGABYTE && engineResident > engineUsed * 1.5) {
     yield `${megabytes(engineResident - engineUsed)} of the engine's memory is unused because keys were deleted. New keys will reuse ` +
       "it. MEMORY PURGE returns it to the operating system, and activedefrag does so incrementally.";
@@ -125,28 +125,28 @@ function* ofEngine(memory: MemoryFacts): Iterable<string> {
   if (used > 5 * MEGABYTE && peak > used * 1.5) {
     yield `At its peak the server used ${megabytes(peak)}, now ${megabytes(used)}. Plan for usage to reach the peak again.`;
   }
-  if (resident > machine * 0.9)
+  if (resident > systemMemory * 0.9)
     yield `The process uses ${megabytes(resident)}, more than 90% of the machine's memory.`;
   if (engineReserved > 3.5 * 2 ** 30) yield "The keyspace is approaching the limit of 4 GiB per node.";
 }
 
-function* ofClients({ server: { admin } }: Context): Iterable<string> {
-  const { clientBuffers, replicaBuffers } = admin.memoryFacts();
+function* clientFindings({ server: { admin } }: Context): Iterable<string> {
+  const { clientBuffers, replicaBuffers } = admin.memoryStats();
   const replicas = [...admin.clients.all()].filter(({ kind }) => kind === "replica").length;
   const perClient = clientBuffers / Math.max(1, admin.clients.count - replicas);
   const perReplica = replicaBuffers / Math.max(1, replicas);
-  if (perClient > MANY_PER_CLIENT) {
+  if (perClient > HIGH_CLIENT_BUFFER_BYTES) {
     yield `Clients take ${megabytes(clientBuffers)}, because of large requests or unread replies. Check qbuf and omem in CLIENT LIST. ` +
       "Use client-output-buffer-limit and maxmemory-clients to limit this memory.";
   }
-  if (replicas > 0 && perReplica > MANY_PER_REPLICA) {
+  if (replicas > 0 && perReplica > HIGH_REPLICA_BUFFER_BYTES) {
     yield `${megabytes(replicaBuffers)} of data is buffered for replicas, so a replica or its network link is slow. INFO replication shows the ` +
       "offset of each replica.";
   }
 }
 
 export function mallocStats(ctx: Context, _args: Args, reply: Reply): void {
-  const { engineUsed, engineReserved } = ctx.server.admin.memoryFacts();
+  const { engineUsed, engineReserved } = ctx.server.admin.memoryStats();
   const { large, free, classes } = ctx.server.admin.heapShape();
   const lines = [
     `engine: ${engineUsed} bytes in use of ${engineReserved} bytes of linear memory, in pages of 64 KiB`,

@@ -21,7 +21,7 @@ export function inGivenOrder(elements: Elements, isBackwards: boolean): Uint32Ar
  * Returns the indexes of all elements in sorted order. Throws SORT_NOT_DOUBLE if a numeric sort finds a
  * non-numeric weight.
  */
-export function inOrder(ctx: Context, order: SortOrder, elements: Elements): Uint32Array {
+export function sortElements(ctx: Context, order: SortOrder, elements: Elements): Uint32Array {
   const compare = order.isAlpha ? byText(ctx, order, elements) : byNumber(ctx, order, elements);
   return inGivenOrder(elements, false).toSorted(order.isDescending ? (a, b) => -compare(a, b) : compare);
 }
@@ -66,7 +66,7 @@ function untilZero(bytes: Uint8Array): Uint8Array {
 }
 
 const DECIMAL = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
-const LEAST_NORMAL = 2 ** -1022;
+const MIN_NORMAL = 2 ** -1022;
 
 /**
  * Parses a weight like C's `strtod`, up to the first NUL byte. Returns undefined if it is not a number or is
@@ -80,7 +80,7 @@ export function parseWeight(bytes: string): number | undefined {
   const value = Number(trimmed);
   const isZero = !/[1-9]/.test(trimmed.replace(/e.*$/i, ""));
   if (isZero) return value;
-  return Number.isFinite(value) && Math.abs(value) >= LEAST_NORMAL ? value : undefined;
+  return Number.isFinite(value) && Math.abs(value) >= MIN_NORMAL ? value : undefined;
 }
 
 /** Parses infinity and hexadecimal numbers. */
@@ -89,6 +89,6 @@ function parseOther(text: string): number | undefined {
   if (read === undefined || read.kind === "nan") return undefined;
   if (read.kind === "infinite") return read.negative ? -Infinity : Infinity;
   const size = Number(read.significand) * 2 ** read.exponent;
-  if (read.significand !== 0n && (!Number.isFinite(size) || size < LEAST_NORMAL)) return undefined;
+  if (read.significand !== 0n && (!Number.isFinite(size) || size < MIN_NORMAL)) return undefined;
   return read.negative ? -size : size;
 }

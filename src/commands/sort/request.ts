@@ -48,7 +48,7 @@ export function byBytes(order: SortOrder): SortOrder {
 
 const STAR = 42;
 
-export function readSort(args: Args, canStore: boolean, bindsKeys: boolean): SortRequest {
+export function readSort(args: Args, canStore: boolean, requiresSameSlot: boolean): SortRequest {
   let [offset, limit] = [0, -1];
   let [isUnsorted, isDescending, isAlpha] = [false, false, false];
   let by: SortPattern | undefined;
@@ -67,21 +67,21 @@ export function readSort(args: Args, canStore: boolean, bindsKeys: boolean): Sor
       by = readPattern(pattern);
       // A pattern without a star gives every element the same weight, which means "do not sort".
       if (!pattern.includes(STAR)) isUnsorted = true;
-      else if (bindsKeys) throw SORT_BY_IN_CLUSTER;
+      else if (requiresSameSlot) throw SORT_BY_IN_CLUSTER;
     } else if (args.is(i, "GET") && left >= 1) {
-      if (bindsKeys) throw SORT_GET_IN_CLUSTER;
+      if (requiresSameSlot) throw SORT_GET_IN_CLUSTER;
       gets.push(readPattern(args.bytes(++i)));
     } else throw SYNTAX;
   }
   return { offset, limit, isUnsorted, isDescending, isAlpha, by, gets, store, isStored: store !== undefined };
 }
 
-export const sortedKey: KeyFinder = (_, found) => {
+export const findSourceKey: KeyFinder = (_, found) => {
   found.add(1, ["RO", "access"]);
   return true;
 };
 
-export const sortedKeyAndStore: KeyFinder = (words, found) => {
+export const findSourceAndStoreKeys: KeyFinder = (words, found) => {
   found.add(1, ["RO", "access"]);
   addStore(words, found);
   return true;

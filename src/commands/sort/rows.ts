@@ -1,7 +1,7 @@
 // Command table entries for SORT and SORT_RO.
 import { family, keyAt, keysUnknown, withNotes } from "../family.ts";
 import type { Command } from "../row.ts";
-import { sortedKey, sortedKeyAndStore } from "./request.ts";
+import { findSourceKey, findSourceAndStoreKeys } from "./request.ts";
 import { sort } from "./sort.ts";
 
 const PATTERNS = withNotes(
@@ -30,7 +30,7 @@ export const sorting = family("generic", [
     name: "sort",
     flags: ["write", "denyoom"],
     keys: [keyAt(1, "RO", "access"), PATTERNS, STORED],
-    findKeys: sortedKeyAndStore,
+    findKeys: findSourceAndStoreKeys,
     since: "1.0.0",
     summary: "Returns the elements of a list, set or sorted set in sorted order, or stores them as a list.",
     syntax: `${SYNTAX} [STORE destination:key]`,
@@ -41,7 +41,7 @@ export const sorting = family("generic", [
     name: "sort_ro",
     flags: ["readonly"],
     keys: [keyAt(1, "RO", "access"), PATTERNS],
-    findKeys: sortedKey,
+    findKeys: findSourceKey,
     since: "7.0.0",
     summary: "Returns the elements of a list, set or sorted set in sorted order.",
     syntax: SYNTAX,

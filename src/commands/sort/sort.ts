@@ -5,27 +5,28 @@ import type { Args } from "../../engine/args.ts";
 import type { Elements } from "../../engine/elements.ts";
 import type { Reply, Slice } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
-import { inGivenOrder, inOrder } from "./order.ts";
+import { inGivenOrder, sortElements } from "./order.ts";
 import { lookUp } from "./pattern.ts";
 import { byBytes, readSort, type SortRequest } from "./request.ts";
 
 export function sort(ctx: Context, args: Args, reply: Reply, canStore: boolean): void {
-  const request = readSort(args, canStore, ctx.server.bindsKeys);
+  const request = readSort(args, canStore, ctx.server.requiresSameSlot);
   const key = args.at(1);
   const { type, count } = ctx.keys.collection(key);
   // A set's iteration order differs between master and replica. Results that are stored or returned to a
   // script must be deterministic, so they are always sorted.
   const mustBeDeterministic = request.store !== undefined || ctx.client.isInScript;
-  const how = request.isUnsorted && type === TYPE_SET && mustBeDeterministic ? byBytes(request) : request;
+  const sortOrder =
+    request.isUnsorted && type === TYPE_SET && mustBeDeterministic ? byBytes(request) : request;
   const from = Math.min(Math.max(request.offset, 0), count);
   const wanted = request.limit < 0 ? count - from : Math.min(request.limit, count - from);
-  const isBackwards = how.isUnsorted && type !== TYPE_SET && how.isDescending;
+  const isBackwards = sortOrder.isUnsorted && type !== TYPE_SET && sortOrder.isDescending;
   // If no sorting is needed, read only the elements within LIMIT.
-  const first = how.isUnsorted ? (isBackwards ? count - from - wanted : from) : 0;
-  ctx.keys.withElements(key, first, how.isUnsorted ? wanted : count, (elements) => {
-    const order = how.isUnsorted
+  const first = sortOrder.isUnsorted ? (isBackwards ? count - from - wanted : from) : 0;
+  ctx.keys.withElements(key, first, sortOrder.isUnsorted ? wanted : count, (elements) => {
+    const order = sortOrder.isUnsorted
       ? inGivenOrder(elements, isBackwards)
-      : inOrder(ctx, how, elements).subarray(from, from + wanted);
+      : sortElements(ctx, sortOrder, elements).subarray(from, from + wanted);
     if (request.store === undefined) write(ctx, request, elements, order, reply);
     else store(ctx, request.store, outputValues(ctx, request, elements, order), reply);
   });

@@ -6,13 +6,13 @@ import { engine } from "../../engine/exports.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { STREAM_GONE } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
-import { type Want, copyArguments } from "../blocking.ts";
+import { type WaitCondition, copyArguments } from "../blocking.ts";
 import type { Context } from "../context.ts";
 
 /** Maximum number of entries returned to an unblocked client that gave no COUNT. */
-const MOST = "1000";
+const DEFAULT_COUNT = "1000";
 
-interface Reading {
+interface ReadRequest {
   readonly timeoutMs: number;
   readonly count: string;
   /** The argument index of the first key, and the number of keys. The same number of IDs follows the keys. */
@@ -20,34 +20,34 @@ interface Reading {
   readonly keys: number;
   /** The argument index of the group name. The consumer name follows it. */
   readonly groupAt: number;
-  readonly acknowledges: boolean;
+  readonly noAck: boolean;
 }
 
 /** Parses a request that the engine has already validated. */
-function readingOf(args: Args): Reading {
+function parseReadRequest(args: Args): ReadRequest {
   let timeoutMs = 0;
-  let count = MOST;
+  let count = DEFAULT_COUNT;
   let groupAt = 0;
-  let acknowledges = false;
+  let noAck = false;
   let at = 1;
   for (; !args.is(at, "STREAMS"); at++) {
     if (args.is(at, "BLOCK")) timeoutMs = Number(args.integer(++at));
     else if (args.is(at, "COUNT")) count = countOf(args.integer(++at)!);
-    else if (args.is(at, "NOACK")) acknowledges = true;
+    else if (args.is(at, "NOACK")) noAck = true;
     else if (args.is(at, "GROUP")) {
       groupAt = at + 1;
       at += 2;
     }
   }
-  return { timeoutMs, count, keysAt: at + 1, keys: (args.count - at - 1) / 2, groupAt, acknowledges };
+  return { timeoutMs, count, keysAt: at + 1, keys: (args.count - at - 1) / 2, groupAt, noAck };
 }
 
-const countOf = (count: bigint): string => (count > 0n ? String(count) : MOST);
+const countOf = (count: bigint): string => (count > 0n ? String(count) : DEFAULT_COUNT);
 
 /** XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...] */
 export function xread(ctx: Context, args: Args, reply: Reply): void {
   if (ctx.client.cannotBlock) return reply.nullArray();
-  const { timeoutMs, count, keysAt, keys } = readingOf(args);
+  const { timeoutMs, count, keysAt, keys } = parseReadRequest(args);
   /**
    * Maps each key (as a latin1 string) to the ID after which to read. For a duplicate key, the first ID is
    * used.
@@ -61,7 +61,7 @@ export function xread(ctx: Context, args: Args, reply: Reply): void {
     names.push(args.bytes(i));
   }
   const idOf = (key: Uint8Array): Uint8Array => ids.get(byteText(key))!;
-  const want: Want = {
+  const want: WaitCondition = {
     type: TYPE_STREAM,
     has: (context, key) => context.keys.hasNews(key, idOf(key)),
     take: (context, key) =>
@@ -73,17 +73,17 @@ export function xread(ctx: Context, args: Args, reply: Reply): void {
 /** XREADGROUP GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...] */
 export function xreadgroup(ctx: Context, args: Args, reply: Reply): void {
   if (ctx.client.cannotBlock) return reply.nullArray();
-  const { timeoutMs, count, keysAt, keys, groupAt, acknowledges } = readingOf(args);
+  const { timeoutMs, count, keysAt, keys, groupAt, noAck } = parseReadRequest(args);
   const [group, consumer] = copyArguments(args, groupAt, groupAt + 2) as [Uint8Array, Uint8Array];
-  const options = acknowledges ? ["NOACK"] : [];
-  const want: Want = {
+  const options = noAck ? ["NOACK"] : [];
+  const want: WaitCondition = {
     type: TYPE_STREAM,
     has: (context, key) => context.keys.hasNewsFor(key, group),
     take: (context, key) => {
       const words = ["XREADGROUP", "GROUP", group, consumer, "COUNT", count, ...options, "STREAMS", key, ">"];
       context.run(engine.xreadgroupwaited, words, words.length - 2);
     },
-    lost: STREAM_GONE,
+    errorIfDeleted: STREAM_GONE,
   };
   ctx.server.blocking.wait(ctx.client, copyArguments(args, keysAt, keysAt + keys), want, timeoutMs);
 }

@@ -3,7 +3,7 @@
 import { engine } from "../../engine/exports.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { family, keyAt, keysAfter, withNotes } from "../family.ts";
-import { behindStreams } from "../getkeys.ts";
+import { findStreamKeys } from "../getkeys.ts";
 import { type HelpLine, writeHelp } from "../help.ts";
 import type { Context } from "../context.ts";
 import type { Args } from "../../engine/args.ts";
@@ -294,7 +294,7 @@ export const streams = family("stream", [
     arity: -4,
     flags: ["readonly", "blocking"],
     keys: [keysAfter("STREAMS", 1, [-1, 1, 2], "RO", "access")],
-    findKeys: behindStreams,
+    findKeys: findStreamKeys,
     since: "5.0.0",
     complexity:
       "For each stream mentioned: O(N) with N being the number of elements being returned, it means that XREAD-ing with a fixed COUNT is O(1). Note that when the BLOCK option is used, XADD will pay O(M) time in order to serve the M clients blocked on the stream getting new data.",
@@ -309,7 +309,7 @@ export const streams = family("stream", [
     arity: -7,
     flags: ["write", "blocking"],
     keys: [keysAfter("STREAMS", 4, [-1, 1, 2], "RO", "access")],
-    findKeys: behindStreams,
+    findKeys: findStreamKeys,
     since: "5.0.0",
     complexity:
       "For each stream mentioned: O(M) with M being the number of elements returned. If M is constant (e.g. always asking for the first 10 elements with COUNT), you can consider it O(1). On the other side when XREADGROUP blocks, XADD will pay the O(N) time in order to serve the N clients blocked on the stream getting new data.",

@@ -4,18 +4,18 @@ import type { Args } from "../../engine/args.ts";
 import { SYNTAX } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
 import type { Context } from "../context.ts";
-import { EX, futureOf, hasPassed, momentText, PX, type TimeUnit } from "../expiry.ts";
+import { EX, positiveExpiryAt, hasPassed, formatExpiry, PX, type TimeUnit } from "../expiry.ts";
 import { unitAt } from "./set.ts";
 
 function setExpiring(ctx: Context, args: Args, reply: Reply, unit: TimeUnit, command: string): void {
-  const expireAtMs = futureOf(args, 2, unit, ctx.nowMs, command);
+  const expireAtMs = positiveExpiryAt(args, 2, unit, ctx.nowMs, command);
   const key = args.at(1);
   const value = args.at(3);
   ctx.keys.setString(key, value, { expireAtMs });
   ctx.notify(EVENT_SET, key);
   ctx.notify(EVENT_EXPIRE, key);
   reply.ok();
-  ctx.propagate("SET", key, value, "PXAT", momentText(expireAtMs));
+  ctx.propagate("SET", key, value, "PXAT", formatExpiry(expireAtMs));
 }
 
 export function setex(ctx: Context, args: Args, reply: Reply): void {
@@ -58,7 +58,7 @@ export function getex(ctx: Context, args: Args, reply: Reply): void {
     ctx.notify(EVENT_PERSIST, key);
     return ctx.propagate("PERSIST", key);
   }
-  const expireAtMs = futureOf(args, timeIndex, unit, ctx.nowMs, "getex");
+  const expireAtMs = positiveExpiryAt(args, timeIndex, unit, ctx.nowMs, "getex");
   reply.bulk(value); // reply first, because the key may be deleted below
   if (!unit.isRelative && hasPassed(ctx, expireAtMs)) {
     ctx.keys.delete(key);
@@ -67,6 +67,6 @@ export function getex(ctx: Context, args: Args, reply: Reply): void {
   } else {
     ctx.keys.setExpire(key, expireAtMs);
     ctx.notify(EVENT_EXPIRE, key);
-    ctx.propagate("PEXPIREAT", key, momentText(expireAtMs));
+    ctx.propagate("PEXPIREAT", key, formatExpiry(expireAtMs));
   }
 }

@@ -12,25 +12,25 @@ import { commonLength, commonSubsequence, type Match, type Subsequence, tableByt
 interface LcsOptions {
   readonly indexes: boolean;
   readonly length: boolean;
-  readonly leastMatch: bigint;
+  readonly minMatchLength: bigint;
   readonly withMatchLength: boolean;
 }
 
 function readOptions(args: Args): LcsOptions {
   let indexes = false;
   let length = false;
-  let leastMatch = 0n;
+  let minMatchLength = 0n;
   let withMatchLength = false;
   for (let i = 3; i < args.count; i++) {
     if (args.is(i, "IDX")) indexes = true;
     else if (args.is(i, "LEN")) length = true;
     else if (args.is(i, "WITHMATCHLEN")) withMatchLength = true;
     else if (args.is(i, "MINMATCHLEN") && i + 1 < args.count) {
-      leastMatch = integerAt(args, ++i);
+      minMatchLength = integerAt(args, ++i);
     } else throw SYNTAX;
   }
   if (indexes && length) throw LCS_AMBIGUOUS;
-  return { indexes, length, leastMatch, withMatchLength };
+  return { indexes, length, minMatchLength, withMatchLength };
 }
 
 /**
@@ -62,7 +62,7 @@ function lengthOf({ aStart, aEnd }: Match): number {
 }
 
 function writeIndexes({ bytes, matches }: Subsequence, options: LcsOptions, reply: Reply): void {
-  const longMatches = matches.filter((match) => BigInt(lengthOf(match)) >= options.leastMatch);
+  const longMatches = matches.filter((match) => BigInt(lengthOf(match)) >= options.minMatchLength);
   reply.map(2);
   reply.bulk("matches");
   reply.array(longMatches.length);

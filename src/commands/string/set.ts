@@ -5,7 +5,7 @@ import type { Args } from "../../engine/args.ts";
 import type { Reply } from "../../resp/reply.ts";
 import { SYNTAX } from "../../resp/errors.ts";
 import type { Context } from "../context.ts";
-import { EX, EXAT, futureOf, momentText, PX, PXAT, type TimeUnit } from "../expiry.ts";
+import { EX, EXAT, positiveExpiryAt, formatExpiry, PX, PXAT, type TimeUnit } from "../expiry.ts";
 
 interface SetOptions {
   readonly condition: "NX" | "XX" | undefined;
@@ -52,7 +52,9 @@ function readOptions(args: Args): SetOptions {
 export function set(ctx: Context, args: Args, reply: Reply): void {
   const options = readOptions(args);
   const expireAtMs =
-    options.unit === undefined ? 0 : futureOf(args, options.timeIndex, options.unit, ctx.nowMs, "set");
+    options.unit === undefined
+      ? 0
+      : positiveExpiryAt(args, options.timeIndex, options.unit, ctx.nowMs, "set");
   const key = args.at(1);
   const value = args.at(2);
   if (options.get) {
@@ -68,7 +70,7 @@ export function set(ctx: Context, args: Args, reply: Reply): void {
   ctx.notify(EVENT_SET, key);
   if (expireAtMs !== 0) ctx.notify(EVENT_EXPIRE, key);
   if (!options.get) reply.ok();
-  if (expireAtMs !== 0) ctx.propagate("SET", key, value, "PXAT", momentText(expireAtMs));
+  if (expireAtMs !== 0) ctx.propagate("SET", key, value, "PXAT", formatExpiry(expireAtMs));
   else if (options.get) propagateWithoutGet(ctx, args);
   else ctx.changed();
 }

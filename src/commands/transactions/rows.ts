@@ -1,6 +1,6 @@
 // Command table entries for the transaction commands: MULTI, EXEC, DISCARD, WATCH and UNWATCH.
 import { family, keysFrom } from "../family.ts";
-import { discard, execAlone, multi, unwatch, watch } from "./transactions.ts";
+import { discard, execWithoutMulti, multi, unwatch, watch } from "./transactions.ts";
 
 export const transactionsFamily = family("transactions", [
   {
@@ -21,8 +21,8 @@ export const transactionsFamily = family("transactions", [
     complexity: "Depends on commands in the transaction",
     summary: "Runs the queued commands of the transaction atomically.",
     duringMulti: "executes",
-    inStream: true,
-    run: execAlone,
+    allowedInReplicationStream: true,
+    run: execWithoutMulti,
   },
   {
     name: "multi",
@@ -32,7 +32,7 @@ export const transactionsFamily = family("transactions", [
     complexity: "O(1)",
     summary: "Starts a transaction, which queues commands until EXEC.",
     duringMulti: "refused",
-    inStream: true,
+    allowedInReplicationStream: true,
     run: multi,
   },
   {

@@ -31,7 +31,7 @@ export function discard({ client, server }: Context, _args: Args, reply: Reply):
   reply.ok();
 }
 
-export function execAlone(): void {
+export function execWithoutMulti(): void {
   throw EXEC_ALONE;
 }
 

@@ -2,7 +2,7 @@
 // WebAssembly module).
 import { TYPE_ZSET } from "../../../assembly/abi.ts";
 import { engine } from "../../engine/exports.ts";
-import { manyPopper, popper } from "../blocking.ts";
+import { blockingMultiPopHandler, blockingPopHandler } from "../blocking.ts";
 import { family, keyAt, keysCounted, keysFrom } from "../family.ts";
 
 export const sortedSets = family("sorted-set", [
@@ -408,9 +408,9 @@ export const sortedSets = family("sorted-set", [
  * ZPOPMIN and ZPOPMAX reply with a 4-byte array header (`*2\r\n`) followed by two values: the member and its
  * score.
  */
-const bzpopmin = popper(TYPE_ZSET, "ZPOPMIN", { command: engine.zpopmin, parts: 2, head: 4 });
+const bzpopmin = blockingPopHandler(TYPE_ZSET, "ZPOPMIN", { command: engine.zpopmin, parts: 2, head: 4 });
 
-const bzpopmax = popper(TYPE_ZSET, "ZPOPMAX", { command: engine.zpopmax, parts: 2, head: 4 });
+const bzpopmax = blockingPopHandler(TYPE_ZSET, "ZPOPMAX", { command: engine.zpopmax, parts: 2, head: 4 });
 
 const FRACTION = ["6.0.0", "`timeout` is interpreted as a double instead of an integer."] as const;
 
@@ -426,7 +426,7 @@ export const blockingSortedSets = family("sorted-set", [
     syntax: "timeout:double numkeys key... where(MIN | MAX) [COUNT count]",
     summary:
       "Pops the lowest- or highest-scoring members of the first non-empty sorted set, blocking while all are empty.",
-    run: manyPopper(TYPE_ZSET, ["ZMPOP", engine.zmpop], ["MIN", "MAX"]),
+    run: blockingMultiPopHandler(TYPE_ZSET, ["ZMPOP", engine.zmpop], ["MIN", "MAX"]),
   },
   {
     name: "bzpopmax",

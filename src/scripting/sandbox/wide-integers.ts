@@ -6,7 +6,7 @@ import { toInt64, toUint64 } from "../libraries/arguments.ts";
 import type { Pointer } from "../lua/c-api.ts";
 import type { HostFunction, Lua } from "../lua/lua.ts";
 
-const MOST = 2 ** 31 - 1;
+const MAX_INT32 = 2 ** 31 - 1;
 const LARGEST_UNSIGNED = 2n ** 64n - 1n;
 
 /** Matches `%%`, or a `string.format` specifier with its flags, width, precision and conversion character. */
@@ -40,8 +40,8 @@ export function widenIntegers(lua: Lua, L: Pointer, globals: number): void {
   const limit = (at: Pointer, index: number): void => {
     if (api.lua_isnumber(at, index) === 0) return;
     const value = api.lua_tonumber(at, index);
-    if (Math.abs(value) <= MOST) return;
-    api.lua_pushnumber(at, value > 0 && value < 2 ** 63 ? MOST : -MOST);
+    if (Math.abs(value) <= MAX_INT32) return;
+    api.lua_pushnumber(at, value > 0 && value < 2 ** 63 ? MAX_INT32 : -MAX_INT32);
     api.lua_replace(at, index);
   };
 
@@ -88,7 +88,7 @@ const numberAt = ({ api }: Lua, L: Pointer, index: number): number | undefined =
 function hasWideNumber(lua: Lua, L: Pointer): boolean {
   for (let index = lua.api.lua_gettop(L); index > 1; index--) {
     const value = numberAt(lua, L, index);
-    if (value !== undefined && !(value >= 0 && value <= MOST)) return true;
+    if (value !== undefined && !(value >= 0 && value <= MAX_INT32)) return true;
   }
   return false;
 }

@@ -1,6 +1,6 @@
 // A client's connection: its place in the protocol, its input, and what it is allowed and waiting for.
 import type { Client, ClientBuffers, ClientKind } from "../../commands/context.ts";
-import type { Tracked } from "../../commands/tracking.ts";
+import type { TrackingState } from "../../commands/tracking.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
 import type { Args } from "../../engine/args.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
@@ -101,10 +101,10 @@ export class ClientConnection implements Client, ConnectionUser {
   isFinishing = false;
   #isClosed = false;
   /** CLIENT NO-EVICT. */
-  isSpared = false;
+  isNoEvict = false;
   /** CLIENT NO-TOUCH. */
-  isTraceless = false;
-  tracking: Tracked | undefined;
+  isNoTouch = false;
+  tracking: TrackingState | undefined;
   #subscriptions: ClientSubscriptions | undefined;
   /** What waits for it in the block of server/subscribe/pushes.ts. */
   readonly pushes: Runs = [];
@@ -218,7 +218,7 @@ export class ClientConnection implements Client, ConnectionUser {
   }
 
   get isEvictable(): boolean {
-    return !this.isSpared && this.isMemoryCounted;
+    return !this.isNoEvict && this.isMemoryCounted;
   }
 
   get subscriptions(): ClientSubscriptions | undefined {
@@ -268,7 +268,7 @@ export class ClientConnection implements Client, ConnectionUser {
     return buffersOf(this, this.host.requests);
   }
 
-  get isRead(): boolean {
+  get isReading(): boolean {
     return !this.connection.isPaused;
   }
 

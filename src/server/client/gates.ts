@@ -139,10 +139,12 @@ export class Gates {
     return (
       needsOf(flags) |
       (command.failsOnDiskError === true ? NEEDS_DISK : 0) |
-      (command.inSteps === true ? NEEDS_STEPS : 0) |
+      (command.isIncremental === true ? NEEDS_STEPS : 0) |
       (command.runs === undefined ? 0 : NEEDS_SNAPSHOT | NEEDS_KEYS_NOT_IN_FLIGHT | NEEDS_ACKS) |
       (command.whileSubscribed === true ? 0 : NEEDS_UNSUBSCRIBED) |
-      (command.inStream === true || (this.table.flags[id]! & REPLICATES) !== 0 ? 0 : NEEDS_CLIENT)
+      (command.allowedInReplicationStream === true || (this.table.flags[id]! & REPLICATES) !== 0
+        ? 0
+        : NEEDS_CLIENT)
     );
   }
 

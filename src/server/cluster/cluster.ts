@@ -11,7 +11,7 @@ import { dryRun } from "../../cluster/requests/rehearsal.ts";
 import { saveFailedError, type Answer, type ClusterRequest } from "../../cluster/requests/request.ts";
 import { refusalText, routeBlocked, type BlockedRequest } from "../../cluster/route.ts";
 import type { ClusterState, ReplicationFacts } from "../../cluster/state.ts";
-import type { ClusterFace } from "../../commands/context.ts";
+import type { ClusterApi } from "../../commands/context.ts";
 import { monotonicMs, nowMs } from "../../io/clock.ts";
 import { absolute, DiskError } from "../../io/disk.ts";
 import { contained } from "../../io/fault-domain.ts";
@@ -73,7 +73,7 @@ const DIRECTIVES = [
 /** After nodes.conf could not be saved it is tried again so often, milliseconds. */
 const RETRY_MS = 1000;
 
-export class Cluster implements ClusterFace {
+export class Cluster implements ClusterApi {
   readonly routing: SlotRouting;
   readonly #machine: ClusterMachine;
   readonly #bus: ClusterBus;

@@ -46,7 +46,7 @@ export class NodeSlotStats implements SlotStats {
     return metric === "key-count" || this.#enabled.includes(METRIC_SOURCES[metric][0]);
   }
 
-  figure(metric: Exclude<SlotMetric, "memory-bytes">, slot: number): number {
+  value(metric: Exclude<SlotMetric, "memory-bytes">, slot: number): number {
     if (metric === "key-count") return this.parts.keys.countInSlot(slot, 0);
     return this.#counters?.get(slot, METRIC_SOURCES[metric][1]) ?? 0;
   }

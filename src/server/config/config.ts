@@ -3,7 +3,7 @@
 //
 // Names and values are bytes and kept as text with a character for each (resp/byte-text.ts): a password need not be UTF-8.
 import { BUS_OFFSET } from "../../cluster/options.ts";
-import type { Configuration, Pairs, ConfigSetError } from "../../commands/administration.ts";
+import type { Configuration, ConfigPairs, ConfigSetError } from "../../commands/administration.ts";
 import { Glob } from "../../commands/glob.ts";
 import { withClusterModeHint } from "../../commands/cluster-mode.ts";
 import { bytesOf, fromUnicode, toUnicode } from "../../resp/byte-text.ts";
@@ -187,9 +187,9 @@ export class Config implements Configuration {
 
   /** For the log: what is said of them, or of those among them that CONFIG SET named. */
   ignoredDirectiveWarnings(names?: readonly string[]): readonly string[] {
-    const meant = names?.map(findDirective);
+    const requested = names?.map(findDirective);
     return this.moot()
-      .filter((name) => meant?.includes(name) ?? true)
+      .filter((name) => requested?.includes(name) ?? true)
       .map((name) => {
         const value = toUnicode(this.text(name));
         return `The directive '${name}' has no effect in slotmesh: the value '${value}' is ignored (${ABOUT[name]})`;
@@ -273,7 +273,7 @@ export class Config implements Configuration {
   }
 
   /** What the directive will hold once `set` has taken these pairs; what it holds now if it will refuse them. */
-  valueAfter<N extends Name>(name: N, pairs: Pairs, isLocal = false): ValueOf<N> {
+  valueAfter<N extends Name>(name: N, pairs: ConfigPairs, isLocal = false): ValueOf<N> {
     try {
       const next = this.#choose(pairs, isLocal).map((each) => ({
         name: each.name,
@@ -291,7 +291,7 @@ export class Config implements Configuration {
    * Sets all pairs or none; the first that cannot be set says why.
    * @param isLocal whoever asks is on this machine
    */
-  set(pairs: Pairs, isLocal = false): ConfigSetError | undefined {
+  set(pairs: ConfigPairs, isLocal = false): ConfigSetError | undefined {
     try {
       this.#set(pairs, isLocal);
       return undefined;
@@ -305,7 +305,7 @@ export class Config implements Configuration {
     return SECRETS.has(findDirective(name));
   }
 
-  #set(pairs: Pairs, isLocal: boolean): void {
+  #set(pairs: ConfigPairs, isLocal: boolean): void {
     const chosen = this.#choose(pairs, isLocal);
     const next = chosen.map(({ name, spelling, text }) => this.#parse(name, spelling, text));
     const before = chosen.map(({ name }) => this.#setting(name));
@@ -360,7 +360,7 @@ export class Config implements Configuration {
   }
 
   /** The directives of a CONFIG SET, each allowed to change at run time; the first that is not ends it. */
-  #choose(pairs: Pairs, isLocal: boolean): { name: Name; spelling: string; text: string }[] {
+  #choose(pairs: ConfigPairs, isLocal: boolean): { name: Name; spelling: string; text: string }[] {
     const chosen: { name: Name; spelling: string; text: string }[] = [];
     const whoMay = this.value("enable-protected-configs");
     for (const [spelling, text] of pairs) {

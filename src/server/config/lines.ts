@@ -18,7 +18,7 @@ export interface Line {
 }
 
 /** Characters of a line an error message shows. */
-const SHOWN = 200;
+const MAX_SHOWN_CHARACTERS = 200;
 const MARGIN = " \t\r";
 
 /** The configuration cannot be read; the message is what the operator is told before the process stops. */
@@ -59,7 +59,7 @@ export const throwConfigError: ConfigErrorHandler = (error) => {
 /** A line as a terminal may be given it: what would steer it is escaped, and it is no longer than needed to find it. */
 export function printable(text: string): string {
   const whole = toUnicode(text);
-  const start = whole.length > SHOWN ? `${whole.slice(0, SHOWN)}...` : whole;
+  const start = whole.length > MAX_SHOWN_CHARACTERS ? `${whole.slice(0, MAX_SHOWN_CHARACTERS)}...` : whole;
   // oxlint-disable-next-line no-control-regex
   return start.replace(/[\x00-\x1f\x7f]/g, (c) => `\\x${c.charCodeAt(0).toString(16).padStart(2, "0")}`);
 }

@@ -42,6 +42,6 @@ export function nearest(word: string, known: Iterable<string>): string | undefin
 
 /** `: did you mean 'port'?`, to go behind what is said of an unknown word; empty where none of `known` is near. */
 export function suggestion(word: string, known: Iterable<string>): string {
-  const meant = nearest(word, known);
-  return meant === undefined ? "" : `: did you mean '${meant}'?`;
+  const suggested = nearest(word, known);
+  return suggested === undefined ? "" : `: did you mean '${suggested}'?`;
 }

@@ -150,10 +150,10 @@ function unknownReason(name: string, isSentinel: boolean): string {
   const foreign = Object.hasOwn(FOREIGN, name.toLowerCase()) ? FOREIGN[name.toLowerCase()] : undefined;
   if (foreign !== undefined) return foreign;
   const isKnown = RETIRED.has(name.toLowerCase()) || OTHER_LINES.has(name.toLowerCase());
-  const meant =
+  const suggested =
     isKnown || describeLookalike(name) !== undefined
       ? undefined
       : nearest(name, [...OTHER_LINES, ...(isSentinel ? ["sentinel"] : []), ...spellings()]);
   const bad = "Bad directive or wrong number of arguments";
-  return meant === undefined ? bad : `${bad}: did you mean '${meant}'?`;
+  return suggested === undefined ? bad : `${bad}: did you mean '${suggested}'?`;
 }

@@ -236,11 +236,14 @@ class PoolReader {
   #set({ key, value }: Pair): void {
     const name = textOf(key);
     if (!KNOWN.includes(name)) {
-      const meant = nearest(
+      const suggested = nearest(
         name,
         KNOWN.map((known) => known.replaceAll("_", "-")),
       )?.replaceAll("-", "_");
-      this.fail(key, `unknown setting '${name}'${meant === undefined ? "" : `: did you mean '${meant}'?`}`);
+      this.fail(
+        key,
+        `unknown setting '${name}'${suggested === undefined ? "" : `: did you mean '${suggested}'?`}`,
+      );
     }
     this.#nodes.set(name, value);
     if ((LISTS as readonly string[]).includes(name)) {

@@ -25,7 +25,7 @@ export function renameCommands(
     if (called.has(to)) refuse(FatalConfigError.at(line, "Target command name already exists"));
     else if (to !== "") called.set(to, originalName);
   }
-  return table.calledBy(new Map(Array.from(called, ([call, originalName]) => [originalName, call])));
+  return table.withNames(new Map(Array.from(called, ([call, originalName]) => [originalName, call])));
 }
 
 function unknownReason(name: string, known: Iterable<string>): string {

@@ -1,13 +1,13 @@
 // The node's administration as handlers see it: what CONFIG, CLIENT, INFO, MEMORY and SHUTDOWN ask for.
 import { heapShape, type HeapShape } from "../../engine/shapes.ts";
-import type { Administration, MemoryFacts, ShutdownRequest } from "../../commands/administration.ts";
+import type { Administration, MemoryStats, ShutdownRequest } from "../../commands/administration.ts";
 import type { Client } from "../../commands/context.ts";
 import { nowUs } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { addressBehind } from "../../io/names.ts";
 import { readOld, DiskError } from "../../io/disk.ts";
 import { rewriteFile } from "../../io/files/rewrite-file.ts";
-import { machineBytes, residentBytes, scriptHeap } from "../../io/process.ts";
+import { machineBytes, residentBytes, jsHeapUsage } from "../../io/process.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { ReplyError } from "../../resp/errors.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -45,7 +45,7 @@ export class Admin implements Administration {
     this.appendOnly = node.aof;
     this.debugging = new NodeDebugging(node);
     this.#startupBytes = node.memory.usedBytes;
-    this.facts = new NodeFacts(node, () => this.memoryFacts());
+    this.facts = new NodeFacts(node, () => this.memoryStats());
     config.watch("slowlog-log-slower-than", (us) => (this.slowlog.thresholdUs = us));
     config.watch("latency-monitor-threshold", (ms) => (latencyMonitor.thresholdMs = ms));
     config.watch("slowlog-max-len", (count) => (this.slowlog.limit = count));
@@ -72,7 +72,7 @@ export class Admin implements Administration {
     return heapShape(this.node.memory);
   }
 
-  memoryFacts(): MemoryFacts {
+  memoryStats(): MemoryStats {
     const { memory, keys, stats, backlog } = this.node;
     let replicaBuffers = this.node.replication.master.fullSyncBytes;
     let clientBuffers = 0;
@@ -100,12 +100,12 @@ export class Admin implements Administration {
       overhead: this.#startupBytes + buffers,
       resident: residentBytes(),
       scripts,
-      scriptHeap: scriptHeap(),
+      jsHeap: jsHeapUsage(),
       engineUsed,
       engineActive: memory.activeBytes,
       engineResident: memory.activeBytes + memory.idleBytes,
       engineReserved: memory.bytes.length,
-      machine: machineBytes(),
+      systemMemory: machineBytes(),
       backlog: backlogBytes,
       aofBuffer,
       replicaBuffers,

@@ -1,6 +1,6 @@
 // CONFIG SET. Most directives are set at once. Ports and addresses are set when they have been opened, and until then the
 // client waits: a runtime opens ports in its own time.
-import type { Administration, Pairs, ConfigSetError } from "../../commands/administration.ts";
+import type { Administration, ConfigPairs, ConfigSetError } from "../../commands/administration.ts";
 import type { Client } from "../../commands/context.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
@@ -25,7 +25,7 @@ interface ListenAddresses {
 }
 
 /** Sets all pairs or none, and has `answer` write the reply, now or later. */
-export function configure(node: Node, client: Client, pairs: Pairs, answer: Answer): void {
+export function configure(node: Node, client: Client, pairs: ConfigPairs, answer: Answer): void {
   const { config, log, blockedClients } = node;
   const before: ListenAddresses = {
     hosts: config.value("bind"),

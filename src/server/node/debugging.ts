@@ -22,7 +22,7 @@ export class NodeDebugging implements Debugging {
     this.expiresActively = true;
     this.isCronPaused = false;
     this.delayAppends(0);
-    this.measureReplies();
+    this.setReplyPeakResetInterval();
     memory.setU32(STATE_LIST_PACKED_THRESHOLD, 0);
     rdb.skipsChecksums = false;
     scripting.allowsAll = false;
@@ -53,7 +53,7 @@ export class NodeDebugging implements Debugging {
     this.node.aof.delayWrites(ms);
   }
 
-  measureReplies(everyMs?: number): void {
+  setReplyPeakResetInterval(everyMs?: number): void {
     this.node.clients.peakMs = everyMs;
   }
 
@@ -61,7 +61,7 @@ export class NodeDebugging implements Debugging {
     this.node.snapshots.prepare(key, true);
   }
 
-  separate(text: string): boolean {
+  setPackedThreshold(text: string): boolean {
     const bytes = parseMemory(text);
     if (bytes === undefined || bytes > MOST_LARGE) return false;
     this.node.memory.setU32(STATE_LIST_PACKED_THRESHOLD, Number(bytes));

@@ -1,6 +1,6 @@
 // What INFO tells of a node, read from it when INFO runs.
 import { clusterInfoFields } from "../../cluster/requests/replies.ts";
-import type { MemoryFacts } from "../../commands/administration.ts";
+import type { MemoryStats } from "../../commands/administration.ts";
 import { nowMs, nowUs } from "../../io/clock.ts";
 import { executable, operatingSystem, processId, processorSeconds, threadSeconds } from "../../io/process.ts";
 import { serviceManager } from "../../io/service-manager.ts";
@@ -23,7 +23,7 @@ export class NodeFacts implements InfoFacts {
 
   constructor(
     private readonly node: Node,
-    readonly memory: () => MemoryFacts,
+    readonly memory: () => MemoryStats,
   ) {
     this.rows = node.table.rows;
     this.config = node.config;

@@ -1,6 +1,6 @@
 // INFO: what the node knows of itself, in sections of `field:value` lines. Names and order are Redis 7.0's, so that
 // tools read it; what Redis counts and this server does not have at all (forks, modules, scripts) is truly zero.
-import type { MemoryFacts } from "../../commands/administration.ts";
+import type { MemoryStats } from "../../commands/administration.ts";
 import type { Row } from "../../commands/table.ts";
 import { socketWatch } from "../../io/process.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
@@ -107,7 +107,7 @@ export interface InfoFacts {
     readonly memoryBytes: number;
   };
   readonly tracking: { readonly keyCount: number; readonly itemCount: number; readonly prefixCount: number };
-  memory(): MemoryFacts;
+  memory(): MemoryStats;
   readonly persistence: PersistenceFacts;
   /** Keys looked for and found or not, and found expired, since CONFIG RESETSTAT. */
   readonly lookups: { readonly hits: number; readonly misses: number; readonly expired: number };
@@ -271,8 +271,8 @@ function memorySection({ memory: measure, config, functions }: InfoFacts): reado
     ["allocator_allocated", memory.engineUsed],
     ["allocator_active", memory.engineActive],
     ["allocator_resident", memory.engineResident],
-    ["total_system_memory", memory.machine],
-    ["total_system_memory_human", humanBytes(memory.machine)],
+    ["total_system_memory", memory.systemMemory],
+    ["total_system_memory_human", humanBytes(memory.systemMemory)],
     ["used_memory_lua", scripts.memoryBytes],
     ["used_memory_vm_eval", scripts.memoryBytes],
     ["used_memory_lua_human", humanBytes(scripts.memoryBytes)],
@@ -308,8 +308,8 @@ function memorySection({ memory: measure, config, functions }: InfoFacts): reado
     ["active_defrag_running", Math.ceil(memory.defragPercent)],
     ["lazyfree_pending_objects", memory.pendingFreeObjects],
     ["lazyfreed_objects", memory.releasedObjects],
-    ["js_heap_used", memory.scriptHeap.liveBytes],
-    ["js_heap_total", memory.scriptHeap.totalBytes],
+    ["js_heap_used", memory.jsHeap.liveBytes],
+    ["js_heap_total", memory.jsHeap.totalBytes],
   ];
 }
 

@@ -456,7 +456,7 @@ export class Node implements ClientHost, Server {
     return this.cluster !== undefined;
   }
 
-  get bindsKeys(): boolean {
+  get requiresSameSlot(): boolean {
     return this.router.bindsKeys;
   }
 

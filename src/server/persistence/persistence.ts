@@ -313,9 +313,9 @@ export class NodePersistence implements Persistence {
   }
 
   /** DEBUG RELOAD: the file is looked through first, so that damage costs no data. */
-  reload({ empties, merges }: ReloadRequest): boolean {
+  reload({ flushFirst, overwriteKeys }: ReloadRequest): boolean {
     const { host } = this;
-    const adds = !empties && !merges;
+    const adds = !flushFirst && !overwriteKeys;
     const validation = {
       notice: () => {},
       keeps: ({ database, key }: RdbKey): boolean => {
@@ -332,10 +332,10 @@ export class NodePersistence implements Persistence {
       host.log.warn(`DEBUG RELOAD failed, the data in memory is unchanged: ${error.message}`);
       return false;
     }
-    if (empties) host.databases.discard(true);
-    const library = (code: Uint8Array): void => host.functions.loadFromRdb(code, merges);
+    if (flushFirst) host.databases.discard(true);
+    const library = (code: Uint8Array): void => host.functions.loadFromRdb(code, overwriteKeys);
     this.#loaded = this.#loadAtOnce({ library }) ?? this.#loaded;
-    if (empties) host.databases.settled();
+    if (flushFirst) host.databases.settled();
     host.log.warn("DB reloaded by DEBUG RELOAD");
     return true;
   }

@@ -1,10 +1,10 @@
 // CLIENT: the connections to this process of the proxy.
 import {
-  type ChoosableClients,
+  type FilterableClients,
   killClients,
   listedClients,
 } from "../../commands/connection/chosen-clients.ts";
-import { libraryFields, nameClient, setLibraryInfo } from "../../commands/connection/clients.ts";
+import { libraryFields, setClientName, setLibraryInfo } from "../../commands/connection/clients.ts";
 import type { Args } from "../../engine/args.ts";
 import { nowMs } from "../../io/clock.ts";
 import type { Reply } from "../../resp/reply.ts";
@@ -41,13 +41,13 @@ function flagsOf(client: ProxyClient): string {
   return flags === "" ? "N" : flags;
 }
 
-const clientsOf = ({ clients }: Pool): ChoosableClients<ProxyClient> => ({
+const clientsOf = ({ clients }: Pool): FilterableClients<ProxyClient> => ({
   all: () => clients,
   get: (id) => [...clients].find((client) => client.id === id),
 });
 
 export function setName(client: ProxyClient, args: Args, reply: Reply): void {
-  nameClient(client, args.bytes(2));
+  setClientName(client, args.bytes(2));
   reply.ok();
 }
 

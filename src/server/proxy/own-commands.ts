@@ -1,6 +1,6 @@
 // What the proxy answers by itself: all that is about the connection.
-import { nameClient } from "../../commands/connection/clients.ts";
-import { isSame } from "../../commands/connection/session.ts";
+import { setClientName } from "../../commands/connection/clients.ts";
+import { constantTimeEquals } from "../../commands/connection/session.ts";
 import type { Args } from "../../engine/args.ts";
 import { REDIS_VERSION } from "../../resp/compatibility.ts";
 import type { Merge } from "../../proxy/merge.ts";
@@ -67,7 +67,7 @@ function auth(client: ProxyClient, args: Args, reply: Reply): void {
 
 function authenticate(client: ProxyClient, user: string, given: Uint8Array): void {
   const { password } = client.pool.settings;
-  const isRight = password === "" || isSame(new TextEncoder().encode(password), given);
+  const isRight = password === "" || constantTimeEquals(new TextEncoder().encode(password), given);
   if (user !== "default" || !isRight) throw WRONG_PASSWORD;
   client.isAuthenticated = true;
 }
@@ -82,7 +82,7 @@ function hello(client: ProxyClient, args: Args, reply: Reply): void {
       authenticate(client, args.text(i + 1), args.bytes(i + 2));
       i += 2;
     } else if (more >= 1 && args.is(i, "SETNAME")) {
-      nameClient(client, args.bytes(i + 1));
+      setClientName(client, args.bytes(i + 1));
       i += 1;
     } else throw new ReplyError(`ERR Syntax error in HELLO option '${args.latin1(i)}'`);
   }

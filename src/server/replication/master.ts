@@ -1,5 +1,5 @@
 // The node as a master: replicas come by PSYNC, get a copy where they need one (replica-copies.ts) and then every change.
-import type { ReplicaFact } from "../../commands/context.ts";
+import type { ReplicaSetting } from "../../commands/context.ts";
 import { after, nowMs, soon } from "../../io/clock.ts";
 import { DiskError } from "../../io/disk.ts";
 import { randomHex } from "../../io/random.ts";
@@ -118,7 +118,7 @@ export class ReplicationMaster {
       .length;
   }
 
-  learn(client: ClientConnection, fact: ReplicaFact): void {
+  learn(client: ClientConnection, fact: ReplicaSetting): void {
     const link = this.#linkOf(client);
     switch (fact.type) {
       case "port":

@@ -1,5 +1,5 @@
 // Replication of one node: master of its replicas and replica of its master, who share one log and one history.
-import type { Client, FailoverRequest, ReplicaFact, Replication, Role } from "../../commands/context.ts";
+import type { Client, FailoverRequest, ReplicaSetting, Replication, Role } from "../../commands/context.ts";
 import { every, nowMs, type Timer } from "../../io/clock.ts";
 import { randomHex } from "../../io/random.ts";
 import { History } from "../../replication/history.ts";
@@ -261,7 +261,7 @@ export class NodeReplication implements Replication {
     return this.isCutOff ? "NOMASTERLINK Can't SYNC while not connected with my master" : undefined;
   }
 
-  learn(client: Client, fact: ReplicaFact): void {
+  applyReplicaSetting(client: Client, fact: ReplicaSetting): void {
     this.master.learn(connectionOf(client), fact);
   }
 
@@ -269,11 +269,11 @@ export class NodeReplication implements Replication {
     this.master.attach(connectionOf(client), request, reply);
   }
 
-  acknowledged(client: Client, offset: number, syncedOffset: number | undefined): void {
+  handleAck(client: Client, offset: number, syncedOffset: number | undefined): void {
     this.master.acknowledged(connectionOf(client), offset, syncedOffset);
   }
 
-  acknowledge(client: Client): void {
+  handleGetAck(client: Client): void {
     if (this.replica.isMaster(client)) this.replica.acknowledge();
   }
 
@@ -281,7 +281,7 @@ export class NodeReplication implements Replication {
     this.master.wait(connectionOf(client), count, timeoutMs, reply);
   }
 
-  waitForFiles(client: Client, local: boolean, count: number, timeoutMs: number, reply: Reply): void {
+  waitForAof(client: Client, local: boolean, count: number, timeoutMs: number, reply: Reply): void {
     this.master.waitForFiles(connectionOf(client), local, count, timeoutMs, reply);
   }
 

@@ -101,7 +101,7 @@ export class CommandRunner {
     u32[ARGC] = argc;
     u32[DB] = client.database;
     u32[PROTOCOL] = client.replyProtocol;
-    u32[NO_TOUCH] = client.isTraceless ? 1 : 0;
+    u32[NO_TOUCH] = client.isNoTouch ? 1 : 0;
     u32[SLOT] = NO_SLOT;
     const id = table.resolve(bytes, u32, requests.argv, argc);
     return id === UNKNOWN && client.isMaster ? table.resolveAny(bytes, u32, requests.argv, argc) : id;
@@ -202,7 +202,7 @@ export class CommandRunner {
     this.timer.start(id);
     context.begin(client);
     if (observer.hasMonitors) observer.showCaller(client, id);
-    const isUnit = !client.isExecuting && this.parts.table.rows[id]!.command.meetsExpired !== true;
+    const isUnit = !client.isExecuting && this.parts.table.rows[id]!.command.deletesExpiredKeys !== true;
     if (isUnit) changes.together();
     if (feed.isOn) feed.running = client;
     reply.protocol = client.replyProtocol;

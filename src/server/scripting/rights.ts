@@ -36,7 +36,7 @@ export function rightsOf(
     return isReadOnly ? READS : ANYTHING;
   }
   const writes = !flags.has("no-writes");
-  if (flags.has("no-cluster") && node.bindsKeys) throw NOT_IN_CLUSTER;
+  if (flags.has("no-cluster") && node.requiresSameSlot) throw NOT_IN_CLUSTER;
   if (isStale && !flags.has("allow-stale")) throw MASTER_DOWN_FOR_SCRIPT;
   if (writes) checkWriting(node, client, isReadOnly);
   const ignoresMemory = flags.has("allow-oom");

@@ -1,6 +1,6 @@
 // Scripts of this node's clients: the interpreter with the node around it.
 import type { LogLevel } from "../../cluster/events.ts";
-import type { ScriptFacts } from "../../commands/administration.ts";
+import type { ScriptStats } from "../../commands/administration.ts";
 import { copyArguments } from "../../commands/blocking.ts";
 import type { Context } from "../../commands/context.ts";
 import type { RunningFunction } from "../../commands/scripting/functions.ts";
@@ -84,7 +84,7 @@ export class NodeScripting implements Scripting, ScriptHost {
   }
 
   /** What INFO tells. */
-  get facts(): ScriptFacts {
+  get facts(): ScriptStats {
     const { memoryBytes, scripts } = this.#engine;
     return { count: scripts.count, codeBytes: scripts.codeBytes, memoryBytes };
   }

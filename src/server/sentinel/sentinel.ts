@@ -188,9 +188,12 @@ export function readState(config: Config, refuse: ConfigErrorHandler = throwConf
     const reason = readLine(state, line.words.slice(1), nowMs());
     if (reason === undefined) continue;
     const [, name = ""] = line.words;
-    const meant = lineNames().includes(name.toLowerCase()) ? undefined : nearest(name, lineNames());
+    const suggested = lineNames().includes(name.toLowerCase()) ? undefined : nearest(name, lineNames());
     refuse(
-      FatalConfigError.at(line, meant === undefined ? reason : `${reason} Did you mean 'sentinel ${meant}'?`),
+      FatalConfigError.at(
+        line,
+        suggested === undefined ? reason : `${reason} Did you mean 'sentinel ${suggested}'?`,
+      ),
     );
   }
   return state;

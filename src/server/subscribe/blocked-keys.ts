@@ -11,7 +11,7 @@ import {
 } from "../../../assembly/abi.ts";
 import type { SlotBitmap } from "../../cluster/bus/message.ts";
 import { hasSlot } from "../../cluster/bus/slot-bitmap.ts";
-import type { Blocking, Want } from "../../commands/blocking.ts";
+import type { Blocking, WaitCondition } from "../../commands/blocking.ts";
 import type { Client } from "../../commands/context.ts";
 import { flagBit } from "../../commands/flags.ts";
 import type { CommandTable } from "../../commands/table.ts";
@@ -31,7 +31,7 @@ interface Blocked {
   readonly client: ClientConnection;
   readonly database: number;
   readonly keys: readonly Uint8Array[];
-  readonly want: Want;
+  readonly want: WaitCondition;
 }
 
 /** A key that clients wait for. */
@@ -69,7 +69,7 @@ export class BlockedKeys implements Blocking {
 
   constructor(private readonly parts: BlockedKeysParts) {}
 
-  wait(client: Client, keys: readonly Uint8Array[], want: Want, timeoutMs: number): void {
+  wait(client: Client, keys: readonly Uint8Array[], want: WaitCondition, timeoutMs: number): void {
     const connection = connectionOf(client);
     const blocked = { client: connection, database: client.database, keys, want };
     for (const key of keys) this.#await(blocked, key);
@@ -183,9 +183,10 @@ export class BlockedKeys implements Blocking {
       }
       memory.database = database;
       const type = keys.type(key);
-      const { has, lost } = blocked.want;
+      const { has, errorIfDeleted } = blocked.want;
       if (type !== blocked.want.type) {
-        if (lost !== undefined) this.parts.blockedClients.unblockWithError(blocked.client, lost);
+        if (errorIfDeleted !== undefined)
+          this.parts.blockedClients.unblockWithError(blocked.client, errorIfDeleted);
       } else if (has?.(this.parts.context, key) ?? true) {
         this.#serveClient(blocked, key);
       }
@@ -202,7 +203,7 @@ export class BlockedKeys implements Blocking {
     const { context, memory, blockedClients } = this.parts;
     memory.setU32(STATE_DB, client.database);
     memory.setU32(STATE_PROTOCOL, client.protocol);
-    memory.setU32(STATE_NO_TOUCH, client.isTraceless ? 1 : 0);
+    memory.setU32(STATE_NO_TOUCH, client.isNoTouch ? 1 : 0);
     memory.slot = this.parts.keys.slotOf(key);
     context.begin(client);
     const startUs = monotonicUs();

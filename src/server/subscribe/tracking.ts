@@ -8,7 +8,7 @@ import { clientRow } from "../../commands/connection/rows.ts";
 import { flagBit } from "../../commands/flags.ts";
 import { findKeys, KeyPositions } from "../../commands/getkeys.ts";
 import type { CommandTable } from "../../commands/table.ts";
-import type { Tracked, Tracking, TrackingRequest } from "../../commands/tracking.ts";
+import type { TrackingState, Tracking, TrackingRequest } from "../../commands/tracking.ts";
 import type { Args } from "../../engine/args.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
 import { Broadcasts } from "./broadcasts.ts";
@@ -268,7 +268,7 @@ export class KeyTracking implements Tracking, KeyListener {
   }
 
   /** @param body what is invalid, as RESP */
-  #sendInvalidation(owner: ClientConnection, tracked: Tracked, body: string): void {
+  #sendInvalidation(owner: ClientConnection, tracked: TrackingState, body: string): void {
     const { redirect } = tracked;
     const target = redirect === 0 ? owner : this.parts.clients.get(redirect);
     if (target === undefined) {

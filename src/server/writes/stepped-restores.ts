@@ -5,7 +5,7 @@
 //   request, which nothing refuses yet -> its client is blocked, the request put aside where it lies
 //     -> a step of one of them between two looks at the sockets: where changes are logged, it is copied for that first
 //     -> the request runs once more; if it has to wait now (a pause), it will be read anew
-import { expiryBeforehand, type Restores } from "../../commands/generic/dump.ts";
+import { expiryBeforeDecoding, type Restores } from "../../commands/generic/dump.ts";
 import type { Args } from "../../engine/args.ts";
 import type { Keys } from "../../engine/keys.ts";
 import type { Memory } from "../../engine/memory.ts";
@@ -78,7 +78,7 @@ export class SteppedRestores implements Restores {
     const { args, keys, rdb, memory, changes } = this.parts;
     if (client.transaction !== undefined || this.#running?.client === client) return false;
     if (args.length(3) <= SMALL || !client.decoder.multibulk) return false;
-    const expireAtMs = expiryBeforehand(args, keys, memory.nowMs);
+    const expireAtMs = expiryBeforeDecoding(args, keys, memory.nowMs);
     changes.handleEvents(); // the key may have been met, and had expired
     if (expireAtMs === undefined) return false;
     const from = client.decoder.start;

@@ -170,7 +170,7 @@ test("refusals quote the request, shortened", () => {
 });
 
 test("commands called by other names, or by none", () => {
-  const renamed = table.calledBy(new Map([["set", "put"], ["client", "set"], ["ping", "ping"]])); // prettier-ignore
+  const renamed = table.withNames(new Map([["set", "put"], ["client", "set"], ["ping", "ping"]])); // prettier-ignore
   const found = (how: "resolve" | "resolveAny", ...words: string[]): string | undefined => {
     const bytes = Buffer.from(words.join(""), "latin1");
     const argv = new Uint32Array(words.length * 2);

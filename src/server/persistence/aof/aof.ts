@@ -124,7 +124,7 @@ export class NodeAof implements AppendOnly {
     const isSaving = (): boolean => this.isRewriting || host.persistence.isSaving;
     config.watch("appendfsync", (policy) => {
       this.#writer.policy = policy;
-      this.#enter(this.state);
+      this.#setState(this.state);
       if (!this.lastSucceeded && !this.isRewriting) this.#barrier.failed("the last AOF rewrite failed");
     });
     config.watch("aof-timestamp-enabled", (isOn) => (this.#stream.hasTimestamps = isOn));
@@ -153,7 +153,7 @@ export class NodeAof implements AppendOnly {
     return this.#state;
   }
 
-  #enter(state: AofState): void {
+  #setState(state: AofState): void {
     this.#state = state;
     this.#barrier.set(state === "waiting" && this.#isAlways);
   }
@@ -358,7 +358,7 @@ export class NodeAof implements AppendOnly {
   #recreate(): void {
     this.host.log.warn("The AOF was deleted while in use: scheduling a rewrite to recreate it");
     this.#abandonRewrite();
-    this.#enter("waiting");
+    this.#setState("waiting");
     this.scheduleRewrite();
   }
 
@@ -432,7 +432,7 @@ export class NodeAof implements AppendOnly {
       file.close();
       throw error;
     }
-    this.#enter("on");
+    this.#setState("on");
     this.#isInterrupted = false;
     this.#files.removeHistory();
   }
@@ -503,7 +503,7 @@ export class NodeAof implements AppendOnly {
       throw error;
     }
     if (this.state !== "off") {
-      this.#enter("on");
+      this.#setState("on");
       this.#settledBytes = this.#files.sizeBytes() - this.#writer.sizeBytes;
       this.baseBytes = this.sizeBytes;
       this.#writer.rewritten();
@@ -520,11 +520,11 @@ export class NodeAof implements AppendOnly {
 
   #turnOn(): void {
     if (this.state !== "off") return;
-    this.#enter("waiting");
+    this.#setState("waiting");
     this.#abandonRewrite(); // what has changed since it began is nowhere
     if (this.host.changes.isInsideUnit ? this.#startAfterTransaction() : this.rewriteInBackground()) return;
     this.#writer.stop();
-    this.#enter("off");
+    this.#setState("off");
     this.isScheduled = false;
     throw new ConfigError("Unable to turn on AOF. Check server logs.");
   }
@@ -548,7 +548,7 @@ export class NodeAof implements AppendOnly {
     this.#isInterrupted = false;
     if (this.state === "off") return;
     this.host.changes.apart(); // in a transaction, what was written before this ends here
-    this.#enter("off");
+    this.#setState("off");
     this.isScheduled = false;
     this.#abandonRewrite();
     this.#writer.stop();
@@ -567,7 +567,7 @@ export class NodeAof implements AppendOnly {
     this.#barrier.ignorePastWrites();
     if (!this.#isInterrupted) return;
     this.#isInterrupted = false;
-    this.#enter("waiting");
+    this.#setState("waiting");
     try {
       // An empty base takes no time, and then the discarded keys cannot come back after a crash.
       if (this.host.keys.total() === 0) return this.#writeFirstBase();
