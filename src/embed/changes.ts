@@ -37,11 +37,11 @@ function* changesBetween(before: TopologySnapshot, now: TopologySnapshot): Gener
     const last = before.get(node);
     if (state !== last?.state) yield { type: "state", node, state };
     if (role !== last?.role || masterPort !== last.masterPort) yield { type: "role", node, role, masterPort };
-    yield* gainsOf(node, before, now);
+    yield* slotsGainedBy(node, before, now);
   }
 }
 
-function* gainsOf(
+function* slotsGainedBy(
   to: ClusterMember,
   before: TopologySnapshot,
   now: TopologySnapshot,

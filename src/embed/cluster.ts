@@ -24,7 +24,7 @@ import { fill } from "./fill.ts";
 import { ClusterNetwork } from "./network.ts";
 import type { EmbeddedNode } from "./node.ts";
 import { masterOfSlot, slotOfKey } from "./placement.ts";
-import { type Lack, READY_TIMEOUT_MS, untilNothingLacks } from "./readiness.ts";
+import { type UnmetCondition, READY_TIMEOUT_MS, pollUntilMet } from "./readiness.ts";
 import { ClusterReset } from "./reset.ts";
 
 export class Cluster {
@@ -75,7 +75,7 @@ export class Cluster {
     timeoutMs: number,
   ): Promise<void> {
     if (typeof what === "string") return this.#untilCondition(what, timeoutMs);
-    await this.#wait(() => lackOfPredicate(what, handle), `timed out after ${timeoutMs} ms`, timeoutMs);
+    await this.#wait(() => checkPredicate(what, handle), `timed out after ${timeoutMs} ms`, timeoutMs);
   }
 
   async #untilCondition(condition: ClusterCondition, timeoutMs = READY_TIMEOUT_MS): Promise<void> {
@@ -89,9 +89,9 @@ export class Cluster {
 
   async failover(node: EmbeddedNode): Promise<void> {
     await ask(node, "CLUSTER", "FAILOVER");
-    const check = (): Lack => {
+    const check = (): UnmetCondition => {
       const { manual, myself } = node.cluster.state;
-      if (!isReplica(myself)) return this.#conditions.unaware(node);
+      if (!isReplica(myself)) return this.#conditions.checkPromotionKnown(node);
       if (manual.phase === "idle") throw new Error(`the failover to port ${node.port} failed: see its log`);
       return "it is still a replica";
     };
@@ -133,7 +133,7 @@ export class Cluster {
       ask(member.node, "CLUSTER", "MEET", host, port, node.running.busPort);
     await Promise.all(others.map(meet));
     await this.#untilCondition("ok");
-    if (master === undefined) await this.#bringFunctions(member);
+    if (master === undefined) await this.#copyFunctionsTo(member);
     else {
       await ask(member.node, "CLUSTER", "REPLICATE", master.cluster.id);
       await this.#untilCondition("ok");
@@ -144,14 +144,14 @@ export class Cluster {
   async reshard(slots: readonly SlotRange[], node: EmbeddedNode): Promise<void> {
     const id = await ask(node, "CLUSTER", "MIGRATION", "IMPORT", ...rangeWords(slots));
     const wanted = bitmapOf(slotsIn(slots));
-    const check = (): Lack => {
+    const check = (): UnmetCondition => {
       const jobs = this.members.flatMap((each) =>
         each.node.isRunning ? each.node.running.slotMigrations.jobs : [],
       );
       const failed = jobs.find((job) => job.id === id && ["failed", "cancelled"].includes(job.phase));
       if (failed !== undefined) throw new Error(`the slot migration failed: ${failed.message}`);
       return isSubset(wanted, node.cluster.state.myself.slots)
-        ? this.#conditions.resharded()
+        ? this.#conditions.checkResharded()
         : `port ${node.port} does not own the slots yet`;
     };
     await this.#wait(check, "the slot migration timed out");
@@ -183,12 +183,16 @@ export class Cluster {
     this.handles.splice(0, Infinity, ...this.members.map(({ handle }) => handle));
   }
 
-  #wait(check: () => Lack | Promise<Lack>, failure: string, timeoutMs = READY_TIMEOUT_MS): Promise<void> {
-    const checkUnlessStopped = (): Lack | Promise<Lack> => {
+  #wait(
+    check: () => UnmetCondition | Promise<UnmetCondition>,
+    failure: string,
+    timeoutMs = READY_TIMEOUT_MS,
+  ): Promise<void> {
+    const checkUnlessStopped = (): UnmetCondition | Promise<UnmetCondition> => {
       this.#requireStarted();
       return check();
     };
-    return untilNothingLacks(checkUnlessStopped, timeoutMs, failure);
+    return pollUntilMet(checkUnlessStopped, timeoutMs, failure);
   }
 
   #requireStarted(): void {
@@ -196,7 +200,7 @@ export class Cluster {
   }
 
   /** Copies the function libraries of the first running master to a new master. */
-  async #bringFunctions(to: Member): Promise<void> {
+  async #copyFunctionsTo(to: Member): Promise<void> {
     const from = this.members.find(({ node, handle }) => node.isRunning && handle.role === "master")!;
     const clientOf = ({ node }: Member) => ({ ask: (...request: readonly Part[]) => ask(node, ...request) });
     await copyFunctions(clientOf(from), clientOf(to), (reason) => {
@@ -224,7 +228,10 @@ async function ask({ target }: EmbeddedNode, ...request: readonly Part[]): Promi
  * Returns undefined if the predicate is true, otherwise the reason. An exception counts as false, because a
  * client that the predicate uses may get errors while the topology changes.
  */
-async function lackOfPredicate(predicate: ClusterPredicate, cluster: EmbeddedCluster): Promise<Lack> {
+async function checkPredicate(
+  predicate: ClusterPredicate,
+  cluster: EmbeddedCluster,
+): Promise<UnmetCondition> {
   try {
     return (await predicate(cluster)) ? undefined : `${predicate} is not met`;
   } catch (error) {

@@ -5,7 +5,7 @@ import { bitmapsEqual, isSubset } from "../cluster/bus/slot-bitmap.ts";
 import { type ClusterNode, isReplica, isSuspectedOrFailed } from "../cluster/node.ts";
 import type { ClusterCondition } from "./api.ts";
 import type { EmbeddedNode } from "./node.ts";
-import { type Lack, lackOf } from "./readiness.ts";
+import { type UnmetCondition, checkNodeHealth } from "./readiness.ts";
 
 export class Conditions {
   /**
@@ -27,14 +27,14 @@ export class Conditions {
   }
 
   /** Returns a function that checks the condition each time it is called. */
-  createCheck(condition: ClusterCondition): () => Lack {
+  createCheck(condition: ClusterCondition): () => UnmetCondition {
     switch (condition) {
       case "ok":
         return this.#createOkCheck();
       case "failed over":
-        return () => this.#failedOver();
+        return () => this.#checkFailedOver();
       case "resharded":
-        return () => this.resharded();
+        return () => this.checkResharded();
     }
   }
 
@@ -42,46 +42,46 @@ export class Conditions {
    * Creates the check for "ok". First, all running nodes must be healthy and agree about the topology. Then
    * each replica must reach the replication offset that its master had at that moment.
    */
-  #createOkCheck(): () => Lack {
+  #createOkCheck(): () => UnmetCondition {
     let written: ReadonlyMap<NodeId, number> | undefined;
     return () => {
-      const unmet = this.#disagreement();
+      const unmet = this.#checkAgreement();
       if (unmet === undefined) written ??= this.#offsets();
       else written = undefined;
-      return unmet ?? this.#laggard(written!);
+      return unmet ?? this.#checkReplicaOffsets(written!);
     };
   }
 
-  #failedOver(): Lack {
+  #checkFailedOver(): UnmetCondition {
     const promoted = this.#running.find(
       ({ cluster: { id, state } }) => this.#replicas.has(id) && state.myself.slotCount > 0,
     );
-    return promoted === undefined ? "no replica has been promoted" : this.unaware(promoted);
+    return promoted === undefined ? "no replica has been promoted" : this.checkPromotionKnown(promoted);
   }
 
   /**
    * Checks that every node that the promoted replica can reach is in the `ok` state and knows its new role
    * and slots.
    */
-  unaware(promoted: EmbeddedNode): Lack {
-    const unaware = this.#running.find((node) => {
+  checkPromotionKnown(promoted: EmbeddedNode): UnmetCondition {
+    const checkPromotionKnown = this.#running.find((node) => {
       const { id, state } = node.cluster;
       const seen = promoted.cluster.state.nodes.get(id);
       const isReached = seen !== undefined && !isSuspectedOrFailed(seen);
       return isReached && !(state.ok && agree(node, promoted));
     });
     return (
-      unaware &&
-      `port ${unaware.port} does not accept port ${promoted.port} as a master yet, or reports cluster_state:fail`
+      checkPromotionKnown &&
+      `port ${checkPromotionKnown.port} does not accept port ${promoted.port} as a master yet, or reports cluster_state:fail`
     );
   }
 
   /** Checks that no slot is being migrated and that all nodes agree about slot ownership. */
-  resharded(): Lack {
-    return this.moving() ?? this.#disagreement();
+  checkResharded(): UnmetCondition {
+    return this.checkNoMigration() ?? this.#checkAgreement();
   }
 
-  moving(): Lack {
+  checkNoMigration(): UnmetCondition {
     const busy = this.#running.find(({ cluster, running }) => {
       const { importing, leaving, migrating } = cluster.state.slots;
       const isOpen = importing.size + leaving.size + migrating.size > 0;
@@ -94,13 +94,13 @@ export class Conditions {
     return this.nodes().filter(({ isRunning }) => isRunning);
   }
 
-  #disagreement(): Lack {
+  #checkAgreement(): UnmetCondition {
     const running = this.#running;
     if (running.length === 0) return "no node is running";
     const stopped = this.nodes().filter((node) => !running.includes(node));
     const ids = new Set(stopped.map(({ cluster }) => cluster.id));
     for (const node of running) {
-      const unmet = lackOf(node, ids);
+      const unmet = checkNodeHealth(node, ids);
       if (unmet !== undefined) return unmet;
       const other = running.find((each) => !agree(each, node));
       if (other !== undefined)
@@ -115,13 +115,13 @@ export class Conditions {
     );
   }
 
-  #laggard(written: ReadonlyMap<NodeId, number>): Lack {
+  #checkReplicaOffsets(written: ReadonlyMap<NodeId, number>): UnmetCondition {
     const offsets = this.#offsets();
-    const laggard = this.#running.find(({ cluster: { id, state } }) => {
+    const lagging = this.#running.find(({ cluster: { id, state } }) => {
       const { masterId } = state.myself;
       return masterId !== null && offsets.get(id)! < (written.get(masterId) ?? 0);
     });
-    return laggard && `port ${laggard.port} has not caught up with its master`;
+    return lagging && `port ${lagging.port} has not caught up with its master`;
   }
 }
 

@@ -27,7 +27,7 @@ import { makeWorkDirectory, startNode } from "./node-start.ts";
 import { untilStopped, type EmbeddedNode } from "./node.ts";
 import { type Members, startMembers, startUnjoinedNode } from "./members.ts";
 import { READY_TIMEOUT_MS, untilHealthy } from "./readiness.ts";
-import { startWatched } from "./sentinels.ts";
+import { startSentinelDeployment } from "./sentinels.ts";
 import { readClusterOptions, readSentinelsOptions, readServerOptions } from "./start-options.ts";
 
 export { StartError } from "../server/config/start-error.ts";
@@ -109,7 +109,7 @@ async function launchSentinels(options: SentinelsOptions): Promise<EmbeddedSenti
   try {
     const dirs = makeNodeDirectories(dir, masters * (1 + replicas) + sentinels);
     const shape = { masters, replicas, sentinels, timeoutMs };
-    const watched = await startWatched(nodes, dirs, { ...options, ...shape });
+    const watched = await startSentinelDeployment(nodes, dirs, { ...options, ...shape });
     return createRootHandle(watched, { stop });
   } catch (error) {
     await stop().catch(() => {}); // report the start error, not a cleanup error

@@ -12,7 +12,14 @@ import type { Config } from "../server/config/config.ts";
 import { PortInUseError } from "../server/config/start-error.ts";
 import type { Node } from "../server/node/node.ts";
 import type { ClusterOptions, Directives } from "./api.ts";
-import { ATTEMPTS, configOf, forReplication, makeNode, randomPort, startNode } from "./node-start.ts";
+import {
+  MAX_PORT_ATTEMPTS,
+  configOf,
+  withMasterAuth,
+  makeNode,
+  randomPort,
+  startNode,
+} from "./node-start.ts";
 import { EmbeddedNode } from "./node.ts";
 
 export interface Members {
@@ -24,9 +31,9 @@ export interface Members {
   readonly areNew: boolean;
 }
 
-const forMember = ({ config = {} }: ClusterOptions): Directives => ({
+const memberDirectives = ({ config = {} }: ClusterOptions): Directives => ({
   "cluster-solo": false,
-  ...forReplication(config),
+  ...withMasterAuth(config),
   "cluster-enabled": true,
 });
 
@@ -37,7 +44,7 @@ const forMember = ({ config = {} }: ClusterOptions): Directives => ({
 export const startUnjoinedNode = (dir: string, options: ClusterOptions): Promise<EmbeddedNode> =>
   startNode({
     dir,
-    config: forMember(options),
+    config: memberDirectives(options),
     isTemporary: options.dir === undefined,
     onCrash: options.onCrash,
   });
@@ -53,7 +60,7 @@ export async function startMembers(
 ): Promise<Members> {
   const { port } = options;
   const isDurable = options.dir !== undefined;
-  const directives = forMember(options);
+  const directives = memberDirectives(options);
   for (let attempt = 1; ; attempt++) {
     const ports =
       port === undefined ? await freePorts(dirs.length, directives) : dirs.map((_, i) => port + i);
@@ -63,7 +70,7 @@ export async function startMembers(
     const files = configs.map(nodesFile);
     const areNew = areUnused(dirs, files);
     try {
-      if (areNew) introduce(configs, masters, isDurable);
+      if (areNew) writeInitialNodesConfs(configs, masters, isDurable);
       return { nodes: await startAll(configs, configure, dirs, options), areNew };
     } catch (error) {
       // Remove the generated files: the next start may request a different topology.
@@ -71,7 +78,7 @@ export async function startMembers(
       // Another process may have taken a randomly chosen port, so retry with new ports. A retry cannot help
       // if the port was set in the options or the configuration.
       const isRandomPort = error instanceof PortInUseError && ports.flatMap(portsOf).includes(error.port);
-      if (!isRandomPort || port !== undefined || attempt === ATTEMPTS) throw error;
+      if (!isRandomPort || port !== undefined || attempt === MAX_PORT_ATTEMPTS) throw error;
     }
   }
 }
@@ -123,7 +130,7 @@ async function isFree(bind: readonly string[], port: number): Promise<boolean> {
 }
 
 /** Writes the initial nodes.conf of each node of a new cluster. */
-function introduce(configs: readonly Config[], masters: number, isDurable: boolean): void {
+function writeInitialNodesConfs(configs: readonly Config[], masters: number, isDurable: boolean): void {
   const addresses = configs.map((config) => ({
     ip: reachableHost(config),
     port: config.number("port"),

@@ -92,7 +92,7 @@ export async function finishRequests(node: Node): Promise<void> {
 }
 
 /** Returns true if the node is running a script, shutting down, or in a manual failover. */
-export function isOccupied({ scripting, shutdown, cluster }: Node): boolean {
+export function isBusy({ scripting, shutdown, cluster }: Node): boolean {
   return scripting.busy !== undefined || shutdown.isUnderWay || cluster!.state.manual.phase !== "idle";
 }
 

@@ -27,7 +27,7 @@ export interface NodeOptions extends ServerOptions {
 /** Random ports and their bus ports are chosen below the operating system's ephemeral port range. */
 const LOWEST_PORT = 10_001;
 const PORT_COUNT = 12_000;
-export const ATTEMPTS = 100;
+export const MAX_PORT_ATTEMPTS = 100;
 
 export const randomPort = (): number => LOWEST_PORT + Math.floor(randomFraction() * PORT_COUNT);
 
@@ -81,7 +81,8 @@ async function startOnFreePort(
       return node;
     } catch (error) {
       // The port or its bus port is in use. Try another one, unless the caller chose the port.
-      if (!(error instanceof PortInUseError) || port !== undefined || attempt === ATTEMPTS) throw error;
+      if (!(error instanceof PortInUseError) || port !== undefined || attempt === MAX_PORT_ATTEMPTS)
+        throw error;
     }
   }
 }
@@ -93,13 +94,13 @@ export const makeNode = (config: Config, isDurable: boolean): Node =>
 /**
  * Makes `requirepass` the default for `masterauth`, so that any of the nodes can authenticate to its master.
  */
-export function forReplication(config: Directives): Directives {
+export function withMasterAuth(config: Directives): Directives {
   const password = config["requirepass"];
   return password === undefined ? config : { masterauth: String(password), ...config };
 }
 
 /** Directives that apply to a whole process. An embedded node rejects them. */
-const OF_PROCESS = ["daemonize", "pidfile", "supervised"] as const;
+const PROCESS_DIRECTIVES = ["daemonize", "pidfile", "supervised"] as const;
 
 /**
  * Builds a node's configuration from directives. Throws a StartError if they are invalid.
@@ -115,9 +116,9 @@ export function configOf(directives: Directives, isDurable: boolean): Config {
   withStartError(() => applyLines(config, lines, { read: readByteText, expand }));
   const conflict = config.conflict();
   if (conflict !== undefined) throw new StartError(conflict);
-  const foreign = OF_PROCESS.find((name) => !config.isDefault(name));
-  if (foreign !== undefined)
-    throw new StartError(`${foreign} is not supported for an embedded node: remove it from config`);
+  const unsupported = PROCESS_DIRECTIVES.find((name) => !config.isDefault(name));
+  if (unsupported !== undefined)
+    throw new StartError(`${unsupported} is not supported for an embedded node: remove it from config`);
   return config;
 }
 

@@ -195,7 +195,7 @@ export class EmbeddedNode {
     const ask = (): void =>
       node.shutdown.request({ save: mustSave || undefined, now: false, force: false }, (refusal) => {
         if (refusal === undefined) return;
-        problem = this.#loss;
+        problem = this.#saveFailureMessage;
         if (!mustSave) node.stop();
       });
     this.resume();
@@ -233,11 +233,11 @@ export class EmbeddedNode {
       };
       if (this.isRunning) node.domain.run(end, undefined, undefined);
       this.#removeDir();
-      return isSaved ? undefined : this.#loss;
+      return isSaved ? undefined : this.#saveFailureMessage;
     });
   }
 
-  get #loss(): string {
+  get #saveFailureMessage(): string {
     return `the data in ${this.dir} could not be saved: see the node's log`;
   }
 

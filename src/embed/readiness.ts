@@ -16,20 +16,20 @@ export const READY_TIMEOUT_MS = 30_000;
 const POLL_MS = 5;
 
 /** A description of what is still unmet, or undefined if the condition is met. */
-export type Lack = string | undefined;
+export type UnmetCondition = string | undefined;
 
 /**
  * Polls `check` until it returns undefined. Rejects if `check` throws. On timeout, rejects with an Error that
  * contains the last unmet condition, even if a check is still pending. The timeout uses real time, because a
  * test may advance the nodes' clock during the wait.
  */
-export async function untilNothingLacks(
-  check: () => Lack | Promise<Lack>,
+export async function pollUntilMet(
+  check: () => UnmetCondition | Promise<UnmetCondition>,
   timeoutMs: number,
   failure: string,
 ): Promise<void> {
   const deadlineMs = processMs() + timeoutMs;
-  let unmet: Lack = "the first check did not finish";
+  let unmet: UnmetCondition = "the first check did not finish";
   const late = (): Error => new Error(`${failure}: ${unmet}`);
   const poll = async (): Promise<void> => {
     while ((unmet = await check()) !== undefined) {
@@ -54,7 +54,7 @@ export async function untilNothingLacks(
 export async function untilHealthy(nodes: readonly EmbeddedNode[], timeoutMs: number): Promise<void> {
   const deadlineMs = processMs() + timeoutMs;
   for (const node of nodes)
-    await untilNothingLacks(() => lackOf(node), deadlineMs - processMs(), "the cluster is not ready");
+    await pollUntilMet(() => checkNodeHealth(node), deadlineMs - processMs(), "the cluster is not ready");
 }
 
 const NO_NODES: ReadonlySet<NodeId> = new Set();
@@ -64,16 +64,16 @@ const NO_NODES: ReadonlySet<NodeId> = new Set();
  * Returns the first unmet condition. Throws an Error if the node is not running.
  * @param stopped IDs of stopped nodes; they need not be reachable, but must not own slots
  */
-export function lackOf({ running, port }: EmbeddedNode, stopped = NO_NODES): Lack {
+export function checkNodeHealth({ running, port }: EmbeddedNode, stopped = NO_NODES): UnmetCondition {
   const { state } = running.cluster!;
   const { myself, replication } = state;
   if (!state.ok) return `port ${port} reports cluster_state:fail`;
-  const flawed = state.peers().find((node) => (stopped.has(node.id) ? node.slotCount > 0 : !isWell(node)));
-  if (flawed !== undefined) {
-    const problem = stopped.has(flawed.id)
+  const unhealthy = state.peers().find((node) => (stopped.has(node.id) ? node.slotCount > 0 : !isWell(node)));
+  if (unhealthy !== undefined) {
+    const problem = stopped.has(unhealthy.id)
       ? "still assigns slots to the stopped node on"
       : "has not yet seen a healthy node on";
-    return `port ${port} ${problem} port ${flawed.port}`;
+    return `port ${port} ${problem} port ${unhealthy.port}`;
   }
   if (isReplica(myself)) {
     const isInStep = replication.masterLinkUp && replication.offset > 0;

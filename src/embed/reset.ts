@@ -10,7 +10,7 @@ import {
   disconnectStatefulClients,
   finishRequests,
   flushData,
-  isOccupied,
+  isBusy,
   releaseRequests,
   resetStatistics,
   restoreSettings,
@@ -111,8 +111,8 @@ export class ClusterReset {
   /** True if all nodes are running, no long operation is in progress, and the topology is the initial one. */
   get #isIntact(): boolean {
     return (
-      this.members.every(({ node }) => node.isRunning && !node.isChanging && !isOccupied(node.running)) &&
-      this.conditions.moving() === undefined &&
+      this.members.every(({ node }) => node.isRunning && !node.isChanging && !isBusy(node.running)) &&
+      this.conditions.checkNoMigration() === undefined &&
       this.#describeTopology() === this.#topology
     );
   }

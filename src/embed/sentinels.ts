@@ -8,13 +8,13 @@ import { masterName, sentinelFile } from "../launch/sentinel-files.ts";
 import { untilWatched } from "../launch/watching.ts";
 import type { EmbeddedSentinels, SentinelsOptions, WatchedMaster } from "./api.ts";
 import { addressOf, createHandle, createNodeHandle, nodeMethods } from "./handle.ts";
-import { forReplication, startNode, startSentinelNode } from "./node-start.ts";
+import { withMasterAuth, startNode, startSentinelNode } from "./node-start.ts";
 import type { EmbeddedNode } from "./node.ts";
 
 const POLL_INTERVAL_MS = 5;
 
 /** The node counts and the startup timeout, with defaults applied. */
-interface Shape {
+interface ResolvedOptions {
   readonly masters: number;
   readonly replicas: number;
   readonly sentinels: number;
@@ -40,14 +40,14 @@ function createMasterHandle(
  * all nodes.
  * @param nodes receives each started node, so that the caller can stop them even if this function rejects
  */
-export async function startWatched(
+export async function startSentinelDeployment(
   nodes: EmbeddedNode[],
   dirs: readonly string[],
-  options: SentinelsOptions & Shape,
+  options: SentinelsOptions & ResolvedOptions,
 ): Promise<Pick<EmbeddedSentinels, "masters" | "sentinels">> {
   const { masters, replicas, sentinels: count, timeoutMs, config = {}, onCrash, port } = options;
   const deadlineMs = nowMs() + timeoutMs;
-  const shared = forReplication(config);
+  const shared = withMasterAuth(config);
   const start = async (i: number, master?: EmbeddedNode): Promise<EmbeddedNode> => {
     const replicaof = master === undefined ? {} : { replicaof: [master.host, master.port] };
     const directives = { ...shared, "cluster-enabled": false, ...replicaof };

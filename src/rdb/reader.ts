@@ -383,12 +383,12 @@ export class RdbReader {
   }
 
   #entry(type: number): void {
-    const foreign = FOREIGN[type];
-    if (type !== RDB_TYPE_STRING && !COLLECTIONS.has(type) && foreign === undefined)
+    const unsupported = FOREIGN[type];
+    if (type !== RDB_TYPE_STRING && !COLLECTIONS.has(type) && unsupported === undefined)
       throw new RdbError(`unknown value type ${type}`);
     const key = this.#string();
-    if (foreign !== undefined)
-      throw new RdbError(`cannot load key ${keyText(key)}: slotmesh does not support ${foreign}`);
+    if (unsupported !== undefined)
+      throw new RdbError(`cannot load key ${keyText(key)}: slotmesh does not support ${unsupported}`);
     const length = type === RDB_TYPE_STRING ? this.#longText() : undefined;
     const value = type === RDB_TYPE_STRING && length === undefined ? this.#string() : undefined;
     const about: RdbKey = {

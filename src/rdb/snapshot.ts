@@ -172,7 +172,7 @@ export class Snapshot {
   }
 
   /** Called before the keys of a slot move to another database, which has no keys in that slot. */
-  moving(slot: number, from: number, to: number): void {
+  onSlotMoving(slot: number, from: number, to: number): void {
     for (const remaining of this.#remaining) {
       const { currentDatabases, open } = remaining;
       if (currentDatabases[slot] === from) {

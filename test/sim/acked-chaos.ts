@@ -120,7 +120,7 @@ export function survive(seed: number): void {
   world.runUntil("agreed", SETTLE_MS);
   for (const slot of SLOTS) {
     untilWritten(shards, slot, SETTLE_MS);
-    const problem = streams.lackOf(world.ledger.ownerOf(slot)!, slot);
+    const problem = streams.checkAckedWrites(world.ledger.ownerOf(slot)!, slot);
     if (problem !== undefined) world.fail(problem);
   }
 }

@@ -215,7 +215,7 @@ export class AckedStreams extends Replication {
   }
 
   /** Returns an error message if the node lacks acknowledged writes to the slot. */
-  lackOf(node: SimNode, slot: number): string | undefined {
+  checkAckedWrites(node: SimNode, slot: number): string | undefined {
     const stream = new Set(this.#of(node).stream);
     const lost = [...(this.acknowledged.get(slot) ?? [])].filter((write) => !stream.has(write));
     return lost.length === 0 ? undefined : `${node.name} lacks ${lost.length} acknowledged writes`;
@@ -252,7 +252,7 @@ export class AckedStreams extends Replication {
     data.holders = undefined;
     const { slots, myself } = node.machine.state;
     for (const slot of this.acknowledged.keys()) {
-      const problem = slots.owner(slot) === myself ? this.lackOf(node, slot) : undefined;
+      const problem = slots.owner(slot) === myself ? this.checkAckedWrites(node, slot) : undefined;
       if (problem !== undefined) this.sim.fail(`${problem} but was promoted`);
     }
   }

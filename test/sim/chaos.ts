@@ -60,7 +60,7 @@ function sendOperatorCommand(world: World, random: Random, node: SimNode, operat
       operators === "forgetful" ? 2 : 0,
       () => () => world.ask(node.name, { type: "forget", node: target.id }),
     ],
-    [1, () => () => world.introduce(node.name, target.name)],
+    [1, () => () => world.meet(node.name, target.name)],
   ])();
 }
 

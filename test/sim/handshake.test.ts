@@ -35,7 +35,7 @@ describe.each([
   test.each([600, 900, 1400, 2900])("a peer whose reply takes %d ms joins at the first attempt", (lagMs) => {
     const world = twoNodes(1, compact);
     world.pause("m1");
-    world.introduce("m0", "m1");
+    world.meet("m0", "m1");
     world.run(10);
     world.cut("m0", "m1"); // only the first MEET arrives in time
     world.run(lagMs);
@@ -51,7 +51,7 @@ describe.each([
   test("a peer that reads the MEET after the sender's handshake expired completes the join", () => {
     const world = twoNodes(2, compact);
     world.pause("m1");
-    world.introduce("m0", "m1");
+    world.meet("m0", "m1");
     world.run(TIMEOUT_MS + 500);
     expect(world.node("m0").machine.state.nodes.size).toBe(1);
     expect(world.node("m0").connections.size).toBe(0);
@@ -62,7 +62,7 @@ describe.each([
 
   test("the join completes after the reply to the receiver's handshake PING is lost", () => {
     const world = twoNodes(3, compact);
-    world.introduce("m0", "m1");
+    world.meet("m0", "m1");
     world.runUntil(() => knows(world, "m0", "m1"), 100);
     world.cut("m0", "m1");
     world.run(2 * TIMEOUT_MS);
@@ -73,7 +73,7 @@ describe.each([
 
   test("the receiver resumes an expired handshake with a sender that never repeats its MEET", () => {
     const world = twoNodes(4, compact);
-    world.introduce("m0", "m1");
+    world.meet("m0", "m1");
     world.runUntil(() => knows(world, "m0", "m1"), 100);
     neverRepeatMeet(world, "m0");
     world.cut("m0", "m1");
@@ -86,7 +86,7 @@ describe.each([
   test("the sender resumes an expired handshake with a slow receiver that never sends MEET", () => {
     const world = twoNodes(7, compact);
     world.pause("m1");
-    world.introduce("m0", "m1");
+    world.meet("m0", "m1");
     world.run(TIMEOUT_MS + 500);
     world.resume("m1");
     world.runUntil(() => knows(world, "m1", "m0"), 100);
@@ -103,7 +103,7 @@ describe.each([
     ["m1", "m0"],
   ])("%s remembers %s when it is killed right after the handshake", (name, other) => {
     const world = twoNodes(5, compact);
-    world.introduce("m0", "m1");
+    world.meet("m0", "m1");
     world.runUntil("agreed", 100);
     world.crash(name, false);
     world.restart(name);
@@ -117,7 +117,7 @@ describe.each([
     ["m1", "m0", "reset"],
   ] as const)("%s does not relearn %s after a %s right after the join", (name, other, type) => {
     const world = twoNodes(6, compact);
-    world.introduce("m0", "m1");
+    world.meet("m0", "m1");
     world.runUntil("agreed", 100);
     world.run(5);
     world.ask(name, type === "forget" ? { type, node: world.node(other).id } : { type, hard: false });
@@ -134,7 +134,7 @@ describe.each([
 function joinDuringFaults(seed: number, compact: boolean): void {
   const random = new Random(seed);
   const world = twoNodes(seed, compact);
-  world.introduce("m0", "m1");
+  world.meet("m0", "m1");
   for (let n = 0; n < 12; n++) {
     const [name, other] = random.chance(0.5) ? (["m0", "m1"] as const) : (["m1", "m0"] as const);
     world.run(random.chance(0.7) ? random.between(0, 3) : random.between(100, 2 * TIMEOUT_MS));

@@ -186,7 +186,7 @@ describe("CLUSTER FORGET", () => {
       const idOf = (name: string): string => world.node(name).id;
       world.ask(other, { type: "forget", node: idOf(asked) });
       world.run(1000);
-      world.introduce(other, asked);
+      world.meet(other, asked);
       world.runUntil(() => knows(world, other, idOf(asked)), 1000);
       world.run(100);
       world.ask(asked, { type: "forget", node: idOf(other) });
@@ -214,7 +214,7 @@ describe("CLUSTER FORGET", () => {
     const { id } = world.node("s1");
     world.ask("m0", { type: "forget", node: id });
     world.run(laterMs);
-    world.introduce("m1", "s1");
+    world.meet("m1", "s1");
     world.run(50_000);
     expect(knows(world, "m1", id)).toBe(true);
     world.runUntil("agreed", 30_000);

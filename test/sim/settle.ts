@@ -24,7 +24,7 @@ export function calm(world: World): void {
   }
   for (const node of world.nodes) {
     const unawarePeer = world.nodes.find(({ machine }) => !machine.state.nodes.has(node.id));
-    if (unawarePeer !== undefined) world.introduce(node.name, unawarePeer.name);
+    if (unawarePeer !== undefined) world.meet(node.name, unawarePeer.name);
   }
 }
 

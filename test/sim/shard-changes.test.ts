@@ -177,7 +177,7 @@ describe("the only copy of a key is kept", () => {
     world.node("m0").epochSeen = 0; // a hard reset lowers the epoch
     expect(world.ask("m0", { type: "reset", hard: true })).toEqual({ status: "OK" });
     world.node("m0").keys.set(SLOT, 1);
-    world.introduce("m0", "m1");
+    world.meet("m0", "m1");
     world.run(5000);
     expect(keyCount(world, "m0")).toBe(1);
     expect(world.nameOf(world.node("m0").machine.state.slots.importing.get(SLOT))).toBe("m1");

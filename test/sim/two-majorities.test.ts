@@ -48,6 +48,6 @@ test("with cluster-write-acks, two winners of one epoch lose no acknowledged wri
   world.runUntil("agreed", 20_000);
   for (const slot of SLOTS) {
     untilWritten(shards, slot, 20_000);
-    expect(streams.lackOf(world.ledger.ownerOf(slot)!, slot)).toBeUndefined();
+    expect(streams.checkAckedWrites(world.ledger.ownerOf(slot)!, slot)).toBeUndefined();
   }
 });

@@ -36,7 +36,7 @@ function expectLedBy(shards: Shards, name: string): void {
   const { world, streams } = shards;
   world.runUntil("agreed", LONG_MS);
   untilWritten(shards, 0, LONG_MS);
-  expect([world.ownerOf(0), streams.lackOf(world.node(name), 0)]).toEqual([name, undefined]);
+  expect([world.ownerOf(0), streams.checkAckedWrites(world.node(name), 0)]).toEqual([name, undefined]);
 }
 
 describe.each(["failed", "manual"] as const)("the isolated winner of a failover (%s)", (how) => {
@@ -75,7 +75,7 @@ describe.each(["failed", "manual"] as const)("the isolated winner of a failover 
     expect(log.filter((line) => line.startsWith("Starting a failover election"))).toEqual([]);
     world.runUntil("agreed", LONG_MS);
     untilWritten(shards, 0, LONG_MS);
-    expect(shards.streams.lackOf(world.ledger.ownerOf(0)!, 0)).toBeUndefined();
+    expect(shards.streams.checkAckedWrites(world.ledger.ownerOf(0)!, 0)).toBeUndefined();
   });
 });
 

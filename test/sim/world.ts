@@ -263,7 +263,7 @@ export class World implements WorldContext {
   }
 
   /** Sends CLUSTER MEET to node `name`, with the address of node `to`. */
-  introduce(name: string, to: string): void {
+  meet(name: string, to: string): void {
     const { ip, port } = this.node(to);
     this.ask(name, { type: "meet", ip, port, busPort: port + 10_000 });
   }
@@ -271,7 +271,7 @@ export class World implements WorldContext {
   /** Makes all other nodes meet the first node, at the same virtual time. */
   meetAll(): void {
     const [first, ...others] = this.nodes;
-    for (const node of others) this.introduce(node.name, first!.name);
+    for (const node of others) this.meet(node.name, first!.name);
   }
 
   /**

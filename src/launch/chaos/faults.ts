@@ -12,7 +12,7 @@ import { NetworkFaults } from "./network-faults.ts";
 import { describeData, type NodeData } from "./persistence.ts";
 
 /** The reply to the `shape` request: what `slotmesh chaos --for` needs to generate random faults. */
-export interface Shape {
+export interface ClusterShape {
   readonly ports: readonly number[];
   readonly nodeTimeoutMs: number;
 }
@@ -68,7 +68,7 @@ export class Faults {
     switch (fault) {
       case "shape": {
         const { nodes, nodeTimeoutMs } = this.cluster;
-        return JSON.stringify({ ports: nodes.map(portOf), nodeTimeoutMs } satisfies Shape);
+        return JSON.stringify({ ports: nodes.map(portOf), nodeTimeoutMs } satisfies ClusterShape);
       }
       case "heal":
         if (args.length > 0) throw new Error("heal takes no arguments: it undoes all faults");

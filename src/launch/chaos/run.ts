@@ -7,7 +7,7 @@ import { randomFraction, seededFractions } from "../../io/random.ts";
 import { onOutputClosed } from "../../io/terminal.ts";
 import { Flags, misused } from "../command-line/flags.ts";
 import { askSupervisor, controlledPorts } from "./control-socket.ts";
-import { RESTART_WITH_DATA, type Shape } from "./faults.ts";
+import { RESTART_WITH_DATA, type ClusterShape } from "./faults.ts";
 
 /**
  * Maximum duration of a random fault, in multiples of `cluster-node-timeout`. Some faults then last long
@@ -68,7 +68,7 @@ type Ask = (...request: readonly string[]) => Promise<string>;
  */
 async function breakAtRandom(ask: Ask, lengthMs: number, seed: number): Promise<void> {
   const random = seededFractions(seed);
-  const { ports, nodeTimeoutMs } = JSON.parse(await ask("shape")) as Shape;
+  const { ports, nodeTimeoutMs } = JSON.parse(await ask("shape")) as ClusterShape;
   const endAtMs = nowMs() + lengthMs;
   const stopRequested = new Promise<true>((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM"] as const) onSignal(signal, () => resolve(true));

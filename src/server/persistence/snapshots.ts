@@ -121,7 +121,8 @@ export class Snapshots {
 
   /** The keys of slots are about to pass from one database into another, which has none of them. */
   moving(slots: readonly number[], from: number, to: number): void {
-    for (const snapshot of this.#active.keys()) for (const slot of slots) snapshot.moving(slot, from, to);
+    for (const snapshot of this.#active.keys())
+      for (const slot of slots) snapshot.onSlotMoving(slot, from, to);
   }
 
   /** What they have yet to write is worth nothing any more. */
