@@ -15,7 +15,7 @@ export { crc16, slotOf } from "./base/crc16";
 export { databaseAverageTtl, databaseExpiring, databaseKeys, swapDatabases } from "./keyspace/database";
 export { moveSlot } from "./keyspace/moveslot";
 export { flushDatabase, flushSlot, slotKeys } from "./keyspace/flush";
-export { forgetReleased, releaseWaiting, releasedObjects, waitingObjects } from "./keyspace/lazyfree";
+export { resetReleasedObjects, releaseWaiting, releasedObjects, waitingObjects } from "./keyspace/lazyfree";
 export { listSlot, scan } from "./keyspace/scan";
 export { randomKey } from "./keyspace/randomkey";
 export { lookAhead } from "./prefetch/lookahead";
@@ -123,7 +123,7 @@ export { sscan } from "./set/scan";
 export { xadd, xdel, xsetid, xtrim } from "./stream/change";
 export { xlen, xrange, xrevrange } from "./stream/range";
 export { hasNews, lastIdOf, xread, xreadwaited } from "./stream/read";
-export { hasNewsFor, xreadgroup, xreadgroupwaited } from "./stream/readgroup";
+export { hasEntriesForGroup, xreadgroup, xreadgroupwaited } from "./stream/readgroup";
 export {
   xack,
   xgroupcreate,

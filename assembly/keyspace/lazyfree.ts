@@ -100,7 +100,7 @@ export function releasedObjects(): f64 {
   return released;
 }
 
-export function forgetReleased(): void {
+export function resetReleasedObjects(): void {
   released = 0;
 }
 

@@ -301,7 +301,7 @@ export function xreadgroupwaited(): i32 {
  * Engine export for the blocking handler: returns true if the stream has entries that the group has not been
  * given yet, or if the group no longer exists.
  */
-export function hasNewsFor(key: usize, length: u32, name: usize, nameLength: u32): bool {
+export function hasEntriesForGroup(key: usize, length: u32, name: usize, nameLength: u32): bool {
   if (open(lookup(slotOf(key, length), key, length)) < 0 || stream == 0) return false;
   const group = findGroup(stream, name, nameLength);
   return (

@@ -11,7 +11,7 @@ import {
 } from "../../assembly/abi.ts";
 import type { Args } from "../engine/args.ts";
 import type { Memory } from "../engine/memory.ts";
-import { refusal, refusalNaming } from "../engine/refused.ts";
+import { refusal, refusalWithArguments } from "../engine/refused.ts";
 import {
   ReplyError,
   beyondMap,
@@ -69,7 +69,7 @@ export function engineRefusal(
   if (code === REFUSED_NO_INPUT_KEYS) return noInputKeys(table.rows[id]!.fullName);
   if (code === REFUSED_GEO_CENTRE) return noCentre(quoted(args.bytes(0), QUOTED_LIMIT));
   if (code === REFUSED_GEO_SHAPE) return noShape(quoted(args.bytes(0), QUOTED_LIMIT));
-  if (code > REFUSED_GEO_COORDINATES_AT) return refusalNaming(code, memory, args) ?? refusal(code);
+  if (code > REFUSED_GEO_COORDINATES_AT) return refusalWithArguments(code, memory, args) ?? refusal(code);
   const at = REFUSED_GEO_COORDINATES_AT - code;
   return beyondMap(sixDecimals(args.bytes(at)), sixDecimals(args.bytes(at + 1)));
 }

@@ -48,7 +48,7 @@ const READING: Readonly<Record<string, number>> = {
 };
 
 /** Exports that may modify any key. */
-const IN_THE_BACKGROUND = new Set([
+const MODIFYING_ANY_KEY = new Set([
   "defrag",
   "dropMoved",
   "evict",
@@ -65,23 +65,23 @@ type Call = (...args: number[]) => unknown;
  * Returns the exports with checks added. A call that fails a check throws an error with the assertion text
  * and its location in assembly/.
  */
-export function checked(exports: Exports): Exports {
+export function withChecks(exports: Exports): Exports {
   const checks = exports as Exports & Checks;
   const all = Object.entries(exports).map(([name, value]): [string, unknown] => {
     if (typeof value !== "function") return [name, value];
     const call = value as Call;
     if (call.length === 0) {
-      const checkedCall = between(checks.noteRequest, call, checks.checkRequest);
+      const checkedCall = wrapCall(checks.noteRequest, call, checks.checkRequest);
       return [name, () => (isCommand(name) ? checkedCall() : call())];
     }
     const read = READING[name];
     if (read !== undefined)
-      return [name, between(at(read, checks.noteBytes), call, at(read, checks.checkBytes))];
-    if (IN_THE_BACKGROUND.has(name)) return [name, between(nothing, call, checks.checkSome)];
+      return [name, wrapCall(at(read, checks.noteBytes), call, at(read, checks.checkBytes))];
+    if (MODIFYING_ANY_KEY.has(name)) return [name, wrapCall(nothing, call, checks.checkSome)];
     const keys = BY_KEY[name];
     if (keys === undefined) return [name, call];
     const checkEach = keys.map((key) => at(key, checks.checkKey));
-    return [name, between(nothing, call, (...args) => checkEach.forEach((check) => check(...args)))];
+    return [name, wrapCall(nothing, call, (...args) => checkEach.forEach((check) => check(...args)))];
   });
   return { ...Object.fromEntries(all), ...checkedTable() } as unknown as Exports;
 }
@@ -108,7 +108,7 @@ function at(index: number, check: (ptr: number, length: number) => void): (...ar
   return (...args) => check(args[index]!, args[index + 1]!);
 }
 
-function between(before: (...args: number[]) => void, call: Call, after: (...args: number[]) => void): Call {
+function wrapCall(before: (...args: number[]) => void, call: Call, after: (...args: number[]) => void): Call {
   return (...args) => {
     before(...args);
     const result = call(...args);

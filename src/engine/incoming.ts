@@ -19,7 +19,7 @@ import type { Memory } from "./memory.ts";
 const FIRST_WINDOW = 512;
 const WINDOW = 65536;
 
-export class Incoming {
+export class IncomingValue {
   /** Minimum number of bytes that the next `feed` needs to make progress; 0 once the value is complete. */
   needed = 1;
   /** True if the value is a collection without elements, which cannot be stored. */

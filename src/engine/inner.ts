@@ -25,7 +25,7 @@ export class InnerRequests {
    * @returns the command's result: the number of changes, or a REFUSED_ code
    */
   run(command: EngineCommand, words: readonly Word[], keyAt: number): number {
-    const slices = this.#bring(words);
+    const slices = this.#toSlices(words);
     return this.requests.within(() => {
       this.requests.place(slices, keyAt);
       return bindCommand(this.requests.memory.wasm, command)();
@@ -33,7 +33,7 @@ export class InnerRequests {
   }
 
   /** Returns all arguments as slices of linear memory, copying them there if necessary. */
-  #bring(words: readonly Word[]): Slice[] {
+  #toSlices(words: readonly Word[]): Slice[] {
     const owned = words.map((word) => (typeof word === "string" ? encoder.encode(word) : word));
     const length = owned.reduce((sum, word) => sum + (word instanceof Uint8Array ? word.length : 0), 0);
     const joined = new Uint8Array(length);
@@ -43,7 +43,7 @@ export class InnerRequests {
       joined.set(word, at);
       at += word.length;
     }
-    let { ptr } = this.#scratch.bring(joined);
+    let { ptr } = this.#scratch.copyIn(joined);
     return owned.map((word) => {
       if (!(word instanceof Uint8Array)) return word;
       const slice = { ptr, length: word.length };

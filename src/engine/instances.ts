@@ -5,7 +5,7 @@ import { engineModule } from "./binary.ts";
 import type { Exports } from "./exports.ts";
 
 /** Callbacks from an engine instance to the host. */
-export interface EngineUser {
+export interface EngineCallbacks {
   /** Called when linear memory has grown, which replaces its buffer. */
   readonly grown: () => void;
   /** Called when an assertion fails. Must throw. */
@@ -31,7 +31,7 @@ export function dropSpareMemories(): void {
 }
 
 /** Instantiates the selected build. The callbacks are not called before `init`. Throws EngineMissing. */
-export function makeEngine({ grown, abort }: EngineUser): Exports {
+export function makeEngine({ grown, abort }: EngineCallbacks): Exports {
   const memory = spare.pop() ?? new WebAssembly.Memory(MEMORY_SIZE);
   const { exports } = new WebAssembly.Instance(engineModule(), { env: { memory, grown, abort } });
   return exports as unknown as Exports;

@@ -29,7 +29,8 @@ import {
 import { type Bytes, Scratch } from "./scratch.ts";
 
 export { LOOKUP_PEEK, LOOKUP_COUNTED, LOOKUP_READ, LOOKUP_NO_TOUCH };
-export type How = typeof LOOKUP_PEEK | typeof LOOKUP_NO_TOUCH | typeof LOOKUP_COUNTED | typeof LOOKUP_READ;
+export type LookupMode =
+  typeof LOOKUP_PEEK | typeof LOOKUP_NO_TOUCH | typeof LOOKUP_COUNTED | typeof LOOKUP_READ;
 
 export type TypeName = "none" | "string" | "list" | "set" | "zset" | "hash" | "stream";
 export type TypeCode = 0 | 1 | 2 | 3 | 4 | 5 | 6;
@@ -86,17 +87,17 @@ export class Keys {
   }
 
   /** Returns the key's TYPE_ constant, or TYPE_NONE if the key does not exist. */
-  type(key: Bytes, mode: How = LOOKUP_NO_TOUCH): TypeCode {
-    const { ptr, length } = this.#keys.bring(key);
+  type(key: Bytes, mode: LookupMode = LOOKUP_NO_TOUCH): TypeCode {
+    const { ptr, length } = this.#keys.copyIn(key);
     return this.memory.wasm.typeOf(ptr, length, mode) as TypeCode;
   }
 
-  has(key: Bytes, mode: How = LOOKUP_NO_TOUCH): boolean {
+  has(key: Bytes, mode: LookupMode = LOOKUP_NO_TOUCH): boolean {
     return this.type(key, mode) !== abi.TYPE_NONE;
   }
 
   /** Like `has`, in the given database. */
-  hasIn(database: number, key: Bytes, mode: How = LOOKUP_NO_TOUCH): boolean {
+  hasIn(database: number, key: Bytes, mode: LookupMode = LOOKUP_NO_TOUCH): boolean {
     const selected = this.memory.database;
     this.memory.database = database;
     try {
@@ -107,8 +108,8 @@ export class Keys {
   }
 
   /** Returns the key as a slice of linear memory, valid until the next key is copied in. */
-  bring(key: Bytes): Slice {
-    return this.#keys.bring(key);
+  copyIn(key: Bytes): Slice {
+    return this.#keys.copyIn(key);
   }
 
   /** The linear memory that slices refer to. Read it again after every engine call. */
@@ -122,16 +123,16 @@ export class Keys {
   }
 
   /** Returns a string value, or undefined if the key does not exist. Throws WRONG_TYPE. */
-  string(key: Bytes, mode: How = LOOKUP_READ): Slice | undefined {
-    const { ptr, length } = this.#keys.bring(key);
+  string(key: Bytes, mode: LookupMode = LOOKUP_READ): Slice | undefined {
+    const { ptr, length } = this.#keys.copyIn(key);
     const found = orThrow(this.memory.wasm.stringOf(ptr, length, mode));
     return found === 0 ? undefined : this.memory.result();
   }
 
   /** Sets a key to a string, replacing any existing value. Throws OUT_OF_MEMORY before making any change. */
   setString(key: Bytes, value: Bytes, options: SetOptions = {}): void {
-    const at = this.#keys.bring(key);
-    const bytes = this.#values.bring(value);
+    const at = this.#keys.copyIn(key);
+    const bytes = this.#values.copyIn(value);
     const expireAtMs = options.keepTtl === true ? -1 : (options.expireAtMs ?? 0);
     const { wasm } = this.memory;
     orThrow(wasm.setString(at.ptr, at.length, bytes.ptr, bytes.length, expireAtMs, options.plain === true));
@@ -142,8 +143,8 @@ export class Keys {
    * access. Throws WRONG_TYPE.
    */
   field(key: Bytes, field: Bytes): Slice | undefined {
-    const at = this.#keys.bring(key);
-    const name = this.#values.bring(field);
+    const at = this.#keys.copyIn(key);
+    const name = this.#values.copyIn(field);
     const found = orThrow(this.memory.wasm.fieldOf(at.ptr, at.length, name.ptr, name.length));
     return found === 0 ? undefined : this.memory.result();
   }
@@ -153,8 +154,8 @@ export class Keys {
    * change.
    */
   setField(key: Bytes, field: Slice, value: Bytes): void {
-    const at = this.#keys.bring(key);
-    const bytes = this.#values.bring(value);
+    const at = this.#keys.copyIn(key);
+    const bytes = this.#values.copyIn(value);
     const { wasm } = this.memory;
     orThrow(wasm.setField(at.ptr, at.length, field.ptr, field.length, bytes.ptr, bytes.length));
   }
@@ -164,7 +165,7 @@ export class Keys {
    * Throws WRONG_TYPE.
    */
   lastId(key: Bytes): Uint8Array {
-    const { ptr, length } = this.#keys.bring(key);
+    const { ptr, length } = this.#keys.copyIn(key);
     orThrow(this.memory.wasm.lastIdOf(ptr, length));
     return this.memory.copy(this.memory.result());
   }
@@ -174,8 +175,8 @@ export class Keys {
    * access.
    */
   hasNews(key: Bytes, id: Bytes): boolean {
-    const at = this.#keys.bring(key);
-    const seen = this.#values.bring(id);
+    const at = this.#keys.copyIn(key);
+    const seen = this.#values.copyIn(id);
     return this.memory.wasm.hasNews(at.ptr, at.length, seen.ptr, seen.length) !== 0;
   }
 
@@ -183,10 +184,10 @@ export class Keys {
    * Returns true if the key is a stream that has entries not yet delivered to the consumer group, or that no
    * longer has the group. Does not count as an access.
    */
-  hasNewsFor(key: Bytes, group: Bytes): boolean {
-    const at = this.#keys.bring(key);
-    const name = this.#values.bring(group);
-    return this.memory.wasm.hasNewsFor(at.ptr, at.length, name.ptr, name.length) !== 0;
+  hasNewEntriesForGroup(key: Bytes, group: Bytes): boolean {
+    const at = this.#keys.copyIn(key);
+    const name = this.#values.copyIn(group);
+    return this.memory.wasm.hasEntriesForGroup(at.ptr, at.length, name.ptr, name.length) !== 0;
   }
 
   /**
@@ -231,7 +232,7 @@ export class Keys {
 
   /** Deletes a key. Returns true if it existed. */
   delete(key: Bytes): boolean {
-    const { ptr, length } = this.#keys.bring(key);
+    const { ptr, length } = this.#keys.copyIn(key);
     return this.memory.wasm.deleteKey(ptr, length) !== 0;
   }
 
@@ -239,8 +240,8 @@ export class Keys {
    * Returns the expiry time in Unix milliseconds, 0 if the key has no expiry, or undefined if it does not
    * exist.
    */
-  expireAtMs(key: Bytes, mode: How = LOOKUP_NO_TOUCH): number | undefined {
-    const { ptr, length } = this.#keys.bring(key);
+  expireAtMs(key: Bytes, mode: LookupMode = LOOKUP_NO_TOUCH): number | undefined {
+    const { ptr, length } = this.#keys.copyIn(key);
     const atMs = this.memory.wasm.expireAtOf(ptr, length, mode);
     return atMs === -1 ? undefined : atMs;
   }
@@ -250,13 +251,13 @@ export class Keys {
    * OUT_OF_MEMORY.
    */
   setExpire(key: Bytes, atMs: number): boolean {
-    const { ptr, length } = this.#keys.bring(key);
+    const { ptr, length } = this.#keys.copyIn(key);
     return orThrow(this.memory.wasm.setExpiry(ptr, length, atMs)) !== 0;
   }
 
   /** Removes the expiry. Returns true if the key had one. Throws OUT_OF_MEMORY. */
   persist(key: Bytes): boolean {
-    const { ptr, length } = this.#keys.bring(key);
+    const { ptr, length } = this.#keys.copyIn(key);
     if (this.memory.wasm.expireAtOf(ptr, length, LOOKUP_NO_TOUCH) <= 0) return false;
     return orThrow(this.memory.wasm.setExpiry(ptr, length, 0)) !== 0;
   }
@@ -266,8 +267,8 @@ export class Keys {
    * exist. Throws OUT_OF_MEMORY.
    */
   rename(from: Bytes, to: Bytes): boolean {
-    const source = this.#keys.bring(from);
-    const target = this.#values.bring(to);
+    const source = this.#keys.copyIn(from);
+    const target = this.#values.copyIn(to);
     const { wasm } = this.memory;
     return orThrow(wasm.renameKey(source.ptr, source.length, target.ptr, target.length)) !== 0;
   }
@@ -277,7 +278,7 @@ export class Keys {
    * does not exist.
    */
   move(key: Bytes, toDatabase: number): boolean {
-    const { ptr, length } = this.#keys.bring(key);
+    const { ptr, length } = this.#keys.copyIn(key);
     return orThrow(this.memory.wasm.moveKey(ptr, length, toDatabase)) !== 0;
   }
 
@@ -286,8 +287,8 @@ export class Keys {
    * source does not exist.
    */
   copy(from: Bytes, toDatabase: number, to: Bytes): boolean {
-    const source = this.#keys.bring(from);
-    const target = this.#values.bring(to);
+    const source = this.#keys.copyIn(from);
+    const target = this.#values.copyIn(to);
     const { wasm } = this.memory;
     return orThrow(wasm.copyKey(source.ptr, source.length, toDatabase, target.ptr, target.length)) !== 0;
   }
@@ -299,7 +300,7 @@ export class Keys {
 
   /** Returns hash table statistics for a value, or undefined if the value is not a hash table. */
   valueShape(key: Bytes): TableShape | undefined {
-    return valueShape(this.memory, this.#keys.bring(key));
+    return valueShape(this.memory, this.#keys.copyIn(key));
   }
 
   /**
@@ -307,29 +308,29 @@ export class Keys {
    * integer-encoded.
    */
   stringSpareBytes(key: Bytes): number | undefined {
-    const { ptr, length } = this.#keys.bring(key);
+    const { ptr, length } = this.#keys.copyIn(key);
     const room = this.memory.wasm.stringSpareBytes(ptr, length);
     return room < 0 ? undefined : room;
   }
 
   /** Returns the elements of a listpack-encoded value, or an empty array for any other value. */
   packedElements(key: Bytes): readonly PackedElement[] {
-    return packedElements(this.memory, this.#keys.bring(key));
+    return packedElements(this.memory, this.#keys.copyIn(key));
   }
 
   /** Returns the quicklist nodes of a list, or an empty array for any other value. */
   listNodes(key: Bytes): readonly ListNode[] {
-    return listNodes(this.memory, this.#keys.bring(key));
+    return listNodes(this.memory, this.#keys.copyIn(key));
   }
 
   /** Maximum length of a string that a client may create, in bytes (`proto-max-bulk-len`). */
-  get longestString(): number {
+  get maxStringBytes(): number {
     return this.memory.getU32(abi.STATE_STRING_MAX);
   }
 
   /** Returns the name that OBJECT ENCODING reports, or undefined if the key does not exist. */
-  encoding(key: Bytes, mode: How = LOOKUP_COUNTED): string | undefined {
-    const { ptr, length } = this.#keys.bring(key);
+  encoding(key: Bytes, mode: LookupMode = LOOKUP_COUNTED): string | undefined {
+    const { ptr, length } = this.#keys.copyIn(key);
     const shape = this.memory.wasm.typeAndEncodingOf(ptr, length, mode);
     return shape === 0 ? undefined : encodingOf(shape);
   }
@@ -338,8 +339,8 @@ export class Keys {
    * Returns the key's 24-bit access clock, or undefined if the key does not exist. It contains the time of
    * the last access in seconds, or the LFU data under an LFU policy.
    */
-  accessClock(key: Bytes, mode: How = LOOKUP_COUNTED): number | undefined {
-    const { ptr, length } = this.#keys.bring(key);
+  accessClock(key: Bytes, mode: LookupMode = LOOKUP_COUNTED): number | undefined {
+    const { ptr, length } = this.#keys.copyIn(key);
     const clock = this.memory.wasm.clockOf(ptr, length, mode);
     return clock === -1 ? undefined : clock;
   }
@@ -348,7 +349,7 @@ export class Keys {
    * Returns the seconds since the last access, or undefined if the key does not exist. Not meaningful under
    * an LFU policy.
    */
-  idleSeconds(key: Bytes, mode: How = LOOKUP_COUNTED): number | undefined {
+  idleSeconds(key: Bytes, mode: LookupMode = LOOKUP_COUNTED): number | undefined {
     const clock = this.accessClock(key, mode);
     return clock === undefined ? undefined : (this.memory.getU32(abi.STATE_ACCESS_CLOCK) - clock) & 0xffffff;
   }
@@ -357,7 +358,7 @@ export class Keys {
    * True under an LFU policy, where access clocks contain a frequency counter instead of the last access
    * time.
    */
-  get countsUses(): boolean {
+  get isLfu(): boolean {
     return this.memory.getU32(abi.STATE_LFU) !== 0;
   }
 
@@ -379,13 +380,13 @@ export class Keys {
     readonly frequency: number | undefined;
   }): number | undefined {
     const now = this.memory.getU32(abi.STATE_ACCESS_CLOCK);
-    if (this.countsUses) return age.frequency === undefined ? undefined : (now & 0xffff00) | age.frequency;
+    if (this.isLfu) return age.frequency === undefined ? undefined : (now & 0xffff00) | age.frequency;
     if (age.idleSeconds === undefined) return undefined;
     return (now - Math.min(age.idleSeconds, 0xffffff)) & 0xffffff;
   }
 
   /** Runs `change` with the given access clock, which is assigned to the keys that it writes. */
-  stamped(clock: number, change: () => void): void {
+  withAccessClock(clock: number, change: () => void): void {
     const now = this.memory.getU32(abi.STATE_ACCESS_CLOCK);
     this.memory.setU32(abi.STATE_ACCESS_CLOCK, clock);
     try {
@@ -400,7 +401,7 @@ export class Keys {
    * @param samples number of elements of a large value that are sampled to estimate the rest; 0 for all
    */
   memoryUsage(key: Bytes, samples: number): number | undefined {
-    const { ptr, length } = this.#keys.bring(key);
+    const { ptr, length } = this.#keys.copyIn(key);
     const bytes = this.memory.wasm.memoryOf(ptr, length, Math.min(samples, 0xffffffff));
     return Math.trunc(bytes) || undefined; // the estimate is usually fractional
   }
@@ -456,12 +457,12 @@ export class Keys {
    * if none exists. Throws OUT_OF_MEMORY.
    */
   moving(from: number, to: number): MovingKeys | undefined {
-    return MovingKeys.among(this.memory, from, to);
+    return MovingKeys.fromArguments(this.memory, from, to);
   }
 
   /** Returns the hash slot of a key. */
   slotOf(key: Bytes): number {
-    return this.memory.slotOf(this.#keys.bring(key));
+    return this.memory.slotOf(this.#keys.copyIn(key));
   }
 
   /** Returns the number of keys in a slot, including expired keys that have not been deleted yet. */
@@ -559,12 +560,12 @@ export class Keys {
   }
 
   /** Number of objects freed lazily since `resetLazyFreed`. */
-  get releasedObjects(): number {
+  get lazyFreedObjects(): number {
     return this.memory.wasm.releasedObjects();
   }
 
-  forgetReleased(): void {
-    this.memory.wasm.forgetReleased();
+  resetLazyFreed(): void {
+    this.memory.wasm.resetReleasedObjects();
   }
 
   /**
@@ -595,7 +596,7 @@ export class Keys {
     this.memory.setF64(abi.STATE_HITS, this.memory.getF64(abi.STATE_HITS) + count);
   }
 
-  forgetLookups(): void {
+  resetLookups(): void {
     this.memory.setF64(abi.STATE_HITS, 0);
     this.memory.setF64(abi.STATE_MISSES, 0);
   }

@@ -7,7 +7,7 @@ import * as abi from "../../assembly/abi.ts";
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import { chosenEngine } from "./binary.ts";
-import { checked, failedAssertion } from "./checked.ts";
+import { withChecks, failedAssertion } from "./checked.ts";
 import { isChange } from "./events.ts";
 import type { Exports } from "./exports.ts";
 import { makeEngine } from "./instances.ts";
@@ -51,7 +51,7 @@ export class Memory {
         throw failedAssertion(this.bytes, message, file, line);
       },
     });
-    this.wasm = chosenEngine() === "debug" ? checked(exports) : exports;
+    this.wasm = chosenEngine() === "debug" ? withChecks(exports) : exports;
     this.refresh();
     this.setF64(abi.STATE_MEMORY_LIMIT, Math.min(options.limitBytes ?? MEMORY_CEILING, MEMORY_CEILING));
     this.setU32(abi.STATE_PROTOCOL, 2);
@@ -121,7 +121,7 @@ export class Memory {
   }
 
   /** Returns true if an event (an EVENT_ constant) is currently recorded. */
-  wants(kind: number): boolean {
+  isEventEnabled(kind: number): boolean {
     const modified = isChange(kind) ? 1 << (abi.CLASS_MODIFIED >>> 8) : 0;
     return (this.getU32(abi.STATE_EVENTS_WANTED) & ((1 << (kind >>> 8)) | modified)) !== 0;
   }

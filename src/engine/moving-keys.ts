@@ -31,7 +31,7 @@ export class MovingKeys {
    * Collects the request's arguments `from` to `to` that exist as keys in the selected database. Each lookup
    * counts as a read. Returns undefined if none exists. Throws OUT_OF_MEMORY.
    */
-  static among(memory: Memory, from: number, to: number): MovingKeys | undefined {
+  static fromArguments(memory: Memory, from: number, to: number): MovingKeys | undefined {
     const count = orThrow(memory.wasm.collectMoving(from, to));
     return count === 0 ? undefined : new MovingKeys(memory, memory.result().ptr);
   }
@@ -74,7 +74,7 @@ export class MovingKeys {
    * as sent. Throws OUT_OF_MEMORY.
    * @returns the offset in `packed` at which the payload belongs, or undefined if the key no longer exists
    */
-  frame(payloadBytes: number, isAsking: boolean, replaces: boolean): number | undefined {
+  packWithoutPayload(payloadBytes: number, isAsking: boolean, replaces: boolean): number | undefined {
     const { memory } = this;
     if (orThrow(memory.wasm.frameMoving(this.block, payloadBytes, isAsking, replaces)) === 0)
       return undefined;
@@ -91,7 +91,7 @@ export class MovingKeys {
    * Excludes from deletion the sent keys that the target did not acknowledge.
    * @param acknowledged one entry per sent key, in order; a missing entry counts as false
    */
-  keepUnless(acknowledged: readonly boolean[]): void {
+  keepUnacknowledged(acknowledged: readonly boolean[]): void {
     let sent = 0;
     this.#each(MIGRATE_SENT, (key) => {
       if (acknowledged[sent++] !== true) this.memory.wasm.keepMoving(key);

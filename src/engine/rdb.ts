@@ -9,8 +9,8 @@ import {
 import { OUT_OF_MEMORY } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
 import { Additions } from "./additions.ts";
-import { Incoming } from "./incoming.ts";
-import type { How } from "./keys.ts";
+import { IncomingValue } from "./incoming.ts";
+import type { LookupMode } from "./keys.ts";
 import type { Memory } from "./memory.ts";
 import { Scratch } from "./scratch.ts";
 import { SlotWriter } from "./slot-writer.ts";
@@ -78,14 +78,14 @@ export class Rdb {
 
   /** Encodes bytes as an RDB string, compressed if that makes it smaller. Throws OUT_OF_MEMORY. */
   text(bytes: Uint8Array): Uint8Array {
-    const { ptr, length } = this.bring(bytes);
+    const { ptr, length } = this.copyIn(bytes);
     if (!this.memory.wasm.rdbText(ptr, length)) throw OUT_OF_MEMORY;
     return this.memory.copy(this.memory.result());
   }
 
   /** Copies a chunk of an RDB into linear memory for `loadKeys`. The slice is valid until the next call. */
-  bring(bytes: Uint8Array): Slice {
-    return this.#pieces.bring(bytes);
+  copyIn(bytes: Uint8Array): Slice {
+    return this.#pieces.copyIn(bytes);
   }
 
   /**
@@ -125,7 +125,7 @@ export class Rdb {
    * Returns the DUMP payload of a key in the selected database, valid until the next engine call. Returns
    * undefined if the key does not exist.
    */
-  dump(key: Slice, how: How): Slice | undefined {
+  dump(key: Slice, how: LookupMode): Slice | undefined {
     const found = this.memory.wasm.rdbDump(key.ptr, key.length, how);
     if (found < 0) throw OUT_OF_MEMORY;
     return found === 0 ? undefined : this.memory.result();
@@ -163,8 +163,8 @@ export class Rdb {
     expireAtMs: number,
     isKept: boolean,
     refuse: (code: number) => never,
-  ): Incoming {
-    const incoming = new Incoming(this.memory, refuse);
+  ): IncomingValue {
+    const incoming = new IncomingValue(this.memory, refuse);
     const ptr = this.memory.alloc(Math.max(key.length, 1));
     this.memory.bytes.set(key, ptr);
     try {

@@ -198,7 +198,7 @@ const refusals: readonly (readonly [number, ReplyError])[] = [
 const byCode = new Map(refusals);
 
 /** Errors whose message includes one or two of the request's arguments. */
-const naming = new Map<number, (first: string, second: string) => ReplyError>([
+const errorsWithArguments = new Map<number, (first: string, second: string) => ReplyError>([
   [abi.REFUSED_NO_GROUP, noGroup],
   [abi.REFUSED_NO_GROUP_OF_KEY, noGroupOfKey],
   [abi.REFUSED_NO_GROUP_TO_READ, noGroupToRead],
@@ -209,9 +209,9 @@ const naming = new Map<number, (first: string, second: string) => ReplyError>([
  * Returns the error for a REFUSED_ code that the current request just returned, if its message includes
  * arguments. Otherwise returns undefined.
  */
-export function refusalNaming(code: number, memory: Memory, args: Args): ReplyError | undefined {
+export function refusalWithArguments(code: number, memory: Memory, args: Args): ReplyError | undefined {
   const { ptr, length } = memory.result();
-  return naming.get(code)?.(args.latin1(ptr), args.latin1(length));
+  return errorsWithArguments.get(code)?.(args.latin1(ptr), args.latin1(length));
 }
 
 /** Returns the error for a REFUSED_ code. Errors that include the command name are in commands/refusal.ts. */

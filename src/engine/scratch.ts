@@ -17,7 +17,7 @@ export class Scratch {
     this.#ptr = memory.alloc(SCRATCH_FIRST);
   }
 
-  bring(value: Bytes): Slice {
+  copyIn(value: Bytes): Slice {
     if (!(value instanceof Uint8Array)) return value;
     if (value.length > this.#capacity) this.#replace(this.memory.alloc(value.length), value.length);
     else if (this.#capacity > SCRATCH_KEPT && value.length <= SCRATCH_FIRST) {

@@ -46,7 +46,7 @@ export class SlotWriter {
    * `beginLargeValue`
    */
   key(key: Bytes, out: GrowingBytes): boolean {
-    const { ptr, length } = this.keys.bring(key);
+    const { ptr, length } = this.keys.copyIn(key);
     const outcome = this.memory.wasm.rdbSlotKey(this.#writer, ptr, length);
     if (outcome < 0) throw OUT_OF_MEMORY;
     if (outcome === RDB_SLOT_LONG) return false;
@@ -58,7 +58,7 @@ export class SlotWriter {
   }
 
   copy(key: Bytes): Uint8Array {
-    return this.memory.copy(this.keys.bring(key));
+    return this.memory.copy(this.keys.copyIn(key));
   }
 
   /**
@@ -66,7 +66,7 @@ export class SlotWriter {
    * is true.
    */
   long(key: Uint8Array): Uint8Array {
-    const { ptr, length } = this.keys.bring(key);
+    const { ptr, length } = this.keys.copyIn(key);
     return this.#note(this.memory.wasm.rdbSlotLong(this.#writer, ptr, length, PIECE));
   }
 

@@ -10,7 +10,7 @@ import {
 } from "../../assembly/rdb/format.ts";
 import { PAYLOAD_DAMAGED, PAYLOAD_OTHER_TYPE, PAYLOAD_REJECTED, ReplyError } from "../resp/errors.ts";
 import type { Slice } from "../resp/reply.ts";
-import { Incoming } from "./incoming.ts";
+import { IncomingValue } from "./incoming.ts";
 import type { Memory } from "./memory.ts";
 
 /** Size of the type byte that precedes the value in a DUMP payload. */
@@ -27,10 +27,10 @@ export class SteppedRestore {
   /** True once the payload has been decoded or rejected. Call `take` next. */
   isDone = false;
   /** Number of payload bytes checksummed so far, and their checksum. */
-  #summed = 0;
+  #checksummedBytes = 0;
   #crc = 0n;
   /** The value, created once the checksum has been verified, and the read position in the payload. */
-  #incoming: Incoming | undefined;
+  #incoming: IncomingValue | undefined;
   #at = HEAD;
   /** True while the value may be a large string. */
   #isText = false;
@@ -67,7 +67,7 @@ export class SteppedRestore {
    * Returns the value, which the caller must store or abandon. Throws RESTORE's error reply if the payload
    * was rejected.
    */
-  take(): Incoming {
+  take(): IncomingValue {
     const incoming = this.#incoming;
     if (this.#refusal !== undefined) throw this.#refusal;
     if (!this.isDone || incoming === undefined)
@@ -85,22 +85,22 @@ export class SteppedRestore {
   #check(budgetBytes: number): void {
     const { payload, memory } = this;
     const length = Math.min(
-      Math.max(payload.length - RDB_PAYLOAD_CHECKSUM, 0) - this.#summed,
+      Math.max(payload.length - RDB_PAYLOAD_CHECKSUM, 0) - this.#checksummedBytes,
       budgetBytes * FAST_BUDGET_FACTOR,
     );
-    this.#crc = memory.wasm.crc64(this.#crc, payload.ptr + this.#summed, length);
-    this.#summed += length;
-    if (this.#summed < payload.length - RDB_PAYLOAD_CHECKSUM) return;
+    this.#crc = memory.wasm.crc64(this.#crc, payload.ptr + this.#checksummedBytes, length);
+    this.#checksummedBytes += length;
+    if (this.#checksummedBytes < payload.length - RDB_PAYLOAD_CHECKSUM) return;
     const outcome = memory.wasm.rdbCheckPayload(payload.ptr, payload.length, this.#crc);
     if (outcome === RDB_PAYLOAD_REJECTED) throw PAYLOAD_REJECTED;
     if (outcome < 0) throw PAYLOAD_DAMAGED;
-    const incoming = new Incoming(memory, refuseRestore);
+    const incoming = new IncomingValue(memory, refuseRestore);
     incoming.open(this.key, outcome, this.expireAtMs, true);
     this.#incoming = incoming;
     this.#isText = outcome === RDB_TYPE_STRING;
   }
 
-  #read(incoming: Incoming, budgetBytes: number): void {
+  #read(incoming: IncomingValue, budgetBytes: number): void {
     const { payload } = this;
     const left = payload.length - RDB_PAYLOAD_FOOTER - this.#at;
     const rest = { ptr: payload.ptr + this.#at, length: left };

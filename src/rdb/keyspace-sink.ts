@@ -1,7 +1,7 @@
 // Stores the contents of an RDB, from a file or from a full sync, in the keyspace.
 import { LARGEST_STRING } from "../../assembly/abi.ts";
 import { RDB_TYPE_STRING } from "../../assembly/rdb/format.ts";
-import type { Incoming } from "../engine/incoming.ts";
+import type { IncomingValue } from "../engine/incoming.ts";
 import type { Keys } from "../engine/keys.ts";
 import type { Memory } from "../engine/memory.ts";
 import type { Rdb } from "../engine/rdb.ts";
@@ -91,7 +91,7 @@ export class KeyspaceSink implements RdbSink {
     const { parts, options } = this;
     const liveFromMs = options.shouldKeep === undefined ? 0 : options.keepsFromMs;
     if (liveFromMs === undefined || bytes.length > MAX_CHUNK_BYTES) return undefined;
-    const { ptr, length } = parts.rdb.bring(bytes);
+    const { ptr, length } = parts.rdb.copyIn(bytes);
     return {
       take: (fileDatabase, from) => {
         const database = options.database ?? fileDatabase;
@@ -155,20 +155,20 @@ function storeString(parts: KeyspaceParts, about: RdbKey, value: Uint8Array): vo
   const clock = keys.clockFor(about);
   const store = (): void => memory.withoutEvents(() => keys.setString(key, value, options));
   if (clock === undefined) store();
-  else keys.stamped(clock, store);
+  else keys.withAccessClock(clock, store);
 }
 
 /** Stores a completely loaded value with its LRU or LFU data. */
-function storeValue({ keys, memory }: KeyspaceParts, about: RdbKey, incoming: Incoming): void {
+function storeValue({ keys, memory }: KeyspaceParts, about: RdbKey, incoming: IncomingValue): void {
   const clock = keys.clockFor(about);
   const store = (): void => memory.withoutEvents(() => incoming.store(about.database));
   if (clock === undefined) store();
-  else keys.stamped(clock, store);
+  else keys.withAccessClock(clock, store);
 }
 
 /** Loads a large string incrementally, copying each chunk directly to its final location. */
 class TextSink implements RdbValue {
-  readonly #incoming: Incoming | undefined;
+  readonly #incoming: IncomingValue | undefined;
   #left: number;
 
   constructor(
@@ -207,7 +207,7 @@ class TextSink implements RdbValue {
 
 /** Loads a collection with its expiry time and its LRU or LFU data. An empty collection is skipped. */
 class CollectionSink implements RdbValue {
-  readonly #incoming: Incoming;
+  readonly #incoming: IncomingValue;
 
   /** @param isKept false to validate the value without storing it */
   constructor(

@@ -1,12 +1,12 @@
 // Helpers for testing the incremental decoding of RESTORE payloads.
-import type { Incoming } from "../../src/engine/incoming.ts";
+import type { IncomingValue } from "../../src/engine/incoming.ts";
 import type { SteppedRestore } from "../../src/engine/stepped-restore.ts";
 
 /**
  * Decodes a whole payload, `budgetBytes` per step, and returns the value. Throws the error that RESTORE would
  * reply with.
  */
-export function readAll(restore: SteppedRestore, budgetBytes = 2 ** 31): Incoming {
+export function readAll(restore: SteppedRestore, budgetBytes = 2 ** 31): IncomingValue {
   while (!restore.isDone) restore.more(budgetBytes);
   return restore.take();
 }

@@ -69,7 +69,7 @@ function restore(ctx: Context, args: Args, reply: Reply): void {
   const clock = ctx.keys.clockFor(options);
   const store = (): void => value.store(ctx.client.database);
   if (clock === undefined) store();
-  else ctx.keys.stamped(clock, store);
+  else ctx.keys.withAccessClock(clock, store);
   ctx.notify(EVENT_RESTORE, key);
   if (ctx.client.database === 0) ctx.server.cluster?.noteImport(ctx.keys.slotOf(key));
   reply.ok();

@@ -22,14 +22,14 @@ export function objectIdleTime(ctx: Context, args: Args, reply: Reply): void {
   const key = args.at(2);
   const idle = ctx.keys.idleSeconds(key);
   if (idle === undefined) return reply.null();
-  if (ctx.keys.countsUses) throw IDLE_TIME_NOT_TRACKED;
+  if (ctx.keys.isLfu) throw IDLE_TIME_NOT_TRACKED;
   reply.integer(idle);
 }
 
 export function objectFrequency(ctx: Context, args: Args, reply: Reply): void {
   const frequency = ctx.keys.frequency(args.at(2));
   if (frequency === undefined) return reply.null();
-  if (!ctx.keys.countsUses) throw FREQUENCY_NOT_TRACKED;
+  if (!ctx.keys.isLfu) throw FREQUENCY_NOT_TRACKED;
   reply.integer(frequency);
 }
 

@@ -78,7 +78,7 @@ export function xreadgroup(ctx: Context, args: Args, reply: Reply): void {
   const options = noAck ? ["NOACK"] : [];
   const want: WaitCondition = {
     type: TYPE_STREAM,
-    has: (context, key) => context.keys.hasNewsFor(key, group),
+    has: (context, key) => context.keys.hasNewEntriesForGroup(key, group),
     take: (context, key) => {
       const words = ["XREADGROUP", "GROUP", group, consumer, "COUNT", count, ...options, "STREAMS", key, ">"];
       context.run(engine.xreadgroupwaited, words, words.length - 2);

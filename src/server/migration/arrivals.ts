@@ -225,7 +225,7 @@ class SnapshotLoader implements ImportSnapshotLoader {
       this.#added = about.key;
       const clock = keys.clockFor(about);
       if (clock === undefined) run(request);
-      else keys.stamped(clock, () => run(request));
+      else keys.withAccessClock(clock, () => run(request));
     };
     const requests = new RequestSink(this.#keyspace, parts.rdb, propagate, add, () => changes.isLogged);
     const saveRest = onRest && ((bytes: Uint8Array) => void (this.#rest = bytes));

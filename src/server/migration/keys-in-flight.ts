@@ -40,7 +40,7 @@ export class KeysInFlight {
 
   has(key: Bytes): boolean {
     if (this.isEmpty) return false;
-    const slice = this.keys.bring(key);
+    const slice = this.keys.copyIn(key);
     for (const keys of this.#moving) if (keys.has(slice)) return true;
     return false;
   }

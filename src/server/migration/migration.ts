@@ -112,7 +112,7 @@ export class NodeMigration implements Migration {
     const { parts } = this;
     const { error } = outcome;
     parts.frame.run(() => {
-      if (error !== undefined) keys.keepUnless(outcome.acknowledged);
+      if (error !== undefined) keys.keepUnacknowledged(outcome.acknowledged);
       if (!request.copy) this.#delete(client, database, keys, outcome.acknowledged.length);
       this.#land(keys);
       if (error === undefined)

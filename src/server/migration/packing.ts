@@ -96,7 +96,7 @@ export class Packing {
   /** Writes the request that carries a long value, unless its key has gone in the end. */
   #carry(payloadBytes: number): void {
     const { keys, replace } = this.request;
-    const before = keys.frame(payloadBytes, this.parts.clusterEnabled, replace);
+    const before = keys.packWithoutPayload(payloadBytes, this.parts.clusterEnabled, replace);
     if (before === undefined) return;
     const { packed } = keys;
     this.writer.raw(packed.subarray(0, before));

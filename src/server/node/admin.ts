@@ -112,7 +112,7 @@ export class Admin implements Administration {
       clientBuffers,
       clusterLinks,
       pendingFreeObjects: keys.lazyFreePendingObjects,
-      releasedObjects: keys.releasedObjects,
+      releasedObjects: keys.lazyFreedObjects,
       defragPercent: this.node.cron.defrag.percent,
     };
   }
@@ -133,8 +133,8 @@ export class Admin implements Administration {
   resetStatistics(): void {
     const { stats, memory, keys, changes, eviction } = this.node;
     stats.reset(memory.usedBytes);
-    keys.forgetLookups();
-    keys.forgetReleased();
+    keys.resetLookups();
+    keys.resetLazyFreed();
     this.node.cron.defrag.resetStatistics();
     changes.expiredKeys = 0;
     changes.evictedKeys = 0;

@@ -173,7 +173,7 @@ export class Changes {
 
   /** A handler tells what it did to a key. */
   notify(database: number, kind: number, key: Slice | Uint8Array): void {
-    if (!this.memory.wants(kind)) return;
+    if (!this.memory.isEventEnabled(kind)) return;
     this.handleEvents();
     const bytes = key instanceof Uint8Array ? key : this.memory.copy(key);
     this.listener({ kind, database, slot: this.memory.slot, key: bytes, replyOffset: undefined });

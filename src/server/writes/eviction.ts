@@ -84,9 +84,7 @@ export class Eviction {
   tick(): void {
     const { memory, keys } = this.parts;
     const seconds = Math.floor(memory.nowMs / 1000);
-    const clock = keys.countsUses
-      ? ((Math.floor(seconds / 60) & 0xffff) << 8) | LFU_INITIAL
-      : seconds & 0xffffff;
+    const clock = keys.isLfu ? ((Math.floor(seconds / 60) & 0xffff) << 8) | LFU_INITIAL : seconds & 0xffffff;
     memory.setU32(STATE_ACCESS_CLOCK, clock);
   }
 

@@ -30,9 +30,9 @@ test("a flushed database is empty at once and comes back in small steps", () => 
   } while (space.keys.release(64));
   expect(space.memory.usedBytes).toBe(before);
   expect(space.keys.lazyFreePendingObjects).toBe(0);
-  expect(space.keys.releasedObjects).toBe(20_000);
-  space.keys.forgetReleased();
-  expect(space.keys.releasedObjects).toBe(0);
+  expect(space.keys.lazyFreedObjects).toBe(20_000);
+  space.keys.resetLazyFreed();
+  expect(space.keys.lazyFreedObjects).toBe(0);
 });
 
 test("slots and databases wait together, while new keys take their place", async () => {

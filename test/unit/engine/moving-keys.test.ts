@@ -17,7 +17,7 @@ for (const count of [1, 2, 63, 64, 65, 66, 127, 128, 129, 3000]) {
       space.run("mget", ...names);
       const moving = space.keys.moving(1, names.length + 1)!;
       const named = new Set(names.filter((name) => there.has(name)));
-      const has = (name: string): boolean => moving.has(space.keys.bring(Buffer.from(name)));
+      const has = (name: string): boolean => moving.has(space.keys.copyIn(Buffer.from(name)));
       for (const name of [...distinct, "", "k", "another"]) expect(has(name), name).toBe(named.has(name));
       while (moving.pack(true, true) !== "all") continue;
       const sent = names.filter((name) => there.has(name));

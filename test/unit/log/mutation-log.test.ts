@@ -65,7 +65,7 @@ function write(random: Random): string[] {
 const digests = ({ rdb, keys }: Node, tag: string): string[] =>
   KEYS.filter((key) => key.startsWith(tag)).flatMap((key) =>
     ["", "l", "s", "m"].map((kind) => {
-      const digest = rdb.digestOf(keys.bring(Buffer.from(key + kind)));
+      const digest = rdb.digestOf(keys.copyIn(Buffer.from(key + kind)));
       return Buffer.from(digest).toString("hex");
     }),
   );

@@ -53,7 +53,7 @@ class Bench extends BigValues {
   }
 
   digest(key: string): string {
-    return Buffer.from(this.rdb.digestOf(this.keys.bring(bytesOf(key)))).toString("hex");
+    return Buffer.from(this.rdb.digestOf(this.keys.copyIn(bytesOf(key)))).toString("hex");
   }
 
   /** What a write of a client does, a key that goes by itself, or what moves things about. @returns a key that has gone */
@@ -113,7 +113,7 @@ function load(pieces: readonly Uint8Array[]): (key: string) => string {
   for (const piece of pieces) reader.feed(piece);
   reader.finish();
   memory.database = DATABASE;
-  return (key) => Buffer.from(rdb.digestOf(keys.bring(bytesOf(key)))).toString("hex");
+  return (key) => Buffer.from(rdb.digestOf(keys.copyIn(bytesOf(key)))).toString("hex");
 }
 
 function fill(bench: Bench, random: Random): void {

@@ -99,7 +99,7 @@ test("one huge element arrives, in whatever pieces", () =>
     feed(node, rdbOf(source), random);
     node.memory.database = IMPORTING_DATABASE;
     const digests = ({ keys, rdb }: Node): Uint8Array[] =>
-      ["{h}list", "{h}hash"].map((key) => rdb.digestOf(keys.bring(Buffer.from(key))));
+      ["{h}list", "{h}hash"].map((key) => rdb.digestOf(keys.copyIn(Buffer.from(key))));
     expect(digests(node)).toEqual(digests(source));
   }));
 
@@ -129,7 +129,7 @@ test("what has expired is there until the source says otherwise, or the slot is 
   run("DEL", "other");
   expect(node.keys.size(IMPORTING_DATABASE)).toBe(2);
   node.memory.database = IMPORTING_DATABASE;
-  const list = node.keys.bring(Buffer.from("list"));
+  const list = node.keys.copyIn(Buffer.from("list"));
   expect(node.importStaging.run(() => node.keys.collection(list).count)).toBe(2);
   node.importStaging.adopt(ALL);
   expect(peer.ask("EXISTS", "list")).toBe(":0\r\n");
