@@ -34,7 +34,9 @@ export class ClusterNetwork {
   }
 
   drop(rate: unknown): void {
-    this.#network.lose(readNumber("rate", rate, "a number from 0 to less than 1", (n) => n >= 0 && n < 1));
+    this.#network.setLossRate(
+      readNumber("rate", rate, "a number from 0 to less than 1", (n) => n >= 0 && n < 1),
+    );
   }
 
   #nodes(name: string, handles: unknown): readonly NetworkNode[] {

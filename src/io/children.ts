@@ -76,7 +76,7 @@ function sendSignal({ pid }: ChildProcess, name: NodeJS.Signals): void {
  * child cannot notice the exit itself.
  * @returns a function that stops the watchdog
  */
-function wakeWhenAlone(pid: number): () => void {
+function resumeOnParentExit(pid: number): () => void {
   const watch = trySpawn("sh", ["-c", 'read -r line; kill -CONT "$0"', String(pid)], {
     stdio: ["pipe", "ignore", "ignore"],
     detached: true,
@@ -124,19 +124,19 @@ export function startChild(
       if (child.stdin?.writable === true) child.stdin.write(`${line}\n`);
     };
     let endWatch: (() => void) | undefined;
-    const isAwake = (): void => {
+    const stopWatchdog = (): void => {
       endWatch?.();
       endWatch = undefined;
     };
-    child.once("exit", isAwake); // the PID may be reused soon
+    child.once("exit", stopWatchdog); // the PID may be reused soon
     return {
       pid: child.pid,
       ended: exitStatusOf(child),
       signal(name) {
         if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
         if (process.platform === "win32" && isRelayed(name)) return writeLine(name);
-        if (name === "SIGSTOP") endWatch ??= wakeWhenAlone(child.pid);
-        if (name === "SIGCONT") isAwake();
+        if (name === "SIGSTOP") endWatch ??= resumeOnParentExit(child.pid);
+        if (name === "SIGCONT") stopWatchdog();
         sendSignal(child, name);
       },
       send: (message) => writeLine(JSON.stringify(message)),
@@ -147,15 +147,15 @@ export function startChild(
 }
 
 /** Returns true if this process is a tethered child of another slotmesh process. */
-export const wasStartedByUs = (): boolean => process.env[TETHERED] !== undefined;
+export const isTetheredChild = (): boolean => process.env[TETHERED] !== undefined;
 
 /** In a child: returns the messages that the parent passed at startup. */
 export const initialMessages = (): readonly unknown[] =>
   JSON.parse(process.env[TETHERED] ?? "[]") as readonly unknown[];
 
 /** In a child: calls `run` when the parent exits for any reason. */
-export function onAbandoned(run: () => void): void {
-  if (!wasStartedByUs()) return;
+export function onParentExit(run: () => void): void {
+  if (!isTetheredChild()) return;
   process.stdin.on("end", run);
   process.stdin.on("error", run);
   process.stdin.resume();
@@ -182,7 +182,7 @@ export function onRelayedSignal(run: (signal: RelayedSignal) => void): void {
 }
 
 function onParentLine(run: (line: string) => void): void {
-  if (!wasStartedByUs()) return;
+  if (!isTetheredChild()) return;
   let unread = "";
   process.stdin.on("data", (chunk) => {
     const lines = (unread + String(chunk)).split("\n");

@@ -49,8 +49,8 @@ export interface Timer {
  * One timer shared by all periodic callbacks with the same period, so that many nodes in one process cause a
  * single wakeup.
  */
-class Beat {
-  static readonly #byPeriod = new Map<number, Beat>();
+class SharedInterval {
+  static readonly #byPeriod = new Map<number, SharedInterval>();
   readonly #runs = new Set<() => void>();
   /** Cached array of the callbacks; reset when one is added or removed. */
   #round: readonly (() => void)[] | undefined;
@@ -58,7 +58,7 @@ class Beat {
   #lastAtMs = monotonicMs();
 
   private constructor(private readonly periodMs: number) {
-    Beat.#byPeriod.set(periodMs, this);
+    SharedInterval.#byPeriod.set(periodMs, this);
     this.#timeout = startTimeout(this.#tick, periodMs);
   }
 
@@ -68,10 +68,10 @@ class Beat {
    */
   readonly #tick = (): void => {
     this.#timeout = startTimeout(this.#tick, this.periodMs);
-    this.#beat();
+    this.#runCallbacks();
   };
 
-  #beat(): void {
+  #runCallbacks(): void {
     this.#lastAtMs = monotonicMs();
     // Callbacks added during this round wait for the next one. Callbacks removed during it are skipped.
     const round = (this.#round ??= [...this.#runs]);
@@ -80,12 +80,12 @@ class Beat {
 
   /** Runs the periodic callbacks that are due because the clock was advanced. */
   static catchUp(): void {
-    for (const beat of Beat.#byPeriod.values())
-      if (monotonicMs() - beat.#lastAtMs >= beat.periodMs) beat.#beat();
+    for (const interval of SharedInterval.#byPeriod.values())
+      if (monotonicMs() - interval.#lastAtMs >= interval.periodMs) interval.#runCallbacks();
   }
 
-  static of(periodMs: number): Beat {
-    return Beat.#byPeriod.get(periodMs) ?? new Beat(periodMs);
+  static of(periodMs: number): SharedInterval {
+    return SharedInterval.#byPeriod.get(periodMs) ?? new SharedInterval(periodMs);
   }
 
   add(run: () => void): void {
@@ -97,7 +97,7 @@ class Beat {
     this.#round = undefined;
     if (!this.#runs.delete(run) || this.#runs.size > 0) return;
     this.#timeout.cancel();
-    Beat.#byPeriod.delete(this.periodMs);
+    SharedInterval.#byPeriod.delete(this.periodMs);
   }
 }
 
@@ -105,12 +105,12 @@ class Beat {
  * Calls `run` every `periodMs` milliseconds until stopped. The first call may come sooner than a full period.
  */
 export function every(periodMs: number, run: () => void): Timer {
-  const beat = Beat.of(periodMs);
+  const interval = SharedInterval.of(periodMs);
   const domain = FaultDomain.current;
   // Always wrap `run`, so that the same function can be registered more than once.
   const own = domain === undefined ? () => run() : () => domain.repeat(run);
-  beat.add(own);
-  return owned(() => beat.delete(own));
+  interval.add(own);
+  return owned(() => interval.delete(own));
 }
 
 /** Longest delay that `setTimeout` supports. A longer timeout would fire immediately. */
@@ -149,7 +149,7 @@ export function after(delayMs: number, run: () => void): Timer {
  */
 const STEP_MS = 100;
 /** `advance` simulates at most this much time step by step, and jumps over the rest. */
-const LIVED_MS = 60_000;
+const STEPPED_MS = 60_000;
 
 /**
  * Advances the clocks of everything in this process by `ms`. Time beyond the last minute is skipped in one
@@ -157,11 +157,11 @@ const LIVED_MS = 60_000;
  * heartbeats in time. Resolves when the target time is reached.
  */
 export async function advance(ms: number): Promise<void> {
-  const leapMs = Math.max(0, ms - LIVED_MS);
+  const leapMs = Math.max(0, ms - STEPPED_MS);
   skip(leapMs);
   for (let left = ms - leapMs; left > 0; left -= STEP_MS) {
     skip(Math.min(left, STEP_MS));
-    Beat.catchUp();
+    SharedInterval.catchUp();
     for (const wait of waits) wait();
     await new Promise<void>((resolve) => {
       startTimeout(resolve, 1); // let peers receive and answer messages

@@ -224,11 +224,11 @@ export function userDirectory(): string {
  * Maximum removal attempts. Bun silently leaves a directory partly removed if another thread deletes a file
  * in it at the same time.
  */
-const REMOVALS = 100;
+const MAX_REMOVE_ATTEMPTS = 100;
 
 /** Removes a directory recursively. Throws DiskError. */
 export function removeDirectory(path: string): void {
-  let left = REMOVALS;
+  let left = MAX_REMOVE_ATTEMPTS;
   // Windows keeps a deleted file in its directory until a background thread has closed it.
   const retries = process.platform === "win32" ? { maxRetries: 5, retryDelay: 20 } : {};
   do attempt(path, () => rmSync(path, { recursive: true, force: true, ...retries }));
@@ -298,7 +298,7 @@ export function refuseSpecialFile(path: string): void {
  * not exist. Throws DiskError, also for a pipe: it may have supplied the content at startup, but a second
  * read would block.
  */
-export function readOld(path: string): string {
+export function readBeforeRewrite(path: string): string {
   refuseSpecialFile(path);
   return exists(path) ? readByteText(path) : "";
 }

@@ -13,7 +13,7 @@ export interface Resource {
   /** Closes the resource immediately, without calling any callbacks in the domain. */
   abort(): void;
   /** Called when the domain is paused. Incoming data should stay in the kernel's buffers. */
-  halt?(): void;
+  onDomainPause?(): void;
   /** Called when the domain resumes. */
   onDomainResume?(): void;
 }
@@ -21,7 +21,7 @@ export interface Resource {
 let current: FaultDomain | undefined;
 
 /** Sets the current domain and returns the previous one. */
-function become(domain: FaultDomain | undefined): FaultDomain | undefined {
+function setCurrent(domain: FaultDomain | undefined): FaultDomain | undefined {
   const before = current;
   current = domain;
   return before;
@@ -64,7 +64,7 @@ export class FaultDomain {
   own(resource: Resource): void {
     if (this.#hasEnded) return resource.abort();
     this.#resources.add(resource);
-    if (this.#isHalted) resource.halt?.();
+    if (this.#isHalted) resource.onDomainPause?.();
   }
 
   disown(resource: Resource): void {
@@ -76,14 +76,14 @@ export class FaultDomain {
    * ended. An exception fails the domain. The arguments are passed separately to avoid allocating a closure.
    */
   run<A, B>(work: (a: A, b: B) => void, a: A, b: B): void {
-    if (this.#isHalted) return this.#miss(work, a, b);
-    const outer = become(this);
+    if (this.#isHalted) return this.#defer(work, a, b);
+    const outer = setCurrent(this);
     try {
       work(a, b);
     } catch (error) {
       this.fail(error);
     } finally {
-      become(outer);
+      setCurrent(outer);
     }
   }
 
@@ -91,7 +91,7 @@ export class FaultDomain {
    * Queues a call for `resume`. Separate from `run`, which would otherwise allocate the closure's scope on
    * every call.
    */
-  #miss<A, B>(work: (a: A, b: B) => void, a: A, b: B): void {
+  #defer<A, B>(work: (a: A, b: B) => void, a: A, b: B): void {
     this.#missed?.push(() => this.run(work, a, b));
   }
 
@@ -102,11 +102,11 @@ export class FaultDomain {
 
   /** Runs `work` in the domain and lets exceptions propagate to the caller. */
   within<T>(work: () => T): T {
-    const outer = become(this);
+    const outer = setCurrent(this);
     try {
       return work();
     } finally {
-      become(outer);
+      setCurrent(outer);
     }
   }
 
@@ -147,7 +147,7 @@ export class FaultDomain {
     if (this.#isHalted) return;
     this.#isHalted = true;
     this.#missed = [];
-    for (const resource of this.#resources) resource.halt?.();
+    for (const resource of this.#resources) resource.onDomainPause?.();
   }
 
   /** Resumes the domain and runs the deferred callbacks. */

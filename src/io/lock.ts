@@ -8,7 +8,7 @@ import { codeOf } from "./reason.ts";
 import { builtin, isPermitted } from "./runtime.ts";
 
 const LOCK_EXCLUSIVE = 2;
-const LOCK_AT_ONCE = 4;
+const LOCK_NON_BLOCKING = 4;
 const READ_AND_WRITE = 2;
 /** O_CLOEXEC, so that child processes do not inherit the lock. */
 const CLOSE_ON_EXEC = process.platform === "linux" ? 0o2000000 : 0x1000000;
@@ -72,7 +72,7 @@ function open(path: string): { readonly file: number; close(): void } {
 
 function lock(file: number): Outcome {
   if (libc === undefined) return lockInChild(file);
-  if (libc.flock(file, LOCK_EXCLUSIVE | LOCK_AT_ONCE) === 0) return "locked";
+  if (libc.flock(file, LOCK_EXCLUSIVE | LOCK_NON_BLOCKING) === 0) return "locked";
   const error = lastSystemError();
   if (HELD.has(codeOf(error))) return "taken";
   if (UNSUPPORTED.has(codeOf(error))) return "impossible";

@@ -7,7 +7,7 @@
 import { after, monotonicMs, type Timer } from "./clock.ts";
 import { FaultDomain } from "./fault-domain.ts";
 import { randomFraction } from "./random.ts";
-import { Connection, faultyNetworks, type SocketUser } from "./sockets.ts";
+import { Connection, faultyNetworks, type SocketReceiver } from "./sockets.ts";
 import { type Outlet, type OutputBuffer, writeBatch } from "./turn.ts";
 
 export interface NetworkNode {
@@ -30,7 +30,7 @@ export class Network {
   /** Delays in milliseconds, by sender and then by receiver. */
   readonly #delays = new Map<NetworkNode, Map<NetworkNode, number>>();
   #lossRate = 0;
-  readonly #ways = new Set<Way>();
+  readonly #links = new Set<Way>();
   /** Connection attempts that wait for a partition to heal. */
   readonly #attempts = new Set<() => void>();
 
@@ -64,7 +64,7 @@ export class Network {
    * Sets the packet loss rate between nodes.
    * @param rate a fraction in [0, 1)
    */
-  lose(rate: number): void {
+  setLossRate(rate: number): void {
     this.#lossRate = rate;
     this.#apply();
   }
@@ -85,7 +85,7 @@ export class Network {
         for (const resource of domain?.resources ?? [])
           if (resource instanceof Connection) this.opened(resource);
     }
-    for (const way of this.#ways) way.deliverDue();
+    for (const way of this.#links) way.deliverDue();
     for (const attempt of this.#attempts) attempt();
   }
 
@@ -96,21 +96,21 @@ export class Network {
     const owner = this.#nodeOf(connection.domain);
     if (owner === undefined || connection.localPort === 0) return; // not a node's connection, or a Unix socket
     const way = new Way(this, owner, connection);
-    this.#ways.add(way);
-    connection.socketUser = way;
+    this.#links.add(way);
+    connection.socketReceiver = way;
   }
 
   /**
    * Called for each connection attempt to a local port. Returns undefined if no partition blocks it.
    * Otherwise returns a promise that resolves when the partition heals, or rejects after `timeoutMs`.
    */
-  reaching(port: number, timeoutMs: number): Promise<void> | undefined {
+  waitUntilReachable(port: number, timeoutMs: number): Promise<void> | undefined {
     const from = this.#nodeOf(FaultDomain.current);
     const to = this.#at(port);
-    if (from === undefined || to === undefined || !this.isCut(from, to)) return undefined;
+    if (from === undefined || to === undefined || !this.isPartitioned(from, to)) return undefined;
     return new Promise((resolve, reject) => {
       const attempt = (): void => {
-        if (this.isCut(from, to)) return;
+        if (this.isPartitioned(from, to)) return;
         timer.stop();
         this.#attempts.delete(attempt);
         resolve();
@@ -124,9 +124,9 @@ export class Network {
   }
 
   forget(way: Way): void {
-    way.connection.socketUser = way.connection;
+    way.connection.socketReceiver = way.connection;
     if (way.connection.output === way) way.connection.output = writeBatch;
-    this.#ways.delete(way);
+    this.#links.delete(way);
   }
 
   /**
@@ -135,7 +135,7 @@ export class Network {
    */
   peerOf(owner: NetworkNode, { localPort, remotePort }: Connection): NetworkNode | undefined {
     if (!owner.ports.includes(localPort)) return this.#at(remotePort);
-    for (const { connection, owner: caller } of this.#ways)
+    for (const { connection, owner: caller } of this.#links)
       if (connection.localPort === remotePort && connection.remotePort === localPort) return caller;
     return undefined;
   }
@@ -152,7 +152,7 @@ export class Network {
    * Returns true if a partition separates the two. Nodes that are in no group form one implicit group.
    * Clients that are in no group can reach every node.
    */
-  isCut(from: Endpoint, to: NetworkNode): boolean {
+  isPartitioned(from: Endpoint, to: NetworkNode): boolean {
     const groups = this.#groups;
     return (from !== "clients" || groups.has(from)) && groups.get(from) !== groups.get(to);
   }
@@ -166,17 +166,17 @@ export class Network {
 }
 
 /** Events that wait for delivery, in order. */
-type Late = { readonly dueAtMs: number; readonly deliver: () => void }[];
+type DelayQueue = { readonly dueAtMs: number; readonly deliver: () => void }[];
 
 /**
  * Delays the incoming events of one connection, and also its outgoing data if the peer is a node in another
  * process.
  */
-class Way implements SocketUser, OutputBuffer {
+class Way implements SocketReceiver, OutputBuffer {
   /** No fault domain: the network keeps running while the node is paused. */
   readonly domain = undefined;
-  readonly #incoming: Late = [];
-  readonly #outgoing: Late = [];
+  readonly #incoming: DelayQueue = [];
+  readonly #outgoing: DelayQueue = [];
   #timer: Timer | undefined;
   #peer: NetworkNode | undefined;
 
@@ -191,12 +191,12 @@ class Way implements SocketUser, OutputBuffer {
     connection.output = this;
   }
 
-  wasReceived(chunk: Uint8Array): void {
-    this.#later(() => this.connection.wasReceived(chunk));
+  onData(chunk: Uint8Array): void {
+    this.#later(() => this.connection.onData(chunk));
   }
 
-  wasDrained(): void {
-    this.#runInDomain(() => this.connection.wasDrained());
+  onDrain(): void {
+    this.#runInDomain(() => this.connection.onDrain());
   }
 
   onEnd(): void {
@@ -252,15 +252,15 @@ class Way implements SocketUser, OutputBuffer {
     this.#timer?.stop();
     const { network, connection } = this;
     if (connection.isClosed) return network.forget(this);
-    connection.isCut = network.isCut(this.#findPeer() ?? "clients", this.owner);
-    if (connection.isCut) return;
+    connection.isPartitioned = network.isPartitioned(this.#findPeer() ?? "clients", this.owner);
+    if (connection.isPartitioned) return;
     for (const late of [this.#incoming, this.#outgoing]) this.#drainQueue(late);
-    this.wasDrained();
+    this.onDrain();
     if (network.isHealthy || connection.isClosed) network.forget(this);
     else this.#wait();
   }
 
-  #drainQueue(late: Late): void {
+  #drainQueue(late: DelayQueue): void {
     while (late[0] !== undefined && (this.network.isHealthy || late[0].dueAtMs <= monotonicMs()))
       this.#runInDomain(late.shift()!.deliver);
   }

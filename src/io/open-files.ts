@@ -14,7 +14,7 @@ export function allowOpenFiles(
   wanted: number,
 ): { readonly before: number; readonly now: number } | undefined {
   const resource = RESOURCE[process.platform];
-  if (libc === undefined || resource === undefined) return allowedAlready();
+  if (libc === undefined || resource === undefined) return readCurrentLimit();
   const { getrlimit, setrlimit } = libc;
   const pair = new BigUint64Array(2); // soft and hard limit
   if (getrlimit(resource, pair) !== 0) return undefined;
@@ -34,7 +34,7 @@ export function allowOpenFiles(
 }
 
 /** Reads the current limit without FFI. Node already raises it as far as possible at startup. */
-function allowedAlready(): { readonly before: number; readonly now: number } | undefined {
+function readCurrentLimit(): { readonly before: number; readonly now: number } | undefined {
   try {
     const soft = /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"))?.[1];
     return soft === undefined ? undefined : { before: Number(soft), now: Number(soft) };

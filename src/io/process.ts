@@ -34,10 +34,10 @@ export function ownCommand(): readonly string[] {
 }
 
 /** True if `setProcessTitle` has an effect. */
-export const canBeRenamed = runtimeName !== "Bun" || process.platform === "linux";
+export const canSetProcessTitle = runtimeName !== "Bun" || process.platform === "linux";
 
 /** Sets the process title that `ps` shows. */
-export function rename(title: string): void {
+export function setProcessTitle(title: string): void {
   if (runtimeName === "Bun") overwriteCommandLine(new TextEncoder().encode(title));
   else process.title = title;
 }
@@ -110,13 +110,13 @@ export function jsHeapUsage(): { liveBytes: number; totalBytes: number } {
 }
 
 /** Returns the CPU time that the process has used, in seconds. */
-export function processorSeconds(): { user: number; system: number } {
+export function cpuSeconds(): { user: number; system: number } {
   const { user, system } = process.cpuUsage();
   return { user: user / 1e6, system: system / 1e6 };
 }
 
 /** Returns the CPU time of the main thread in seconds, or undefined if the system does not report it. */
-export function threadSeconds(): { user: number; system: number } | undefined {
+export function threadCpuSeconds(): { user: number; system: number } | undefined {
   try {
     // The fields follow the parenthesized thread name, which may contain any character. Times are in ticks of
     // 10 ms.
@@ -128,7 +128,7 @@ export function threadSeconds(): { user: number; system: number } | undefined {
 }
 
 /** Name of the I/O multiplexing API. */
-export const socketWatch = process.platform === "linux" ? "epoll" : "kqueue";
+export const multiplexingApi = process.platform === "linux" ? "epoll" : "kqueue";
 
 /**
  * A signal that repeats within this time is treated as a duplicate. Ctrl-C can arrive twice, because it
@@ -193,12 +193,12 @@ export function printError(text: string): void {
   write(process.stderr, text);
 }
 
-const heeded = new WeakSet<NodeJS.WriteStream>();
+const streamsWithErrorHandler = new WeakSet<NodeJS.WriteStream>();
 
 /** Writes to a stream and ignores errors: a closed pipe or a full disk must not terminate the process. */
 function write(stream: NodeJS.WriteStream, text: string): void {
-  if (!heeded.has(stream)) {
-    heeded.add(stream);
+  if (!streamsWithErrorHandler.has(stream)) {
+    streamsWithErrorHandler.add(stream);
     stream.on("error", () => {});
   }
   stream.write(printableText(text).replaceAll(`${OWN_ESCAPE}[`, "\u001B["));

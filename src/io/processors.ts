@@ -13,7 +13,7 @@ const CALLS: Readonly<Record<string, Readonly<Record<"get" | "set", number>>>> =
 const calls = runtimeName === "Bun" && process.platform === "linux" ? CALLS[process.arch] : undefined;
 
 /** Yields the CPU to other runnable threads. */
-export function letOthersRun(): void {
+export function yieldCpu(): void {
   libc?.sched_yield();
 }
 
@@ -44,7 +44,7 @@ export function deprioritizeJitThreads(): void {
   scannedAtMs = monotonicMs();
   try {
     const threads = readdirSync(THREADS);
-    for (const thread of threads) if (!known.includes(thread) && isCompiler(thread)) weaken(thread);
+    for (const thread of threads) if (!known.includes(thread) && isCompiler(thread)) lowerPriority(thread);
     known = threads;
   } catch {} // the thread has just exited, or /proc is unavailable
 }
@@ -52,7 +52,7 @@ export function deprioritizeJitThreads(): void {
 const isCompiler = (thread: string): boolean =>
   readFileSync(`${THREADS}/${thread}/comm`, "latin1") === COMPILER;
 
-function weaken(thread: string): void {
+function lowerPriority(thread: string): void {
   const at = addressOf(new Uint8Array(attributes.buffer));
   if (libc?.syscall(calls!.get, Number(thread), at, attributes.byteLength, 0, 0) !== 0) return;
   attributes.setInt32(NICE_AT, Math.max(attributes.getInt32(NICE_AT, true), NICE), true);

@@ -33,12 +33,12 @@ const STALL_MS = 30_000;
  * Maximum bytes read and discarded while waiting for the peer to close. Beyond that, the connection is closed
  * immediately.
  */
-const DISCARDED_BYTES = 1_048_576;
+const MAX_DISCARDED_BYTES = 1_048_576;
 /**
  * Maximum number of connections that wait for their peer to close. Beyond that, the oldest is closed
  * immediately.
  */
-const LINGERING = 64;
+const MAX_LINGERING = 64;
 const lingering = new Set<Connection>();
 
 /**
@@ -71,10 +71,10 @@ const UNIX_ADDRESS = "/unixsocket";
  * Receives the raw events of a socket. This is the Connection, or a fault injector in front of it
  * (network.ts).
  */
-export interface SocketUser {
+export interface SocketReceiver {
   readonly domain: FaultDomain | undefined;
-  wasReceived(chunk: Uint8Array): void;
-  wasDrained(): void;
+  onData(chunk: Uint8Array): void;
+  onDrain(): void;
   onEnd(): void;
   onClose(): void;
   /** Called on a socket error. */
@@ -85,7 +85,7 @@ export interface SocketUser {
 export const faultyNetworks = new Set<Network>();
 
 /** The application's callbacks for a connection. */
-export interface ConnectionUser {
+export interface ConnectionHandler {
   /** Called with received data. The handler may keep `chunk`. */
   received(chunk: Uint8Array): void;
   /** Called when the output queue has become empty. */
@@ -101,7 +101,7 @@ export interface ConnectionUser {
   closed(): void;
 }
 
-export class Connection implements Outlet, Resource, SocketUser {
+export class Connection implements Outlet, Resource, SocketReceiver {
   readonly remoteAddress: string;
   readonly remotePort: number;
   readonly localAddress: string;
@@ -119,9 +119,9 @@ export class Connection implements Outlet, Resource, SocketUser {
    * True while an injected network partition blocks the connection. Output is queued until `onDrain` is
    * called.
    */
-  isCut = false;
+  isPartitioned = false;
 
-  #user: ConnectionUser | undefined;
+  #handler: ConnectionHandler | undefined;
   #queue: Uint8Array[] = [];
   /**
    * Input not yet delivered to the handler. The socket is paused when the time slice is used up or there is
@@ -157,8 +157,8 @@ export class Connection implements Outlet, Resource, SocketUser {
   }
 
   /** Redirects the socket's raw events to another receiver. */
-  set socketUser(user: SocketUser) {
-    this.socket.data = user;
+  set socketReceiver(handler: SocketReceiver) {
+    this.socket.data = handler;
   }
 
   get isClosed(): boolean {
@@ -184,11 +184,11 @@ export class Connection implements Outlet, Resource, SocketUser {
    * Sets the handler. The first handler receives earlier input, or an earlier close, in a later event-loop
    * iteration.
    */
-  set user(user: ConnectionUser) {
-    const isFirst = this.#user === undefined;
-    this.#user = user;
+  set handler(handler: ConnectionHandler) {
+    const isFirst = this.#handler === undefined;
+    this.#handler = handler;
     if (!isFirst) return;
-    if (this.#closed) setImmediate(contained(() => user.closed()));
+    if (this.#closed) setImmediate(contained(() => handler.closed()));
     else if (this.#unread.length > 0) this.#deliverLater();
   }
 
@@ -208,7 +208,7 @@ export class Connection implements Outlet, Resource, SocketUser {
   write(bytes: Uint8Array, from: number, to: number): void {
     if (this.#closed) return;
     let written = 0;
-    if (this.queuedBytes === 0 && !this.isCut) {
+    if (this.queuedBytes === 0 && !this.isPartitioned) {
       written = this.socket.write(bytes, from, to - from);
       if (written === to - from) return;
       if (written < 0) return; // the close event follows
@@ -264,12 +264,12 @@ export class Connection implements Outlet, Resource, SocketUser {
    * write batch.
    */
   abort(): void {
-    if (!this.#wasOpen()) return;
+    if (!this.#markClosed()) return;
     this.socket.terminate();
   }
 
   /** Called when the fault domain is paused. Incoming data stays in the kernel's buffer. */
-  halt(): void {
+  onDomainPause(): void {
     if (!this.#isPaused) this.socket.pause();
   }
 
@@ -282,19 +282,19 @@ export class Connection implements Outlet, Resource, SocketUser {
     this.socket.setKeepAlive(seconds > 0, seconds * 1000);
   }
 
-  wasReceived(chunk: Uint8Array): void {
+  onData(chunk: Uint8Array): void {
     if (this.#closed) return;
     if (this.#finishing) return this.#discard(chunk.length);
-    const user = this.#user;
+    const handler = this.#handler;
     if (
-      user !== undefined &&
+      handler !== undefined &&
       this.#unread.length === 0 &&
       chunk.length <= CHUNK_BYTES &&
       !this.#isInputPaused
     )
-      return user.received(chunk);
+      return handler.received(chunk);
     this.#unread.push(chunk);
-    if (user === undefined || this.#isInputPaused) this.#pause();
+    if (handler === undefined || this.#isInputPaused) this.#pause();
     else if (this.#unread.length === 1) this.#deliver();
   }
 
@@ -305,7 +305,7 @@ export class Connection implements Outlet, Resource, SocketUser {
       if (monotonicUs() >= endUs) return this.#deliverLater();
       if (chunk.length > CHUNK_BYTES) this.#unread[0] = chunk.subarray(CHUNK_BYTES);
       else this.#unread.shift();
-      this.#user?.received(chunk.subarray(0, CHUNK_BYTES));
+      this.#handler?.received(chunk.subarray(0, CHUNK_BYTES));
     }
     if (!this.#finishing && !this.#isInputPaused) this.#resume();
     if (this.#peerEnded) this.onEnd();
@@ -344,11 +344,11 @@ export class Connection implements Outlet, Resource, SocketUser {
 
   #discard(byteCount: number): void {
     this.#discardedBytes += byteCount;
-    if (this.#discardedBytes > DISCARDED_BYTES) this.close();
+    if (this.#discardedBytes > MAX_DISCARDED_BYTES) this.close();
   }
 
-  wasDrained(): void {
-    if (this.queuedBytes === 0 || this.isCut) return;
+  onDrain(): void {
+    if (this.queuedBytes === 0 || this.isPartitioned) return;
     const before = this.queuedBytes;
     let index = 0;
     for (; index < this.#queue.length; index++) {
@@ -366,7 +366,7 @@ export class Connection implements Outlet, Resource, SocketUser {
       if (this.#finishing && this.queuedBytes < before) this.#closeAfter(STALL_MS);
       return;
     }
-    if (!this.#finishing) this.#user?.drained?.();
+    if (!this.#finishing) this.#handler?.drained?.();
     else if (this.#hasWrittenAll) this.#shutdown();
   }
 
@@ -376,16 +376,16 @@ export class Connection implements Outlet, Resource, SocketUser {
   onEnd(): void {
     this.#peerEnded = true;
     if (this.#unread.length > 0 || this.#closed) return; // called again once the input has been delivered
-    if (!this.#finishing) return this.#user?.ended === undefined ? this.finish() : this.#user.ended();
+    if (!this.#finishing) return this.#handler?.ended === undefined ? this.finish() : this.#handler.ended();
     if (this.#hasWrittenAll && this.queuedBytes === 0) this.#shutdown();
   }
 
   onClose(): void {
-    if (this.#wasOpen()) this.#user?.closed();
+    if (this.#markClosed()) this.#handler?.closed();
   }
 
   /** Marks the connection as closed and releases its state. Returns false if it was already closed. */
-  #wasOpen(): boolean {
+  #markClosed(): boolean {
     if (this.#closed) return false;
     this.#closed = true;
     openSockets.count--;
@@ -408,11 +408,11 @@ export class Connection implements Outlet, Resource, SocketUser {
     }
     this.socket.shutdown();
     if (this.#closed) return;
-    this.#user?.finished?.();
+    this.#handler?.finished?.();
     this.#resume(); // reading is needed to detect the peer's EOF
     this.#closeAfter(isSending ? STALL_MS : LINGER_MS);
     lingering.add(this);
-    if (lingering.size <= LINGERING) return;
+    if (lingering.size <= MAX_LINGERING) return;
     for (const oldest of lingering) return handle(oldest, closing, undefined);
   }
 
@@ -459,7 +459,7 @@ export interface Listener {
   stop(): void;
 }
 
-export type Accept = (connection: Connection) => ConnectionUser | undefined;
+export type Accept = (connection: Connection) => ConnectionHandler | undefined;
 
 /** Listens on a TCP port. Rejects with the system error (`code` EADDRINUSE, EACCES, EADDRNOTAVAIL). */
 export function listen(host: string, port: number, options?: ListenOptions): Promise<Listener> {
@@ -485,7 +485,7 @@ export function isServed(path: string): Promise<boolean> {
   });
 }
 
-type Events = SocketEvents<SocketUser | undefined>;
+type Events = SocketEvents<SocketReceiver | undefined>;
 
 /** @param path set for a Unix socket */
 async function listenBy(open: (own: Events) => Promise<RawListener>, path?: string): Promise<Listener> {
@@ -528,9 +528,9 @@ async function listenBy(open: (own: Events) => Promise<RawListener>, path?: stri
 }
 
 function accepted(connection: Connection, accept: Accept): void {
-  const user = accept(connection);
-  if (user === undefined) connection.close();
-  else connection.user = user;
+  const handler = accept(connection);
+  if (handler === undefined) connection.close();
+  else connection.handler = handler;
 }
 
 /**
@@ -555,7 +555,7 @@ export function connect(host: string, port: number, timeoutMs: number): Promise<
   const open = (): Promise<Connection> =>
     connectBy((own) => transport.connect(host, port, undefined, own), `${host}:${port}`, timeoutMs);
   for (const network of faultyNetworks) {
-    const arrival = network.reaching(port, timeoutMs);
+    const arrival = network.waitUntilReachable(port, timeoutMs);
     if (arrival !== undefined) return arrival.then(() => domain!.within(open));
   }
   return open();
@@ -627,21 +627,21 @@ export function isRefused(reason: unknown): boolean {
  * exception is left uncaught, because the state that a partly executed request leaves behind must not reach
  * the next client.
  */
-function handle<U extends SocketUser, T>(
-  user: U | undefined,
-  work: (user: U, about: T) => void,
+function handle<U extends SocketReceiver, T>(
+  handler: U | undefined,
+  work: (handler: U, about: T) => void,
   about: T,
 ): void {
-  if (user === undefined) return;
-  if (user.domain === undefined) return work(user, about);
-  user.domain.run(work, user, about);
+  if (handler === undefined) return;
+  if (handler.domain === undefined) return work(handler, about);
+  handler.domain.run(work, handler, about);
 }
 
-const received = (user: SocketUser, chunk: Uint8Array): void => user.wasReceived(chunk);
-const drained = (user: SocketUser): void => user.wasDrained();
-const ended = (user: SocketUser): void => user.onEnd();
-const closed = (user: SocketUser): void => user.onClose();
-const closing = (user: SocketUser): void => user.close();
+const received = (handler: SocketReceiver, chunk: Uint8Array): void => handler.onData(chunk);
+const drained = (handler: SocketReceiver): void => handler.onDrain();
+const ended = (handler: SocketReceiver): void => handler.onEnd();
+const closed = (handler: SocketReceiver): void => handler.onClose();
+const closing = (handler: SocketReceiver): void => handler.close();
 
 const events: Omit<Events, "open"> = {
   data: (socket, chunk) => handle(socket.data, received, chunk),

@@ -3,11 +3,11 @@ import { createInterface } from "node:readline";
 import { OWN_ESCAPE, print } from "./process.ts";
 
 /** Width to assume if the terminal does not report one. */
-const USUAL_WIDTH = 80;
+const DEFAULT_WIDTH = 80;
 
 /** Returns the terminal's width in columns, or undefined if standard output is not a terminal. */
 export function terminalWidth(): number | undefined {
-  return process.stdout.isTTY ? process.stdout.columns || USUAL_WIDTH : undefined;
+  return process.stdout.isTTY ? process.stdout.columns || DEFAULT_WIDTH : undefined;
 }
 
 /** Start of an escape sequence that `print` does not escape. */
@@ -23,7 +23,7 @@ export function inColour(text: string, colour: keyof typeof COLOURS): string {
 }
 
 /** Clears the screen and prints the text. If standard output is not a terminal, only prints it. */
-export const showAlone = (text: string): void =>
+export const replaceScreen = (text: string): void =>
   print(process.stdout.isTTY ? `${CSI}H${CSI}2J${text}` : text);
 
 /** Replaces the terminal's current line. */

@@ -9,7 +9,7 @@ import { setImmediate } from "./time/real-time.ts";
 import { copyBytes } from "../resp/copies.ts";
 import { soon } from "./clock.ts";
 import { FaultDomain } from "./fault-domain.ts";
-import { letOthersRun } from "./processors.ts";
+import { yieldCpu } from "./processors.ts";
 
 /** The destination of buffered bytes, normally a connection. */
 export interface Outlet {
@@ -29,7 +29,7 @@ const CAPACITY_BYTES = 262_144;
 /** Larger writes bypass the batch, because copying them costs more than batching saves. */
 const LONG_BYTES = 16_384;
 /** With a single active connection, an iteration is batched again after this many direct writes. */
-const ALONE_SENDS = 32;
+const MAX_DIRECT_WRITES = 32;
 
 /** A buffer of consecutive byte runs, each with its destination. */
 export class GatheredOutput {
@@ -103,15 +103,15 @@ export class GatheredOutput {
 
 export class WriteBatch implements OutputBuffer {
   /** Hooks that run before any output is written. */
-  #preparations: readonly (() => void)[] = [];
+  #beforeWriteHooks: readonly (() => void)[] = [];
   readonly #gathered = new GatheredOutput();
   /** True while a flush is scheduled for the end of this iteration. */
   #isOpen = false;
   #isShared = true;
-  #aloneSends = 0;
+  #directWrites = 0;
 
   take(outlet: Outlet, bytes: Uint8Array, from: number, to: number): boolean {
-    if (!this.#isShared && !this.#isOpen && ++this.#aloneSends < ALONE_SENDS) {
+    if (!this.#isShared && !this.#isOpen && ++this.#directWrites < MAX_DIRECT_WRITES) {
       this.#prepare();
       return false;
     }
@@ -140,12 +140,12 @@ export class WriteBatch implements OutputBuffer {
    * a log such as the AOF to be written before the replies to its changes are sent.
    * @returns a function that removes the hook
    */
-  prepareBy(work: () => void): () => void {
+  beforeWrite(work: () => void): () => void {
     const domain = FaultDomain.current;
     const prepare = (): void => (domain === undefined ? work() : domain.repeat(work));
-    this.#preparations = [...this.#preparations, prepare];
+    this.#beforeWriteHooks = [...this.#beforeWriteHooks, prepare];
     const abort = (): void => {
-      this.#preparations = this.#preparations.filter((other) => other !== prepare);
+      this.#beforeWriteHooks = this.#beforeWriteHooks.filter((other) => other !== prepare);
     };
     const resource = { abort };
     domain?.own(resource);
@@ -162,13 +162,13 @@ export class WriteBatch implements OutputBuffer {
   }
 
   #prepare(): void {
-    for (const prepare of this.#preparations) prepare();
+    for (const prepare of this.#beforeWriteHooks) prepare();
   }
 
   readonly #end = (): void => {
     this.#isOpen = false;
     this.#isShared = this.#gathered.isShared;
-    this.#aloneSends = 0;
+    this.#directWrites = 0;
     this.flush();
   };
 }
@@ -181,10 +181,10 @@ export const writeBatch = new WriteBatch();
  * for the steps of long-running work. With `soon` alone, the batch would be flushed after the step, and the
  * buffered replies would wait for it.
  */
-export function behindReplies(step: () => void): void {
+export function afterReplies(step: () => void): void {
   soon(() => {
     writeBatch.flush();
-    letOthersRun(); // with few cores, a client that was just answered may be waiting for this core
+    yieldCpu(); // with few cores, a client that was just answered may be waiting for this core
     step();
   });
 }

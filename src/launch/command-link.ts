@@ -30,7 +30,7 @@ export class CommandLink {
     private readonly connection: Connection,
     readonly target: LinkTarget,
   ) {
-    connection.user = {
+    connection.handler = {
       received: (chunk) => this.#received(chunk),
       closed: () => this.#fail(new Error(`${target.host}:${target.port} closed the connection`)),
     };

@@ -1,16 +1,16 @@
 // Runs a node as a standalone process. Handles signals, exit codes, the PID file, the process title, and
 // readiness notifications to systemd or upstart.
 import { chooseEngine, chosenEngine, type EngineBuild } from "../engine/binary.ts";
-import { onAbandoned, onRelayedSignal, onParentMessage, initialMessages } from "../io/children.ts";
+import { onParentExit, onRelayedSignal, onParentMessage, initialMessages } from "../io/children.ts";
 import { after, nowMs } from "../io/clock.ts";
 import { absolute, DiskError, readText, remove, replaceFile } from "../io/disk.ts";
 import {
-  canBeRenamed,
+  canSetProcessTitle,
   exit,
   onSignal,
   onUncaught,
   processId,
-  rename,
+  setProcessTitle,
   SAME_SIGNAL_MS,
 } from "../io/process.ts";
 import { runtime, runtimeName } from "../io/runtime.ts";
@@ -86,8 +86,8 @@ export async function runNode(
     throw error;
   }
   logIgnoredDirectives(node);
-  if (canBeRenamed && config.flag("set-proc-title"))
-    config.watch("proc-title-template", () => rename(toUnicode(titleOf(config))));
+  if (canSetProcessTitle && config.flag("set-proc-title"))
+    config.watch("proc-title-template", () => setProcessTitle(toUnicode(titleOf(config))));
   notifyReady(node, manager);
   after(GREETING_MS, () => logBanner(node));
 }
@@ -138,7 +138,7 @@ function installSignalHandlers(node: Node, removePidFile: () => void): void {
     writeBatch.flush();
     node.domain.pause();
   });
-  onAbandoned(() => {
+  onParentExit(() => {
     node.domain.resume();
     node.log.write("warning", "The cluster's supervisor process has exited, shutting down.");
     node.shutdown.prepare({ save: undefined, now: true, force: true });

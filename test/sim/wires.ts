@@ -16,7 +16,7 @@ export class SimConnection implements BusConnection {
   readonly localAddress: string;
   readonly incarnation: number;
   isClosed = false;
-  user: BusConnectionUser | undefined;
+  handler: BusConnectionUser | undefined;
   /** The other end. */
   peer!: SimConnection;
   /** False once the connection drops all data. Such a connection may still be open. */
@@ -135,7 +135,7 @@ export class Wires {
    */
   dropAll(node: SimNode, isPowerFailure: boolean): void {
     for (const connection of node.connections) {
-      connection.user = undefined;
+      connection.handler = undefined;
       if (isPowerFailure) this.break(connection);
       else this.close(connection);
     }
@@ -164,7 +164,7 @@ export class Wires {
     this.#later(peer, from.clearAtMs - nowMs, () => {
       if (!peer.isAlive || peer.isClosed) return;
       if (parcel === undefined) this.#end(peer);
-      else peer.user?.received(parcel);
+      else peer.handler?.received(parcel);
     });
   }
 
@@ -203,7 +203,7 @@ export class Wires {
       const [here, there] = [new SimConnection(node, peer.ip, this), new SimConnection(peer, node.ip, this)];
       here.peer = there;
       there.peer = here;
-      world.dispatch(peer, () => (there.user = peer.bus.accept(there)));
+      world.dispatch(peer, () => (there.handler = peer.bus.accept(there)));
       world.dispatch(node, () => done(here));
     });
   }
@@ -212,6 +212,6 @@ export class Wires {
     if (connection.isClosed) return;
     connection.isClosed = true;
     connection.node.connections.delete(connection);
-    this.#later(connection, 0, () => connection.user?.closed());
+    this.#later(connection, 0, () => connection.handler?.closed());
   }
 }

@@ -1,6 +1,6 @@
 // Runs a server node in the test process without sockets. Clients are fake connections (`Peer`), so a test
 // controls chunk boundaries, backpressure and disconnects.
-import type { Connection, ConnectionUser } from "../../src/io/sockets.ts";
+import type { Connection, ConnectionHandler } from "../../src/io/sockets.ts";
 import { Config } from "../../src/server/config/config.ts";
 import { applyLines } from "../../src/server/config/parse.ts";
 import { Node } from "../../src/server/node/node.ts";
@@ -56,7 +56,7 @@ export class Peer {
   isFinished = false;
   /** If false, the client stops reading: further output counts as queued until `drain`. */
   reads = true;
-  readonly #user: ConnectionUser;
+  readonly #user: ConnectionHandler;
   /** Number of writes from the node to this connection. `sentBytes` is their total size. */
   sendCount = 0;
   sentBytes = 0;

@@ -275,7 +275,7 @@ export class ClusterBus {
     if (connection === undefined || connection.isClosed)
       return this.feed({ type: "unlinked", link: id, isRefused });
     const link = new BusLink(id, connection, this);
-    connection.user = link;
+    connection.handler = link;
     this.#links.set(id, link);
     const { localAddress: localIp, remoteAddress: remoteIp } = connection;
     this.feed({ type: "linked", link: id, localIp, remoteIp });

@@ -9,7 +9,7 @@ export interface BusConnection {
   readonly queuedBytes: number;
   readonly isClosed: boolean;
   /** The listener for this connection's events. */
-  user: BusConnectionUser | undefined;
+  handler: BusConnectionUser | undefined;
   send(bytes: Uint8Array): void;
   close(): void;
   /** Closes the connection after delivering all data already sent. */

@@ -68,7 +68,7 @@ export class AppendFile implements Resource {
           }
       });
     } catch (error) {
-      this.#cutTo(before);
+      this.#truncateTo(before);
       throw error;
     }
   }
@@ -85,7 +85,7 @@ export class AppendFile implements Resource {
       this.syncNow();
       return done(undefined);
     }
-    const ended = this.#syncing(true, done);
+    const ended = this.#beginSync(true, done);
     syncDataInBackground(this.#file, ended);
   }
 
@@ -94,12 +94,12 @@ export class AppendFile implements Resource {
    * microseconds. The wait is unlimited with Infinity, and on systems that do not support a timeout. Small
    * appends are synced through the journal, which is faster; the first call creates it.
    */
-  syncWithin(mostMs: number, done: (problem: DiskError | undefined) => void): void {
+  syncWithin(maxWaitMs: number, done: (problem: DiskError | undefined) => void): void {
     if (!this.isDurable) return this.sync(done);
     const isJournaled = this.#writeJournal();
     const file = isJournaled ? this.#journal!.file : this.#file;
-    const ended = this.#syncing(!isJournaled, done);
-    const sync = mostMs === Infinity ? undefined : beginSync(file);
+    const ended = this.#beginSync(!isJournaled, done);
+    const sync = maxWaitMs === Infinity ? undefined : beginSync(file);
     const poll = (waitMs: number): void => {
       let problem: Error | null = null;
       try {
@@ -110,7 +110,7 @@ export class AppendFile implements Resource {
       }
       ended(problem);
     };
-    poll(mostMs);
+    poll(maxWaitMs);
   }
 
   /**
@@ -148,7 +148,7 @@ export class AppendFile implements Resource {
    * Registers an fsync of the current content and returns its completion callback.
    * @param isMainFile true if this file is synced, false if the journal is
    */
-  #syncing(isHere: boolean, done: (problem: DiskError | undefined) => void): (error: Error | null) => void {
+  #beginSync(isHere: boolean, done: (problem: DiskError | undefined) => void): (error: Error | null) => void {
     const size = this.sizeBytes;
     this.#syncCount++;
     const notify = contained((error: Error | null) => done(asDiskError(this.path, error)));
@@ -202,7 +202,7 @@ export class AppendFile implements Resource {
     return file;
   }
 
-  #cutTo(size: number): void {
+  #truncateTo(size: number): void {
     if (this.sizeBytes === size) return;
     try {
       // Windows does not truncate through a descriptor that was opened for appending.

@@ -27,7 +27,7 @@ const RESULT = 2;
  * Maximum number of retries of a wait that a signal interrupted. The runtimes send signals to their own
  * threads.
  */
-const MOST_SIGNALS = 10;
+const MAX_INTERRUPTS = 10;
 
 /** False if asynchronous I/O is unsupported, or `io_setup` has failed. */
 let canSync = calls !== undefined;
@@ -83,10 +83,10 @@ export class WaitableSync {
    * Blocks until the sync finishes, for at most `maxWaitMs` (less than a second). Returns true if it
    * finished. Throws the system error if the sync failed.
    */
-  wait(mostMs: number): boolean {
-    this.#limit[1] = BigInt(mostMs * 1e6);
+  wait(maxWaitMs: number): boolean {
+    this.#limit[1] = BigInt(maxWaitMs * 1e6);
     let count = -1;
-    for (let signals = 0; count < 0 && signals <= MOST_SIGNALS; signals++)
+    for (let signals = 0; count < 0 && signals <= MAX_INTERRUPTS; signals++)
       count = libc?.syscall(this.numbers.getEvents, this.context, 1, 1, this.#eventAt, this.#limitAt) ?? 0;
     if (count !== 1) return false;
     spare.push(this);

@@ -139,14 +139,14 @@ export class SyncJournal {
    * @returns true if syncing the journal is sufficient. False if the range is too large, or the journal is
    * full or not ready: the caller must then sync the main file.
    */
-  write(grown: number, from: number, to: number, settled: number): boolean {
+  write(mainFile: number, from: number, to: number, settled: number): boolean {
     const length = HEAD_BYTES + to - from;
     if (this.#preparing > 0 || !this.#isUsable || length > MAX_RECORD_BYTES) return false;
     if (this.#end <= settled) this.#at = FIRST_AT;
     if (this.#at + length > SIZE) return false;
     const record = this.#record;
     attempt(this.#path, () => {
-      if (readSync(grown, record, HEAD_BYTES, to - from, from) !== to - from)
+      if (readSync(mainFile, record, HEAD_BYTES, to - from, from) !== to - from)
         throw new Error("the file was truncated by another process");
       record.writeUInt32LE(to - from, 4);
       record.writeDoubleLE(++this.#number, 8);
@@ -235,14 +235,14 @@ function readBootId(): string | undefined {
   }
 }
 
-interface Written {
+interface JournalRecord {
   readonly from: number;
   readonly bytes: Uint8Array;
 }
 
-function readRecords(journal: Buffer): readonly Written[] {
+function readRecords(journal: Buffer): readonly JournalRecord[] {
   const checksum = checksumOfRuntime();
-  const records: Written[] = [];
+  const records: JournalRecord[] = [];
   let number: number | undefined;
   for (let at = FIRST_AT; at + HEAD_BYTES <= journal.length;) {
     const end = at + HEAD_BYTES + journal.readUInt32LE(at + 4);
@@ -260,11 +260,11 @@ function readRecords(journal: Buffer): readonly Written[] {
  * Applies the records and syncs the whole file. After a process crash, some of its data may exist only in the
  * page cache.
  */
-function restore(path: string, records: readonly Written[]): void {
+function restore(path: string, records: readonly JournalRecord[]): void {
   const file = openSync(path, "r+");
   try {
     for (const { from, bytes } of records) {
-      if (!belongs(file, from, bytes)) break;
+      if (!matchesFile(file, from, bytes)) break;
       for (let at = 0; at < bytes.length;) at += writeSync(file, bytes, at, bytes.length - at, from + at);
     }
     syncData(file);
@@ -277,7 +277,7 @@ function restore(path: string, records: readonly Written[]): void {
  * Returns true if the file's content at `from` is consistent with the record. Data that did not reach the
  * disk before the crash may read as zeros.
  */
-function belongs(file: number, from: number, bytes: Uint8Array): boolean {
+function matchesFile(file: number, from: number, bytes: Uint8Array): boolean {
   if (from > fstatSync(file).size) return false;
   const buffer = Buffer.alloc(bytes.length);
   const existing = buffer.subarray(0, readSync(file, buffer, 0, buffer.length, from));

@@ -92,7 +92,7 @@ export async function askSupervisor(port: number, words: readonly string[]): Pro
   const reader = new ReplyReader();
   try {
     return await new Promise((resolve, reject) => {
-      connection.user = {
+      connection.handler = {
         received: (chunk) => {
           const wrong = reader.read(chunk, (reply) => {
             if (reply instanceof ReplyError) reject(new Error(reply.message.replace(/^ERR /, "")));

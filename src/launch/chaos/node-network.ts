@@ -45,7 +45,7 @@ export function breakNetwork(node: Node, { ports, fault }: NetworkNews): void {
     case "delay":
       return network.delay(nodesAt(fault.from), nodesAt(fault.to), fault.ms);
     case "drop":
-      return network.lose(fault.rate);
+      return network.setLossRate(fault.rate);
     case "heal":
       return network.heal();
   }

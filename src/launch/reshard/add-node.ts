@@ -3,7 +3,7 @@
 // remaining steps are performed.
 import { SLOT_COUNT } from "../../../assembly/abi.ts";
 import { pause } from "../../io/clock.ts";
-import { addressBehind } from "../../io/names.ts";
+import { resolveHost } from "../../io/names.ts";
 import { copyFunctions } from "../functions.ts";
 import type { NodeLine, NodeView } from "../node-view.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
@@ -78,7 +78,7 @@ async function requireEmpty(node: LiveNode): Promise<void> {
 /** Returns the survey as it will be once the new node has joined. */
 async function joined(survey: Survey, node: LiveNode): Promise<Survey> {
   const { host } = node.target;
-  const line: NodeLine = { ...node.first.myself, ip: (await addressBehind(host)) ?? host };
+  const line: NodeLine = { ...node.first.myself, ip: (await resolveHost(host)) ?? host };
   const nodes = [...survey.nodes, line];
   return { ...survey, nodes, masters: [...survey.masters, line], nameOf: namesOf(nodes) };
 }
@@ -110,7 +110,7 @@ async function meet(
   if (nodes.length === 1) {
     const { host, port } = node.target;
     const { busPort } = node.first.myself;
-    await entry.ask("CLUSTER", "MEET", (await addressBehind(host)) ?? host, port, busPort);
+    await entry.ask("CLUSTER", "MEET", (await resolveHost(host)) ?? host, port, busPort);
   } else {
     // The new node meets every other node directly, which is faster than waiting for gossip.
     const others = nodes.filter(isAlive);

@@ -1,6 +1,6 @@
 // A client for a running cluster, used by `slotmesh status` and the resharding commands. Keeps one connection
 // per node, waits for the nodes to agree about the topology, and resolves the node names that users type.
-import { addressBehind } from "../../io/names.ts";
+import { resolveHost } from "../../io/names.ts";
 import { after, nowMs, pause } from "../../io/clock.ts";
 import { reasonOf } from "../../io/reason.ts";
 import type { Part } from "../../resp/encode.ts";
@@ -288,6 +288,6 @@ async function nodesAt(nodes: readonly NodeLine[], text: string): Promise<readon
   const { host, port } = parseAddress(text, "");
   const there = nodes.filter((node) => node.port === port);
   if (host === "") return there;
-  const address = await addressBehind(host);
+  const address = await resolveHost(host);
   return there.filter(({ ip, hostname }) => [host, address].includes(ip) || hostname === host);
 }

@@ -1,7 +1,7 @@
 // Implements `slotmesh status`: prints the state of a running cluster, once or every second.
 import { pause } from "../../io/clock.ts";
 import { exit, exitAtEnd, print, printError } from "../../io/process.ts";
-import { onOutputClosed, showAlone } from "../../io/terminal.ts";
+import { onOutputClosed, replaceScreen } from "../../io/terminal.ts";
 import { toUnicode } from "../../resp/byte-text.ts";
 import { Flags, misused } from "../command-line/flags.ts";
 import { OperatorError } from "../command-line/operator-error.ts";
@@ -25,7 +25,7 @@ export async function runStatus(args: readonly string[]): Promise<void> {
       address === undefined ? entry : { ...entry, ...parseAddress(toUnicode(address), entry.host) };
     const cluster = await LiveCluster.enter(target, REPLY_TIMEOUT_MS);
     const observer = new Observer(cluster);
-    const [textOf, show] = flags.has("json") ? [statusJson, print] : [statusTable, showAlone];
+    const [textOf, show] = flags.has("json") ? [statusJson, print] : [statusTable, replaceScreen];
     onOutputClosed(() => exit(0));
     while (flags.has("watch")) {
       show(textOf(await observer.collect()));

@@ -23,7 +23,7 @@ interface World {
   instance(): { readonly api: LuaApi; readonly functions: WebAssembly.Table };
   /** Returns the limit for linear memory. At the limit, Lua raises "not enough memory". */
   limitBytes(): number;
-  grown(): void;
+  onMemoryGrown(): void;
   /** Called when the memory could not grow. */
   onGrowthFailed(): void;
   /** Called every POLL_INTERVAL loop iterations of the C code. It must not call into Lua, but may throw. */
@@ -72,7 +72,7 @@ export function importsOf(world: World): Imports {
       } catch {
         return failGrowth();
       }
-      world.grown();
+      world.onMemoryGrown();
       return 1;
     },
     emscripten_date_now: () => 0,

@@ -112,7 +112,7 @@ export class Lua {
       importsOf({
         instance: () => this,
         limitBytes,
-        grown: () => this.#refresh(),
+        onMemoryGrown: () => this.#refresh(),
         onGrowthFailed: () => (this.hasReachedLimit = true),
         poll: () => this.onPoll(),
         // The only unprotected operations that can fail are allocations, such as growing the stack of another thread.

@@ -4,7 +4,7 @@ import type { TrackingState } from "../../commands/tracking.ts";
 import type { ReplyArena } from "../../engine/arena.ts";
 import type { Args } from "../../engine/args.ts";
 import type { RequestArena } from "../../engine/request-memory.ts";
-import type { Connection, ConnectionUser } from "../../io/sockets.ts";
+import type { Connection, ConnectionHandler } from "../../io/sockets.ts";
 import type { Backlog } from "../../replication/backlog.ts";
 import { Decoder } from "../../resp/decoder.ts";
 import { encodeRequest } from "../../resp/encode.ts";
@@ -53,7 +53,7 @@ const CONNECTION_BYTES = 2048;
 /** And with each key that is watched, and each subscription. */
 const INTEREST_BYTES = 512;
 
-export class ClientConnection implements Client, ConnectionUser {
+export class ClientConnection implements Client, ConnectionHandler {
   name = "";
   libraryName = "";
   libraryVersion = "";

@@ -1,5 +1,5 @@
 // All clients of a node: who is connected, who may connect, and who waits for a pause to end.
-import { openSockets, type Connection, type ConnectionUser } from "../../io/sockets.ts";
+import { openSockets, type Connection, type ConnectionHandler } from "../../io/sockets.ts";
 import { nowMs } from "../../io/clock.ts";
 import { type OutputBuffer, writeBatch } from "../../io/turn.ts";
 import { isLocal } from "./addresses.ts";
@@ -81,7 +81,7 @@ export class Clients {
   }
 
   /** A new connection: its user, or undefined when it is not wanted (it has been told why). */
-  accept(connection: Connection): ConnectionUser | undefined {
+  accept(connection: Connection): ConnectionHandler | undefined {
     const { config, stats } = this.host;
     stats.totals.connections++;
     const refusal = this.#rejectionReply(connection);

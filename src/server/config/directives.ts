@@ -6,7 +6,7 @@
 import { MAX_SECRETS } from "../../cluster/bus/signed/connection.ts";
 import { ADDRESS_LENGTH, hasAddressCharacters } from "../../cluster/door.ts";
 import { MEMORY_CEILING } from "../../engine/memory.ts";
-import { canBeRenamed } from "../../io/process.ts";
+import { canSetProcessTitle } from "../../io/process.ts";
 import {
   type Kind,
   INT_MAX,
@@ -56,7 +56,7 @@ const UNBUILT_START: Options = { built: false, change: "start" };
 const MOOT: Options = { built: "moot" };
 const MOOT_START: Options = { built: "moot", change: "start" };
 /** Not every runtime can have the process called otherwise. */
-const TITLE: Options = { built: canBeRenamed ? true : "moot" };
+const TITLE: Options = { built: canSetProcessTitle ? true : "moot" };
 const HIDDEN_UNBUILT: Options = { built: false, hidden: "row" };
 const HIDDEN_MOOT: Options = { built: "moot", hidden: "row" };
 const alias = (name: string): Options => ({ alias: name });

@@ -2,7 +2,7 @@
 import { after } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { reasonOf } from "../../io/reason.ts";
-import type { Connection, ConnectionUser } from "../../io/sockets.ts";
+import type { Connection, ConnectionHandler } from "../../io/sockets.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import {
   sendAndClose,
@@ -38,7 +38,7 @@ export class MetricsPort {
     this.#ports.stop();
   }
 
-  #accept(connection: Connection): ConnectionUser {
+  #accept(connection: Connection): ConnectionHandler {
     const silence = after(SILENCE_MS, () => connection.close());
     let input = "";
     let isAnswered = false;

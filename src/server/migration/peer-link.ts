@@ -69,7 +69,7 @@ export class PeerLink {
   #open(connection: Connection): void {
     if (this.#isOver) return connection.close();
     this.#connection = connection;
-    connection.user = {
+    connection.handler = {
       received: (chunk) => this.#received(chunk),
       drained: () => this.user.drained?.(),
       closed: () => this.#end("the connection was closed"),

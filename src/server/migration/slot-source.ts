@@ -6,7 +6,7 @@ import { transferStatusOf, checkCanExport } from "../../cluster/requests/handove
 import type { Refusal } from "../../cluster/requests/request.ts";
 import type { Keys } from "../../engine/keys.ts";
 import { monotonicMs, monotonicUs, nowMs, soon } from "../../io/clock.ts";
-import { behindReplies } from "../../io/turn.ts";
+import { afterReplies } from "../../io/turn.ts";
 import { SharedBytes, type LogReader } from "../../log/shared-bytes.ts";
 import {
   SlotExport,
@@ -283,7 +283,7 @@ export class SlotSource {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    behindReplies(() => {
+    afterReplies(() => {
       this.#isScheduled = false;
       this.#produce();
       this.#pump();

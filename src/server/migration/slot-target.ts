@@ -63,7 +63,7 @@ export class SlotTarget {
     });
     this.client.database = IMPORTING_DATABASE;
     this.#loader = importStaging.open(this.client, (rest) => this.#run(rest));
-    connection.user = {
+    connection.handler = {
       received: (bytes) => this.#received(bytes),
       closed: () => this.#feed({ type: "closed", reason: "the source closed the connection" }),
     };

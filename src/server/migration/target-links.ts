@@ -56,7 +56,7 @@ export class TargetLinks {
     link.idleSinceMs = nowMs();
     // What comes now answers nothing: the peer is not what we took it for.
     const discard = (): void => this.#discard(link);
-    link.connection.user = { received: discard, closed: discard };
+    link.connection.handler = { received: discard, closed: discard };
     this.#idle.push(link);
     if (this.#idle.length > MOST_IDLE) this.#discard(this.#idle[0]!);
     this.#timer ??= every(IDLE_CHECK_INTERVAL_MS, () => this.#closeExpired());
@@ -65,7 +65,7 @@ export class TargetLinks {
   /** It is of no more use. */
   close(link: TargetLink): void {
     this.#busy.delete(link);
-    link.connection.user = expectNothing;
+    link.connection.handler = expectNothing;
     link.connection.close();
   }
 

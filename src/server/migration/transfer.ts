@@ -102,7 +102,7 @@ export class Transfer implements Deadline {
   #use(link: TargetLink): void {
     this.#link = link;
     const { connection } = link;
-    connection.user = {
+    connection.handler = {
       received: (chunk) => this.#received(chunk),
       drained: () => this.#send(connection),
       closed: () => this.#broke(connection.unsentBytes > 0 || this.#unsent.length > 0),

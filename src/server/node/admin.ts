@@ -4,8 +4,8 @@ import type { Administration, MemoryStats, ShutdownRequest } from "../../command
 import type { Client } from "../../commands/context.ts";
 import { nowUs } from "../../io/clock.ts";
 import { contained } from "../../io/fault-domain.ts";
-import { addressBehind } from "../../io/names.ts";
-import { readOld, DiskError } from "../../io/disk.ts";
+import { resolveHost } from "../../io/names.ts";
+import { readBeforeRewrite, DiskError } from "../../io/disk.ts";
 import { rewriteFile } from "../../io/files/rewrite-file.ts";
 import { machineBytes, residentBytes, jsHeapUsage } from "../../io/process.ts";
 import { bytesOf } from "../../resp/byte-text.ts";
@@ -151,7 +151,7 @@ export class Admin implements Administration {
     const { file } = this.config;
     if (file === undefined) return "The server is running without a config file";
     try {
-      const old = readOld(file);
+      const old = readBeforeRewrite(file);
       rewriteFile(file, bytesOf(rewriteConfiguration(old, this.config, { includesDefaults })));
       return undefined;
     } catch (error) {
@@ -181,7 +181,7 @@ export class Admin implements Administration {
     const found = contained((ip: string | undefined) =>
       blockedClients.unblockWithReply(connection, (reply) => answer(reply, ip)),
     );
-    void addressBehind(name).then(found);
+    void resolveHost(name).then(found);
   }
 
   shutdown(client: Client, request: ShutdownRequest): string | undefined {

@@ -2,7 +2,7 @@
 import { clusterInfoFields } from "../../cluster/requests/replies.ts";
 import type { MemoryStats } from "../../commands/administration.ts";
 import { nowMs, nowUs } from "../../io/clock.ts";
-import { executable, operatingSystem, processId, processorSeconds, threadSeconds } from "../../io/process.ts";
+import { executable, operatingSystem, processId, cpuSeconds, threadCpuSeconds } from "../../io/process.ts";
 import { serviceManager } from "../../io/service-manager.ts";
 import { runtime } from "../../io/runtime.ts";
 import { randomHex } from "../../io/random.ts";
@@ -43,8 +43,8 @@ export class NodeFacts implements InfoFacts {
       get shutdownInMs(): number | undefined {
         return node.shutdown.remainingMs;
       },
-      cpuSeconds: processorSeconds,
-      threadCpuSeconds: threadSeconds,
+      cpuSeconds,
+      threadCpuSeconds,
     };
   }
 

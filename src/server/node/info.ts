@@ -2,7 +2,7 @@
 // tools read it; what Redis counts and this server does not have at all (forks, modules, scripts) is truly zero.
 import type { MemoryStats } from "../../commands/administration.ts";
 import type { Row } from "../../commands/table.ts";
-import { socketWatch } from "../../io/process.ts";
+import { multiplexingApi } from "../../io/process.ts";
 import { fromUnicode } from "../../resp/byte-text.ts";
 import { REDIS_VERSION } from "../../resp/compatibility.ts";
 import { type Field, renderSections, type Section } from "../../resp/info-fields.ts";
@@ -214,7 +214,7 @@ function serverSection(facts: InfoFacts): readonly Field[] {
     ["os", fromUnicode(process.operatingSystem)],
     ["arch_bits", 64],
     ["monotonic_clock", "POSIX clock_gettime"],
-    ["multiplexing_api", socketWatch],
+    ["multiplexing_api", multiplexingApi],
     ["atomicvar_api", "none"],
     ["gcc_version", "0.0.0"],
     ["runtime", process.runtime],

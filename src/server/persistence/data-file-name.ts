@@ -3,7 +3,15 @@
 // The first node that writes `dump.rdb` owns that name, and records its config file in the first line of `dump.rdb.lock`. Every other
 // node uses a name derived from its config file, such as `dump-nodes-7001.rdb`. The same applies to `appendonly.aof`.
 import { basename, extname, isAbsolute, relative } from "node:path";
-import { absolute, append, exists, problemOf, readOld, truncate, versionOf } from "../../io/disk.ts";
+import {
+  absolute,
+  append,
+  exists,
+  problemOf,
+  readBeforeRewrite,
+  truncate,
+  versionOf,
+} from "../../io/disk.ts";
 import { digest } from "../../io/hash.ts";
 import { lockFile } from "../../io/lock.ts";
 import { codeOf } from "../../io/reason.ts";
@@ -62,7 +70,7 @@ export class DataFileName {
 
   /** Returns the absolute path of the owner's config file. */
   #readOwner(record: string): string | undefined {
-    const [line = ""] = toUnicode(readOld(record)).split("\n");
+    const [line = ""] = toUnicode(readBeforeRewrite(record)).split("\n");
     return line === "" || line.includes("\0") ? undefined : absolute(line, this.#dataDirectory);
   }
 

@@ -2,7 +2,7 @@
 // for something the work also rests now and then: who comes back at once with the next request is answered many times meanwhile.
 import { after, monotonicUs } from "../../io/clock.ts";
 import { deprioritizeJitThreads } from "../../io/processors.ts";
-import { behindReplies } from "../../io/turn.ts";
+import { afterReplies } from "../../io/turn.ts";
 import type { Stats } from "../node/stats.ts";
 
 /** How long a rest takes. */
@@ -21,7 +21,7 @@ export class StepPacer {
   next(step: () => void): void {
     const { totals } = this.stats;
     const before = totals.inputBytes;
-    behindReplies(() => {
+    afterReplies(() => {
       const hasClientInput = totals.inputBytes !== before;
       if (hasClientInput && monotonicUs() - this.#restedAtUs >= this.workUs) this.rest(step);
       else step();
@@ -33,7 +33,7 @@ export class StepPacer {
     deprioritizeJitThreads();
     after(REST_MS, () => {
       this.#restedAtUs = monotonicUs();
-      behindReplies(step); // a step within the timer would be followed by another before sockets are looked at
+      afterReplies(step); // a step within the timer would be followed by another before sockets are looked at
     });
   }
 }

@@ -5,7 +5,7 @@ import { findKeys } from "../../commands/getkeys.ts";
 import { notFound, wrongArity } from "../../commands/refusal.ts";
 import { UNKNOWN } from "../../commands/table.ts";
 import { nowMs } from "../../io/clock.ts";
-import { type Connection, type ConnectionUser, openSockets } from "../../io/sockets.ts";
+import { type Connection, type ConnectionHandler, openSockets } from "../../io/sockets.ts";
 import { Decoder, MALFORMED, REQUEST } from "../../resp/decoder.ts";
 import { encodeRequest } from "../../resp/encode.ts";
 import { NO_AUTH, ReplyError, TOO_MANY_CLIENTS } from "../../resp/errors.ts";
@@ -38,7 +38,7 @@ const MOST_INPUT = 1_048_576;
 /** A subscriber that leaves so much unread is sent away, as redis-server does with its usual limits. */
 const MOST_MESSAGES = 33_554_432;
 
-export class ProxyClient implements ConnectionUser, ReplyQueueOwner {
+export class ProxyClient implements ConnectionHandler, ReplyQueueOwner {
   readonly createdAtMs = nowMs();
   name = "";
   libraryName = "";

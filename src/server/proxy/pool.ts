@@ -1,7 +1,7 @@
 // A pool: one port for clients, and the shards behind it.
 import { KeyPositions } from "../../commands/getkeys.ts";
 import { Args } from "../../engine/args.ts";
-import { wasStartedByUs } from "../../io/children.ts";
+import { isTetheredChild } from "../../io/children.ts";
 import { after, monotonicMs, nowMs, pause } from "../../io/clock.ts";
 import { type Connection, type Listener, openSockets } from "../../io/sockets.ts";
 import type { Numbers } from "../../proxy/numbers.ts";
@@ -80,7 +80,7 @@ export class Pool {
   async start(): Promise<void> {
     const { listen, statsPort } = this.settings;
     this.#listeners = await listenTo(listen);
-    if (statsPort !== 0 && !wasStartedByUs()) await this.#stats.start(statsPort);
+    if (statsPort !== 0 && !isTetheredChild()) await this.#stats.start(statsPort);
     await Promise.race([new Promise<void>((learned) => this.#learn(learned)), pause(LEARN_MS)]);
     await located(this.set);
     this.#serve();

@@ -1,5 +1,5 @@
 // The process of a proxy, from its command line to its end.
-import { onAbandoned, wasStartedByUs } from "../../io/children.ts";
+import { onParentExit, isTetheredChild } from "../../io/children.ts";
 import { every, nowMs } from "../../io/clock.ts";
 import { DiskError, refuseSpecialFile, versionOf } from "../../io/disk.ts";
 import { allowOpenFiles } from "../../io/open-files.ts";
@@ -26,10 +26,10 @@ const RESERVED_FILES = 128;
 /** @param args the words after `proxy` on the command line */
 export async function runProxy(args: readonly string[]): Promise<void> {
   const log = new Log(undefined, nowMs);
-  const isWorker = wasStartedByUs();
+  const isWorker = isTetheredChild();
   const workers = new Workers([...ownCommand(), "proxy", ...args], log);
   const proxy = new Proxy(log, (pool) => workers.numbers(pool));
-  onAbandoned(() => exit(0));
+  onParentExit(() => exit(0));
   ignoreSignals("SIGALRM", ...SIGNALS_OF_TWEMPROXY);
   if (isWorker) serveCounters(() => proxy.numbers());
   try {

@@ -2,7 +2,7 @@
 // connection that asks for nothing, gets the numbers Twemproxy's port of this name gives.
 import { after, nowMs, pause } from "../../io/clock.ts";
 import { machineName } from "../../io/process.ts";
-import type { Connection, ConnectionUser, Listener } from "../../io/sockets.ts";
+import type { Connection, ConnectionHandler, Listener } from "../../io/sockets.ts";
 import { addedUp, type Numbers } from "../../proxy/numbers.ts";
 import { byteText } from "../../resp/byte-text.ts";
 import { encodeRequest } from "../../resp/encode.ts";
@@ -44,7 +44,7 @@ export class Stats {
     for (const listener of this.#listeners) listener.stop();
   }
 
-  #accept(connection: Connection): ConnectionUser {
+  #accept(connection: Connection): ConnectionHandler {
     let isAnswered = false;
     /** @param request undefined = the client sent nothing, and gets the counters without HTTP */
     const respond = (request?: HttpRequest): void => {

@@ -4,7 +4,7 @@
 // `repl-diskless-sync-delay` says so, a copy waits that long for more replicas, or until there are
 // `repl-diskless-sync-max-replicas`.
 import { monotonicUs, nowMs } from "../../io/clock.ts";
-import { behindReplies } from "../../io/turn.ts";
+import { afterReplies } from "../../io/turn.ts";
 import { randomHex } from "../../io/random.ts";
 import type { History } from "../../replication/history.ts";
 import { type InSyncReplicas, isAmong } from "../../replication/holders.ts";
@@ -80,7 +80,7 @@ export class FullSyncScheduler {
   wake(): void {
     if (this.#isScheduled || !this.#hasWork) return;
     this.#isScheduled = true;
-    behindReplies(() => {
+    afterReplies(() => {
       this.#isScheduled = false;
       this.#beginIfDue();
       this.#produce();

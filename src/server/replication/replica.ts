@@ -293,7 +293,7 @@ export class ReplicationReplica {
     const isCurrent = (): boolean => attempt === this.#attempt;
     if (!isCurrent()) return connection.close();
     if (this.#isInputPaused) connection.pauseInput();
-    connection.user = {
+    connection.handler = {
       received: (bytes) => {
         this.host.stats.totals.replicationInputBytes += bytes.length;
         if (isCurrent()) this.feed({ type: "received", bytes });

@@ -42,7 +42,7 @@ export class Channels {
     const channel = this.#channels.get(id);
     this.#channels.delete(id);
     if (channel?.connection === undefined) return;
-    channel.connection.user = expectNothing;
+    channel.connection.handler = expectNothing;
     channel.connection.close();
   }
 
@@ -52,11 +52,11 @@ export class Channels {
 
   #opened(id: ChannelId, channel: Channel, connection: Connection): void {
     if (this.#channels.get(id) !== channel) {
-      connection.user = expectNothing;
+      connection.handler = expectNothing;
       return connection.close();
     }
     const reader = new ReplyReader(byteText); // master names are bytes, and hello messages must match them
-    connection.user = {
+    connection.handler = {
       received: (chunk) => this.#received(id, reader, chunk),
       closed: () => this.#lost(id, channel),
     };

@@ -2,10 +2,10 @@
 // scripts. Its clients are those of the node it is part of.
 import { every, nowMs, type Timer } from "../../io/clock.ts";
 import { startScript, type Script } from "../../io/children.ts";
-import { absolute, checkDirectoryAccess, DiskError, isExecutable, readOld } from "../../io/disk.ts";
+import { absolute, checkDirectoryAccess, DiskError, isExecutable, readBeforeRewrite } from "../../io/disk.ts";
 import { contained } from "../../io/fault-domain.ts";
 import { rewriteFile } from "../../io/files/rewrite-file.ts";
-import { addressBehind } from "../../io/names.ts";
+import { resolveHost } from "../../io/names.ts";
 import { randomFraction, randomHex } from "../../io/random.ts";
 import { bytesOf, toUnicode } from "../../resp/byte-text.ts";
 import type { SentinelFace } from "../../sentinel/commands/handlers.ts";
@@ -129,7 +129,7 @@ export class Sentinel implements SentinelFace {
       if (ip !== undefined && this.state.ipOf({ host, port: 0 }) !== ip)
         this.#feed({ type: "resolved", host, ip });
     });
-    void addressBehind(toUnicode(host)).then(found);
+    void resolveHost(toUnicode(host)).then(found);
   }
 
   #run(job: number, [path = "", ...args]: readonly string[]): void {
@@ -149,7 +149,7 @@ export class Sentinel implements SentinelFace {
   #save(): string | undefined {
     const { config, isDurable } = this.parts;
     try {
-      const old = readOld(this.#file);
+      const old = readBeforeRewrite(this.#file);
       const text = rewriteConfiguration(old, config, { sentinelLines: writeLines(this.state) });
       rewriteFile(this.#file, bytesOf(text), isDurable);
       return undefined;

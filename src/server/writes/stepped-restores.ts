@@ -12,7 +12,7 @@ import type { Memory } from "../../engine/memory.ts";
 import type { Rdb } from "../../engine/rdb.ts";
 import type { SteppedRestore } from "../../engine/stepped-restore.ts";
 import { monotonicUs } from "../../io/clock.ts";
-import { behindReplies } from "../../io/turn.ts";
+import { afterReplies } from "../../io/turn.ts";
 import { BLOCK_SIZE } from "../../log/shared-bytes.ts";
 import type { Slice } from "../../resp/reply.ts";
 import type { Dispatcher } from "../request/dispatch.ts";
@@ -110,7 +110,7 @@ export class SteppedRestores implements Restores {
   #schedule(): void {
     if (this.#isScheduled || this.#pending.length === 0) return;
     this.#isScheduled = true;
-    behindReplies(() => {
+    afterReplies(() => {
       this.#isScheduled = false;
       this.#step();
       this.#schedule();

@@ -46,7 +46,7 @@ export class NodeMoves {
   }
 
   accept(end: StreamEnd<Sent>): void {
-    end.user = {
+    end.handler = {
       received: (item) => {
         if (item.type !== "request")
           this.world.fail(`${this.node.name} received a ${item.type} outside a migration`);

@@ -152,7 +152,7 @@ export class MoveSource {
       if (this.#attempt !== attempt) return end?.close();
       if (end === undefined) return this.#feed({ type: "closed", reason: "the connection failed" });
       this.#link = end;
-      end.user = {
+      end.handler = {
         received: (item) => {
           if (item.type !== "line" || this.#link !== end) return;
           const behindBytes = (this.#changes - this.#changesAtMark) * CHANGE_BYTES;

@@ -17,7 +17,7 @@ export interface StreamUser<T> {
 }
 
 export class StreamEnd<T> {
-  user: StreamUser<T> | undefined;
+  handler: StreamUser<T> | undefined;
   peer!: StreamEnd<T>;
   isClosed = false;
   readonly incarnation: number;
@@ -135,7 +135,7 @@ export class Streams<T> {
     const { item } = first;
     // An end that has closed discards items. The close itself reaches the peer after all earlier items.
     if (item === undefined) this.#later(peer, 0, () => this.#end(peer));
-    else this.#later(peer, 0, () => !peer.isClosed && peer.user?.received(item));
+    else this.#later(peer, 0, () => !peer.isClosed && peer.handler?.received(item));
     const next = from.sent[0];
     if (next === undefined) return;
     this.#await(from, next.atMs);
@@ -151,6 +151,6 @@ export class Streams<T> {
     this.#open.delete(end);
     if (end.isClosed) return;
     end.isClosed = true;
-    end.user?.closed();
+    end.handler?.closed();
   }
 }

@@ -25,7 +25,7 @@ export class MoveTarget {
       for (const key of node.keys.in(slot)) world.replication.write(node, { slot, key, version: undefined });
       this.#deleteStaged(slot);
     }
-    end.user = {
+    end.handler = {
       received: (item) => this.#received(item),
       closed: () => this.feed({ type: "closed", reason: "the source closed the connection" }),
     };

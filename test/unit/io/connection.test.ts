@@ -48,7 +48,7 @@ function hear(ms: number, received?: (connection: Connection) => void): Heard {
   const connection = new Connection(raw);
   const pieces: Uint8Array[] = [];
   let isClosed = false;
-  connection.user = {
+  connection.handler = {
     received: (piece) => {
       pieces.push(piece);
       spendMs(ms);
@@ -61,19 +61,19 @@ function hear(ms: number, received?: (connection: Connection) => void): Heard {
 
 test("a little is handed on at once, and more in order", async () => {
   const { connection, all } = hear(0);
-  connection.wasReceived(bytes.subarray(0, 100));
+  connection.onData(bytes.subarray(0, 100));
   expect(all().length).toBe(100);
-  connection.wasReceived(bytes.subarray(100));
+  connection.onData(bytes.subarray(100));
   await eventually(() => all().length === bytes.length, 10_000, "all has been handed on");
   expect(all().equals(bytes)).toBe(true);
 });
 
 test("what takes long waits for the next turns, and so does all that comes behind it", async () => {
   const { connection, asked, all } = hear(2);
-  connection.wasReceived(bytes.subarray(0, 150_000));
+  connection.onData(bytes.subarray(0, 150_000));
   expect(all().length).toBeLessThan(150_000);
-  connection.wasReceived(bytes.subarray(150_000, 150_010));
-  connection.wasReceived(bytes.subarray(150_010));
+  connection.onData(bytes.subarray(150_000, 150_010));
+  connection.onData(bytes.subarray(150_010));
   expect(asked).toEqual(["pause"]);
   await eventually(() => asked.includes("resume"), 10_000, "all has been handed on");
   expect(all().equals(bytes)).toBe(true);
@@ -82,7 +82,7 @@ test("what takes long waits for the next turns, and so does all that comes behin
 
 test("the peer's end comes behind what it sent", async () => {
   const { connection, all, isClosed } = hear(2);
-  connection.wasReceived(bytes);
+  connection.onData(bytes);
   connection.onEnd();
   expect(isClosed()).toBe(false);
   await eventually(isClosed, 10_000, "it is closed");
@@ -91,9 +91,9 @@ test("the peer's end comes behind what it sent", async () => {
 
 test("nothing more is handed on once its user has closed it, or the peer is gone", async () => {
   const own = hear(2, (connection) => connection.close());
-  own.connection.wasReceived(bytes);
+  own.connection.onData(bytes);
   const gone = hear(2);
-  gone.connection.wasReceived(bytes);
+  gone.connection.onData(bytes);
   gone.connection.onClose();
   const lengths = [own.all().length, gone.all().length];
   expect(lengths[0]).toBe(16_384);
@@ -121,9 +121,9 @@ test("a peer that goes on sending to a connection that ends is borne for a megab
   connection.finish();
   expect(asked).toEqual(["write 0", "shutdown"]);
   const chunk = new Uint8Array(100_000);
-  for (let i = 0; i < 10; i++) connection.wasReceived(chunk);
+  for (let i = 0; i < 10; i++) connection.onData(chunk);
   expect(connection.isClosed).toBe(false);
-  connection.wasReceived(chunk);
+  connection.onData(chunk);
   expect(connection.isClosed).toBe(true);
   expect(asked.at(-1)).toBe("end");
 });
@@ -134,9 +134,9 @@ test("while the last replies go out nothing is read", () => {
   connection.finish();
   expect(asked.at(-1)).toBe("pause");
   room.bytes = 150_000;
-  connection.wasDrained();
+  connection.onDrain();
   expect(connection.queuedBytes).toBe(50_000);
-  connection.wasDrained();
+  connection.onDrain();
   expect(asked.slice(-2)).toEqual(["shutdown", "resume"]);
   connection.onEnd();
   expect(connection.isClosed).toBe(true);
@@ -162,7 +162,7 @@ test("one that waits for its peer is closed as its own domain's, whoever is the 
   const other = new FaultDomain(() => told.push("the other"));
   const oldest = domain.within(() => open().connection);
   let closedIn: FaultDomain | undefined;
-  oldest.user = {
+  oldest.handler = {
     received: () => {},
     closed: () => {
       closedIn = FaultDomain.current;
@@ -231,7 +231,7 @@ test("what a peer does not take goes out in order, and small replies that wait t
   expect(connection.queuedBytes).toBe(sent.reduce((sum, { length }) => sum + length, 0));
   writes = 0;
   room.bytes = 10_007; // each write is cut short
-  while (connection.queuedBytes > 0) connection.wasDrained();
+  while (connection.queuedBytes > 0) connection.onDrain();
   expect(writes).toBeLessThan(150);
   expect(Buffer.concat(written).equals(Buffer.concat(sent))).toBe(true);
 });
@@ -251,14 +251,14 @@ test("the send queue copies a Buffer, and never writes into the sender's memory"
   expect(source.indexOf("tail")).toBe(-1);
   source.fill("b");
   room.bytes = Infinity;
-  connection.wasDrained();
+  connection.onDrain();
   expect(Buffer.concat(written).equals(Buffer.from(`${"a".repeat(20_000)}tail`))).toBe(true);
 });
 
 test("who comes to use a connection late is told of what came before, and of its end", async () => {
   const { raw, asked } = fakeSocket();
   const connection = new Connection(raw);
-  connection.wasReceived(bytes.subarray(0, 10));
+  connection.onData(bytes.subarray(0, 10));
   connection.onEnd();
   expect(asked).toEqual(["pause"]);
   const heard: string[] = [];
@@ -266,14 +266,14 @@ test("who comes to use a connection late is told of what came before, and of its
     received: (piece: Uint8Array) => void heard.push(`${piece.length} bytes`),
     closed: () => void heard.push("closed"),
   };
-  connection.user = user;
+  connection.handler = user;
   expect(heard).toEqual([]); // not in the middle of whoever sets it
   await eventually(() => heard.length === 2, 5000, "it is told");
   expect(heard).toEqual(["10 bytes", "closed"]);
 
   const gone = new Connection(fakeSocket().raw);
   gone.onClose();
-  gone.user = user;
+  gone.handler = user;
   await eventually(() => heard.length === 3, 5000, "it is told that it is closed already");
   expect(heard.at(-1)).toBe("closed");
 });

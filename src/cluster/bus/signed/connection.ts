@@ -55,7 +55,7 @@ interface Direction {
 }
 
 export class SignedConnection implements BusConnection, BusConnectionUser {
-  user: BusConnectionUser | undefined;
+  handler: BusConnectionUser | undefined;
   #stage: "greeting" | "proof" | "records" | "over" = "greeting";
   readonly #pending = new PendingBytes();
   /** The handshake messages of both sides, in order. */
@@ -128,7 +128,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
         "the peer closed the connection during authentication; check that both nodes have the same cluster-bus-secret",
       );
     this.#stage = "over";
-    this.user?.closed();
+    this.handler?.closed();
   }
 
   received(chunk: Uint8Array): void {
@@ -226,7 +226,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
     if (!this.signer.isSame(signature, this.#signRecord(this.#in, record)))
       return this.#refuse("invalid signature: the data was altered, replayed or sent by another party");
     this.#pending.skip(head + length);
-    this.user?.received(record);
+    this.handler?.received(record);
     return true;
   }
 
@@ -245,7 +245,7 @@ export class SignedConnection implements BusConnection, BusConnectionUser {
     this.#stage = "over";
     // After `finish`, the user no longer tracks the connection, so close it here.
     if (this.#isFinishing) this.close();
-    else this.user?.refused?.(reason);
+    else this.handler?.refused?.(reason);
     return false;
   }
 }

@@ -31,7 +31,7 @@ export class SignedTransport implements Transport {
   connect(...[ip, port, done]: Parameters<Transport["connect"]>): void {
     this.inner.connect(ip, port, (connection, isRefused) => {
       if (connection === undefined || this.secrets.length === 0) return done(connection, isRefused);
-      done((connection.user = new SignedConnection(connection, true, this.secrets, this.signer)));
+      done((connection.handler = new SignedConnection(connection, true, this.secrets, this.signer)));
     });
   }
 
@@ -46,7 +46,7 @@ export class SignedTransport implements Transport {
   ): BusConnectionUser {
     if (this.secrets.length === 0) return accept(connection);
     const signed = new SignedConnection(connection, false, this.secrets, this.signer);
-    signed.user = accept(signed);
+    signed.handler = accept(signed);
     return signed;
   }
 }

@@ -377,7 +377,7 @@ export class AofWriter {
     if (!buffersReplies) this.#release();
     this.#removeFlushHook?.();
     const isPreparing = this.#file !== undefined && !buffersReplies;
-    this.#removeFlushHook = isPreparing ? writeBatch.prepareBy(() => this.write()) : undefined;
+    this.#removeFlushHook = isPreparing ? writeBatch.beforeWrite(() => this.write()) : undefined;
   }
 
   #failed(error: unknown, isSyncError = false): void {

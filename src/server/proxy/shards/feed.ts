@@ -114,7 +114,7 @@ export class Feed {
 
   #opened(connection: Connection): void {
     this.#connection = connection;
-    connection.user = {
+    connection.handler = {
       received: this.#reader(connection),
       closed: () => {
         if (this.#connection !== connection) return;

@@ -231,7 +231,7 @@ export class Link {
     this.#counts.connections++;
     this.#scanner = new ReplyScanner();
     let hasEnded = false;
-    connection.user = {
+    connection.handler = {
       received: (chunk) => this.#received(chunk),
       ended: () => {
         hasEnded = true;

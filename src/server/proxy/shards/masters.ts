@@ -161,7 +161,7 @@ class Watcher {
       this.close();
       this.#reportIfNew(value.message);
     };
-    connection.user = {
+    connection.handler = {
       received: (chunk) => {
         if (reader.read(chunk, onReply) !== undefined) this.close(); // no sentinel
       },

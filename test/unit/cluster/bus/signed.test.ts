@@ -14,7 +14,7 @@ class End implements BusConnection, BusConnectionUser {
   readonly remoteAddress = "10.0.0.2";
   readonly queuedBytes = 0;
   isClosed = false;
-  user: BusConnectionUser | undefined;
+  handler: BusConnectionUser | undefined;
   readonly sent: Uint8Array[] = [];
   heard = "";
   reason: string | undefined;
@@ -23,7 +23,7 @@ class End implements BusConnection, BusConnectionUser {
   constructor(isOurs: boolean, ...secrets: readonly string[]) {
     const keys = secrets.map((secret) => Buffer.from(secret));
     this.signed = new SignedConnection(this, isOurs, keys, signer);
-    this.signed.user = this;
+    this.signed.handler = this;
   }
 
   send(bytes: Uint8Array): void {

@@ -68,7 +68,7 @@ test("slots that are imported key by key do not arrive whole as well", async () 
   const source = bareNode(scope);
   const [tag = ""] = tagsFor([0]);
   new Peer(source).ask("SET", tag, "old");
-  (from as unknown as Connection).user!.received(rdbOf(source)); // the connection is the move's by now
+  (from as unknown as Connection).handler!.received(rdbOf(source)); // the connection is the move's by now
   expect(node.keys.size(IMPORTING_DATABASE)).toBe(1);
   expect(peer.ask("CLUSTER", "SETSLOT", 0, "IMPORTING", TARGET)).toBe("+OK\r\n");
   expect(node.keys.size(IMPORTING_DATABASE)).toBe(0);

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { Buffer } from "node:buffer";
 import { Deadlines } from "../../../../src/io/deadlines.ts";
-import type { Connection, ConnectionUser } from "../../../../src/io/sockets.ts";
+import type { Connection, ConnectionHandler } from "../../../../src/io/sockets.ts";
 import type { MigrateRequest } from "../../../../src/commands/generic/migrate.ts";
 import type { Packing } from "../../../../src/server/migration/packing.ts";
 import type { TargetLink, TargetLinks } from "../../../../src/server/migration/target-links.ts";
@@ -13,7 +13,7 @@ const PIECE_BYTES = 131_072;
 
 /** A socket that takes everything, or nothing for a while; and what it was given. */
 class Socket {
-  user: ConnectionUser | undefined;
+  user: ConnectionHandler | undefined;
   isClosed = false;
   queuedBytes = 0;
   unsentBytes = 0;
